@@ -1,14 +1,11 @@
 import { relative } from 'node:path';
 import { badInput, EXIT } from '../../base/exit.ts';
 import type { Paths } from '../../model/paths.ts';
+import type { DialogDeps } from '../../operations/dialog.ts';
 import type { Provider } from '../../providers/provider.ts';
 import { findClusterSpec } from '../../spec-files/find-spec.ts';
 import { writeStacks } from '../../spec-files/place-stacks.ts';
 import { saveSpec } from '../../spec-files/save-spec.ts';
-import { print } from '../command.ts';
-import { confirmSteps } from '../confirm-steps.ts';
-import type { CliContext } from '../context.ts';
-import { warnIfNoController } from '../wait/wait-for.ts';
 import {
   confirmTakeovers,
   printNextSteps,
@@ -24,7 +21,7 @@ export async function adoptStacksOfManagedCluster(
   provider: Provider,
   { isDryRun, confirmation }: { readonly isDryRun: boolean; readonly confirmation: string | undefined },
   paths: Paths,
-  context: CliContext,
+  context: DialogDeps,
 ): Promise<number> {
   const { file, document } = await findClusterSpec(name, paths);
   const { spec } = document;
@@ -32,7 +29,7 @@ export async function adoptStacksOfManagedCluster(
   const discovered = await withStacks({ name, spec, path: file.path, text: file.text }, provider, context);
   printStackWarnings(discovered, context);
   if (discovered.stacks.length === 0) {
-    if (discovered.skipped.length === 0) print(context, `Nothing runs in ${name} that is missing from its spec.`);
+    if (discovered.skipped.length === 0) context.print(`Nothing runs in ${name} that is missing from its spec.`);
     return discovered.skipped.length === 0 ? EXIT.success : EXIT.failure;
   }
   if (isDryRun) {
@@ -46,11 +43,11 @@ export async function adoptStacksOfManagedCluster(
       ? []
       : [`declare the stacks in ${relativePath.startsWith('..') ? file.path : relativePath}`]),
   ];
-  await confirmSteps({ name, steps, confirmation }, context);
+  await context.confirmSteps({ name, steps, confirmation });
   await writeStacks(file.path, discovered.stacks);
   await saveSpec({ path: file.path, shown: file.shown, before: file.text, after: discovered.text, name });
-  await confirmTakeovers(name, discovered, paths, context);
-  await warnIfNoController(paths.status, context);
+  await confirmTakeovers(name, discovered, context);
+  await context.warnIfNoController();
   printNextSteps(name, discovered, context);
   return EXIT.success;
 }

@@ -6,7 +6,7 @@ import type { ClusterSpec } from '../../model/cluster-spec/schema.ts';
 import { sshCommandArguments } from '../../model/cluster-spec/ssh-destination.ts';
 import { SKEP } from '../../model/commands.ts';
 import { expand } from '../../model/desired.ts';
-import { fingerprint } from '../../model/hosts/host-key.ts';
+import { fingerprint, VERIFY_HOST_KEY_HINT } from '../../model/hosts/host-key.ts';
 import type { Survey, SurveyOptions } from '../../model/hosts/survey.ts';
 import type { ClusterName } from '../../model/ids.ts';
 import type { Paths } from '../../model/paths.ts';
@@ -14,6 +14,7 @@ import { usesExistingMachines } from '../../model/provider-traits.ts';
 import type { ClusterRecord } from '../../model/record.ts';
 import { describeStep } from '../../model/step.ts';
 import { type AdoptedSwarm, changeLabels, observeOrThrow, valueOrThrow } from '../../operations/adopt/swarm-labels.ts';
+import type { DialogDeps } from '../../operations/dialog.ts';
 import type { Provider } from '../../providers/provider.ts';
 import { printable } from '../../report/printable.ts';
 import { isBookkeepingStep } from '../../report/shown-forecast.ts';
@@ -23,12 +24,7 @@ import { adoptionBlockersOf, describeSwarm } from '../../spec-files/describe-swa
 import { writeStacks } from '../../spec-files/place-stacks.ts';
 import { checkSpec, saveSpec } from '../../spec-files/save-spec.ts';
 import { describeSpecLocation, readSpecDirectory, specsNamed } from '../../spec-files/spec-files.ts';
-import { print, printStderr } from '../command.ts';
-import { confirmSteps } from '../confirm-steps.ts';
-import type { CliContext } from '../context.ts';
-import { openProvider } from '../swarm/open-cluster.ts';
 import { adoptStacksOfManagedCluster } from './adopt-managed.ts';
-import { VERIFY_HOST_KEY_HINT } from './trust.ts';
 import {
   confirmTakeovers,
   printNextSteps,
@@ -37,6 +33,11 @@ import {
   stackSteps,
   withStacks,
 } from './with-stacks.ts';
+
+interface AdoptDeps extends DialogDeps {
+  /** Opens the provider of a cluster that skep manages. The caller closes it. */
+  openProvider(name: string): Promise<Provider>;
+}
 
 export interface AdoptOptions extends SurveyOptions {
   readonly name: string;
@@ -52,11 +53,11 @@ export interface AdoptOptions extends SurveyOptions {
  * Discovers a swarm, prints a cluster spec that describes it, and brings it under management once the operator
  * confirms. Does not touch any container.
  */
-export async function adopt(options: AdoptOptions, paths: Paths, context: CliContext): Promise<number> {
+export async function adopt(options: AdoptOptions, paths: Paths, context: AdoptDeps): Promise<number> {
   const isCluster =
     options.includeStacks && specsNamed(await readSpecDirectory(paths.specs), options.destination).length > 0;
   if (isCluster) {
-    const { provider } = await openProvider(options.destination, paths, context);
+    const provider = await context.openProvider(options.destination);
     return adoptStacksOfManagedCluster(options.destination, provider, options, paths, context).finally(() =>
       provider.close(),
     );
@@ -75,7 +76,7 @@ async function adoptWithProvider(
   owner: string,
   options: AdoptOptions,
   paths: Paths,
-  context: CliContext,
+  context: DialogDeps,
 ): Promise<number> {
   const { name } = options;
   const existingSpecs = options.isDryRun ? [] : specsNamed(await readSpecDirectory(paths.specs), name);
@@ -124,9 +125,9 @@ async function adoptWithProvider(
   const facts = initialPlanFacts(owner, context);
   const record = await verifyNoChanges(provider, adopted, existing && describeSpecLocation(existing), facts, context);
 
-  print(context, text);
+  context.print(text);
   for (const line of [...unreachableHostWarnings(survey), ...singleJumpHostWarning(survey), ...newHostKeyNotice(spec)])
-    printStderr(context, printable(line));
+    context.printStderr(printable(line));
   printStackWarnings(stacks, context);
   if (options.isDryRun) {
     showStacks(stacks, context);
@@ -141,21 +142,20 @@ async function adoptWithProvider(
       ? []
       : [`write the spec above to ${relativePath.startsWith('..') ? path : relativePath}`]),
   ];
-  printStderr(
-    context,
+  context.printStderr(
     'skep does not modify your containers, services, networks or volumes. skep unmanage undoes all of these steps.',
   );
-  await confirmSteps({ name, steps, confirmation: options.confirmation }, context);
+  await context.confirmSteps({ name, steps, confirmation: options.confirmation });
 
   const { labellingSteps } = await import('../../controller/plan/lifecycle/adoption.ts');
   await changeLabels(provider, adopted, (observed) => labellingSteps(desired, observed), context);
   if (!isAlreadyAdopted) valueOrThrow(await provider.records.swap(adopted.ref.cluster, null, record, context.signal));
   await writeStacks(path, stacks.stacks);
   await saveSpec({ path, shown: displayPath, before: existing?.file.text ?? null, after: text, name });
-  await confirmTakeovers(name, stacks, paths, context);
-  print(context, `Adopted ${name}.`);
+  await confirmTakeovers(name, stacks, context);
+  context.print(`Adopted ${name}.`);
   printNextSteps(name, stacks, context);
-  print(context, controllerOffer(name, isAlive(await readController(paths.status), context.clock.now())));
+  context.print(controllerOffer(name, isAlive(await readController(paths.status), context.clock.now())));
   return EXIT.success;
 }
 
@@ -172,7 +172,7 @@ const controllerOffer = (name: string, isControllerRunning: boolean): readonly s
       ];
 
 /** Planner facts for a cluster that no controller has managed yet. */
-function initialPlanFacts(owner: string, { clock, version }: CliContext): PlanFacts {
+function initialPlanFacts(owner: string, { clock, version }: DialogDeps): PlanFacts {
   const writer = version.split('.').slice(0, 2).join('.');
   const now = clock.now();
   return { owner, term: 0, writer, listedAt: now, deletionsLastHour: 0, maxDeletions: 1, unreachableSince: null };
@@ -188,7 +188,7 @@ async function verifyNoChanges(
   adopted: AdoptedSwarm,
   location: string | null,
   facts: PlanFacts,
-  context: CliContext,
+  context: DialogDeps,
 ): Promise<ClusterRecord> {
   const [{ asAdopted }, { makeForecast }, { isJoining }] = await Promise.all([
     import('../../controller/plan/lifecycle/adoption.ts'),

@@ -1,51 +1,34 @@
 import { badInput, CliError, EXIT } from '../../base/exit.ts';
+import type { Random } from '../../base/random.ts';
 import { ownerOf } from '../../controller/store/owner.ts';
 import { ON_SERVER, SKEP, UNMANAGE_AUTHOR } from '../../model/commands.ts';
 import { expand } from '../../model/desired.ts';
 import type { ClusterName } from '../../model/ids.ts';
-import { isSwarmLeasePlace, runsOnManagers } from '../../model/installed/layout.ts';
+import { isSwarmLeasePlace } from '../../model/installed/layout.ts';
 import type { Paths } from '../../model/paths.ts';
 import { changeRecord } from '../../operations/adopt/change-record.ts';
 import { changeLabels, observeOrThrow, valueOrThrow } from '../../operations/adopt/swarm-labels.ts';
+import type { DialogDeps } from '../../operations/dialog.ts';
 import { readStatus } from '../../report/status-files.ts';
 import { readSpecDirectory, specsNamed } from '../../spec-files/spec-files.ts';
-import { print } from '../command.ts';
-import { confirmSteps } from '../confirm-steps.ts';
-import type { CliContext } from '../context.ts';
-import type { Uninstallation } from '../install/uninstall.ts';
 
-/** Stops managing a swarm. Removes everything that skep added to it, and nothing else. */
-export async function release(
-  name: string,
-  confirmation: string | undefined,
-  paths: Paths,
-  context: CliContext,
-): Promise<number> {
-  const [located] = specsNamed(await readSpecDirectory(paths.specs), name);
-  if (!located?.document.spec || !runsOnManagers(located.document.spec))
-    return releaseSwarm(name, confirmation, null, paths, context);
-  const [{ withServers }, { planUninstall }] = await Promise.all([
-    import('../install/open-servers.ts'),
-    import('../install/uninstall.ts'),
-  ]);
-  return withServers(name, paths, context, async (opened) =>
-    releaseSwarm(
-      name,
-      confirmation,
-      await planUninstall(opened, { skipUnreachable: false }, paths, context),
-      paths,
-      context,
-    ),
-  );
+/** The removal of skep from the managers, which precedes the release. */
+interface Uninstallation {
+  readonly owner: string | null;
+  readonly steps: readonly string[];
+  run(): Promise<void>;
 }
 
-/** @param uninstallation null unless skep runs on the swarm's managers */
-async function releaseSwarm(
+/**
+ * Stops managing a swarm. Removes everything that skep added to it, and nothing else.
+ * @param uninstallation null unless skep runs on the swarm's managers
+ */
+export async function releaseSwarm(
   name: string,
   confirmation: string | undefined,
   uninstallation: Uninstallation | null,
   paths: Paths,
-  context: CliContext,
+  context: DialogDeps & { readonly random: Random },
 ): Promise<number> {
   const locatedSpecs = specsNamed(await readSpecDirectory(paths.specs), name);
   const [located] = locatedSpecs;
@@ -76,7 +59,7 @@ async function releaseSwarm(
       'remove the cluster record (the config skep-record) and its copies from the swarm',
       'remove the node labels that start with skep. (labels from the spec are retained)',
     ];
-    await confirmSteps({ name, steps, confirmation }, context);
+    await context.confirmSteps({ name, steps, confirmation });
     await uninstallation?.run();
     // Pause the cluster so that a running controller does not interfere. The record is deleted last, so the command can
     // be rerun until then.
@@ -97,19 +80,18 @@ async function releaseSwarm(
     );
     valueOrThrow(await provider.infrastructure.destroy(adopted.ref, context.signal));
     await changeRecord(provider, cluster, context, () => null);
-    print(context, `Released ${name}: the swarm keeps running, and skep no longer manages it.`);
+    context.print(`Released ${name}: the swarm keeps running, and skep no longer manages it.`);
     const unreachable = valueOrThrow(observed.infrastructure).machines.flatMap(({ id, engine }) =>
       engine === null ? [id] : [],
     );
     if (unreachable.length > 0)
-      print(
-        context,
+      context.print(
         `${unreachable.join(', ')} did not respond and may still have empty volumes that skep created. To remove them, run there: ${ON_SERVER.removeSkepVolumes()}`,
       );
     if ((record.restarts ?? []).length > 0)
-      print(context, `Servers that skep rebooted still have reboot state in ${HOST_STATE_DIR}. You can delete it.`);
+      context.print(`Servers that skep rebooted still have reboot state in ${HOST_STATE_DIR}. You can delete it.`);
     if ((located?.document.spec ?? spec).spec.engine.version !== null)
-      print(context, [
+      context.print([
         `The Docker packages are still held in apt. To allow upgrades again, run on each server: ${ON_SERVER.unholdPackages()}`,
         `On servers where skep installed Docker, ${DOCKER_DROP_IN} also remains: older API clients may need it.`,
       ]);

@@ -1,7 +1,7 @@
 import { badInput, EXIT } from '../../base/exit.ts';
 import { ownerOf } from '../../controller/store/owner.ts';
 import { SKEP } from '../../model/commands.ts';
-import { fingerprint, isSameHostKey } from '../../model/hosts/host-key.ts';
+import { fingerprint, isSameHostKey, VERIFY_HOST_KEY_HINT } from '../../model/hosts/host-key.ts';
 import type { Paths } from '../../model/paths.ts';
 import { printable } from '../../report/printable.ts';
 import { readStatus } from '../../report/status-files.ts';
@@ -10,10 +10,6 @@ import { findClusterSpec } from '../../spec-files/find-spec.ts';
 import { print, printStderr } from '../command.ts';
 import { confirmSteps } from '../confirm-steps.ts';
 import type { CliContext } from '../context.ts';
-
-/** Tells the operator how to verify a host key on the server. */
-export const VERIFY_HOST_KEY_HINT =
-  'To compare, run on the server itself: ssh-keygen -lf /etc/ssh/ssh_host_ed25519_key.pub';
 
 /** Writes the servers' current host keys to `spec.hosts.machines`, after the operator confirms the fingerprints. */
 export async function trust(

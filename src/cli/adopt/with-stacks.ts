@@ -2,17 +2,14 @@ import { runProgram } from '../../base/run-program.ts';
 import type { ClusterSpec } from '../../model/cluster-spec/schema.ts';
 import { SKEP } from '../../model/commands.ts';
 import type { ClusterName } from '../../model/ids.ts';
-import type { Paths } from '../../model/paths.ts';
 import { findStacks } from '../../operations/adopt/stacks/find-stacks.ts';
 import { fetchLiveSwarm } from '../../operations/adopt/stacks/live-swarm.ts';
+import type { DialogDeps } from '../../operations/dialog.ts';
 import type { Provider } from '../../providers/provider.ts';
 import { printable } from '../../report/printable.ts';
 import { nameList } from '../../report/words.ts';
 import { appendTo } from '../../spec-files/change-spec.ts';
 import { declarationOf, describeFiles, type PlacedStack, placeStack } from '../../spec-files/place-stacks.ts';
-import { print, printStderr } from '../command.ts';
-import type { CliContext } from '../context.ts';
-import { queueIntent } from '../intents/submit-intent.ts';
 
 /** A cluster spec and its source file. */
 interface AdoptedSpec {
@@ -35,7 +32,7 @@ export interface SpecWithStacks {
 export async function withStacks(
   { name, spec, path, text }: AdoptedSpec,
   provider: Pick<Provider, 'dial' | 'registerSpec'>,
-  { clock, signal }: CliContext,
+  { clock, signal }: DialogDeps,
 ): Promise<SpecWithStacks> {
   const cluster = name as ClusterName;
   provider.registerSpec?.({ spec, path });
@@ -62,17 +59,17 @@ export async function withStacks(
 }
 
 /** Reports the stacks that get no files, and the warnings for the others. */
-export function printStackWarnings({ stacks, skipped }: SpecWithStacks, context: CliContext): void {
+export function printStackWarnings({ stacks, skipped }: SpecWithStacks, context: DialogDeps): void {
   if (skipped.length > 0)
-    printStderr(context, 'Skipping these stacks, because deploying generated files would change the running services:');
-  for (const line of skipped) printStderr(context, printable(`  ${line}`));
+    context.printStderr('Skipping these stacks, because deploying generated files would change the running services:');
+  for (const line of skipped) context.printStderr(printable(`  ${line}`));
   for (const { name, warnings } of stacks)
-    for (const warning of warnings) printStderr(context, printable(`${name}: ${warning}`));
+    for (const warning of warnings) context.printStderr(printable(`${name}: ${warning}`));
 }
 
 /** Prints the compose files that would be written. */
-export function showStacks({ stacks }: SpecWithStacks, context: CliContext): void {
-  for (const { directory, compose } of stacks) print(context, `\n# ${directory}/compose.yaml\n${compose.trimEnd()}`);
+export function showStacks({ stacks }: SpecWithStacks, context: DialogDeps): void {
+  for (const { directory, compose } of stacks) context.print(`\n# ${directory}/compose.yaml\n${compose.trimEnd()}`);
 }
 
 const namesOf = (stacks: readonly PlacedStack[]): string => nameList(stacks.map(({ name }) => name));
@@ -90,42 +87,33 @@ export function stackSteps({ stacks }: SpecWithStacks): readonly string[] {
 const CONFIRMATION_TTL_MS = 86_400_000;
 
 /** Passes the operator's "yes" on to the controller. Call it after the spec is saved: intents for unknown clusters are dropped. */
-export async function confirmTakeovers(
-  name: string,
-  { stacks }: SpecWithStacks,
-  paths: Paths,
-  context: CliContext,
-): Promise<void> {
+export async function confirmTakeovers(name: string, { stacks }: SpecWithStacks, context: DialogDeps): Promise<void> {
   const takeovers = stacks.flatMap(({ takeover }) => takeover ?? []);
   if (takeovers.length === 0) return;
   const reason = `take over ${namesOf(withoutRestart(stacks))}`;
   const until = context.clock.now() + CONFIRMATION_TTL_MS;
-  await queueIntent(name, { kind: 'confirm-change', reason, until, takeovers }, paths, context);
+  await context.queueIntent(name, { kind: 'confirm-change', reason, until, takeovers });
 }
 
 /** Prints the operator's next steps after the files were written. */
-export function printNextSteps(name: string, { stacks }: SpecWithStacks, context: CliContext): void {
+export function printNextSteps(name: string, { stacks }: SpecWithStacks, context: DialogDeps): void {
   const confirmed = withoutRestart(stacks);
   if (confirmed.length > 0)
-    print(
-      context,
+    context.print(
       `The takeover of ${namesOf(confirmed)} is confirmed for 24 hours, unless the files or the services change. Follow it with: ${SKEP.status(name)}`,
     );
   const held = stacks.filter(({ isStack, takeover }) => isStack && takeover === null);
   if (held.length > 0)
-    print(
-      context,
+    context.print(
       `Taking over ${namesOf(held)} restarts tasks, so each needs its own confirmation. ${SKEP.status(name)} shows the commands.`,
     );
   if (stacks.some(({ env }) => env !== null))
-    print(
-      context,
+    context.print(
       'Git ignores each secrets.env. If skep runs elsewhere, copy these files to the same directories there, readable by the user that runs skep. Until then, their stacks are held.',
     );
   const standalone = stacks.filter(({ isStack }) => !isStack);
   if (standalone.length > 0)
-    print(
-      context,
+    context.print(
       `Docker cannot add a running service to a stack. For next steps, see the compose files of ${nameList(standalone.map((stack) => stack.name))}.`,
     );
 }

@@ -5,8 +5,9 @@ import type { Listing } from '../../model/data/data-work.ts';
 import type { MachineId } from '../../model/ids.ts';
 import type { Paths } from '../../model/paths.ts';
 import { describeProblem } from '../../model/problem.ts';
+import type { ClusterSession } from '../../operations/cluster-session.ts';
 import type { CliContext } from '../context.ts';
-import { type ClusterSession, withCluster } from '../intents/with-cluster.ts';
+import { withCluster } from '../intents/with-cluster.ts';
 
 /** One node may lack the restic image or a route to the repository. Each attempt can take a minute. */
 const MAX_NODES = 2;

@@ -9,6 +9,7 @@ import { isoTime } from '../../model/iso-time.ts';
 import type { Paths } from '../../model/paths.ts';
 import { describeProblem } from '../../model/problem.ts';
 import type { ServiceView } from '../../model/swarm/swarm-view.ts';
+import type { ClusterSession } from '../../operations/cluster-session.ts';
 import type { ServiceData } from '../../providers/service-data.ts';
 import { tableWidthOf } from '../../report/paint.ts';
 import { printable, printableDeep, printableJson } from '../../report/printable.ts';
@@ -17,7 +18,7 @@ import { readStatus } from '../../report/status-files.ts';
 import { print, printStderr } from '../command.ts';
 import { confirmSteps } from '../confirm-steps.ts';
 import type { CliContext } from '../context.ts';
-import { type ClusterSession, withCluster } from '../intents/with-cluster.ts';
+import { withCluster } from '../intents/with-cluster.ts';
 import { drawTable } from '../render/table.ts';
 
 export interface ReplacedFlags {

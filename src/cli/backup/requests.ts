@@ -4,6 +4,7 @@ import { SKEP } from '../../model/commands.ts';
 import { formatUtcTime } from '../../model/iso-time.ts';
 import type { Paths } from '../../model/paths.ts';
 import type { StatusFile } from '../../model/status/status.ts';
+import type { IntentRequest } from '../../operations/dialog.ts';
 import { printable } from '../../report/printable.ts';
 import { type BackupRequest, isActive } from '../../report/service-backup.ts';
 import { startControllerAdvice } from '../../report/start-controller.ts';
@@ -11,7 +12,7 @@ import { isAlive, readController, readStatus } from '../../report/status-files.t
 import { timeOfDay } from '../../report/time.ts';
 import { print, printStderr } from '../command.ts';
 import type { CliContext } from '../context.ts';
-import { assertClusterKnown, type IntentRequest, queueIntent } from '../intents/submit-intent.ts';
+import { assertClusterKnown, queueIntent } from '../intents/submit-intent.ts';
 import type { WaitFlags } from './wait-flags.ts';
 
 /** Submits backup and restore requests to the controller, and follows them in `status.backupRequests`. */

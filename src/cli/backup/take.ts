@@ -5,13 +5,14 @@ import { SKEP } from '../../model/commands.ts';
 import type { MachineId } from '../../model/ids.ts';
 import { isoTime } from '../../model/iso-time.ts';
 import { describeProblem } from '../../model/problem.ts';
+import type { ClusterSession } from '../../operations/cluster-session.ts';
 import type { ChosenManager } from '../../operations/swarm-backup/choose-manager.ts';
 import { openEncryptedBackup, writeEncryptedBackup } from '../../operations/swarm-backup/encrypted-backup.ts';
 import { validateSwarmArchive } from '../../operations/swarm-backup/swarm-archive.ts';
 import { printStderr } from '../command.ts';
 import type { CliContext } from '../context.ts';
+import { dialogOf } from '../dialog.ts';
 import { submitIntent } from '../intents/submit-intent.ts';
-import type { ClusterSession } from '../intents/with-cluster.ts';
 import { followIntent } from '../recover/follow.ts';
 
 /** After this time the controller restarts the engine, even if this command was killed. A backup takes seconds. */
@@ -40,7 +41,7 @@ export async function takeBackup(
           throw new CliError(`Backup failed: ${id} was not stopped. To see why, run: ${SKEP.explain(session.name)}`);
         return infrastructure.machines.find((m) => m.id === id)?.state === 'stopped' ? true : null;
       },
-      context,
+      dialogOf(session.paths, context),
     );
     printStderr(context, `${id} is stopped. Reading its swarm state.`);
     const state = await session.provider.infrastructure.readSwarmState(session.ref, id, signal);
@@ -63,7 +64,7 @@ export async function takeBackup(
     session,
     { id: intentId, until },
     ({ infrastructure }) => (infrastructure.machines.find((m) => m.id === id)?.engine ? true : null),
-    context,
+    dialogOf(session.paths, context),
   );
 }
 

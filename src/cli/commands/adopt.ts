@@ -34,14 +34,18 @@ export const addAdopt: AddCommand = ({ program, context, action }) => {
     .option('--yes-i-know <name>', 'skip the prompt by repeating the cluster name');
   withPaths(command, 'specs', 'status', 'state').action(
     action(async (destination: string, flags: Flags) => {
-      const { adopt } = await import('../adopt/adopt.ts');
+      const [{ adopt }, { dialogOf }, { openProvider }] = await Promise.all([
+        import('../adopt/adopt.ts'),
+        import('../dialog.ts'),
+        import('../swarm/open-cluster.ts'),
+      ]);
+      const paths = pathsOf(flags, context);
       const { name, show = false, stacks = false, yesIKnow: confirmation } = flags;
       const ssh = sshSettingsOf(flags, context.cwd);
-      return adopt(
-        { destination, ssh, name, isDryRun: show, includeStacks: stacks, confirmation },
-        pathsOf(flags, context),
-        context,
-      );
+      return adopt({ destination, ssh, name, isDryRun: show, includeStacks: stacks, confirmation }, paths, {
+        ...dialogOf(paths, context),
+        openProvider: async (cluster) => (await openProvider(cluster, paths, context)).provider,
+      });
     }),
   );
 };

@@ -3,11 +3,11 @@ import { SKEP } from '../../model/commands.ts';
 import type { MachineId } from '../../model/ids.ts';
 import { describeProblem } from '../../model/problem.ts';
 import { isSimulated } from '../../model/provider-traits.ts';
+import type { ClusterSession } from '../../operations/cluster-session.ts';
 import { printable } from '../../report/printable.ts';
 import { readStatus } from '../../report/status-files.ts';
 import { type AddCommand, print } from '../command.ts';
 import { type PathFlags, pathsOf, withPaths } from '../files/paths.ts';
-import type { ClusterSession } from '../intents/with-cluster.ts';
 
 export const addCrash: AddCommand = ({ program, context, action }) => {
   const command = program

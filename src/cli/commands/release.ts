@@ -1,4 +1,6 @@
+import type { Paths } from '../../model/paths.ts';
 import type { AddCommand } from '../command.ts';
+import type { CliContext } from '../context.ts';
 import { type PathFlags, pathsOf, withPaths } from '../files/paths.ts';
 
 interface Flags extends PathFlags {
@@ -16,8 +18,34 @@ export const addRelease: AddCommand = ({ program, context, action }) => {
     .option('--yes-i-know <name>', 'skip the prompt by repeating the cluster name');
   withPaths(command, 'specs', 'status', 'state').action(
     action(async (name: string, flags: Flags) => {
-      const { release } = await import('../adopt/release.ts');
       return release(name, flags.yesIKnow, pathsOf(flags, context), context);
     }),
   );
 };
+
+/** Where skep runs on the managers, uninstalling it becomes the first of the steps. */
+async function release(
+  name: string,
+  confirmation: string | undefined,
+  paths: Paths,
+  context: CliContext,
+): Promise<number> {
+  const [{ releaseSwarm }, { dialogOf }, { readSpecDirectory, specsNamed }, { runsOnManagers }] = await Promise.all([
+    import('../adopt/release.ts'),
+    import('../dialog.ts'),
+    import('../../spec-files/spec-files.ts'),
+    import('../../model/installed/layout.ts'),
+  ]);
+  const dialog = dialogOf(paths, context);
+  const [located] = specsNamed(await readSpecDirectory(paths.specs), name);
+  if (!located?.document.spec || !runsOnManagers(located.document.spec))
+    return releaseSwarm(name, confirmation, null, paths, dialog);
+  const [{ withServers }, { planUninstall }] = await Promise.all([
+    import('../install/open-servers.ts'),
+    import('../install/uninstall.ts'),
+  ]);
+  return withServers(name, paths, context, async (opened) => {
+    const uninstallation = await planUninstall(opened, { skipUnreachable: false }, paths, context);
+    return releaseSwarm(name, confirmation, uninstallation, paths, dialog);
+  });
+}

@@ -2,6 +2,7 @@ import { type Command, Option } from 'commander';
 import { EXIT } from '../../base/exit.ts';
 import { SKEP } from '../../model/commands.ts';
 import type { Paths } from '../../model/paths.ts';
+import type { IntentRequest } from '../../operations/dialog.ts';
 import { readStatus } from '../../report/status-files.ts';
 import { dayAndTime } from '../../report/time.ts';
 import { readSpecDirectory, specsNamed } from '../../spec-files/spec-files.ts';
@@ -9,7 +10,6 @@ import { type AddCommand, print, printStderr } from '../command.ts';
 import type { CliContext } from '../context.ts';
 import { type PathFlags, pathsOf, withPaths } from '../files/paths.ts';
 import { parsePositiveDuration } from '../flags.ts';
-import type { IntentRequest } from '../intents/submit-intent.ts';
 
 interface Flags extends PathFlags {
   readonly reason?: string;

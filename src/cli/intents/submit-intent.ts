@@ -4,6 +4,7 @@ import { SKEP } from '../../model/commands.ts';
 import type { ClusterName } from '../../model/ids.ts';
 import type { Paths } from '../../model/paths.ts';
 import type { Intent } from '../../model/record.ts';
+import type { IntentRequest } from '../../operations/dialog.ts';
 import { isAlive, readController, readStatus } from '../../report/status-files.ts';
 import { readSpecDirectory, specsNamed } from '../../spec-files/spec-files.ts';
 import { printStderr } from '../command.ts';
@@ -12,9 +13,6 @@ import { operatorOf } from '../operator.ts';
 import { warnIfNoController } from '../wait/wait-for.ts';
 import { assertInboxExists } from './expect-inbox.ts';
 import { withInbox } from './with-inbox.ts';
-
-/** `specHash`: see `currentSpecHash`. */
-export type IntentRequest = Omit<Intent, 'id' | 'by' | 'at'>;
 
 /** Queues an intent in the controller's inbox and returns its ID. Warns if no controller is running. */
 export async function submitIntent(

@@ -5,25 +5,12 @@ import type { ClusterName } from '../../model/ids.ts';
 import type { ClusterView, Observed } from '../../model/observed.ts';
 import type { Paths } from '../../model/paths.ts';
 import { describeProblem } from '../../model/problem.ts';
-import type { StatusFile } from '../../model/status/status.ts';
 import { phaseLabelOf } from '../../model/status/summary.ts';
+import type { ClusterSession } from '../../operations/cluster-session.ts';
 import { observeForCommand } from '../../operations/preview/observe-cluster.ts';
-import type { Provider } from '../../providers/provider.ts';
-import type { ClusterRef } from '../../providers/refs.ts';
 import { startControllerAdvice } from '../../report/start-controller.ts';
 import { isAlive, readController, readStatus } from '../../report/status-files.ts';
 import type { CliContext } from '../context.ts';
-
-/** An existing cluster, opened for a command such as a backup or a recovery. */
-export interface ClusterSession {
-  readonly name: ClusterName;
-  readonly paths: Paths;
-  readonly status: StatusFile;
-  readonly provider: Provider;
-  readonly ref: ClusterRef;
-  readonly view: ClusterView;
-  observe(): Promise<ClusterView>;
-}
 
 /**
  * Opens the provider named in the cluster's status, and closes it after `use`. Throws if no controller is running,

@@ -1,8 +1,7 @@
 import { CliError } from '../../base/exit.ts';
 import type { DoubtfulLoss } from '../../controller/plan/recovery/other-managers.ts';
+import type { DialogDeps } from '../../operations/dialog.ts';
 import { printable } from '../../report/printable.ts';
-import { printStderr } from '../command.ts';
-import type { CliContext } from '../context.ts';
 
 /**
  * Asks for extra confirmation of each server that is declared lost although its address responds. The server may have
@@ -12,10 +11,10 @@ import type { CliContext } from '../context.ts';
 export async function confirmLost(
   doubtfulLosses: readonly DoubtfulLoss[],
   confirmation: string | undefined,
-  context: CliContext,
+  context: DialogDeps,
 ): Promise<void> {
   for (const { machine, reason } of doubtfulLosses) {
-    printStderr(context, printable(`${reason}. A server is therefore still running at that address.`));
+    context.printStderr(printable(`${reason}. A server is therefore still running at that address.`));
     if (confirmation !== undefined) continue;
     const answer = await context.ask(
       `Declare ${machine} lost only if it was reinstalled, or if its address now belongs to another server. To confirm, type its name: `,

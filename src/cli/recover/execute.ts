@@ -3,11 +3,9 @@ import { SKEP } from '../../model/commands.ts';
 import type { ClusterView } from '../../model/observed.ts';
 import { describeProblem } from '../../model/problem.ts';
 import type { Recovery } from '../../model/recovery.ts';
+import type { ClusterSession } from '../../operations/cluster-session.ts';
+import type { DialogDeps } from '../../operations/dialog.ts';
 import type { EncryptedBackup } from '../../operations/swarm-backup/encrypted-backup.ts';
-import { printStderr } from '../command.ts';
-import type { CliContext } from '../context.ts';
-import { submitIntent } from '../intents/submit-intent.ts';
-import type { ClusterSession } from '../intents/with-cluster.ts';
 import { followIntent } from './follow.ts';
 import { unlock } from './unlock.ts';
 
@@ -27,14 +25,10 @@ const VERIFY_TIMEOUT_MS = 30_000;
  * Submits the recovery to the controller and waits until the swarm responds or, when starting over, until the record no
  * longer refers to the old swarm.
  */
-export async function recover(session: ClusterSession, recovery: Recovery, context: CliContext): Promise<void> {
+export async function recover(session: ClusterSession, recovery: Recovery, context: DialogDeps): Promise<void> {
   const until = context.clock.now() + CONFIRMATION_TTL_MS;
-  const id = await submitIntent(
-    session.name,
-    { kind: 'recover', reason: null, until, recovery },
-    session.paths,
-    context,
-  );
+  const id = await context.queueIntent(session.name, { kind: 'recover', reason: null, until, recovery });
+  await context.warnIfNoController();
   await followIntent(session, { id, until }, (_, isFinished) => (isFinished ? true : null), context);
   const verifyDeadline = context.clock.now() + VERIFY_TIMEOUT_MS;
   await followIntent(session, { id, until: verifyDeadline }, (view) => isRecovered(recovery, view), context);
@@ -55,12 +49,13 @@ export async function restore(
   session: ClusterSession,
   recovery: Extract<Recovery, { how: 'restore' }>,
   { backup, unlockKey }: { readonly backup: EncryptedBackup; readonly unlockKey: string | null },
-  context: CliContext,
+  context: DialogDeps,
 ): Promise<void> {
   const until = context.clock.now() + CONFIRMATION_TTL_MS;
   const { machine, restored, removes } = recovery;
   const intent = { kind: 'recover', reason: null, until, recovery } as const;
-  const id = await submitIntent(session.name, intent, session.paths, context);
+  const id = await context.queueIntent(session.name, intent);
+  await context.warnIfNoController();
   await followIntent(
     session,
     { id, until },
@@ -72,7 +67,7 @@ export async function restore(
     },
     context,
   );
-  printStderr(context, `${machine}: restoring the backup.`);
+  context.printStderr(`${machine}: restoring the backup.`);
   const { provider, ref } = session;
   const writeResult = await provider.infrastructure.writeSwarmState(ref, machine, backup.state(), context.signal);
   if (!writeResult.ok) throw new CliError(`${machine}: ${describeProblem(writeResult.problem)}`);

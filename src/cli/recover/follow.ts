@@ -1,14 +1,11 @@
 import { CliError } from '../../base/exit.ts';
-import { isIntentPending } from '../../controller/store/inbox.ts';
 import type { ClusterView } from '../../model/observed.ts';
 import { untimedMessageOf } from '../../model/status/summary.ts';
+import type { ClusterSession } from '../../operations/cluster-session.ts';
+import type { DialogDeps } from '../../operations/dialog.ts';
 import { printable } from '../../report/printable.ts';
 import { readStatus } from '../../report/status-files.ts';
 import { timeOfDay } from '../../report/time.ts';
-import { printStderr } from '../command.ts';
-import type { CliContext } from '../context.ts';
-import type { ClusterSession } from '../intents/with-cluster.ts';
-import { withInbox } from '../intents/with-inbox.ts';
 
 const POLL_MS = 500;
 
@@ -27,18 +24,18 @@ export async function followIntent<T>(
   { name, paths, observe }: Pick<ClusterSession, 'name' | 'paths' | 'observe'>,
   { id, until }: FollowedIntent,
   check: (view: ClusterView, isFinished: boolean) => T | null,
-  context: CliContext,
+  context: DialogDeps,
 ): Promise<T> {
   const { clock, signal } = context;
   let lastLine = '';
   for (;;) {
     const file = await readStatus(paths.status, name);
     const line = printable(file ? untimedMessageOf(file.status) : '');
-    if (line !== lastLine) printStderr(context, `${timeOfDay(clock.now())} ${name}  ${line}`);
+    if (line !== lastLine) context.printStderr(`${timeOfDay(clock.now())} ${name}  ${line}`);
     lastLine = line;
     // Read the inbox before the record, so that an intent that moves from one to the other in between does not appear
     // finished.
-    const isInInbox = await withInbox(name, paths, context, (directory, disk) => isIntentPending(directory, id, disk));
+    const isInInbox = await context.isIntentQueued(name, id);
     const view = await observe();
     const result = check(view, !isInInbox && view.record.intents.every((intent) => intent.id !== id));
     if (result !== null) return result;

@@ -3,8 +3,8 @@ import type { Readable } from 'node:stream';
 import { badInput, CliError } from '../../base/exit.ts';
 import type { MachineId } from '../../model/ids.ts';
 import { describeProblem } from '../../model/problem.ts';
-import type { CliContext } from '../context.ts';
-import type { ClusterSession } from '../intents/with-cluster.ts';
+import type { ClusterSession } from '../../operations/cluster-session.ts';
+import type { DialogDeps } from '../../operations/dialog.ts';
 
 /** As `docker swarm unlock-key` prints it. */
 const UNLOCK_KEY = /SWMKEY-1-[\w+/]+/;
@@ -26,7 +26,7 @@ export async function unlock(
   { provider, ref }: ClusterSession,
   machine: MachineId,
   unlockKey: string,
-  { signal }: CliContext,
+  { signal }: DialogDeps,
 ): Promise<{ readonly wasLocked?: true }> {
   const unlocked = await provider.infrastructure.unlockManager(ref, machine, unlockKey, signal);
   if (!unlocked.ok) throw new CliError(`${machine}: ${describeProblem(unlocked.problem)}`);

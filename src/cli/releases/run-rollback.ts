@@ -7,6 +7,7 @@ import { unpassedCheckOf } from '../../model/sites/http-check.ts';
 import { rollbackRequestOf } from '../../model/stack.ts';
 import { acceptsScopedRequests, describeOlderController } from '../../model/status/scoped-requests.ts';
 import type { ClusterStatus, StatusFile } from '../../model/status/status.ts';
+import type { IntentRequest } from '../../operations/dialog.ts';
 import { printable } from '../../report/printable.ts';
 import { describeLastHealthy, describeTarget, revertAdvice, type StackStatus } from '../../report/releases.ts';
 import { describeJobsSince, describeRisks, describeStep } from '../../report/rollback-preview.ts';
@@ -14,7 +15,7 @@ import { timeOfDay } from '../../report/time.ts';
 import { commitsToRevert } from '../../spec-files/stack-commits.ts';
 import { print, printStderr } from '../command.ts';
 import type { CliContext } from '../context.ts';
-import { type IntentRequest, submitIntent } from '../intents/submit-intent.ts';
+import { submitIntent } from '../intents/submit-intent.ts';
 import { expectStatus } from '../swarm/open-cluster.ts';
 import { assertNotRefused, chooseServices, chooseStack, chooseTarget } from './choose-rollback.ts';
 

@@ -22,3 +22,7 @@ export function fingerprint(key: string): string {
 }
 
 const withoutComment = (key: string): string => key.split(' ').slice(0, 2).join(' ');
+
+/** Tells the operator how to verify a host key on the server. */
+export const VERIFY_HOST_KEY_HINT =
+  'To compare, run on the server itself: ssh-keygen -lf /etc/ssh/ssh_host_ed25519_key.pub';

@@ -1,6 +1,7 @@
 import { rm } from 'node:fs/promises';
 import { join } from 'node:path';
 import { expect, it } from 'vitest';
+import { dialogOf } from '../../../src/cli/dialog.ts';
 import { followIntent } from '../../../src/cli/recover/follow.ts';
 import { enqueueIntent } from '../../../src/controller/store/inbox.ts';
 import type { ClusterName } from '../../../src/model/ids.ts';
@@ -39,7 +40,7 @@ it('an intent that moves from the inbox to the record during a poll is not treat
       over.push(isOver);
       return isOver ? 'over' : null;
     },
-    harness.context,
+    dialogOf(opened.paths, harness.context),
   );
   await harness.clock.step(2_000);
   expect(await following).toBe('over');

@@ -1,4 +1,5 @@
 import { describe, expect, it } from 'vitest';
+import { dialogOf } from '../../../src/cli/dialog.ts';
 import { confirmLost } from '../../../src/cli/recover/confirm-lost.ts';
 import { adoptedRecord } from '../../../src/controller/plan/lifecycle/adoption.ts';
 import { proposeNewSwarm, proposeSurvivor } from '../../../src/controller/plan/recovery/propose.ts';
@@ -171,7 +172,10 @@ describe('an unreachable server that may not be lost', () => {
 
   it('is confirmed by typing its name rather than yes, or in advance by a script', async () => {
     const doubts = [{ machine: 'm3' as MachineId, reason: 'skep cannot log in to m3 (Permission denied)' }];
-    const answering = async (answer: string | null) => createCliHarness({ ask: async () => answer });
+    const answering = async (answer: string | null) => {
+      const { context, dir, stderr } = await createCliHarness({ ask: async () => answer });
+      return { context: dialogOf({ specs: dir, status: dir, state: dir }, context), stderr };
+    };
     for (const no of ['yes', '', null]) {
       const { context } = await answering(no);
       await expect(confirmLost(doubts, undefined, context)).rejects.toThrow('You did not type m3');
