@@ -48,7 +48,7 @@ module.exports = {
     never(
       'delivery-is-shared',
       '^src/spec-files/delivery',
-      '^src/(install/managers|providers/[^/]+/|controller/installed|web)',
+      '^src/(install/managers|providers/[^/]+/|install/copy|web)',
       'the managers, the AWS controller and a separate server all use it',
     ),
     never(
@@ -59,9 +59,15 @@ module.exports = {
     ),
     never(
       'controller-reads-a-directory',
-      '^src/(controller|operations/adopt/stacks|providers|simulation)',
+      '^src/(controller|operations/(adopt/stacks|recover)|providers|simulation)',
       '^src/(spec-files/delivery|install)',
       'it does not know how its files arrive',
+    ),
+    never(
+      'copy-wraps-the-controller',
+      '^src/install/copy',
+      '^src/(?!base|model|controller|install/copy|providers/installed[.])',
+      'a copy decides when the controller runs, and knows nothing of the installer',
     ),
     never(
       'daemon-is-no-command',
@@ -115,13 +121,13 @@ module.exports = {
     ),
     never(
       'ports-only',
-      '^src/(controller|operations/adopt)',
+      '^src/(controller|operations/(adopt|recover))',
       '^src/providers/[^/]+/',
       'the controller imports provider interfaces only',
     ),
     never(
       'interfaces-only',
-      '^src/(cli|web)',
+      '^src/(cli|web|operations/(adopt|recover))',
       '^src/(providers/[^/]+/|simulation)',
       'commands and the web page never see an implementation',
     ),

@@ -6,6 +6,7 @@ import type { MachineId } from '../../model/ids.ts';
 import { isoTime } from '../../model/iso-time.ts';
 import { describeProblem } from '../../model/problem.ts';
 import type { ClusterSession } from '../../operations/cluster-session.ts';
+import { followIntent } from '../../operations/recover/follow.ts';
 import type { ChosenManager } from '../../operations/swarm-backup/choose-manager.ts';
 import { openEncryptedBackup, writeEncryptedBackup } from '../../operations/swarm-backup/encrypted-backup.ts';
 import { validateSwarmArchive } from '../../operations/swarm-backup/swarm-archive.ts';
@@ -13,7 +14,6 @@ import { printStderr } from '../command.ts';
 import type { CliContext } from '../context.ts';
 import { dialogOf } from '../dialog.ts';
 import { submitIntent } from '../intents/submit-intent.ts';
-import { followIntent } from '../recover/follow.ts';
 
 /** After this time the controller restarts the engine, even if this command was killed. A backup takes seconds. */
 const MAX_ENGINE_DOWNTIME_MS = 10 * 60_000;

@@ -35,7 +35,7 @@ export const addAdopt: AddCommand = ({ program, context, action }) => {
   withPaths(command, 'specs', 'status', 'state').action(
     action(async (destination: string, flags: Flags) => {
       const [{ adopt }, { dialogOf }, { openProvider }] = await Promise.all([
-        import('../adopt/adopt.ts'),
+        import('../../operations/adopt/adopt.ts'),
         import('../dialog.ts'),
         import('../swarm/open-cluster.ts'),
       ]);

@@ -1,8 +1,8 @@
 import { badInput, EXIT } from '../../base/exit.ts';
 import { SKEP } from '../../model/commands.ts';
+import type { RecoverOptions } from '../../operations/recover/recover.ts';
 import { type AddCommand, print } from '../command.ts';
 import { type PathFlags, pathsOf, withPaths } from '../files/paths.ts';
-import type { RecoverOptions } from '../recover/recover.ts';
 
 type Flags = PathFlags & RecoverOptions;
 
@@ -35,7 +35,7 @@ export const addRecover: AddCommand = ({ program, context, action }) => {
       const [{ withCluster }, { dialogOf }, { runRecovery }] = await Promise.all([
         import('../intents/with-cluster.ts'),
         import('../dialog.ts'),
-        import('../recover/recover.ts'),
+        import('../../operations/recover/recover.ts'),
       ]);
       return withCluster(name, pathsOf(flags, context), context, async (session) => {
         await runRecovery(session, flags, dialogOf(session.paths, context));

@@ -31,7 +31,7 @@ async function release(
   context: CliContext,
 ): Promise<number> {
   const [{ releaseSwarm }, { dialogOf }, { readSpecDirectory, specsNamed }, { runsOnManagers }] = await Promise.all([
-    import('../adopt/release.ts'),
+    import('../../operations/adopt/unmanage.ts'),
     import('../dialog.ts'),
     import('../../spec-files/spec-files.ts'),
     import('../../model/installed/layout.ts'),

@@ -16,7 +16,7 @@ export const addTrust: AddCommand = ({ program, context, action }) => {
     .option('--yes-i-know <name>', 'skip the prompt by repeating the cluster name');
   withPaths(command, 'specs', 'status', 'state').action(
     action(async (name: string, servers: readonly string[], flags: Flags) => {
-      const { trust } = await import('../adopt/trust.ts');
+      const { trust } = await import('../edit/trust.ts');
       return trust(name, servers, flags.yesIKnow, pathsOf(flags, context), context);
     }),
   );

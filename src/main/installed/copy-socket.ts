@@ -5,7 +5,7 @@ import process from 'node:process';
 import { serveJsonLines } from '../../base/json-lines.ts';
 import { shellQuote } from '../../base/shell-quote.ts';
 import { writeAtomic } from '../../base/write-atomic.ts';
-import type { InstalledCopy } from '../../controller/installed/copy.ts';
+import type { InstalledCopy } from '../../install/copy/copy.ts';
 import type { InstalledLayout } from '../../model/installed/layout.ts';
 import { copyRequestSchema, MAX_MESSAGE_BYTES } from '../../model/installed/protocol.ts';
 

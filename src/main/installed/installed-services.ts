@@ -1,4 +1,4 @@
-import type { InstalledCopy } from '../../controller/installed/copy.ts';
+import type { InstalledCopy } from '../../install/copy/copy.ts';
 import type { ProviderKind } from '../../model/ids.ts';
 import type { Provider } from '../../providers/provider.ts';
 import type { Services } from '../../providers/services.ts';

@@ -1,7 +1,7 @@
 import type { Readable } from 'node:stream';
 import type { Clock } from '../../base/clock.ts';
 import type { EventSink } from '../../base/events.ts';
-import type { Peer } from '../../controller/installed/peer-watch.ts';
+import type { Peer } from '../../install/copy/peer-watch.ts';
 import type { FileSet } from '../../model/installed/file-set.ts';
 import type { ClusterRecord } from '../../model/record.ts';
 import type { Provider } from '../../providers/provider.ts';

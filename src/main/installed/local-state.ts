@@ -4,8 +4,8 @@ import { dirname } from 'node:path';
 import Database from 'better-sqlite3';
 import { CliError } from '../../base/exit.ts';
 import { writeAtomic } from '../../base/write-atomic.ts';
-import type { DurableFlag } from '../../controller/installed/swarm-lease.ts';
 import { syncDirectory } from '../../controller/store/file-sets.ts';
+import type { DurableFlag } from '../../install/copy/swarm-lease.ts';
 import type { InstalledLayout } from '../../model/installed/layout.ts';
 
 /** Ensures that one copy runs per manager. The kernel releases the lock when the process dies. Returns `unlock`. */

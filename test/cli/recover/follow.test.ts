@@ -2,11 +2,11 @@ import { rm } from 'node:fs/promises';
 import { join } from 'node:path';
 import { expect, it } from 'vitest';
 import { dialogOf } from '../../../src/cli/dialog.ts';
-import { followIntent } from '../../../src/cli/recover/follow.ts';
 import { enqueueIntent } from '../../../src/controller/store/inbox.ts';
 import type { ClusterName } from '../../../src/model/ids.ts';
 import type { ClusterView } from '../../../src/model/observed.ts';
 import type { Intent } from '../../../src/model/record.ts';
+import { followIntent } from '../../../src/operations/recover/follow.ts';
 import { anInfrastructure, aRecord } from '../../support/planner/builders.ts';
 import { createCliHarness } from '../support/cli-context.ts';
 

@@ -1,6 +1,5 @@
 import { describe, expect, it } from 'vitest';
 import { dialogOf } from '../../../src/cli/dialog.ts';
-import { confirmLost } from '../../../src/cli/recover/confirm-lost.ts';
 import { adoptedRecord } from '../../../src/controller/plan/lifecycle/adoption.ts';
 import { proposeNewSwarm, proposeSurvivor } from '../../../src/controller/plan/recovery/propose.ts';
 import { ON_SERVER } from '../../../src/model/commands.ts';
@@ -9,6 +8,7 @@ import type { UnreachableCause } from '../../../src/model/hosts/unreachable-caus
 import type { MachineId } from '../../../src/model/ids.ts';
 import type { InfrastructureView } from '../../../src/model/observed.ts';
 import type { SwarmView } from '../../../src/model/swarm/swarm-view.ts';
+import { confirmLost } from '../../../src/operations/recover/confirm-lost.ts';
 import { aHostsSpec, hostsSeen } from '../../support/hosts/hosts-world.ts';
 import { SOURCE, START } from '../../support/planner/builders.ts';
 import { silent } from '../../support/planner/guard-rows.ts';

@@ -1,7 +1,7 @@
 import type { EventSink } from '../../../../src/base/events.ts';
 import { seededRandom } from '../../../../src/base/random.ts';
 import { createVirtualClock } from '../../../../src/base/virtual-clock.ts';
-import { SWARM_LEASE_TIMES } from '../../../../src/controller/installed/times.ts';
+import { SWARM_LEASE_TIMES } from '../../../../src/install/copy/times.ts';
 import type { PublishResult } from '../../../../src/model/installed/file-set.ts';
 import type { SubmitResult } from '../../../../src/model/installed/protocol.ts';
 import type { Intent } from '../../../../src/model/record.ts';

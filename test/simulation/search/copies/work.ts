@@ -1,12 +1,12 @@
 import type { Clock } from '../../../../src/base/clock.ts';
 import { fail, ok } from '../../../../src/base/result.ts';
-import type { ControllerRun } from '../../../../src/controller/installed/copy-options.ts';
-import { createKeyFence } from '../../../../src/controller/installed/key-fence.ts';
 import { sleepUnlessAborted } from '../../../../src/controller/loop/lease-times.ts';
 import { persistIntents } from '../../../../src/controller/persist-intents.ts';
 import { stamp } from '../../../../src/controller/plan/record.ts';
 import type { Reconciliation } from '../../../../src/controller/reconcile-context.ts';
 import type { FileSetStore } from '../../../../src/controller/store/file-sets.ts';
+import type { ControllerRun } from '../../../../src/install/copy/copy-options.ts';
+import { createKeyFence } from '../../../../src/install/copy/key-fence.ts';
 import type { SwarmId } from '../../../../src/model/ids.ts';
 import { type ClusterRecord, compareRecordVersions } from '../../../../src/model/record.ts';
 import type { Provider } from '../../../../src/providers/provider.ts';

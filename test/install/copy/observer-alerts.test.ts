@@ -7,10 +7,10 @@ import { join } from 'node:path';
 import { describe, expect, it, onTestFinished } from 'vitest';
 import { seededRandom } from '../../../src/base/random.ts';
 import { createVirtualClock } from '../../../src/base/virtual-clock.ts';
-import { openObserverAlerts } from '../../../src/controller/installed/observer-alerts.ts';
 import { createHistory } from '../../../src/controller/store/history.ts';
 import { createStateReplica } from '../../../src/controller/store/state-replica.ts';
 import { createStatusFiles } from '../../../src/controller/store/status-files.ts';
+import { openObserverAlerts } from '../../../src/install/copy/observer-alerts.ts';
 import { notify } from '../../../src/notify/notify.ts';
 
 const MINUTE = 60_000;

@@ -6,7 +6,7 @@ import { Duplex } from 'node:stream';
 import { describe, expect, it, onTestFinished } from 'vitest';
 import { createJsonLinesClient } from '../../../src/base/json-lines.ts';
 import { callLocalCopy } from '../../../src/cli/intents/local-copy.ts';
-import type { InstalledCopy } from '../../../src/controller/installed/copy.ts';
+import type { InstalledCopy } from '../../../src/install/copy/copy.ts';
 import { serveCopy } from '../../../src/main/installed/copy-socket.ts';
 import { lockInstallation } from '../../../src/main/installed/local-state.ts';
 import { installedLayout } from '../../../src/model/installed/layout.ts';

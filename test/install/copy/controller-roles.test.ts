@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
-import { controllerRoles } from '../../../src/controller/installed/controller-roles.ts';
-import type { ControllerRun } from '../../../src/controller/installed/copy-options.ts';
-import type { Peer } from '../../../src/controller/installed/peer-watch.ts';
+import { controllerRoles } from '../../../src/install/copy/controller-roles.ts';
+import type { ControllerRun } from '../../../src/install/copy/copy-options.ts';
+import type { Peer } from '../../../src/install/copy/peer-watch.ts';
 import type { CopyReport } from '../../../src/model/installed/copy-report.ts';
 import { drawTree } from '../../../src/report/branch.ts';
 import { clusterBranch } from '../../../src/report/cluster-branch.ts';

@@ -1,4 +1,4 @@
-import type { LeaseTimes } from '../loop/lease-times.ts';
+import type { LeaseTimes } from '../../controller/loop/lease-times.ts';
 
 /**
  * A leader survives a raft election, which takes 10 to 20 s. A standby sees the last renewal at most 1.2 s late, so it

@@ -1,7 +1,7 @@
 import type { Clock } from '../../base/clock.ts';
+import { sleepUnlessAborted } from '../../controller/loop/lease-times.ts';
+import type { Inbox, PendingIntent } from '../../controller/store/inbox.ts';
 import type { SubmitResult } from '../../model/installed/protocol.ts';
-import { sleepUnlessAborted } from '../loop/lease-times.ts';
-import type { Inbox, PendingIntent } from '../store/inbox.ts';
 
 /** The leader accepts a request at the start of its next reconciliation, and the current one may take this long. */
 export const ACCEPT_TIMEOUT_MS = 60_000;

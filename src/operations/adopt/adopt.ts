@@ -13,8 +13,6 @@ import type { Paths } from '../../model/paths.ts';
 import { usesExistingMachines } from '../../model/provider-traits.ts';
 import type { ClusterRecord } from '../../model/record.ts';
 import { describeStep } from '../../model/step.ts';
-import { type AdoptedSwarm, changeLabels, observeOrThrow, valueOrThrow } from '../../operations/adopt/swarm-labels.ts';
-import type { DialogDeps } from '../../operations/dialog.ts';
 import type { Provider } from '../../providers/provider.ts';
 import { printable } from '../../report/printable.ts';
 import { isBookkeepingStep } from '../../report/shown-forecast.ts';
@@ -24,7 +22,9 @@ import { adoptionBlockersOf, describeSwarm } from '../../spec-files/describe-swa
 import { writeStacks } from '../../spec-files/place-stacks.ts';
 import { checkSpec, saveSpec } from '../../spec-files/save-spec.ts';
 import { describeSpecLocation, readSpecDirectory, specsNamed } from '../../spec-files/spec-files.ts';
+import type { DialogDeps } from '../dialog.ts';
 import { adoptStacksOfManagedCluster } from './adopt-managed.ts';
+import { type AdoptedSwarm, changeLabels, observeOrThrow, valueOrThrow } from './swarm-labels.ts';
 import {
   confirmTakeovers,
   printNextSteps,

@@ -6,11 +6,11 @@ import { expand } from '../../model/desired.ts';
 import type { ClusterName } from '../../model/ids.ts';
 import { isSwarmLeasePlace } from '../../model/installed/layout.ts';
 import type { Paths } from '../../model/paths.ts';
-import { changeRecord } from '../../operations/adopt/change-record.ts';
-import { changeLabels, observeOrThrow, valueOrThrow } from '../../operations/adopt/swarm-labels.ts';
-import type { DialogDeps } from '../../operations/dialog.ts';
 import { readStatus } from '../../report/status-files.ts';
 import { readSpecDirectory, specsNamed } from '../../spec-files/spec-files.ts';
+import type { DialogDeps } from '../dialog.ts';
+import { changeRecord } from './change-record.ts';
+import { changeLabels, observeOrThrow, valueOrThrow } from './swarm-labels.ts';
 
 /** The removal of skep from the managers, which precedes the release. */
 interface Uninstallation {

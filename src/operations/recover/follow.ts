@@ -1,11 +1,11 @@
 import { CliError } from '../../base/exit.ts';
 import type { ClusterView } from '../../model/observed.ts';
 import { untimedMessageOf } from '../../model/status/summary.ts';
-import type { ClusterSession } from '../../operations/cluster-session.ts';
-import type { DialogDeps } from '../../operations/dialog.ts';
 import { printable } from '../../report/printable.ts';
 import { readStatus } from '../../report/status-files.ts';
 import { timeOfDay } from '../../report/time.ts';
+import type { ClusterSession } from '../cluster-session.ts';
+import type { DialogDeps } from '../dialog.ts';
 
 const POLL_MS = 500;
 

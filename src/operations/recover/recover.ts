@@ -10,11 +10,11 @@ import {
 } from '../../controller/plan/recovery/propose.ts';
 import { SKEP } from '../../model/commands.ts';
 import { isSimulated } from '../../model/provider-traits.ts';
-import type { ClusterSession } from '../../operations/cluster-session.ts';
-import type { DialogDeps } from '../../operations/dialog.ts';
-import { assertCanStop } from '../../operations/swarm-backup/choose-manager.ts';
-import { readKey } from '../../operations/swarm-backup/key.ts';
-import { openBackup } from '../../operations/swarm-backup/open-backup.ts';
+import type { ClusterSession } from '../cluster-session.ts';
+import type { DialogDeps } from '../dialog.ts';
+import { assertCanStop } from '../swarm-backup/choose-manager.ts';
+import { readKey } from '../swarm-backup/key.ts';
+import { openBackup } from '../swarm-backup/open-backup.ts';
 import { confirmLost } from './confirm-lost.ts';
 import { recover, restore } from './execute.ts';
 import { isLocked, readUnlockKey, unlock } from './unlock.ts';

@@ -1,10 +1,10 @@
+import type { Source } from '../../controller/loop/source.ts';
+import type { Planner } from '../../controller/reconcile.ts';
 import type { Declared } from '../../model/declared.ts';
 import { expand } from '../../model/desired.ts';
 import type { ClusterName } from '../../model/ids.ts';
 import { usesExistingMachines } from '../../model/provider-traits.ts';
 import type { ClusterRecord } from '../../model/record.ts';
-import type { Source } from '../loop/source.ts';
-import type { Planner } from '../reconcile.ts';
 import type { ControllerRun } from './copy-options.ts';
 
 /** How an installed copy restricts the controller. */

@@ -1,6 +1,7 @@
 import type { Clock } from '../../base/clock.ts';
 import { describeError, type EventSink } from '../../base/events.ts';
 import { withTimeout } from '../../base/limit.ts';
+import type { FileSetStore } from '../../controller/store/file-sets.ts';
 import {
   type FileSet,
   type FileSetHead,
@@ -13,7 +14,6 @@ import {
   type PublishResult,
 } from '../../model/installed/file-set.ts';
 import type { SharedState } from '../../model/installed/shared-state.ts';
-import type { FileSetStore } from '../store/file-sets.ts';
 import type { PeerWatch } from './peer-watch.ts';
 import { hasQuorum, type RaftLink } from './raft-link.ts';
 import { ELECTION_WAIT, PEER_TIMEOUT_MS, TRANSFER_TIMEOUT_MS } from './times.ts';

@@ -1,6 +1,6 @@
 import type { Clock } from '../../base/clock.ts';
 import type { EventSink } from '../../base/events.ts';
-import { sleepUnlessAborted } from '../loop/lease-times.ts';
+import { sleepUnlessAborted } from '../../controller/loop/lease-times.ts';
 import { type CopyFacts, exclusionOf, otherLeaderOf } from './eligibility.ts';
 import { hasQuorum } from './raft-link.ts';
 import { LONG_OUTAGE_MS, SWARM_LEASE_TIMES } from './times.ts';

@@ -1,8 +1,8 @@
 import type { Clock } from '../../base/clock.ts';
 import { withTimeout } from '../../base/limit.ts';
+import { isSameLease, type LeaseTimes } from '../../controller/loop/lease-times.ts';
 import type { SharedState } from '../../model/installed/shared-state.ts';
 import type { LocalSwarm, StoredState } from '../../providers/installed.ts';
-import { isSameLease, type LeaseTimes } from '../loop/lease-times.ts';
 import { LONG_OUTAGE_MS, RAFT_READ_TIMEOUT_MS } from './times.ts';
 
 /** What a copy knows from its latest reads of the shared state. All times are monotonic. */

@@ -1,11 +1,11 @@
 import { relative } from 'node:path';
 import { badInput, EXIT } from '../../base/exit.ts';
 import type { Paths } from '../../model/paths.ts';
-import type { DialogDeps } from '../../operations/dialog.ts';
 import type { Provider } from '../../providers/provider.ts';
 import { findClusterSpec } from '../../spec-files/find-spec.ts';
 import { writeStacks } from '../../spec-files/place-stacks.ts';
 import { saveSpec } from '../../spec-files/save-spec.ts';
+import type { DialogDeps } from '../dialog.ts';
 import {
   confirmTakeovers,
   printNextSteps,

@@ -3,9 +3,9 @@ import { SKEP } from '../../model/commands.ts';
 import type { ClusterView } from '../../model/observed.ts';
 import { describeProblem } from '../../model/problem.ts';
 import type { Recovery } from '../../model/recovery.ts';
-import type { ClusterSession } from '../../operations/cluster-session.ts';
-import type { DialogDeps } from '../../operations/dialog.ts';
-import type { EncryptedBackup } from '../../operations/swarm-backup/encrypted-backup.ts';
+import type { ClusterSession } from '../cluster-session.ts';
+import type { DialogDeps } from '../dialog.ts';
+import type { EncryptedBackup } from '../swarm-backup/encrypted-backup.ts';
 import { followIntent } from './follow.ts';
 import { unlock } from './unlock.ts';
 

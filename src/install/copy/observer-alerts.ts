@@ -1,10 +1,10 @@
 import { writeAtomic } from '../../base/write-atomic.ts';
+import { realDisk } from '../../controller/store/disk.ts';
+import type { StateReplica } from '../../controller/store/state-replica.ts';
+import type { StatusStore } from '../../controller/store/status-files.ts';
+import { readJson } from '../../controller/store/status-reader.ts';
 import { isSameJson } from '../../model/same-json.ts';
 import type { ObserverAlert, SentAlertsFile } from '../../model/status/fleet-status.ts';
-import { realDisk } from '../store/disk.ts';
-import type { StateReplica } from '../store/state-replica.ts';
-import type { StatusStore } from '../store/status-files.ts';
-import { readJson } from '../store/status-reader.ts';
 
 /**
  * Hands the alerts that an observer sent over to the leader, which resolves them. The leader's list of sent alerts

@@ -3,8 +3,8 @@ import type { Readable } from 'node:stream';
 import { badInput, CliError } from '../../base/exit.ts';
 import type { MachineId } from '../../model/ids.ts';
 import { describeProblem } from '../../model/problem.ts';
-import type { ClusterSession } from '../../operations/cluster-session.ts';
-import type { DialogDeps } from '../../operations/dialog.ts';
+import type { ClusterSession } from '../cluster-session.ts';
+import type { DialogDeps } from '../dialog.ts';
 
 /** As `docker swarm unlock-key` prints it. */
 const UNLOCK_KEY = /SWMKEY-1-[\w+/]+/;

@@ -1,11 +1,11 @@
 import { describe, expect, it } from 'vitest';
 import { ok } from '../../../src/base/result.ts';
-import type { ControllerRun } from '../../../src/controller/installed/copy-options.ts';
-import { createRevocationCheck } from '../../../src/controller/installed/key-fence.ts';
-import { declaredFor, limitedPlanner, ownClusterOnly } from '../../../src/controller/installed/mode-limits.ts';
 import type { Source } from '../../../src/controller/loop/source.ts';
 import { assignedToManagers, otherWriter } from '../../../src/controller/plan/lifecycle/other-writer.ts';
 import { planCluster } from '../../../src/controller/plan/plan-cluster.ts';
+import type { ControllerRun } from '../../../src/install/copy/copy-options.ts';
+import { createRevocationCheck } from '../../../src/install/copy/key-fence.ts';
+import { declaredFor, limitedPlanner, ownClusterOnly } from '../../../src/install/copy/mode-limits.ts';
 import type { Declared } from '../../../src/model/declared.ts';
 import { createWriterChoice, VERSION_PROBATION_MS } from '../../../src/model/installed/writer-version.ts';
 import type { Plan } from '../../../src/model/plan.ts';

@@ -1,15 +1,15 @@
 import type { Clock } from '../../base/clock.ts';
 import type { EventSink } from '../../base/events.ts';
 import type { Random } from '../../base/random.ts';
+import type { Leadership } from '../../controller/loop/lease.ts';
+import type { FileSetStore } from '../../controller/store/file-sets.ts';
+import type { Inbox } from '../../controller/store/inbox.ts';
+import type { StateReplica } from '../../controller/store/state-replica.ts';
 import type { ClusterName } from '../../model/ids.ts';
 import type { CopyReport } from '../../model/installed/copy-report.ts';
 import type { PublishRequest, PublishResult } from '../../model/installed/file-set.ts';
 import type { ClusterRecord } from '../../model/record.ts';
 import type { LocalSwarm, OtherManagers } from '../../providers/installed.ts';
-import type { Leadership } from '../loop/lease.ts';
-import type { FileSetStore } from '../store/file-sets.ts';
-import type { Inbox } from '../store/inbox.ts';
-import type { StateReplica } from '../store/state-replica.ts';
 import type { Peer } from './peer-watch.ts';
 import type { DurableFlag } from './swarm-lease.ts';
 

@@ -1,7 +1,7 @@
 import { CliError } from '../../base/exit.ts';
 import type { DoubtfulLoss } from '../../controller/plan/recovery/other-managers.ts';
-import type { DialogDeps } from '../../operations/dialog.ts';
 import { printable } from '../../report/printable.ts';
+import type { DialogDeps } from '../dialog.ts';
 
 /**
  * Asks for extra confirmation of each server that is declared lost although its address responds. The server may have

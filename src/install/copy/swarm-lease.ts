@@ -1,8 +1,8 @@
+import { isSameLease } from '../../controller/loop/lease-times.ts';
 import type { FileSetHead } from '../../model/installed/file-set.ts';
 import { NO_HOLDER, type SharedState } from '../../model/installed/shared-state.ts';
 import type { Lease, LeaseStore } from '../../model/lease.ts';
 import { type LocalSwarm, NotAManagerError, type StoredState } from '../../providers/installed.ts';
-import { isSameLease } from '../loop/lease-times.ts';
 import type { RaftLink } from './raft-link.ts';
 
 /** A flag on this manager's disk. `set` returns once the value is durable. */

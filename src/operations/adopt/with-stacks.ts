@@ -2,14 +2,14 @@ import { runProgram } from '../../base/run-program.ts';
 import type { ClusterSpec } from '../../model/cluster-spec/schema.ts';
 import { SKEP } from '../../model/commands.ts';
 import type { ClusterName } from '../../model/ids.ts';
-import { findStacks } from '../../operations/adopt/stacks/find-stacks.ts';
-import { fetchLiveSwarm } from '../../operations/adopt/stacks/live-swarm.ts';
-import type { DialogDeps } from '../../operations/dialog.ts';
 import type { Provider } from '../../providers/provider.ts';
 import { printable } from '../../report/printable.ts';
 import { nameList } from '../../report/words.ts';
 import { appendTo } from '../../spec-files/change-spec.ts';
 import { declarationOf, describeFiles, type PlacedStack, placeStack } from '../../spec-files/place-stacks.ts';
+import type { DialogDeps } from '../dialog.ts';
+import { findStacks } from './stacks/find-stacks.ts';
+import { fetchLiveSwarm } from './stacks/live-swarm.ts';
 
 /** A cluster spec and its source file. */
 interface AdoptedSpec {

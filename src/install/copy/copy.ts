@@ -1,12 +1,12 @@
 import { runTaskGroup } from '../../base/concurrency.ts';
 import { describeError, type EventSink } from '../../base/events.ts';
+import { runLeader } from '../../controller/loop/lease.ts';
+import { sleepUnlessAborted } from '../../controller/loop/lease-times.ts';
 import { SKEP } from '../../model/commands.ts';
 import type { CopyReport } from '../../model/installed/copy-report.ts';
 import { fileSetId, isIntact } from '../../model/installed/file-set.ts';
 import type { CopyRequest, CopyResponses, ReplicationBatch } from '../../model/installed/protocol.ts';
 import type { ClusterRecord } from '../../model/record.ts';
-import { runLeader } from '../loop/lease.ts';
-import { sleepUnlessAborted } from '../loop/lease-times.ts';
 import { createAppointment } from './appointment.ts';
 import type { CopyOptions } from './copy-options.ts';
 import { type CopyFacts, exclusionOf, obstacleTo, otherLeaderOf } from './eligibility.ts';

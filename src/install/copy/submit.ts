@@ -1,10 +1,10 @@
 import type { Clock } from '../../base/clock.ts';
 import { describeError } from '../../base/events.ts';
 import { withTimeout } from '../../base/limit.ts';
+import { sleepUnlessAborted } from '../../controller/loop/lease-times.ts';
 import type { ClusterName } from '../../model/ids.ts';
 import type { CopyRequest, SubmitResult } from '../../model/installed/protocol.ts';
 import type { Intent } from '../../model/record.ts';
-import { sleepUnlessAborted } from '../loop/lease-times.ts';
 import type { Appointment } from './appointment.ts';
 import { type CopyFacts, otherLeaderOf } from './eligibility.ts';
 import type { PeerWatch } from './peer-watch.ts';
