@@ -5,7 +5,7 @@ FROM ${BASE}
 RUN command -v dockerd >/dev/null \
   || { apt-get update \
     && DEBIAN_FRONTEND=noninteractive apt-get install -y --no-install-recommends \
-      awscli ca-certificates curl dbus docker-cli docker.io e2fsprogs gnupg hostname iproute2 iptables jq procps python3 sudo systemd systemd-sysv xfsprogs \
+      awscli ca-certificates curl dbus docker-cli docker.io e2fsprogs gnupg hostname iproute2 iptables iputils-ping jq procps python3 sudo systemd systemd-sysv xfsprogs \
       amazon-ecr-credential-helper git openssh-server \
     && rm -rf /var/lib/apt/lists/* \
     # boot.sh starts sshd on instances that have a key pair.
