@@ -81,7 +81,7 @@ function forcedRolloutBlocker(situation: LiveSituation, rollout: Rollout): Wait 
 
 /** Waits until the probes describe the swarm as it is now: for a baseline before the first node, and after each node. */
 function pendingProbeWait(situation: LiveSituation, rollout: Rollout): Wait | null {
-  const { infrastructure, facts, now } = situation;
+  const { infrastructure, swarm, facts, now } = situation;
   const { network } = infrastructure;
   if (network === undefined || facts.isForecast || now - rollout.since >= PROBE_WAIT_TIMEOUT_MS) return null;
   const unprobed = nodesToProbe(situation).flatMap(({ machine, member }) => {
@@ -91,5 +91,12 @@ function pendingProbeWait(situation: LiveSituation, rollout: Rollout): Wait | nu
   if (unprobed.length > 0)
     return { what: `probing the network of ${formatList(unprobed)}`, recheckMs: SLOW_RECHECK_MS };
   const suspected = newOutages(situation, rollout).find((fault) => !fault.isUnheard && !isFaultConfirmed(fault, now));
-  return suspected ? { what: `checking a possible network fault: ${suspected.saw}`, recheckMs: SLOW_RECHECK_MS } : null;
+  if (!suspected) return null;
+  // Probes of a node fail between its termination and the moment when the managers notice that.
+  const isPresent = (server: string): boolean =>
+    swarm.members.some(({ id, state }) => id === server && state === 'ready');
+  const what = suspected.servers.every(isPresent)
+    ? `checking a possible network fault: ${suspected.saw}`
+    : 'probing the network again, because a node left during the last probe';
+  return { what, recheckMs: SLOW_RECHECK_MS };
 }

@@ -1,4 +1,5 @@
 import { describe, expect, it } from 'vitest';
+import { networkBlockingRollout } from '../../../../src/controller/plan/rollout/network-gate.ts';
 import { portsBlockingReturn } from '../../../../src/controller/plan/rollout/port-gate.ts';
 import { planRollout } from '../../../../src/controller/plan/rollout/rollout.ts';
 import type { MachineId, NodeId } from '../../../../src/model/ids.ts';
@@ -7,6 +8,7 @@ import type { PortStatus } from '../../../../src/model/network.ts';
 import { readRecord } from '../../../../src/model/read-record.ts';
 import type { ExpectedPort, Rollout } from '../../../../src/model/record.ts';
 import type { ServiceView, TaskView } from '../../../../src/model/swarm/swarm-view.ts';
+import { aFault, YOUNG } from '../../../support/network/faults.ts';
 import { anInfrastructure, aService, aTask, START } from '../../../support/planner/builders.ts';
 import { outdatedIn, plannersView } from '../../../support/planner/rollout-worlds.ts';
 import { aSituation, FACTS } from '../../../support/planner/worlds.ts';
@@ -25,6 +27,7 @@ interface Scenario {
   /** By machine. `filtered` has a confirmed cause. */
   readonly results?: Readonly<Record<string, 'answers' | 'fails' | 'filtered'>>;
   readonly asked?: readonly string[];
+  readonly faults?: readonly TrackedFault[];
   readonly rollout?: Partial<Rollout>;
   readonly service?: Partial<ServiceView>;
   readonly tasks?: readonly TaskView[];
@@ -44,7 +47,7 @@ function situationOf(scenario: Scenario) {
       ...{ isAnswering: result === 'answers', ...(result === 'filtered' && { cause: FILTERED.key }) },
     }),
   );
-  const network = { asked: asked as readonly MachineId[], faults: [FILTERED], ports };
+  const network = { asked: asked as readonly MachineId[], faults: scenario.faults ?? [FILTERED], ports };
   const services = [aService('shop', { mode: 'global', replicas: null, ports: ['80/tcp'], ...scenario.service })];
   return plannersView(
     { ...world, swarm: { ...world.swarm, services, tasks: scenario.tasks ?? [aTask('shop', nodeOf(OLD))] } },
@@ -160,5 +163,17 @@ describe('a returning node', () => {
   it('returns if the port fails everywhere, or only elsewhere', () => {
     expect(blockerOf({ [OLD]: 'fails', [NEW]: 'fails' })).toBeNull();
     expect(blockerOf({ [OLD]: 'fails', [NEW]: 'answers' })).toBeNull();
+  });
+});
+
+describe('an unconfirmed packet loss', () => {
+  it.each([
+    ['is named while its nodes are in the swarm', NEW, true],
+    ['delays the rollout, but is not named, once one of its nodes has left', 'demo-web-0000', false],
+  ])('%s', (_, machine, isNamed) => {
+    const fault = aFault('PacketsLost', [MANAGER, machine], YOUNG);
+    const situation = situationOf({ results: { [OLD]: 'answers', [NEW]: 'answers' }, faults: [fault] });
+    const blocker = networkBlockingRollout(situation, { ...(situation.record.rollout as Rollout), since: START });
+    expect(blocker?.what.includes(fault.saw)).toBe(isNamed);
   });
 });
