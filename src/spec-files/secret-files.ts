@@ -62,6 +62,19 @@ export function referencedFilesOf(
   return [...new Set([...paths, ...certificates, ...(backups ? [resolve(directory, backups.env)] : [])])];
 }
 
+/** The absolute paths of a cluster's compose files, with those that they include or extend. */
+export function composeFilesOf({ file, document }: LocatedSpec, entries: ReadEntry): readonly string[] {
+  const directory = dirname(file.path);
+  const paths = (document.spec?.spec.stacks ?? []).flatMap((stack) =>
+    stack.format === 'Compose'
+      ? [...readProject(stack, directory, entries).files].flatMap(([path, { role }]) =>
+          role === 'compose' ? path : [],
+        )
+      : stack.compose.map((path) => resolve(directory, path)),
+  );
+  return [...new Set(paths)];
+}
+
 const secretFilesOfProject = (stack: StackDeclaration, directory: string, entries: ReadEntry): readonly SecretFile[] =>
   [...readProject(stack, directory, entries).files].flatMap(([path, { role }]) =>
     role === 'env' || role === 'secret'

@@ -7,7 +7,7 @@ import { isSopsEncrypted } from '../../compose/sops.ts';
 import { parseFile } from '../../model/cluster-spec/parse.ts';
 import type { Files } from '../../model/installed/file-set.ts';
 import { FILE_SET_PATHS } from '../../model/installed/layout.ts';
-import { referencedFilesOf } from '../secret-files.ts';
+import { composeFilesOf, referencedFilesOf } from '../secret-files.ts';
 import type { LocatedSpec } from '../spec-files.ts';
 import { documentSpans } from '../yaml-edit/yaml-text.ts';
 
@@ -16,6 +16,7 @@ export interface ClusterFiles {
   readonly files: Files;
   /** Files that the spec refers to, but that do not exist. */
   readonly missing: readonly string[];
+  readonly composeFiles: readonly string[];
 }
 
 const PROJECT = `${FILE_SET_PATHS.project}/`;
@@ -67,7 +68,7 @@ export function collectClusterFiles(located: LocatedSpec, specs: string, fallbac
     if (bytes === null) missing.push(projectPath(specs, path));
     else files[projectPath(specs, path)] ??= encodeFile(bytes);
   }
-  return { files, missing };
+  return { files, missing, composeFiles: composeFilesOf(located, entries).map((path) => projectPath(specs, path)) };
 }
 
 /** The project files of a file set, as if they were in the directory `root`. */

@@ -3,6 +3,8 @@ import { join } from 'node:path';
 import type { Caller } from '../../base/caller.ts';
 import { describeError } from '../../base/events.ts';
 import { badInput, CliError } from '../../base/exit.ts';
+import { decodeText } from '../../base/text-file.ts';
+import { parseSource } from '../../compose/project/source.ts';
 import { SKEP } from '../../model/commands.ts';
 import { type FileSet, type Files, filesOf } from '../../model/installed/file-set.ts';
 import { FILE_SET_PATHS } from '../../model/installed/layout.ts';
@@ -96,10 +98,16 @@ export async function projectFilesToPush(
   { specs }: Paths,
   caller: Caller,
 ): Promise<Files> {
-  const { files, missing } = collectClusterFiles(located, specs, pushed);
+  const { files, missing, composeFiles } = collectClusterFiles(located, specs, pushed);
   const all = [...Object.keys(files), ...missing];
   const wanted = usesGit ? await ignoredPaths(specs, all, caller) : all;
   const available = { ...pushed, ...files };
+  // Such a file hides which others it refers to, so a push would also remove those from the controller.
+  const changed = composeFiles.filter((path) => wanted.includes(path) && available[path] !== pushed[path]);
+  const errors = changed.flatMap(
+    (path) => parseSource(decodeText(Buffer.from(available[path] ?? '', 'base64')), specsPath(path)).errors,
+  );
+  if (errors.length > 0) throw badInput([...errors, 'Nothing was sent.'].join('\n'));
   const nowhere = wanted.filter((path) => !(path in available));
   if (nowhere.length > 0)
     throw badInput(`${located.file.shown} refers to files that do not exist: ${nowhere.map(specsPath).join(', ')}`);

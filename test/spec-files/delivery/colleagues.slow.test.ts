@@ -143,6 +143,25 @@ describe('a push without --force', () => {
     expect((await bob.push()).changes).toEqual(['changed stacks/shop.yaml']);
   });
 
+  it('refuses a compose file that is not YAML, and so keeps the secret that it refers to', async () => {
+    const { bob, stored } = await team();
+    const before = stored();
+    await bob.edit('shop.yaml', `${compose('two')}\nservices: {web: [}\n`);
+    await expect(bob.push()).rejects.toMatchObject({
+      exitCode: 2,
+      message: expect.stringMatching(/^stacks\/shop.yaml:3:\d+: invalid YAML/),
+    });
+    expect(stored()).toBe(before);
+  });
+
+  it('refuses invalid YAML in a file that a Compose project includes', async () => {
+    const { ada } = await team();
+    await put(ada.specs, 'prod.yaml', SPEC.replace('name: shop,', 'name: shop, format: Compose,'));
+    await ada.edit('shop.yaml', 'include: [db.yaml]\n');
+    await ada.edit('db.yaml', 'services:\n  db: {image: "postgres}\n');
+    await expect(ada.push()).rejects.toThrow(/^stacks\/db.yaml:\d+:\d+: invalid YAML/);
+  });
+
   it('refuses the ciphertext in a locked clone', async () => {
     const { ada } = await team();
     await ada.edit('key.secret', '\0GITCRYPT\0abc');
