@@ -37,7 +37,7 @@ import { openObjects } from './services/s3.ts';
 import { createParameterService, parameterHandlers } from './services/ssm.ts';
 import { createIdentityService } from './services/sts.ts';
 import { persistentIdOf, type Store } from './store.ts';
-import { type Strictness, strictAutoScaling, strictCloudFormation, strictRefusalOf } from './strict.ts';
+import { type Strictness, strictAutoScaling, strictCloudFormation } from './strict.ts';
 import type { ResourceHandlers } from './template/handler.ts';
 import { taggedImage } from './template/image-tags.ts';
 import type { StackResource } from './template/stack.ts';
@@ -56,6 +56,8 @@ export interface RegionOptions {
   readonly lesserConfig?: Readonly<Record<string, unknown>>;
   /** Omitted for a region that responds at once and in full. */
   readonly strict?: Strictness;
+  /** Whether updates of the stack with this name currently fail at their first resource, and are rolled back. */
+  failsUpdate?(stack: string): boolean;
   /** Directory for the logs of failed instances. */
   readonly logs: string;
   /** Prints a line for the user about a slow operation or a background failure. */
@@ -150,7 +152,11 @@ export function openRegion(options: RegionOptions): Region {
       const isDeleted = stack.operation.kind === 'delete' && step.action === 'delete';
       if (isDeleted && type === 'AWS::EC2::SecurityGroup' && groups.isInUse(stack.context, returnValues.ref))
         return `resource ${returnValues.ref} has a dependent object`;
-      return strict ? strictRefusalOf(step, stack, strict) : null;
+      const isUpdated =
+        stack.operation.kind === 'update' && stack.operation.phase === 'forward' && /create|update/.test(step.action);
+      return isUpdated && options.failsUpdate?.(stack.context.stack)
+        ? 'Resource handler returned message: "Internal error" (HandlerErrorCode: InternalFailure)'
+        : null;
     },
     signal(context, resource, UniqueId, isSuccess) {
       const Status = isSuccess ? 'SUCCESS' : 'FAILURE';

@@ -2,29 +2,18 @@ import type { Clock } from '../base/clock.ts';
 import { pageOf } from './protocol/page.ts';
 import { type Action, type OutputMap, type Service, ServiceError } from './protocol/service.ts';
 import { textAt } from './template/json.ts';
-import type { Stack, Step } from './template/stack.ts';
 
 /**
  * In strict mode, the region is as unhelpful as the documentation and the bug reports of AWS allow: operations and
- * change sets take time, * outputs are absent unless a stack is complete, reads are stale or throttled, lists are paged and lack the termination
- * protection, and updates can fail.
+ * change sets take time, outputs are absent unless a stack is complete, reads are stale or throttled, and lists are paged
+ * and lack the termination protection.
  */
 export interface Strictness {
   /** How long every stack operation is reported as in progress, at least. */
   readonly operationMs: number;
   /** How long a target group delays the termination of an instance. */
   readonly deregistrationMs: number;
-  /** Whether updates of the stack with this name currently fail at their first resource, and are rolled back. */
-  failsUpdate?(stack: string): boolean;
 }
-
-export const strictRefusalOf = ({ action }: Step, { operation, context }: Stack, strict: Strictness): string | null =>
-  operation.kind === 'update' &&
-  operation.phase === 'forward' &&
-  /create|update/.test(action) &&
-  strict.failsUpdate?.(context.stack)
-    ? 'Resource handler returned message: "Internal error" (HandlerErrorCode: InternalFailure)'
-    : null;
 
 const PAGE_SIZE = 3;
 /** Every nth read is throttled, and every nth listing lacks one entry. Two consecutive listings never lack the same. */

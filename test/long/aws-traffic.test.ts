@@ -15,7 +15,7 @@ import { SERVICE_IMAGE } from '../support/engine/real-engine.ts';
 const LIMIT_MS = 600_000;
 const WAIT_MS = 60_000;
 const failing = new Set<string>();
-const STRICT = { operationMs: 1_000, deregistrationMs: 10_000, failsUpdate: (stack: string) => failing.has(stack) };
+const MODES = { strict: { strict: { operationMs: 1_000, deregistrationMs: 10_000 } }, default: {} };
 const PORTS = { host: 80, ingress: 81 } as const;
 /** The routing mesh carries no traffic without IPVS, which `modprobe ip_vs` loads. */
 const HAS_MESH = existsSync('/proc/net/ip_vs');
@@ -45,109 +45,124 @@ const request = (host: string, port: number): Promise<string | null> =>
     }).on('error', ({ message }) => resolve(message));
   });
 
-describe('a cluster behind a load balancer, in a strict region', { timeout: LIMIT_MS }, () => {
-  let aws: Awaited<ReturnType<typeof openLaunchAccount>>;
-  let autoscaling: AutoScalingClient;
-  let balancer = '';
+describe.each(['strict', 'default'] as const)(
+  'a cluster behind a load balancer, in %s mode',
+  { timeout: LIMIT_MS },
+  (mode) => {
+    let aws: Awaited<ReturnType<typeof openLaunchAccount>>;
+    let autoscaling: AutoScalingClient;
+    let balancer = '';
 
-  const until = (what: string, check: (status: ClusterStatus) => boolean): Promise<ClusterStatus> =>
-    eventually(what, WAIT_MS, async () => {
-      await sleep(1_000);
-      const { status } = await readControllerState(aws.account.table('skep'), 'prod', Date.now);
-      if (status) aws.log(`${new Date().toISOString()} ${status.status.because}\n`);
-      return status !== null && check(status.status) && status.status;
-    });
-  const answers = (host: string, port: number) =>
-    eventually(`${host}:${port} answers`, WAIT_MS, async () => (await request(host, port)) === null);
+    const until = (what: string, check: (status: ClusterStatus) => boolean): Promise<ClusterStatus> =>
+      eventually(what, WAIT_MS, async () => {
+        await sleep(1_000);
+        const { status } = await readControllerState(aws.account.table('skep'), 'prod', Date.now);
+        if (status) aws.log(`${new Date().toISOString()} ${status.status.because}\n`);
+        return status !== null && check(status.status) && status.status;
+      });
+    const answers = (host: string, port: number) =>
+      eventually(`${host}:${port} answers`, WAIT_MS, async () => (await request(host, port)) === null);
 
-  /** Whether the load balancer may still send connections to this worker. */
-  async function isRegistered(id: string): Promise<boolean> {
-    const command = new DescribeAutoScalingInstancesCommand({ InstanceIds: [id] });
-    const { AutoScalingInstances = [] } = await autoscaling.send(command);
-    return /^(InService|Terminating)$/.test(AutoScalingInstances[0]?.LifecycleState ?? '');
-  }
+    /** Whether the load balancer may still send connections to this worker. */
+    async function isRegistered(id: string): Promise<boolean> {
+      const command = new DescribeAutoScalingInstancesCommand({ InstanceIds: [id] });
+      const { AutoScalingInstances = [] } = await autoscaling.send(command);
+      return /^(InService|Terminating)$/.test(AutoScalingInstances[0]?.LifecycleState ?? '');
+    }
 
-  /**
-   * Runs `work` while it opens connections to the published ports, and expects none to fail. The emulated load balancer tries
-   * another target after a refusal, which a real one does not, so the registered workers are also asked directly.
-   */
-  async function underTraffic(work: () => Promise<unknown>): Promise<void> {
-    const { nodes } = await until('it has a status', () => true);
-    // After a failure of the first case, the address would default to this machine.
-    expect(balancer).not.toBe('');
-    const workers = nodes.filter(({ role, address }) => role === 'worker' && address);
-    const failures: string[] = [];
-    const gone = new Set<string>();
-    let [isDone, count] = [false, 0];
-    const traffic = OPEN_PORTS.map(async (port) => {
-      for (; !isDone; count++) {
-        const failure = await request(balancer, port);
-        if (failure) failures.push(`${new Date().toISOString()} port ${port}: ${failure}`);
-        for (const { name, address } of workers.filter(({ name }) => !gone.has(name))) {
-          const refusal = await request(address ?? '', port);
-          if (refusal && (await isRegistered(name)))
-            failures.push(`${new Date().toISOString()} ${name}:${port}: ${refusal}`);
-          else if (refusal) gone.add(name);
+    /**
+     * Runs `work` while it opens connections to the published ports, and expects none to fail. The emulated load balancer tries
+     * another target after a refusal, which a real one does not, so the registered workers are also asked directly.
+     */
+    async function underTraffic(work: () => Promise<unknown>): Promise<void> {
+      const { nodes } = await until('it has a status', () => true);
+      // After a failure of the first case, the address would default to this machine.
+      expect(balancer).not.toBe('');
+      const workers = nodes.filter(({ role, address }) => role === 'worker' && address);
+      const failures: string[] = [];
+      const gone = new Set<string>();
+      let [isDone, count] = [false, 0];
+      const traffic = OPEN_PORTS.map(async (port) => {
+        for (; !isDone; count++) {
+          const failure = await request(balancer, port);
+          if (failure) failures.push(`${new Date().toISOString()} port ${port}: ${failure}`);
+          for (const { name, address } of workers.filter(({ name }) => !gone.has(name))) {
+            const refusal = await request(address ?? '', port);
+            if (refusal && (await isRegistered(name)))
+              failures.push(`${new Date().toISOString()} ${name}:${port}: ${refusal}`);
+            else if (refusal) gone.add(name);
+          }
+          await sleep(200);
         }
-        await sleep(200);
-      }
-    });
-    await work().finally(() => (isDone = true));
-    await Promise.all(traffic);
-    aws.log(`${count} requests, ${failures.length} failed\n`);
-    expect(failures).toEqual([]);
-    expect(count).toBeGreaterThan(5);
-  }
+      });
+      await work().finally(() => (isDone = true));
+      await Promise.all(traffic);
+      aws.log(`${count} requests, ${failures.length} failed\n`);
+      expect(failures).toEqual([]);
+      expect(count).toBeGreaterThan(5);
+    }
 
-  beforeAll(async () => {
-    aws = await openLaunchAccount('aws-traffic', STRICT);
-    autoscaling = new AutoScalingClient({});
-    await writeFile(join(aws.cwd, 'clusters/shop.yaml'), JSON.stringify(SHOP));
-    const set = `--set spec.rollout.settle=1s --set 'spec.stacks=[{name: shop, compose: [shop.yaml]}]'`;
-    await aws.run(
-      `skep create prod --provider aws --size 2 --load-balancer ${set} --archive ${aws.archive} --sync --timeout 8m --yes-i-know prod`,
-    );
-  }, LIMIT_MS + WAIT_MS);
-  afterAll(() => aws?.close(), LIMIT_MS);
-
-  it('lists an address that answers', async () => {
-    const isListed = (text: string): boolean => text.includes(`:${OPEN_PORTS.at(-1)} ->`);
-    const { endpoints, nodes } = await until('it lists the address', (status) => status.endpoints.some(isListed));
-    balancer = endpoints.find(isListed)?.split(':')[0] ?? '';
-    for (const host of [balancer, ...nodes.flatMap(({ address }) => address ?? [])])
-      for (const port of OPEN_PORTS) await answers(host, port);
-    const { nodes: reported } = await until('it has public addresses', (status) =>
-      status.nodes.every((node) => node.publicAddress),
-    );
-    for (const { publicAddress = '' } of reported) await answers(publicAddress, PORTS.host);
-  });
-
-  it('refuses no connection while an update of its base stack fails and is rolled back', () =>
-    underTraffic(async () => {
-      const before = await aws.account.stack('skep-prod-Balancer');
-      failing.add('skep-prod-Base');
-      // With --sync, the command pushes the edit. It then fails, at the hold or at its timeout.
-      const allow = `--set 'spec.aws.network.allow=[{port: 79, from: [0.0.0.0/0]}]'`;
-      const { code } = await aws.type(`skep update prod ${allow} --sync --timeout 20s`);
-      await until('it reports the cause', (status) => JSON.stringify(status).includes('Internal error')).finally(() =>
-        failing.clear(),
+    beforeAll(async () => {
+      aws = await openLaunchAccount('aws-traffic', { ...MODES[mode], failsUpdate: (stack) => failing.has(stack) });
+      autoscaling = new AutoScalingClient({});
+      await writeFile(join(aws.cwd, 'clusters/shop.yaml'), JSON.stringify(SHOP));
+      const set = `--set spec.rollout.settle=1s --set 'spec.stacks=[{name: shop, compose: [shop.yaml]}]'`;
+      await aws.run(
+        `skep create prod --provider aws --size 2 --load-balancer ${set} --archive ${aws.archive} --sync --timeout 8m --yes-i-know prod`,
       );
-      expect([code === 0, (await aws.account.stack('skep-prod-Balancer'))?.id]).toEqual([false, before?.id]);
-    }));
+    }, LIMIT_MS + WAIT_MS);
+    afterAll(() => aws?.close(), LIMIT_MS);
 
-  it('refuses no connection while its base stack is updated and a worker is removed', () =>
-    underTraffic(async () => {
-      const allow = `--set 'spec.aws.network.allow=[{port: 80, from: [0.0.0.0/0]}]'`;
-      await aws.run(`skep update prod ${allow} --set 'spec.workers[0].count=1' --sync --timeout 5m`);
-      const { endpoints } = await until('the worker is gone', ({ nodes }) => nodes.length === 2);
-      expect(endpoints).toContainEqual(expect.stringMatching(/^80 \(shop_direct\) on [\d.]+/));
-    }));
+    it('lists an address that answers', async () => {
+      const isListed = (text: string): boolean => text.includes(`:${OPEN_PORTS.at(-1)} ->`);
+      const { endpoints, nodes } = await until('it lists the address', (status) => status.endpoints.some(isListed));
+      balancer = endpoints.find(isListed)?.split(':')[0] ?? '';
+      for (const host of [balancer, ...nodes.flatMap(({ address }) => address ?? [])])
+        for (const port of OPEN_PORTS) await answers(host, port);
+      const { nodes: reported } = await until('it has public addresses', (status) =>
+        status.nodes.every((node) => node.publicAddress),
+      );
+      for (const { publicAddress = '' } of reported) await answers(publicAddress, PORTS.host);
+    });
 
-  it('is deleted completely', async () => {
-    await aws.run('skep rm prod --yes-i-know prod --timeout 5m');
-    expect([await aws.account.stack('skep-prod-Balancer'), await aws.engine.labelled('skep.region')]).toEqual([
-      null,
-      [],
-    ]);
-  });
-});
+    it('refuses no connection while an update of its base stack fails and is rolled back', () =>
+      underTraffic(async () => {
+        const before = await aws.account.stack('skep-prod-Balancer');
+        failing.add('skep-prod-Base');
+        // With --sync, the command pushes the edit. It then fails, at the hold or at its timeout.
+        const allow = `--set 'spec.aws.network.allow=[{port: 79, from: [0.0.0.0/0]}]'`;
+        const { code } = await aws.type(`skep update prod ${allow} --sync --timeout 20s`);
+        await until('it reports the cause', (status) => JSON.stringify(status).includes('Internal error')).finally(() =>
+          failing.clear(),
+        );
+        expect([code === 0, (await aws.account.stack('skep-prod-Balancer'))?.id]).toEqual([false, before?.id]);
+      }));
+
+    it('refuses no connection while its base stack is updated and a worker is removed', () =>
+      underTraffic(async () => {
+        const allow = `--set 'spec.aws.network.allow=[{port: 80, from: [0.0.0.0/0]}]'`;
+        await aws.run(`skep update prod ${allow} --set 'spec.workers[0].count=1' --sync --timeout 5m`);
+        const { endpoints } = await until('the worker is gone', ({ nodes }) => nodes.length === 2);
+        expect(endpoints).toContainEqual(expect.stringMatching(/^80 \(shop_direct\) on [\d.]+/));
+      }));
+
+    it('refuses no connection while its only worker is replaced', () =>
+      underTraffic(async () => {
+        const workers = async () =>
+          (await until('it has a status', () => true)).nodes
+            .filter(({ role }) => role === 'worker')
+            .map(({ name }) => name);
+        const [old = ''] = await workers();
+        await aws.run(`skep update prod --set 'spec.workers[0].machine.instanceType=t3.large' --sync --timeout 8m`);
+        expect(await workers()).toEqual([expect.not.stringMatching(old)]);
+      }));
+
+    it('is deleted completely', async () => {
+      await aws.run('skep rm prod --yes-i-know prod --timeout 5m');
+      expect([await aws.account.stack('skep-prod-Balancer'), await aws.engine.labelled('skep.region')]).toEqual([
+        null,
+        [],
+      ]);
+    });
+  },
+);

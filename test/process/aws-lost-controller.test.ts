@@ -29,7 +29,7 @@ interface NodeOptions {
 
 /** A cluster with a base stack and one protected instance, whose controller no longer runs. */
 async function withNodes({ owner = CONTROLLER, more = '', strict }: NodeOptions = {}) {
-  const aws = await openEmptyAccount(strict);
+  const aws = await openEmptyAccount(strict && { strict });
   await create(aws, more);
   const { VpcId = '', SubnetIds = '', NodeSecurityGroup } = (await aws.outputs()) ?? {};
   const tags = { 'skep:owner': owner, 'skep:cluster': 'prod' };

@@ -22,8 +22,7 @@ const clock = {
 it('a cluster with a load balancer is created, survives failed updates, and is deleted, in a strict region', async () => {
   const failing = new Set<string>();
   const aws = await openEmptyAccount({
-    operationMs: 150,
-    deregistrationMs: 0,
+    strict: { operationMs: 150, deregistrationMs: 0 },
     failsUpdate: (name) => failing.has(name),
   });
   await aws.account.createStack('skep-account', templateOf('account'), {});

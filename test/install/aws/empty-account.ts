@@ -12,7 +12,6 @@ import { runCli } from '../../../src/cli/run-cli.ts';
 import { fileSetObject, UnreadableFileSet } from '../../../src/install/aws/bucket-files.ts';
 import { INSTANCE_FILES } from '../../../src/install/aws/controller-state.ts';
 import { outputsOf, POLL_MS, resourcesOf } from '../../../src/install/aws/launcher.ts';
-import type { Strictness } from '../../../src/local-aws/strict.ts';
 import { openTableState } from '../../../src/main/table-state.ts';
 import { controllerStack } from '../../../src/model/aws-controller.ts';
 import { parseFile } from '../../../src/model/cluster-spec/parse.ts';
@@ -23,7 +22,7 @@ import type { AwsAccount } from '../../../src/providers/aws-account.ts';
 import { decodeFile } from '../../../src/spec-files/delivery/cluster-files.ts';
 import { createCliHarness, createOutput } from '../../cli/support/cli-context.ts';
 import { aStatus } from '../../cli/support/status-builder.ts';
-import { namesOnly, startRegion } from '../../support/aws/region.ts';
+import { namesOnly, type RegionBehavior, startRegion } from '../../support/aws/region.ts';
 
 /** Real time, with a short poll interval. */
 export const clock: Clock = {
@@ -41,7 +40,7 @@ interface RunOptions extends Partial<Pick<CliContext, 'ask' | 'cwd' | 'clock' | 
  * An empty account on the emulator, whose instances run nothing, and a directory in which to type commands. A script
  * plays the controller; test/real/aws-demo.test.ts runs the real one.
  */
-export async function openEmptyAccount(strict?: Strictness) {
+export async function openEmptyAccount(behavior: RegionBehavior = {}) {
   /** Responses that replace the emulator's, by action. */
   const responses = new Map<string, (body: string) => Response | undefined>();
   async function intercept(request: Request): Promise<Response | undefined> {
@@ -50,7 +49,7 @@ export async function openEmptyAccount(strict?: Strictness) {
     const action = request.headers.get('x-amz-target')?.split('.')[1] ?? new URLSearchParams(body).get('Action');
     return responses.get(action ?? '')?.(body);
   }
-  const machines = { ...namesOnly(), ...(strict && { strict }) };
+  const machines = { ...namesOnly(), ...behavior };
   const [region, harness] = await Promise.all([startRegion(machines, intercept), createCliHarness()]);
   const env = { AWS_ENDPOINT_URL: region.url, AWS_REGION: 'eu-west-3', AWS_EC2_METADATA_DISABLED: 'true' };
   for (const [name, value] of Object.entries({ ...env, AWS_ACCESS_KEY_ID: 'test', AWS_SECRET_ACCESS_KEY: 'test' }))

@@ -10,7 +10,6 @@ import { systemClock } from '../../../src/base/clock.ts';
 import { noFailpoint } from '../../../src/base/failpoint.ts';
 import { systemRandom } from '../../../src/base/random.ts';
 import { INSTANCE_IMAGE } from '../../../src/local-aws/services/ec2/images.ts';
-import type { Strictness } from '../../../src/local-aws/strict.ts';
 import { createHostEngine } from '../../../src/providers/local/host.ts';
 import { dindHostConfig } from '../../../src/providers/local/machine-options.ts';
 import { buildOnce } from '../engine/build-once.ts';
@@ -18,7 +17,7 @@ import { NODE_FLAGS, type RealEngine, SERVICE_IMAGE, startEngine } from '../engi
 import { launcher } from '../real-cluster/controller-process.ts';
 import { removeFolder } from '../remove-folder.ts';
 import { createCallRecorder } from './recorded-calls.ts';
-import { startRegion } from './region.ts';
+import { type RegionBehavior, startRegion } from './region.ts';
 
 export const ECR_REGISTRY = '123456789012.dkr.ecr.eu-west-3.amazonaws.com';
 
@@ -74,7 +73,7 @@ export async function prepareLaunch(name: string, images: readonly string[] = []
 }
 
 /** An empty emulated account with real instances, and a directory in which to type commands. */
-export async function openLaunchAccount(name: string, strict?: Strictness) {
+export async function openLaunchAccount(name: string, behavior: RegionBehavior = {}) {
   const bed = await prepareLaunch(name);
   const calls = createCallRecorder();
   const engine = createHostEngine(bed.engine.dockerHost, systemClock);
@@ -84,7 +83,7 @@ export async function openLaunchAccount(name: string, strict?: Strictness) {
     engine: calls.onInstances(engine),
     hostConfig,
     imageOf: () => INSTANCE_IMAGE,
-    ...(strict && { strict }),
+    ...behavior,
   };
   const region = await startRegion(machines, calls.onLaptop);
   const env = {

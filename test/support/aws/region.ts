@@ -17,6 +17,8 @@ interface RegionHere extends StandIn {
   said(): string;
 }
 
+export type RegionBehavior = Pick<RegionOptions, 'strict' | 'failsUpdate'>;
+
 export const namesOnly = () => ({ engine: engineOfNames(), hostConfig: {}, imageOf: (image: string) => image });
 
 /**
@@ -24,7 +26,7 @@ export const namesOnly = () => ({ engine: engineOfNames(), hostConfig: {}, image
  * @param onRequest may return a response of its own
  */
 export async function startRegion(
-  machines: Pick<RegionOptions, 'engine' | 'hostConfig' | 'imageOf' | 'strict'> = namesOnly(),
+  machines: Pick<RegionOptions, 'engine' | 'hostConfig' | 'imageOf'> & RegionBehavior = namesOnly(),
   onRequest: (request: Request) => Promise<unknown> = async () => {},
 ): Promise<RegionHere> {
   const directory = mkdtempSync(join(tmpdir(), 'skep-region-'));
