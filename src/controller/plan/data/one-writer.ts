@@ -40,7 +40,7 @@ export function secondServers(change: Change): readonly Finding[] {
         user.replicas > 0 &&
         !(user.isDiscarded && next.isDiscarded) &&
         isServerOn(user, source) &&
-        (user.database?.location?.path ?? path) === path &&
+        overlaps(user.database?.location?.path, path) &&
         (isShared || canShareNode([user, next], change.situation)),
     );
     if (!other || isRunning) return [];
@@ -54,6 +54,10 @@ export function secondServers(change: Change): readonly Finding[] {
     ];
   });
 }
+
+/** Whether two data directories on one volume are the same, or one contains the other. An unknown one may be any. */
+const overlaps = (a = '', b = ''): boolean =>
+  a === '' || b === '' || `${a}/`.startsWith(`${b}/`) || `${b}/`.startsWith(`${a}/`);
 
 /**
  * A service that has moved to another stack with its volume returns to the old one, by a rollback or by half a revert.

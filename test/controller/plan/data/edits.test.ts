@@ -539,3 +539,23 @@ describe('a database that awaits a restore after a confirmation', () => {
     expect(cluster.nodeOf('shop_db')).toBe(node);
   });
 });
+
+describe('two servers on one volume', () => {
+  const server = (directory: string, image = 'postgres:17') =>
+    postgres('data', { image, environment: { PGDATA: `${PGDATA}/${directory}` } });
+
+  it('are held if the directory of one contains that of the other', async () => {
+    const cluster = await aDataCluster(shop({ db: postgres(), twin: server('twin') }));
+    expect(cluster.stack()).toMatchObject(held('two servers'));
+    expect(cluster.containers()).toEqual([]);
+  });
+
+  it('run in separate directories, and a confirmation renames the one that the record does not describe', async () => {
+    const [db, old] = [server('17'), server('16', 'postgres:16')];
+    const cluster = await aDataCluster(shop({ db, old }));
+    expect(await cluster.commit(shop({ db, older: old }))).toMatchObject({ state: 'Held' });
+    expect(await cluster.confirm()).toMatchObject(HEALTHY);
+    expect(cluster.nodeOf('shop_older')).toBe(cluster.nodeOf('shop_db'));
+    expect(cluster.status().volumes).toMatchObject([{ state: 'Bound', contents: 'PostgreSQL 17' }]);
+  });
+});
