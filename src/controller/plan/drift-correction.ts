@@ -6,7 +6,7 @@ import type { Machine } from '../../model/observed.ts';
 import type { Drift } from '../../model/plan.ts';
 import type { ClusterRecord } from '../../model/record.ts';
 import type { Step } from '../../model/step.ts';
-import { LABEL } from '../../model/swarm/labels.ts';
+import { isFenced, LABEL } from '../../model/swarm/labels.ts';
 import type { Availability, LiveSwarmOptions, Member, SwarmView } from '../../model/swarm/swarm-view.ts';
 import { findStrandingSteps } from './drains/stranded.ts';
 import { holdLabelOf, intentOf, isJoining, labelsFor, managedLabels, type Node } from './nodes.ts';
@@ -188,11 +188,11 @@ export function nodeChanges(
 }
 
 /**
- * Whether the node is Ready, admitted and not leaving. An unpaused node that lost its pool label counts as admitted,
+ * Whether the node is Ready, admitted, and neither leaving nor fenced. An unpaused node that lost its pool label counts as admitted,
  * but in a manager pool only while it has the manager role.
  */
 export function isSettled(pool: DesiredPool, member: Member): boolean {
-  if (member.state !== 'ready' || intentOf(member) !== null) return false;
+  if (member.state !== 'ready' || intentOf(member) !== null || isFenced(member)) return false;
   if (!isJoining(member)) return true;
   return member.availability !== 'pause' && (pool.role !== 'manager' || member.role === 'manager');
 }

@@ -4,7 +4,7 @@ import type { DesiredPool } from '../../model/desired.ts';
 import { describeUnreachableServers } from '../../model/hosts/unreachable-cause.ts';
 import type { InfrastructureView, Machine } from '../../model/observed.ts';
 import { traitsOf, usesExistingMachines } from '../../model/provider-traits.ts';
-import { LABEL } from '../../model/swarm/labels.ts';
+import { isFenced, LABEL } from '../../model/swarm/labels.ts';
 import type { Member, SwarmView } from '../../model/swarm/swarm-view.ts';
 
 /** Node labels record what skep has done to a node, and let operators tell skep which nodes to leave alone. */
@@ -109,6 +109,11 @@ const MEMBER_STAGES = [
     'held-back',
     'it is outdated and runs its tasks, but accepts no new ones',
     ({ member }) => intentOf(member) === HOLD_BACK,
+  ],
+  [
+    'fenced',
+    'it was down, and accepts no tasks until its old containers have exited',
+    ({ member }) => isFenced(member),
   ],
   ['unsettled', 'its labels do not match its pool yet', (node) => isUnsettled(node)],
   [

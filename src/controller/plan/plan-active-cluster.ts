@@ -13,6 +13,7 @@ import { planBackups } from './backups/backups.ts';
 import { planMissingData } from './backups/missing-data.ts';
 import { versionChangesOf } from './backups/version-changes.ts';
 import { advanceData } from './data/advance.ts';
+import { withFences } from './data/fencing.ts';
 import { planLeftDisks } from './drains/local-data.ts';
 import { isApplied } from './drift-correction.ts';
 import { planStarts, triage } from './healing/heal.ts';
@@ -92,7 +93,7 @@ export function planActiveCluster(fullSituation: Situation): Omit<Plan, 'differe
     { steps: startPlan.steps },
     planForgotten(fullSituation),
     machinePlan,
-    memberPlan,
+    withFences(memberPlan, situation),
     { holds: [...sick.holds, ...missingData.holds] },
     { ...turnover, steps: [] },
     { holds: labelHoldsOf(staying), waits: [...sick.waits, ...startPlan.waits, ...progressOf(situation)] },

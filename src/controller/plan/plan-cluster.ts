@@ -6,6 +6,7 @@ import { usesExistingMachines } from '../../model/provider-traits.ts';
 import type { ClusterRecord } from '../../model/record.ts';
 import type { Step } from '../../model/step.ts';
 import { planStoppedServices } from './backups/paused.ts';
+import { planFenceRemovals } from './data/fencing.ts';
 import { planDeletion } from './lifecycle/deletion.ts';
 import {
   conflictHold,
@@ -38,8 +39,8 @@ import { withClusterName } from './with-names.ts';
  * `lifecycle/effective-spec.ts`
  * 3. **Situation**: classify nodes by stage and correct the swarm's view, so that a member whose machine is gone counts
  * as down. This is the input of all later stages. `situation.ts`, `nodes.ts`
- * 4. **Pause**: if the cluster is paused, only accept the spec and resume services that were stopped for a data
- * operation. `lifecycle/effective-spec.ts`, `backups/paused.ts`
+ * 4. **Pause**: if the cluster is paused, only accept the spec, and resume the services and nodes that skep stopped to
+ * protect their data. `lifecycle/effective-spec.ts`, `backups/paused.ts`
  * 5. **Recovery**: handle managers that return after being declared lost, a confirmed recovery, or a requested backup.
  * `recovery/returned.ts`, `recovery/recovery.ts`
  * 6. **Absence**: if the spec is missing, wait, hold or delete. Until deletion, keep managing the cluster but remove
@@ -60,6 +61,7 @@ import { withClusterName } from './with-names.ts';
  *      observation reports the result. The label `skep.deployed` holds each service's declared hash, so nothing is
  *      redeployed after a crash. `stacks/stacks.ts`
  *    - **Data**: record which disk has each volume. Its gate admits the deployments. `data/advance.ts`, `data/admit.ts`
+ *    - **Fencing**: pause a node that is down with a database, until its old container has exited. `data/fencing.ts`
  *    - **Jobs**: start scheduled jobs that are due. Each run is persisted before it starts. `jobs/jobs.ts`
  *    - **Backups**: advance the backup, restore or move in progress, or start the next one. `backups/backups.ts`,
  *      `moves/moves.ts`
@@ -134,13 +136,15 @@ function planInOrder(declared: Declared, observed: Observed, facts: PlanFacts): 
     const next = nextRecord(situation, { ready: false });
     return next ? [recordStep(next, recordWriteReason(record, next))] : [];
   };
-  /** A plan that changes nothing, except for resuming services that were stopped for a data operation. */
+  /** A plan that changes nothing, except for resuming the services and nodes that skep itself has stopped. */
   const restrictedPlan = (fallbackSteps: readonly Step[], holds: Plan['holds']): Plan => {
     const resumePlan = planStoppedServices(situation);
-    if (resumePlan === null) return { ...EMPTY, batch: fallbackSteps, differences, holds };
+    const { steps, waits } = planFenceRemovals(situation);
+    if (resumePlan === null) return { ...EMPTY, batch: [...fallbackSteps, ...steps], waits, differences, holds };
     const next = nextRecord(situation, { ready: false, backups: resumePlan.note });
     const recordSteps = next ? [recordStep(next, recordWriteReason(record, next))] : [];
-    return { ...EMPTY, batch: [...recordSteps, ...resumePlan.steps], waits: [resumePlan.wait], differences, holds };
+    const batch = [...recordSteps, ...steps, ...resumePlan.steps];
+    return { ...EMPTY, batch, waits: [resumePlan.wait, ...waits], differences, holds };
   };
   const pause = pauseHold(declared, effective.desired, record, { facts, now: observed.now });
   if (pause) return restrictedPlan(acceptSpecSteps(), [...effective.holds, pause]);

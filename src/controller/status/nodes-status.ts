@@ -118,6 +118,7 @@ const STATES: Readonly<Record<Stage, NodeStatus['state'] | null>> = {
   demoted: null,
   leaving: null,
   'held-back': null,
+  fenced: null,
   unsettled: null,
   aside: null,
   serving: null,

@@ -37,7 +37,7 @@ export const LABEL = {
   since: 'skep.since',
   /** Running task counts of a node's services before its drain: `<service id>:<running> …`. */
   strength: 'skep.strength',
-  /** `drain` marks a node that was drained because of the spec, not manually. */
+  /** `drain` marks a node that was drained because of the spec, not manually. See also `FENCED`. */
   availability: 'skep.availability',
   lifecycle: 'skep.lifecycle',
   /** Tells skep to leave this node alone. */
@@ -105,3 +105,12 @@ export const LABEL = {
   /** How a service's tasks fail in simulated clusters. */
   simulated: 'skep.simulated',
 } as const;
+
+/**
+ * The `skep.availability` of a node that skep paused while it was down, because a database may still run there. Older
+ * versions activate a node with any value of that label, so none of them leaves it paused.
+ */
+export const FENCED = 'pause';
+
+export const isFenced = ({ labels }: { readonly labels: Readonly<Record<string, string>> }): boolean =>
+  labels[LABEL.availability] === FENCED;

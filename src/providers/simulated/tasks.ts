@@ -14,7 +14,7 @@ import {
   satisfiesConstraints,
   tasksOf,
 } from './scheduler.ts';
-import { TASK_START_MS, TASK_STOP_MS } from './times.ts';
+import { LATE_STOP_MS, TASK_START_MS, TASK_STOP_MS } from './times.ts';
 import { newTask, settleUpdate, stop } from './updates.ts';
 import { matchesServiceSpec, type WorldService, type WorldTask } from './workload.ts';
 import type { World, WorldMember, WorldSwarm } from './world.ts';
@@ -81,7 +81,10 @@ function settleTask(world: World, swarm: WorldSwarm, service: WorldService, task
     Object.assign(task, { desired: 'shutdown', state: 'failed', changesAt: null, detail: 'task: non-zero exit (137)' });
     recordTaskExit(machineOfNode(world, task.node), service, bootedAt);
   }
-  if (task.state === 'running' && !isDesired(task)) task.changesAt ??= world.at + (service.stopMs ?? TASK_STOP_MS);
+  if (task.state === 'running' && !isDesired(task)) {
+    const toldAt = member.state === 'down' ? (member.changesAt ?? world.at) + LATE_STOP_MS : world.at;
+    task.changesAt ??= toldAt + (service.stopMs ?? TASK_STOP_MS);
+  }
   if (task.changesAt === null || task.changesAt > world.at) return;
   task.changesAt = null;
   if (task.state === 'starting' && task.broken) {

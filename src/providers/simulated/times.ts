@@ -57,6 +57,8 @@ export const TASK_START_MS = 300;
 const RESTART_DELAY_MS = 5_000;
 /** Time for a cooperative task to stop. Not measured. */
 export const TASK_STOP_MS = 200;
+/** From the return of a Down node until its old containers have exited. Measured: 3 s after their replacements started. */
+export const LATE_STOP_MS = 3_000;
 /** Time for a container with mounts to stop after its service was removed: Docker's default `stop_grace_period`. */
 export const REMOVAL_STOP_MS = 10_000;
 /** From an update's last task until the update completes: SwarmKit's default `Monitor`. */

@@ -7,7 +7,7 @@ import { tryEngineCall } from '../../docker/problems.ts';
 import type { ClusterName, MachineId } from '../../model/ids.ts';
 import type { Machine } from '../../model/observed.ts';
 import { describeProblem, isTimeout, type Problem } from '../../model/problem.ts';
-import { LABEL } from '../../model/swarm/labels.ts';
+import { isFenced, LABEL } from '../../model/swarm/labels.ts';
 import type { SwarmView } from '../../model/swarm/swarm-view.ts';
 import type { Swarm } from '../swarm-control.ts';
 import type { ApiNode, ApiService, ApiSwarm, ApiTask } from './api.ts';
@@ -132,12 +132,15 @@ async function readSwarmView(
   const desired = listed.some(lacksAddress)
     ? withFullNetworks(listed, services, await get<readonly ApiNetwork[]>('/networks', { scope: ['swarm'] }))
     : listed;
-  // Stopped tasks show when a drain has finished, and which services may have data on a node that is down.
-  const inactiveNodes = nodes.filter(({ Spec, Status }) => Spec.Availability === 'drain' || Status.State === 'down');
+  // Stopped tasks show when a drain has finished, and which services may have data on a node that is or was down.
+  const members = nodes.map(parseMember);
+  const inactiveNodes = members.filter(
+    (node) => node.availability === 'drain' || node.state === 'down' || isFenced(node),
+  );
   const stopping =
     inactiveNodes.length > 0
       ? await get<readonly ApiTask[]>('/tasks', {
-          node: inactiveNodes.map(({ ID }) => ID),
+          node: inactiveNodes.map(({ id }) => id),
           'desired-state': ['shutdown', 'remove'],
         })
       : [];
@@ -177,7 +180,7 @@ async function readSwarmView(
     ...(stateBytes !== undefined && { stateBytes }),
     ...(withoutNetworks.length > 0 && { withoutNetworks }),
     through: manager,
-    members: nodes.map(parseMember),
+    members,
     services: views,
     tasks: viewTasks([...desired, ...stopping], exited, services),
   };

@@ -22,7 +22,7 @@ const CLIENT = `i=0; while :; do i=$((i + 1))
   sleep 0.2; done`;
 
 /** Servers on which a test edits compose files, while a client writes to the database. The first server is the manager. */
-export async function startEditedSite(name: string, servers: readonly [string, ...string[]]) {
+export async function startEditedSite(name: string, servers: readonly [string, ...string[]], db: object = database()) {
   const site = await startShopSite(name, servers);
   const [manager] = servers;
   const { hosts, workspace } = site;
@@ -71,7 +71,7 @@ export async function startEditedSite(name: string, servers: readonly [string, .
     site.startController();
     await skep(0, 'wait', 'prod', '--for', 'Ready');
     await hosts.docker(manager, 'network', 'create', '--driver', 'overlay', '--attachable', 'orders');
-    await write('shop', { db: database() });
+    await write('shop', { db });
     await declare(['shop']);
     await deployed();
     const options = ['--name', 'client', '--network', 'orders', '-e', 'PGPASSWORD=shop', '-e', 'PGCONNECT_TIMEOUT=2'];

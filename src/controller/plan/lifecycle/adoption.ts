@@ -3,6 +3,7 @@ import type { Desired } from '../../../model/desired.ts';
 import type { Observed } from '../../../model/observed.ts';
 import type { ClusterRecord } from '../../../model/record.ts';
 import { isSameJson } from '../../../model/same-json.ts';
+import { isFenced } from '../../../model/swarm/labels.ts';
 import type { SwarmView } from '../../../model/swarm/swarm-view.ts';
 import { intentOf, labelsFor, nodesOf } from '../nodes.ts';
 import { firstRecord } from '../record.ts';
@@ -48,7 +49,8 @@ export function labellingSteps(desired: Desired, { infrastructure, swarm }: Obse
 export function unlabellingSteps({ members }: SwarmView): readonly SetNode[] {
   return members.flatMap((member) => {
     const { labels } = member;
-    const availability = intentOf(member) === null ? member.availability : 'active';
+    const isSetBySkep = intentOf(member) !== null || (isFenced(member) && member.availability === 'pause');
+    const availability = isSetBySkep ? 'active' : member.availability;
     const userLabels = Object.fromEntries(Object.entries(labels).filter(([key]) => !key.startsWith('skep.')));
     const why = 'skep no longer manages this swarm';
     return isSameJson(userLabels, labels) ? [] : setNode(member, { availability, labels: userLabels, why });

@@ -218,7 +218,8 @@ export function createAuthor(stage: ScenarioContext, cluster: ClusterName) {
     desk.say(`partition of ${id}`);
     if (!isPinned) oracle.expectRescheduling(dataOn(id).filter((data) => !staysPut(data)));
     await stage.actions.cutOff(cluster, id);
-    const healed = sim.clock.sleep(dice.between(30_000, 120_000), NEVER).then(() => stage.actions.heal(cluster, id));
+    // It outlasts the controller's faults, because only a running controller can fence the node.
+    const healed = sim.clock.sleep(dice.between(70_000, 120_000), NEVER).then(() => stage.actions.heal(cluster, id));
     isCalm = false;
     await sim.clock.step(isPinned ? dice.between(0, 25_000) : 150_000);
     if (isPinned) return;

@@ -1,0 +1,48 @@
+import { afterAll, beforeAll, describe, expect, it } from 'vitest';
+import { database, type EditedSite, startEditedSite } from '../support/hosts/edited-site.ts';
+
+/** Delays the shutdown, so that a replacement that does not wait for it always starts too early. */
+const SLOW_TO_STOP = `docker-entrypoint.sh postgres & trap 'sleep 5; kill -INT $$!; wait' INT TERM; wait`;
+
+describe('a database whose node returns from a network partition', () => {
+  let edited: EditedSite;
+  const node = () =>
+    edited.site.hosts.docker('m1', 'node', 'inspect', '-f', '{{.Status.State}} {{.Spec.Availability}}', 'w1');
+  const firewall = (how: '-I' | '-D') =>
+    edited.site.hosts.on(
+      'w1',
+      'sh',
+      '-c',
+      `iptables ${how} INPUT -i eth0 -j DROP; iptables ${how} OUTPUT -o eth0 -j DROP`,
+    );
+
+  beforeAll(async () => {
+    const { deploy, ...db } = database();
+    edited = await startEditedSite('partition', ['m1', 'w1'], {
+      ...db,
+      entrypoint: ['bash', '-c', SLOW_TO_STOP],
+      deploy: { ...deploy, placement: { constraints: ['node.hostname == w1'] } },
+    });
+  });
+  afterAll(() => edited?.site.down());
+
+  it('starts after its old container has exited, and loses no acknowledged write', async ({ onTestFailed }) => {
+    onTestFailed(() => console.log(edited.site.controller?.log().slice(-8_000)));
+    const { hosts } = edited.site;
+    const running = () => hosts.docker('w1', 'ps', '-qf', 'name=shop_db');
+    const timeOf = async (field: string, container: string) =>
+      Date.parse(await hosts.docker('w1', 'inspect', '-f', `{{.State.${field}}}`, container));
+    const old = await running();
+
+    await firewall('-I');
+    await expect.poll(node).toBe('down pause');
+    expect(await running()).toBe(old);
+    await firewall('-D');
+
+    await expect.poll(node).toBe('ready active');
+    await expect.poll(running).toSatisfy((ids: string) => ids !== '' && !ids.includes(old));
+    expect(await timeOf('StartedAt', await running())).toBeGreaterThan(await timeOf('FinishedAt', old));
+    await edited.expectAllRows('shop_db');
+    await edited.expectCleanStart('shop_db');
+  });
+});
