@@ -2,7 +2,7 @@ import { execFileSync } from 'node:child_process';
 import { appendFile, readFile, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vitest';
+import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { parseDocument } from 'yaml';
 import { eventually } from '../support/engine/docker-oracle.ts';
 import { SERVICE_IMAGE } from '../support/engine/real-engine.ts';
@@ -20,6 +20,8 @@ const NOWHERE = ['--constraint', 'node.labels.missing==yes'];
 /** The alert policy on real engines. test/real/outages.test.ts has the outages, and vm-alerts.test.ts the faults of servers. */
 describe('a webhook receiver', () => {
   let c: MovingCluster;
+  let released = '';
+  const oldProgram = (): string => join(released, 'bin/skep.js');
   let receiver: Awaited<ReturnType<typeof startReceiver>>;
   const pathOf = (file: string): string => join(c.workspace.specs, '..', file);
   const create = (name: string, flags: readonly string[], script = 'serve') =>
@@ -62,7 +64,10 @@ describe('a webhook receiver', () => {
 
   beforeAll(async () => {
     receiver = await startReceiver();
-    c = await movingCluster('alerts', 13);
+    released = unpackRelease(VERSION_0_7);
+    execFileSync('npm', ['run', 'build', '--', '--noCheck'], { cwd: released });
+    // 0.7 would only observe a cluster that this version has managed.
+    c = await movingCluster('alerts', 13, {}, [], oldProgram());
     await setSpec({ health: { unhealthyAfter: '1h' } });
     await create('rare', ON_MANAGER, 'sleep 140; exit 6');
     await create('pauses', [...ON_MANAGER, '--restart-delay', '14s'], 'sleep 115; exit 0');
@@ -72,20 +77,18 @@ describe('a webhook receiver', () => {
     console.log(receiver?.messages.map(({ at, text }) => `${new Date(at).toISOString()} ${text}`).join('\n\n'));
     receiver?.stop();
     await c?.down();
+    if (released !== '') await removeFolder(released);
   });
 
   it('gets one summary of the old problems after an upgrade from 0.7', async () => {
     await create('stuck', NOWHERE);
     await create('restarts', ON_MANAGER, 'sleep 15; exit 0');
 
-    const released = unpackRelease(VERSION_0_7);
-    onTestFinished(() => removeFolder(released));
-    execFileSync('npm', ['run', 'build'], { cwd: released });
     await c.controller.stop();
     await writeFile(pathOf('notify'), `json ${receiver.url}\n`, { mode: 0o600 });
     const env = { DOCKER_HOST: c.engine.dockerHost, SKEP_NOTIFY_FILE: pathOf('notify') };
     const term = (await c.workspace.statusOf('alerts'))?.status.controller?.term;
-    const old = startProgram(join(released, 'bin/skep.js'), c.workspace, ['run'], env);
+    const old = startProgram(oldProgram(), c.workspace, ['run'], env);
     await c.until('managed by 0.7', ({ status }) => status.controller?.term !== term && status.phase === 'Ready');
     await eventually('the first message', 30_000, async () => receiver.messages.length > 0);
     await old.stop();

@@ -135,7 +135,8 @@ export function startController(
   dockerHost: string,
   env: Readonly<Record<string, string>> = {},
   more: readonly string[] = [],
+  program = launcher,
 ): ControllerProcess {
   const args = ['run', '--deletion-grace', '1s', '--max-deletions', '10', '--log-level', 'debug', ...more];
-  return startSkep(workspace, args, { DOCKER_HOST: dockerHost, ...env });
+  return startProgram(program, workspace, args, { DOCKER_HOST: dockerHost, ...env });
 }

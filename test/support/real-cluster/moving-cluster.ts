@@ -4,7 +4,7 @@ import { dirname, join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { RESTIC_IMAGE } from '../engine/backup-harness.ts';
 import { eventually } from '../engine/docker-oracle.ts';
-import { NODE_FLAGS, SERVICE_IMAGE } from '../engine/real-engine.ts';
+import { IMAGES, NODE_FLAGS, SERVICE_IMAGE } from '../engine/real-engine.ts';
 import { startSkep } from './controller-process.ts';
 import { type RealCluster, startRealCluster } from './real-cluster.ts';
 
@@ -25,12 +25,14 @@ export interface MovingCluster extends RealCluster {
 /**
  * @param databases what `test/env/data-image` makes besides restic, by the names of the images
  * @param binds more bind mounts of every node
+ * @param firstProgram another version of skep, which creates the cluster
  */
 export async function movingCluster(
   name: string,
   subnet: number,
   databases: Readonly<Record<string, string>> = {},
   binds: readonly string[] = [],
+  firstProgram?: string,
 ): Promise<MovingCluster> {
   // Without it nobody gets into a task whose first process is not root: neither `docker exec` nor a dump.
   const local = {
@@ -38,7 +40,7 @@ export async function movingCluster(
     ...(binds.length > 0 && { binds: [...NODE_FLAGS.binds, ...binds] }),
   };
   const overrides = { managers: 1, workers: { web: 2 }, local } as const;
-  const c = await startRealCluster(name, subnet, overrides);
+  const c = await startRealCluster(name, subnet, overrides, IMAGES, { firstProgram });
   const { engine, workspace } = c;
   for (const [kind, image] of Object.entries({ restic: RESTIC_IMAGE, ...databases })) {
     const tar = execFileSync(script, [kind], { encoding: 'utf8' }).trim();

@@ -32,13 +32,16 @@ export interface RealCluster {
 /** Healing times that are short enough for a test; half of a pool may look bad. */
 export const SHORT_HEALTH = { unhealthyAfter: '3s', startupTimeout: '60s', maxUnhealthy: '50%' };
 
-/** `images`: what the engine holds; see test/env/engine. */
+/**
+ * @param images what the engine holds; see test/env/engine
+ * @param how `firstProgram` is another version of skep, which runs as the first controller
+ */
 export async function startRealCluster(
   name: string,
   subnet: number,
   overrides: LocalSpecOptions,
   images: string = IMAGES,
-  how?: Parameters<typeof startEngine>[2],
+  how?: Parameters<typeof startEngine>[2] & { readonly firstProgram?: string | undefined },
 ): Promise<RealCluster> {
   const engine = await startEngine(`kept-${name}`, ['--images', images], how);
   const workspace = await createWorkspace();
@@ -54,13 +57,13 @@ export async function startRealCluster(
     throw new Error(`no manager of ${name} answers`);
   }
   const until: RealCluster['until'] = (what, check, limitMs = 120_000) => workspace.until(name, what, check, limitMs);
-  const start = (env: Readonly<Record<string, string>> = {}): ControllerProcess =>
-    startController(workspace, engine.dockerHost, { SKEP_RESYNC: '5s', ...env });
+  const start = (env: Readonly<Record<string, string>> = {}, program?: string): ControllerProcess =>
+    startController(workspace, engine.dockerHost, { SKEP_RESYNC: '5s', ...env }, [], program);
   const cluster: RealCluster = {
     engine,
     workspace,
     name,
-    controller: start(),
+    controller: start({}, how?.firstProgram),
     restart(env) {
       cluster.controller = start(env);
     },
