@@ -80,6 +80,10 @@ describe('tasks in a simulated swarm', () => {
     expect(left).toMatchObject([{ desired: 'shutdown', state: 'running' }]);
     must(await world.acts.heal(world.cluster, id('m3')));
     await world.clock.step(3_000);
+    const back = await world.look();
+    expect(back.members.map(({ state }) => state)).not.toContain('down');
+    expect(back.tasks.filter(({ nodeId }) => nodeId === down?.id)).toEqual(left);
+    await world.clock.step(3_000);
     expect((await world.look()).tasks.filter(({ nodeId }) => nodeId === down?.id)).toEqual([]);
     expect(await running(world)).toHaveLength(3);
   });
