@@ -5,7 +5,7 @@ import type { Context, Hono } from 'hono';
 import { z } from 'zod';
 import { describeError } from '../base/events.ts';
 import { readStatus } from '../report/status-files.ts';
-import { isActionApplicable } from './actions.ts';
+import { cautionsOf, isActionApplicable } from './actions.ts';
 import { CLUSTER_NAME, eventsQuerySchema, intentSchema } from './api-schema.ts';
 import type { WebDependencies, WebEnv } from './dependencies.ts';
 import { openApiDocument } from './openapi.ts';
@@ -73,8 +73,12 @@ export function addApi(app: Hono<WebEnv>, dependencies: WebDependencies, cache: 
     const status = CLUSTER_NAME.test(name) ? await readStatus(paths.status, name) : null;
     if (status === null) return c.json(unknownClusterError(name), 404);
     const { kind, change, reason = null, until, id = randomBytes(12).toString('hex') } = body.data;
-    if (!isActionApplicable(kind, status.status, change))
-      return c.json({ error: `${name} has no hold that ${kind} releases` }, 409);
+    if (!isActionApplicable(kind, status.status, change)) {
+      const lacking = kind === 'rollback' ? 'such stack that can be rolled back' : `hold that ${kind} releases`;
+      return c.json({ error: `${name} has no ${lacking}` }, 409);
+    }
+    const { refusal } = cautionsOf(kind, status, change);
+    if (refusal) return c.json({ error: refusal }, 409);
     const request = { kind, id, by, reason, change, until: until === undefined ? null : Date.parse(until) };
     if (request.until !== null && request.until <= dependencies.clock.now()) {
       return c.json({ error: `until: ${until} is in the past` }, 409);

@@ -175,7 +175,7 @@ export function openApiDocument(version: string): object {
             ...DENIED,
             403: error('The token is read-only'),
             404: error('The cluster does not exist'),
-            409: error('No hold matches this request, or its expiry time is in the past'),
+            409: error('No hold matches this request, the rollback is refused, or the expiry time is in the past'),
             413: error('The request is too large'),
             415: error('The content type is not JSON'),
             503: error('The request could not be saved'),

@@ -59,6 +59,32 @@ describe("a cluster's page", () => {
     expect(harness.left).toMatchObject([{ intent: { kind: 'rollback' } }]);
   });
 
+  it('refuses a rollback across a major version in the API too, instead of accepting and ignoring it', async () => {
+    const harness = await createWebHarness();
+    const at = isoTime(NOW);
+    const steps = [{ service: 'shop_db', action: 'update', refusal: 'PostgreSQL 18 wrote the data' } as const];
+    const stack = {
+      name: 'shop',
+      state: 'Healthy',
+      because: '',
+      running: 1,
+      declared: 1,
+      hash: 'h',
+      since: at,
+    } as const;
+    const rollbackTargets = [{ id: 'old', at, commit: null, steps, jobs: [], backups: [] }];
+    await harness.show(
+      aStatus('prod', { stacks: [{ ...stack, commit: null, lastHealthy: { at, commit: null }, rollbackTargets }] }),
+    );
+    const json = { kind: 'rollback', change: 'shop.h' };
+    const response = await harness.ask('/api/clusters/prod/intents', { as: 'ada', json });
+    expect([response.status, await response.text(), harness.left]).toEqual([
+      409,
+      expect.stringContaining('PostgreSQL 18'),
+      [],
+    ]);
+  });
+
   it('collapses advice to one line per kind, but lists an urgent notice as a problem', async () => {
     const notice = (kind: 'NotBackedUp' | 'DataNodeLost', what: string) => ({ kind, what, cure: 'act' });
     const notices = [notice('NotBackedUp', 'db1'), notice('NotBackedUp', 'db2'), notice('DataNodeLost', 'w1')];
