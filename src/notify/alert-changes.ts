@@ -1,4 +1,5 @@
 import { groupedBy } from '../base/grouped-by.ts';
+import { STACKS_NOT_READY } from '../model/problems/catalog.ts';
 import { idOf, isDeletion, isResolved, type TrackedAlert } from './tracked-alerts.ts';
 
 /** Decides what the next message to a receiver reports. Pure. */
@@ -62,6 +63,7 @@ export const namesNewOutage = ({ firing }: AlertChanges): boolean =>
   );
 
 const OUTAGE_REASONS: readonly string[] = ['ServiceDown', 'ServiceDegraded', 'SiteDown'];
+const SITE_CAUSES: readonly string[] = [...OUTAGE_REASONS, 'NodeDown', 'JobFailed', STACKS_NOT_READY];
 
 /** Whether the end of the problem gets a line of its own while the cluster has other alerts. */
 export const isAnnounced = ({ subject, isSummary }: TrackedAlert): boolean => subject !== undefined && !isSummary;
@@ -89,7 +91,13 @@ function firingAlertsOf(alerts: readonly TrackedAlert[], { now, monotonic }: Mom
   if (due.length === 0) return [];
   const isHalfway = ({ policy, subject, startedAt, toldAt }: TrackedAlert): boolean =>
     toldAt === null && subject !== undefined && policy !== undefined && monotonic - startedAt >= policy.delayMs / 2;
-  const leading = new Set([...due, ...alerts.filter(isHalfway)]);
+  // The first question about a failed node, stack or service is whether the site works.
+  const isSiteBeside = ({ cluster, reason, policy, toldAt }: TrackedAlert): boolean =>
+    reason === 'SiteDown' &&
+    policy !== undefined &&
+    toldAt === null &&
+    due.some((other) => other.cluster === cluster && SITE_CAUSES.includes(other.reason));
+  const leading = new Set([...due, ...alerts.filter((alert) => isHalfway(alert) || isSiteBeside(alert))]);
   const groups = new Set([...leading].map(groupOf));
   return alerts.filter(
     (alert) => leading.has(alert) || (alert.policy && alert.toldAt === null && groups.has(groupOf(alert))),
@@ -98,7 +106,7 @@ function firingAlertsOf(alerts: readonly TrackedAlert[], { now, monotonic }: Mom
 
 /**
  * The resolved alerts of one cluster that has other reported problems. They wait briefly if another is about to be resolved.
- * Only a service does not wait for the problems that were reported with it.
+ * Only a service or a site does not wait for the problems that were reported with it.
  */
 function recoveredAlertsOf(alerts: readonly TrackedAlert[], monotonic: number): readonly TrackedAlert[] {
   const remaining = alerts.filter((alert) => alert.toldAt !== null && !isResolved(alert, monotonic));
@@ -106,7 +114,10 @@ function recoveredAlertsOf(alerts: readonly TrackedAlert[], monotonic: number): 
   const isClearing = remaining.some(({ stands }) => !stands);
   const waits = ({ subject, group, since, clearMs }: TrackedAlert): boolean =>
     (isClearing && monotonic - since < 2 * clearMs) ||
-    (subject?.kind !== 'Service' && group !== undefined && remaining.some((other) => other.group === group));
+    (subject?.kind !== 'Service' &&
+      subject?.kind !== 'Site' &&
+      group !== undefined &&
+      remaining.some((other) => other.group === group));
   const open = new Set(alerts.filter((alert) => !isResolved(alert, monotonic)).map(alertKeyOf));
   return alerts.filter((alert) => isResolved(alert, monotonic) && !waits(alert) && !open.has(alertKeyOf(alert)));
 }

@@ -2,14 +2,14 @@ import { SKEP } from '../model/commands.ts';
 import { clusterUrl, type FleetName } from '../model/fleet-name.ts';
 import { DEFAULT_ALERT_DELAY_MS } from '../model/problems/alert-policy.ts';
 import { AWAITING_CONFIRMATION } from '../model/problems/node-problems.ts';
-import { nameInMessages } from '../model/status/alert-wording.ts';
 import type { IndexFile } from '../model/status/fleet-status.ts';
 import { isReleased } from '../model/status/summary.ts';
 import { printable } from '../report/printable.ts';
 import { nameList, plural } from '../report/words.ts';
 import { type AlertChanges, alertKeyOf, isAnnounced } from './alert-changes.ts';
 import {
-  describeRecovery,
+  describeRecoveries,
+  downSitesClause,
   nextStepLines,
   problemLines,
   problemTitle,
@@ -48,6 +48,7 @@ interface NamedCluster {
 
 /** Maximum clusters named in a message. One outage may affect a thousand. */
 const MAX_NAMED_CLUSTERS = 10;
+const MAX_NAMED_RECOVERIES = 10;
 
 /** The fleet that a message is about. */
 export interface Fleet {
@@ -108,15 +109,12 @@ function buildMessage(
   const others = namesOf(alerts.filter(({ stands, toldAt }) => stands && toldAt !== null)).filter(
     (name) => !names.includes(name) && !resolved.includes(name),
   );
-  const sites = alerts.flatMap(({ stands, toldAt, reason, subject, cluster }) =>
-    stands && toldAt !== null && reason === 'SiteDown' && subject && others.includes(cluster)
-      ? nameInMessages(subject)
-      : [],
+  const unresolvedLines =
+    others.length === 0 ? [] : [`Other alerts remain active in: ${nameList(others, MAX_NAMED_CLUSTERS)}.`];
+  const concerned = [...names, ...namesOf(changes.recovered)];
+  const stillDown = downSitesClause(
+    alerts.filter((alert) => concerned.includes(alert.cluster) && alert.policy && !firing.includes(alert)),
   );
-  const unresolvedLines = [
-    ...(sites.length === 0 ? [] : [printable(`Still down: ${nameList(sites, MAX_NAMED_CLUSTERS)}.`)]),
-    ...(others.length === 0 ? [] : [`Other alerts remain active in: ${nameList(others, MAX_NAMED_CLUSTERS)}.`]),
-  ];
   const recovered = [
     ...new Map(changes.recovered.filter(isAnnounced).map((alert) => [alertKeyOf(alert), alert])).values(),
   ];
@@ -126,10 +124,10 @@ function buildMessage(
   const [outcomes, partial] = [resolutionsOf(detailCount, resolved, alerts, rows), recoveriesOf(recovered)];
   const resolutions = [...outcomes, ...partial];
   if (names.length === 0) {
-    const title = resolutions.map(({ title }) => title).join('; ');
+    const title = resolutions.map(({ title }) => title).join('; ') + stillDown;
     const lines = [
       ...resolutions.flatMap(({ line }) => line),
-      ...(unresolvedLines.length > 0 ? unresolvedLines : ['No cluster has an active alert.']),
+      ...(unresolvedLines.length > 0 || stillDown ? unresolvedLines : ['No cluster has an active alert.']),
     ];
     const [only = '', ...additional] = [...resolved, ...namesOf(recovered)];
     const url = additional.length === 0 ? clusterUrl(fleet, only) : fleet.url;
@@ -160,13 +158,16 @@ function buildMessage(
   const unhealthy = names.filter((name) => !pendingDeletion.includes(name) && !awaitingConfirmation.includes(name));
   return {
     type: 'trouble',
-    title: [
-      ...(pendingDeletion.length > 0 ? [`${subject(pendingDeletion)} will be deleted`] : []),
-      ...(unhealthy.length > 0 ? [unhealthyTitle(unhealthy, firing)] : []),
-      ...(awaitingConfirmation.length > 0
-        ? [`${subject(awaitingConfirmation)} ${awaitingConfirmation.length === 1 ? 'waits' : 'wait'} for confirmation`]
-        : []),
-    ].join('; '),
+    title:
+      [
+        ...(pendingDeletion.length > 0 ? [`${subject(pendingDeletion)} will be deleted`] : []),
+        ...(unhealthy.length > 0 ? [unhealthyTitle(unhealthy, firing)] : []),
+        ...(awaitingConfirmation.length > 0
+          ? [
+              `${subject(awaitingConfirmation)} ${awaitingConfirmation.length === 1 ? 'waits' : 'wait'} for confirmation`,
+            ]
+          : []),
+      ].join('; ') + stillDown,
     lines: [
       ...clusters.flatMap(({ name, simulated }) => {
         const prefix = names.length === 1 && !simulated ? '' : `${name}${simulated ? ' (simulated)' : ''}: `;
@@ -179,7 +180,7 @@ function buildMessage(
       ...(names.length > detailCount && fleet.url ? [fleet.url] : []),
       ...unresolvedLines,
       ...outcomes.map(({ title }) => `${title}.`),
-      ...partial.flatMap(({ title, line }) => [`${title}${line.length > 0 ? ':' : '.'}`, ...line]),
+      ...recoveryLines(describeRecoveries(recovered)),
     ],
     clusters,
     began: names,
@@ -202,11 +203,16 @@ interface Resolution {
 /** Names what is resolved in clusters that remain unhealthy. */
 function recoveriesOf(recovered: readonly TrackedAlert[]): readonly Resolution[] {
   if (recovered.length === 0) return [];
-  const described = [...new Set(recovered.map(describeRecovery))];
-  if (described.length === 1) return [{ title: String(described[0]), line: [] }];
-  const title = `${described.length} problems of ${subject(namesOf(recovered))} are resolved`;
-  return [{ title, line: [`${nameList(described, MAX_NAMED_CLUSTERS)}.`] }];
+  const [title = '', ...others] = describeRecoveries(recovered);
+  return [{ title, line: recoveryLines(others) }];
 }
+
+const recoveryLines = (sentences: readonly string[]): readonly string[] => [
+  ...sentences.slice(0, MAX_NAMED_RECOVERIES).map((sentence) => `${sentence}.`),
+  ...(sentences.length > MAX_NAMED_RECOVERIES
+    ? [`And ${sentences.length - MAX_NAMED_RECOVERIES} more are resolved.`]
+    : []),
+];
 
 /** Groups resolved alerts by outcome, so that a deleted cluster is not reported as healthy. */
 function resolutionsOf(

@@ -25,7 +25,7 @@ const MAX_DETAILED_PROBLEMS = 10;
 const MAX_NAMED_SUBJECTS = 50;
 const MAX_TITLE_SUBJECTS = 2;
 /** From this many subjects on, they are named first, because a receiver's size limit may cut off their details. */
-const MIN_LISTED_SUBJECTS = 3;
+const MIN_LISTED_SUBJECTS = 4;
 
 export const truncate = (text: string): string =>
   text.length <= MAX_DETAIL_LENGTH ? text : `${text.slice(0, MAX_DETAIL_LENGTH)}…`;
@@ -62,49 +62,74 @@ const unique = (values: readonly (string | undefined)[]): readonly string[] => [
   ...new Set(values.flatMap((value) => (value === undefined ? [] : printable(value)))),
 ];
 
-const subjectNamesOf = (alerts: readonly TrackedAlert[]) => unique(alerts.map(({ subject }) => subject?.name));
+const subjectNamesOf = (alerts: readonly TrackedAlert[]) =>
+  unique(alerts.map(({ subject }) => (subject?.kind === 'Site' ? nameInMessages(subject) : subject?.name)));
+
+const isSiteDown = ({ reason }: TrackedAlert): boolean => reason === 'SiteDown';
+const groupOf = (alert: TrackedAlert): string => alert.policy?.group ?? idOf(alert);
+
+/** Leaves out the problems that another one in the same message explains completely. */
+function withoutEffects(shown: readonly TrackedAlert[]): readonly TrackedAlert[] {
+  const ids = new Set(shown.map(idOf));
+  return shown.filter((alert) => !(wordingOf(alert).isEffect && ids.has(groupOf(alert))));
+}
+
+/** A site that is down matters most, and its title names the cause. */
+function leadingAlertOf(shown: readonly TrackedAlert[]): TrackedAlert | undefined {
+  return shown.find(isSiteDown) ?? shown[0];
+}
 
 /** Says what is broken, because a locked phone shows nothing else. */
 export function problemTitle(firing: readonly TrackedAlert[]): string {
-  const [first, ...rest] = shownAlertsOf(firing);
+  const shown = shownAlertsOf(firing);
+  const first = leadingAlertOf(shown);
   if (!first) return '';
   const name = first.subject?.name;
-  // The stack of a service is not affected in addition to it.
-  const isOwn = ({ subject }: TrackedAlert): boolean =>
-    subject?.name === name || (subject?.kind === 'Stack' && name?.startsWith(`${subject.name}_`) === true);
-  const others = subjectNamesOf(rest.filter((alert) => !isOwn(alert)));
+  // The stack of a service or site is not affected in addition to it.
+  const isOwn = (alert: TrackedAlert): boolean => {
+    const { subject } = alert;
+    if (subject?.name === name) return true;
+    if (!isSiteDown(first)) return subject?.kind === 'Stack' && name?.startsWith(`${subject.name}_`) === true;
+    return subject?.kind === 'Stack' || (!isSiteDown(alert) && groupOf(alert) === groupOf(first));
+  };
+  const others = subjectNamesOf(shown.filter((alert) => !isOwn(alert)));
   const title = printable(wordingOf(first).title);
   return others.length === 0 ? title : `${title} (also affected: ${nameList(others, MAX_TITLE_SUBJECTS)})`;
 }
 
-/** @param isInTitle the title is that of these alerts, so the only line need not repeat it */
+/** @param isInTitle the title is that of these alerts, so the lines need not repeat it */
 export function problemLines(firing: readonly TrackedAlert[], isInTitle: boolean): readonly string[] {
-  const alerts = shownAlertsOf(firing);
+  const shown = shownAlertsOf(firing);
+  const titled = isInTitle ? leadingAlertOf(shown) : undefined;
+  const alerts = withoutEffects(shown);
+  const effects = shown.filter((alert) => !alerts.includes(alert));
   const subjects = subjectNamesOf(alerts);
   const omitted = alerts.length - MAX_DETAILED_PROBLEMS;
   const lineOf = (alert: TrackedAlert): string => {
     const { label, detail = alert.policy?.because ?? '' } = wordingOf(alert);
-    return truncate(
-      printable(label === undefined || (isInTitle && alerts.length === 1) ? detail : `${label}: ${detail}`),
-    );
+    const isNamed = label === undefined || (alert === titled && shown.length === 1);
+    return truncate(printable(isNamed ? detail : `${label}: ${detail}`));
   };
+  const results = unique(effects.map((alert) => (alert === titled ? undefined : wordingOf(alert).label)));
   return [
     ...(subjects.length >= MIN_LISTED_SUBJECTS ? [`affected: ${nameList(subjects, MAX_NAMED_SUBJECTS)}`] : []),
     ...alerts.slice(0, MAX_DETAILED_PROBLEMS).map(lineOf),
     ...(omitted > 0 ? [`and ${omitted} more`] : []),
-    ...unique(alerts.map((alert) => wordingOf(alert).commit)).map((commit) => truncate(`Deployed from ${commit}`)),
+    ...(results.length > 0 ? [`As a result: ${nameList(results, MAX_NAMED_SUBJECTS)}`] : []),
+    ...unique(shown.map((alert) => wordingOf(alert).commit)).map((commit) => truncate(`Deployed from ${commit}`)),
   ];
 }
 
 /** The command to run next, and a link to the page of the only affected service, or else of the cluster. */
 export function nextStepLines(cluster: string, firing: readonly TrackedAlert[], fleet: FleetName): readonly string[] {
-  const alerts = shownAlertsOf(firing);
+  const alerts = withoutEffects(shownAlertsOf(firing));
   const [command, ...otherCommands] = unique(alerts.map((alert) => wordingOf(alert).command));
   const [service, ...otherServices] = subjectNamesOf(alerts.filter(({ subject }) => subject?.kind === 'Service'));
   const url = clusterUrl(fleet, cluster);
   const page = service !== undefined && otherServices.length === 0 ? `/services/${encodeURIComponent(service)}` : '';
+  const hasCommand = shownAlertsOf(firing).some((alert) => wordingOf(alert).command);
   return [
-    ...(command ? [`Details: ${otherCommands.length === 0 ? command : SKEP.explain(cluster)}`] : []),
+    ...(hasCommand ? [`Details: ${command && otherCommands.length === 0 ? command : SKEP.explain(cluster)}`] : []),
     ...(url ? [url + page] : []),
   ];
 }
@@ -114,12 +139,30 @@ const OUTAGES: readonly string[] = [
   'ServiceDown',
   'ServiceDegraded',
   'RecurringCrashes',
+  'JobFailed',
   'NodeDown',
   'SiteDown',
   STACKS_NOT_READY,
 ];
 
-export function describeRecovery({ cluster, reason, subject }: TrackedAlert): string {
-  const place = `${subject ? printable(nameInMessages(subject)) : ''} in ${cluster}`;
-  return OUTAGES.includes(reason) ? `${place} has recovered` : `Resolved for ${place}: ${catalogRowOf(reason).title}`;
+/** One sentence for each subject that works again, sites first, and one for each problem of another subject. */
+export function describeRecoveries(recovered: readonly TrackedAlert[]): readonly string[] {
+  const placeOf = ({ cluster, subject }: TrackedAlert): string =>
+    `${subject ? printable(nameInMessages(subject)) : ''} in ${cluster}`;
+  const working = recovered.filter(({ reason }) => OUTAGES.includes(reason));
+  const places = unique([...working.filter(isSiteDown), ...working].map(placeOf));
+  return unique([
+    ...places.map((place) => `${place} has recovered`),
+    ...recovered
+      .filter((alert) => !places.includes(placeOf(alert)))
+      .map((alert) => `Resolved for ${placeOf(alert)}: ${catalogRowOf(alert.reason).title}`),
+  ]);
+}
+
+/** Completes the title of a message about something else, which must not read as if these sites worked. */
+export function downSitesClause(alerts: readonly TrackedAlert[]): string {
+  const sites = subjectNamesOf(alerts.filter((alert) => isSiteDown(alert) && alert.stands));
+  const still = alerts.some((alert) => isSiteDown(alert) && alert.toldAt !== null) ? 'still ' : '';
+  if (sites.length === 0) return '';
+  return `; ${nameList(sites, MAX_TITLE_SUBJECTS)} ${sites.length === 1 ? 'is' : 'are'} ${still}down`;
 }

@@ -1,4 +1,5 @@
 import { describe, expect, it } from 'vitest';
+import { HANGING } from '../../src/model/service/blocked.ts';
 import { indexRowOf } from '../../src/model/status/index-row.ts';
 import type { ServiceStatus } from '../../src/model/status/service-status.ts';
 import type { ClusterStatus } from '../../src/model/status/status.ts';
@@ -172,9 +173,10 @@ describe('an outage', () => {
       [200, { httpChecks }],
       [200, rolledBack],
     );
-    expect(messages.map(({ lines }) => lines.join('\n')).slice(1)).toEqual([
-      expect.stringContaining('Still down: shop.test.'),
-      expect.stringContaining('its site is down (status 500)'),
+    expect(messages.map(({ title }) => title)).toEqual([
+      'shop.test in prod is down (also affected: web)',
+      'web in prod has recovered; shop.test is still down',
+      'stack shop in prod was rolled back; shop.test is still down',
     ]);
   });
 
@@ -279,8 +281,8 @@ describe('an outage', () => {
   it('is named when its resolution shares a message with another alert', () => {
     const [a, b, c, d] = [service('a'), service('b'), service('c'), service('d')];
     expect(messagesFor([200, withServices(a, b, c)], [200, withServices(c, d)])[1]?.lines.slice(-2)).toEqual([
-      '2 problems of prod are resolved:',
-      'a in prod has recovered, b in prod has recovered.',
+      'a in prod has recovered.',
+      'b in prod has recovered.',
     ]);
   });
 
@@ -392,8 +394,54 @@ describe('a site', () => {
     const both = { ...checked({}), ...withServices(service('shop_web')) };
     expect(told([200, both], [600, checked({})], [200, {}])).toEqual([
       `120: ServiceDown shop_web, SiteDown ${URL}`,
-      '320: shop_web in prod has recovered',
+      '320: shop_web in prod has recovered; shop.test is still down',
       '920: prod is no longer unhealthy',
+    ]);
+  });
+
+  it('is named as soon as its failed deployment is, however briefly it has been down', () => {
+    const failed = { stacks: [stack('shop', 'Failed')] };
+    expect(told([110, failed], [60, { ...checked({}), ...failed }])).toEqual([
+      `120: SiteDown ${URL}, StacksNotReady shop`,
+    ]);
+  });
+
+  it('leads the title with its hanging database, and the service in between gets no blame', () => {
+    const hanging = service('shop_db', { running: 1, isHanging: true, cause: HANGING });
+    const web = service('shop_web', { cause: CRASHED, blockedBy: 'shop_db' });
+    const [alert] = messagesFor([200, { ...checked({ upstream: 'shop_web:80' }), ...withServices(hanging, web) }]);
+    expect([alert?.title, ...(alert?.lines ?? [])]).toEqual([
+      'shop.test in prod is down: shop_db fails its health check',
+      expect.stringContaining(HANGING.message),
+      'As a result: shop_web is crashing',
+      'Details: skep explain prod shop_db',
+    ]);
+  });
+
+  it("suspects the route's port after a 502 only if the tasks run", () => {
+    const textOf = (fields: Fields) => messagesFor([200, { ...checked({ upstream: 'shop_web:81' }), ...fields }]);
+    expect(JSON.stringify(textOf({}))).toContain('shop_web:81');
+    expect(JSON.stringify(textOf(withServices(service('shop_web'))))).not.toContain('shop_web:81');
+  });
+
+  it('is resolved before the service that was reported with it, so that its next outage is news', () => {
+    const web = withServices(service('shop_web', { running: 1, declared: 2 }));
+    const both = { ...checked({}), ...web };
+    expect(told([200, both], [200, web], [200, both]).slice(1)).toEqual([
+      '320: shop.test in prod has recovered',
+      `520: SiteDown ${URL}`,
+    ]);
+  });
+
+  it('leads a message about several recoveries, which has one sentence for each subject', () => {
+    const subject = { kind: 'Service', name: 'shop_db' } as const;
+    const notices = [{ kind: 'DataNodeLost', subject, what: 'its node is down', cure: 'start it' } as const];
+    const all = { ...checked({}), ...withServices(service('shop_db'), service('other')), notices };
+    const [, recovery] = messagesFor([200, all], [200, withServices(service('other'))]);
+    expect([recovery?.title, recovery?.lines, recovery?.recovered?.length]).toEqual([
+      'shop.test in prod has recovered',
+      ['shop_db in prod has recovered.', 'Other alerts remain active in: prod.'],
+      3,
     ]);
   });
 
@@ -430,13 +478,25 @@ describe('a lost node', () => {
     expect(messages[0]?.title).toBe('w1 in prod is down (also affected: db, shop_db)');
     expect(messages.map(({ lines }) => lines)).toEqual([
       [
-        'affected: w1, db, shop_db',
         'w1 is down: it ran tasks of db, shop_db, web',
-        'db is down: 0 of 1 tasks are running',
-        'shop_db is down: 0 of 1 tasks are running',
+        'As a result: db is down, shop_db is down',
         'Details: skep explain prod',
       ],
       ['No cluster has an active alert.'],
+    ]);
+  });
+
+  it('is the cause in the title of a site, and keeps the advice for a service that fits nowhere else', () => {
+    const since = '2026-01-01T00:00:00Z';
+    const httpChecks = [{ stack: 'shop', url: 'https://shop.test/', state: 'Failing', because: '', since } as const];
+    const services = withServices(service('shop_db'), service('web', { cause: PENDING }));
+    const [alert] = messagesFor([200, { ...lost, ...services, httpChecks }]);
+    expect([alert?.title, ...(alert?.lines ?? [])]).toEqual([
+      'shop.test in prod is down: node w1 is down',
+      'w1 is down: it ran tasks of db, shop_db, web',
+      expect.stringMatching(/^web is down.*add a node$/),
+      'As a result: shop_db is down',
+      'Details: skep explain prod web',
     ]);
   });
 

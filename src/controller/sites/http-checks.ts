@@ -29,7 +29,7 @@ export interface HttpChecks {
   close(): Promise<void>;
 }
 
-export interface CheckTarget extends Pick<HttpCheck, 'stack' | 'url' | 'route'> {
+export interface CheckTarget extends Pick<HttpCheck, 'stack' | 'url' | 'route' | 'upstream'> {
   /** Changes with anything that makes earlier results meaningless. */
   readonly key: string;
   readonly probe: Probe;
@@ -138,7 +138,7 @@ async function checkOnce(
   signal: AbortSignal,
 ): Promise<HttpCheck> {
   const [checkedAt, startedAt] = [isoTime(clock.now()), clock.monotonic()];
-  const { responseMs: _, ...rest } = before;
+  const { responseMs: _, upstream: __, ...rest } = before;
   const inState = (state: HttpCheck['state'], because: string): HttpCheck => ({
     ...rest,
     state,
@@ -152,6 +152,7 @@ async function checkOnce(
     return {
       ...inState(expected === null ? 'Passing' : 'Failing', `it responds with status ${status}${expected ?? ''}`),
       responseMs: Math.round(clock.monotonic() - startedAt),
+      ...(status === 502 && target.upstream !== undefined && { upstream: target.upstream }),
       ...(expected === null && { passedAt: checkedAt }),
       ...(certificateExpiresAt !== undefined && { certificateExpiresAt: isoTime(certificateExpiresAt) }),
     };

@@ -4,7 +4,7 @@ import type { Observed } from '../../model/observed.ts';
 import type { Plan } from '../../model/plan.ts';
 import { describeProblem } from '../../model/problem.ts';
 import { isSimulated } from '../../model/provider-traits.ts';
-import { PROXY_SERVICE, type RouteStatus, routeUrlOf } from '../../model/sites/route.ts';
+import { PROXY_SERVICE, type Route, routesOf, routeUrlOf } from '../../model/sites/route.ts';
 import type { StatusFile } from '../../model/status/status.ts';
 import type { Provider } from '../../providers/provider.ts';
 import type { ClusterRef } from '../../providers/refs.ts';
@@ -30,8 +30,8 @@ export function observeSites(
   const routes = isReal && !ref.isGoing ? (routing?.observe(ref, previous?.status.routes ?? []) ?? []) : [];
   const targets = [
     ...(ref && !ref.isGoing && (isReal || simulatedProbe) ? declaredChecksOf(ref.spec, simulatedProbe) : []),
-    ...routes.flatMap((route) =>
-      provider && route.state === 'Configured'
+    ...(ref ? routesOf(ref.spec) : []).flatMap((route) =>
+      provider && routes.some(({ host, state }) => host === route.host && state === 'Configured')
         ? routeCheck(route, proxyProbe(cluster, route.host, proxyMachinesOf(observed, previous), provider))
         : [],
     ),
@@ -41,18 +41,14 @@ export function observeSites(
 }
 
 /** The application may well refuse a request for `/` without a login. */
-const routeCheck = ({ stack, host, service }: RouteStatus, probe: Probe): CheckTarget => ({
+const routeCheck = ({ stack, host, service, port }: Route, probe: Probe): CheckTarget => ({
   stack,
   url: routeUrlOf(host),
   route: true,
   key: `route ${stack} ${host}`,
   probe,
-  rejects: (status) =>
-    status < 500
-      ? null
-      : status === 502
-        ? `, which the proxy sends if it cannot reach ${service} on the route's port`
-        : '',
+  upstream: `${service}:${port}`,
+  rejects: (status) => (status < 500 ? null : ''),
 });
 
 /** Without a view of the swarm, the proxy runs where it ran before. */

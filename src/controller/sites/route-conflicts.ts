@@ -13,9 +13,13 @@ export function withoutRouteConflicts(spec: ClusterSpec, stacks: readonly Observ
     const { services } = stack.desired.value;
     const [problem] = [
       ...services.flatMap((service) =>
-        PROXY_PORTS.filter((port) => requiredPortsOf(service).includes(port)).map(
-          (port) => `${service.name} publishes port ${port}, which routes need: unpublish it, or remove the routes`,
-        ),
+        PROXY_PORTS.filter((port) => requiredPortsOf(service).includes(port)).map((port) => {
+          // skep unpublishes the port that a route leads to, so this one is another.
+          const own = routes.find((route) => route.service === service.name);
+          return own
+            ? `the route ${own.host} leads to port ${own.port} of ${service.name}, which publishes another of its ports as ${port}: correct the route's port, or unpublish ${port}`
+            : `${service.name} publishes port ${port}, which routes need: unpublish it, or remove the routes`;
+        }),
       ),
       ...routes
         .filter((route) => route.stack === stack.name && !services.some(({ name }) => name === route.service))

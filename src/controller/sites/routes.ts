@@ -49,6 +49,8 @@ interface SyncRequest {
 
 interface ClusterRoutes {
   statuses: readonly RouteStatus[];
+  /** The routes that `statuses` describes. Omitted before the first pass. */
+  synced?: readonly Route[];
   /** What the last pass was started for. */
   inputs: string;
   /** In ms since the epoch. */
@@ -122,7 +124,7 @@ export function createRoutes(options: BackupStoresOptions, clock: Clock): Routes
         ({ host, problem }) => postponed.includes(host) && problem && problem !== 'RouteRefused',
       );
       const statuses = routes.map((route) => lasting.find(({ host }) => host === route.host) ?? route);
-      Object.assign(state, { statuses, nextAt, failures: 0 });
+      Object.assign(state, { statuses, synced: routesOf(spec), nextAt, failures: 0 });
     } catch (error) {
       state.nextAt = clock.now() + RETRY_MS;
       state.failures += 1;
@@ -149,8 +151,14 @@ export function createRoutes(options: BackupStoresOptions, clock: Clock): Routes
   }
 
   return {
-    observe: ({ cluster, spec }, previous) =>
-      routesOf(spec).map((route) => statusIn([...(clusters.get(cluster)?.statuses ?? []), ...previous], route)),
+    observe({ cluster, spec }, previous) {
+      const { statuses = [], synced } = clusters.get(cluster) ?? {};
+      return routesOf(spec).map((route): RouteStatus => {
+        const status = statusIn([...statuses, ...previous], route);
+        const isEdited = synced?.some(({ host, port }) => host === route.host && port !== route.port);
+        return isEdited && status.state === 'Configured' ? { ...status, isUpdating: true } : status;
+      });
+    },
     sync(request, outer) {
       const { ref, swarm, intents } = request;
       const routes = routesToSync(request);

@@ -82,7 +82,9 @@ export async function syncRoutes(deps: SyncDeps, signal: AbortSignal): Promise<S
   const isSettled = await applyProxy(state, ordered, key, deps);
   const times = ordered.map((route) => route.delay?.until ?? dueTimeOf(route, state));
   return {
-    routes: ordered.map((route) => statusOf(route, state, clock.now())),
+    routes: ordered
+      .map((route) => statusOf(route, state, clock.now()))
+      .map((status) => (isSettled || status.state !== 'Configured' ? status : { ...status, isUpdating: true })),
     postponed: ordered.flatMap(({ host, delay }) => (delay?.isPostponed ? host : [])),
     nextAt: Math.min(...times, isSettled ? NEVER : clock.now() + POLL_MS),
   };

@@ -1,3 +1,4 @@
+import { HANGING } from '../../model/service/blocked.ts';
 import { diagnose } from '../../model/service/diagnosis.ts';
 import { notRestartedCause } from '../../model/service/idle-cause.ts';
 import { STACK_LABEL } from '../../model/stack.ts';
@@ -59,7 +60,7 @@ export function servicesOf({ members, services, tasks }: SwarmView): NonNullable
 }
 
 function stateOf(service: ServiceView, members: SwarmView['members']): Partial<ServiceStatus> {
-  const { labels, mode, updating, deployment, failure, restart } = service;
+  const { labels, mode, updating, deployment, failure, restart, isHanging } = service;
   const stack = labels[STACK_LABEL];
   const job = mode.endsWith('-job');
   const isRolledBack = deployment?.stopped === 'rolled back' && !deployment.isManualRollback;
@@ -68,12 +69,14 @@ function stateOf(service: ServiceView, members: SwarmView['members']): Partial<S
   // With this condition, Docker restarts every task that fails.
   const hasExitedCleanly =
     (deployment ?? service).givenUp && restart === 'on-failure' && !service.restartMaxAttempts && !update;
-  const cause = failure ? diagnose(failure, members) : hasExitedCleanly && notRestartedCause(restart);
+  const withoutFailure = isHanging ? HANGING : hasExitedCleanly && notRestartedCause(restart);
+  const cause = failure ? diagnose(failure, members) : withoutFailure;
   return {
     ...(stack && { stack }),
     ...(job && { job }),
     ...(service.deployment?.job?.state === 'complete' && { isCompleted: true }),
     ...(update && !job && { update }),
     ...(cause && { cause }),
+    ...(isHanging && { isHanging }),
   };
 }

@@ -1,3 +1,4 @@
+import { blockedRemedy } from '../service/blocked.ts';
 import { SLOW_START_ADVICE } from '../service/idle-cause.ts';
 import { PROXY_SERVICE } from '../sites/route.ts';
 import { withFirstCause } from '../status/service-causes.ts';
@@ -22,7 +23,7 @@ export function serviceProblemsOf(status: ServiceInputs): readonly ClusterProble
       servicesBelowStrength.some(({ name }) => name === service.name) ? [] : failureProblem(service, status),
     ),
     ...stacks.flatMap((stack) => (status.staleSince ? [] : missingServiceProblems(stack, byName))),
-  ];
+  ].map((problem) => withBlocker(problem, byName.get(problem.subject?.name ?? '')));
   return [
     ...stacks.flatMap((stack) => stackProblem(stack, ofServices, status)),
     ...ofServices,
@@ -45,6 +46,11 @@ function withoutExpectedCause(service: ServiceStatus): ServiceStatus {
     ? rest
     : service;
 }
+
+const withBlocker = (problem: ClusterProblem, { blockedBy }: Partial<ServiceStatus> = {}): ClusterProblem =>
+  blockedBy === undefined || problem.severity === 'progress'
+    ? problem
+    : { ...problem, explainedBy: tasksProblemId(blockedBy), remedy: blockedRemedy(blockedBy) };
 
 /** One ID for all problems of a service's tasks, so that they share an alert. */
 export const tasksProblemId = (service: string): string => problemId('Tasks', serviceSubject(service));

@@ -40,7 +40,9 @@ function outageProblem(
   const ofTasks = ofServices.filter(
     ({ source, subject }) => source === 'service' && names.includes(subject?.name ?? ''),
   );
-  const explanation = ofTasks.find(({ severity }) => severity !== 'progress');
+  const explanation =
+    ofTasks.find(({ severity }) => severity === 'error') ?? ofTasks.find(({ severity }) => severity !== 'progress');
+  const isUpstreamSuspect = check.upstream !== undefined && ofTasks.length === 0;
   const isFirstDeployment =
     check.passedAt === undefined && (stack?.state === 'Deploying' || stack?.waitsFor !== undefined);
   const isExpected = !explanation && (isFirstDeployment || own.some(({ downtime }) => downtime === 'planned'));
@@ -49,6 +51,9 @@ function outageProblem(
     subject: siteSubject(check.url),
     ...described(`${check.url} is down`, check.because),
     explainedBy: explanation?.id,
+    ...(isUpstreamSuspect && {
+      remedy: `check that the route has the right port, and that ${check.upstream} accepts connections from other containers`,
+    }),
   });
   return isExpected ? { ...problem, severity: 'progress' } : problem;
 }

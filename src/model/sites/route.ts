@@ -34,5 +34,7 @@ export type RouteStatus = z.output<typeof routeStatusSchema>;
 export function unreadyRouteOf(routes: readonly RouteStatus[] = []): UnpassedCheck | undefined {
   const route =
     routes.find(({ problem }) => problem === 'RouteRefused') ?? routes.find(({ state }) => state === 'Pending');
+  const updating = routes.find(({ isUpdating }) => isUpdating);
+  if (!route && updating) return { message: 'the proxy is restarting, one node at a time', hasFailed: false };
   return route && { message: `route ${route.host}: ${route.because}`, hasFailed: route.state === 'Failed' };
 }

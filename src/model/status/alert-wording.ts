@@ -40,24 +40,48 @@ export function alertWordingOf(
   problem: ClusterProblem,
   root: ClusterProblem,
 ): AlertWording {
-  const { reason, subject, source, isNews } = problem;
-  const cause = source === 'service' ? status.services?.find(({ name }) => name === subject?.name)?.cause : undefined;
-  const predicate =
-    isNews && reason === 'StackDegraded'
-      ? 'failed after its deployment'
-      : (CAUSE_PREDICATES[cause?.reason ?? ''] ?? PREDICATES[reason]);
-  const name = subject && nameInMessages(subject);
-  const place = name ? `${name} in ${cluster}` : cluster;
-  const deployment = root.reason === 'NodeDown' ? undefined : causingDeployment(status, problem);
+  const { reason, subject, source } = problem;
+  const predicate = predicateOf(status, problem);
+  const label = labelOf(status, problem);
+  const place = subject ? `${nameInMessages(subject)} in ${cluster}` : cluster;
+  const rootLabel = reason === 'SiteDown' && root !== problem && labelOf(status, root);
+  const why = rootLabel ? `: ${root.reason === 'NodeDown' ? 'node ' : ''}${rootLabel}` : '';
+  const isOfOther = root.reason === 'NodeDown' || serviceOf(status, problem)?.blockedBy !== undefined;
+  const deployment = isOfOther ? undefined : causingDeployment(status, problem);
   const hasTasks = source === 'service' || reason === 'RecurringCrashes' || reason === 'JobFailed';
   return {
-    title: predicate ? `${place} ${predicate}` : `${place}: ${catalogRowOf(reason).title}`,
-    ...(name && predicate && { label: `${name} ${predicate}` }),
+    title: predicate ? `${place} ${predicate}${why}` : `${place}: ${catalogRowOf(reason).title}`,
+    ...(label && { label }),
+    ...(root !== problem && isEffect(status, problem, root) && { isEffect: true }),
     ...(!isRestatement(problem) && { detail: detailOf(status, problem, predicate !== undefined) }),
     ...(deployment && { commit: describeCommit(deployment) }),
     ...((source === 'site' || source === 'stack') && { command: SKEP.explain(cluster) }),
     ...(hasTasks && subject && { command: SKEP.explain(cluster, subject.name) }),
   };
+}
+
+const serviceOf = ({ services }: ClusterStatus, { source, subject }: ClusterProblem) =>
+  source === 'service' ? services?.find(({ name }) => name === subject?.name) : undefined;
+
+function predicateOf(status: ClusterStatus, problem: ClusterProblem): string | undefined {
+  if (problem.isNews && problem.reason === 'StackDegraded') return 'failed after its deployment';
+  const { cause, isHanging } = serviceOf(status, problem) ?? {};
+  if (isHanging) return 'fails its health check';
+  return CAUSE_PREDICATES[cause?.reason ?? ''] ?? PREDICATES[problem.reason];
+}
+
+function labelOf(status: ClusterStatus, problem: ClusterProblem): string | undefined {
+  const predicate = predicateOf(status, problem);
+  return problem.subject && predicate && `${nameInMessages(problem.subject)} ${predicate}`;
+}
+
+/** A service of a lost node has a problem of its own if, for example, it fits on no other node. */
+function isEffect(status: ClusterStatus, problem: ClusterProblem, root: ClusterProblem): boolean {
+  if (problem.reason === 'SiteDown') return true;
+  const service = serviceOf(status, problem);
+  if (!service) return false;
+  const isWaiting = service.cause === undefined || service.cause.reason === 'Unschedulable';
+  return service.blockedBy !== undefined || (root.reason === 'NodeDown' && isWaiting);
 }
 
 export function nameInMessages({ kind, name }: Subject): string {
@@ -94,9 +118,7 @@ function detailOf(status: ClusterStatus, problem: ClusterProblem, hasPredicate: 
   if (!hasPredicate) return notificationOf(problem).text;
   const checks = source === 'stack' ? (status.httpChecks ?? []).filter(({ stack }) => stack === subject?.name) : [];
   const isServing = checks.length > 0 && checks.every(({ state }) => state === 'Passing');
-  const failing = checks.find(({ state }) => state === 'Failing');
-  const site = failing ? `its site is down (${failing.because}); ` : isServing ? 'its site answers now; ' : '';
-  return site + withRemedy(cause);
+  return (isServing ? 'its site answers now; ' : '') + withRemedy(cause);
 }
 
 /** The latest deployment of the problem's stack, if it has not succeeded and it changed the problem's subject. */

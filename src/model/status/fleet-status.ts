@@ -17,6 +17,10 @@ const alertWordingSchema = z.strictObject({
   title: z.string().describe('What is broken, with the name of the cluster'),
   label: z.string().optional().describe('The same without the cluster; if absent: `detail` names its subject'),
   detail: z.string().optional().describe('The cause and the remedy; if absent: another problem has them'),
+  isEffect: z
+    .literal(true)
+    .optional()
+    .describe('Present only if `detail` adds nothing to that of the problem in `group`'),
   commit: z.string().optional().describe('The commit whose deployment caused it; if absent: none, or unknown'),
   command: z.string().optional().describe('The command that shows more; if absent: none'),
 });

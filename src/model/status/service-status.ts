@@ -25,6 +25,11 @@ export const serviceStatusSchema = z.strictObject({
     .optional()
     .describe("The state of Docker's last update; if absent: finished"),
   cause: causeSchema.optional().describe('Why its tasks fail or cannot be scheduled; if absent: none is known'),
+  isHanging: z.literal(true).optional().describe('Present only if a task runs although its health check keeps failing'),
+  blockedBy: z
+    .string()
+    .optional()
+    .describe('A service that this failing one needs, and that is down or hangs; if absent: none'),
   downSince: time(
     'Since when no task has run during an update; if absent: a task runs, or there is no update',
   ).optional(),

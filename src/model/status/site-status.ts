@@ -9,6 +9,10 @@ export const httpCheckStatusSchema = z.strictObject({
     .enum(['Pending', 'Passing', 'Failing', 'Unreachable'])
     .describe('Failing: the response has an unexpected status. Unreachable: there is no response'),
   because: z.string().describe('The status, or why there is no response; never a response body'),
+  upstream: z
+    .string()
+    .optional()
+    .describe("The route's service and port, if the response was 502, which the proxy sends if it cannot connect"),
   since: time('When the state last changed'),
   checkedAt: time('When the last request started; if absent: none has finished').optional(),
   passedAt: time('When the last request that passed started; if absent: none is known').optional(),
@@ -32,6 +36,10 @@ export const routeStatusSchema = z.strictObject({
     .enum(['Pending', 'Configured', 'Failed'])
     .describe('Configured: the proxy has it, with a certificate. Its entry in `httpChecks` says whether it works'),
   because: z.string().describe('What it waits for, or what is wrong'),
+  isUpdating: z
+    .literal(true)
+    .optional()
+    .describe('Present only while a change of the proxy has not reached every node'),
   problem: z.enum(ROUTE_PROBLEMS).optional().describe('See docs/reference/problems.md; if absent: none'),
   certificateExpiresAt: time('When its certificate expires; if absent: it has none').optional(),
 });

@@ -163,6 +163,8 @@ export interface ServiceView {
   readonly failure?: TaskFailure;
   /** See `recurringCrashOf`. Omitted if there is none, and by older agents. */
   readonly recurringCrash?: TaskFailure;
+  /** A task runs although its health check keeps failing. Omitted if none does, and by agents, which cannot ask other nodes. */
+  readonly isHanging?: true;
   /** For a service outside a stack: the replicas that exited successfully and are not restarted. Omitted if none. */
   readonly done?: number;
   /** For a service outside a stack: the replicas that should run, but are not restarted. Omitted if none. */

@@ -1,6 +1,7 @@
 import { mapLimit } from '../../base/concurrency.ts';
 import { withName } from '../../model/commands.ts';
 import { describeProblem } from '../../model/problem.ts';
+import { blockedCause, HANGING } from '../../model/service/blocked.ts';
 import { type Cause, diagnose } from '../../model/service/diagnosis.ts';
 import { failingTaskOf, recurringCrashOf } from '../../model/service/failure.ts';
 import { evaluateHealth, type ServiceHealth } from '../../model/service/health.ts';
@@ -140,10 +141,11 @@ function liveDetails(
   const serving = tasks.filter(isServing);
   const counts = { running: new Set(serving.map(({ name }) => name)).size, desired: desiredTasksOf(inspection) };
   const isJob = service.mode.endsWith('-job');
-  const hasFailure = failingTask !== null || (!isJob && (update === 'paused' || update === 'rolled-back'));
-  const { downtime } = status.services?.find(({ name }) => name === service.name) ?? {};
+  const { downtime, isHanging = false, blockedBy } = status.services?.find(({ name }) => name === service.name) ?? {};
+  const hasFailure = failingTask !== null || isHanging || (!isJob && (update === 'paused' || update === 'rolled-back'));
   const isUpdating = downtime === 'planned' || (service.updating && (downtime !== 'overdue' || counts.running > 0));
   const idleCause = counts.running === 0 ? idleCauseOf(inspection, clock.now()) : null;
+  const cause = failingTask ? diagnose(failingTask, nodes) : (idleCause ?? (isHanging ? HANGING : null));
   const restart = planRestart(inspection);
   const exited = newestFirst(tasks.filter(hasExited));
   return {
@@ -151,7 +153,7 @@ function liveDetails(
     ...counts,
     health: evaluateHealth({ ...counts, isJob, isUpdating, hasFailure }),
     update,
-    cause: failingTask ? diagnose(failingTask, nodes) : idleCause,
+    cause: cause && blockedCause(cause, blockedBy),
     failingTask,
     image: {
       declared: known.image.declared,

@@ -75,7 +75,12 @@ export interface ApiTaskSpec {
     /** `NAME=value` */
     readonly Env?: readonly string[] | null;
     readonly Sysctls?: Readonly<Record<string, string>> | null;
-    readonly Healthcheck?: { readonly Test?: readonly string[] | null } | null;
+    readonly Healthcheck?: {
+      readonly Test?: readonly string[] | null;
+      readonly Retries?: number;
+      /** In ns. */
+      readonly Interval?: number;
+    } | null;
   };
   /** `Target` is an ID or a name. */
   readonly Networks?: readonly { readonly Target?: string }[] | null;

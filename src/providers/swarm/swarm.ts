@@ -12,6 +12,7 @@ import type { SwarmView } from '../../model/swarm/swarm-view.ts';
 import type { Swarm } from '../swarm-control.ts';
 import type { ApiNode, ApiService, ApiSwarm, ApiTask } from './api.ts';
 import { createExitHealthReader, type ReadExitHealth } from './exit-health.ts';
+import { createFailingChecksReader, type ReadFailingChecks } from './failing-checks.ts';
 import { type ApiNetwork, lacksAddress, withFullNetworks } from './full-networks.ts';
 import { nodesWithoutNetworks } from './lost-networks.ts';
 import { createMembership } from './membership.ts';
@@ -59,6 +60,7 @@ const NON_TERMINAL_STATES = [
 export function createSwarm(options: SwarmOptions): Swarm {
   const { engineOf, clock } = options;
   const exitHealthReader = createExitHealthReader(options);
+  const failingChecksReader = createFailingChecksReader(options);
   return {
     async observe({ cluster }, machines, signal) {
       const members = machines.filter(({ engine }) => engine !== null && engine.swarm !== 'inactive');
@@ -80,6 +82,7 @@ export function createSwarm(options: SwarmOptions): Swarm {
             innerSignal,
             limitMs,
             exitHealthReader(cluster, machines),
+            failingChecksReader(cluster, machines),
           ),
         signal,
       );
@@ -103,10 +106,11 @@ export const observeViaManager = (
   signal: AbortSignal,
   limitMs = OBSERVE_TIMEOUT_MS,
   readExitHealth: ReadExitHealth | null = null,
+  readFailingChecks: ReadFailingChecks | null = null,
 ) =>
   tryEngineCall(manager, signal, () =>
     withTimeout(clock, limitMs, signal, (innerSignal) =>
-      readSwarmView(engine, manager, readExitHealth, clock.now(), innerSignal),
+      readSwarmView(engine, manager, readExitHealth, readFailingChecks, clock.now(), innerSignal),
     ),
   );
 
@@ -114,6 +118,7 @@ async function readSwarmView(
   engine: Engine,
   manager: MachineId,
   readExitHealth: ReadExitHealth | null,
+  readFailingChecks: ReadFailingChecks | null,
   now: number,
   signal: AbortSignal,
 ): Promise<SwarmView> {
@@ -164,10 +169,18 @@ async function readSwarmView(
   );
   const degraded = { services: suspects, tasks: [...desired, ...history], nodes, now };
   const unknownHealth = [...new Set([...tasksWithUnknownHealth(services, exited), ...ambiguousExits(degraded)])];
-  const health = readExitHealth && unknownHealth.length > 0 ? await readExitHealth(unknownHealth, signal) : null;
+  const [health, hanging] = await Promise.all([
+    readExitHealth && unknownHealth.length > 0 ? readExitHealth(unknownHealth, signal) : null,
+    readFailingChecks?.(services, desired, signal),
+  ]);
   const failures = failuresOf(degraded, health);
   const views = services.map((service) => {
-    const view = { ...parseService(service), ...runningImagesOf(service, desired), ...failures.get(service.ID) };
+    const view = {
+      ...parseService(service),
+      ...runningImagesOf(service, desired),
+      ...failures.get(service.ID),
+      ...(hanging?.has(service.ID) && { isHanging: true as const }),
+    };
     const deployment = stackFactsOf(service, desired, exited, schedulableNodes, health, now);
     const crashes = unsettled.has(service.ID) && crashesOf(service, history, health);
     if (deployment) return { ...view, deployment: { ...deployment, ...crashes } };

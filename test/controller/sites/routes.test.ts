@@ -10,6 +10,7 @@ import { type SyncDeps, syncRoutes } from '../../../src/controller/sites/sync-ro
 import type { Engine, EngineCall } from '../../../src/docker/engine.ts';
 import { EngineError } from '../../../src/docker/engine-error.ts';
 import { parseFile } from '../../../src/model/cluster-spec/parse.ts';
+import { unreadyRouteOf } from '../../../src/model/sites/route.ts';
 import { aReleaseCluster } from '../plan/stacks/release-cluster.ts';
 
 const [MINUTE, HOUR, DAY] = [60_000, 3_600_000, 86_400_000];
@@ -96,6 +97,15 @@ describe('a route', () => {
     await run(130 * DAY, DAY);
     // Docker's previous version of the proxy needs the previous certificate.
     expect([world.orders.length, lists.secrets?.length]).toEqual([4, 2]);
+  });
+
+  it('is not ready for skep wait until the proxy has its new port', async () => {
+    const { run, pass, deps } = aSwarm('shop.test');
+    expect(unreadyRouteOf(await run(5 * MINUTE, MINUTE))).toBeUndefined();
+    const edited = { routes: deps.routes.map((route) => ({ ...route, port: 81 })) };
+    const { routes } = await pass(edited);
+    expect([routes[0]?.state, unreadyRouteOf(routes)?.hasFailed]).toEqual(['Configured', false]);
+    expect(unreadyRouteOf(await run(5 * MINUTE, MINUTE, edited))).toBeUndefined();
   });
 
   it.each([0, 1, 2, 3, 4, 5, 6])('is set up by the next leader if one stops after %s writes', async (writes) => {
@@ -281,8 +291,10 @@ describe('a spec with routes', () => {
   it('deploys no stack that publishes a port of the proxy, or lacks the routed service', async () => {
     const cluster = await aReleaseCluster({ routes: [{ ...route, certificate: 'shop.pem' }] });
     Object.assign(cluster.sim.ports, { routes: { observe: expect.unreachable, sync: expect.unreachable } });
-    await cluster.deploy({ web: { image: 'web:1', ports: [{ target: 80, published: 443 }] } }, 120_000);
-    expect(cluster.stack()?.because).toContain('publishes port 443/tcp');
+    await cluster.deploy({ web: { image: 'web:1', ports: [{ target: 8080, published: 80 }] } }, 120_000);
+    expect(cluster.stack()?.because).toContain("correct the route's port");
+    await cluster.deploy({ web: { image: 'web:1' }, lb: { image: 'lb:1', ports: [{ target: 80, published: 443 }] } });
+    expect(cluster.stack()?.because).toContain('shop_lb publishes port 443/tcp');
     await cluster.deploy({ app: { image: 'web:1' } });
     expect([cluster.stack()?.because, await cluster.images()]).toEqual([expect.stringContaining('shop_web'), []]);
     await cluster.deploy({ web: { image: 'web:1' } });

@@ -1,6 +1,6 @@
 import type { DeploymentRecord } from '../../../model/deployment.ts';
 import { type Evidence, evidenceOf, LATE_FAILURES } from './evidence.ts';
-import { outageExplaining, requiredBy, watchOf } from './outages.ts';
+import { currentOutageOf, outageExplaining, requiredBy, watchOf } from './outages.ts';
 import { currentRelease, withFailure } from './releases.ts';
 import { type DeploymentPlan, STACK_RECHECK_MS, type StackSituation } from './verdict.ts';
 
@@ -56,6 +56,15 @@ export function withLateFailure(stack: StackSituation, plan: DeploymentPlan): De
   // Between two crashes all tasks run.
   const state = plan.state === 'Healthy' ? ({ state: 'Degraded', because: failure } as const) : {};
   return { ...plan, ...state, deployment: next, isUndecided: true, recheckMs: STACK_RECHECK_MS };
+}
+
+/** After its watch, a deployment cannot fail any more, but an outage must still not look like a reason to roll it back. */
+export function withCurrentOutage(stack: StackSituation, plan: DeploymentPlan): DeploymentPlan {
+  if (plan.state !== 'Degraded') return plan;
+  const [outage] = Object.keys(plan.deployment.services).flatMap(
+    (name) => currentOutageOf(name, stack, plan.deployment) ?? [],
+  );
+  return outage === undefined ? plan : { ...plan, outage };
 }
 
 /** When the crashes started, if one brief outage of a dependency can explain them all. Otherwise null. */

@@ -3,7 +3,7 @@ import type { StackState } from '../../../model/stack.ts';
 import type { StackRecord } from '../../../model/stack-record.ts';
 import { withRestoreGate } from './awaiting-data.ts';
 import { refreshBaseline } from './baseline.ts';
-import { withEarlyFailure, withLateFailure } from './blame.ts';
+import { withCurrentOutage, withEarlyFailure, withLateFailure } from './blame.ts';
 import { unverifiedServiceNotices } from './comparison.ts';
 import { evaluateDeployedStack, renewLogin } from './deployed.ts';
 import { deploymentOf, phaseOf, withJobResults, withResult } from './deployment-record.ts';
@@ -68,7 +68,7 @@ function planPhase(
     case 'watch':
       return withLateFailure(stack, gated(evaluateSubmitted(stack, record, earlierStacks)));
     case 'done':
-      return gated(evaluateSubmitted(stack, record, earlierStacks));
+      return withCurrentOutage(stack, gated(evaluateSubmitted(stack, record, earlierStacks)));
   }
 }
 

@@ -32,7 +32,10 @@ export function watchOf({ declared }: StackSituation, { at }: Release, { service
  * The services without which this one may fail. Few files declare `depends_on` for Swarm, so they include the services
  * with data in its own stack and in the stacks of `after`.
  */
-export function requiredBy(name: string, stack: StackSituation): readonly ServiceView[] {
+export function requiredBy(
+  name: string,
+  stack: Pick<StackSituation, 'declared' | 'desired' | 'liveServices'> & { situation: { swarm: SwarmView } },
+): readonly ServiceView[] {
   const { declared, desired, liveServices, situation } = stack;
   const isDependency = (of: string, other: string): boolean =>
     dependenciesOf(of, desired.services).some((service) => service.name === other);
@@ -72,8 +75,9 @@ export function withOutages(
   return { ...deployment, services: Object.fromEntries(services), ...(hasDownNodes && { downNodes }) };
 }
 
-function outageOf(name: string, stack: StackSituation, deployment: DeploymentRecord): ServiceChangeRecord['outage'] {
-  const { swarm, now } = stack.situation;
+/** The outage in progress of something that the service needs, or null. */
+export function currentOutageOf(name: string, stack: StackSituation, deployment: DeploymentRecord): string | null {
+  const { swarm } = stack.situation;
   const required = requiredBy(name, stack);
   const unchanged = required.filter((service) => !(service.name in deployment.services));
   const isDown = (service: ServiceView): boolean => {
@@ -83,10 +87,19 @@ function outageOf(name: string, stack: StackSituation, deployment: DeploymentRec
   const own = stack.liveServices.filter((service) => service.name === name);
   for (const service of [...required.filter(isDown), ...own]) {
     const nodes = nodesMissedBy(service, swarm).map(({ hostname }) => hostname);
-    if (nodes.length > 0) return { cause: `${service.name} lost its node ${nodes.join(' or ')}` };
+    if (nodes.length > 0) return `${service.name} lost its node ${nodes.join(' or ')}`;
   }
   const down = unchanged.find(isDown);
-  if (down) return { cause: `${down.name} went down` };
+  if (down) return `${down.name} went down`;
+  const hanging = unchanged.find(({ isHanging }) => isHanging);
+  return hanging ? `${hanging.name} fails its health check` : null;
+}
+
+function outageOf(name: string, stack: StackSituation, deployment: DeploymentRecord): ServiceChangeRecord['outage'] {
+  const { now } = stack.situation;
+  const cause = currentOutageOf(name, stack, deployment);
+  if (cause !== null) return { cause };
+  const unchanged = requiredBy(name, stack).filter((service) => !(service.name in deployment.services));
   const previous = deployment.services[name]?.outage;
   if (previous && previous.endedAt === undefined) return { ...previous, endedAt: now };
   // A restart may have fallen between two observations.

@@ -26,7 +26,7 @@ interface Moment {
   readonly crashedOn?: 'web' | 'spare';
   readonly web?: Partial<StackFacts>;
   readonly isWebDown?: boolean;
-  readonly db?: 'down' | { readonly startedAt: number };
+  readonly db?: 'down' | 'hanging' | { readonly startedAt: number };
   readonly downNode?: 'db' | 'spare';
 }
 
@@ -65,7 +65,10 @@ function aRelease(first: StackRecord, { dependsOn = ['shop_db'], localData = [] 
       db === 'down' ? pending('shop_db') : aTask('shop_db', dbNode),
     ];
     const restart = typeof db === 'object' ? { startedAt: START + db.startedAt * 1_000 } : {};
-    const liveServices = [live('shop_db', 'd1', restart), live('shop_web', 'w2', { ...crashFacts, ...moment.web })];
+    const liveServices = [
+      { ...live('shop_db', 'd1', restart), ...(db === 'hanging' && { isHanging: true as const }) },
+      live('shop_web', 'w2', { ...crashFacts, ...moment.web }),
+    ];
     const seen = {
       swarm: ok({ ...world.swarm, members, services: liveServices, tasks }),
       now: START + second * 1_000,
@@ -109,6 +112,17 @@ describe('crashes within the watch', () => {
     const at = aRelease(HEALTHY);
     at(16, { crashes: [10, 15] });
     expect(at(42, { crashes: [35, 40] }).isRolledBack).toBe(true);
+  });
+
+  it('do not count while a dependency hangs, which also explains an outage after the watch', () => {
+    const outage = 'shop_db fails its health check';
+    const during = aRelease(HEALTHY);
+    during(21, { crashes: [10, 20] });
+    const moment = { crashes: [10, 20, 35], db: 'hanging', isWebDown: true } as const;
+    expect(during(47, moment)).toMatchObject({ isRolledBack: false, deployment: { outage } });
+    const later = aRelease(HEALTHY);
+    for (const second of [5, 400]) later(second);
+    expect(later(500, { isWebDown: true, db: 'hanging' }).deployment).toMatchObject({ phase: 'done', outage });
   });
 
   it('do not count if a dependency restarted, and the stack is planned again only after the watch', () => {
