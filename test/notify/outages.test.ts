@@ -516,6 +516,14 @@ describe('no alert is sent', () => {
     expect(told([600, withServices(service('web', fields))])).toEqual(['120: ServiceDegraded web']);
   });
 
+  it('for a new proxy that is still pulling its image', () => {
+    const withRoute = (state: 'Pending' | 'Configured'): Fields => ({
+      ...withServices(service('skep-edge')),
+      routes: [{ stack: 'shop', host: 'shop.test', service: 'shop_web', state, because: '' }],
+    });
+    expect(told([200, withRoute('Pending')], [200, withRoute('Configured')])).toEqual(['320: ServiceDown skep-edge']);
+  });
+
   it('for a long rolling update, for planned downtime, or for tasks that start again and again', () => {
     const updating = withServices(service('web', { running: 19, declared: 20, update: 'updating' }));
     const planned = {

@@ -9,7 +9,7 @@ import { type ClusterProblem, clusterProblem, described, problemId } from './clu
 import { serviceSubject, stackSubject } from './subject.ts';
 
 export type ServiceInputs = Pick<ClusterStatus, 'stacks' | 'services' | 'servicesBelowStrength' | 'drift'> &
-  Partial<Pick<ClusterStatus, 'pendingTasks' | 'jobs' | 'staleSince' | 'deployments'>>;
+  Partial<Pick<ClusterStatus, 'pendingTasks' | 'jobs' | 'staleSince' | 'deployments' | 'routes'>>;
 type Stack = NonNullable<ClusterStatus['stacks']>[number];
 
 /** The problems of stacks and of the tasks of services, and drift. */
@@ -90,7 +90,9 @@ function shortfallProblem(
       clusterProblem('PlannedDowntime', { ...tasksOf(name), ...described(`service ${name} is in maintenance`, count) }),
     ];
   const isOverdue = downtime === 'overdue';
-  if ((stack?.state === 'Deploying' || update === 'updating') && !cause && !isOverdue) {
+  // A new proxy may take minutes to pull its image. If it never starts, its routes report that.
+  const isNewProxy = name === PROXY_SERVICE && status.routes?.every(({ state }) => state === 'Pending');
+  if ((stack?.state === 'Deploying' || update === 'updating' || isNewProxy) && !cause && !isOverdue) {
     const updating = described(`service ${name} is being updated`, count);
     return [clusterProblem('ServiceUpdating', { ...tasksOf(name), ...updating, isSummary: stack !== undefined })];
   }
