@@ -31,7 +31,11 @@ export function networkHandlers(engine: Engine, clock: Clock): ResourceHandlers 
         return [];
       } catch (error) {
         if (isStatus(error, 404)) return [];
-        if (!hasActiveEndpoints(error)) throw error;
+        if (!hasActiveEndpoints(error)) {
+          // Docker 20.10 has reported a network that was already gone with another status.
+          if (await isGone(engine, `/networks/${name}`, signal)) return [];
+          throw error;
+        }
         const waitedMs = clock.monotonic() - startedAt;
         if (waitedMs >= RUNNING_CONTAINER_GRACE_MS) {
           const containers = await containersIn(engine, name, signal);
