@@ -130,6 +130,12 @@ it("skep create puts tags and a load balancer into the spec, and the tags onto t
   });
 });
 
+it('skep create names its options if an AWS setting is given without the rest of spec.aws', async () => {
+  const aws = await openEmptyAccount();
+  const { code, text } = await aws.run('create prod --provider aws --set spec.aws.tags.team=shop');
+  expect([code, text]).toEqual([2, expect.stringContaining('--tag')]);
+});
+
 describe("another account's cluster of the same name", () => {
   it.each([
     ['names its account', '0.8.0', /belongs to the account \d{12} .* for the account \d{12}/],

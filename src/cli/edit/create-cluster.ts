@@ -1,7 +1,7 @@
 import { existsSync } from 'node:fs';
 import { relative } from 'node:path';
-import { badInput } from '../../base/exit.ts';
-import { isDraftForAws, previewDraft } from '../../install/aws/launch-spec.ts';
+import { badInput, CliError } from '../../base/exit.ts';
+import { isDraftForAws, lacksAgent, previewDraft } from '../../install/aws/launch-spec.ts';
 import { runsOnInstance } from '../../model/aws-controller.ts';
 import { minCountOf } from '../../model/cluster-spec/pool-count.ts';
 import { SKEP } from '../../model/commands.ts';
@@ -53,7 +53,12 @@ export async function createCluster(
   if (flags.region !== undefined || flags.archive !== undefined || flags.tag || flags.loadBalancer)
     throw badInput('--region, --archive, --tag and --load-balancer apply only to --provider aws, without spec.aws');
   const { path } = draft;
-  const spec = await saveSpec({ ...draft, before: null, after: draft.text });
+  const spec = await saveSpec({ ...draft, before: null, after: draft.text }).catch((error: unknown) => {
+    if (!(error instanceof CliError) || !lacksAgent(draft.text)) throw error;
+    throw badInput(
+      `${error.message}\nWith spec.aws, this command only writes the spec, which must then be complete. To launch a cluster, omit spec.aws: use --tag and --load-balancer, and change other settings once it runs.`,
+    );
+  });
   const { provider, managers, workers } = spec.spec;
   const nodes = managers.count + workers.reduce((sum, pool) => sum + minCountOf(pool.count), 0);
   const displayPath = relative(context.cwd, path);

@@ -32,7 +32,15 @@ export function isDraftForAws(text: string): boolean {
   return provider === 'aws' && aws === undefined;
 }
 
-const specIn = (text: string): { provider?: unknown; aws?: unknown; engine?: { version?: unknown } } =>
+/** Whether a draft has only some AWS settings, as if skep would add the rest. */
+export function lacksAgent(text: string): boolean {
+  const { provider, aws } = specIn(text);
+  return provider === 'aws' && !aws?.agent && !aws?.template;
+}
+
+const specIn = (
+  text: string,
+): { provider?: unknown; aws?: { agent?: unknown; template?: unknown }; engine?: { version?: unknown } } =>
   parse(text, { logLevel: 'error' })?.spec ?? {};
 
 type Outputs = Pick<ControllerOutputs, 'TableName' | 'VpcId' | 'SubnetIds' | 'NodeSecurityGroup' | 'KeyName'>;
