@@ -171,6 +171,16 @@ describe("another account's cluster of the same name", () => {
   });
 });
 
+it('a spec without an account ID names the account of credentials that lead to no cluster', async () => {
+  const own = await openEmptyAccount();
+  await own.create('prod', `--archive ${own.release('0.7.0')}`);
+  vi.stubEnv('AWS_ACCESS_KEY_ID', 'ASIA210987654321SKEP');
+  for (const line of ['status prod', 'wait prod --timeout 1s', 'pause prod']) {
+    const { code, text } = await own.run(line);
+    expect([code > 0, text], line).toEqual([true, expect.stringMatching(/account 210987654321.*credentials/)]);
+  }
+});
+
 describe('with a controller that its operator runs, a namesake', () => {
   const role = (account: string) => ({ roleArn: `arn:aws:iam::${account}:role/skep` });
   const vpc = (vpcId: string) => ({ network: { vpcId, subnetIds: ['subnet-12345678'] } });

@@ -36,13 +36,18 @@ export async function assertSameVpc({ metadata, spec }: ClusterSpec, vpc: string
 export async function assertOwnCluster(spec: ClusterSpec, account: AwsAccount): Promise<void> {
   await assertSameAccount(spec, account);
   const cluster = spec.metadata.name;
+  const table = () => account.table(tableOf(spec).table);
   const fromStack = async () => (await resourcesOf(await findControllerStack({ account, cluster }), account)).VpcId;
   async function fromRecord() {
-    const record = await account.table(tableOf(spec).table).record(cluster);
+    const record = await table().record(cluster);
     return record?.owner === controllerStack(cluster) ? deployedSpecOf(record).spec.aws?.network.vpcId : undefined;
   }
   const vpc = (await fromStack().catch(unknown)) ?? (await fromRecord().catch(unknown));
-  if (vpc) await assertSameVpc(spec, vpc, account);
+  if (vpc) return assertSameVpc(spec, vpc, account);
+  if ((await table().exists().catch(unknown)) === false)
+    throw new CliError(
+      `${cluster} was not found: there is no table ${tableOf(spec).table} in ${await account.describe()}, region ${account.region}. Check that your credentials are for the cluster's account. If the cluster was deleted, remove its spec.`,
+    );
 }
 
 const unknown = (error: unknown): undefined => {
