@@ -225,8 +225,9 @@ const uniqueHolds = (holds: readonly Hold[]): Hold[] => [
   ...new Map(holds.map((hold) => [`${hold.reason} ${hold.what}`, hold])).values(),
 ];
 
-const infrastructureDrift = ({ differences, stuck }: SharedInfrastructure): readonly Drift[] => {
-  const answer = stuck ? 'not corrected while the infrastructure is held' : 'corrected';
+const infrastructureDrift = ({ differences, stuck, underWay }: SharedInfrastructure): readonly Drift[] => {
+  const unlessHeld = underWay ? `not corrected yet: ${underWay}` : 'corrected';
+  const answer = stuck ? 'not corrected while the infrastructure is held' : unlessHeld;
   return differences.map((difference) => ({ what: 'infrastructure', difference, answer, count: 0 }));
 };
 

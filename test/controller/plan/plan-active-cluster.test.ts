@@ -66,6 +66,21 @@ describe('a cluster', () => {
     expect(steps('demo-managers-0001')).toEqual(['load-image', 'load-image', 'load-image', 'init-swarm']);
   });
 
+  it.each([{ stuck: { why: 'it is DELETE_FAILED', release: 'delete it' } }, { underWay: 'it is DELETE_IN_PROGRESS' }])(
+    'does not call infrastructure drift corrected with %o',
+    (blocker) => {
+      const shared = {
+        ...anInfrastructure([]).shared,
+        state: 'partial',
+        differences: ['no group'],
+        ...blocker,
+      } as const;
+      const value = anInfrastructure(steady.machines, { shared });
+      const { drift } = planned(steady, { infrastructure: { ok: true, value } });
+      expect(drift).toMatchObject([{ answer: expect.stringMatching(/^not corrected/) }]);
+    },
+  );
+
   it('reports what was wrong with its infrastructure once the fix is applied', () => {
     const shared = { ...anInfrastructure([]).shared, state: 'partial', differences: ['no network'] } as const;
     const broken = { infrastructure: { ok: true, value: anInfrastructure(steady.machines, { shared }) } } as const;
