@@ -118,7 +118,8 @@ describe('skep create asks the account first', () => {
 
 it("skep create puts tags and a load balancer into the spec, and the tags onto the controller's stack", async () => {
   const aws = await openEmptyAccount();
-  expect(await create(aws, '--tag aws:team=shop')).toMatchObject({ code: 2 });
+  for (const tag of ['aws:team=shop', 'cost/center=42', 'team='])
+    expect(await create(aws, `--tag ${tag}`)).toEqual({ code: 2, text: expect.stringContaining('--tag: ') });
   vi.stubEnv('AWS_REGION', undefined);
   vi.stubEnv('AWS_DEFAULT_REGION', 'eu-west-3');
   expect(await create(aws, '--tag team=shop --tag id=007 --load-balancer')).toMatchObject({ code: 0 });

@@ -43,6 +43,7 @@ export const hasAwsSettings = ({ spec: { aws } }: ClusterSpec, { tag = {}, loadB
 
 /** CloudFormation and EC2 need more time than the other providers. */
 const DEFAULT_TIMEOUT_MS = 30 * 60_000;
+export const AWS_TIMEOUT_NOTE = '; on aws, 30m by default';
 
 /** The time limit for creating or deleting a cluster on AWS. */
 export const awsTimeoutOf = (command: Command): number =>

@@ -1,5 +1,5 @@
 import type { Assignment } from '../../spec-files/change-spec.ts';
-import { awsTimeoutOf, type LaunchFlags, withLaunchOptions } from '../aws/launch-flags.ts';
+import { AWS_TIMEOUT_NOTE, awsTimeoutOf, type LaunchFlags, withLaunchOptions } from '../aws/launch-flags.ts';
 import type { AddCommand } from '../command.ts';
 import { type SyncFlags, withSync } from '../edit/sync.ts';
 import { type PathFlags, pathsOf, withPaths } from '../files/paths.ts';
@@ -24,7 +24,7 @@ export const addCreate: AddCommand = ({ program, context, action }) => {
     .option('--size, --cluster-size <n>', 'size of the first worker pool (default 2)', parseCount)
     .option('--from <file>', 'copy the spec in this file instead of using the default')
     .option('--set <path=value>', 'set a field, e.g. spec.rollout.drainTimeout=5m; may be repeated', parseSet, []);
-  withPaths(withSync(withLaunchOptions(command)), 'specs', 'status', 'state').action(
+  withPaths(withSync(withLaunchOptions(command), 'Ready', AWS_TIMEOUT_NOTE), 'specs', 'status', 'state').action(
     action(async (name: string, flags: Flags) => {
       const [{ parseChanges }, { createCluster }] = await Promise.all([
         import('../../spec-files/change-spec.ts'),

@@ -8,7 +8,7 @@ import { printable } from '../../report/printable.ts';
 import { isAlive, readController, readStatus } from '../../report/status-files.ts';
 import { dayAndTime } from '../../report/time.ts';
 import { type LocatedSpec, readSpecDirectory, specsNamed } from '../../spec-files/spec-files.ts';
-import { awsTimeoutOf } from '../aws/launch-flags.ts';
+import { AWS_TIMEOUT_NOTE, awsTimeoutOf } from '../aws/launch-flags.ts';
 import { type AddCommand, print } from '../command.ts';
 import type { CliContext } from '../context.ts';
 import { type SyncFlags, withSync } from '../edit/sync.ts';
@@ -31,7 +31,7 @@ export const addRm: AddCommand = ({ program, context, action }) => {
     .option('--yes-i-know <name>', 'skip the prompt by repeating the cluster name')
     .option('--region <name>', 'on aws: delete the cluster in this region although its spec is not here')
     .option('--delete-account-stack', 'on aws: also delete the stack skep-account and its table, if nothing uses them');
-  withPaths(withSync(command, 'gone'), 'specs', 'status', 'state').action(
+  withPaths(withSync(command, 'gone', AWS_TIMEOUT_NOTE), 'specs', 'status', 'state').action(
     action(async (name: string, flags: Flags) => {
       const paths = pathsOf(flags, context);
       const onAws = await findOnAws(name, flags, paths);

@@ -4,7 +4,13 @@ import { SKEP } from '../../model/commands.ts';
 import type { Paths } from '../../model/paths.ts';
 import { printable } from '../../report/printable.ts';
 import { allLocatedSpecs, readSpecDirectory, specsNamed } from '../../spec-files/spec-files.ts';
-import { awsTimeoutOf, hasAwsSettings, type LaunchFlags, withLaunchOptions } from '../aws/launch-flags.ts';
+import {
+  AWS_TIMEOUT_NOTE,
+  awsTimeoutOf,
+  hasAwsSettings,
+  type LaunchFlags,
+  withLaunchOptions,
+} from '../aws/launch-flags.ts';
 import { type AddCommand, print } from '../command.ts';
 import type { CliContext } from '../context.ts';
 import { type SyncFlags, syncReady, withSync } from '../edit/sync.ts';
@@ -25,7 +31,7 @@ export const addUp: AddCommand = ({ program, context, action }) => {
     .allowExcessArguments() // so that the error for an extra number can suggest --size
     .option('--size <n>', 'size of the first worker pool', parseCount)
     .addOption(providerOption().default(undefined, 'local'));
-  withPaths(withSync(withLaunchOptions(command)), 'specs', 'status', 'state').action(
+  withPaths(withSync(withLaunchOptions(command), 'Ready', AWS_TIMEOUT_NOTE), 'specs', 'status', 'state').action(
     action(async (nameArgument: string | undefined, options: Flags) => {
       const flags = { ...options, awsTimeout: awsTimeoutOf(command) };
       const [, extraArgument] = command.args;

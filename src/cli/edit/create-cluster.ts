@@ -1,7 +1,7 @@
 import { existsSync } from 'node:fs';
 import { relative } from 'node:path';
 import { badInput, CliError } from '../../base/exit.ts';
-import { isDraftForAws, lacksAgent, previewDraft } from '../../install/aws/launch-spec.ts';
+import { assertValidTags, isDraftForAws, lacksAgent, previewDraft } from '../../install/aws/launch-spec.ts';
 import { runsOnInstance } from '../../model/aws-controller.ts';
 import { minCountOf } from '../../model/cluster-spec/pool-count.ts';
 import { SKEP } from '../../model/commands.ts';
@@ -38,6 +38,7 @@ export async function createCluster(
   }
   if (isLaunch) {
     if (!existing && existsSync(draft.path)) throw badInput(`${draft.shown} already exists. Nothing was written.`);
+    assertValidTags(flags.tag ?? {});
     const { launchCluster } = await import('../aws/launch.ts');
     const aws = {
       ...(flags.loadBalancer && { balancer: { follow: true as const } }),

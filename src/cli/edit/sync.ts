@@ -12,10 +12,10 @@ export interface SyncFlags {
   readonly timeout: number;
 }
 
-export function withSync(command: Command, state = 'Ready'): Command {
+export function withSync(command: Command, state = 'Ready', timeoutNote = ''): Command {
   return command
     .option('--sync', `wait until the cluster is ${state}`)
-    .addOption(timeoutFlag('with --sync: maximum time to wait'));
+    .addOption(timeoutFlag(`with --sync: maximum time to wait${timeoutNote}`));
 }
 
 /** Call after an edit. With `--sync`, waits until exactly this version of the spec is Ready. */

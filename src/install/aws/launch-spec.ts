@@ -1,6 +1,7 @@
 import { parse } from 'yaml';
 import { badInput } from '../../base/exit.ts';
 import { type ControllerOutputs, INSTANCE_USER } from '../../model/aws-controller.ts';
+import { METADATA_KEY, TAG_KEY, TAG_VALUE, VALUE_ALLOWED } from '../../model/cluster-spec/aws-tags.ts';
 import type { ClusterSpec } from '../../model/cluster-spec/schema.ts';
 import { isArm } from '../../model/cluster-spec/warnings.ts';
 import { changeText } from '../../spec-files/change-spec.ts';
@@ -30,6 +31,17 @@ export function platformOf(spec: ClusterSpec): Platform {
 export function isDraftForAws(text: string): boolean {
   const { provider, aws } = specIn(text);
   return provider === 'aws' && aws === undefined;
+}
+
+/** Checks the values of `--tag`, which are in no file that an error could point to. */
+export function assertValidTags(tags: Readonly<Record<string, string>>): void {
+  for (const [key, value] of Object.entries(tags)) {
+    if (!TAG_KEY.test(key) || !METADATA_KEY.test(key))
+      throw badInput(
+        `--tag: "${key}" is not a valid key (allowed: 1 to 127 ASCII letters, digits and _.:=+@-, not beginning with aws: or skep:)`,
+      );
+    if (!TAG_VALUE.test(value)) throw badInput(`--tag: the value of ${key} is not valid (allowed: ${VALUE_ALLOWED})`);
+  }
 }
 
 /** Whether a draft has only some AWS settings, as if skep would add the rest. */
