@@ -119,7 +119,8 @@ describe('a cluster that skep create launched on AWS', { timeout: 3 * LIMIT_MS }
     const directory = join(aws.directory, name);
     await mkdir(join(directory, 'skep'), { recursive: true });
     const script = String(execFileSync('tar', ['-xOf', aws.archive, 'skep/skep'])).replace('\n', `\n${firstLine}\n`);
-    await writeFile(join(directory, 'skep/skep'), script, { mode: 0o755 });
+    // As with the umask 077. The controller's user can run the script only if the boot corrects its mode.
+    await writeFile(join(directory, 'skep/skep'), script, { mode: 0o700 });
     const archive = `${directory}-linux-${process.arch}.tgz`;
     await aws.run(
       `cd ${directory} && gzip -dc ${aws.archive} >a.tar && tar -rf a.tar skep/skep && gzip -1 <a.tar >${archive}`,

@@ -4,8 +4,8 @@ import { join } from 'node:path';
 import { describe, expect, it, vi } from 'vitest';
 import { fileSetObject } from '../../src/install/aws/bucket-files.ts';
 import { templateOf } from '../../src/install/aws/stacks.ts';
-import { SKEP } from '../../src/model/commands.ts';
-import type { AwsAccount } from '../../src/providers/aws-account.ts';
+import { AWS_CLI, SKEP } from '../../src/model/commands.ts';
+import type { AwsAccount, AwsStack } from '../../src/providers/aws-account.ts';
 import { clock, openEmptyAccount, wasKilled } from '../install/aws/empty-account.ts';
 import { runAdvice } from '../support/run-advice.ts';
 
@@ -18,6 +18,16 @@ const refusing = (groups: RegExp, message: string) => ({
       (await account.groups(names)).map((group) =>
         groups.test(group.name) ? { ...group, launchFailure: { message, at: Date.now() } } : group,
       ),
+  }),
+});
+
+/** CloudFormation reports the controller's stack in this status, and without its outputs. */
+const withoutOutputs = (status: AwsStack['status']) => ({
+  patch: (account: AwsAccount): Partial<AwsAccount> => ({
+    async stack(name) {
+      const stack = await account.stack(name);
+      return stack?.name === 'skep-prod-Controller' ? { ...stack, status, outputs: null } : stack;
+    },
   }),
 });
 
@@ -160,6 +170,17 @@ describe('skep create --provider aws', () => {
     expect((await aws.create('prod', '--region eu-west-3')).text).toMatch(/^No usable AWS credentials.*AWS_PROFILE/);
   });
 
+  it('explains a profile that needs an MFA code', async () => {
+    const aws = await openEmptyAccount();
+    const file = join(aws.dir, 'config');
+    const role = 'role_arn = arn:aws:iam::123456789012:role/admin\nmfa_serial = arn:aws:iam::123456789012:mfa/me';
+    const keys = 'aws_access_key_id = test\naws_secret_access_key = test';
+    writeFileSync(file, `[profile admin]\n${role}\nsource_profile = me\n[profile me]\n${keys}\n`);
+    vi.stubEnv('AWS_CONFIG_FILE', file).stubEnv('AWS_SHARED_CREDENTIALS_FILE', join(aws.dir, 'none'));
+    vi.stubEnv('AWS_ACCESS_KEY_ID', undefined).stubEnv('AWS_PROFILE', 'admin');
+    expect(await aws.create()).toEqual({ code: 1, text: expect.stringContaining('MFA code') });
+  });
+
   it('stops at a vCPU quota with its remedy, and succeeds once the quota is raised', async () => {
     const aws = await openEmptyAccount();
     const message = 'You have requested more vCPU capacity than your current vCPU limit of 1 allows.';
@@ -252,6 +273,33 @@ describe('skep install on AWS', () => {
     const { code, text } = await aws.run(line, { clock: hurried });
     expect([code, text]).toEqual([1, expect.stringContaining('does not roll it back')]);
     expect(await runAdvice(text, SKEP.install('prod'), () => install(aws, '0.7.0'))).toMatchObject({ code: 0 });
+  });
+});
+
+describe("while the controller's stack reports no outputs,", () => {
+  it('skep push finds the bucket, and skep rm obeys Retain', async () => {
+    const aws = await openEmptyAccount();
+    await aws.create('prod', '--set spec.deletionPolicy=Retain');
+    const [cwd, failpoint] = [join(aws.dir, 'elsewhere'), vi.fn()];
+    mkdirSync(cwd);
+    for (const status of ['UPDATE_IN_PROGRESS', 'UPDATE_ROLLBACK_FAILED'] as const) {
+      appendFileSync(join(aws.dir, 'clusters/prod.yaml'), `# ${status}\n`);
+      expect(await aws.run('push', withoutOutputs(status))).toMatchObject({ code: 0 });
+      const options = { ...withoutOutputs(status), cwd, failpoint };
+      const { code, text } = await aws.run('rm prod --region eu-west-3 --yes-i-know prod', options);
+      expect([code, text, failpoint.mock.calls]).toEqual([1, expect.stringContaining('is Retain'), []]);
+    }
+  });
+
+  it('skep install names the command that continues a failed rollback, and succeeds afterwards', async () => {
+    const aws = await openEmptyAccount();
+    await aws.create();
+    const line = `install prod --archive ${aws.release('0.7.1')} --yes-i-know prod`;
+    expect(await aws.run(line, withoutOutputs('UPDATE_ROLLBACK_FAILED'))).toEqual({
+      code: 1,
+      text: expect.stringContaining(AWS_CLI.continueRollback('skep-prod-Controller')),
+    });
+    expect(await aws.run(line)).toMatchObject({ code: 0 });
   });
 });
 

@@ -1,17 +1,22 @@
 import { setTimeout as sleep } from 'node:timers/promises';
+import { AutoScalingClient, DescribeAutoScalingGroupsCommand } from '@aws-sdk/client-auto-scaling';
 import { expect, it, onTestFinished, vi } from 'vitest';
 import { systemClock } from '../../src/base/clock.ts';
 import { systemRandom } from '../../src/base/random.ts';
 import { templateOf } from '../../src/install/aws/stacks.ts';
+import { AWS_CLI } from '../../src/model/commands.ts';
 import type { ClusterName } from '../../src/model/ids.ts';
 import type { InfrastructureView } from '../../src/model/observed.ts';
 import { createAccount } from '../../src/providers/aws/account.ts';
+import type { AwsStack } from '../../src/providers/aws-account.ts';
 import type { ClusterRef } from '../../src/providers/refs.ts';
 import { openEmptyAccount } from '../install/aws/empty-account.ts';
 import { anAwsSpec } from '../support/aws/an-aws-spec.ts';
+import { runAdvice } from '../support/run-advice.ts';
 
 const { signal } = new AbortController();
 const BALANCER = 'skep-one-Balancer';
+const POOL = 'skep-one-Pool-web';
 /** Real time, without the pauses that spare AWS's rate limits. */
 const clock = {
   ...systemClock,
@@ -19,7 +24,7 @@ const clock = {
 };
 
 /** The short form of test/long/aws-traffic.test.ts: the provider alone, and no instance. */
-it('a cluster with a load balancer is created, survives failed updates, and is deleted, in a strict region', async () => {
+it('a cluster with a load balancer is created, survives failed updates and a deleted pool, and is deleted, in a strict region', async () => {
   const failing = new Set<string>();
   const aws = await openEmptyAccount({
     strict: { operationMs: 150, deregistrationMs: 0 },
@@ -30,6 +35,8 @@ it('a cluster with a load balancer is created, survives failed updates, and is d
   const options = { owner: 'me', table: 'skep', writer: '0.8', specs: aws.dir, variable: () => undefined };
   const { infrastructure, close } = createAccount({ ...options, clock, random: systemRandom }, null);
   onTestFinished(close);
+  const autoscaling = new AutoScalingClient({});
+  onTestFinished(() => autoscaling.destroy());
   const refOf = (settings: object): ClusterRef => ({
     ...{ cluster: 'one' as ClusterName, path: 'one.yaml', term: 1 },
     spec: anAwsSpec(
@@ -63,7 +70,7 @@ it('a cluster with a load balancer is created, survives failed updates, and is d
   const plain = refOf({});
   const { ports } = await reconcile(plain, ['80/tcp'], forwards('80/tcp'));
   const balancer = await aws.account.stack(BALANCER);
-  expect((await aws.account.stack('skep-one-Pool-web'))?.isProtected).toBe(true);
+  expect((await aws.account.stack(POOL))?.isProtected).toBe(true);
   const destructive = vi.fn(() => undefined);
   for (const action of ['DeleteStack', 'DetachLoadBalancerTargetGroups']) aws.responses.set(action, destructive);
 
@@ -80,6 +87,22 @@ it('a cluster with a load balancer is created, survives failed updates, and is d
   const after = await reconcile(allowing(80), ['80/tcp', '82/tcp'], forwards('80/tcp', '82/tcp'));
   expect([after.ports?.at, (await aws.account.stack(BALANCER))?.id]).toEqual([ports?.at, balancer?.id]);
   expect(destructive).not.toHaveBeenCalled();
+
+  // An operator deletes a pool's stack in the console, and follows the advice of the hold.
+  const declared = [allowing(80), ['80/tcp', '82/tcp']] as const;
+  await infrastructure.resize(declared[0], { pool: 'web', count: 1, machines: [] }, signal);
+  await expect.poll(async () => (await aws.account.groups([POOL]))[0]?.instances).toHaveLength(1);
+  const pool = (await aws.account.stack(POOL)) as AwsStack;
+  aws.responses.clear();
+  await aws.account.deleteStack(pool);
+  const { shared } = await reconcile(...declared, (view) => view.shared.stuck !== undefined);
+  await runAdvice(shared.stuck?.release ?? '', AWS_CLI.deleteGroup(POOL), () => aws.account.deleteGroup(POOL));
+  await runAdvice(shared.stuck?.release ?? '', AWS_CLI.deleteStack(POOL), () => aws.account.deleteStack(pool));
+  await reconcile(...declared, forwards('80/tcp', '82/tcp'));
+  const { AutoScalingGroups } = await autoscaling.send(
+    new DescribeAutoScalingGroupsCommand({ AutoScalingGroupNames: [POOL] }),
+  );
+  expect(AutoScalingGroups?.[0]?.TargetGroupARNs).toHaveLength(2);
 
   await reconcile({ ...plain, isGoing: true }, [], ({ shared }) => shared.leftovers === 0);
   const names = ['Base', 'Balancer', 'Pool-managers', 'Pool-web'];

@@ -1,4 +1,5 @@
 import { describe, expect, it, onTestFinished, vi } from 'vitest';
+import { SKEP } from '../../../src/model/commands.ts';
 import type { ClusterName } from '../../../src/model/ids.ts';
 import { SUSPENDED } from '../../../src/providers/aws/autoscaling/processes.ts';
 import { type AccountCheckOptions, checkAccount } from '../../../src/providers/aws/self-test/account-checks.ts';
@@ -10,12 +11,12 @@ import { serve } from '../../support/engine/serve.ts';
 const POOL = 'skep-prod-Pool-managers';
 
 /** Runs the checks against an account in which everything is right, or everything is wrong. */
-async function check(isRight: boolean, options: Partial<AccountCheckOptions> = {}) {
+async function check(isRight: boolean, options: Partial<AccountCheckOptions> = {}, status = isRight ? 403 : 200) {
   const authorizations: (string | null)[] = [];
   const s3 = await serve({
     fetch(request: Request) {
       authorizations.push(request.headers.get('authorization'));
-      return new Response(null, { status: isRight ? 403 : 200 });
+      return new Response(null, { status });
     },
   } as never);
   onTestFinished(() => s3.close());
@@ -74,6 +75,13 @@ describe("the self-test's checks of the account", () => {
       'failed: the volume of i-1 is not encrypted',
       'failed: the role ManagerRole has none',
       'failed: an unsigned request from this computer was allowed',
+    ]);
+  });
+
+  it('fail if the release was deleted, and advise the command that uploads it', async () => {
+    const { results } = await check(true, {}, 404);
+    expect(results.filter(({ outcome }) => outcome !== 'passed')).toEqual([
+      { id: 'private-release', outcome: 'failed', detail: expect.stringContaining(SKEP.install('prod')) },
     ]);
   });
 
