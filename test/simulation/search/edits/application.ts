@@ -67,7 +67,7 @@ export interface RoleLabels {
   readonly target: string;
   /** The key of the volume in the file, or the host path. */
   readonly key: string;
-  /** `true` if skep promises to protect the data: it is on a local volume, a known database, pinned, or backed up. */
+  /** `true` if skep knows that the data matters: it is a known database, pinned, or backed up. `volume` for other local volumes. */
   readonly guarded: string;
   /** `true` if the files have `skep.backup: none`. */
   readonly unsaved: string;
@@ -102,10 +102,11 @@ function renderService(service: Service, app: Application, hasBackups: boolean) 
   const isGuarded = users.some(
     (user) =>
       user.isHome ||
-      (!volume?.bind && !volume?.kind && user.role?.use !== 'scratch') ||
       (user.role?.use === 'server' && databaseImageOf(user.image) !== null) ||
       (hasBackups && user.backup !== undefined && user.backup !== 'none'),
   );
+  const isLocalVolume = !volume?.bind && !volume?.kind && role?.use !== 'scratch';
+  const guarded = !isGuarded && isLocalVolume ? 'volume' : String(isGuarded);
   const mount = role &&
     volume && {
       ...{ type: volume.bind ? 'bind' : 'volume', source: volume.bind ?? volume.key, target: role.target },
@@ -113,7 +114,7 @@ function renderService(service: Service, app: Application, hasBackups: boolean) 
     };
   const isUnsaved = users.some(({ backup }) => backup === 'none');
   const labels: RoleLabels | undefined = role &&
-    volume && { ...role, key: volume.bind ?? volume.key, guarded: String(isGuarded), unsaved: String(isUnsaved) };
+    volume && { ...role, key: volume.bind ?? volume.key, guarded, unsaved: String(isUnsaved) };
   const hasDependency = app.services.some((other) => other.stack === stack && other.key === dependsOn);
   return {
     image,

@@ -77,6 +77,8 @@ export function createAuthor(stage: ScenarioContext, cluster: ClusterName) {
     }
     followJournal();
     const status = desk.status();
+    const used = oracle.running().map(({ role }) => role.data);
+    for (const { role } of app.removed) if (role && !used.includes(role.data)) oracle.noteUnused(role.data);
     if (!status || !isDeployed(status)) return;
     [deployed, isCalm, edits] = [structuredClone(app), true, []];
     oracle.forgetDecisions();

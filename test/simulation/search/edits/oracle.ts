@@ -68,6 +68,8 @@ export function createOracle(report: Report) {
   /** Data → the dataset of its newest backup, and when that was taken. */
   const backups = new Map<string, { readonly dataset: number; readonly at: number }>();
   const decisions = new Set<string>();
+  /** The data whose services an earlier commit removed. */
+  const unused = new Set<string>();
   /** The data that Docker may start services without, and the containers that it has started so. */
   const [rescheduling, strays] = [new Set<string>(), new Map<string, Opened>()];
   let [datasets, replayed] = [0, 0];
@@ -97,7 +99,9 @@ export function createOracle(report: Report) {
     if (!last || isSameState(found, last.contents) || last.place.source.startsWith(ANONYMOUS)) return;
     const isSameSource = place.source === last.place.source;
     const isElsewhere = isSameSource && place.disk !== last.place.disk;
-    if (!isElsewhere && (last.role.guarded !== 'true' || !isRecognizable(opened, last))) return;
+    if (!isElsewhere && (last.role.guarded === 'false' || !isRecognizable(opened, last))) return;
+    // An image alone does not link a new service to a plain volume that was left earlier. That limit is documented too.
+    if (last.role.guarded === 'volume' && unused.has(role.data) && service !== last.service && !isSameSource) return;
     if (consume(role.data, 'other data')) return;
     const what = !found ? 'nothing' : found.data === role.data ? 'older data' : `the data of ${found.data}`;
     const why = `${service} finds ${what} in ${describePlace(place)}; ${last.service} wrote ${role.data} to ${describePlace(last.place)}`;
@@ -128,6 +132,7 @@ export function createOracle(report: Report) {
     if (role.use === 'reader') return void checkReader(opened, at);
     const [found, format] = [storage.read(place), role.use === 'server' ? formatOf(spec) : null];
     checkContents(opened, found, at);
+    unused.delete(role.data);
     if (found?.format && format && found.format !== format && !consume(role.data, 'other format'))
       report('D4', at, `${service} opens ${describePlace(place)} with ${format}, but ${found.format} wrote it`);
     const { dataset = ++datasets, writes = 0 } = found ?? {};
@@ -177,6 +182,7 @@ export function createOracle(report: Report) {
       if (decision === 'no backups') backups.delete(data);
       else decisions.add(`${data} ${decision}`);
     },
+    noteUnused: (data: string): void => void unused.add(data),
     /** The decisions that were not used lapse when the files are reverted or deployed. */
     forgetDecisions: (): void => decisions.clear(),
     /** From now on, the oracle only notes where the users of this data start. */
