@@ -106,7 +106,7 @@ export type Step = { readonly why: string } & (
       readonly version: number;
       readonly to: Placement;
     }
-  /** Docker replaces the tasks one at a time, which refreshes what other servers know about them. */
+  /** Docker replaces the tasks one at a time, which refreshes what other servers and the scheduler know about them. */
   | { readonly kind: 'restart-service'; readonly service: string; readonly name: string; readonly version: number }
   /** Docker restarts all the service's tasks, which redistributes them. */
   | { readonly kind: 'rebalance-service'; readonly service: string; readonly name: string; readonly version: number }

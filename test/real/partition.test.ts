@@ -16,13 +16,15 @@ describe('a database whose node returns from a network partition', () => {
       `iptables ${how} INPUT -i eth0 -j DROP; iptables ${how} OUTPUT -o eth0 -j DROP`,
     );
 
+  const { deploy, ...rest } = database();
+  const pinned = (labels: object = {}) => ({
+    ...rest,
+    entrypoint: ['bash', '-c', SLOW_TO_STOP],
+    deploy: { ...deploy, labels, placement: { constraints: ['node.hostname == w1'] } },
+  });
+
   beforeAll(async () => {
-    const { deploy, ...db } = database();
-    edited = await startEditedSite('partition', ['m1', 'w1'], {
-      ...db,
-      entrypoint: ['bash', '-c', SLOW_TO_STOP],
-      deploy: { ...deploy, placement: { constraints: ['node.hostname == w1'] } },
-    });
+    edited = await startEditedSite('partition', ['m1', 'w1'], pinned());
   });
   afterAll(() => edited?.site.down());
 
@@ -37,6 +39,9 @@ describe('a database whose node returns from a network partition', () => {
     await firewall('-I');
     await expect.poll(node).toBe('down pause');
     expect(await running()).toBe(old);
+    // After an update that replaces no task, Docker no longer schedules the pending one.
+    await edited.write('shop', { db: pinned({ team: 'orders' }) });
+    await expect.poll(() => hosts.docker('m1', 'service', 'ls', '-qf', 'label=team')).not.toBe('');
     await firewall('-D');
 
     await expect.poll(node).toBe('ready active');
@@ -44,5 +49,6 @@ describe('a database whose node returns from a network partition', () => {
     expect(await timeOf('StartedAt', await running())).toBeGreaterThan(await timeOf('FinishedAt', old));
     await edited.expectAllRows('shop_db');
     await edited.expectCleanStart('shop_db');
+    await edited.deployed();
   });
 });

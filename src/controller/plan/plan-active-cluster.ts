@@ -39,6 +39,7 @@ import { planSizes } from './pools/sizes.ts';
 import { nextRecord, recordStep, recordWriteReason } from './record.ts';
 import { planForgotten, withoutForgotten } from './recovery/forgotten.ts';
 import { planRollout } from './rollout/rollout.ts';
+import { planDroppedTasks } from './services/dropped-tasks.ts';
 import { planPorts } from './services/ports.ts';
 import { planClusterRebalance } from './services/rebalance.ts';
 import { isEmpty, isLive, labelHold, merge, recheckAfter, type Situation, SLOW_RECHECK_MS } from './situation.ts';
@@ -152,6 +153,7 @@ export function planActiveCluster(fullSituation: Situation): Omit<Plan, 'differe
         ...dataSteps,
         ...(isLive(fullSituation) ? listingSteps(stacks.needsListing, fullSituation) : []),
         ...networkRepair.steps,
+        ...planDroppedTasks(fullSituation),
         ...planImagePruning(situation),
       ],
       situation,

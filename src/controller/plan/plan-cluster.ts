@@ -55,8 +55,8 @@ import { withClusterName } from './with-names.ts';
  *      availability and options. `members/members.ts`, `members/managers.ts`, `drift-correction.ts`
  *    - **Drains**: safely drain and remove nodes. `members/removal.ts`, `drains/drain.ts`
  *    - **Sizes**: choose the size of autoscaled pools for the next reconciliation. `pools/sizes.ts`
- *    - **Services**: rebalance when the cluster is idle, and open published ports. `services/rebalance.ts`,
- *      `services/ports.ts`
+ *    - **Services**: rebalance when the cluster is idle, open published ports, and replace tasks that Docker no longer
+ *      schedules. `services/rebalance.ts`, `services/ports.ts`, `services/dropped-tasks.ts`
  *    - **Stacks**: deploy changed stacks and evaluate their health. The Docker CLI runs in the background, and a later
  *      observation reports the result. The label `skep.deployed` holds each service's declared hash, so nothing is
  *      redeployed after a crash. `stacks/stacks.ts`

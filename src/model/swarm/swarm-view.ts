@@ -283,4 +283,9 @@ export interface TaskView {
    * spec.
    */
   readonly spared?: true;
+  /**
+   * True if the scheduler no longer tries to place this pending task: it found no node after an update of the service that
+   * replaced no task, such as a new label (swarmkit, scheduler, noSuitableNode). Omitted by older agents.
+   */
+  readonly isDropped?: true;
 }

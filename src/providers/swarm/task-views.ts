@@ -19,12 +19,14 @@ export function viewTasks(
   const failed = new Map(
     services.filter(isPaused).map(({ ID, Spec }) => [ID, specWithoutPlacement(Spec.TaskTemplate)] as const),
   );
+  const updatedAt = new Map(services.map(({ ID, UpdatedAt = '' }) => [ID, Date.parse(UpdatedAt)]));
   return tasks
     .map((task): TaskView => {
       const pausedSpec = failed.get(task.ServiceID);
       const isSpared = pausedSpec !== undefined && specWithoutPlacement(task.Spec) !== pausedSpec;
       const restarts = restartsOf(task, byReplica.get(replicaOf(task)) ?? []);
-      return { ...parseTask(task), restarts, ...(isSpared ? { spared: true } : {}) };
+      const isDropped = isPendingSince(task, updatedAt.get(task.ServiceID) ?? Number.NaN);
+      return { ...parseTask(task), restarts, ...(isSpared ? { spared: true } : {}), ...(isDropped && { isDropped }) };
     })
     .filter(isCurrent);
 }
@@ -41,6 +43,14 @@ export function parseTask({ ID, ServiceID, NodeID, DesiredState, Status }: ApiTa
     restarts: 0,
   };
 }
+
+/** Whether the task was created before this time, and the scheduler found no node for it afterwards. */
+const isPendingSince = ({ NodeID, DesiredState, CreatedAt, Status }: ApiTask, at: number): boolean =>
+  !NodeID &&
+  DesiredState === 'running' &&
+  Status.State === 'pending' &&
+  Date.parse(CreatedAt) < at &&
+  at < Date.parse(Status.Timestamp);
 
 const replicaOf = ({ ServiceID, Slot, NodeID }: ApiTask): string => `${ServiceID} ${Slot ?? NodeID}`;
 

@@ -342,8 +342,12 @@ function predictStep(observed: Observed, step: Step, desired: Desired): Observed
       }));
     }
     case 'restart-service':
-    case 'rebalance-service':
-      return withService(observed, step.service, ({ forceUpdate }) => ({ forceUpdate: forceUpdate + 1 }));
+    case 'rebalance-service': {
+      const updated = withService(observed, step.service, ({ forceUpdate }) => ({ forceUpdate: forceUpdate + 1 }));
+      return withSwarm(updated, ({ tasks }) => ({
+        tasks: tasks.filter(({ serviceId, isDropped }) => !isDropped || serviceId !== step.service),
+      }));
+    }
     case 'check-deployment': {
       const successes = step.pulls.flatMap(({ service, nodes }) =>
         nodes.map(({ hostname }) => ({ service, hostname })),
