@@ -14,6 +14,7 @@ import {
   pinnedNodeFromConstraints,
   withPinnedNode,
 } from '../../../model/policy/pinned-node.ts';
+import { STACK_LABEL } from '../../../model/stack.ts';
 import { meetsConstraints } from '../../../model/swarm/constraints.ts';
 import type { ServiceView, SwarmView } from '../../../model/swarm/swarm-view.ts';
 import { acceptsTasks, isJob } from '../drains/placement.ts';
@@ -55,7 +56,13 @@ export function servicesToStop(
         remote.includes(name),
       );
       const usesPart = locations.includes(target) && mountsInside(candidate, replaced);
-      if (!isAwaiting && (usesRemote || usesPart)) stopped[candidate.name] = stoppedInPlace(candidate, swarm);
+      // The restore pins the service, and the users of a pinned service's directory in its stack share its node.
+      const readsHere =
+        usesPart &&
+        candidate.labels[STACK_LABEL] === service.labels[STACK_LABEL] &&
+        replaced.some((source) => candidate.readOnlyData?.includes(source));
+      if (!isAwaiting && (usesRemote || usesPart))
+        stopped[candidate.name] = stoppedInPlace(candidate, swarm, readsHere);
       continue;
     }
     if (candidate.mode === 'global') {
@@ -106,9 +113,9 @@ const locationsOf = (service: ServiceView, swarm: SwarmView): readonly string[] 
   [pinOf(service) ?? [], runningOn(service, swarm)].flat();
 
 /** For a service that does not follow the data. It returns to where it was. */
-function stoppedInPlace(service: ServiceView, swarm: SwarmView): StoppedService {
+function stoppedInPlace(service: ServiceView, swarm: SwarmView, readsHere = false): StoppedService {
   const [location = null, ...others] = new Set(locationsOf(service, swarm));
-  const needsPin = service.mode !== 'global' && others.length === 0 && sourcesOf(service).length > 0;
+  const needsPin = service.mode !== 'global' && others.length === 0 && (readsHere || sourcesOf(service).length > 0);
   const pin = pinOf(service) ?? (needsPin ? location : null);
   return { replicas: service.mode === 'replicated' ? service.replicas : null, home: pin, next: pin };
 }

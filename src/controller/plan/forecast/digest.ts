@@ -65,7 +65,7 @@ function digestInputOf(step: Step): string {
         : `let service ${step.name} run on ${step.hostname ?? 'all nodes'} again`;
     case 'place-service':
       if (step.to.replicas === 0) return `stop service ${step.name}`;
-      return `${step.to.replicas === undefined ? 'keep' : 'start'} service ${step.name}${step.to.home === undefined ? '' : ` on ${step.to.home}`}`;
+      return `${step.to.replicas === undefined ? 'keep' : 'start'} service ${step.name}${step.to.home ? ` on ${step.to.home}` : ''}`;
     case 'restart-service':
       return `restart the tasks of service ${step.name}`;
     case 'rebalance-service':

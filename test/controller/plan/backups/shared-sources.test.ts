@@ -50,6 +50,14 @@ describe('a restore of files', () => {
     expect(world.result()?.hasSucceeded).toBe(true);
   });
 
+  it('starts a service of the stack that reads the whole directory on the same node', () => {
+    const proxy = aService('shop_proxy', { readOnlyData: ['/srv/app'] });
+    const world = aBackedUpWorld([{ ...FILES, localData: ['/srv/app'] }, proxy]);
+    world.restore();
+    world.settle();
+    expect(world.placed).toEqual([STOP, STOP, { home: HOME, replicas: 1 }, { home: HOME, replicas: 1 }]);
+  });
+
   it.each(['pluginData', 'networkData'])('stops a user of %s on another node, and leaves it there', (field) => {
     const mounts = { localData: [], [field]: ['share'] };
     const world = aBackedUpWorld([

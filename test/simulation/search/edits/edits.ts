@@ -282,10 +282,13 @@ export const HARMFUL = {
     (service, { kind }) => isKnownDatabase(service) && !kind,
     (_, volume, { app }) => `bind ${Object.assign(volume, { bind: newName(app, '/srv/data') }).bind}`,
   ),
-  'move-mount': onVolume(isOldPostgres, ({ role }) => {
-    role.target = role.target === PG_DIRECTORY ? '/var/lib/postgresql' : PG_DIRECTORY;
-    return `mount at ${role.target}`;
-  }),
+  'move-mount': onVolume(
+    (service) => isOwner(service) && isOldPostgres(service),
+    ({ role }) => {
+      role.target = role.target === PG_DIRECTORY ? '/var/lib/postgresql' : PG_DIRECTORY;
+      return `mount at ${role.target}`;
+    },
+  ),
   'change-pgdata': onVolume(isOldPostgres, (service, _, { app }) =>
     set(service, { pgdata: `${service.role.target}/${newName(app, 'pgdata')}` }),
   ),

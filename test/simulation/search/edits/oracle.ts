@@ -64,6 +64,7 @@ export function createOracle(report: Report) {
   const storage = createStorage();
   const latest = new Map<string, Latest>();
   const running = new Map<string, Opened>();
+  const lastWriters = new Map<string, string>();
   const placesByService = new Map<string, Place>();
   /** Data → the dataset of its newest backup, and when that was taken. */
   const backups = new Map<string, { readonly dataset: number; readonly at: number }>();
@@ -93,6 +94,13 @@ export function createOracle(report: Report) {
   const isCurrent = ({ role, place }: Opened): boolean =>
     (latest.get(role.data)?.place.disk ?? place.disk) === place.disk;
 
+  /** After a confirmed move to another stack, a rollback of the first one runs both services, each on its own data. */
+  const isFork = ({ service, place }: Opened, last: Opened): boolean =>
+    service.split('_')[0] !== last.service.split('_')[0] &&
+    place.source !== last.place.source &&
+    lastWriters.get(describePlace(place)) === service &&
+    [...running.values()].some((other) => other.service === last.service);
+
   function checkContents(opened: Opened, found: Contents | undefined, at: number): void {
     const { service, role, place } = opened;
     const last = latest.get(role.data);
@@ -102,7 +110,7 @@ export function createOracle(report: Report) {
     if (!isElsewhere && (last.role.guarded === 'false' || !isRecognizable(opened, last))) return;
     // An image alone does not link a new service to a plain volume that was left earlier. That limit is documented too.
     if (last.role.guarded === 'volume' && unused.has(role.data) && service !== last.service && !isSameSource) return;
-    if (consume(role.data, 'other data')) return;
+    if (consume(role.data, 'other data') || isFork(opened, last)) return;
     const what = !found ? 'nothing' : found.data === role.data ? 'older data' : `the data of ${found.data}`;
     const why = `${service} finds ${what} in ${describePlace(place)}; ${last.service} wrote ${role.data} to ${describePlace(last.place)}`;
     report(isElsewhere ? 'D2' : 'D3', at, why);
@@ -141,6 +149,7 @@ export function createOracle(report: Report) {
     if (last?.contents.dataset !== dataset || role.unsaved === 'true') backups.delete(role.data);
     const contents = { data: role.data, dataset, writes: writes + 1, format };
     storage.write(place, contents);
+    lastWriters.set(describePlace(place), service);
     latest.set(role.data, { ...opened, contents });
   }
 
