@@ -29,8 +29,9 @@ export function changedDatabases(change: Change): readonly Finding[] {
     const hasServer = change.future.some((user) => isServerOn(user, copy.source));
     return change.declared.flatMap((next) => {
       if (!copy.database || !next.database || next.isDiscarded || !next.writes.includes(copy.source)) return [];
-      if (upgraded.includes(next.name) || (hasServer && !isServerOn(next, copy.source))) return [];
       const live = liveUserOf(next, change);
+      const isBesideServer = hasServer && ![next, live].some((user) => user && isServerOn(user, copy.source));
+      if (upgraded.includes(next.name) || isBesideServer) return [];
       const [moved, reformatted] = [movedDirectory(copy, next, live), changedFormat(copy, next, live, change)];
       // PostgreSQL 18 has another directory, so the old mount alone would not help.
       const both = moved &&

@@ -160,6 +160,11 @@ describe('an edit that would start a service on other data', () => {
       shop({ db: { ...DB, volumes: [mount('data', '/var/lib/postgresql')] } }),
       'empty data directory',
     ],
+    [
+      'moves the mount, and gives the directory to a new server',
+      shop({ db: { ...DB, volumes: [mount('data', '/var/lib/postgresql')] }, pg: DB }),
+      'empty data directory',
+    ],
     ['sets PGDATA', shop({ db: { ...DB, environment: { PGDATA: `${PGDATA}/pg` } } }), 'empty data directory'],
     ['changes the C library', shop({ db: { ...DB, image: 'postgres:17-alpine' } }), 'musl'],
     ['renames the service and changes the version', shop({ pg: { ...DB, image: 'postgres:16' } }), 'PostgreSQL 16'],
