@@ -1,4 +1,4 @@
-import { REMEDIATION_COMMANDS } from '../../../model/commands.ts';
+import { REMEDIATION_COMMANDS, SKEP } from '../../../model/commands.ts';
 import type { Desired } from '../../../model/desired.ts';
 import type { Hold } from '../../../model/hold.ts';
 import { MANAGERS } from '../../../model/ids.ts';
@@ -31,13 +31,19 @@ export function localDataHold(
   const isDataUnknown = machine.things === null && hasServed;
   if (protectedData.length === 0 && !isDataUnknown) return null;
   const services = [...new Set(protectedData.flatMap(({ service }) => service ?? []))];
-  const options = [
+  const discards = [
     ...(member ? [REMEDIATION_COMMANDS.discardNodeData(member.hostname)] : []),
     ...services.slice(0, MAX_LISTED_ITEMS).map(REMEDIATION_COMMANDS.discardServiceData),
     ...(machine.pool === MANAGERS ? [] : [`set localData: Discard on pool ${machine.pool}`]),
-    ...(intent === 'remove' ? ['restore the previous node count'] : []),
   ];
-  if (options.length === 0) options.push('remove its machine manually');
+  const movable = member?.state === 'ready' ? services.slice(0, MAX_LISTED_ITEMS) : [];
+  const moves = movable.map((service) => SKEP.move('NAME', service, 'NODE')).join(' and ');
+  const move = moves ? `move the data: ${moves}` : 'copy the data to another node';
+  const options = [
+    protectedData.length > 0 ? move : 'the node responds again',
+    ...(intent === 'remove' ? ['restore the previous node count'] : []),
+    `delete the data permanently: ${discards.join('; or ') || 'remove its machine manually'}`,
+  ];
   return {
     reason: 'LocalDataHeld',
     what: `${intent} ${machine.id}`,
@@ -46,7 +52,7 @@ export function localDataHold(
       protectedData.length > 0
         ? `its disk has data that no other node has: ${describeProtectedData(protectedData)}`
         : 'its engine is unreachable, so skep cannot tell what data is on it',
-    release: `${protectedData.length > 0 ? 'move the data, or discard it' : 'the node responds again, or discard its data'}: ${options.join('; or ')}`,
+    release: options.join('; or '),
   };
 }
 

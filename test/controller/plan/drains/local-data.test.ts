@@ -112,36 +112,39 @@ describe('the remediation for a local data hold', () => {
   const node = 'skep docker NAME -- node update --label-add skep.data=discard a';
   const service = 'skep docker NAME -- service update --label-add skep.data=discard db';
   const pool = 'set localData: Discard on pool web';
+  const move = 'move the data: skep move NAME db NODE';
+  const copy = 'copy the data to another node';
+  const discard = 'or delete the data permanently';
   it.each<[string, At, string]>([
     [
       'names the service, and the node count when the pool is scaled down',
       { on: 'a' },
-      `move the data, or discard it: ${node}; or ${service}; or ${pool}; or restore the previous node count`,
+      `${move}; or restore the previous node count; ${discard}: ${node}; or ${service}; or ${pool}`,
     ],
     [
       'names no service when none uses the data',
       { things: [volume('old')], intent: 'replace' },
-      `move the data, or discard it: ${node}; or ${pool}`,
+      `${copy}; ${discard}: ${node}; or ${pool}`,
     ],
     [
       'is for the node to respond when its data is unknown',
       { things: null, intent: 'replace' },
-      `the node responds again, or discard its data: ${node}; or ${pool}`,
+      `the node responds again; ${discard}: ${node}; or ${pool}`,
     ],
     [
       'names no member when there is none',
       { things: [volume('old')], member: null, intent: 'replace' },
-      `move the data, or discard it: ${pool}`,
+      `${copy}; ${discard}: ${pool}`,
     ],
     [
       'is to remove the machine manually when nothing can be labeled',
       { things: [volume('old')], member: null, intent: 'replace', pool: 'managers' },
-      'move the data, or discard it: remove its machine manually',
+      `${copy}; ${discard}: remove its machine manually`,
     ],
     [
       'names no pool for a manager',
       { on: 'a', pool: 'managers', intent: 'replace' },
-      `move the data, or discard it: ${node}; or ${service}`,
+      `${move}; ${discard}: ${node}; or ${service}`,
     ],
   ])('%s', (_, at, release) => expect(hold(at)?.release).toBe(release));
 });
