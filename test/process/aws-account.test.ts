@@ -159,6 +159,7 @@ describe("another account's cluster of the same name", () => {
       'confirm prod',
       'docker prod -- ps',
       'web',
+      'deploy prod shop --yes',
       'push',
       'up prod',
       'install prod',
@@ -166,7 +167,7 @@ describe("another account's cluster of the same name", () => {
     ];
     for (const line of lines) {
       const { code, text } = await aws.run(line, { failpoint });
-      expect([code > 0, text], line).toEqual([true, expect.stringMatching(refusal)]);
+      expect.soft([code, text], line).toEqual([2, expect.stringMatching(refusal)]);
     }
     expect([failpoint.mock.calls, (await aws.items()).filter((key) => key.includes('intents'))]).toEqual([[], []]);
   });

@@ -107,8 +107,8 @@ export async function routeCommand(
   const isOnOneInstance = runsOnInstance(spec) && clusters.length === 1 && !hasOthers;
   // These two create and delete the controller, and read its statuses themselves.
   if (isOnOneInstance && ['up', 'rm'].includes(name)) return run();
-  // An edit needs no credentials, and the push that follows it has its own check.
-  if (isOnOneInstance && (!EDITING.includes(name) || isTemporaryScale))
+  // A mere edit needs no credentials, and the push that follows it has its own check.
+  if (isOnOneInstance && (!EDITING.includes(name) || isCurrent))
     await (await import('../aws/own-cluster.ts')).checkOwnCluster(spec, context);
   command.setOptionValue('instances', instanceTablesOf(clusters.map(({ document }) => document.spec)));
   if (isOnOneInstance) command.setOptionValue('state', `dynamodb://${pathsOnInstance(paths, spec).table}`);
