@@ -28,14 +28,24 @@ export const publishedPortsOf = ({ services }: StackFile): readonly PublishedPor
 /** One line for each port, and a warning for each database that other networks can reach. */
 export function describeExposure(ports: readonly PublishedPort[], { spec }: ClusterSpec): readonly string[] {
   return ports.flatMap((published) => {
-    const { text, isOpen } = reachOf(published, spec);
+    const { text, isOpen, bypassesBalancer } = reachOf(published, spec);
     const line = `${published.port}/${published.protocol} (${published.service}): ${text}`;
     const warning = '  Warning: this is a database. To keep it private, publish it on 127.0.0.1, or remove the port.';
-    return isOpen && published.isDatabase ? [line, warning] : [line];
+    const note = '  The load balancer needs no --open or spec.aws.network.allow. Direct connections bypass it.';
+    return [line, ...(bypassesBalancer ? [note] : []), ...(isOpen && published.isDatabase ? [warning] : [])];
   });
 }
 
-function reachOf({ port, protocol, isHostMode }: PublishedPort, { provider, aws, cloud, local }: ClusterSpec['spec']) {
+interface Reach {
+  readonly text: string;
+  readonly isOpen: boolean;
+  readonly bypassesBalancer?: boolean;
+}
+
+function reachOf(
+  { port, protocol, isHostMode }: PublishedPort,
+  { provider, aws, cloud, local }: ClusterSpec['spec'],
+): Reach {
   const open = (text: string) => ({ text, isOpen: true });
   const closed = (text: string) => ({ text, isOpen: false });
   const nodes = isHostMode ? 'each node that runs the service' : 'every node';
@@ -57,6 +67,6 @@ function reachOf({ port, protocol, isHostMode }: PublishedPort, { provider, aws,
     ...(direct.length > 0 ? [`to ${direct.join(', ')} on ${nodes}`] : []),
   ];
   return routes.length > 0
-    ? open(`open ${routes.join(', and ')}`)
+    ? { ...open(`open ${routes.join(', and ')}`), bypassesBalancer: routes.length > 1 }
     : closed(`closed to other networks; --open ${port} opens it to all`);
 }

@@ -260,6 +260,9 @@ describe('skep deploy', () => {
     const balanced = await aProject({}, aws('\n    balancer: {follow: true}'));
     await balanced.deploy();
     expect(balanced.output()).toMatch(/5432\/tcp \(db\): open to 0\.0\.0\.0\/0 through the load balancer\n.*database/);
+    expect(balanced.output()).not.toContain('bypass');
+    await balanced.deploy('--open', '80');
+    expect(balanced.output()).toMatch(/80\/tcp .* through the load balancer, and .*\n.*bypass/);
   });
 });
 
