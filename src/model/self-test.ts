@@ -41,7 +41,9 @@ export const notChecked = (detail: string): Verdict => ({ outcome: 'not-checked'
  * @param endpoint the value of `AWS_ENDPOINT_URL`, which points to an emulator that may enforce no permissions
  */
 export const wronglyAllowed = (request: string, endpoint: string | undefined): Verdict =>
-  endpoint ? notChecked(`${request} was allowed, but by ${endpoint} instead of AWS`) : failed(`${request} was allowed`);
+  endpoint
+    ? notChecked(`${request} was allowed, but by the emulator at ${endpoint}, which may enforce no permissions`)
+    : failed(`${request} was allowed`);
 
 export type InstanceRole = 'node' | 'controller';
 

@@ -210,7 +210,7 @@ const backupBranches = ({ backups = [] }: ClusterStatus, formatTime: (timestamp:
     const reason = state === 'Old' || state === 'Shrank' || state === 'Unproved' ? '' : because;
     const counted =
       restore && `${restore.count.toLocaleString('en')} ${restore.count === 1 ? SINGULAR[restore.of] : restore.of}`;
-    const restoreTest = restore ? [`last good restore ${formatTime(Date.parse(restore.at))}, ${counted}`] : [];
+    const restoreTest = restore ? [`restore test passed ${formatTime(Date.parse(restore.at))}, ${counted}`] : [];
     return branch(
       sign,
       `backup ${service}`,

@@ -26,7 +26,7 @@ describe('the progress report', () => {
   const gone = (over: Partial<Member> = {}) =>
     aMember('x', { hostname: 'demo-web-gone', labels: ADMITTED('web'), ...over });
   const left = (state: string) => [
-    `demo-web-gone is removed from the node list: its machine no longer exists, but the swarm still reports it as ${state} (1000)`,
+    `demo-web-gone will be removed from the node list: its machine no longer exists, but the swarm still reports it as ${state} (1000)`,
   ];
   const CANDIDATE = { ...JOINING, role: 'worker', manager: null } as const;
 
