@@ -15,7 +15,7 @@ import { diskOf, hasDisk } from '../backups/disk-identity.ts';
 import { isStoppedBySkep, newDataNodeOf, planDisk } from '../backups/missing-data.ts';
 import type { Node } from '../nodes.ts';
 import type { LiveSituation } from '../situation.ts';
-import { discardsData, futureUsers, hasLocally, nodeNamed } from './users.ts';
+import { discardsData, futureUsers, hasLocally, itemsOf, nodeNamed } from './users.ts';
 
 /** Which disks have the data of one local source. A task on another disk is followed only after a decision. */
 
@@ -140,12 +140,13 @@ function followService(
 }
 
 /** Whether the node is known not to have the copy. A listing may be missing, or cut off after 200 items. */
-export function isGoneFrom(node: Node, { source, disk }: Copy): boolean {
+export function isGoneFrom(node: Node, { source, disk, mark }: Copy): boolean {
   const { things } = node.machine;
   if (disk && hasDisk(node, { ...disk, volumes: isBind(source) ? [] : [source] }) === false) return true;
   // Engines do not report an unused host directory.
   if (!things || isBind(source) || things.some(({ name }) => name.startsWith('('))) return false;
-  return !hasLocally(node, source);
+  // Planners see an emptied volume as free, but only while this record of it exists.
+  return mark === 'emptied' ? itemsOf(node, source).length === 0 : !hasLocally(node, source);
 }
 
 /** A task that crashes right after its start moves from node to node, and leaves no data worth remembering. */

@@ -90,6 +90,32 @@ describe('a move', () => {
     expect((await recordOf(sim)).disks).toMatchObject({ db: { node: w2 } });
   });
 
+  describe('leaves an empty volume that', () => {
+    async function afterMove() {
+      const { sim, w1, w2, ask, until } = await aDatabase();
+      ask(w2);
+      await until('over');
+      async function markOnSource() {
+        for (let i = 0; i < 5; i += 1) await sim.clock.step(2_000).then(() => sim.pass());
+        const { disks = [], volumes = {} } = (await recordOf(sim)).data ?? {};
+        return volumes.pg?.find(({ disk = -1 }) => disks[disk]?.node === w1)?.mark;
+      }
+      return { sim, w1, markOnSource };
+    }
+
+    it('stays recorded as empty, so that it blocks no later removal of its node', async () => {
+      expect(await (await afterMove()).markOnSource()).toBe('emptied');
+    });
+
+    it('no longer counts as empty once a task has run on it', async () => {
+      const { sim, w1, markOnSource } = await afterMove();
+      await markOnSource();
+      const constraints = [`node.hostname==${w1}`];
+      await sim.acts.deployService(sim.cluster, { name: 'db', replicas: 1, localData: ['pg'], constraints });
+      expect(await markOnSource()).not.toBe('emptied');
+    });
+  });
+
   it('is not mistaken for an empty start when the source node is lost before the next backup', async () => {
     const { sim, w1, w2, ask, until } = await aDatabase();
     const database = { name: 'db', replicas: 1, localData: ['pg'], constraints: [`node.hostname==${w1}`] };
