@@ -12,7 +12,7 @@ export const releaseKey = (id: string): string => `releases/${id}.tgz`;
 
 /**
  * Uploads a release unless the bucket has it, and returns the checksum of the stored archive. Never overwrites one:
- * packing is not reproducible, and the specs of running nodes contain the checksum.
+ * another version of zlib may pack other bytes, and the specs of running nodes contain the checksum.
  */
 export async function uploadRelease(bucket: AwsBucket, release: Release, onUpload: () => void): Promise<string> {
   const key = releaseKey(release.id);

@@ -1,14 +1,15 @@
 import { execFile } from 'node:child_process';
 import { createHash } from 'node:crypto';
 import { createReadStream, existsSync } from 'node:fs';
-import { mkdir, readdir, readFile, stat } from 'node:fs/promises';
-import { basename, dirname, join, resolve } from 'node:path';
+import { mkdir, readFile } from 'node:fs/promises';
+import { basename, join, resolve } from 'node:path';
 import process from 'node:process';
 import { pipeline } from 'node:stream/promises';
 import { fileURLToPath } from 'node:url';
 import { promisify } from 'node:util';
 import { badInput, CliError } from '../../base/exit.ts';
 import { lastLine } from '../../base/tail.ts';
+import { membersOf, packRelease } from './pack-release.ts';
 
 /** A release of skep for one kind of server. */
 export interface Release {
@@ -92,10 +93,7 @@ export async function releaseInDirectory(
   let packed: ReturnType<Release['archive']> | null = null;
   async function pack(): ReturnType<Release['archive']> {
     const path = join(work, 'release.tgz');
-    const members = ENTRIES.map((entry) => join(basename(directory), entry));
-    // Without this variable, tar on macOS adds a ._ file for each file with extended attributes.
-    const env = { ...process.env, COPYFILE_DISABLE: '1' };
-    await run('tar', ['-czf', path, '-C', dirname(directory), ...members], { env, signal }).catch((error) => {
+    await packRelease(directory, ENTRIES, path, signal).catch((error) => {
       signal.throwIfAborted();
       throw new CliError(`Cannot pack ${directory}: ${detailOf(error)}`);
     });
@@ -121,13 +119,8 @@ function versionIn(manifest: string): string {
 /** Depends only on the paths and contents of the files, unlike the checksum of an archive. */
 async function digestOf(directory: string): Promise<string> {
   const hash = createHash('sha256');
-  async function add(entry: string): Promise<void> {
-    const path = join(directory, entry);
-    const info = await stat(path);
-    if (info.isFile()) hash.update(`${entry}\0${info.size}\0`).update(await readFile(path));
-    else for (const name of (await readdir(path)).sort()) await add(`${entry}/${name}`);
-  }
-  for (const entry of ENTRIES) await add(entry);
+  for await (const { entry, content } of membersOf(directory, ENTRIES))
+    if (content) hash.update(`${entry}\0${content.length}\0`).update(content);
   return hash.digest('hex');
 }
 
