@@ -295,6 +295,9 @@ describe('skep install repairs', () => {
     const { code, text } = await install(aws, '0.8.1');
     const [, source = '', sha256 = ''] = /source=(\S+) .*sha256=(\S+)/.exec(text) ?? [];
     expect(code).toBe(1);
+    expect((await notices()).map(({ cure }) => cure)).toEqual([
+      expect.stringContaining(SKEP.updateAgent('prod', { source, sha256 })),
+    ]);
     await runAdvice(text, SKEP.updateAgent('prod', { source, sha256 }), (line) => aws.run(`${line} --timeout 1s`));
     await expect.poll(notices).toEqual([]);
   });

@@ -27,18 +27,16 @@ export function watchReleases({ account, cluster, bucket, table, clock }: WatchO
     const stack = await account.stack(controllerStack(cluster));
     const record = await account.table(table).record(cluster);
     const { Release, ReleaseSha256: sha256 = '' } = stack?.parameters ?? {};
-    const needed = [
-      ['node', record && agentReleaseOf(deployedSpecOf(record), bucket)],
-      ['controller', Release ? { key: releaseKey(Release), sha256 } : null],
-    ] as const;
-    const found: Notices[number][] = [];
-    for (const [instance, release] of needed) {
-      const subject = { kind: 'Controller', name: `${instance} release` } as const;
-      const fault = release && (await releaseFault(account.bucket(bucket), release));
-      const what = `${fault}, so a lost ${instance} cannot be replaced`;
-      if (fault) found.push({ kind: 'BucketObjectMissing', subject, what, cure: SKEP.install(cluster) });
-    }
-    return found;
+    const spec = record && deployedSpecOf(record);
+    const [own, agent] = [Release ? { key: releaseKey(Release), sha256 } : null, spec && agentReleaseOf(spec, bucket)];
+    const ownFault = own && (await releaseFault(account.bucket(bucket), own));
+    const agentFault = agent && (await releaseFault(account.bucket(bucket), agent));
+    // An installation uploads only the controller's release. If that is intact, the nodes must change to it.
+    const source = agent && own && !ownFault && spec?.spec.aws?.agent?.source.replace(agent.key, own.key);
+    const agentCure = source
+      ? `replace the nodes, one at a time: ${SKEP.updateAgent(cluster, { source, sha256 })}`
+      : SKEP.install(cluster);
+    return [...noticesOf('node', agentFault, agentCure), ...noticesOf('controller', ownFault, SKEP.install(cluster))];
   }
 
   return {
@@ -49,4 +47,10 @@ export function watchReleases({ account, cluster, bucket, table, clock }: WatchO
         notices = await check().catch(() => notices);
     },
   };
+}
+
+function noticesOf(instance: string, fault: string | null, cure: string): Notices {
+  const subject = { kind: 'Controller', name: `${instance} release` } as const;
+  const what = `${fault}, so a lost ${instance} cannot be replaced`;
+  return fault ? [{ kind: 'BucketObjectMissing', subject, what, cure }] : [];
 }
