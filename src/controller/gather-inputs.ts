@@ -7,6 +7,7 @@ import type { ClusterName } from '../model/ids.ts';
 import type { Observed } from '../model/observed.ts';
 import type { Problem } from '../model/problem.ts';
 import type { ClusterRecord } from '../model/record.ts';
+import { retriedAt } from '../model/retry.ts';
 import type { StatusFile } from '../model/status/status.ts';
 import type { Provider } from '../providers/provider.ts';
 import type { ClusterRef } from '../providers/refs.ts';
@@ -69,7 +70,7 @@ export async function gatherInputs(
   const observed =
     provider && ref
       ? await observe(
-          { ...ref, lastNetwork: lastNetworkIn(previousStatus) },
+          { ...ref, lastNetwork: lastNetworkIn(previousStatus), retriedAt: retriedAt(intents, 'rollout') },
           record,
           provider,
           reconciliation.clock,

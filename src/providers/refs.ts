@@ -30,6 +30,8 @@ export interface ClusterRef extends SwarmRef {
   readonly swarm?: SwarmId | null;
   /** True while the cluster is being deleted, so that all its remaining resources are included, wherever they are. */
   readonly isGoing?: boolean;
+  /** When an operator last asked to retry a failed change, in ms since the epoch. */
+  readonly retriedAt?: number;
   /** The result of the network checks in the previous status, from which a new controller continues. */
   readonly lastNetwork?: NetworkView | undefined;
 }

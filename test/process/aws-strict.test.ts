@@ -4,7 +4,7 @@ import { expect, it, onTestFinished, vi } from 'vitest';
 import { systemClock } from '../../src/base/clock.ts';
 import { systemRandom } from '../../src/base/random.ts';
 import { templateOf } from '../../src/install/aws/stacks.ts';
-import { AWS_CLI } from '../../src/model/commands.ts';
+import { AWS_CLI, SKEP } from '../../src/model/commands.ts';
 import type { ClusterName } from '../../src/model/ids.ts';
 import type { InfrastructureView } from '../../src/model/observed.ts';
 import { createAccount } from '../../src/providers/aws/account.ts';
@@ -79,6 +79,9 @@ it('a cluster with a load balancer is created, survives failed updates and a del
   const held = await reconcile(allowing(81), ['80/tcp'], ({ shared }) => shared.stuck !== undefined);
   expect(held.shared.stuck?.why).toMatch(/^skep-one-Base: .*Internal error/);
   failing.clear();
+  await runAdvice(held.shared.stuck?.release ?? '', SKEP.retry('NAME', 'rollout'), () =>
+    reconcile({ ...allowing(81), retriedAt: Date.now() }, ['80/tcp'], forwards('80/tcp')),
+  );
   await reconcile(allowing(80), ['80/tcp'], forwards('80/tcp'));
 
   failing.add(BALANCER);

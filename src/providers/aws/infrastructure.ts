@@ -185,8 +185,9 @@ export function createAwsInfrastructure(options: AwsInfrastructureOptions): Omit
       if (!desired.ok) return desired;
       const { plans, images } = desired.value;
       const shared = await callAws('the stacks', signal, () => {
+        const { retriedAt } = ref;
         if (!ref.isGoing)
-          return viewStacks(plans, { client: cloudformation, now: clock.now(), images, refusals }, signal);
+          return viewStacks(plans, { client: cloudformation, now: clock.now(), retriedAt, images, refusals }, signal);
         const created = plans.flatMap(({ stack, desired }) => (stack ? [{ stack, desired }] : []));
         const inReview = stacksInReview(ref, sweep, owner).map((stack) => ({ stack, desired: null }));
         return viewDeletingStacks(cloudformation, [...created, ...inReview], signal);

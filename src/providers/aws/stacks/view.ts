@@ -1,5 +1,5 @@
 import type { CloudFormationClient } from '@aws-sdk/client-cloudformation';
-import { AWS_CLI } from '../../../model/commands.ts';
+import { AWS_CLI, SKEP } from '../../../model/commands.ts';
 import type { SharedInfrastructure } from '../../../model/observed.ts';
 import { isPaused, PAUSED, resumeLaunchesCommand } from '../autoscaling/processes.ts';
 import { hasLaunchTemplateDrift } from '../autoscaling/restore.ts';
@@ -20,6 +20,7 @@ import type { StackPlan } from './stack-plan.ts';
 
 /** Delay before retrying a failed or rejected change. A different change is attempted immediately. */
 const RETRY_DELAY_MS = 600_000;
+const RETRY_ADVICE = `skep retries this change after ten minutes, or at once after ${SKEP.retry('NAME', 'rollout')}`;
 
 /** A change that AWS rejected. */
 export interface Refusal {
@@ -32,6 +33,8 @@ export interface ViewOptions {
   readonly client: CloudFormationClient;
   /** ms since the epoch */
   readonly now: number;
+  /** See `ClusterRef`. */
+  readonly retriedAt?: number | undefined;
   /** What each image reference currently resolves to. */
   readonly images: SharedInfrastructure['images'];
   /** Keyed by change name. */
@@ -105,13 +108,18 @@ async function faultIn(
 const nameOfChange = (desired: DesiredStack, { action, stack }: StackPlan): string =>
   changeName(desired, action === 'recreate' ? null : stack);
 
-function refusalIn(plans: readonly StackPlan[], { refusals, now }: ViewOptions): Stuck | null {
+/** A request from a computer whose clock is ahead counts only once its time has come, so that it causes one retry. */
+const isRetryDue = (failedAt: number, { now, retriedAt = 0 }: ViewOptions): boolean =>
+  now - failedAt >= RETRY_DELAY_MS || (failedAt < retriedAt && retriedAt <= now);
+
+function refusalIn(plans: readonly StackPlan[], options: ViewOptions): Stuck | null {
+  const { refusals } = options;
   if (refusals.size === 0) return null;
   for (const plan of plans) {
     const { desired, differences } = plan;
     const refusal = desired && differences.length > 0 ? refusals.get(nameOfChange(desired, plan)) : undefined;
-    if (!desired || !refusal || now - refusal.at >= RETRY_DELAY_MS) continue;
-    const release = 'revert the change in the spec, or apply it manually; skep retries it after ten minutes';
+    if (!desired || !refusal || isRetryDue(refusal.at, options)) continue;
+    const release = `revert the change in the spec, or apply it manually; ${RETRY_ADVICE}`;
     return stuckOf(plan, redactSecrets(refusal.reason, secretsOf(desired)), release);
   }
   return null;
@@ -119,20 +127,22 @@ function refusalIn(plans: readonly StackPlan[], { refusals, now }: ViewOptions):
 
 async function failureIn(
   plans: readonly StackPlan[],
-  { client, now }: ViewOptions,
+  options: ViewOptions,
   signal: AbortSignal,
 ): Promise<Stuck | null> {
   for (const plan of plans) {
     const { stack, desired, action, differences } = plan;
     const hasFailed = action === 'recreate' || stack?.status === 'UPDATE_ROLLBACK_COMPLETE';
     if (!stack || !desired || !hasFailed || differences.length === 0) continue;
-    const failure = await lastFailure(client, stack.id, signal);
+    const failure = await lastFailure(options.client, stack.id, signal);
     const isSame = failure?.token?.startsWith(nameOfChange(desired, plan)) ?? false;
-    if (failure === null || !isSame || now - failure.at > RETRY_DELAY_MS) continue;
+    if (failure === null || !isSame || isRetryDue(failure.at, options)) continue;
     const release =
-      missingBoundaryRemediation(failure.cause, desired) ?? oldAccountRemediation(failure.cause) ?? 'correct the spec';
+      missingBoundaryRemediation(failure.cause, desired) ??
+      oldAccountRemediation(failure.cause) ??
+      'if the spec is the cause, correct it';
     const reason = redactSecrets(failure.cause, secretsOf(desired));
-    return stuckOf(plan, reason, `${release}; skep retries this change after ten minutes`);
+    return stuckOf(plan, reason, `${release}; ${RETRY_ADVICE}`);
   }
   return null;
 }
