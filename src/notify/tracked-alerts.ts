@@ -1,5 +1,6 @@
 import { fromIsoTime } from '../model/iso-time.ts';
 import { DEFAULT_ALERT_DELAY_MS } from '../model/problems/alert-policy.ts';
+import { lacksCertificate, routeUrlOf } from '../model/sites/route.ts';
 import type { IndexFile, IndexProblem, SentAlert } from '../model/status/fleet-status.ts';
 import { DOCUMENT_MISSING } from '../model/status/pending-deletion.ts';
 import { troubleDelayMs } from '../model/status/troubles.ts';
@@ -97,9 +98,10 @@ function isUnknown(alert: TrackedAlert, row: Row | undefined): boolean {
   if (row.phase === 'Creating' && !isDeletion(alert)) return true;
   if (!subject) return false;
   const isDown = (other: IndexProblem): boolean =>
-    (other.reason === 'NodeDown' || other.reason === 'ServiceDown') &&
     other.subject?.kind === subject.kind &&
-    other.subject.name === subject.name;
+    (lacksCertificate(other.reason)
+      ? routeUrlOf(other.subject.name) === subject.name
+      : (other.reason === 'NodeDown' || other.reason === 'ServiceDown') && other.subject.name === subject.name);
   return row.staleSince !== undefined || problemsOfRow(row).some((other) => isDown(other) || delays(other, alert));
 }
 

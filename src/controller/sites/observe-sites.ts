@@ -4,8 +4,16 @@ import type { Observed } from '../../model/observed.ts';
 import type { Plan } from '../../model/plan.ts';
 import { describeProblem } from '../../model/problem.ts';
 import { isSimulated } from '../../model/provider-traits.ts';
-import { PROXY_SERVICE, type Route, routesOf, routeUrlOf } from '../../model/sites/route.ts';
-import type { StatusFile } from '../../model/status/status.ts';
+import { isCheckDown } from '../../model/sites/http-check.ts';
+import {
+  lacksCertificate,
+  PROXY_SERVICE,
+  type Route,
+  type RouteStatus,
+  routesOf,
+  routeUrlOf,
+} from '../../model/sites/route.ts';
+import type { ClusterStatus, StatusFile } from '../../model/status/status.ts';
 import type { Provider } from '../../providers/provider.ts';
 import type { ClusterRef } from '../../providers/refs.ts';
 import { nodesOf } from '../plan/nodes.ts';
@@ -31,13 +39,25 @@ export function observeSites(
   const targets = [
     ...(ref && !ref.isGoing && (isReal || simulatedProbe) ? declaredChecksOf(ref.spec, simulatedProbe) : []),
     ...(ref ? routesOf(ref.spec) : []).flatMap((route) =>
-      provider && routes.some(({ host, state }) => host === route.host && state === 'Configured')
+      provider && routes.some((status) => status.host === route.host && isChecked(status, previous?.status))
         ? routeCheck(route, proxyProbe(cluster, route.host, proxyMachinesOf(observed, previous), provider))
         : [],
     ),
   ];
   const results = httpChecks?.observe(cluster, targets, previous?.status.httpChecks ?? [], signal) ?? [];
   return { ...(results.length > 0 && { httpChecks: results }), ...(routes.length > 0 && { routes }) };
+}
+
+/**
+ * A route is checked once the proxy has it, and also when its service or the proxy breaks later: a check that disappeared
+ * would read as a recovery. A working route that moves to another service is checked again once the proxy has that.
+ */
+export function isChecked(route: RouteStatus, previous: Pick<ClusterStatus, 'httpChecks' | 'routes'> = {}): boolean {
+  if (route.state === 'Configured') return true;
+  const check = previous.httpChecks?.find((other) => other.route && other.url === routeUrlOf(route.host));
+  if (!check || lacksCertificate(route.problem)) return false;
+  const hasMoved = !previous.routes?.some(({ host, service }) => host === route.host && service === route.service);
+  return isCheckDown(check) || !hasMoved;
 }
 
 /** The application may well refuse a request for `/` without a login. */

@@ -30,6 +30,10 @@ export const routeUrlOf = (host: string): string => `https://${host}/`;
 
 export type RouteStatus = z.output<typeof routeStatusSchema>;
 
+/** Whether a route with this problem cannot be served, and therefore has no check. */
+export const lacksCertificate = (problem: string | undefined): boolean =>
+  problem === 'DnsRecordMissing' || problem === 'CertificateMissing';
+
 /** The first route that a deployment still waits for. A missing certificate or DNS record fails no deployment. */
 export function unreadyRouteOf(routes: readonly RouteStatus[] = []): UnpassedCheck | undefined {
   const route =

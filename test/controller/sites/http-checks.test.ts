@@ -4,6 +4,7 @@ import type { AddressInfo } from 'node:net';
 import { describe, expect, it, onTestFinished } from 'vitest';
 import { systemClock } from '../../../src/base/clock.ts';
 import { createHttpChecks, declaredChecksOf } from '../../../src/controller/sites/http-checks.ts';
+import { isChecked } from '../../../src/controller/sites/observe-sites.ts';
 import { httpChecksSchema } from '../../../src/model/cluster-spec/http-checks-schema.ts';
 import type { ClusterSpec } from '../../../src/model/cluster-spec/schema.ts';
 import type { ClusterName } from '../../../src/model/ids.ts';
@@ -95,5 +96,27 @@ describe('a controller', () => {
     );
     expect((await wait()).code).not.toBe(0);
     expect((await cluster.skep('status', 'demo')).stdout).toContain(`✗ site ${URL}  Unreachable`);
+  });
+});
+
+describe("a route's check", () => {
+  const route = { stack: 'shop', host: 'shop.test', service: 'shop_web', state: 'Pending', because: '' } as const;
+  const previously = (state: 'Passing' | 'Failing') => ({
+    routes: [route],
+    httpChecks: [{ stack: 'shop', url: URL, route: true, state, because: '', since: '2026-01-01T00:00:00Z' } as const],
+  });
+
+  it('starts once the proxy has the route', () => {
+    expect([isChecked(route), isChecked({ ...route, state: 'Configured' })]).toEqual([false, true]);
+  });
+
+  it.each([
+    ['its service is removed', {}, [true, true]],
+    ['the update of the proxy is paused', { state: 'Failed', problem: 'RouteRefused' }, [true, true]],
+    ['the route moves to another service', { service: 'shop_app' }, [false, true]],
+    ['a new swarm gets no certificate', { state: 'Failed', problem: 'DnsRecordMissing' }, [false, false]],
+  ] as const)('continues only as long as its result matters, when %s', (_, change, expected) => {
+    const changed = { ...route, ...change };
+    expect([isChecked(changed, previously('Passing')), isChecked(changed, previously('Failing'))]).toEqual(expected);
   });
 });
