@@ -111,9 +111,10 @@ function firingAlertsOf(alerts: readonly TrackedAlert[], { now, monotonic }: Mom
 function recoveredAlertsOf(alerts: readonly TrackedAlert[], monotonic: number): readonly TrackedAlert[] {
   const remaining = alerts.filter((alert) => alert.toldAt !== null && !isResolved(alert, monotonic));
   if (remaining.length === 0) return [];
-  const isClearing = remaining.some(({ stands }) => !stands);
+  // An alert that an earlier controller sent takes longer to clear.
+  const clearing = remaining.filter(({ stands }) => !stands);
   const waits = ({ subject, group, since, clearMs }: TrackedAlert): boolean =>
-    (isClearing && monotonic - since < 2 * clearMs) ||
+    clearing.some((other) => monotonic - since < clearMs + Math.max(clearMs, other.clearMs)) ||
     (subject?.kind !== 'Service' &&
       subject?.kind !== 'Site' &&
       group !== undefined &&

@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import type { IndexFile } from '../../src/model/status/fleet-status.ts';
 import { afterDelivery, alertChangesOf } from '../../src/notify/alert-changes.ts';
-import { type TrackedAlert, updateAlerts } from '../../src/notify/tracked-alerts.ts';
+import { fromSentAlert, type TrackedAlert, updateAlerts } from '../../src/notify/tracked-alerts.ts';
 
 const LOOK_MS = 10_000;
 
@@ -31,6 +31,17 @@ const A = { a: 'Degraded' };
 const B = { b: 'Degraded' };
 
 describe('alert tracking', () => {
+  it('ends an incident with one message, although the alerts of an earlier controller take longer to clear', () => {
+    const cleared = (name: string) => ({
+      ...fromSentAlert({ cluster: 'a', reason: 'ServiceDown', subject: { kind: 'Service', name }, toldAt: 0 }, 0),
+      id: name,
+      stands: false,
+    });
+    const alerts = [cleared('db'), { ...cleared('web'), clearMs: 30_000 }];
+    const changesAt = (monotonic: number) => alertChangesOf(alerts, { now: monotonic, monotonic });
+    expect([changesAt(110_000), changesAt(120_000)?.resolved]).toEqual([null, ['a']]);
+  });
+
   it('ignores brief problems and brief recoveries', () => {
     expect(told([1.5, A], [1, {}], [1.5, A], [1, {}])).toEqual([]);
     expect(told([3, A], [1, {}], [3, A], [1, {}], [3, A])).toEqual(['a Degraded']);
