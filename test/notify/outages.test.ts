@@ -358,6 +358,37 @@ describe('a failed deployment', () => {
     ]);
   });
 
+  it('is named for a service that crashes within the watch, and while it is being rolled back', () => {
+    const linesOf = (fields: Fields) => messagesFor([200, { ...fields, ...crashing }])[0]?.lines.join();
+    expect(linesOf(deployed({ deployment: { hash: 'h', phase: 'watch' } }, 'Succeeded'))).toContain('abcdef01');
+    const rollback = { at: AT, by: null, isComplete: false };
+    const { stacks = [], deployments = [] } = deployed({
+      state: 'Deploying',
+      rollback,
+      services: [{ name: 'shop_web' }],
+    });
+    const blamed = deployments.map((one) => ({
+      ...one,
+      services: [{ name: 'shop_web', failure: 'Crashed' as const }],
+    }));
+    expect(linesOf({ stacks, deployments: blamed })).toMatch(/a rollback is in progress.*abcdef01/);
+  });
+
+  it('is not blamed for a site that fails after the rollback', () => {
+    const check = { stack: 'shop', url: 'https://shop.test/', state: 'Failing', because: '', since: LATER } as const;
+    const rolledBack = deployed({ state: 'RolledBack' });
+    const [, outage] = messagesFor([200, rolledBack], [200, { ...rolledBack, httpChecks: [check] }]);
+    expect([outage?.title, outage?.lines.join().includes('abcdef01')]).toEqual(['shop.test in prod is down', false]);
+  });
+
+  it('is not blamed for an outage after a requested rollback, whose message says how to undo that', () => {
+    const check = { stack: 'shop', url: 'https://shop.test/', state: 'Failing', because: '', since: AT } as const;
+    const rollback = { at: '2025-12-31T12:00:00Z', by: 'dev', isComplete: true };
+    const [outage] = messagesFor([200, { ...deployed({ state: 'RolledBack', rollback }), httpChecks: [check] }]);
+    expect(outage?.lines[0]).toContain('skep rollback prod shop --cancel');
+    expect(outage?.lines.join()).not.toContain('abcdef01');
+  });
+
   it('links to the page of its service', () => {
     const rows = [indexRowOf(aStatus('prod', crashing))];
     const alerts = updateAlerts([], rows, 0);
@@ -388,6 +419,17 @@ describe('a site', () => {
     expect(messagesFor([200, checked({})])).toMatchObject([
       { second: 120, title: 'shop.test in prod is down', lines: ['status 500', 'Details: skep explain prod'] },
     ]);
+  });
+
+  it('has not recovered when its check ends because the route has lost its certificate', () => {
+    const route = { stack: 'shop', host: 'shop.test', service: 'shop_web', state: 'Failed', because: '' } as const;
+    const lost: Fields = { routes: [{ ...route, problem: 'CertificateMissing' }] };
+    expect(told([200, checked({})], [600, lost], [200, {}])).toEqual([
+      `120: SiteDown ${URL}`,
+      '320: CertificateMissing shop.test',
+      '920: prod is no longer unhealthy',
+    ]);
+    expect(JSON.stringify(messagesFor([200, checked({})], [600, lost]))).not.toContain('has recovered');
   });
 
   it('shares the message of its service, and prevents an all-clear while it is down', () => {
@@ -448,7 +490,9 @@ describe('a site', () => {
   it('is notified during a release, but not during the first deployment or planned downtime', () => {
     const planned = { ...checked({ passedAt: AT }), ...withServices(service('shop_db', { downtime: 'planned' })) };
     expect(told([600, checked({}, 'Deploying')], [600, planned])).toEqual([]);
-    expect(told([600, checked({ passedAt: AT }, 'Deploying')])).toEqual([`120: SiteDown ${URL}`]);
+    const release = [600, checked({ passedAt: AT }, 'Deploying')] as const;
+    expect(told(release)).toEqual([`120: SiteDown ${URL}`]);
+    expect(messagesFor(release)[0]?.lines[0]).toBe('status 500; stack shop is being deployed: so');
   });
 
   it('is notified when its certificate has less than 14 days left', () => {

@@ -143,7 +143,7 @@ function stateNotice(cluster: string, { service, state, because }: Backups[numbe
       return notice(
         'BackupShrank',
         `${service} may have lost data`,
-        `to get the data back, run ${SKEP.restore(cluster, service)}. To accept the new size, run ${backupCommand}`,
+        `if a migration or a cleanup explains the new size, accept it with ${backupCommand}. If data was lost, run ${SKEP.restore(cluster, service)}, which discards later writes`,
       );
     default:
       return [];

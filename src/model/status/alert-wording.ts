@@ -53,7 +53,7 @@ export function alertWordingOf(
     title: predicate ? `${place} ${predicate}${why}` : `${place}: ${catalogRowOf(reason).title}`,
     ...(label && { label }),
     ...(root !== problem && isEffect(status, problem, root) && { isEffect: true }),
-    ...(!isRestatement(problem) && { detail: detailOf(status, problem, predicate !== undefined) }),
+    ...(!isRestatement(problem) && { detail: detailOf(cluster, status, problem, predicate !== undefined) }),
     ...(deployment && { commit: describeCommit(deployment) }),
     ...((source === 'site' || source === 'stack') && { command: SKEP.explain(cluster) }),
     ...(hasTasks && subject && { command: SKEP.explain(cluster, subject.name) }),
@@ -94,7 +94,7 @@ const isRestatement = ({ reason, explainedBy }: ClusterProblem): boolean =>
   reason === 'Degraded' && explainedBy !== undefined;
 
 /** What the title does not say. */
-function detailOf(status: ClusterStatus, problem: ClusterProblem, hasPredicate: boolean): string {
+function detailOf(cluster: string, status: ClusterStatus, problem: ClusterProblem, hasPredicate: boolean): string {
   const { reason, source, subject, cause, remedy } = problem;
   const withRemedy = (text: string): string => (remedy === undefined ? text : `${text}; to resolve: ${remedy}`);
   if (reason === 'Degraded') return status.summary ?? status.because;
@@ -113,15 +113,30 @@ function detailOf(status: ClusterStatus, problem: ClusterProblem, hasPredicate: 
     if (!service) return problem.message;
     const shortfall = status.servicesBelowStrength.find(({ name }) => name === subject?.name);
     const count = service.cause && shortfall ? `${shortfall.running} of ${shortfall.declared} tasks are running: ` : '';
-    return withRemedy(count + cause);
+    const isRollingBack = status.stacks?.some((stack) => stack.name === service.stack && isRollingBackNow(stack));
+    return isRollingBack ? `${count}${cause}; a rollback is in progress` : withRemedy(count + cause);
   }
   if (!hasPredicate) return notificationOf(problem).text;
+  if (reason === 'SiteDown') return withRemedy(cause) + releaseClauseOf(cluster, status, problem);
   const checks = source === 'stack' ? (status.httpChecks ?? []).filter(({ stack }) => stack === subject?.name) : [];
   const isServing = checks.length > 0 && checks.every(({ state }) => state === 'Passing');
   return (isServing ? 'its site answers now; ' : '') + withRemedy(cause);
 }
 
-/** The latest deployment of the problem's stack, if it has not succeeded and it changed the problem's subject. */
+/** Names the deployment or the requested rollback that a site's outage may come from, unless another problem explains it. */
+function releaseClauseOf(cluster: string, { httpChecks, stacks }: ClusterStatus, problem: ClusterProblem): string {
+  const check = httpChecks?.find(({ url }) => url === problem.subject?.name);
+  const stack = stacks?.find(({ name }) => name === check?.stack);
+  if (!check || !stack || problem.explainedBy !== undefined) return '';
+  if (stack.state === 'Deploying') return `; stack ${stack.name} is being deployed: ${stack.because}`;
+  if (stack.state !== 'RolledBack' || !stack.rollback?.by || check.since < stack.rollback.at) return '';
+  return `; if the rollback caused this, undo it with ${SKEP.rollback(cluster, stack.name, { cancel: true })}`;
+}
+
+const isRollingBackNow = ({ state, rollback }: NonNullable<ClusterStatus['stacks']>[number]): boolean =>
+  state === 'Deploying' && rollback?.isComplete === false;
+
+/** The latest deployment of the problem's stack, if it may yet fail or has failed, and it changed the problem's subject. */
 function causingDeployment(status: ClusterStatus, { subject, source }: ClusterProblem): Deployment | undefined {
   if (source === 'backup' || !subject || subject.kind === 'Node') return undefined;
   const check = status.httpChecks?.find(({ url }) => url === subject.name);
@@ -133,11 +148,20 @@ function causingDeployment(status: ClusterStatus, { subject, source }: ClusterPr
   if (!stack || !deployment?.commit || deployment.hash !== stack.hash) return undefined;
   // The alert for a site may precede the verdict on its deployment.
   const { startedAt, endedAt = startedAt } = deployment;
-  if (check?.state === 'Failing' && startedAt <= check.since && check.since <= endedAt) return deployment;
-  if (deployment.result === 'Succeeded' || deployment.result === 'Superseded') return undefined;
-  if (stack.state === 'Healthy' || (stack.state === 'Degraded' && !failedInWatch(status, stack))) return undefined;
+  const blamedUntil = stack.rollback && stack.rollback.at < endedAt ? stack.rollback.at : endedAt;
+  if (check?.state === 'Failing' && startedAt <= check.since && check.since <= blamedUntil) return deployment;
   const change = stack.services?.find(({ name }) => name === subject.name)?.change;
-  return subject.kind !== 'Service' || change?.commit === deployment.commit ? deployment : undefined;
+  const isChanged = change?.commit === deployment.commit;
+  // The alert for a service may precede the verdict too.
+  if (source === 'service' && isChanged && stack.deployment?.phase === 'watch') return deployment;
+  // A rollback replaces the service's last change.
+  if (isRollingBackNow(stack) && deployment.services?.some(({ name, failure }) => name === subject.name && failure))
+    return deployment;
+  if (deployment.result === 'Succeeded' || deployment.result === 'Superseded') return undefined;
+  // The commit no longer runs. It remains the cause only of an automatic rollback, and of an outage that preceded that.
+  if (stack.state === 'RolledBack' && (stack.rollback?.by || (check && check.since > blamedUntil))) return undefined;
+  if (stack.state === 'Healthy' || (stack.state === 'Degraded' && !failedInWatch(status, stack))) return undefined;
+  return subject.kind !== 'Service' || isChanged ? deployment : undefined;
 }
 
 function describeCommit({ commit = '', subject, author }: Deployment): string {
