@@ -9,5 +9,5 @@ export function startControllerAdvice(last: { readonly owner: string } | null | 
   const cluster = clusterOfOwner(last?.owner ?? '');
   return cluster === null
     ? `Start one: ${SKEP.run()}`
-    : `Auto Scaling replaces a failed instance within minutes. If this lasts: ${SKEP.doctor(cluster)}`;
+    : `Auto Scaling replaces a failed instance within minutes. If this lasts, or if the controller's stack or group was deleted: ${SKEP.install(cluster)}`;
 }

@@ -106,6 +106,9 @@ describe("skep install, after the controller's stack was deleted in the console,
     const aws = await withNodes({ strict: { operationMs: 100, deregistrationMs: 0 } });
     const before = await stateOf(aws);
     await deleteControllerStack(aws);
+    const heartbeat = { owner: CONTROLLER, id: 'a', role: 'leading', beatAt: new Date(0).toISOString() };
+    await aws.account.table('skep').writeFile(CONTROLLER, 'status/_controller.json', JSON.stringify(heartbeat));
+    expect((await aws.run('status prod')).text).toContain(SKEP.install('prod'));
     aws.instances.areBooting = false;
     const installed = await runAdvice((await aws.run('push')).text, SKEP.install('prod'), () => install(aws));
     expect(installed).toEqual({ code: 0, text: expect.not.stringMatching(/new SSH key|are lost/) });
