@@ -17,6 +17,7 @@ import { tasksOn } from './placement.ts';
 
 /** Maximum number of items listed in a message. */
 const MAX_LISTED_ITEMS = 5;
+const UNHEALTHY_NOTE = '. Its provider reports it as unhealthy: if it was terminated, that disk is already gone';
 
 /** @param recoveredAt from the record. An older node may have data even if the swarm does not list it. */
 export function localDataHold(
@@ -30,7 +31,10 @@ export function localDataHold(
   const hasServed = (member !== null && !isJoining(member)) || machine.createdAt < recoveredAt || machine.isFound;
   const isDataUnknown = machine.things === null && hasServed;
   if (protectedData.length === 0 && !isDataUnknown) return null;
-  const services = [...new Set(protectedData.flatMap(({ service }) => service ?? []))];
+  // The label on a service that now runs elsewhere would also take the protection from its live data.
+  const services = [...new Set(protectedData.flatMap(({ service }) => service ?? []))].filter(
+    (name) => !runsOnlyElsewhere(name, member, swarm),
+  );
   const discards = [
     ...(member ? [REMEDIATION_COMMANDS.discardNodeData(member.hostname)] : []),
     ...services.slice(0, MAX_LISTED_ITEMS).map(REMEDIATION_COMMANDS.discardServiceData),
@@ -50,10 +54,23 @@ export function localDataHold(
     machine: machine.id,
     why:
       protectedData.length > 0
-        ? `its disk has data that no other node has: ${describeProtectedData(protectedData)}`
+        ? `its disk has data that no other node has: ${describeProtectedData(protectedData)}${machine.unhealthy ? UNHEALTHY_NOTE : ''}`
         : 'its engine is unreachable, so skep cannot tell what data is on it',
     release: options.join('; or '),
   };
+}
+
+function runsOnlyElsewhere(
+  name: string,
+  member: Member | null,
+  swarm: Pick<SwarmView, 'services' | 'tasks'> | null,
+): boolean {
+  const id = swarm?.services.find((service) => service.name === name)?.id;
+  const running =
+    swarm?.tasks.filter(
+      ({ serviceId, desired, state }) => serviceId === id && desired === 'running' && state === 'running',
+    ) ?? [];
+  return running.length > 0 && running.every(({ nodeId }) => nodeId !== member?.id);
 }
 
 /**

@@ -14,15 +14,20 @@ interface At {
   readonly member?: Partial<Member> | null;
   readonly intent?: 'remove' | 'replace';
   readonly pool?: string;
+  readonly unhealthy?: true;
 }
 
 const volume = (name: string): LocalDataItem => ({ kind: 'volume', name });
 
 /** Why node `a` is kept; service `db` names the volumes `pg` and `wal`. */
-function hold({ service = {}, on = 'b', things, member = {}, intent = 'remove', pool = 'web' }: At) {
+function hold({ service = {}, on = 'b', things, member = {}, intent = 'remove', pool = 'web', unhealthy }: At) {
   const services = [aService('db', { localData: ['pg', 'wal'], ...service }), aService('web')];
   const swarm = aSwarm({ services, tasks: [aTask('db', on), aTask('web', 'a')] });
-  const machine: Machine = aMachine('a', { pool, ...(things === undefined ? {} : { things }) });
+  const machine: Machine = aMachine('a', {
+    pool,
+    ...(unhealthy && { unhealthy }),
+    ...(things === undefined ? {} : { things }),
+  });
   const node = { machine, member: member && aMember('a', { labels: ADMITTED('web'), ...member }) };
   return localDataHold(node, swarm, intent);
 }
@@ -127,6 +132,11 @@ describe('the remediation for a local data hold', () => {
       `${copy}; ${discard}: ${node}; or ${pool}`,
     ],
     [
+      'names no service that now runs on another node, where the label would expose its live data',
+      { things: [volume('pg')], on: 'b', intent: 'replace' },
+      `${copy}; ${discard}: ${node}; or ${pool}`,
+    ],
+    [
       'is for the node to respond when its data is unknown',
       { things: null, intent: 'replace' },
       `the node responds again; ${discard}: ${node}; or ${pool}`,
@@ -147,4 +157,9 @@ describe('the remediation for a local data hold', () => {
       `${move}; ${discard}: ${node}; or ${service}`,
     ],
   ])('%s', (_, at, release) => expect(hold(at)?.release).toBe(release));
+});
+
+it('the hold says that the disk of an unhealthy machine may be gone', () => {
+  const whys = [hold({ on: 'a', unhealthy: true }), hold({ on: 'a' })].map((each) => each?.why.includes('terminated'));
+  expect(whys).toEqual([true, false]);
 });
