@@ -66,7 +66,7 @@ export async function findRemains(vpc: string, launcher: Launcher): Promise<Rema
 
 /** For the prompt. */
 export const describeRebuild = ({ stack, resources }: Remains): readonly string[] => [
-  `create the stack ${stack.name} again, and import the VPC, the bucket and the other resources that remain of the deleted one`,
+  `create the stack ${stack.name} again, and import the VPC, the bucket and the other resources that remain of the deleted one${Object.keys(stack.tags).length > 0 ? '. The new stack has no tags' : ''}`,
   ...(resources.KeyPair
     ? []
     : [
