@@ -2,9 +2,11 @@ import { holdKind } from '../model/hold.ts';
 import type { Observed } from '../model/observed.ts';
 import type { Plan } from '../model/plan.ts';
 import { describeProblem, type Problem, retryFor } from '../model/problem.ts';
+import { diagnose } from '../model/service/diagnosis.ts';
 import type { StackState } from '../model/stack.ts';
 import type { StatusFile } from '../model/status/status.ts';
 import { describeStep, isSameStep, type Step } from '../model/step.ts';
+import type { ServiceView } from '../model/swarm/swarm-view.ts';
 import type { Outcome } from './loop/workers.ts';
 
 /** Requeue delay after a write conflict: soon, because the cluster has changed, but without a busy loop. */
@@ -49,10 +51,15 @@ function defersStackSteps({ batch: [first], stacks = [] }: Plan, { record }: Obs
 
 const isChanging = ({ state }: StackState): boolean => state === 'Deploying' || state === 'Removing';
 
+/** On a node that has returned, the new task of a global service waits for the host port of the old one, which is stopping. */
+const hasLastingFailure = ({ mode, failure }: ServiceView): boolean =>
+  failure !== undefined &&
+  !(mode === 'global' && failure.state === 'pending' && diagnose(failure, []).reason === 'PortInUse');
+
 /** Docker sends no event when a task has started, so a service would seem down until the resync, and could be notified. */
 function withStartingTasks(outcome: Outcome, { swarm }: Observed): Outcome {
   if (outcome.failed || !swarm.ok || !swarm.value) return outcome;
-  const failing = new Set(swarm.value.services.flatMap(({ id, failure }) => (failure ? id : [])));
+  const failing = new Set(swarm.value.services.flatMap((service) => (hasLastingFailure(service) ? service.id : [])));
   const isStarting = swarm.value.tasks.some(
     ({ serviceId, desired, state }) =>
       (desired === 'running' || desired === 'ready') && state !== 'running' && !failing.has(serviceId),

@@ -127,7 +127,7 @@ export function nextStepLines(cluster: string, firing: readonly TrackedAlert[], 
   const [service, ...otherServices] = subjectNamesOf(alerts.filter(({ subject }) => subject?.kind === 'Service'));
   const url = clusterUrl(fleet, cluster);
   const page = service !== undefined && otherServices.length === 0 ? `/services/${encodeURIComponent(service)}` : '';
-  const hasCommand = shownAlertsOf(firing).some((alert) => wordingOf(alert).command);
+  const hasCommand = shownAlertsOf(firing).some((alert) => wordingOf(alert).command || alert.reason === 'NodeDown');
   return [
     ...(hasCommand ? [`Details: ${command && otherCommands.length === 0 ? command : SKEP.explain(cluster)}`] : []),
     ...(url ? [url + page] : []),

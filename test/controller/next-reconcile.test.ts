@@ -2,6 +2,7 @@ import { describe, expect, it } from 'vitest';
 import { scheduleNextReconcile } from '../../src/controller/next-reconcile.ts';
 import { recordStep } from '../../src/controller/plan/record.ts';
 import type { Hold, HoldReason } from '../../src/model/hold.ts';
+import type { Observed } from '../../src/model/observed.ts';
 import type { StackState } from '../../src/model/stack.ts';
 import type { StatusFile } from '../../src/model/status/status.ts';
 import { createSimulatedController } from '../support/planner/simulated-controller.ts';
@@ -88,5 +89,20 @@ describe('the next reconciliation of a cluster whose stack is deploying', () => 
     expect(nextMs('another', 1)).toBe(0);
     expect(nextMs('another', 0), 'the write did not start').toBe(5_000);
     expect(nextMs(at.record.specHash, 1)).toBe(5_000);
+  });
+});
+
+describe('the next reconciliation of a cluster with a pending task', () => {
+  it.each([
+    ['global', 'host-mode port already in use on 1 node', 5_000],
+    ['global', 'insufficient resources on 1 node', null],
+    ['replicated', 'host-mode port already in use on 1 node', null],
+  ])('is early only if the task may wait for its predecessor: %s, %s', (mode, reason, nextMs) => {
+    const failure = { state: 'pending', error: `no suitable node (${reason})`, constraints: [] };
+    const tasks = [{ serviceId: 'edge', desired: 'running', state: 'pending' }];
+    const swarm = { ok: true, value: { services: [{ id: 'edge', mode, failure }], tasks } };
+    const observed = { ...seen(aSituation({ managers: 1 }, { managers: 1 })), swarm } as unknown as Observed;
+    const plan = { batch: [], holds: [], waits: [], asDeclared: true, differences: [], drift: [] };
+    expect(scheduleNextReconcile(plan, observed, [], null, 0).nextMs).toBe(nextMs);
   });
 });

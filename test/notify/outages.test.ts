@@ -544,6 +544,10 @@ describe('a lost node', () => {
     ]);
   });
 
+  it('has a command to run, even if no service is affected', () => {
+    expect(messagesFor([200, lost])[0]?.lines.at(-1)).toBe('Details: skep explain prod');
+  });
+
   it('can be muted without muting its services', () => {
     const alerts = { delayMs: 120_000, mute: [{ reason: 'NodeDown', subject: 'w1' }] };
     expect(told([600, { ...lost, alerts }])).toEqual([]);
