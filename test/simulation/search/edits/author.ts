@@ -38,6 +38,8 @@ export function createAuthor(stage: ScenarioContext, cluster: ClusterName) {
   /** The edits since then. */
   let edits: string[] = [];
   const history: string[] = [];
+  /** A confirmation let Docker choose a node. It gave up no copy, so the next deployment asks which one to keep. */
+  let mayBeDisplaced = false;
 
   const isDeclared = ({ name }: Stack): boolean => app.services.some(({ stack }) => stack === name);
   const awaitingIn = ({ backups = [] }: ClusterStatus) => backups.filter(({ state }) => state === 'AwaitingRestore');
@@ -98,7 +100,7 @@ export function createAuthor(stage: ScenarioContext, cluster: ClusterName) {
     const isNew = ({ role }: Service): boolean => role?.use === 'server' && !oracle.latest(role.data);
     const hasHarmed = history.some((name) => !(name in HARMLESS));
     if (app.services.some(isNew) && (hasHarmed || history.includes('remove'))) return false;
-    if (edits.includes('add-again') && hasHarmed) return false;
+    if ((edits.includes('add-again') && hasHarmed) || mayBeDisplaced) return false;
     return isCalm && edits.every((name) => name in HARMLESS) && !app.services.some(({ fails }) => fails);
   }
 
@@ -106,6 +108,7 @@ export function createAuthor(stage: ScenarioContext, cluster: ClusterName) {
   async function confirm({ name, because, change, alternativeChange }: Stack, isAsItIs: boolean): Promise<void> {
     const digest = (isAsItIs ? alternativeChange : undefined) ?? change ?? alternativeChange ?? '';
     const isUpgrade = alternativeChange !== undefined && digest === change;
+    mayBeDisplaced ||= because.includes('would start on any node');
     const words = because.split(/[^\w./-]+/).map((word) => word.replace(/\.$/, ''));
     for (const data of Object.keys(app.volumes)) {
       const last = oracle.latest(data);
@@ -153,11 +156,12 @@ export function createAuthor(stage: ScenarioContext, cluster: ClusterName) {
     return JSON.stringify(app) !== before;
   }
 
-  async function revert(startsBefore: number | null): Promise<void> {
+  /** @param isConfirmed a confirmed change was deployed and failed. Its service may have written to its new volume. */
+  async function revert(startsBefore: number | null, isConfirmed = false): Promise<void> {
     desk.say('the files are reverted');
     const isUntouched = startsBefore === startsSoFar();
     app = { ...structuredClone(deployed), names: app.names };
-    oracle.forgetDecisions();
+    if (!isConfirmed) oracle.forgetDecisions();
     commit();
     await (isUntouched ? expectDeployment('a revert of files that started no task') : rest());
   }
@@ -197,7 +201,7 @@ export function createAuthor(stage: ScenarioContext, cluster: ClusterName) {
         await confirm(held, reaction === 'confirm');
         await rest((next) => !next.stacks?.some((one) => one.state === 'Held' && one.because === held.because));
       } else if (failed && reaction === 'follow' && round === 0) await rollBack(failed);
-      else return revert(null);
+      else return revert(null, reaction === 'confirm' && failed !== undefined);
     }
   }
 
