@@ -316,7 +316,8 @@ export function describeStep(step: Step): string {
         : `let service ${step.name} run on ${step.hostname ?? 'all nodes'} again`;
     case 'place-service':
       if (step.to.replicas === 0) return `stop service ${step.name}`;
-      return `${step.to.replicas === undefined ? 'pin' : 'start'} service ${step.name}${step.to.home === undefined ? '' : ` on ${step.to.home}`}`;
+      if (step.to.replicas === undefined && step.to.home === null) return `unpin service ${step.name}`;
+      return `${step.to.replicas === undefined ? 'pin' : 'start'} service ${step.name}${step.to.home ? ` on ${step.to.home}` : ''}`;
     case 'restart-service':
       return `restart the tasks of service ${step.name}`;
     case 'rebalance-service':

@@ -1,14 +1,15 @@
 import { lastGoodOf, type ServiceBackupRecord } from '../../../model/data/backups.ts';
 import { isDiskMissing } from '../../../model/data/data-disks.ts';
 import { defaultSnapshot, isRestorable, type Snapshot } from '../../../model/data/snapshot.ts';
-import { copiesOfSources, isCurrent } from '../../../model/data/volumes.ts';
+import { localSourcesOf } from '../../../model/data/sources.ts';
+import { copiesOfSources, isBind, isCurrent, isTemplate } from '../../../model/data/volumes.ts';
 import { isAwaitingRestore } from '../../../model/policy/pinned-node.ts';
 import { type DeclaredStack, type DesiredService, STACK_LABEL } from '../../../model/stack.ts';
 import type { Step } from '../../../model/step.ts';
 import type { ServiceView } from '../../../model/swarm/swarm-view.ts';
 import { matchesMountName } from '../drains/local-data.ts';
 import type { LiveSituation } from '../situation.ts';
-import { pinOf, reachableNode, sharersOf } from './data-nodes.ts';
+import { pinOf, reachableNode, restoreTarget, sharersOf } from './data-nodes.ts';
 import { hasLeftItsDisk, hasLeftItsVolume } from './disk-identity.ts';
 import { backupMethodOf } from './method.ts';
 import { formerNamesOf, type StackService } from './renamed-stack.ts';
@@ -210,11 +211,15 @@ export function releaseSteps(
     .map((service) => releaseStep(service, situation));
 }
 
-/** A service whose shared volume has been restored starts on that node. */
-export function releaseStep(service: ServiceView, { swarm }: LiveSituation): Step {
-  const restoredOn = sharersOf(service, swarm).flatMap((sharer) =>
-    isAwaitingRestore(sharer) ? [] : (pinOf(sharer) ?? []),
-  );
-  const pinnedNode = pinOf(service) === null && service.mode !== 'global' ? (restoredOn[0] ?? null) : null;
+/** A service whose shared volume has been restored starts on that node. Services that start on an empty one get a common node. */
+export function releaseStep(service: ServiceView, situation: LiveSituation): Step {
+  const sharers = sharersOf(service, situation.swarm);
+  const restoredOn = sharers.flatMap((sharer) => (isAwaitingRestore(sharer) ? [] : (pinOf(sharer) ?? [])));
+  const volumes = localSourcesOf(service).filter((source) => !isBind(source) && !isTemplate(source));
+  const needsCommonNode =
+    (service.replicas ?? 1) < 2 &&
+    sharers.some((sharer) => sharer.mode !== 'global' && sharer.localData.some((source) => volumes.includes(source)));
+  const node = restoredOn[0] ?? (needsCommonNode ? restoreTarget(service, null, situation) : null);
+  const pinnedNode = pinOf(service) === null && service.mode !== 'global' ? node : null;
   return placeStep(service, { home: pinnedNode }, 'it no longer waits for a restore');
 }

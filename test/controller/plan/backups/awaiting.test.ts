@@ -167,7 +167,7 @@ describe('a service that awaits a restore', () => {
     const world = aRebuiltWorld([DB, WORKER]);
     world.request('restore', { empty: true });
     world.settle();
-    expect([world.service(), world.service('shop_worker')].map(pinnedNodeFromConstraints)).toEqual([null, null]);
+    expect([world.service(), world.service('shop_worker')].map(pinnedNodeFromConstraints)).toEqual([HOME, HOME]);
     expect(world.result()).toMatchObject({ kind: 'StartEmpty', hasSucceeded: true });
     world.repeat(12, { backup: { bytes: 2_000 } });
     expect(world.state()).toMatchObject({ state: 'Shrank', notRestored: { id: 'lost' } });
