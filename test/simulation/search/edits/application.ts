@@ -37,6 +37,8 @@ export interface Service {
   pgdata?: string;
   /** The key of a second volume, whose contents do not matter. */
   logs?: string;
+  /** The explicit name of that volume. */
+  logsName?: string;
   isHome?: boolean;
   /** The label `skep.backup`. */
   backup?: string;
@@ -83,7 +85,8 @@ export function renderStacks(app: Application, hasBackups: boolean): { name: str
       const volume = app.volumes[role?.data ?? ''];
       return volume && !volume.bind ? [[volume.key, renderVolume(volume)]] : [];
     });
-    const file = { services: Object.fromEntries(services), volumes: Object.fromEntries(volumes) };
+    const logs = own.flatMap(({ logs: key, logsName }) => (key && logsName ? [[key, { name: logsName }]] : []));
+    const file = { services: Object.fromEntries(services), volumes: Object.fromEntries([...volumes, ...logs]) };
     return { name, compose: [JSON.stringify(file)] };
   });
 }

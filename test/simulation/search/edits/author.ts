@@ -80,7 +80,7 @@ export function createAuthor(stage: ScenarioContext, cluster: ClusterName) {
     followJournal();
     const status = desk.status();
     const used = oracle.running().map(({ role }) => role.data);
-    for (const { role } of app.removed) if (role && !used.includes(role.data)) oracle.noteUnused(role.data);
+    for (const data of Object.keys(app.volumes)) if (!used.includes(data)) oracle.noteUnused(data);
     if (!status || !isDeployed(status)) return;
     [deployed, isCalm, edits] = [structuredClone(app), true, []];
     oracle.forgetDecisions();
@@ -145,6 +145,10 @@ export function createAuthor(stage: ScenarioContext, cluster: ClusterName) {
     for (const [, name] of because.matchAll(/\bname: "?([\w-]+)/g))
       for (const [data, volume] of Object.entries(app.volumes))
         if (oracle.latest(data)?.place.source === name) Object.assign(volume, { name, bind: undefined });
+    for (const service of app.services) {
+      const name = new RegExp(`"name: ([\\w-]+)" on the volume ${service.logs}\\b`).exec(because)?.[1];
+      if (name) service.logsName = name;
+    }
     for (const [, source] of because.matchAll(/\bmount (\S+) again/g))
       for (const [data, volume] of Object.entries(deployed.volumes))
         if (source !== undefined && oracle.latest(data)?.place.source === source)

@@ -183,7 +183,7 @@ export const HARMLESS = {
   'add-job': addUser('job', 'writer', ['scheduled', 'one-shot']),
   'add-volume': onVolume(
     (service) => isOwner(service) && !service.logs,
-    (service, _, { app }) => set(service, { logs: newName(app, 'logs') }),
+    (service, _, { app }) => set(service, { logs: newName(app, 'logs'), logsName: undefined }),
   ),
   'change-variable': ({ app, dice }) => {
     const service = app.services.length > 0 && dice.pick(app.services);

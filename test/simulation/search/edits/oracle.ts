@@ -69,7 +69,7 @@ export function createOracle(report: Report) {
   /** Data → the dataset of its newest backup, and when that was taken. */
   const backups = new Map<string, { readonly dataset: number; readonly at: number }>();
   const decisions = new Set<string>();
-  /** The data whose services an earlier commit removed. */
+  /** The data whose services an earlier commit or a rollback removed. */
   const unused = new Set<string>();
   /** The data that Docker may start services without, and the containers that it has started so. */
   const [rescheduling, strays] = [new Set<string>(), new Map<string, Opened>()];
