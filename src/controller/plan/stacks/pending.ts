@@ -80,7 +80,9 @@ function evaluateOutstanding(
   const changed = changedServices(stack, stackRecord?.services).filter(({ name }) => isOutstanding(name));
   const deployable = changed.filter(({ name }) => !isScheduledJobRunning(name, stack));
   const queued = (attempt?.queued ?? []).filter((name) => isOutstanding(name) && !isScheduledJobRunning(name, stack));
-  const names = [...new Set([...deployable.map(({ name }) => name), ...queued, ...retried])];
+  // An unhealthy service that the files have removed is never submitted, so nothing may wait for it.
+  const isDeclared = (name: string): boolean => desired.services.some((service) => service.name === name);
+  const names = [...new Set([...deployable.map(({ name }) => name), ...queued, ...retried])].filter(isDeclared);
   // Another controller may have deployed a different version since, in which case the record has that hash.
   const isDone =
     stackRecord?.hash === '' && last?.kind === 'deploy' && last.hash === desired.hash && last.problem === null;
@@ -121,7 +123,9 @@ function evaluateOutstanding(
     !stackRecord && liveServices.length > 0 && liveServices.every(({ labels }) => labels[LABEL.deployed] === undefined);
   const takeoverPlan = isUnmanaged ? takeoverHold(stack) : null;
   if (takeoverPlan !== null) return takeoverPlan;
-  const extras = [...unhealthyServices(liveServices, situation), ...servicesTouchedByOperation(stack)];
+  const extras = [...unhealthyServices(liveServices, situation), ...servicesTouchedByOperation(stack)].filter(
+    isDeclared,
+  );
   // A check of files that have since been reverted changes nothing, so it need not finish.
   if (names.length === 0 && doing?.kind === 'check-deployment')
     return {
