@@ -147,7 +147,13 @@ function missingData({ services }: DeclaredStack, situation: LiveSituation): rea
     const volumes = data.sources.filter((source) => !source.startsWith('/'));
     // Engines do not report what an unused host directory contains.
     if (volumes.length === 0) return !copiesOfSources(situation.copies, data.sources).some(isCurrent);
-    return !volumes.every((volume) => isOnSomeNode(volume, situation));
+    // The service of a renamed stack may get a further volume in the same commit. No backup has that one.
+    const copies = copiesOfSources(situation.copies, volumes);
+    const isRenamed = copies.some(
+      ({ backup, users }) => backup && users.every((user) => user !== name && !serviceNamed(user, situation.swarm)),
+    );
+    const expected = isRenamed ? copies.map(({ source }) => source) : volumes;
+    return !expected.every((volume) => isOnSomeNode(volume, situation));
   });
 }
 
