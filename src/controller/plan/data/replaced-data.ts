@@ -131,7 +131,15 @@ function predecessorsOf(
     const copies = copiesOfSources(change.copies, [source]);
     return copies.length > 0 && !change.known.some((copy) => copy.source === source);
   };
-  const empty = added.filter((source) => isEmpty(source, change) || isReplaced(source));
+  // The volume of other software that stays is not its data either.
+  const isForeign = (source: string): boolean =>
+    copiesOfSources(change.known, [source]).some(
+      ({ users: [writer], image }) =>
+        image !== undefined &&
+        nameAndTagOf(image).name !== nameAndTagOf(next.image).name &&
+        change.future.some(({ name, writes }) => name === writer && writes.includes(source)),
+    );
+  const empty = added.filter((source) => isEmpty(source, change) || isReplaced(source) || isForeign(source));
   const { location, product } = next.database ?? {};
   const isEmptyServer =
     product !== undefined &&

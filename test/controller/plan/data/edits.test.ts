@@ -178,6 +178,13 @@ describe('an edit that would start a service on other data', () => {
     expect((await cluster.confirm(name))?.state).not.toMatch(/Held|Waiting/);
   });
 
+  it('is held if a renamed service would get the volume of other software', async () => {
+    const ledger = app('books', labelled(HOME));
+    const cluster = await aDataCluster(shop({ db: DB, ledger }));
+    const stack = await cluster.commit(shop({ db: DB, books: { ...ledger, volumes: [mount('data')] } }), 8);
+    expect(stack).toMatchObject(held('mount shop_books again'));
+  });
+
   it('keeps the data with the advised name', async () => {
     const cluster = await aDataCluster(shop({ db: DB }));
     const node = cluster.nodeOf('shop_db');
@@ -562,5 +569,25 @@ describe('two servers on one volume', () => {
     expect(await cluster.confirm()).toMatchObject(HEALTHY);
     expect(cluster.nodeOf('shop_older')).toBe(cluster.nodeOf('shop_db'));
     expect(cluster.status().volumes).toMatchObject([{ state: 'Bound', contents: 'PostgreSQL 17' }]);
+  });
+});
+
+describe('two changes in one commit', () => {
+  it('remove a service whose update Docker rolled back, and update another', async () => {
+    const files = (services: object) => shop(services, { stack: { order: 'DependsOn' } });
+    const cluster = await aDataCluster(files({ web: app('uploads'), api: { image: 'api:1' } }));
+    const failing = labelled({ 'skep.simulated': 'fails' }, { update_config: { failure_action: 'rollback' } });
+    await cluster.commit(files({ web: app('uploads', failing), api: { image: 'api:1' } }));
+    await cluster.commit(files({ web: app('uploads'), api: { image: 'api:1' } }));
+    expect(await cluster.commit(files({ api: { image: 'api:2' } }))).toMatchObject(HEALTHY);
+  });
+
+  it('rename a backed-up stack that keeps its volume, and add a volume', async () => {
+    const cluster = await aDataCluster(shop({ db: postgres() }), BACKUPS);
+    await cluster.reconcile(60);
+    const db = { ...postgres(), volumes: [...postgres().volumes, mount('logs', '/logs')] };
+    await cluster.commit({ store: { services: { db }, ...KEPT } });
+    await cluster.confirm('shop', 40);
+    expect(cluster.stack('store')).toMatchObject(HEALTHY);
   });
 });
