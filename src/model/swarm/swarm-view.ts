@@ -284,8 +284,8 @@ export interface TaskView {
    */
   readonly spared?: true;
   /**
-   * True if the scheduler no longer tries to place this pending task: it found no node after an update of the service that
-   * replaced no task, such as a new label (swarmkit, scheduler, noSuitableNode). Omitted by older agents.
+   * True if this pending task is older than an update of its service that replaced no task, such as a new label. The
+   * scheduler drops such a task if it finds no node (swarmkit, scheduler, noSuitableNode). Omitted by older agents.
    */
   readonly isDropped?: true;
 }

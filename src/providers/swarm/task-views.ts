@@ -44,13 +44,9 @@ export function parseTask({ ID, ServiceID, NodeID, DesiredState, Status }: ApiTa
   };
 }
 
-/** Whether the task was created before this time, and the scheduler found no node for it afterwards. */
+/** The scheduler leaves the task's status as it is when it drops the task, so only the task's age shows it. */
 const isPendingSince = ({ NodeID, DesiredState, CreatedAt, Status }: ApiTask, at: number): boolean =>
-  !NodeID &&
-  DesiredState === 'running' &&
-  Status.State === 'pending' &&
-  Date.parse(CreatedAt) < at &&
-  at < Date.parse(Status.Timestamp);
+  !NodeID && DesiredState === 'running' && Status.State === 'pending' && Date.parse(CreatedAt) < at;
 
 const replicaOf = ({ ServiceID, Slot, NodeID }: ApiTask): string => `${ServiceID} ${Slot ?? NodeID}`;
 

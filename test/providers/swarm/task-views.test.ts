@@ -116,11 +116,10 @@ describe('viewTasks, for a service whose update failed', () => {
 
 describe('a pending task', () => {
   it.each([
-    ['was tried again after an update of its service', 2, true],
-    ['was not tried since that update', 4, undefined],
-    ['is newer than the update', 0, undefined],
+    ['is older than an update of its service is dropped', 2, true],
+    ['is newer than the update is still scheduled', 0, undefined],
   ])('that %s', (_, updated, isDropped) => {
-    const pending = task('t', 1, {}, { NodeID: '', Status: { State: 'pending', Timestamp: at(3) } });
+    const pending = task('t', 1, {}, { NodeID: '', Status: { State: 'pending', Timestamp: at(1) } });
     const service = { ID: 's', Version: { Index: 1 }, UpdatedAt: at(updated), Spec: { Name: 's', Mode: {} } };
     expect(viewTasks([pending], [], [service])[0]?.isDropped).toBe(isDropped);
   });
