@@ -312,7 +312,8 @@ describe('skep install repairs', () => {
       { code: 1, text: expect.stringContaining('notify file') },
       null,
     ]);
-    expect(await install(aws)).toMatchObject({ code: 0 });
+    expect(await install(aws)).toEqual({ code: 0, text: expect.stringMatching(/Warning: .*--notify-file/) });
+    expect((await install(aws)).text).not.toContain('Warning');
   });
 
   it('an edited file set once that is deleted, as the error advises', async () => {

@@ -159,9 +159,11 @@ describe('skep rm without a controller', () => {
     aws.responses.set('DeleteAutoScalingGroup', (body) =>
       body.includes('Pool') ? new Response(DENIED, { status: 403 }) : undefined,
     );
-    expect([(await aws.run(RM)).code, existsSync(specFile(aws))]).toEqual([1, true]);
+    const { code, text } = await aws.run(RM);
+    expect([code, existsSync(specFile(aws))]).toEqual([1, true]);
     aws.responses.clear();
-    expect(await aws.run(RM)).toMatchObject({ code: 0 });
+    const repeat = (line: string) => aws.run(line, { ask: async () => 'prod' });
+    expect(await runAdvice(text, SKEP.rmInRegion('prod', 'eu-west-3'), repeat)).toMatchObject({ code: 0 });
     await expectEmpty(aws);
   });
 

@@ -12,7 +12,7 @@ import { SKEP } from '../../model/commands.ts';
 import { minorOf } from '../../model/installed/writer-version.ts';
 import type { Paths } from '../../model/paths.ts';
 import type { LocatedSpec } from '../../spec-files/spec-files.ts';
-import { print } from '../command.ts';
+import { print, printStderr } from '../command.ts';
 import { confirmSteps } from '../confirm-steps.ts';
 import type { CliContext } from '../context.ts';
 import type { SyncFlags } from '../edit/sync.ts';
@@ -22,6 +22,9 @@ import { withBillingNote, withLauncher } from './with-launcher.ts';
 
 const adviceFor = (cluster: string): string =>
   `Repeat this command to continue. To delete everything instead: ${SKEP.rm(cluster)}`;
+
+const LOST_SETTINGS_WARNING =
+  'Warning: the controller now has only the settings that this command gave it. If it sent notifications or followed git before, repeat the command with --notify-file and --git, and likewise for the keys and the registry logins.';
 
 const PLAIN = { upgrades: false, settings: { files: {}, descriptions: [] }, git: null };
 
@@ -110,9 +113,11 @@ async function confirmAndLaunch(
       await confirmSteps({ name: cluster, steps: plan.steps, note: plan.estimate, confirmation: yesIKnow }, context);
     }
     const isNew = plan.estimate !== null;
-    return await (isNew
+    const launched = await (isNew
       ? withBillingNote(launcher, adviceFor(cluster), context, () => launch(plan, launcher))
       : launch(plan, launcher));
+    if (plan.losesSettings) printStderr(context, LOST_SETTINGS_WARNING);
+    return launched;
   } finally {
     await rm(work, { recursive: true, force: true });
   }

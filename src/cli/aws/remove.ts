@@ -42,7 +42,8 @@ export function removeCluster(
     const removal = await planRemoval(located, launcher);
     const where = `${await launcher.account.describe()}, region ${region}`;
     if (removal.hasStack && flags.yesIKnow === undefined) await confirm(removal, where, cluster, context);
-    const advice = `To continue the deletion: ${SKEP.rm(cluster)}`;
+    const repeated = (flags.deleteAccountStack ? SKEP.rmAccountStack : SKEP.rmInRegion)(cluster, region);
+    const advice = `To continue the deletion: ${repeated}`;
     const retained = await withBillingNote(launcher, advice, context, () => remove(removal, flags.timeout, launcher));
     const others =
       retained.length === 0

@@ -65,6 +65,8 @@ export interface LaunchPlan {
   /** Null if the controller has its files, and no flag changes them. */
   readonly files: PlannedFiles | null;
   readonly isFirstPush: boolean;
+  /** The file set was deleted, and with it the settings that earlier commands sent. */
+  readonly losesSettings: boolean;
 }
 
 const CONTROLLER_DISK_GIB = 10;
@@ -127,6 +129,7 @@ export async function planLaunch(request: LaunchRequest, launcher: Launcher): Pr
   const { zones, notes } = newCluster ? await checkAccount(newCluster, account) : { zones: null, notes: [] };
   const lacksGroup = isInstalled && (await hasNoControllerGroup(launcher));
   const lacksRelease = !isNew && version && bucket && (await bucket.sha256Of(releaseKey(version.release.id))) === null;
+  const losesSettings = Boolean(record && !current);
   const steps = [
     ...accountSteps(shared, table),
     ...(remains ? describeRebuild(remains) : []),
@@ -134,7 +137,7 @@ export async function planLaunch(request: LaunchRequest, launcher: Launcher): Pr
       !remains &&
       `create the stack ${controllerStack(cluster)}: a VPC${zones ? ` in ${zones.join(', ')}` : ''}, a private bucket and an SSH key`,
     !('document' in request.spec) && `write the spec to ${located.file.shown}`,
-    record && !current && LOST_FILES_STEP,
+    losesSettings && LOST_FILES_STEP,
     ...settings.descriptions.map((description) => `send ${description} to the controller`),
     git && files?.git && `deploy every commit of the branch ${files.git.branch} of ${files.git.url}`,
     git && files?.git && hostKeyStep(files.git),
@@ -164,6 +167,7 @@ export async function planLaunch(request: LaunchRequest, launcher: Launcher): Pr
     remains,
     files,
     isFirstPush: pushed === null,
+    losesSettings,
   };
 }
 

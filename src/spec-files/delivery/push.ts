@@ -67,7 +67,10 @@ async function tryPush(
   caller: Caller,
 ): Promise<PushResult> {
   const current = await destination.read();
-  if (current === null) throw new CliError(`The installation is incomplete. To finish it: ${SKEP.install(cluster)}`);
+  if (current === null)
+    throw new CliError(
+      `The installation is incomplete, or its files were deleted. To repair it: ${SKEP.install(cluster)}`,
+    );
   const before = current.pushed?.files ?? {};
   const git = gitSourceIn(before);
   const local = await projectFilesToPush(located, before, git !== null, paths, caller);
