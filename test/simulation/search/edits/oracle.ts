@@ -41,7 +41,11 @@ interface Opened {
   readonly machine: string;
   readonly role: RoleLabels;
   readonly place: Place;
+  readonly at: number;
 }
+
+/** Docker's default monitor period. */
+const MONITOR_MS = 5_000;
 
 /** The last write to some data. */
 interface Latest extends Opened {
@@ -128,7 +132,7 @@ export function createOracle(report: Report) {
     const role = roleOf(spec);
     if (!role) return;
     const place = placeOf(event, role);
-    const opened = { service, image: spec.Image, machine, role, place };
+    const opened = { service, image: spec.Image, machine, role, place, at };
     if (rescheduling.has(role.data)) {
       const { place: home } = latest.get(role.data) ?? opened;
       if (home.disk !== place.disk && role.use !== 'reader' && !place.source.startsWith('/')) strays.set(task, opened);
@@ -153,13 +157,15 @@ export function createOracle(report: Report) {
     latest.set(role.data, { ...opened, contents });
   }
 
-  function exit(task: string): void {
+  function exit(task: string, at: number): void {
     const opened = running.get(task);
     running.delete(task);
     strays.delete(task);
     const found = opened && opened.role.use !== 'reader' ? storage.read(opened.place) : undefined;
     if (!opened || !found) return;
-    const contents = { ...found, writes: found.writes + 1 };
+    // skep does not record the volume of a first task that ends within the monitor period. That limit is documented.
+    const isUnrecorded = found.writes === 1 && at - opened.at < MONITOR_MS;
+    const contents = { ...found, writes: found.writes + 1, ...(isUnrecorded && { format: null }) };
     storage.write(opened.place, contents);
     const last = latest.get(found.data);
     if (last && isSamePlace(last.place, opened.place)) latest.set(found.data, { ...last, contents });
@@ -182,7 +188,7 @@ export function createOracle(report: Report) {
     follow(events: readonly JournalEvent[]): void {
       for (const event of events.slice(replayed)) {
         if (event.kind === 'start') start(event);
-        else if (event.kind === 'exit') exit(event.task);
+        else if (event.kind === 'exit') exit(event.task, event.at);
         else work(event);
       }
       replayed = Math.max(replayed, events.length);
