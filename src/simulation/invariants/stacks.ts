@@ -22,7 +22,7 @@ import { isRollback } from './releases.ts';
  */
 export const S21: Invariant = (trace) =>
   changesOf(trace, 'deploy').flatMap((change): readonly Violation[] => {
-    if (hadRecentFault(trace, change)) return [];
+    if (hadRecentFault(trace, change) || cancelsDeployment(trace, change)) return [];
     const before = servicesIn(change.before);
     return servicesIn(change.after).flatMap((current) => {
       const previous = before.find(({ id }) => id === current.id);
@@ -66,6 +66,14 @@ function isServiceHealthy({ id, replicas, paused, stack }: WorldService, world: 
 
 /** Maximum age of the observation behind a deployment. Docker takes no longer in these schedules. */
 const RECENT_MS = 30_000;
+const SUBMISSION_MS = 2_000;
+
+/** A commit cancels a submission that is still running, and skep submits the services of that one again. */
+function cancelsDeployment({ entries }: Trace, { at }: Change): boolean {
+  const submission = entries.findLast((entry) => entry.kind === 'change' && entry.cause === 'deploy' && entry.at < at);
+  if (!submission || at - submission.at > SUBMISSION_MS) return false;
+  return entries.some((entry) => entry.kind === 'act' && entry.at > submission.at && entry.at <= at);
+}
 
 /** Whether there was recently a faulty observation, a delayed or duplicated call, or a controller failover. */
 function hadRecentFault({ entries }: Trace, { at, by }: Change): boolean {

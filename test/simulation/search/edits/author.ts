@@ -7,7 +7,7 @@ import { type Dice, diceOf } from '../../../../src/simulation/dice.ts';
 import type { ScenarioContext } from '../../../../src/simulation/run-schedule.ts';
 import type { ScenarioEvent } from '../../../../src/simulation/scenario.ts';
 import type { Violation } from '../../../../src/simulation/trace.ts';
-import { noApplication, renderStacks, type Service, usersOf } from './application.ts';
+import { noApplication, renderStacks, type Service, sourceOf, usersOf } from './application.ts';
 import { createDesk } from './desk.ts';
 import { EDITS, HARMLESS } from './edits.ts';
 import { createOracle, type Report } from './oracle.ts';
@@ -38,8 +38,9 @@ export function createAuthor(stage: ScenarioContext, cluster: ClusterName) {
   /** The edits since then. */
   let edits: string[] = [];
   const history: string[] = [];
-  /** A confirmation let Docker choose a node. It gave up no copy, so the next deployment asks which one to keep. */
-  let mayBeDisplaced = false;
+  /** A later deployment may rightly be held: a confirmation let Docker choose a node, or an upgrade's files were reverted. */
+  let isUnresolved = false;
+  let isUpgrading = false;
 
   const isDeclared = ({ name }: Stack): boolean => app.services.some(({ stack }) => stack === name);
   const awaitingIn = ({ backups = [] }: ClusterStatus) => backups.filter(({ state }) => state === 'AwaitingRestore');
@@ -82,7 +83,7 @@ export function createAuthor(stage: ScenarioContext, cluster: ClusterName) {
     const used = oracle.running().map(({ role }) => role.data);
     for (const data of Object.keys(app.volumes)) if (!used.includes(data)) oracle.noteUnused(data);
     if (!status || !isDeployed(status)) return;
-    [deployed, isCalm, edits] = [structuredClone(app), true, []];
+    [deployed, isCalm, edits, isUpgrading] = [structuredClone(app), true, [], false];
     oracle.forgetDecisions();
   }
 
@@ -100,7 +101,7 @@ export function createAuthor(stage: ScenarioContext, cluster: ClusterName) {
     const isNew = ({ role }: Service): boolean => role?.use === 'server' && !oracle.latest(role.data);
     const hasHarmed = history.some((name) => !(name in HARMLESS));
     if (app.services.some(isNew) && (hasHarmed || history.includes('remove'))) return false;
-    if ((edits.includes('add-again') && hasHarmed) || mayBeDisplaced) return false;
+    if ((edits.includes('add-again') && hasHarmed) || isUnresolved) return false;
     return isCalm && edits.every((name) => name in HARMLESS) && !app.services.some(({ fails }) => fails);
   }
 
@@ -108,7 +109,8 @@ export function createAuthor(stage: ScenarioContext, cluster: ClusterName) {
   async function confirm({ name, because, change, alternativeChange }: Stack, isAsItIs: boolean): Promise<void> {
     const digest = (isAsItIs ? alternativeChange : undefined) ?? change ?? alternativeChange ?? '';
     const isUpgrade = alternativeChange !== undefined && digest === change;
-    mayBeDisplaced ||= because.includes('would start on any node');
+    isUnresolved ||= because.includes('would start on any node');
+    isUpgrading ||= isUpgrade;
     const words = because.split(/[^\w./-]+/).map((word) => word.replace(/\.$/, ''));
     for (const data of Object.keys(app.volumes)) {
       const last = oracle.latest(data);
@@ -153,6 +155,12 @@ export function createAuthor(stage: ScenarioContext, cluster: ClusterName) {
       for (const [data, volume] of Object.entries(deployed.volumes))
         if (source !== undefined && oracle.latest(data)?.place.source === source)
           app.volumes[data] = { ...volume, ...(!volume.bind && { name: source }) };
+    // An author who has exchanged two volumes gives the other service its own again.
+    for (const [data, volume] of Object.entries(app.volumes)) {
+      const [own, source] = [oracle.latest(data)?.place.source, sourceOf(volume, usersOf(app, data)[0]?.stack ?? '')];
+      const isTaken = Object.entries(app.volumes).some(([other, { name }]) => other !== data && name === source);
+      if (isTaken && own !== source) volume.name = own ?? `${source}_${data}`;
+    }
     if (JSON.stringify(app) !== before) return true;
     const method = /skep\.backup[:=] ?(postgres|mysql|files|stop)/.exec(because)?.[1];
     for (const service of app.services.filter((one) => one.stack === stack && !one.backup))
@@ -163,6 +171,7 @@ export function createAuthor(stage: ScenarioContext, cluster: ClusterName) {
   /** @param isConfirmed a confirmed change was deployed and failed. Its service may have written to its new volume. */
   async function revert(startsBefore: number | null, isConfirmed = false): Promise<void> {
     desk.say('the files are reverted');
+    isUnresolved ||= isUpgrading;
     const isUntouched = startsBefore === startsSoFar();
     app = { ...structuredClone(deployed), names: app.names };
     if (!isConfirmed) oracle.forgetDecisions();
@@ -291,7 +300,13 @@ export function createAuthor(stage: ScenarioContext, cluster: ClusterName) {
         });
       }
       const answer = desk.status()?.backupRequests?.findLast(({ service }) => services.includes(service))?.message;
-      if (!oracle.hasBackupSince(data, since) && oracle.backedUp().some((one) => one.data === data))
+      // The method `stop` does not work on a shared volume. That is documented, and reported as a failed backup.
+      const isReported = desk
+        .status()
+        ?.backups?.some(
+          ({ service, because }) => services.includes(service) && because?.includes('uses the same volume'),
+        );
+      if (!isReported && !oracle.hasBackupSince(data, since) && oracle.backedUp().some((one) => one.data === data))
         report('D5', sim.clock.now(), `${data} of ${services.join(', ')} had backups, and gets none now: ${answer}`);
     }
   }

@@ -41,11 +41,10 @@ interface Opened {
   readonly machine: string;
   readonly role: RoleLabels;
   readonly place: Place;
-  readonly at: number;
 }
 
-/** Docker's default monitor period. */
-const MONITOR_MS = 5_000;
+/** Docker's default monitor period, and the time that a container may take to stop. */
+const MONITOR_MS = 15_000;
 
 /** The last write to some data. */
 interface Latest extends Opened {
@@ -75,6 +74,8 @@ export function createOracle(report: Report) {
   const decisions = new Set<string>();
   /** The data whose services an earlier commit or a rollback removed. */
   const unused = new Set<string>();
+  const forked = new Set<string>();
+  const formatChangedAt = new Map<string, number>();
   /** The data that Docker may start services without, and the containers that it has started so. */
   const [rescheduling, strays] = [new Set<string>(), new Map<string, Opened>()];
   let [datasets, replayed] = [0, 0];
@@ -114,7 +115,8 @@ export function createOracle(report: Report) {
     if (!isElsewhere && (last.role.guarded === 'false' || !isRecognizable(opened, last))) return;
     // An image alone does not link a new service to a plain volume that was left earlier. That limit is documented too.
     if (last.role.guarded === 'volume' && unused.has(role.data) && service !== last.service && !isSameSource) return;
-    if (consume(role.data, 'other data') || isFork(opened, last)) return;
+    if (isFork(opened, last)) forked.add(role.data);
+    if (consume(role.data, 'other data') || (forked.has(role.data) && !isSameSource)) return;
     const what = !found ? 'nothing' : found.data === role.data ? 'older data' : `the data of ${found.data}`;
     const why = `${service} finds ${what} in ${describePlace(place)}; ${last.service} wrote ${role.data} to ${describePlace(last.place)}`;
     report(isElsewhere ? 'D2' : 'D3', at, why);
@@ -132,7 +134,7 @@ export function createOracle(report: Report) {
     const role = roleOf(spec);
     if (!role) return;
     const place = placeOf(event, role);
-    const opened = { service, image: spec.Image, machine, role, place, at };
+    const opened = { service, image: spec.Image, machine, role, place };
     if (rescheduling.has(role.data)) {
       const { place: home } = latest.get(role.data) ?? opened;
       if (home.disk !== place.disk && role.use !== 'reader' && !place.source.startsWith('/')) strays.set(task, opened);
@@ -147,6 +149,7 @@ export function createOracle(report: Report) {
     unused.delete(role.data);
     if (found?.format && format && found.format !== format && !consume(role.data, 'other format'))
       report('D4', at, `${service} opens ${describePlace(place)} with ${format}, but ${found.format} wrote it`);
+    if (format !== found?.format) formatChangedAt.set(role.data, at);
     const { dataset = ++datasets, writes = 0 } = found ?? {};
     const last = latest.get(role.data);
     // Backups end with their dataset. Whether that may be replaced was checked above.
@@ -163,8 +166,8 @@ export function createOracle(report: Report) {
     strays.delete(task);
     const found = opened && opened.role.use !== 'reader' ? storage.read(opened.place) : undefined;
     if (!opened || !found) return;
-    // skep does not record the volume of a first task that ends within the monitor period. That limit is documented.
-    const isUnrecorded = found.writes === 1 && at - opened.at < MONITOR_MS;
+    // skep does not record the format of a first task that ends within the monitor period. That limit is documented.
+    const isUnrecorded = at - (formatChangedAt.get(found.data) ?? 0) < MONITOR_MS;
     const contents = { ...found, writes: found.writes + 1, ...(isUnrecorded && { format: null }) };
     storage.write(opened.place, contents);
     const last = latest.get(found.data);
@@ -196,6 +199,10 @@ export function createOracle(report: Report) {
     decide(data: string, decision: Decision): void {
       if (decision === 'no backups') backups.delete(data);
       else decisions.add(`${data} ${decision}`);
+      // The record forgets network storage that was given up.
+      const last = latest.get(data);
+      if (decision === 'other data' && last?.place.disk === 'network')
+        storage.write(last.place, { ...last.contents, format: null });
     },
     noteUnused: (data: string): void => void unused.add(data),
     /** The decisions that were not used lapse when the files are reverted or deployed. */
