@@ -25,7 +25,14 @@ export function changedDatabases(change: Change): readonly Finding[] {
       situation.record.versionChanges?.[name]?.hash === hash ? name : [],
     ),
   ];
-  return change.known.flatMap((copy) => {
+  // A service that mounts a volume again opens the copy that was given up, if there is no other.
+  const givenUp = change.copies.filter(
+    ({ source, mark }) => mark !== 'emptied' && !change.known.some((copy) => copy.source === source),
+  );
+  const reopened = givenUp.filter(({ source }) =>
+    change.declared.some((next) => next.writes.includes(source) && !liveUserOf(next, change)?.writes.includes(source)),
+  );
+  return [...change.known, ...reopened].flatMap((copy) => {
     const hasServer = change.future.some((user) => isServerOn(user, copy.source));
     return change.declared.flatMap((next) => {
       if (!copy.database || !next.database || next.isDiscarded || !next.writes.includes(copy.source)) return [];

@@ -45,8 +45,13 @@ export function placementOf(declared: DesiredService, user: DataUser, change: Ch
     ...stranded(user, locations, change),
     ...apart(user, locations, group, change),
   ];
-  const groupNodes = [...new Set(group.members.flatMap((member) => nodesOf(member, locate(member, change), change)))];
-  const own = nodesOf(user, locations, change);
+  // If the files exclude the data's node for one member, a confirmation gives that copy up for all of them.
+  const suitsGroup = (node: string): boolean => group.members.every((member) => allows(member, node, situation));
+  const groupNodes = [
+    ...new Set(group.members.flatMap((member) => nodesOf(member, locate(member, change), change))),
+  ].filter(suitsGroup);
+  const hasOwnData = locations.some(({ source }) => !group.shared.includes(source));
+  const own = nodesOf(user, locations, change).filter((node) => service || hasOwnData || suitsGroup(node));
   const isNewGroup = isInGroup && groupNodes.length === 0;
   const nodes =
     own.length > 0

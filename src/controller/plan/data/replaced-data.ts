@@ -103,8 +103,11 @@ function droppedBy(
   live: DataUser | undefined,
   own: readonly Copy[],
   added: readonly string[],
-  { future }: Change,
+  { future, known }: Change,
 ): readonly Copy[] {
+  const keeps = (names: readonly string[], source: string): boolean =>
+    future.some(({ name, writes }) => names.includes(name) && writes.includes(source));
+  const takesOver = copiesOfSources(known, added).some(({ users, source }) => !keeps(users, source));
   const inUse = own.filter(({ source }) => live?.writes.includes(source));
   const former = inUse.length > 0 ? inUse : own.filter(({ users }) => users[0] === next.name);
   return former.filter((copy) => {
@@ -112,7 +115,7 @@ function droppedBy(
     if (next.sources.includes(source)) return false;
     const wasServer = database !== undefined && users[0] === next.name;
     if (wasServer && next.database && (!live || isServerOn(live, source))) return true;
-    const isStillUsed = future.some(({ name, writes }) => users.includes(name) && writes.includes(source));
+    const isStillUsed = keeps(users, source) && !takesOver;
     // Without any volume in its place, the service writes to its container.
     const isReplaced = added.length > 0 || (isGuarded(copy) && inUse.includes(copy));
     return isReplaced && holdsData(next) && !isTemplate(source) && (wasServer || !isStillUsed);

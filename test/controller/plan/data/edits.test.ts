@@ -185,6 +185,20 @@ describe('an edit that would start a service on other data', () => {
     expect(stack).toMatchObject(held('mount shop_books again'));
   });
 
+  it('is held if a service leaves a shared volume for one that another service leaves', async () => {
+    const cluster = await aDataCluster(shop({ web: app('uploads'), worker: app('uploads'), wiki: app('pages') }));
+    const stack = await cluster.commit(shop({ web: app('pages'), worker: app('uploads') }), 8);
+    expect(stack).toMatchObject(held('mount shop_uploads again'));
+  });
+
+  it('is held if another version would open a copy that was given up', async () => {
+    const cluster = await aDataCluster(shop({ db: DB }));
+    await cluster.commit(shop({ db: OTHER }), 8);
+    await cluster.confirm();
+    const stack = await cluster.commit(shop({ db: OTHER, old: { ...DB, image: 'postgres:16' } }), 8);
+    expect(stack).toMatchObject(held('PostgreSQL 17 wrote'));
+  });
+
   it('keeps the data with the advised name', async () => {
     const cluster = await aDataCluster(shop({ db: DB }));
     const node = cluster.nodeOf('shop_db');
@@ -580,6 +594,18 @@ describe('two changes in one commit', () => {
     await cluster.commit(files({ web: app('uploads', failing), api: { image: 'api:1' } }));
     await cluster.commit(files({ web: app('uploads'), api: { image: 'api:1' } }));
     expect(await cluster.commit(files({ api: { image: 'api:2' } }))).toMatchObject(HEALTHY);
+  });
+
+  it('give a new reader the node that a confirmation sends its writer to', async () => {
+    const cluster = await aDataCluster(shop({ web: app('uploads') }));
+    const other = cluster.status().nodes.find(({ name }) => name !== cluster.nodeOf('shop_web'))?.name;
+    const web = app('uploads', { deploy: { placement: { constraints: [`node.hostname==${other}`] } } });
+    await cluster.commit(
+      shop({ web, proxy: { image: 'proxy:1', volumes: [mount('uploads', '/www', { read_only: true })] } }),
+      8,
+    );
+    expect(await cluster.confirm()).toMatchObject(HEALTHY);
+    expect(cluster.containers().map(({ node }) => node)).toEqual([other, other]);
   });
 
   it('rename a backed-up stack that keeps its volume, and add a volume', async () => {
