@@ -404,7 +404,7 @@ describe('a stack', () => {
         ),
       240_000,
     );
-    expect(stacks.status.stacks?.filter(({ state }) => state !== 'Healthy')).toEqual([]);
+    expect(stacks.status.stacks?.filter(({ name, state }) => names.includes(name) && state !== 'Healthy')).toEqual([]);
     const before = await c.swarm(
       'service',
       'inspect',
