@@ -101,7 +101,8 @@ export function createAuthor(stage: ScenarioContext, cluster: ClusterName) {
     const isNew = ({ role }: Service): boolean => role?.use === 'server' && !oracle.latest(role.data);
     const hasHarmed = history.some((name) => !(name in HARMLESS));
     if (app.services.some(isNew) && (hasHarmed || history.includes('remove'))) return false;
-    if ((edits.includes('add-again') && hasHarmed) || isUnresolved) return false;
+    const dependsOnHistory = edits.some((name) => ['add-again', 'constrain-to-data'].includes(name));
+    if ((dependsOnHistory && hasHarmed) || isUnresolved) return false;
     return isCalm && edits.every((name) => name in HARMLESS) && !app.services.some(({ fails }) => fails);
   }
 
