@@ -46,12 +46,13 @@ export function placementOf(declared: DesiredService, user: DataUser, change: Ch
     ...apart(user, locations, group, change),
   ];
   // If the files exclude the data's node for one member, a confirmation gives that copy up for all of them.
-  const suitsGroup = (node: string): boolean => group.members.every((member) => allows(member, node, situation));
+  const suitsGroup = (node: string): boolean =>
+    group.members.every((member) => member.stack !== user.stack || allows(member, node, situation));
   const groupNodes = [
     ...new Set(group.members.flatMap((member) => nodesOf(member, locate(member, change), change))),
   ].filter(suitsGroup);
-  const hasOwnData = locations.some(({ source }) => !group.shared.includes(source));
-  const own = nodesOf(user, locations, change).filter((node) => service || hasOwnData || suitsGroup(node));
+  const hasOwnData = locations.some(({ source }) => service || !group.shared.includes(source));
+  const own = nodesOf(user, locations, change).filter((node) => hasOwnData || suitsGroup(node));
   const isNewGroup = isInGroup && groupNodes.length === 0;
   const nodes =
     own.length > 0

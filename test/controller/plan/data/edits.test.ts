@@ -608,6 +608,16 @@ describe('two changes in one commit', () => {
     expect(cluster.containers().map(({ node }) => node)).toEqual([other, other]);
   });
 
+  it('give a pinned reader a new volume on the node of its writer', async () => {
+    const proxy = (volume: string) => ({ image: 'proxy:1', volumes: [mount(volume, '/www', { read_only: true })] });
+    const cluster = await aDataCluster(shop({ web: app('uploads', labelled(HOME)), proxy: proxy('uploads') }));
+    const other = cluster.status().nodes.find(({ name }) => name !== cluster.nodeOf('shop_web'))?.name;
+    const site = app('files', labelled(HOME, { placement: { constraints: [`node.hostname==${other}`] } }));
+    await cluster.commit(shop({ site, proxy: proxy('files') }), 8);
+    expect(await cluster.confirm()).toMatchObject(HEALTHY);
+    expect(cluster.containers().map(({ node }) => node)).toEqual([other, other]);
+  });
+
   it('rename a backed-up stack that keeps its volume, and add a volume', async () => {
     const cluster = await aDataCluster(shop({ db: postgres() }), BACKUPS);
     await cluster.reconcile(60);
