@@ -114,7 +114,9 @@ export function createOracle(report: Report) {
     const isElsewhere = isSameSource && place.disk !== last.place.disk;
     if (!isElsewhere && (last.role.guarded === 'false' || !isRecognizable(opened, last))) return;
     // An image alone does not link a new service to a plain volume that was left earlier. That limit is documented too.
-    if (last.role.guarded === 'volume' && unused.has(role.data) && service !== last.service && !isSameSource) return;
+    // Nor does it link a database image without a volume at its data directory, which is usually a client.
+    const isUnlinked = last.role.guarded === 'volume' || place.source.startsWith(ANONYMOUS);
+    if (isUnlinked && unused.has(role.data) && service !== last.service && !isSameSource) return;
     if (isFork(opened, last)) forked.add(role.data);
     if (consume(role.data, 'other data') || (forked.has(role.data) && !isSameSource)) return;
     const what = !found ? 'nothing' : found.data === role.data ? 'older data' : `the data of ${found.data}`;

@@ -19,6 +19,8 @@ type WayBack = Extract<ScenarioEvent, { kind: 'way-back' }>;
 
 const CLUSTER = 'alpha' as ClusterName;
 const NEVER = new AbortController().signal;
+/** How long after a partition and a controller's crash the node may still return without having been paused. */
+const UNFENCED_MS = 60_000;
 /** How long a task that is going to exit runs at most. */
 const EXIT_INTERVAL_MS = 12_000;
 /** The exit of one hold can lead to another: of a rollback, of a failed version, and of a major version. */
@@ -34,6 +36,7 @@ export function createReleaseOperator(stage: ScenarioContext) {
   const { status, say, rest, commit } = createAuthorDesk(stage, CLUSTER);
   const startedAt = sim.clock.now() - sim.clock.monotonic();
   const violations: Violation[] = [];
+  const cutAt: number[] = [];
   const oracle = createOracle((invariant, at, why) => void violations.push({ invariant, at: at - startedAt, why }));
   const report = (invariant: 'R3' | 'R4', why: string) =>
     violations.push({ invariant, at: sim.clock.monotonic(), why });
@@ -135,6 +138,7 @@ export function createReleaseOperator(stage: ScenarioContext) {
       const id = current && databaseNodeOf(current);
       if (!id) return { what: 'the database is down already' };
       await actions.cutOff(CLUSTER, id);
+      cutAt.push(sim.clock.monotonic());
       return {
         what: `${id} is partitioned, with the database`,
         undo: () => actions.heal(CLUSTER, id),
@@ -151,7 +155,13 @@ export function createReleaseOperator(stage: ScenarioContext) {
     },
     judge(trace: Trace): readonly Violation[] {
       followJournal();
-      return [...violations, ...Object.values(ROLLBACK_INVARIANTS).flatMap(({ check }) => check(trace))];
+      // Only a running controller can pause a partitioned node. That limit is documented.
+      const isUnfenced = ({ invariant, at }: Violation): boolean =>
+        invariant === 'D1' &&
+        cutAt.some((since) => since <= at && at < since + UNFENCED_MS) &&
+        trace.entries.some((entry) => entry.kind === 'life' && entry.at <= at && at < entry.at + UNFENCED_MS);
+      const avoidable = violations.filter((violation) => !isUnfenced(violation));
+      return [...avoidable, ...Object.values(ROLLBACK_INVARIANTS).flatMap(({ check }) => check(trace))];
     },
   };
 }
