@@ -18,7 +18,7 @@ function start(task: string, changes: Partial<typeof DATABASE> = {}): JournalEve
   };
   return { kind: 'start', at: 0, task, service, machine: machine as MachineId, spec };
 }
-const exit = (task: string): JournalEvent => ({ kind: 'exit', at: 0, task });
+const exit = (task: string, at = 60_000): JournalEvent => ({ kind: 'exit', at, task });
 const work = (machine: string, act: DataAction): JournalEvent => ({
   ...{ kind: 'work', at: 0, id: 'job', service: 'shop_db', snapshot: 'snapshot' },
   ...{ machine: machine as MachineId, act },
@@ -67,6 +67,10 @@ describe('the oracle of datasets', () => {
     [
       'an upgrade from a final dump',
       [start('a'), exit('a'), DUMP, ...RESTORE, start('b', { image: 'postgres:18', target: '/var/lib/postgresql' })],
+    ],
+    [
+      'another version after a first task of a second',
+      [start('a'), exit('a', 1_000), start('b', { image: 'postgres:16' })],
     ],
     ['two writers of files', [start('a', FILES), start('b', FILES)]],
     ['a new volume for unguarded files', [start('a', FILES), exit('a'), start('b', { ...FILES, source: 'shop_new' })]],
