@@ -10,6 +10,7 @@ import { systemClock } from '../../src/base/clock.ts';
 import type { ClusterName, MachineId } from '../../src/model/ids.ts';
 import { createActions } from '../../src/providers/simulated/actions.ts';
 import { createWorldStore } from '../../src/providers/simulated/world-store.ts';
+import { visit } from '../support/browser.ts';
 import {
   type ControllerProcess,
   createWorkspace,
@@ -57,8 +58,8 @@ async function open(path: string, options: Parameters<Browser['newContext']>[0] 
     if (message.type() === 'error' && !message.text().includes('ERR_NETWORK_CHANGED')) complaints.push(message.text());
   });
   page.on('pageerror', (error) => void complaints.push(String(error)));
-  await page.goto(`${url}?token=${token}`);
-  if (path !== '') await page.goto(url + path);
+  await visit(page, `${url}?token=${token}`);
+  if (path !== '') await visit(page, url + path);
   return page;
 }
 
@@ -179,7 +180,7 @@ it('behind a proxy that rewrites Host, a shared link asks for the token, redirec
   await once(proxy, 'listening');
   const page = await (await browser.newContext()).newPage();
   // A name that is not localhost: there the browser says less of where a form comes from.
-  await page.goto(`http://ops.example:${(proxy.address() as AddressInfo).port}/ops/clusters/blog/do/pause`);
+  await visit(page, `http://ops.example:${(proxy.address() as AddressInfo).port}/ops/clusters/blog/do/pause`);
   await page.getByLabel('Token').fill(token);
   await page.getByRole('button', { name: 'Sign in' }).click();
   await page.getByLabel('Reason, for other operators').fill('disks');

@@ -1,7 +1,7 @@
 import { readFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import axe, { type AxeResults } from 'axe-core';
-import { type Browser, type BrowserContextOptions, chromium, type Page } from 'playwright-core';
+import { type Browser, type BrowserContextOptions, chromium, type Page, type Request } from 'playwright-core';
 import { vi } from 'vitest';
 import type { ControllerProcess, Workspace } from './real-cluster/controller-process.ts';
 
@@ -9,9 +9,29 @@ import type { ControllerProcess, Workspace } from './real-cluster/controller-pro
 const CHROMIUM = '/usr/bin/chromium-headless-shell';
 /** Only something that hangs takes this long, even on a busy machine. */
 const TIMEOUT_MS = 90_000;
+const MAX_VISITS = 3;
 
 export const launchBrowser = (...args: readonly string[]): Promise<Browser> =>
   chromium.launch({ executablePath: CHROMIUM, args: ['--no-sandbox', ...args] });
+
+/** Chromium aborts its requests when an address of the machine changes, as it does when another suite starts an engine. */
+export async function visit(page: Page, url: string): Promise<void> {
+  for (let attempt = 1; ; attempt += 1) {
+    let isAborted = false;
+    const note = (request: Request): void => {
+      isAborted ||= request.failure()?.errorText.includes('ERR_NETWORK_CHANGED') === true;
+    };
+    page.on('requestfailed', note);
+    try {
+      await page.goto(url);
+      if (!isAborted || attempt === MAX_VISITS) return;
+    } catch (error) {
+      if (!String(error).includes('ERR_NETWORK_CHANGED') || attempt === MAX_VISITS) throw error;
+    } finally {
+      page.off('requestfailed', note);
+    }
+  }
+}
 
 /** The address and the act token of a controller's web UI. */
 export async function webOf(
@@ -44,7 +64,7 @@ export async function openPage(
     errors.push(`dialog: ${dialog.message()}`);
     void dialog.dismiss();
   });
-  await page.goto(url);
+  await visit(page, url);
   return page;
 }
 
