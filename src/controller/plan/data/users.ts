@@ -56,13 +56,17 @@ export const hasLocally = (node: Pick<Node, 'machine'>, source: string): boolean
   itemsOf(node, source).some(({ kind }) => kind !== 'free');
 
 /** Whether the data is on remote storage. Only the engines know that of a plugin's volume and of an external one. */
-export const isRemote = (
+export function isRemote(
   source: string,
   users: readonly DataUser[],
-  { nodes }: { readonly nodes: readonly Pick<Node, 'machine'>[] },
-): boolean =>
-  !nodes.some((node) => hasLocally(node, source)) &&
-  (users.some(({ remote }) => remote.includes(source)) || nodes.some((node) => itemsOf(node, source).length > 0));
+  { nodes, copies = [] }: { readonly nodes: readonly Pick<Node, 'machine'>[] } & Partial<Pick<LiveSituation, 'copies'>>,
+): boolean {
+  if (nodes.some((node) => hasLocally(node, source))) return false;
+  if (users.some(({ remote }) => remote.includes(source))) return true;
+  // Planners see the volume that a move has emptied as free too.
+  const wasMoved = copies.some((copy) => copy.source === source && copy.mark === 'emptied');
+  return !wasMoved && nodes.some((node) => itemsOf(node, source).length > 0);
+}
 
 export const discardsData = ({ member, pool }: Node): boolean =>
   isDiscarded(member?.labels) || pool?.localData === 'Discard';
