@@ -588,12 +588,13 @@ describe('two servers on one volume', () => {
 
 describe('two changes in one commit', () => {
   it('remove a service whose update Docker rolled back, and update another', async () => {
-    const files = (services: object) => shop(services, { stack: { order: 'DependsOn' } });
-    const cluster = await aDataCluster(files({ web: app('uploads'), api: { image: 'api:1' } }));
-    const failing = labelled({ 'skep.simulated': 'fails' }, { update_config: { failure_action: 'rollback' } });
-    await cluster.commit(files({ web: app('uploads', failing), api: { image: 'api:1' } }));
-    await cluster.commit(files({ web: app('uploads'), api: { image: 'api:1' } }));
-    expect(await cluster.commit(files({ api: { image: 'api:2' } }))).toMatchObject(HEALTHY);
+    const files = (services: object) => shop(services, { stack: { order: 'DependsOn', onFailure: 'Report' } });
+    const api = app('files', labelled(HOME));
+    const cluster = await aDataCluster(files({ web: app('uploads', labelled(HOME)), api }));
+    const failing = labelled({ ...HOME, 'skep.simulated': 'fails' }, { update_config: { failure_action: 'rollback' } });
+    const web = app('uploads', { ...failing, image: 'app:2' });
+    expect(await cluster.commit(files({ web, api }))).toMatchObject({ state: 'RolledBack' });
+    expect(await cluster.commit(files({ api: { ...api, image: 'app:2' } }))).toMatchObject(HEALTHY);
   });
 
   it('give a new reader the node that a confirmation sends its writer to', async () => {

@@ -100,11 +100,19 @@ describe('a move', () => {
         const { disks = [], volumes = {} } = (await recordOf(sim)).data ?? {};
         return volumes.pg?.find(({ disk = -1 }) => disks[disk]?.node === w1)?.mark;
       }
-      return { sim, w1, markOnSource };
+      return { sim, w1, w2, markOnSource };
     }
 
     it('stays recorded as empty, so that it blocks no later removal of its node', async () => {
       expect(await (await afterMove()).markOnSource()).toBe('emptied');
+    });
+
+    it('is not mistaken for network storage when the destination is lost', async () => {
+      const { sim, w2, markOnSource } = await afterMove();
+      await markOnSource();
+      await sim.acts.removeMachine(sim.cluster, w2 as never);
+      expect(await markOnSource()).toBe('emptied');
+      expect((await recordOf(sim)).data?.disks).toContainEqual(expect.objectContaining({ node: w2 }));
     });
 
     it('no longer counts as empty once a task has run on it', async () => {
