@@ -14,6 +14,8 @@ import { type Answer, createScreen } from './screen.ts';
 
 /** After so many deeds the operator goes home, so that a schedule comes to rest. */
 const MOST_DEEDS = 12;
+/** The operator also stops this long after the faults, so that the last retry of a failing stack times out in time. */
+const STAYS_MS = 30 * 60_000;
 /** A refusal may say what has to happen first. That need not be a command. */
 const SAYS_WHEN = /run this again/i;
 /** A refusal may name another command, which the operator types at once. */
@@ -104,7 +106,7 @@ export async function createOperator(
     let idle = '';
     for (let deeds = 0; deeds < MOST_DEEDS; ) {
       await sim.clock.sleep(options.everyMs);
-      if (isOver) return;
+      if (isOver || now() > scenario.quietAt + STAYS_MS) return;
       // Where there was nothing to do, there is nothing until something changes.
       if (statuses() === idle) continue;
       const hasPressed = options.at === 'page' && (await press());
