@@ -36,7 +36,6 @@ export function createReleaseOperator(stage: ScenarioContext) {
   const { status, say, rest, commit } = createAuthorDesk(stage, CLUSTER);
   const startedAt = sim.clock.now() - sim.clock.monotonic();
   const violations: Violation[] = [];
-  const cutAt: number[] = [];
   const oracle = createOracle((invariant, at, why) => void violations.push({ invariant, at: at - startedAt, why }));
   const report = (invariant: 'R3' | 'R4', why: string) =>
     violations.push({ invariant, at: sim.clock.monotonic(), why });
@@ -138,7 +137,6 @@ export function createReleaseOperator(stage: ScenarioContext) {
       const id = current && databaseNodeOf(current);
       if (!id) return { what: 'the database is down already' };
       await actions.cutOff(CLUSTER, id);
-      cutAt.push(sim.clock.monotonic());
       return {
         what: `${id} is partitioned, with the database`,
         undo: () => actions.heal(CLUSTER, id),
@@ -156,10 +154,11 @@ export function createReleaseOperator(stage: ScenarioContext) {
     judge(trace: Trace): readonly Violation[] {
       followJournal();
       // Only a running controller can pause a partitioned node. That limit is documented.
+      const cuts = trace.entries.filter((entry) => entry.kind === 'act' && entry.action?.startsWith('cut'));
+      const crashes = trace.entries.filter(({ kind }) => kind === 'life');
       const isUnfenced = ({ invariant, at }: Violation): boolean =>
         invariant === 'D1' &&
-        cutAt.some((since) => since <= at && at < since + UNFENCED_MS) &&
-        trace.entries.some((entry) => entry.kind === 'life' && entry.at <= at && at < entry.at + UNFENCED_MS);
+        [cuts, crashes].every((entries) => entries.some((entry) => entry.at <= at && at < entry.at + UNFENCED_MS));
       const avoidable = violations.filter((violation) => !isUnfenced(violation));
       return [...avoidable, ...Object.values(ROLLBACK_INVARIANTS).flatMap(({ check }) => check(trace))];
     },
