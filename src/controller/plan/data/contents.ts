@@ -37,7 +37,8 @@ export function changedDatabases(change: Change): readonly Finding[] {
     return change.declared.flatMap((next) => {
       if (!copy.database || !next.database || next.isDiscarded || !next.writes.includes(copy.source)) return [];
       const live = liveUserOf(next, change);
-      const isBesideServer = hasServer && ![next, live].some((user) => user && isServerOn(user, copy.source));
+      const wasServer = live ? isServerOn(live, copy.source) : copy.users[0] === next.name;
+      const isBesideServer = hasServer && !wasServer && !isServerOn(next, copy.source);
       if (upgraded.includes(next.name) || isBesideServer) return [];
       const [moved, reformatted] = [movedDirectory(copy, next, live), changedFormat(copy, next, live, change)];
       // PostgreSQL 18 has another directory, so the old mount alone would not help.

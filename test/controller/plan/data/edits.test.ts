@@ -506,6 +506,16 @@ describe('a database whose service, volume and mount target all change', () => {
   });
 });
 
+describe('a removed database that is added again with another mount target', () => {
+  it('is held, although another server opens its data directory', async () => {
+    const web = { image: 'web:1' };
+    const cluster = await aDataCluster(shop({ db: postgres(), web }));
+    await cluster.commit(shop({ web }));
+    const db = postgres('', { volumes: [mount('data', '/var/lib/postgresql')] });
+    expect(await cluster.commit(shop({ db, twin: postgres(), web }), 8)).toMatchObject(held('empty data directory'));
+  });
+});
+
 describe('a sidecar with a database image', () => {
   it('gets no dump once it is labelled as a client', async () => {
     const dump = { image: 'postgres:17', volumes: [mount('dumps')], ...labelled({ 'skep.database': 'client' }) };
