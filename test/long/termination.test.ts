@@ -133,7 +133,8 @@ describe('a manager that Auto Scaling terminates', { timeout: BUSY * LIMIT_MS },
     const drained = async () => swarm.setNode(ref, HERE, await memberOf(GOING), drain, signal);
     // Who planned before the manager went by itself plans again.
     expect(kindOf(await drained())).toBe('conflict');
-    must(await drained());
+    // Docker also updates a demoted node, and the agent's report of its version may be older.
+    await eventually('it is drained', 30_000, async () => (await drained()).ok);
     await eventually('its tasks run elsewhere', 60_000, async () => {
       const tasks = await runningTasks(engine, HERE, 'app');
       return tasks.length === 4 && !tasks.includes(GOING);
