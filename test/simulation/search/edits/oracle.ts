@@ -112,7 +112,11 @@ export function createOracle(report: Report) {
     if (!last || isSameState(found, last.contents) || last.place.source.startsWith(ANONYMOUS)) return;
     const isSameSource = place.source === last.place.source;
     const isElsewhere = isSameSource && place.disk !== last.place.disk;
-    if (!isElsewhere && (last.role.guarded === 'false' || !isRecognizable(opened, last))) return;
+    if (!isElsewhere && (last.role.guarded === 'false' || !isRecognizable(opened, last))) {
+      // To skep, a new application shares this volume, so what it writes over other data is within the same limit.
+      if (found && found.data !== role.data) latest.delete(found.data);
+      return;
+    }
     // An image alone does not link a new service to a plain volume that was left earlier. That limit is documented too.
     // Nor does it link a database image without a volume at its data directory, which is usually a client.
     const isUnlinked = last.role.guarded === 'volume' || place.source.startsWith(ANONYMOUS);

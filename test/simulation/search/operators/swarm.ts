@@ -1,4 +1,5 @@
 import type { ClusterName, MachineId } from '../../../../src/model/ids.ts';
+import { STACK_LABEL } from '../../../../src/model/stack.ts';
 import { LABEL } from '../../../../src/model/swarm/labels.ts';
 import { demote } from '../../../../src/providers/simulated/control-api.ts';
 import { PEER_MS } from '../../../../src/providers/simulated/times.ts';
@@ -61,7 +62,7 @@ export async function performOnSwarm(
       return { what: `${c}: service ${service?.name ?? '(none)'} is removed` };
     }
     case 'scale-service': {
-      const services = (sim.worlds.read(c)?.swarms[0]?.services ?? []).filter(({ mode }) => mode === 'replicated');
+      const services = verifiedServicesOf(sim.worlds.read(c)).filter(({ mode }) => mode === 'replicated');
       const name = services[Math.floor(act.roll * services.length)]?.name;
       await onWorld(sim, c, (world) => changeService(world, name, { replicas: act.replicas }));
       return { what: `${c}: an operator scales ${name ?? '(none)'} to ${act.replicas}` };
@@ -77,7 +78,7 @@ export async function performOnSwarm(
       await onWorld(sim, c, (world) => addOldBackups(world, act));
       return { what: `${c}: the repository has old backups of ${act.of}` };
     case 'unbind-service': {
-      const services = (sim.worlds.read(c)?.swarms[0]?.services ?? []).filter(({ labels }) => labels[LABEL.home]);
+      const services = verifiedServicesOf(sim.worlds.read(c)).filter(({ labels }) => labels[LABEL.home]);
       const name = services[Math.floor(act.roll * services.length)]?.name;
       await onWorld(sim, c, (world) => changeService(world, name, { constraints: [] }));
       return { what: `${c}: an operator lets ${name ?? '(none)'} run anywhere` };
@@ -190,6 +191,15 @@ function updateService(world: World, name: string | undefined, isBroken: boolean
     for (const service of services) if (service.name === name && leader !== null) delete service.broken;
   changeService(world, name, isBroken ? { broken: true } : {});
 }
+
+/**
+ * The services outside a deployment that skep has not verified yet. Unlike an engine, the simulated swarm reports no fields
+ * to compare, so that verification would accept a manual change.
+ */
+const verifiedServicesOf = (world: World | null): readonly WorldService[] =>
+  (world?.swarms[0]?.services ?? []).filter(
+    ({ labels }) => world?.record?.deployments?.[labels[STACK_LABEL] ?? '']?.hash !== '',
+  );
 
 function changeService(world: World, name: string | undefined, change: Partial<WorldService>): void {
   for (const swarm of world.swarms) {
