@@ -1,5 +1,6 @@
 import { fail, ok, type Result } from '../../../base/result.ts';
 import type { Move } from '../../../model/data/move.ts';
+import { nodesRunning } from '../../../model/data/volume-locations.ts';
 import { pinnedNodeFromConstraints, pinnedNodeFromLabels, withPinnedNode } from '../../../model/policy/pinned-node.ts';
 import { meetsConstraints } from '../../../model/swarm/constraints.ts';
 import { isDiscarded } from '../../../model/swarm/local-data-item.ts';
@@ -33,6 +34,8 @@ export function mayMove(name: string, destination: string, swarm: SwarmView): Re
   const from = hostnameOfService(service, swarm);
   if (from === null)
     return fail(`${name} is neither running nor pinned to a node, so skep cannot tell which node has its data`);
+  const displacedReason = group.map((groupMember) => reasonDisplaced(groupMember, swarm)).find(Boolean);
+  if (displacedReason) return fail(displacedReason);
   if (from === destination) return fail(`${name} is already on ${destination}`);
   const conflictingService = group.find((groupMember) => ![from, null].includes(hostnameOfService(groupMember, swarm)));
   if (conflictingService)
@@ -85,6 +88,15 @@ function hostnameOfService(service: ServiceView, { tasks, members }: SwarmView):
     members.find(({ id }) => id === task?.nodeId)?.hostname ??
     null
   );
+}
+
+/** A move restarts the service on its pinned node and copies from there, which would replace the data that is in use. */
+function reasonDisplaced(service: ServiceView, swarm: SwarmView): string | null {
+  const pinnedNode = hostnameOfService(service, swarm);
+  const otherNode = nodesRunning(service, swarm).find((hostname) => hostname !== pinnedNode);
+  return otherNode === undefined
+    ? null
+    : `${service.name} runs on ${otherNode} but is pinned to ${pinnedNode}, so skep cannot tell which node has its data; constrain it to the node with the data first`;
 }
 
 function checkDestination(group: readonly ServiceView[], destination: string, swarm: SwarmView): string | null {

@@ -48,6 +48,13 @@ describe('a service with a local volume', () => {
 });
 
 describe('a move is refused', () => {
+  it('if the service has lost its constraint and runs on another node than the pinned one', () => {
+    const { labels } = pinToNode('w3');
+    expect(moveToW2({ services: [db({ labels })] })).toEqual(fail(expect.stringContaining('runs on w1')));
+    const constrained = db({ labels, constraints: ['node.hostname==w1'] });
+    expect(moveToW2({ services: [constrained] })).toMatchObject(ok({ from: 'w1' }));
+  });
+
   const sharer = (over: Partial<ServiceView> = {}) => aService('dumper', { localData: ['rows'], ...over });
   const reserving = { reservations: { nanoCpus: 0, memoryBytes: 3 * GIB } };
 
