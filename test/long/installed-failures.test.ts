@@ -80,7 +80,7 @@ describe('failures of skep on three managers', () => {
     expect(await shopEnvOn(site, behind)).toContain('two');
     await Promise.all([current, leader].map((server) => systemctl(server, 'start')));
     await leadOn((server) => server === behind);
-    expect((await site.skep('events', 'prod')).text).toContain('intent accepted: retry by ada');
+    expect((await site.skep('events', 'prod')).text).toMatch(/retry.* by ada +SKP306/);
     expect(await shopEnvOn(site, behind)).toContain('two');
   });
 
