@@ -28,7 +28,7 @@ export const S21: Invariant = (trace) =>
       const previous = before.find(({ id }) => id === current.id);
       if (!previous || previous.version === current.version || !isSame(previous, current)) return [];
       // An operator's retry runs a failed job again: see S36.
-      if (previous.broken) return [];
+      if (previous.broken || recoveredInQueue(trace, previous, change)) return [];
       const action = previous.mode.endsWith('job')
         ? 'runs'
         : isServiceHealthy(previous, change.before)
@@ -63,6 +63,14 @@ function isServiceHealthy({ id, replicas, paused, stack }: WorldService, world: 
   );
   return !paused && !stack?.rolledBack && healthy.length >= (replicas ?? 0);
 }
+
+/** Whether an ordered deployment queued the service while it was unhealthy, and it recovered before its wave. */
+const recoveredInQueue = (trace: Trace, { id, name, version, labels }: WorldService, { at }: Change): boolean =>
+  changesOf(trace, 'deploy').some(({ before, ...earlier }) => {
+    const then = servicesIn(before).find((service) => service.id === id && service.version === version);
+    const isQueued = before?.record?.deployments?.[labels[STACK_LABEL] ?? '']?.attempt?.queued?.includes(name);
+    return earlier.at < at && isQueued && then !== undefined && !isServiceHealthy(then, before);
+  });
 
 /** Maximum age of the observation behind a deployment. Docker takes no longer in these schedules. */
 const RECENT_MS = 30_000;
