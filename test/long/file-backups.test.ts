@@ -79,8 +79,8 @@ describe('a repository', { timeout: 600_000 }, () => {
 
   it('is read despite an exclusive lock that a dead process left, and written once that lock is stale', async () => {
     const made = await harness.backUp('wiki');
-    // Saves the lock file of a prune, and puts it back afterwards.
-    const keep = `until cp /data/locks/${'?'.repeat(64)} /tmp/kept; do :; done`;
+    // Saves the lock file of a prune once it is written, and puts it back afterwards.
+    const keep = `until cp /data/locks/${'?'.repeat(64)} /tmp/kept && test -s /tmp/kept/*; do :; done`;
     await harness.docker('exec', 'store', 'mkdir', '/tmp/kept');
     const kept = harness.docker('exec', 'store', 'sh', '-c', `${keep} 2>/dev/null`);
     await harness.restic('prune');
