@@ -66,10 +66,10 @@ function isServiceHealthy({ id, replicas, paused, stack }: WorldService, world: 
 
 /** Whether an ordered deployment queued the service while it was unhealthy, and it recovered before its wave. */
 const recoveredInQueue = (trace: Trace, { id, name, version, labels }: WorldService, { at }: Change): boolean =>
-  changesOf(trace, 'deploy').some(({ before, ...earlier }) => {
-    const then = servicesIn(before).find((service) => service.id === id && service.version === version);
-    const isQueued = before?.record?.deployments?.[labels[STACK_LABEL] ?? '']?.attempt?.queued?.includes(name);
-    return earlier.at < at && isQueued && then !== undefined && !isServiceHealthy(then, before);
+  changesOf(trace, 'write-record').some(({ after, ...earlier }) => {
+    const then = servicesIn(after).find((service) => service.id === id && service.version === version);
+    const isQueued = after?.record?.deployments?.[labels[STACK_LABEL] ?? '']?.attempt?.queued?.includes(name);
+    return earlier.at < at && isQueued && then !== undefined && !isServiceHealthy(then, after);
   });
 
 /** Maximum age of the observation behind a deployment. Docker takes no longer in these schedules. */
