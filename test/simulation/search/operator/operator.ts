@@ -14,7 +14,7 @@ import { type Answer, createScreen } from './screen.ts';
 
 /** After so many deeds the operator goes home, so that a schedule comes to rest. */
 const MOST_DEEDS = 12;
-/** The operator also stops this long after the faults, so that the last retry of a failing stack times out in time. */
+/** The operator also stops this long after the last fault, so that a final retry can fail before the schedule ends. */
 const STAYS_MS = 30 * 60_000;
 /** A refusal may say what has to happen first. That need not be a command. */
 const SAYS_WHEN = /run this again/i;

@@ -193,7 +193,7 @@ function updateService(world: World, name: string | undefined, isBroken: boolean
 }
 
 /**
- * The services outside a deployment that skep has not verified yet. Unlike an engine, the simulated swarm reports no fields
+ * Excludes the services of a deployment that skep has yet to verify. Unlike an engine, the simulated swarm reports no fields
  * to compare, so that verification would accept a manual change.
  */
 const verifiedServicesOf = (world: World | null): readonly WorldService[] =>
