@@ -6,6 +6,7 @@ import {
   importDjangoImages,
 } from '../support/django/django-project.ts';
 import { eventually } from '../support/engine/docker-oracle.ts';
+import { NODE_FLAGS } from '../support/engine/real-engine.ts';
 import { type BuiltCluster, startBuiltCluster } from '../support/real-cluster/built-cluster.ts';
 
 /** A Django project goes from its source to three nodes, without a registry. Each test continues the one before. */
@@ -31,9 +32,11 @@ describe.each(['classic', 'containerd'] as const)('with the %s image store', (st
   }
 
   beforeAll(async () => {
-    site = await startBuiltCluster('prod', { managers: 3, workers: {} }, { builder: store, nodes: store });
+    // The health check of PostgreSQL enters a task whose first process is not root.
+    const local = { capAdd: [...NODE_FLAGS.capAdd, 'SYS_PTRACE'] };
+    site = await startBuiltCluster('prod', { managers: 3, workers: {}, local }, { builder: store, nodes: store });
     await importDjangoImages(site.cluster.engine, site.builder);
-    await site.cluster.commit({ ...site.spec, local: { preloadImages: DJANGO_NODE_IMAGES } });
+    await site.cluster.commit({ ...site.spec, local: { ...local, preloadImages: DJANGO_NODE_IMAGES } });
     for (const node of await site.cluster.nodes())
       await eventually(`${node} has the public images`, 180_000, () =>
         site.cluster.engine.inNode(node, 'image', 'inspect', ...DJANGO_NODE_IMAGES),
