@@ -74,6 +74,7 @@ async function withSkep() {
     place.firstAnswer(PORTS.skep, version),
     command.then(() => Date.now()),
   ]);
+  phases.push(...(await place.eventsOf('shop', began, answered)));
   printTimeline('skep', began, [...phases, [answered, 'first answer'], [exited, 'command exits']]);
   return answered - began;
 }

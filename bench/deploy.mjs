@@ -11,7 +11,6 @@ import { comparePairs, printTimeline, program, root, timeOfUptime } from './plac
 import { CLUSTER, openSingleNode, SERVICE_IMAGE } from './single-node.mjs';
 
 const PAIRS = Number(process.argv[2] ?? 3);
-const EVENT_LABELS = { create: 'submitted', start: 'started', 'health_status: healthy': 'healthy', die: 'exited' };
 
 const compose = execFileSync(`${root}/test/env/compose-5`, { encoding: 'utf8' }).trim();
 const place = await openSingleNode('bench-de');
@@ -43,20 +42,6 @@ function nextProject() {
 
 const firstAnswer = ({ name, port }) => place.firstAnswer(port, name);
 
-/** The node's events about the project's services and containers, each as `[time, label]`. */
-async function eventsOf({ name }, began, ended) {
-  const range = [began, ended].map((ms) => (ms / 1_000).toFixed(3));
-  const lines = await place.onNode('docker events --since "$0" --until "$1" --format "{{json .}}"', ...range);
-  return lines
-    .split('\n')
-    .flatMap((line) => (line ? JSON.parse(line) : []))
-    .flatMap(({ Type, Action, Actor, timeNano }) => {
-      const service = new RegExp(`^${name}[-_]([a-z]+)`).exec(Actor.Attributes?.name ?? '')?.[1];
-      const isPhase = Type === (Action === 'create' ? 'service' : 'container') && Action in EVENT_LABELS;
-      return service && isPhase ? [[timeNano / 1e6, `${service} ${EVENT_LABELS[Action]}`]] : [];
-    });
-}
-
 async function withSkep() {
   const project = nextProject();
   const directory = join(projects, project.name);
@@ -73,7 +58,7 @@ async function withSkep() {
   printTimeline('skep', began, [
     ...printed,
     ...place.steps(began).flatMap(([at, kind]) => (kind === 'deploy' ? [[at, 'wave']] : [])),
-    ...(await eventsOf(project, began, answered)),
+    ...(await place.eventsOf(project.name, began, answered)),
     [answered, 'first answer'],
     [exited, 'command exits'],
   ]);
@@ -91,7 +76,10 @@ async function withCompose() {
   const command = place.onNode(`cat /proc/uptime; ${run} up --detach --pull never`, project.name);
   const [answered, uptime] = await Promise.all([firstAnswer(project), command]);
   const began = timeOfUptime(Number.parseFloat(uptime));
-  printTimeline('compose', began, [...(await eventsOf(project, began, answered)), [answered, 'first answer']]);
+  printTimeline('compose', began, [
+    ...(await place.eventsOf(project.name, began, answered)),
+    [answered, 'first answer'],
+  ]);
   await place.onNode(`${run} down --timeout 1`, project.name);
   return answered - began;
 }

@@ -11,6 +11,10 @@ export const CLUSTER = 'one';
 const PLUGINS = '/usr/local/lib/docker/cli-plugins';
 const ANSWER_TIMEOUT_MS = 180_000;
 const POLL_MS = 25;
+const EVENT_LABELS = {
+  service: { create: 'submitted', update: 'updated' },
+  container: { start: 'started', 'health_status: healthy': 'healthy', kill: 'stopped', die: 'exited' },
+};
 
 /** Returns null if the server does not answer. */
 const request = (host, port) =>
@@ -50,6 +54,29 @@ export async function openSingleNode(name, options = {}) {
         for (const end = Date.now() + ANSWER_TIMEOUT_MS; Date.now() < end; await sleep(POLL_MS))
           if ((await request(address, port)) === text) return Date.now();
         throw new Error(`port ${port} did not answer with ${text}`);
+      },
+      /** The node's events about a project's services and containers, each as `[time, label]`. */
+      async eventsOf(project, began, ended) {
+        const [since, until] = [began, ended].map((ms) => (ms / 1_000).toFixed(3));
+        const lines = await docker(
+          'exec',
+          node,
+          'docker',
+          'events',
+          '--since',
+          since,
+          '--until',
+          until,
+          '--format=json',
+        );
+        return lines
+          .split('\n')
+          .flatMap((line) => (line ? JSON.parse(line) : []))
+          .flatMap(({ Type, Action, Actor, timeNano }) => {
+            const service = new RegExp(`^${project}[-_]([a-z]+)`).exec(Actor.Attributes?.name ?? '')?.[1];
+            const label = EVENT_LABELS[Type]?.[Action];
+            return service && label ? [[timeNano / 1e6, `${service} ${label}`]] : [];
+          });
       },
       /** Installs a plugin of the docker client on the node. */
       async installPlugin(name, source) {
