@@ -1,6 +1,14 @@
 import { badInput, EXIT } from '../../base/exit.ts';
 import { formatByteSize } from '../../model/bytes.ts';
-import { goodSnapshots, isRestorable, nodeOf, type Snapshot, swarmOf, TAG } from '../../model/data/snapshot.ts';
+import {
+  goodSnapshots,
+  isRestorable,
+  nodeOf,
+  type Snapshot,
+  snapshotsWithFormerNames,
+  swarmOf,
+  TAG,
+} from '../../model/data/snapshot.ts';
 import { isoTime } from '../../model/iso-time.ts';
 import type { Paths } from '../../model/paths.ts';
 import { tableWidthOf } from '../../report/paint.ts';
@@ -34,8 +42,10 @@ export async function showBackups(
     throw badInput(
       `${repository} has no backups of ${service} in cluster ${sourceCluster} (found: ${services.join(', ')})`,
     );
-  const items = (service === undefined ? services : [service]).flatMap((serviceName) =>
-    itemsOf(backups.filter((backup) => backup.service === serviceName)),
+  const selected = new Set(service === undefined ? backups : snapshotsWithFormerNames(backups, service));
+  const names = service === undefined ? services : [...new Set([...selected].map((backup) => backup.service))];
+  const items = names.flatMap((serviceName) =>
+    itemsOf(backups.filter((backup) => backup.service === serviceName && selected.has(backup))),
   );
   if (!hasRepository)
     printStderr(context, printable(`There is no repository at ${repository}. The first backup creates one.`));

@@ -77,7 +77,10 @@ export const addMove: AddCommand = ({ program, context, action }) => {
         // A busy manager may have missed the first request.
         const { swarm } = view.swarm.ok ? view : await observe();
         if (!swarm.ok || !swarm.value) throw badInput(`the swarm of ${name} does not respond`);
-        const movable = mayMove(service, node, swarm.value);
+        const { recordedCopies } = await import('../../model/data/legacy-volumes.ts');
+        const { describeDisplacement, withDisplacements } = await import('../../model/data/volume-locations.ts');
+        const current = withDisplacements(swarm.value, recordedCopies(record, swarm.value.services));
+        const movable = mayMove(service, node, current);
         if (!movable.ok) throw badInput(movable.problem);
         const { from, sources, replicas } = movable.value;
         const names = servicesInMove(movable.value);
@@ -88,6 +91,11 @@ export const addMove: AddCommand = ({ program, context, action }) => {
           `copy ${sources.join(', ')} from ${from} to ${node} through the backup repository while ${serviceList} ${verb}`,
           `stop ${serviceList}, copy the remaining changes, and start ${pronoun} on ${node}. If the downtime reaches ${describeDuration(limitMs)}, restart ${pronoun} on ${from} instead`,
           `keep the old data on ${from} as replaced data, outside the volume`,
+          ...current.services.flatMap(({ name: one, displaced }) =>
+            displaced && names.includes(one)
+              ? `treat the copy on ${from} as the current data, and move no other: ${describeDisplacement(one, displaced)}`
+              : [],
+          ),
           ...undoable.map(
             (one) =>
               `leave on ${from} what the last restore or upgrade of ${one} replaced, so that it cannot be undone on ${node}`,

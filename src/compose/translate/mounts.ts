@@ -1,4 +1,5 @@
 import { isAbsolute } from 'node:path';
+import { volumeKeyOfPath } from '../../model/data/storage.ts';
 import { sha256 } from '../../model/hash.ts';
 import { isWithin } from '../project/entries.ts';
 import type { Mount, Service } from '../project/schema.ts';
@@ -101,14 +102,12 @@ function namedVolume(key: string, context: ServiceContext): string {
   return key;
 }
 
-const keyOf = (path: string): string => path.replace(/^[./]+/, '').replace(/[^a-zA-Z\d-]/g, '_');
-
 /** Compose keeps an anonymous volume when it replaces a container, but Swarm deletes it with each task. */
 function anonymousVolume(
   target: string,
   { key: service, service: definition, translation, refuse }: ServiceContext,
 ): string {
-  const key = `${service}_${keyOf(target)}`;
+  const key = `${service}_${volumeKeyOfPath(target)}`;
   if (translation.project.volumes.has(key) || translation.sections.volumes.has(key))
     refuse(
       'volumes',
@@ -121,7 +120,7 @@ function anonymousVolume(
 }
 
 /** The key of the volume that replaces a data directory. */
-const dataVolumeKeyOf = (projectPath: string): string => keyOf(projectPath) || 'project';
+const dataVolumeKeyOf = (projectPath: string): string => volumeKeyOfPath(projectPath) || 'project';
 
 function dataVolume(mount: Mount, context: ServiceContext): string {
   const { source = '', target } = mount;

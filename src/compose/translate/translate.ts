@@ -66,7 +66,9 @@ export function translate(
   const binds = [...project.services.values()].flatMap(({ value }) => value.volumes ?? []);
   for (const path of translation.dataPaths)
     if (!binds.some(({ isRelative, source = '' }) => isRelative && isWithin(path, source)))
-      reader.warnings.add(`data lists ${projectPathOf(path, translation)}, but no service mounts it`);
+      reader.warnings.add(
+        `data lists ${projectPathOf(path, translation)}, but no service mounts it: remove it from data in the stack's entry`,
+      );
   for (const [text, { location, subjects }] of translation.warnings)
     reader.warnings.add(`${location}: ${[...subjects].join(', ')}: ${text}`);
   return { file: { services: Object.fromEntries(services), ...resources }, generated: translation.generated };

@@ -87,6 +87,10 @@ const serviceSchema = z.object({
    * and remains the default for a restore, however many backups of the new volume follow.
    */
   notRestored: optional(recordedSnapshotSchema),
+  /** While `notRestored` is due to a displacement: the nodes that have the earlier data. */
+  displacedFrom: optional(ids),
+  /** The ID of the last good backup under the service's former name. */
+  predecessor: optional(z.string()),
   /**
    * The last successful restore: its mark, the time of its backup, and the volumes and directories on `node` that hold
    * the replaced data. Without `node`, skep 0.6 did the restore.

@@ -36,6 +36,8 @@ export const TAG = {
   restored: (id: string): string => `restored=${id}`,
   /** The last backup of data that the service started without. Nobody had accepted the new data yet. */
   notRestored: (id: string): string => `not-restored=${id}`,
+  /** The last good backup under the service's former name. */
+  continues: (id: string): string => `continues=${id}`,
   /** A copy that a move made of files in use. It is not a backup. */
   moving: 'moving',
   /** restic could not read every file, and the repository refused to remove the snapshot. It is not a backup. */
@@ -59,6 +61,16 @@ export const volumesOf = ({ marks }: Pick<Snapshot, 'marks'>): readonly string[]
 export function expectedBytesOf(snapshot: Pick<Snapshot, 'marks'>): number | null {
   const value = tagValue(snapshot, TAG.expectedBytes(''));
   return value === null ? null : Number(value);
+}
+
+/** The snapshots of a service, after those under its former names. Another service may have taken such a name since. */
+export function snapshotsWithFormerNames(all: readonly Snapshot[], service: string): readonly Snapshot[] {
+  const own = all.filter((snapshot) => snapshot.service === service);
+  const ids = new Set(own.map((snapshot) => tagValue(snapshot, TAG.continues(''))));
+  const last = all.findLast((snapshot) => ids.has(snapshot.id) && snapshot.service !== service);
+  if (!last) return own;
+  const earlier = all.filter((snapshot) => snapshot.at <= last.at && snapshot.service !== service);
+  return [...snapshotsWithFormerNames(earlier, last.service), ...own].sort((a, b) => a.at - b.at);
 }
 
 /** Whether the snapshot is a complete backup with content. */

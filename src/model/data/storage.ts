@@ -127,3 +127,6 @@ function holdsLocalData({ type, source = '', isReadOnly, driver, options }: Moun
   if (type === 'volume') return isLocalVolume(driver || LOCAL_VOLUME_DRIVER, options);
   return type === 'bind' && isReadOnly !== true && isLocalFolder(source);
 }
+
+/** How `format: Compose` spells a path in the name of a volume that it generates. */
+export const volumeKeyOfPath = (path: string): string => path.replace(/^[./]+/, '').replace(/[^a-zA-Z\d-]/g, '_');

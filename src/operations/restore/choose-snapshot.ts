@@ -1,5 +1,11 @@
 import { fail, ok, type Result } from '../../base/result.ts';
-import { defaultSnapshot, goodSnapshots, isRestorable, type Snapshot } from '../../model/data/snapshot.ts';
+import {
+  defaultSnapshot,
+  goodSnapshots,
+  isRestorable,
+  type Snapshot,
+  snapshotsWithFormerNames,
+} from '../../model/data/snapshot.ts';
 import { formatUtcTime } from '../../model/iso-time.ts';
 import type { ServiceBackup } from '../../report/service-backup.ts';
 
@@ -37,19 +43,23 @@ export async function chooseSnapshot(
   const subject = fromCluster === undefined ? source : `${source} in cluster ${fromCluster}`;
   const restorable = (await list()).filter(isRestorable);
   const serviceSnapshots = restorable.filter((candidate) => candidate.service === source);
-  const [oldest] = serviceSnapshots;
+  const history = snapshotsWithFormerNames(restorable, source);
+  const [oldest] = history;
+  const others = [...new Set(restorable.map((candidate) => candidate.service))].sort();
   if (!oldest) {
-    const available = [...new Set(restorable.map((candidate) => candidate.service))].sort().join(', ') || 'none';
     const hint = restorable.length > 0 ? '. --from-service selects the backups of another service' : '';
-    return fail(`the repository has no backups of ${subject} (found: ${available})${hint}`);
+    return fail(`the repository has no backups of ${subject} (found: ${others.join(', ') || 'none'})${hint}`);
   }
-  const good = goodSnapshots(serviceSnapshots);
+  const good = [...goodSnapshots(history), ...goodSnapshots(serviceSnapshots)];
   // Lists show whole seconds, and a time copied from a list must select that backup.
   const snapshot =
     at === undefined
       ? defaultSnapshot(serviceSnapshots)
-      : serviceSnapshots.findLast((candidate) => Math.floor(candidate.at / 1_000) * 1_000 <= at);
-  if (!snapshot) return fail(`the oldest backup of ${subject} is from ${formatUtcTime(oldest.at)}`);
+      : history.findLast((candidate) => Math.floor(candidate.at / 1_000) * 1_000 <= at);
+  if (!snapshot) {
+    const hint = others.length > 1 ? '. If it had another name before, pass that as --from-service' : '';
+    return fail(`the oldest backup of ${subject} is from ${formatUtcTime(oldest.at)}${hint}`);
+  }
   if (way !== undefined && snapshot.way !== way)
     return fail(`the backup of ${subject} was created with the method ${snapshot.way}, but ${service} uses ${way}`);
   return ok({ snapshot, isSuspect: !good.includes(snapshot) });

@@ -1,6 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import { ok } from '../../../src/base/result.ts';
 import { SKEP } from '../../../src/model/commands.ts';
+import type { MachineId } from '../../../src/model/ids.ts';
 import { pinnedNodeFromConstraints } from '../../../src/model/policy/pinned-node.ts';
 import { namesOf } from '../../support/planner/healing.ts';
 import { runAdvice } from '../../support/run-advice.ts';
@@ -76,6 +77,24 @@ describe('skep move', () => {
     expect(await workspace.run('move', 'demo', name, node)).toBe(2);
     expect(said(workspace)).toContain(why);
     expect(await workspace.intents()).toEqual([]);
+  });
+
+  it('does not copy the empty volume of a displaced service over its data, and names that data for another node', async () => {
+    const workspace = await aDatabase();
+    const { sim, w1, run } = workspace;
+    const [m1 = ''] = await namesOf(sim, 'managers');
+    const db = { name: 'shop_db', replicas: 1, localData: ['shop_pg'] };
+    await sim.pass();
+    await sim.acts.deployService(sim.cluster, { ...db, constraints: ['node.role==worker'] });
+    await sim.acts.drainByHand(sim.cluster, w1 as MachineId);
+    await sim.clock.step(10_000);
+    await sim.pass();
+    expect(await run('move', 'demo', 'shop_db', w1)).toBe(2);
+    expect(said(workspace)).toContain(`shop_pg is on ${w1}, and a move would replace that data`);
+    expect(await workspace.intents()).toEqual([]);
+    await sim.acts.deployService(sim.cluster, { ...db, constraints: [] });
+    await run('move', 'demo', 'shop_db', m1);
+    expect(said(workspace)).toMatch(new RegExp(`as the current data, and move no other: .* shop_pg is on ${w1}`));
   });
 
   it('does nothing without a backup repository, or without confirmation', async () => {

@@ -31,6 +31,25 @@ describe('skep restore with a service', () => {
     expect(workspace.output()).toContain(`stop its clients and run: ${SKEP.backUp('demo', 'shop_db')}`);
   });
 
+  it('finds the backups from before two renames, but not those of a later service with a former name', async () => {
+    const backup = (id: string, service: string, hours: number, ...marks: string[]) =>
+      aSnapshot(id, { service, at: JAN_2 + hours * 3_600_000, marks });
+    const demo = [
+      backup('first', 'shop_sql', 0),
+      backup('second', 'shop_pg', 1, 'continues=first'),
+      backup('unrelated', 'shop_pg', 2),
+      backup('latest', 'shop_db', 3, 'continues=second'),
+    ];
+    const workspace = await createBackupCli({}, { repository: { demo } });
+    const restore = (hours: number) =>
+      workspace.run('restore', 'demo', 'shop_db', '--at', new Date(JAN_2 + hours * 3_600_000).toISOString());
+    expect([await restore(0), await restore(2), await restore(-1)]).toEqual([0, 0, 2]);
+    expect(await workspace.intents()).toMatchObject([{ snapshot: { id: 'first' } }, { snapshot: { id: 'second' } }]);
+    expect(workspace.output()).toContain('pass that as --from-service');
+    expect(await workspace.run('backups', 'demo', 'shop_db')).toBe(0);
+    expect(workspace.output()).toMatch(/shop_sql .* first .*\n.*shop_pg .* second .*\n.*shop_db .* latest/);
+  });
+
   it('passes on --to and --drop-databases', async () => {
     const workspace = await createBackupCli();
     expect(await workspace.run('restore', 'demo', 'shop_db', '--to', 'w2', '--drop-databases')).toBe(0);

@@ -24,9 +24,12 @@ describe('the NotBackedUp notice', () => {
     ]);
   });
 
-  it.each([{ 'skep.data': 'home' }, { 'skep.backup': 'postgres' }])(
-    'lists a bind of a service with %j',
-    async (labels) => expect(await noticed({ localData: ['/srv/shop/data'], labels })).toHaveLength(1),
+  it.each([
+    { labels: { 'skep.data': 'home' } },
+    { labels: { 'skep.backup': 'postgres' } },
+    { constraints: ['node.hostname==w1'] },
+  ])('lists a bind of a service with %j', async (more) =>
+    expect(await noticed({ localData: ['/srv/shop/data'], ...more })).toHaveLength(1),
   );
 
   it('suggests a label when the spec has a repository', async () => {

@@ -76,7 +76,8 @@ export function afterBackup(
     return { ...completed, shrunk: toRecordedSnapshot(made) };
   const { swappedAt, swappedIn, movedTo, notRestored, ...current } = completed;
   // An operator accepts the new data by requesting a backup of it.
-  const entry = { ...current, ...(notRestored !== undefined && !operation.request && { notRestored }) };
+  const isAccepted = operation.request && !made.marks.includes(TAG.notRestored(notRestored?.id ?? ''));
+  const entry = { ...current, ...(notRestored !== undefined && !isAccepted && { notRestored }) };
   const withGoodSnapshot = { ...entry, good: toRecordedSnapshot(made) };
   const expired = operation.isScheduled ? expiredSnapshots(snapshots, withGoodSnapshot, declared.keep, now) : [];
   return expired.length > 0 ? { ...withGoodSnapshot, expired } : withGoodSnapshot;

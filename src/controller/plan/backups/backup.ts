@@ -42,8 +42,16 @@ export function startBackup(start: BackupStart, situation: LiveSituation): Trans
   const { now } = situation;
   const { service, method, dataNode, entry, isScheduled, request } = start;
   const notRestored = entry.notRestored ?? backupLeftBehind(service, entry, dataNode, situation);
-  const attempted = { ...entry, triedAt: now, ...(notRestored && { notRestored }) };
-  const tags = backupTagsOf(service, dataNode, attempted, request !== undefined, situation);
+  const predecessor = entry.good?.of === undefined ? entry.predecessor : entry.good.id;
+  const attempted = {
+    ...entry,
+    triedAt: now,
+    ...(notRestored && { notRestored }),
+    ...(predecessor && { predecessor }),
+  };
+  // A deployment requests backups too, but only an operator can accept a loss.
+  const isRequested = situation.record.intents.some(({ id }) => id === request?.id);
+  const tags = backupTagsOf(service, dataNode, attempted, isRequested, situation);
   const action: RecordedAction = {
     kind: 'backup',
     way: method.way,
@@ -88,7 +96,7 @@ const namedVolumesOf = (service: ServiceView): readonly string[] =>
 
 /** Repeats in the repository what the record knows about the data, so that a rebuilt swarm chooses the same backup. */
 function lineageTags(entry: ServiceBackupRecord, isRequested: boolean): readonly string[] {
-  const { shrunk, failed, swappedIn, notRestored } = entry;
+  const { shrunk, failed, swappedIn, notRestored, predecessor } = entry;
   // `skep backup` shows both sizes and asks for confirmation only in the state Shrank.
   const accepted = isRequested && !failed ? shrunk : undefined;
   const expected = accepted ?? swappedIn;
@@ -97,6 +105,7 @@ function lineageTags(entry: ServiceBackupRecord, isRequested: boolean): readonly
     ...(expected ? [TAG.expectedBytes(expected.bytes)] : []),
     ...(swappedIn ? [TAG.restored(swappedIn.id)] : []),
     ...(notRestored && !isRequested ? [TAG.notRestored(notRestored.id)] : []),
+    ...(predecessor ? [TAG.continues(predecessor)] : []),
   ];
 }
 

@@ -15,6 +15,7 @@ import { isMoveInProgress, planMoves, withoutEmptied } from '../moves/moves.ts';
 import { isLive, type LiveSituation, type Situation } from '../situation.ts';
 import { releaseSteps, withAwaitedData } from './awaiting.ts';
 import { advanceBackup } from './backup.ts';
+import { withDisplacement } from './displaced.ts';
 import { inheritedEntry, releasedEntries } from './inherited.ts';
 import { advanceMaintenance } from './maintenance.ts';
 import { advanceUpgrade, nextUpgrade } from './major-upgrade.ts';
@@ -75,7 +76,8 @@ function currentBackupsRecord(situation: LiveSituation): BackupsRecord {
     const entry = entryForSwarm(withinBudget(known, Object.keys(recorded).length), swarm.id);
     const current = repository === undefined ? entry : entryForRepository(entry, repository, now);
     const moved = move?.phase === 'aside' && servicesInMove(move).includes(service.name) && { movedTo: move.to };
-    return [[service.name, withAwaitedData(service, { ...current, ...moved }, situation)] as const];
+    const awaited = withAwaitedData(service, { ...current, ...moved }, situation);
+    return [[service.name, withDisplacement(service, awaited, situation)] as const];
   });
   const recent = results.filter(({ endedAt }) => now - endedAt < RESULTS.maxAgeMs);
   return {

@@ -8,6 +8,7 @@ import { LABEL } from '../../../model/swarm/labels.ts';
 import type { ServiceView, SwarmView } from '../../../model/swarm/swarm-view.ts';
 import { hasProtectedData } from '../drains/local-data.ts';
 import { isJob } from '../drains/placement.ts';
+import { pinOf } from './data-nodes.ts';
 
 /** Null if the service is not backed up. */
 export function backupMethodOf(service: ServiceView): BackupMethod | null {
@@ -45,9 +46,12 @@ export function reasonCannotStop(service: ServiceView, { services }: SwarmView):
   return sources.some((data) => data.includes('{{')) ? `${name} has a separate volume for each task` : null;
 }
 
-/** A bind may be shared storage, unless its service is pinned or has a backup method. */
-const hasDataOnBind = (service: ServiceView): boolean =>
-  localSourcesOf(service).length > 0 && (service.labels[LABEL.data] === 'home' || backupMethodOf(service) !== null);
+/** A bind may be shared storage, unless its service is pinned, is a database or has a backup method. */
+function hasDataOnBind(service: ServiceView): boolean {
+  const { hasHome, otherDatabase } = userOf(service);
+  const isData = hasHome || [pinOf(service), otherDatabase, backupMethodOf(service)].some((sign) => sign !== null);
+  return isData && localSourcesOf(service).length > 0;
+}
 
 /** The names of services with data in volumes or binds, except those labelled `skep.backup: none`. */
 export const servicesNeedingBackup = (services: readonly ServiceView[]): readonly string[] =>

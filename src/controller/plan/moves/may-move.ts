@@ -1,6 +1,6 @@
 import { fail, ok, type Result } from '../../../base/result.ts';
 import type { Move } from '../../../model/data/move.ts';
-import { nodesRunning } from '../../../model/data/volume-locations.ts';
+import { describeDisplacement, nodesRunning } from '../../../model/data/volume-locations.ts';
 import { pinnedNodeFromConstraints, pinnedNodeFromLabels, withPinnedNode } from '../../../model/policy/pinned-node.ts';
 import { meetsConstraints } from '../../../model/swarm/constraints.ts';
 import { isDiscarded } from '../../../model/swarm/local-data-item.ts';
@@ -34,7 +34,7 @@ export function mayMove(name: string, destination: string, swarm: SwarmView): Re
   const from = hostnameOfService(service, swarm);
   if (from === null)
     return fail(`${name} is neither running nor pinned to a node, so skep cannot tell which node has its data`);
-  const displacedReason = group.map((groupMember) => reasonDisplaced(groupMember, swarm)).find(Boolean);
+  const displacedReason = group.map((groupMember) => reasonDisplaced(groupMember, destination, swarm)).find(Boolean);
   if (displacedReason) return fail(displacedReason);
   if (from === destination) return fail(`${name} is already on ${destination}`);
   const conflictingService = group.find((groupMember) => ![from, null].includes(hostnameOfService(groupMember, swarm)));
@@ -77,7 +77,7 @@ function reasonUnmovable(
   const unsupportedSource = pluginData?.[0] ?? localData.find((source) => /^\/|\{\{/.test(source));
   return unsupportedSource === undefined
     ? null
-    : `${subject} stores data in ${unsupportedSource}; skep moves only named volumes with the local driver`;
+    : `${subject} stores data in ${unsupportedSource}; skep moves only named volumes with the local driver${unsupportedSource.startsWith('/') ? '. For a directory, see docs/guides/moves.md#requirements' : ''}`;
 }
 
 function hostnameOfService(service: ServiceView, { tasks, members }: SwarmView): string | null {
@@ -90,8 +90,14 @@ function hostnameOfService(service: ServiceView, { tasks, members }: SwarmView):
   );
 }
 
-/** A move restarts the service on its pinned node and copies from there, which would replace the data that is in use. */
-function reasonDisplaced(service: ServiceView, swarm: SwarmView): string | null {
+/**
+ * A service that has left its data may run on an empty volume, which must not replace that data. And a move restarts a
+ * service on its pinned node and copies from there, which would replace the data that is in use.
+ */
+function reasonDisplaced(service: ServiceView, destination: string, swarm: SwarmView): string | null {
+  const { name, displaced } = service;
+  if (displaced?.from.includes(destination))
+    return `${describeDisplacement(name, displaced)}, and a move would replace that data; to return to it, constrain ${name} with node.hostname==${destination}, or to give it up, first remove that volume`;
   const pinnedNode = hostnameOfService(service, swarm);
   const otherNode = nodesRunning(service, swarm).find((hostname) => hostname !== pinnedNode);
   return otherNode === undefined

@@ -1,4 +1,7 @@
+import { posix } from 'node:path';
 import { SKEP } from '../../../model/commands.ts';
+import { declaredUserOf } from '../../../model/data/data-users.ts';
+import { volumeKeyOfPath } from '../../../model/data/storage.ts';
 import { type DesiredService, FORMAT_FIELD, requiredPortsOf } from '../../../model/stack.ts';
 import type { StackRecord } from '../../../model/stack-record.ts';
 import { LABEL } from '../../../model/swarm/labels.ts';
@@ -122,7 +125,8 @@ function emptyStartHold(stack: StackSituation, previous: StackRecord | undefined
   const remembered = check?.refusal?.startsWith(EMPTY_START) ? check.refusal : undefined;
   const refusal =
     remembered ??
-    (left[0] && `${EMPTY_START}the Compose project ${left[0].project} (${places}): to keep it, follow ${GUIDE}`);
+    (left[0] && `${EMPTY_START}the Compose project ${left[0].project} (${places}): to keep it, follow ${GUIDE}`) ??
+    emptyDirectoriesReason(stack, sources);
   const plan = refusal ? held(stack, 'start empty', refusal, 'starts it without that data') : null;
   if (!refusal || !plan) return null;
   const { hash } = desired;
@@ -130,6 +134,28 @@ function emptyStartHold(stack: StackSituation, previous: StackRecord | undefined
     ...plan,
     note: { ...(previous ?? emptyRecord(situation)), check: { hash, at: check?.at ?? situation.now, refusal } },
   };
+}
+
+/** After `docker compose down`, only its volumes show that a project ran on a node, where its directories have data too. */
+function emptyDirectoriesReason(stack: StackSituation, sources: readonly string[]): string | undefined {
+  const { observed, declared, desired } = stack;
+  const volumes = itemsOf(stack).filter(({ kind }) => kind === 'volume' || kind === 'free');
+  const found = volumes.find(
+    ({ name, compose }) => compose && (compose.project === observed.name || sources.includes(name)),
+  );
+  if (!found?.compose) return undefined;
+  // A directory inside a listed one gets a volume of its own.
+  const prefixes = (declared.data ?? []).map((path) => `${observed.name}_${volumeKeyOfPath(posix.join(path, '/'))}`);
+  const isEmpty = (source: string): boolean =>
+    prefixes.some((prefix) => `${source}_`.startsWith(prefix)) && !volumes.some(({ name }) => name === source);
+  const mounts = desired.services.flatMap((service) => {
+    const { name, generated, scratch, targets } = declaredUserOf(observed.name, service);
+    const empty = generated.filter((source) => isEmpty(source) && !scratch.includes(source));
+    return empty.map((source) => `${targets[source]} in ${name}`);
+  });
+  if (mounts.length === 0) return undefined;
+  const { node, name, compose } = found;
+  return `${EMPTY_START}the Compose project ${compose.project}, which left the volume ${name} on ${node}, because a data directory becomes an empty volume: to keep the data, mount the directory's absolute path on ${node} at ${mounts.join(' and at ')}, with the constraint node.hostname==${node} (${GUIDE})`;
 }
 
 function runningProjectHold(stack: StackSituation): StackPlan | null {

@@ -1,4 +1,6 @@
 import { describe, expect, it } from 'vitest';
+import { emptyRecord } from '../../../../src/controller/plan/stacks/verdict.ts';
+import { defaultSnapshot } from '../../../../src/model/data/snapshot.ts';
 import { STACK_LABEL } from '../../../../src/model/stack.ts';
 import { START } from '../../../support/planner/builders.ts';
 import {
@@ -53,6 +55,46 @@ describe('a service that Docker restarted on an empty volume after its node was 
     world.lose(HOME);
     world.repeat(1);
     expect(world.state()).toMatchObject({ state: 'Good', node: OTHER, warnings: [] });
+  });
+});
+
+describe('a service that Docker restarted on an empty volume while its node still responds', () => {
+  function displaced() {
+    const world = aBackedUpWorld([DB], KEEP_ONE);
+    const [real] = world.stored();
+    for (const node of [HOME, OTHER]) world.change(node, { things: [{ kind: 'volume', name: 'shop_pg' }] });
+    world.unpinnedOn = OTHER;
+    world.repeat(4, EMPTY);
+    return { world, real };
+  }
+
+  it('keeps the backup of its data as the default, in the record and in the repository', () => {
+    const { world, real } = displaced();
+    expect(world.state()).toMatchObject({ notRestored: { id: real }, warnings: [{ reason: 'NotRestored' }] });
+    expect(defaultSnapshot(world.repository)?.id).toBe(real);
+  });
+
+  it('has nothing to restore once it has returned to its data', () => {
+    const { world, real } = displaced();
+    world.unpinnedOn = HOME;
+    world.settle();
+    expect(world.state()).toMatchObject({ snapshot: { id: real }, warnings: [] });
+  });
+
+  it('keeps its current data once an operator requests a backup', () => {
+    const { world } = displaced();
+    world.request('save');
+    world.repeat(2, EMPTY, MINUTE);
+    expect(world.state()?.warnings).toEqual([]);
+  });
+
+  it('does not accept the empty volume through the backup before a job', () => {
+    const { world, real } = displaced();
+    const jobBackups = { shop_db: { id: 'job', hash: 'a', at: world.now } };
+    world.store({ ...world.record(), deployments: { shop: { ...emptyRecord({ now: 0 } as never), jobBackups } } });
+    world.settle(EMPTY);
+    expect(world.result()).toMatchObject({ id: 'job', hasSucceeded: true });
+    expect([world.state()?.notRestored?.id, defaultSnapshot(world.repository)?.id]).toEqual([real, real]);
   });
 });
 

@@ -1,7 +1,10 @@
 import { describe, expect, it } from 'vitest';
 import { summarize } from '../../../../src/cli/render/summary.ts';
+import { snapshotsWithFormerNames } from '../../../../src/model/data/snapshot.ts';
 import type { MachineId } from '../../../../src/model/ids.ts';
 import { rollbackRequestOf } from '../../../../src/model/stack.ts';
+import { snapshotsIn } from '../../../../src/providers/simulated/data-work.ts';
+import type { World } from '../../../../src/providers/simulated/world.ts';
 import {
   aDataCluster,
   app,
@@ -67,6 +70,13 @@ describe('a service that takes over a volume', () => {
     expect(cluster.status().backups).toMatchObject([
       { service: 'shop_pg', lastGoodAt: before?.lastGoodAt, renamedFrom: 'shop_db' },
     ]);
+    await cluster.ask('save', '', 20, { service: 'shop_pg' });
+    const repository = snapshotsIn(cluster.sim.worlds.read(cluster.sim.cluster) as World);
+    expect(
+      snapshotsWithFormerNames(repository, 'shop_pg')
+        .map(({ service }) => service)
+        .slice(0, 2),
+    ).toEqual(['shop_db', 'shop_pg']);
   });
 });
 

@@ -4,7 +4,7 @@ import { composeHold } from '../../../../src/controller/plan/stacks/compose-hold
 import type { StackSituation } from '../../../../src/controller/plan/stacks/verdict.ts';
 import type { StackRecord } from '../../../../src/model/stack-record.ts';
 import { localDataOf } from '../../../../src/providers/swarm/list-local-data.ts';
-import { projectOf } from '../../../compose/support/project.ts';
+import { translated } from '../../../simulation/search/edits/application.ts';
 import { aReleaseCluster } from './release-cluster.ts';
 
 const VOLUME = { Type: 'volume', Name: 'shop_data', Destination: '/data', RW: true };
@@ -27,11 +27,16 @@ const volume = (Name: string, project?: string) =>
 function planFirst(
   volumes: never[],
   containers: never[],
-  { confirmed = [] as unknown[], previous = undefined as StackRecord | undefined, data = {}, db = {} } = {},
+  {
+    confirmed = [] as unknown[],
+    previous = undefined as StackRecord | undefined,
+    data = {},
+    db = {},
+    paths = [] as string[],
+  } = {},
 ) {
-  const { file } = projectOf({
-    'compose.yaml': { services: { db: { image: 'db', volumes: ['data:/data'], ...db } }, volumes: { data } },
-  });
+  const services = { db: { image: 'db', volumes: ['data:/data'], ...db } };
+  const file = JSON.parse(translated('shop', { services, volumes: { data } } as never, paths));
   const situation = {
     ...{
       now: 0,
@@ -43,8 +48,8 @@ function planFirst(
   };
   const stack = {
     observed: { name: 'shop' },
-    declared: { format: 'Compose' },
-    desired: desiredFrom('shop', file),
+    declared: { format: 'Compose', data: paths },
+    desired: desiredFrom('shop', file, file.written),
     liveServices: [],
     situation,
   };
@@ -93,6 +98,39 @@ describe('the first deployment of a Compose project', () => {
     expect(planFirst([], [], { previous })?.because).toBe(plan?.because);
     expect(planFirst([], [], { previous, confirmed: [plan?.change] })).toBeNull();
     expect(planFirst([], [], { previous, data: { name: 'other' } }), 'other files').toBeNull();
+  });
+
+  describe('with a data directory, after docker compose down', () => {
+    const LEFT = [volume('shop_data', 'shop')];
+    const mounting = (mount: string, path = './pg') => ({ db: { volumes: ['data:/data', mount] }, paths: [path] });
+
+    it.each([
+      ['./pg:/rows', './pg'],
+      ['./pg:/rows', 'pg/'],
+      ['./db/rows:/rows', './db'],
+    ])('is held until %s is a bind on the node of the project, or an operator confirms', (mount, path) => {
+      const plan = planFirst(LEFT, [], mounting(mount, path));
+      expect(plan?.because).toContain('absolute path on m1 at /rows in shop_db, with the constraint node.hostname==m1');
+      const previous = plan?.note ?? undefined;
+      expect(planFirst(LEFT, [], { ...mounting(mount, path), previous, confirmed: [plan?.change] })).toBeNull();
+      const db = {
+        volumes: ['data:/data', '/srv/shop/pg:/rows'],
+        deploy: { placement: { constraints: ['node.hostname==m1'] } },
+      };
+      expect(planFirst(LEFT, [], { db, paths: [path], previous })).toBeNull();
+    });
+
+    it('is held if it mounts a volume of a project with another name', () => {
+      const data = { external: true, name: 'old_data' };
+      expect(planFirst([volume('old_data', 'old')], [], { ...mounting('./pg:/rows'), data })?.state).toBe('Held');
+    });
+
+    it.each<[string, never[], string]>([
+      ['no node has a volume of the project', [volume('shop_data')], './pg:/rows'],
+      ['the volume of the directory exists', [...LEFT, volume('shop_pg')], './pg:/rows'],
+      ['the directory has logs', LEFT, './pg:/var/log/app'],
+      ['the volume is anonymous, so that Compose would not reuse it either', LEFT, '/rows'],
+    ])('is not held if %s', (_, volumes, mount) => expect(planFirst(volumes, [], mounting(mount))).toBeNull());
   });
 
   it('names a writable directory that the stack takes for configuration', () => {
