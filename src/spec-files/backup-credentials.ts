@@ -55,9 +55,10 @@ export async function findBackupCredentials(
   };
 }
 
-/** git ignores the file before it exists. */
-export async function writeBackupCredentials({ path, env }: BackupCredentials): Promise<void> {
+/** Makes git ignore the file, and then creates it unless it exists. */
+export async function storeBackupCredentials({ path, env, source }: BackupCredentials): Promise<void> {
   await applyIgnoreEdit({ path: join(dirname(path), '.gitignore'), lines: [`/${basename(path)}`] });
+  if (source === 'file') return;
   const lines = Object.entries(env).map(([name, value]) => `${name}='${value}'\n`);
   await createFile(path, lines.join(''), 0o600);
 }

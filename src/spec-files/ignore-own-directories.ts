@@ -53,5 +53,6 @@ export async function planIgnoreEdits(project: string, paths: Paths): Promise<re
 
 export async function applyIgnoreEdit({ path, lines }: IgnoreEdit): Promise<void> {
   const text = await textOf(path);
+  if (lines.every((line) => text.split(/\r?\n/).includes(line))) return;
   await replaceFile(path, `${text}${text === '' || text.endsWith('\n') ? '' : '\n'}${lines.join('\n')}\n`);
 }

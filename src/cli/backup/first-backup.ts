@@ -4,15 +4,16 @@ import { badInput, CliError, EXIT } from '../../base/exit.ts';
 import { runsOnInstance } from '../../model/aws-controller.ts';
 import { backupsSchema } from '../../model/cluster-spec/backups-schema.ts';
 import type { ClusterSpec } from '../../model/cluster-spec/schema.ts';
-import { SKEP } from '../../model/commands.ts';
+import { ON_CONTROLLER_HOST, SKEP } from '../../model/commands.ts';
 import { runsOnManagers } from '../../model/installed/layout.ts';
 import type { Paths } from '../../model/paths.ts';
 import { printable } from '../../report/printable.ts';
 import { backedUpServices } from '../../report/service-backup.ts';
 import { readStatus } from '../../report/status-files.ts';
-import { findBackupCredentials, writeBackupCredentials } from '../../spec-files/backup-credentials.ts';
+import { findBackupCredentials, storeBackupCredentials } from '../../spec-files/backup-credentials.ts';
 import { changeSpec } from '../../spec-files/change-spec.ts';
 import { addressErrorOf } from '../../spec-files/check-backup-settings.ts';
+import { gitStatesOf, realPathOf } from '../../spec-files/deploy/ask-git.ts';
 import { findClusterSpec } from '../../spec-files/find-spec.ts';
 import type { LocatedSpec } from '../../spec-files/spec-files.ts';
 import { print, printStderr } from '../command.ts';
@@ -115,8 +116,11 @@ async function declareRepository(
     },
     options,
   );
-  if (source !== 'file') {
-    await writeBackupCredentials(credentials);
+  await storeBackupCredentials(credentials);
+  if (source === 'file') {
+    if ((await gitStatesOf([realPathOf(path)], context)).tracked.size > 0)
+      printStderr(context, `Warning: git tracks ${shown}. To stop that: ${ON_CONTROLLER_HOST.untrack(path)}`);
+  } else {
     const names = Object.keys(env).map((key) => (key === 'RESTIC_PASSWORD' ? `${key} (${source})` : key));
     print(context, `Wrote ${names.join(', ')} to ${shown}. Only you can read that file, and git ignores it.`);
   }

@@ -1,3 +1,4 @@
+import { execFileSync } from 'node:child_process';
 import { readFile, stat } from 'node:fs/promises';
 import { join } from 'node:path';
 import { setTimeout } from 'node:timers/promises';
@@ -97,6 +98,25 @@ describe('skep backup --to', () => {
     site.operator.answer = 'yes';
     expect([await site.run(), await site.run()]).toEqual([0, 0]);
     expect(await site.read(FILE)).toBe(generated);
+  });
+
+  it('keeps a file that the operator wrote out of git', async () => {
+    const site = await aSite();
+    await put(site.dir, FILE, 'RESTIC_PASSWORD=mine\n');
+    site.operator.answer = 'no';
+    await site.run();
+    await site.run();
+    expect([await site.read('clusters/.gitignore'), await site.read(FILE)]).toEqual([
+      '/demo-backup.env\n',
+      'RESTIC_PASSWORD=mine\n',
+    ]);
+    for (const args of [
+      ['init', '-q'],
+      ['add', '-f', FILE],
+    ])
+      execFileSync('git', args, { cwd: site.dir });
+    await site.run();
+    expect(site.output()).toContain(`git tracks ${FILE}`);
   });
 
   it.each<[string, Scenario, string]>([
