@@ -33,6 +33,8 @@ export interface CheckedServer {
   readonly signs: readonly HostCondition[] | null;
   /** The host checks that could not run, if any. */
   readonly skippedChecks?: readonly SkippedCheck[];
+  /** The IPv4 addresses of its interfaces. Omitted if unknown. */
+  readonly addresses?: readonly string[];
   /** Null if the server did not respond. */
   readonly network: NetworkFindings | null;
 }

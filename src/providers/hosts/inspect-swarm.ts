@@ -26,6 +26,7 @@ import { surveySwarm } from './survey.ts';
 /** Each probe is a local ssh process. */
 const MAX_CONCURRENT_PROBES = 8;
 const HOST_CHECK_TIMEOUT_MS = 30_000;
+const LIST_ADDRESSES = 'PATH=$PATH:/usr/sbin:/sbin ip -o -4 address show scope global';
 
 /** Checks a swarm through one of its managers, and then each of its servers. Read-only. */
 export async function inspectSwarm(
@@ -62,7 +63,13 @@ export async function inspectSwarm(
       }
     });
     if (!result.ok) return { signs: [], skippedChecks: skipAll(HOST_CHECKS, 'no-result', detailOf(result.problem)) };
-    return { signs: parseHostConditions(result.value, clock.now()), skippedChecks: parseSkippedChecks(result.value) };
+    const listed = await tunnels.runAsUser(target, LIST_ADDRESSES, HOST_CHECK_TIMEOUT_MS, signal).catch(() => '');
+    const addresses = listed.match(/(?<= inet )[\d.]+/g);
+    return {
+      signs: parseHostConditions(result.value, clock.now()),
+      skippedChecks: parseSkippedChecks(result.value),
+      ...(addresses && { addresses }),
+    };
   }
 
   const examined = await tryEngineCall(options.destination, signal, async () => {

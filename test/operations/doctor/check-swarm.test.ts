@@ -44,6 +44,17 @@ describe('the swarm checks of skep doctor', () => {
     expect(finding?.cures?.[0]?.command).toMatch(/-s [\d.,]*10\.0\.0\.1,[\d.,]*203\.0\.113\.12.*--dport 4789/);
   });
 
+  it('repeat it for a private swarm whose server also has a public address', () => {
+    const withAddresses = (...addresses: string[]) => ({
+      ...well,
+      servers: well.servers.map((server) => ({ ...server, addresses })),
+    });
+    expect(wrongIn(withAddresses('10.0.0.1', '172.17.0.1'))).toEqual([]);
+    const [finding] = wrongIn(withAddresses('10.0.0.1', '203.0.113.12'));
+    expect(finding?.cures?.[0]?.command).toContain('--dport 4789');
+    expect(finding?.cures?.[0]?.command).not.toContain('203.0.113.12');
+  });
+
   it('count only services whose DNS name a server resolved', () => {
     const { networks } = well;
     const unasked = networks.services.map((one) => ({ ...one, name: 'young' }));
