@@ -17,7 +17,7 @@ ip -o -4 route show 2>/dev/null | awk '$1 != "default" { print "route=" $1 }'
 # The marker remains until an installation by skep has started a container.
 [ ! -e /run/skep-engine/new ] || echo installing=yes
 ! command -v dockerd >/dev/null || echo dockerd=yes
-engine=$(timeout 25 docker info --format '{{.ServerVersion}} {{.Swarm.LocalNodeState}} {{.ContainersRunning}} {{.LiveRestoreEnabled}} {{.Swarm.NodeID}}' 2>/dev/null) || exit 0
+engine=$(timeout 25 docker info --format '{{.ServerVersion}} {{.Swarm.LocalNodeState}} {{.ContainersRunning}} {{.LiveRestoreEnabled}} {{.Swarm.NodeID}}{{range .Swarm.RemoteManagers}} {{.NodeID}}{{end}}' 2>/dev/null) || exit 0
 echo "engine=$engine"
 [ "$(swarm_role)" = manager ] || exit 0
 nodes=$(timeout 15 docker node ls -q 2>/dev/null) || exit 0

@@ -4,6 +4,7 @@ import { describe, expect, it } from 'vitest';
 import { ok } from '../../src/base/result.ts';
 import { scriptText } from '../../src/install/managers/server-scripts.ts';
 import { ON_SERVER } from '../../src/model/commands.ts';
+import { layerDigest } from '../../src/model/installed/file-set.ts';
 import { refused } from '../../src/model/problem.ts';
 import type { Provider } from '../../src/providers/provider.ts';
 import { createCliHarness } from './support/cli-context.ts';
@@ -38,6 +39,15 @@ spec:
   managers: {count: 1}
   hosts: {machines: [{name: s1, ssh: s1, pool: managers}]}
 `;
+const FILE_SET = {
+  sequence: 1,
+  git: null,
+  pushed: { digest: layerDigest({}), commit: null, by: 'ada', at: 0, files: {} },
+};
+const WITH_WORKER = SPEC.replace(
+  '}]}',
+  '}, {name: s2, ssh: s2, pool: workers}]}\n  workers: [{name: workers, count: 1}]',
+);
 
 /**
  * Servers that respond to the read-only scripts. Two addresses reach each other if their first two numbers are equal.
@@ -56,6 +66,8 @@ async function aSite(servers: Readonly<Record<string, Server>>, answers: readonl
         ...[`user=${user}`, `connection=192.0.2.1 1 ${addressesOf(name)[0]} 22`, `role=${role}`, 'root=yes'],
         ...['processor=x86_64', 'libc=glibc 2.36', 'systemd=yes', 'dockerClient=Docker version 28.5.2'],
       ];
+    if (script.endsWith(scriptText('report'))) return ['installed=yes'];
+    if (script.includes('files/current')) return [JSON.stringify(FILE_SET)];
     if (!script.endsWith(scriptText('reach'))) throw new Error('this script changes the server');
     return Object.keys(servers)
       .flatMap(addressesOf)
@@ -166,6 +178,25 @@ describe('skep init', () => {
     expect(site.stdout.text()).not.toMatch(/create a swarm|label the nodes|ignore/);
   });
 
+  it.each<[string, readonly string[], readonly string[]]>([
+    ['is waiting for its certificate', engine('28.5.2', 'pending'), []],
+    ['has not described itself', engine('28.5.2', 'active', 'n2 n1'), ['member=n2  worker  ']],
+    ['joined just after the manager was inspected', engine('28.5.2', 'active', 'n2 n1'), []],
+  ])('continues with a joining server that %s', async (_, lines, members) => {
+    const site = await aSite({ s1: aManager('record=owner prod', ...members), s2: at(2, { lines }) }, ['no']);
+    await put(site.dir, 'clusters/prod.yaml', WITH_WORKER);
+    await site.init('s2');
+    expect([site.questions.length, site.output()]).toEqual([1, expect.not.stringContaining('join s2')]);
+  });
+
+  it('does not install a controller again that has no leader at the moment', async () => {
+    const site = await aSite({ s1: aManager('record=owner prod'), s2: at(2) }, ['no']);
+    await put(site.dir, 'clusters/prod.yaml', `${SPEC}  controller: {runsOn: Managers}\n`);
+    await site.init('s2');
+    expect(site.stdout.text()).toMatch(/s2 as a worker/);
+    expect(site.stdout.text()).not.toContain('install the controller');
+  });
+
   it("chooses an address pool outside of the servers' networks", async () => {
     const site = await aSite({ s1: at(1, { lines: ['route=10.0.0.0/8'] }) }, ['yes']);
     await site.init('s1');
@@ -183,6 +214,17 @@ describe('the addresses of a new swarm', () => {
     await site.init('s1', 's2');
     expect(site.stdout.text()).toMatch(/private address 10.114.0.1\n.*private address 10.114.0.2\n/);
     expect(site.questions).toHaveLength(1);
+  });
+
+  it('get new firewall rules before a server is added, if the servers also have public ones', async () => {
+    const site = await aSite(
+      { s1: { ...aManager('record=owner prod'), addresses: ['eth0 10.0.0.1', 'eth1 203.0.113.1'] }, s2: at(2) },
+      ['yes', 'no'],
+    );
+    await put(site.dir, 'clusters/prod.yaml', SPEC);
+    expect(await site.init('s2')).toBe(1);
+    expect(site.output()).toContain(ON_SERVER.limitSwarmPorts(['10.0.0.1', '10.0.0.2'], 4789));
+    expect([site.questions.length, site.changes]).toEqual([2, []]);
   });
 
   it('are otherwise public, which needs a separate confirmation', async () => {

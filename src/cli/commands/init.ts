@@ -35,7 +35,7 @@ export const addInit: AddCommand = ({ program, context, action }) => {
       'install this release instead of the running skep. Repeat for each processor',
       (file: string, before: readonly string[] = []) => [...before, file],
     )
-    .option('--public-network', "confirm that the swarm may use public addresses, and that you limit the swarm's ports")
+    .option('--public-network', "confirm that you limit the swarm's ports on servers with a public address")
     .option('--yes-i-know <name>', 'skip the prompt by repeating the cluster name')
     .addOption(timeoutFlag('maximum time to wait for the nodes'));
   withPaths(command, 'specs', 'status', 'state').action(

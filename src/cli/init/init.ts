@@ -173,11 +173,13 @@ function firewallAdvice({ facts, plan }: steps.InitRun): readonly string[] {
 async function confirmPublicNetwork(run: steps.InitRun, options: InitOptions, context: CliContext): Promise<void> {
   const { addresses, isAdopting, isPushing } = run.plan;
   if (!isAdopting && !isPushing) return;
-  const isExposed = addresses.some(isPublic);
-  if (isExposed || !isAdopting) print(context, firewallAdvice(run));
-  if (!isExposed || options.isPublicNetworkAccepted) return;
+  const [isExposed, advice] = [addresses.some(isPublic), firewallAdvice(run)];
+  if (advice.length === 0 || (!isExposed && isAdopting)) return;
+  print(context, advice);
+  if (options.isPublicNetworkAccepted) return;
+  const reason = isExposed ? 'The swarm will use public addresses' : 'The new servers cannot join past older rules';
   const answer = await context.ask(
-    "The swarm will use public addresses. Type yes once you have run that command, or limited the ports in your provider's firewall: ",
+    `${reason}. Type yes once you have run that command, or limited the ports in your provider's firewall: `,
   );
   if (answer?.trim() === 'yes') return;
   throw new CliError(`Nothing was changed.${answer === null ? ' In a script, pass --public-network.' : ''}`);

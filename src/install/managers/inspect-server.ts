@@ -22,6 +22,8 @@ export interface InspectedServer extends ServerFacts {
     /** Docker's `LocalNodeState`. */
     readonly swarm: string;
     readonly nodeId: string;
+    /** The node IDs of the managers that it knows. */
+    readonly managerIds: readonly string[];
     readonly containers: number;
     readonly isLiveRestoring: boolean;
   } | null;
@@ -52,7 +54,7 @@ export async function inspectServer(
   if (!facts) throw new CliError(unreachable.map(({ reason }) => reason).join('\n'));
   const { user, address } = facts.route;
   const { value, values } = await runOnServer(access, machine.name, 'inspect', { LOGIN: user });
-  const [version = '', swarm = '', containers, liveRestore, nodeId = ''] = value('engine').split(' ');
+  const [version = '', swarm = '', containers, liveRestore, nodeId = '', ...managerIds] = value('engine').split(' ');
   const [owner, cluster = ''] = value('record').split(' ');
   const name = value('hostname');
   return {
@@ -69,13 +71,14 @@ export async function inspectServer(
       version === ''
         ? null
         : {
-            ...{ version: numbersOf(version), swarm, nodeId },
+            ...{ version: numbersOf(version), swarm, nodeId, managerIds },
             containers: Number(containers),
             isLiveRestoring: liveRestore === 'true',
           },
-    members: values('member').map((line) => {
+    members: values('member').flatMap((line) => {
       const [id = '', name = '', role = '', version = '', address = ''] = line.split(' ');
-      return { id, name, role, version: numbersOf(version), address: address.replace(/:\d+$/, '') };
+      // A node that is still joining has not described itself yet.
+      return name ? { id, name, role, version: numbersOf(version), address: address.replace(/:\d+$/, '') } : [];
     }),
     dataPathPort: Number(value('dataPathPort')) || null,
     record: owner ? { owner, cluster } : null,

@@ -2,7 +2,7 @@ import { join } from 'node:path';
 import { badInput, CliError } from '../../base/exit.ts';
 import { ownerOf } from '../../controller/store/owner.ts';
 import { probeReachability } from '../../install/managers/access.ts';
-import { findCopies } from '../../install/managers/find-copies.ts';
+import { findCopies, type Managers } from '../../install/managers/find-copies.ts';
 import { type InspectedServer, inspectServer } from '../../install/managers/inspect-server.ts';
 import { readFileSet } from '../../install/managers/manager-files.ts';
 import { failuresOf, type ServerAccess } from '../../install/managers/server-scripts.ts';
@@ -11,7 +11,7 @@ import { type ClusterSpec, clusterNameSchema, clusterSpecSchema } from '../../mo
 import type { SshSettings } from '../../model/cluster-spec/ssh-schema.ts';
 import { SKEP } from '../../model/commands.ts';
 import { MANAGERS } from '../../model/ids.ts';
-import { filesOf } from '../../model/installed/file-set.ts';
+import { type Files, filesOf } from '../../model/installed/file-set.ts';
 import { runsOnManagers } from '../../model/installed/layout.ts';
 import type { Paths } from '../../model/paths.ts';
 import { usesExistingMachines } from '../../model/provider-traits.ts';
@@ -126,8 +126,6 @@ export async function inspect(request: InitRequest, paths: Paths, context: InitD
     const manager = inspected.find(({ members }) => members.length > 0) ?? inspected[0];
     const via = machines.find(({ ssh }) => ssh === manager?.route.ssh)?.name;
     if (!manager || !via) throw new CliError('no server was inspected');
-    const { leader } = spec && runsOnManagers(spec) ? await findCopies({ ...access, machines: known }, context) : {};
-    const fileSet = leader ? await readFileSet(access, leader.machine) : null;
     const others = inspected.filter((server) => server !== manager);
     return {
       ...cluster,
@@ -135,11 +133,22 @@ export async function inspect(request: InitRequest, paths: Paths, context: InitD
       manager,
       others,
       sources: await probeAddresses(access, via, others),
-      files: fileSet?.pushed ? filesOf(fileSet) : null,
+      files: spec && runsOnManagers(spec) ? await installedFiles({ ...access, machines: known }, context) : null,
     };
   } finally {
     await servers.close();
   }
+}
+
+/** Null unless an installation has come as far as sending them. There is no leader during an election or a restart. */
+async function installedFiles(managers: Managers, context: InitDeps): Promise<Files | null> {
+  const { copies, failures, leader } = await findCopies(managers, context);
+  if (!leader && failures.length > 0) throw refusal(failures);
+  for (const { machine } of copies) {
+    const fileSet = await readFileSet(managers, machine);
+    if (fileSet?.pushed) return filesOf(fileSet);
+  }
+  return null;
 }
 
 /** Tests from the manager at which of their addresses the other servers respond. */

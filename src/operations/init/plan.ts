@@ -26,7 +26,7 @@ export interface InitFacts {
   readonly others: readonly InspectedServer[];
   /** Each address of the others that the manager reaches → the manager's address on that path, or empty if unknown. */
   readonly sources: ReadonlyMap<string, string>;
-  /** The files of the installed controller. Null unless it leads. */
+  /** The files of the installed controller. Null if there is none yet. */
   readonly files: Files | null;
 }
 
@@ -74,12 +74,17 @@ export function planInit(facts: InitFacts, requestedVersion: string | undefined)
   const { name, located, manager, others, files } = facts;
   const all = [manager, ...others];
   const spec = located?.document.spec?.spec;
-  const isMember = ({ engine }: InspectedServer): boolean => manager.members.some(({ id }) => id === engine?.nodeId);
+  // A server may have joined just after the manager listed its nodes.
+  const isMember = ({ engine }: InspectedServer): boolean =>
+    manager.members.some(({ id }) => id === engine?.nodeId || engine?.managerIds.includes(id));
   const isDeclared = (server: InspectedServer): boolean =>
     spec ? (spec.hosts?.machines.some(({ ssh }) => ssh === server.route.ssh) ?? false) : isMember(server);
+  // The controller repeats a join that has failed.
+  const isJoining = (server: InspectedServer): boolean =>
+    server !== manager && isDeclared(server) && ['pending', 'error'].includes(server.engine?.swarm ?? '');
   assertNone([
     ...snapServers(all),
-    ...all.flatMap((server) => engineProblems(server, isMember(server), manager)),
+    ...all.flatMap((server) => engineProblems(server, isMember(server) || isJoining(server), manager)),
     ...ownershipProblems(facts),
     ...duplicateNames(
       facts,
@@ -113,7 +118,7 @@ export function planInit(facts: InitFacts, requestedVersion: string | undefined)
     isAdopting: !spec || manager.record === null,
     isInstalling: files === null,
     added: newcomers.map((server) => ({ server, pool: promoted.includes(server) ? MANAGERS : WORKERS })),
-    busy: servers.slice(1).filter((server) => !isMember(server) && (server.engine?.containers ?? 0) > 0),
+    busy: servers.slice(1).filter(({ engine }) => engine?.swarm === 'inactive' && engine.containers > 0),
     isPushing: newcomers.length > 0 || (files !== null && all.some(isUnsent)),
     addresses: [...new Set([...manager.members, ...servers].map(({ address }) => address))],
   };
