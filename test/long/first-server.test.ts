@@ -1,45 +1,163 @@
-import { execFileSync } from 'node:child_process';
+import { once } from 'node:events';
+import { chmodSync } from 'node:fs';
+import { get } from 'node:https';
+import { join } from 'node:path';
+import { text as textOf } from 'node:stream/consumers';
 import { setTimeout } from 'node:timers/promises';
-import { fileURLToPath } from 'node:url';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { parse, stringify } from 'yaml';
 import { DEFAULT_RESTIC_IMAGE } from '../../src/model/cluster-spec/backups-schema.ts';
-import { SKEP } from '../../src/model/commands.ts';
+import { ON_SERVER, SKEP } from '../../src/model/commands.ts';
+import { buildOnce } from '../support/engine/build-once.ts';
 import { eventually } from '../support/engine/docker-oracle.ts';
-import { reportOn, typeOnLaptop } from '../support/hosts/installed.ts';
+import { reportOn } from '../support/hosts/installed.ts';
 import { MANAGERS_SERVICE_IMAGE as image } from '../support/hosts/managers.ts';
 import { type NewcomerSite, startNewcomerSite } from '../support/hosts/newcomer.ts';
+import type { Typist } from '../support/hosts/terminal.ts';
+import { startAcmeLab } from '../support/real-cluster/acme-lab.ts';
+import { CADDY } from '../support/real-cluster/routed-cluster.ts';
 import { runAdvice } from '../support/run-advice.ts';
 
-/** Follows docs/guides/from-compose.md and first-server.md on a server whose project runs under Compose, while a client writes. */
+/**
+ * Types the commands of docs/guides/first-server.md and from-compose.md, as a user who is not root. The tests add only
+ * what replaces the internet: local images, a package repository, a restic server and Pebble.
+ */
 
-const tool = (name: string, ...args: string[]): string =>
-  execFileSync(fileURLToPath(new URL(`../env/${name}`, import.meta.url)), args, { encoding: 'utf8' }).trim();
+// The kernel of the tests has no IPVS.
+const OVERRIDE = stringify({ services: { web: { deploy: { endpoint_mode: 'dnsrr' } } } });
+const BACKED_UP = { deploy: { labels: { 'skep.backup': 'files' } } };
 
-/** Appends the query to a bind, a named volume and an anonymous volume, and only then responds. */
-const WRITE = `#!/bin/sh
+let site: NewcomerSite;
+const onServer = (script: string, server = 's1') => site.hosts.on(server, 'sh', '-c', script);
+const neighbor = (host: number): string => site.hosts.addressOf('s1').replace(/\d+$/, String(host));
+/** An address that is reserved for documentation, on an interface that leads nowhere. */
+const addPublicAddress = () => onServer('ip link add public type bridge && ip address add 203.0.113.11/32 dev public');
+
+async function commitProject(): Promise<void> {
+  for (const line of ['git init -q', 'git add .', 'git commit -qm project']) await site.type(line);
+}
+
+/** Runs the firewall command that skep printed on each of these servers. */
+async function limitPorts(printed: string, ...servers: string[]): Promise<void> {
+  const command = ON_SERVER.limitSwarmPorts(servers.map(site.hosts.addressOf), 4789);
+  for (const server of servers) await runAdvice(printed, command, (line) => onServer(line, server));
+}
+
+/** Kills each run as soon as it has finished a step, until a run has no step left. Returns that run's output. */
+async function initWithKills(servers: readonly string[], typist: Typist = {}): Promise<string> {
+  const line = `skep init ${servers.map((server) => `root@${site.hosts.addressOf(server)}`).join(' ')}`;
+  const killAt = /^Step 2 of|^Step 1 of 1[\s\S]*^\d\d:\d\d:\d\dZ prod/m;
+  for (let kills = 0; kills < 12; kills++) {
+    const { code, text } = await site.attempt(line, { ...typist, killAt });
+    if (code === 'killed') continue;
+    expect(code, text).toBe(0);
+    expect(kills).toBeGreaterThan(1);
+    return text;
+  }
+  throw new Error('skep init repeats a step that it has finished');
+}
+
+/** Follows the summary of `skep init`, and returns the files of the latest snapshot, which the generated password opens. */
+async function takeFirstBackup(summary: string): Promise<string> {
+  const { engine, hosts } = site;
+  const [tar, store] = [await buildOnce('data-image', 'restic'), neighbor(200)];
+  const entrypoint = ['--change', 'ENTRYPOINT ["/entry"]'];
+  await engine.docker('import', ...entrypoint, tar, 'store');
+  const serve = ['store', 'rclone', 'serve', 'restic', '--addr', ':8000', '/data'];
+  await engine.docker('run', '-d', '--name', 'store', '--network', 'hosts-1', '--ip', store, ...serve);
+  await engine.docker('cp', tar, 's1:/restic.tar');
+  await hosts.docker('s1', 'import', ...entrypoint, '/restic.tar', DEFAULT_RESTIC_IMAGE);
+  const type = (line: string) => site.type(line.replace('REPOSITORY', `rest:http://${store}:8000/`));
+  await runAdvice(summary, SKEP.firstBackup('prod', 'REPOSITORY'), type);
+  await site.type('git check-ignore clusters/prod-backup.env');
+  const password = site.read('clusters/prod-backup.env').trim().replaceAll("'", '');
+  const restic = ['restic', '--no-cache', '--no-lock', '-r', 'rest:http://127.0.0.1:8000/', 'ls', 'latest'];
+  return engine.docker('exec', '-e', password, 'store', ...restic);
+}
+
+describe('a bare server', () => {
+  let lab: Awaited<ReturnType<typeof startAcmeLab>>;
+  let summary = '';
+  function writeProject(version: string, more = {}): void {
+    const command = ['sh', '-c', `echo >/uploads/${version}; echo started ${version}; exec serve 8080 ${version}`];
+    const web = { image, command, volumes: ['uploads:/uploads'], ...more };
+    site.write('compose.yaml', stringify({ name: 'shop', services: { web }, volumes: { uploads: null } }));
+  }
+  async function visit(): Promise<string> {
+    const options = { host: lab.entrance, servername: 'shop.test', headers: { host: 'shop.test' }, ca: lab.roots };
+    return textOf((await once(get({ ...options, agent: false }), 'response'))[0]);
+  }
+
+  beforeAll(async () => {
+    site = await startNewcomerSite('bare-server', ['s1'], ['s1']);
+    lab = await startAcmeLab([site.hosts.addressOf('s1')], neighbor(1));
+    await Promise.all([lab.startPebble(90 * 24 * 3_600), lab.addRecord('shop.test'), addPublicAddress()]);
+    await site.engine.docker('cp', lab.controllerEnv.NODE_EXTRA_CA_CERTS, 's1:/pebble.crt');
+    await onServer('mkdir -p /etc/ssl/certs && cat /pebble.crt >>/etc/ssl/certs/ca-certificates.crt');
+    writeProject('v1');
+    site.write('compose.skep.yaml', OVERRIDE);
+    await commitProject();
+  });
+  afterAll(() => {
+    lab?.stop();
+    return site?.down();
+  });
+
+  it('becomes a cluster although skep init is killed after each step', async () => {
+    summary = await initWithKills(['s1']);
+    expect(summary).toContain('prod is ready: 1 server, 1 manager');
+    expect(await site.type('git status --porcelain')).toBe('?? .dockerignore\n?? .gitignore\n?? clusters/\n');
+  });
+
+  it("closes the swarm's ports with the printed command, which skep doctor repeats", async () => {
+    await limitPorts(summary, 's1');
+    const request = fetch(`http://${site.hosts.addressOf('s1')}:2377/`, { signal: AbortSignal.timeout(2_000) });
+    await expect(request).rejects.toMatchObject({ name: 'TimeoutError' });
+    await limitPorts((await site.attempt('skep doctor prod')).text, 's1');
+  });
+
+  it('serves the project over HTTPS', async () => {
+    await site.loadImage('s1');
+    await site.engine.docker('cp', lab.proxyTar, 's1:/proxy.tar');
+    await site.hosts.docker('s1', 'import', '/proxy.tar', CADDY);
+    const https = JSON.stringify({ image: CADDY, acme: lab.acme });
+    site.write('clusters/prod.yaml', `${site.read('clusters/prod.yaml')}  https: ${https}\n`);
+    await site.type('skep deploy --route shop.test=web:8080 --acme-email you@shop.test');
+    expect(await visit()).toBe('v1\n');
+  });
+
+  it('takes the first backup', async () => {
+    writeProject('v1', BACKED_UP);
+    await site.type('skep deploy');
+    expect(await takeFirstBackup(summary)).toMatch(/\/v1$/m);
+  });
+
+  it('keeps the route in a second release', async () => {
+    writeProject('v2', BACKED_UP);
+    await site.type('skep deploy');
+    expect(await visit()).toBe('v2\n');
+    expect(await site.type('skep status')).toContain('Healthy');
+    expect(await site.type('skep logs prod shop_web')).toContain('started v2');
+  });
+});
+
+describe('a server that runs a Compose project', () => {
+  /** Appends the query to a bind, a named volume and an anonymous volume, and only then responds. */
+  const WRITE = `#!/bin/sh
 for directory in /data /uploads /cache; do echo "$QUERY_STRING" >>$directory/rows || exit 1; done
 printf 'Content-Type: text/plain\\r\\n\\r\\nstored\\n'
 `;
-const web = {
-  image,
-  command: ['httpd', '-f', '-p', '8080', '-h', '/site'],
-  // The kernel of the tests has no IPVS.
-  ports: [{ target: 8080, published: 8080, mode: 'host' }],
-  volumes: ['./data:/data', 'uploads:/uploads', '/cache', './write:/site/cgi-bin/write:ro'],
-  deploy: { labels: { 'skep.backup': 'files' } },
-};
-const COMPOSE = stringify({ name: 'shop', services: { web }, volumes: { uploads: null } });
-const OVERRIDE = stringify({ services: { web: { deploy: { endpoint_mode: 'dnsrr' } } } });
-
-describe('a server that runs a Compose project', () => {
-  let site: NewcomerSite;
+  const web = {
+    image,
+    command: ['httpd', '-f', '-p', '8080', '-h', '/site'],
+    ports: [{ target: 8080, published: 8080, mode: 'host' }],
+    volumes: ['./data:/data', 'uploads:/uploads', '/cache', './write:/site/cgi-bin/write:ro'],
+    ...BACKED_UP,
+  };
   let summary = '';
   const acknowledged: string[] = [];
   let failed = 0;
   const stop = new AbortController();
-  const onServer = (script: string, server = 's1') => site.hosts.on(server, 'sh', '-c', script);
-  const destinationOf = (server: string): string => `root@${site.hosts.addressOf(server)}`;
   const processes = () => onServer('systemctl show -p MainPID docker; docker ps -qf name=shop');
 
   async function write(): Promise<void> {
@@ -63,38 +181,19 @@ describe('a server that runs a Compose project', () => {
     }
   }
 
-  /** Kills each run as soon as it has finished a step, until a run has no step left. Returns that run's output. */
-  async function initWithKills(...servers: string[]): Promise<string> {
-    for (let kills = 0; kills < 12; kills++) {
-      const run = site.start(['init', ...servers.map(destinationOf), ...site.flags]);
-      const hasFinishedStep = (): boolean =>
-        /^Step 2 of/m.test(run.text()) || /^Step 1 of 1[\s\S]*^\d\d:\d\d:\d\d prod/m.test(run.text());
-      run.child.stderr?.on('data', () => hasFinishedStep() && run.child.kill('SIGKILL'));
-      const { code, text } = await run.result;
-      if (code === 'SIGKILL') continue;
-      expect(code, text).toBe(0);
-      expect(kills).toBeGreaterThan(1);
-      return text;
-    }
-    throw new Error('skep init repeats a step that it has finished');
-  }
-
   beforeAll(async () => {
     site = await startNewcomerSite('first-server', ['s1', 's2', 's3'], ['s2']);
     const { engine, laptop } = site;
-    site.write('compose.yaml', COMPOSE);
+    site.write('compose.yaml', stringify({ name: 'shop', services: { web }, volumes: { uploads: null } }));
     site.write('write', WRITE);
-    execFileSync('chmod', ['+x', 'write'], { cwd: laptop });
-    await onServer('mkdir -p /srv /usr/local/lib/docker/cli-plugins');
-    await engine.docker(
-      'cp',
-      '--follow-link',
-      tool('compose-5'),
-      's1:/usr/local/lib/docker/cli-plugins/docker-compose',
-    );
+    chmodSync(join(laptop, 'write'), 0o755);
+    const plugins = '/usr/local/lib/docker/cli-plugins';
+    await Promise.all([onServer(`mkdir -p /srv ${plugins}`), addPublicAddress()]);
+    await engine.docker('cp', '--follow-link', await buildOnce('compose-5'), `s1:${plugins}/docker-compose`);
     await engine.docker('cp', laptop, 's1:/srv/shop');
     await onServer('cd /srv/shop && docker compose up --detach --pull never');
     site.write('compose.skep.yaml', OVERRIDE);
+    await commitProject();
     await eventually('the project responds', 60_000, () => fetch(`http://${site.hosts.addressOf('s1')}:8080/`));
     write().catch(() => {}); // it handles every failure
   });
@@ -105,41 +204,32 @@ describe('a server that runs a Compose project', () => {
 
   it('becomes a cluster although skep init is killed after each step, and no request fails', async () => {
     const before = await processes();
-    summary = await initWithKills('s1');
+    summary = await initWithKills(['s1']);
+    await limitPorts(summary, 's1');
     expect([await processes(), failed]).toEqual([before, 0]);
     expect(parse(site.read('clusters/prod.yaml')).spec.engine).toEqual({ version: '28.5.2' });
   });
 
   it('keeps every acknowledged write when the project becomes a stack', async () => {
-    const held = await site.skep('deploy', '--yes');
+    const held = await site.attempt('skep deploy');
     expect(held, held.text).toMatchObject({ code: 1, text: expect.stringContaining('docker compose down') });
     expect(failed).toBe(0);
-    await onServer('cd /srv/shop && docker compose down --timeout 1');
-    await typeOnLaptop(site)('skep deploy --yes');
+    await onServer('cd /srv/shop && docker compose down');
+    await site.type('skep deploy');
     await expectAllRows();
   });
 
   it('takes the first backup with the command that skep init suggested', async () => {
-    const { engine, hosts } = site;
-    const [tar, store] = [tool('data-image', 'restic'), hosts.addressOf('s1').replace(/\d+$/, '200')];
-    const entrypoint = ['--change', 'ENTRYPOINT ["/entry"]'];
-    await engine.docker('import', ...entrypoint, tar, 'store');
-    const serve = ['store', 'rclone', 'serve', 'restic', '--addr', ':8000', '/data'];
-    await engine.docker('run', '-d', '--name', 'store', '--network', 'hosts-1', '--ip', store, ...serve);
-    await engine.docker('cp', tar, 's1:/restic.tar');
-    await hosts.docker('s1', 'import', ...entrypoint, '/restic.tar', DEFAULT_RESTIC_IMAGE);
-    const type = (line: string) =>
-      typeOnLaptop(site, '--backup-password-saved')(line.replace('REPOSITORY', `rest:http://${store}:8000/`));
-    await runAdvice(summary, SKEP.firstBackup('prod', 'REPOSITORY'), type);
-    const password = site.read('clusters/prod-backup.env').trim().replaceAll("'", '');
-    const restic = ['restic', '--no-cache', '--no-lock', '-r', 'rest:http://127.0.0.1:8000/', 'ls', 'latest'];
-    expect((await engine.docker('exec', '-e', password, 'store', ...restic)).match(/\/rows$/gm)).toHaveLength(3);
+    expect((await takeFirstBackup(summary)).match(/\/rows$/gm)).toHaveLength(3);
   });
 
   it('gets a bare server and a busy one as managers, with a kill after each step', async () => {
     const agent = await site.hosts.docker('s3', 'run', '-d', image, 'sleep', '100000');
     const [before, failedBefore] = [await processes(), failed];
-    expect(await initWithKills('s2', 's3')).toContain('3 servers, 3 managers');
+    // The firewall of s1 admits no other server until then.
+    const beforeAnswer = async (text: string) =>
+      text.includes('once you have run that command') && limitPorts(text, 's1', 's2', 's3');
+    expect(await initWithKills(['s2', 's3'], { beforeAnswer })).toContain('3 servers, 3 managers');
     const nodes = await onServer("docker node ls --format '{{.Status}} {{.Availability}} {{.ManagerStatus}}'");
     expect(nodes.match(/^Ready Active (Leader|Reachable)$/gm)).toHaveLength(3);
     const roles = await Promise.all(['s1', 's2', 's3'].map(async (name) => (await reportOn(site, name))?.role));

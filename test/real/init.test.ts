@@ -1,7 +1,7 @@
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { parse, stringify } from 'yaml';
 import { ON_SERVER, SKEP } from '../../src/model/commands.ts';
-import { leaderAmong, typeOnLaptop } from '../support/hosts/installed.ts';
+import { leaderAmong } from '../support/hosts/installed.ts';
 import { MANAGERS_SERVICE_IMAGE } from '../support/hosts/managers.ts';
 import { type NewcomerSite, startNewcomerSite } from '../support/hosts/newcomer.ts';
 import { runAdvice } from '../support/run-advice.ts';
@@ -27,9 +27,9 @@ describe('skep init on a server without Docker', () => {
   afterAll(() => site?.down());
 
   it('is what a command without a spec suggests, and installs Docker, a swarm and the controller', async () => {
-    const { text } = await site.skep('deploy', 'prod');
-    const type = (line: string) => typeOnLaptop(site, ...site.flags)(line.replace('SERVER', address));
-    summary = (await runAdvice(text, SKEP.init('root@SERVER'), type)).text;
+    const { text } = await site.attempt('skep deploy');
+    const type = (line: string) => site.type(line.replace('SERVER', address));
+    summary = await runAdvice(text, SKEP.init('root@SERVER'), type);
     expect(await leaderAmong(site, ['s1'])).toBe('s1');
     expect(await onServer("docker node ls --format '{{.Availability}} {{.EngineVersion}}'")).toMatch(
       /^Active 28\.5\.2/,
@@ -43,7 +43,7 @@ describe('skep init on a server without Docker', () => {
 
   it('ends with the command that runs the project', async () => {
     await site.loadImage('s1');
-    await runAdvice(summary, SKEP.deploy(), typeOnLaptop(site, '--yes'));
+    await runAdvice(summary, SKEP.deploy(), site.type);
     expect(await (await fetch(`http://${address}:8080/`)).text()).toBe('hello\n');
   });
 
@@ -53,7 +53,7 @@ describe('skep init on a server without Docker', () => {
       await onServer('docker ps -q; systemctl show -p MainPID docker skep-controller'),
     ];
     const before = await snapshot();
-    expect(await site.skep('init', `root@${address}`)).toMatchObject({ code: 0 });
+    expect(await site.type(`skep init root@${address}`)).not.toContain('Type yes');
     expect(await snapshot()).toEqual(before);
   });
 

@@ -8,12 +8,16 @@ import { type CommandResult, MANAGERS_SERVICE_IMAGE, type ManagersSite } from '.
 export const UNIT = 'skep-controller';
 
 /** Null unless the unit is running and has written a report. */
-export async function reportOn({ hosts }: ManagersSite, server: string): Promise<CopyReport | null> {
+export async function reportOn({ hosts }: Pick<ManagersSite, 'hosts'>, server: string): Promise<CopyReport | null> {
   const script = `systemctl -q is-active ${UNIT} && cat /var/lib/skep-controller/status/_copy.json`;
   return hosts.on(server, 'sh', '-c', script).then(JSON.parse, () => null);
 }
 
-export const leaderAmong = (site: ManagersSite, servers: readonly string[], limitMs = 30_000): Promise<string> =>
+export const leaderAmong = (
+  site: Pick<ManagersSite, 'hosts'>,
+  servers: readonly string[],
+  limitMs = 30_000,
+): Promise<string> =>
   eventually(`one of ${servers.join(', ')} leads`, limitMs, async () => {
     const reports = await Promise.all(servers.map((server) => reportOn(site, server)));
     return reports.find((report) => report?.role === 'leader')?.machine ?? null;

@@ -1,6 +1,7 @@
 import { rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { MANAGERS_SERVICE_IMAGE, type ManagersSite, startManagersSite } from './managers.ts';
+import { openTerminal, type Terminal } from './terminal.ts';
 
 const REMOVE_DOCKER = [
   'systemctl stop docker.socket docker containerd',
@@ -11,9 +12,7 @@ const REMOVE_DOCKER = [
 ].join(' && ');
 
 /** Servers that are in no swarm, and a laptop whose working directory is an empty project. */
-export interface NewcomerSite extends ManagersSite {
-  /** The flags with which `skep init` finds the tests' SSH key and release, and does not ask. */
-  readonly flags: readonly string[];
+export interface NewcomerSite extends Pick<ManagersSite, 'engine' | 'hosts' | 'laptop' | 'read' | 'down'>, Terminal {
   /** Gives a server that was bare the image of the services, since there is no registry. */
   loadImage(server: string): Promise<void>;
 }
@@ -31,7 +30,7 @@ export async function startNewcomerSite(
     await Promise.all(bare.map((server) => site.hosts.on(server, 'sh', '-c', `${save} && ${REMOVE_DOCKER}`)));
     return {
       ...site,
-      flags: ['-F', site.hosts.sshConfig, '--archive', await site.archive(), '--yes-i-know', 'prod'],
+      ...(await openTerminal(site)),
       loadImage: async (server) => void (await site.hosts.docker(server, 'load', '-qi', '/service.tar')),
     };
   } catch (error) {
