@@ -94,11 +94,10 @@ async function put(files: Readonly<Record<string, string | object>>): Promise<vo
     await writeFile(join(project, name), textOf(content), { mode: name.endsWith('.sh') ? 0o755 : 0o644 });
   }
 }
-const override = (db: object = {}, rest: object = {}, web: object = {}) =>
+const override = (web: object = {}) =>
   put({
     'compose.skep.yaml': {
-      services: { db: { ...DNSRR, ...db }, cache: DNSRR, migrate: DNSRR, web: { ...DNSRR, ...web } },
-      ...rest,
+      services: { db: DNSRR, cache: DNSRR, migrate: DNSRR, web: { ...DNSRR, ...web } },
     },
   });
 
@@ -150,8 +149,7 @@ it('a running project keeps its data, and its processes see the same under skep'
   expect((await skep('deploy', 'app', project, '--yes', '--empty')).code).toBe(1);
   await untilHeld(/without the data.*\/srv\/shop\/data/);
   expect(await deploy()).toMatchObject({ code: 1, output: expect.stringContaining('docker compose down') });
-  const { services, volumes } = parse(readFileSync(join(project, 'compose.skep.yaml'), 'utf8'));
-  const { db } = services;
+  const { db } = parse(readFileSync(join(project, 'compose.skep.app.shop.yaml'), 'utf8')).services;
   expect(db.volumes).toContain('/srv/shop/data:/data');
   expect(await cluster.swarm('service', 'ls', '--quiet')).toBe('');
 
@@ -174,7 +172,7 @@ it('a running project keeps its data, and its processes see the same under skep'
   expect(await inContainer('shop_web', 'cat /uploads/runs'), 'once under Compose, once under skep').toBe('run\nrun');
 
   const tasks = await cluster.swarm('service', 'ps', '--quiet', 'shop_web');
-  await override(db, { volumes }, { volumes: ['/srv/absent:/absent:ro'] });
+  await override({ volumes: ['/srv/absent:/absent:ro'] });
   expect(await deploy()).toMatchObject({ code: 1, output: expect.stringContaining('has no /srv/absent') });
   expect(await cluster.swarm('service', 'ps', '--quiet', 'shop_web')).toBe(tasks);
 });

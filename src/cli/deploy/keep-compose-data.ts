@@ -1,13 +1,11 @@
 import { readFile } from 'node:fs/promises';
-import { dirname, join, relative, resolve } from 'node:path';
+import { relative, resolve } from 'node:path';
 import { CliError } from '../../base/exit.ts';
-import { replaceFile } from '../../base/replace-file.ts';
 import type { ClusterName, MachineId } from '../../model/ids.ts';
 import { describeProblem } from '../../model/problem.ts';
 import { isSimulated } from '../../model/provider-traits.ts';
 import { listComposeContainers } from '../../operations/containers/compose-containers.ts';
 import { printable } from '../../report/printable.ts';
-import { SWARM_OVERRIDE_FILE } from '../../spec-files/deploy/default-files.ts';
 import type { DeployDraft } from '../../spec-files/deploy/deploy-plan.ts';
 import { draftDeployment } from '../../spec-files/deploy/draft-deployment.ts';
 import { sourcePathOf } from '../../spec-files/deploy/locate-project.ts';
@@ -18,7 +16,7 @@ import { openNodes } from '../swarm/open-cluster.ts';
 
 /**
  * Before a stack's first deployment, offers the override that keeps the data of the same project under Compose. Returns
- * the draft with that override. Without it, the controller holds the stack.
+ * the draft with that override, which is written with the deployment. Without it, the controller holds the stack.
  */
 export async function keepComposeData(draft: DeployDraft, yes: boolean, context: CliContext): Promise<DeployDraft> {
   const { request, paths, project, status, current } = draft;
@@ -29,29 +27,32 @@ export async function keepComposeData(draft: DeployDraft, yes: boolean, context:
   const takeover = planTakeover(draft, await findContainers(draft, context));
   // A project with another name may be another environment of the application, which only the operator can tell.
   if (takeover === null || (yes && takeover.project !== project.name)) return draft;
-  const { services, volumes, keptPaths, replacedPaths } = takeover;
+  const { services, volumes, keptPaths, replacedPaths, imagePaths } = takeover;
   const say = (lines: readonly string[]): void => print(context, lines.map(printable));
   say([
     `${takeover.node} has the Compose project ${takeover.project}. Leave it running until skep asks you to stop it.`,
     ...(replacedPaths.length > 0
       ? [`The stack gets your local ${replacedPaths.join(', ')}. If one holds data on the node, pass --data PATH.`]
       : []),
+    ...(imagePaths.length > 0
+      ? [
+          `The stack gets its image's files at ${imagePaths.join(', ')}. If one holds data on the node, mount it in an override.`,
+        ]
+      : []),
   ]);
   if (services.size + volumes.size === 0) return draft;
 
-  const path = join(dirname(sourcePathOf(project, project.compose[0] ?? '')), SWARM_OVERRIDE_FILE);
+  const path = sourcePathOf(project, project.takeoverPath);
   const shown = relative(context.cwd, path);
-  const read = () => readFile(path, 'utf8').catch(() => '');
-  const before = await read();
-  const text = withTakeover(before, takeover);
+  const before = await readFile(path).catch(() => null);
+  const text = withTakeover(before?.toString() ?? '', takeover);
   say([`This ${shown} keeps its data and versions in place:`, ...text.split('\n').map((line) => line && `  ${line}`)]);
-  const answer = yes ? 'yes' : await context.ask(`Write ${shown}? [y/N] `);
+  const answer = yes ? 'yes' : await context.ask(`Write ${shown} with this deployment? [y/N] `);
   if (answer === null) throw new CliError('Nothing was written. In a script, pass --yes.');
   if (!/^y(es)?$/i.test(answer.trim())) return draft;
-  if ((await read()) !== before) throw new CliError(`${shown} changed meanwhile. Nothing was written: try again.`);
-  await replaceFile(path, text);
   const isKept = (data: string): boolean => keptPaths.some((kept) => resolve('/', kept) === resolve('/', data));
-  return draftDeployment({ ...request, data: request.data.filter((data) => !isKept(data)) }, paths, context);
+  const data = request.data.filter((each) => !isKept(each));
+  return draftDeployment({ ...request, data, takeover: { text, before } }, paths, context);
 }
 
 async function findContainers(

@@ -16,6 +16,11 @@ interface Details {
   readonly Mounts: readonly { Type: string; Name?: string; Source: string; Destination: string }[] | null;
 }
 
+interface ImageDetails {
+  readonly RepoDigests: readonly string[] | null;
+  readonly Config?: { readonly Volumes?: object | null };
+}
+
 /** The containers that `docker compose up` created on one node, including stopped ones. */
 export function listComposeContainers(
   provider: NodeConnector,
@@ -34,13 +39,14 @@ async function list(engine: Engine, node: string, signal: AbortSignal): Promise<
   for (const { Id } of await get<readonly { Id: string }[]>('/containers/json', { all: true, filters })) {
     const { Image, Config, Mounts } = await get<Details>(`/containers/${Id}/json`);
     // The containerd image store deletes the record of an image whose tag has moved.
-    const image = await get<{ RepoDigests: string[] | null }>(`/images/${segment(Image)}/json`).catch(() => null);
+    const image = await get<ImageDetails>(`/images/${segment(Image)}/json`).catch(() => null);
     containers.push({
       node,
       project: Config.Labels[`${LABEL}.project`] ?? '',
       service: Config.Labels[`${LABEL}.service`] ?? '',
       image: Config.Image,
       digests: image?.RepoDigests ?? [],
+      imageVolumes: Object.keys(image?.Config?.Volumes ?? {}),
       mounts: (Mounts ?? []).map(({ Type, Name, Source, Destination }) => ({
         type: Type,
         source: Name || Source,

@@ -12,6 +12,8 @@ const OVERRIDE_FILES = [
 ];
 /** For changes that apply only to the swarm. Compose does not read it. */
 export const SWARM_OVERRIDE_FILE = 'compose.skep.yaml';
+/** Names the directories and volumes of one server, which no other stack of the project may get. */
+export const takeoverFileOf = (cluster: string, stack: string): string => `compose.skep.${cluster}.${stack}.yaml`;
 
 /** The files that `docker compose` reads in a directory if none is named, and then skep's own override. */
 export function defaultFilesIn(directory: string, read: ReadEntry): readonly string[] {

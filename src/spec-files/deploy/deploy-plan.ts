@@ -14,7 +14,6 @@ import type { CopiedFile, CopyPlan } from './project-copy.ts';
 /** The stages of `skep deploy`: a request becomes a draft, and then a plan. Neither step writes anything. */
 
 export interface DeployRequest extends ProjectRequest {
-  readonly cluster: string;
   readonly profiles: readonly string[];
   /** More data directories, as the Compose file writes them. */
   readonly data: readonly string[];

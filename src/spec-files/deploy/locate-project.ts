@@ -14,6 +14,7 @@ import {
   MAIN_FILES,
   renamedFileOf,
   SWARM_OVERRIDE_FILE,
+  takeoverFileOf,
 } from './default-files.ts';
 import { entriesAfterCopy, MANIFEST, type Manifest, readManifest } from './project-copy.ts';
 import { isSameProject, type Origin, originOf } from './project-origin.ts';
@@ -21,6 +22,7 @@ import { isSameProject, type Origin, originOf } from './project-origin.ts';
 /** Finds a project's files and name as Compose does, unless an earlier run has chosen them, and its place in the specs directory. */
 
 export interface ProjectRequest {
+  readonly cluster: string;
   /** Absolute. */
   readonly directory: string;
   readonly name?: string | undefined;
@@ -29,6 +31,8 @@ export interface ProjectRequest {
   readonly envFile?: string | undefined;
   /** Accept a project that has moved, or that lacks files of the last deployment. */
   readonly isForced: boolean;
+  /** The stack's takeover file is written only after all checks. Until then, it is read as if it had this text. */
+  readonly takeover?: { readonly text: string; readonly before: Buffer | null };
 }
 
 export interface LocatedProject {
@@ -49,6 +53,8 @@ export interface LocatedProject {
   /** Absolute paths under `home`, like `env`. */
   readonly compose: readonly string[];
   readonly env: string | null;
+  /** Under `home`. The file need not exist. */
+  readonly takeoverPath: string;
   /** Reads `home` as it will be after the copy. */
   readonly read: ReadEntry;
 }
@@ -59,7 +65,8 @@ export const sourcePathOf = ({ source, home }: Pick<LocatedProject, 'source' | '
 
 /** False for a file that an operator added to the copy. */
 export const isFromSource = (project: LocatedProject, path: string): boolean =>
-  isWithin(project.home, path) && diskEntries(project.source)(sourcePathOf(project, path)).kind !== 'missing';
+  isWithin(project.home, path) &&
+  (path === project.takeoverPath || diskEntries(project.source)(sourcePathOf(project, path)).kind !== 'missing');
 
 /** With `/` on every system, as a spec writes it. */
 export const relativePath = (directory: string, path: string): string => relative(directory, path).split(sep).join('/');
@@ -123,16 +130,25 @@ export async function locateProject(
     );
 
   const { manifest } = isInPlace ? { manifest: new Map() } : await readManifest(home);
-  const read = isInPlace
+  const takeoverPath = join(home, takeoverFileOf(request.cluster, name));
+  const readFiles = isInPlace
     ? readSource
     : entriesAfterCopy(source, home, manifest, [...listed.compose, listed.env ?? ''], specs);
+  const read: ReadEntry = (path) =>
+    path === takeoverPath && request.takeover
+      ? { kind: 'file', bytes: Buffer.from(request.takeover.text) }
+      : readFiles(path);
   const foundInHome = moved(found, source, home);
   const isKept = existing !== undefined && !named.compose;
   const chosen = isKept ? keptFilesOf(listed.compose, { source, home, read }, request.isForced) : foundInHome.compose;
   if (chosen[0] === undefined) throw missingFiles;
-  const override = join(dirname(chosen[0]), SWARM_OVERRIDE_FILE);
-  const compose = [...new Set(chosen.filter((path) => path !== override || path === chosen[0]))];
-  if (read(override).kind === 'file' && !compose.includes(override)) compose.push(override);
+  const overrides = [join(dirname(chosen[0]), SWARM_OVERRIDE_FILE), takeoverPath];
+  const compose = [
+    ...new Set([
+      ...chosen.filter((path) => !overrides.includes(path) || path === chosen[0]),
+      ...overrides.filter((path) => read(path).kind === 'file'),
+    ]),
+  ];
   const nextToFiles = defaultEnvOf(compose, read);
   if (!existing && !named.env && foundInHome.env && nextToFiles && nextToFiles !== foundInHome.env)
     throw badInput(
@@ -142,7 +158,7 @@ export async function locateProject(
   // Clones in different places must not change the manifest in turn.
   const known = isSame && origin.repository && earlier?.repository ? earlier : origin;
   return {
-    ...{ name, source, home, manifest, existing, compose, env, read, found: foundInHome },
+    ...{ name, source, home, manifest, existing, compose, env, takeoverPath, read, found: foundInHome },
     origin: {
       repository: origin.repository ?? earlier?.repository,
       directory: known.directory,

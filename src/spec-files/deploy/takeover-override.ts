@@ -1,5 +1,6 @@
 import { posix } from 'node:path';
 import { isMap, isScalar, isSeq, parseDocument } from 'yaml';
+import { withBuiltImages } from '../../compose/built-images.ts';
 import { isWithin } from '../../compose/project/entries.ts';
 import type { Mount } from '../../compose/project/schema.ts';
 import { projectPathOf } from '../../compose/translate/content.ts';
@@ -15,6 +16,8 @@ export interface ComposeContainer {
   readonly image: string;
   /** Each as `REPOSITORY@DIGEST`. */
   readonly digests: readonly string[];
+  /** The paths that its image declares with `VOLUME`. */
+  readonly imageVolumes: readonly string[];
   /** `source` is a volume's name or a path on the node. */
   readonly mounts: readonly { readonly type: string; readonly source: string; readonly target: string }[];
 }
@@ -29,6 +32,8 @@ export interface Takeover {
   readonly keptPaths: readonly string[];
   /** The writable binds that get the project's files instead of those on the node. */
   readonly replacedPaths: readonly string[];
+  /** The mount points of anonymous volumes that get the image's files instead, each as `SERVICE:PATH`. */
+  readonly imagePaths: readonly string[];
 }
 
 interface KeptMount {
@@ -57,7 +62,8 @@ function containersOf({ project, loaded }: Draft, all: readonly ComposeContainer
 
 /** Null if there is no such project. */
 export function planTakeover(draft: Draft, all: readonly ComposeContainer[]): Takeover | null {
-  const { loaded, project } = draft;
+  const { project, builds, data } = draft;
+  const loaded = withBuiltImages(draft.loaded, { name: project.name, built: builds.built, data: [...data.paths] });
   const containers = containersOf(draft, all);
   const [first] = containers;
   if (!first) return null;
@@ -74,7 +80,7 @@ export function planTakeover(draft: Draft, all: readonly ComposeContainer[]): Ta
     draft.data.paths.some((path) => show(source).startsWith(`${path}/`));
   const services = new Map<string, { image: string | null; mounts: KeptMount[] }>();
   const volumes = new Map<string, string>();
-  const [keptPaths, replacedPaths] = [new Set<string>(), new Set<string>()];
+  const [keptPaths, replacedPaths, imagePaths] = [new Set<string>(), new Set<string>(), new Set<string>()];
   const nameOf = (key: string): string => {
     const { name, external } = loaded.volumes.get(key)?.value ?? {};
     return name ?? (external ? key : `${project.name}_${key}`);
@@ -95,17 +101,26 @@ export function planTakeover(draft: Draft, all: readonly ComposeContainer[]): Ta
       const bind = isRelative && nodeBinds.get(source);
       return bind && !mounted.some((each) => isSameTarget(each.target, target)) ? { ...bind, target } : [];
     });
+    // As /app/node_modules below a bind of the source code does. Without that bind, it would hide every later release.
+    const isMask = (target: string): boolean =>
+      !declaredAt(key, target).type &&
+      !container?.imageVolumes.some((path) => isSameTarget(path, target)) &&
+      mounted.some(
+        (bind) => bind.type === 'bind' && isWithin(bind.target, target) && !declaredAt(key, bind.target).type,
+      );
     const mounts: KeptMount[] = [];
     for (const { type, source, target } of [...mounted, ...shared]) {
       const declared = declaredAt(key, target);
       const mount = { target: declared.target ?? target, isReadOnly: declared.read_only === true };
+      const isAnonymous = type === 'volume' && !declared.source && /^[0-9a-f]{64}$/.test(source);
       if (type === 'bind' && declared.isRelative && declared.source) {
         if (isData(declared.source)) mounts.push({ ...mount, source });
         if (isData(declared.source)) keptPaths.add(show(declared.source));
         else if (!mount.isReadOnly) replacedPaths.add(show(declared.source));
       } else if (type === 'volume' && declared.type === 'volume' && declared.source) {
         if (nameOf(declared.source) !== source) volumes.set(declared.source, source);
-      } else if (type === 'volume' && !declared.source && /^[0-9a-f]{64}$/.test(source)) {
+      } else if (isAnonymous && isMask(target)) imagePaths.add(`${key}:${target}`);
+      else if (isAnonymous) {
         const volume = `${key}${target.replace(/[^a-zA-Z\d]+/g, '_')}`;
         volumes.set(volume, source);
         mounts.push({ ...mount, source: volume });
@@ -116,7 +131,7 @@ export function planTakeover(draft: Draft, all: readonly ComposeContainer[]): Ta
     const image = container && isPulled ? pinnedImage(container, service.image) : null;
     if (image !== null || mounts.length > 0) services.set(key, { image, mounts });
   }
-  const paths = { keptPaths: [...keptPaths], replacedPaths: [...replacedPaths] };
+  const paths = { keptPaths: [...keptPaths], replacedPaths: [...replacedPaths], imagePaths: [...imagePaths] };
   return { project: first.project, node: first.node, services, volumes, ...paths };
 }
 

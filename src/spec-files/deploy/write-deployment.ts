@@ -3,22 +3,25 @@ import { dirname, join, relative } from 'node:path';
 import type { Caller } from '../../base/caller.ts';
 import { badInput, CliError } from '../../base/exit.ts';
 import { groupedBy } from '../../base/grouped-by.ts';
+import { replaceFile } from '../../base/replace-file.ts';
 import { diskEntries, isWithin } from '../../compose/project/entries.ts';
 import { assertSpecUnchanged, saveSpec } from '../save-spec.ts';
 import { realPathOf, repositoryOf } from './ask-git.ts';
 import type { DeployPlan } from './deploy-plan.ts';
 import { ignoredByGit, updateGitignore } from './ignored-files.ts';
+import { sourcePathOf } from './locate-project.ts';
 import { MANIFEST, PRIVATE_MANIFEST, writeCopy } from './project-copy.ts';
 
 /** Updates `.gitignore` before it writes any secret. Once it has started, an interrupt does not stop it halfway. */
 export async function writeDeployment(plan: DeployPlan, caller: Caller): Promise<void> {
-  const { located, project, text, spec, copy } = plan;
+  const { request, located, project, text, spec, copy } = plan;
   const { path, shown, text: before } = located.file;
   await assertSpecUnchanged(path, shown, before);
   assertFilesUnchanged(plan);
   assertNoOutsideLink(plan);
   if (caller.signal.aborted) throw new CliError('Interrupted. Nothing was written.');
   await ignorePrivateFiles(plan, { ...caller, signal: new AbortController().signal });
+  if (request.takeover) await replaceFile(sourcePathOf(project, project.takeoverPath), request.takeover.text);
   const writeSpec = () => saveSpec({ path, shown, before, after: text, name: spec.metadata.name });
   await (copy ? writeCopy(project.home, copy, writeSpec) : writeSpec());
   // Until now, such a file may have had private content.
@@ -30,11 +33,11 @@ export async function writeDeployment(plan: DeployPlan, caller: Caller): Promise
 }
 
 /** The question, a build and the transfer of images can take minutes. */
-function assertFilesUnchanged({ paths, git, copy }: DeployPlan): void {
-  const read = diskEntries(paths.specs);
+function assertFilesUnchanged({ request: { takeover }, paths, project, git, copy }: DeployPlan): void {
   const seen = new Map([...git.files.map(({ path, bytes }) => [path, bytes] as const), ...(copy?.seen ?? [])]);
+  if (takeover) seen.set(sourcePathOf(project, project.takeoverPath), takeover.before);
   for (const [path, bytes] of seen) {
-    const entry = read(path);
+    const entry = diskEntries(isWithin(paths.specs, path) ? paths.specs : project.source)(path);
     if (entry.kind === 'file' ? !bytes?.equals(entry.bytes) : bytes !== null && entry.kind !== 'refused')
       throw new CliError(`${path} changed while this command ran. Nothing was written: try again.`);
   }

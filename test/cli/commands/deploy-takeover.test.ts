@@ -8,9 +8,10 @@ import { ok } from '../../../src/base/result.ts';
 import { runCli } from '../../../src/cli/run-cli.ts';
 import type { Provider } from '../../../src/providers/provider.ts';
 import { aProject, specOf } from '../support/compose-project.ts';
-import { aNode, aStatus, putStatus } from '../support/status-builder.ts';
+import { aNode, aStatus, put, putStatus } from '../support/status-builder.ts';
 
 const ANONYMOUS = 'a'.repeat(64);
+const OVERRIDE = 'compose.skep.prod.shop.yaml';
 const DIGEST = `sha256:${'d'.repeat(64)}`;
 const COMPOSE = `name: shop
 services:
@@ -47,7 +48,10 @@ async function aSite(containers = containersOf('shop'), files = {}, status = {})
   const { dir, context } = project.harness;
   const server = createServer(({ url = '' }, response) => {
     const [, id] = /containers\/(\d+)\/json/.exec(url) ?? [];
-    const image = { RepoDigests: url.includes('/db/') ? [`mirror/postgres@sha256:0`, `postgres@${DIGEST}`] : [] };
+    const image = {
+      RepoDigests: url.includes('/db/') ? [`mirror/postgres@sha256:0`, `postgres@${DIGEST}`] : [],
+      Config: { Volumes: url.includes('/app/') ? { '/app/media': {} } : null },
+    };
     const body = id ? containers[Number(id)] : url.includes('/images/') ? image : containers.map((_, Id) => ({ Id }));
     response.setHeader('Api-Version', '1.51').setHeader('content-type', 'application/json').end(JSON.stringify(body));
   });
@@ -56,7 +60,7 @@ async function aSite(containers = containersOf('shop'), files = {}, status = {})
   await putStatus(dir, aStatus('prod', { provider: 'local', nodes: [aNode('s1')], ...status }));
   const provider = async () =>
     ({ reach: async () => ok(connect(join(dir, 's1'))), async close() {} }) as unknown as Provider;
-  const path = join(dir, 'My.Shop/compose.skep.yaml');
+  const path = join(dir, 'My.Shop', OVERRIDE);
   return {
     ...project,
     deploy: (...flags: string[]) => runCli(['deploy', 'prod', 'My.Shop', ...flags], { ...context, provider }),
@@ -81,7 +85,7 @@ describe('skep deploy of a project that runs under Compose', () => {
     });
     expect(site.output()).toContain('The stack gets your local ./conf');
     const [entry] = site.spec().stacks;
-    expect([entry.compose.at(-1), entry.data]).toEqual(['stacks/shop/compose.skep.yaml', undefined]);
+    expect([entry.compose.at(-1), entry.data]).toEqual([`stacks/shop/${OVERRIDE}`, undefined]);
   });
 
   it('gives a service without a container the directory that the others keep', async () => {
@@ -99,6 +103,31 @@ describe('skep deploy of a project that runs under Compose', () => {
     const site = await aSite(containersOf('shop'), { 'compose.yaml': compose });
     await site.deploy();
     expect(site.output().match(/image: \S+/g)).toEqual([`image: postgres:latest@${DIGEST}`]);
+  });
+
+  it('keeps no anonymous volume that only hides a part of the source code', async () => {
+    const Labels = { 'com.docker.compose.project': 'shop', 'com.docker.compose.service': 'app' };
+    const volumes = ['/app/node_modules', '/app/media', '/cache'].map((target, i) => volume(`${i}`.repeat(64), target));
+    const site = await aSite(
+      [{ Image: 'app', Config: { Image: 'shop-app', Labels }, Mounts: [bind('/srv/shop', '/app'), ...volumes] }],
+      { 'compose.yaml': 'name: shop\nservices: {app: {build: ., volumes: [".:/app", /app/node_modules, /cache]}}' },
+    );
+    await site.deploy();
+    expect(site.output().match(/(?<=- )app_\S+/g)).toEqual(['app_app_media:/app/media', 'app_cache:/cache']);
+    expect(site.output()).toContain("image's files at app:/app/node_modules.");
+  });
+
+  it('applies the override to no other stack or cluster', async () => {
+    const site = await aSite(containersOf('shop'), { 'app.db': 'rows' });
+    await site.deploy('--yes');
+    await put(site.harness.dir, 'clusters/test.yaml', specOf('test'));
+    await site.deploy('--yes', '--name', 'staging');
+    await site.harness.run('deploy', 'test', 'My.Shop', '--yes');
+    const filesIn = (cluster: string) =>
+      parse(readFileSync(join(site.harness.dir, `clusters/${cluster}.yaml`), 'utf8')).spec.stacks.map(
+        ({ compose }: { compose: string[] }) => compose.length,
+      );
+    expect([filesIn('prod'), filesIn('test')]).toEqual([[3, 2], [2]]);
   });
 
   it('has nothing to add in a second run', async () => {
@@ -127,7 +156,7 @@ services:
   db: {deploy: *deploy, volumes: ["./data:/var/lib/postgresql/data"]}
   cache: {image: "redis:7", deploy: *deploy}
 `;
-    const site = await aSite(containersOf('shop'), { 'compose.skep.yaml': existing });
+    const site = await aSite(containersOf('shop'), { [OVERRIDE]: existing });
     await site.deploy('--yes');
     const { db, cache } = parse(site.override() ?? '').services;
     expect([db.deploy, db.volumes.length, cache.deploy]).toEqual([
@@ -140,6 +169,8 @@ services:
 
   it.each<[string, readonly string[], readonly string[], object]>([
     ['the operator declines', ['n'], [], {}],
+    ['the operator declines the deployment', ['y', 'n'], [], {}],
+    ['a check fails', [], ['--yes', '--route', 'shop.test=absent:80', '--acme-email', 'ada@shop.test'], {}],
     ['nobody can be asked', [], [], {}],
     ['--empty is given', [], ['--yes', '--empty'], {}],
     [
