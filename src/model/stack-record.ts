@@ -71,6 +71,8 @@ const rollbackSchema = z.object({
   why: optional(z.string()),
   /** The services that it is limited to. If omitted, all. */
   services: optional(z.array(z.string())),
+  /** In an automatic rollback: the services that it returns only because their old tasks still run. */
+  withdraws: optional(z.array(z.string())),
   /** The services with data whose change of image the operator has accepted. */
   agreed: optional(z.array(z.string())),
   /** The rollback that was in effect before, to which the stack returns if this one cannot start. */

@@ -101,8 +101,10 @@ export interface DesiredService {
 /** Many files state a few seconds, which only works because Compose stops no unhealthy container. */
 export const MIN_PATIENCE_MS = 30_000;
 
-/** The hash of a service's version → setting, such as `variable DB_HOST` → a digest of its value. */
-export type ServiceVersions = Readonly<Record<string, Readonly<Record<string, string>>>>;
+/** The hash of a service's version → setting, such as `variable DB_HOST` → what the planner knows of its value. */
+export type ServiceVersions = Readonly<
+  Record<string, Readonly<Record<string, { readonly digest: string; readonly isSecret: boolean }>>>
+>;
 
 /** A service as the docker client translates it from its files. See `spec-fields.ts`. */
 export interface DeclaredSpec {

@@ -2,8 +2,9 @@ import { badInput, CliError, EXIT } from '../../base/exit.ts';
 import { describeDuration } from '../../model/cluster-spec/duration.ts';
 import { SKEP } from '../../model/commands.ts';
 import type { Paths } from '../../model/paths.ts';
-import { limitedTo, risksOf } from '../../model/rollback-risks.ts';
+import { limitedTo, risksOf, unservedHostsOf } from '../../model/rollback-risks.ts';
 import { unpassedCheckOf } from '../../model/sites/http-check.ts';
+import { routeUrlOf } from '../../model/sites/route.ts';
 import { rollbackRequestOf } from '../../model/stack.ts';
 import { acceptsScopedRequests, describeOlderController } from '../../model/status/scoped-requests.ts';
 import type { ClusterStatus, StatusFile } from '../../model/status/status.ts';
@@ -161,10 +162,10 @@ async function follow(
     if (id !== null && handled?.refusal) throw new CliError(printable(`${name} was not changed: ${handled.refusal}`));
     const isComplete = isCancel ? !rollback && state === 'Healthy' : rollback?.isComplete;
     // A rollback whose tasks are healthy is complete once its routes' checks have passed.
-    const check =
-      isComplete || (!isCancel && state === 'RolledBack')
-        ? unpassedCheckOf(file.status.httpChecks, [stack])
-        : undefined;
+    const target = stack.rollbackTargets?.find((one) => one.id === rollback?.to);
+    const unserved = unservedHostsOf(target, rollback?.services).map(routeUrlOf);
+    const checks = file.status.httpChecks?.filter(({ url }) => !unserved.includes(url));
+    const check = isComplete || (!isCancel && state === 'RolledBack') ? unpassedCheckOf(checks, [stack]) : undefined;
     if (check?.hasFailed) {
       const undo = isCancel ? [] : [undoAdvice(cluster, name)];
       throw new CliError(

@@ -94,7 +94,7 @@ function evaluateServices(stack: StackSituation, stackRecord: StackRecord): Stac
         ...(remediation && { isRetryable: true }),
       };
     if (elapsedMs < durationMs(declared.timeout)) return { state: 'Deploying', because: healthProblem, recheckMs };
-    return { ...timedOut(healthProblem, declared), recheckMs };
+    return { ...timedOut(healthProblem, stack), recheckMs };
   }
   const { running, declared: desiredCount } = taskCounts;
   const summary =

@@ -1,7 +1,9 @@
+import { isScheduled } from '../../../model/jobs/schedule.ts';
 import type { Release, StackRecord } from '../../../model/stack-record.ts';
 import { LABEL } from '../../../model/swarm/labels.ts';
 import { REPLICAS_FIELD } from '../../../model/swarm/spec-fields.ts';
 import type { ServiceView } from '../../../model/swarm/swarm-view.ts';
+import { isJob } from '../drains/placement.ts';
 import { differingFields, isComparable, servicePairsOf } from './comparison.ts';
 import { isUnderReplicated } from './health.ts';
 import { hasSafeDefaults, STACK_RECHECK_MS, type StackPlan, type StackSituation } from './verdict.ts';
@@ -23,6 +25,16 @@ export const isStillServing = (service: ServiceView, release: Release, stack: St
   !isUnderReplicated(service, stack.situation.swarm) &&
   service.name in release.services &&
   servingVersionOf(service, stack, record) === release.services[service.name];
+
+/**
+ * Unhealthy services, which a retry or a new version of the stack redeploys. Excludes jobs, which would run again, and
+ * services that would lose their only healthy tasks (see `oldTaskHold`).
+ */
+export const unhealthyServices = (stack: StackSituation): readonly string[] =>
+  stack.liveServices
+    .filter((service) => !isJob(service) && !isScheduled(service.labels) && !runsOnlyOldTasks(service, stack))
+    .filter((service) => service.deployment?.stopped || isUnderReplicated(service, stack.situation.swarm))
+    .map(({ name }) => name);
 
 /** A change to these fields creates no task. */
 const SERVICE_FIELDS = [

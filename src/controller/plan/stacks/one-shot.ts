@@ -46,7 +46,7 @@ export function firstFailedJob(services: readonly ServiceView[], declared: Stack
   const cause = explainTaskError(failed.deployment?.job?.why ?? '', declared);
   const summary = `job ${failed.name} failed (${cause})`;
   const because = `${summary}; a change to the job or ${SKEP.retry('NAME', `stack/${declared.name}`)} runs it again`;
-  return { state: 'Failed', because, failure: { reason: 'JobFailed', summary } };
+  return { state: 'Failed', because, isRetryable: true, failure: { reason: 'JobFailed', summary } };
 }
 
 /** Describes the first job that has yet to complete, or returns null. */

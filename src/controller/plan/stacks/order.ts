@@ -216,7 +216,7 @@ function obstacleOf(all: readonly ServiceView[], stack: StackSituation, record: 
   // The next wave is due when the last monitor period ends, which no event reports.
   const recheckMs = Math.min(recheckAfter(elapsedMs), monitoredMs > 0 ? monitoredMs : Number.POSITIVE_INFINITY);
   if (elapsedMs < durationMs(declared.timeout)) return { state: 'Deploying', because: problem, recheckMs };
-  return { ...timedOut(problem, declared), recheckMs };
+  return { ...timedOut(problem, stack), recheckMs };
 }
 
 function limitTo(wave: readonly string[], step: StackStep, { desired, liveServices }: StackSituation): StackStep {

@@ -1,11 +1,9 @@
 import { SKEP } from '../../../model/commands.ts';
 import { formatUtcTime } from '../../../model/iso-time.ts';
-import { isScheduled } from '../../../model/jobs/schedule.ts';
 import type { StackState } from '../../../model/stack.ts';
 import type { StackRecord } from '../../../model/stack-record.ts';
 import { LABEL } from '../../../model/swarm/labels.ts';
 import { confirmation } from '../confirmation.ts';
-import { isJob } from '../drains/placement.ts';
 import type { LiveSituation } from '../situation.ts';
 import { baselineAfter } from './baseline.ts';
 import { checkDeployment } from './checks.ts';
@@ -17,9 +15,8 @@ import {
   takeoverRestartsOf,
   undeclaredServicesOf,
 } from './differences.ts';
-import { isUnderReplicated } from './health.ts';
 import { imageGate } from './image-gate.ts';
-import { runsOnlyOldTasks } from './old-tasks.ts';
+import { unhealthyServices } from './old-tasks.ts';
 import { hasJobFailed, isJobRunning } from './one-shot.ts';
 import { attemptOf, deployNextWave, isOrdered, isSubmitted, unfinishedJobs, withRetryQueued } from './order.ts';
 import {
@@ -173,16 +170,6 @@ function isSettled(stack: StackState | undefined, { swarm }: LiveSituation): boo
   if (stack?.state !== 'Drifted') return stack?.state === 'Healthy' || stack?.state === 'Degraded';
   return !servicesOf(stack.name, swarm).some((service) => isJobRunning(service, swarm));
 }
-
-/**
- * Unhealthy services, which a new version of the stack redeploys. Excludes jobs, which would run again, and services
- * that would lose their only healthy tasks (see `oldTaskHold`).
- */
-const unhealthyServices = (stack: StackSituation): readonly string[] =>
-  stack.liveServices
-    .filter((service) => !isJob(service) && !isScheduled(service.labels) && !runsOnlyOldTasks(service, stack))
-    .filter((service) => service.deployment?.stopped || isUnderReplicated(service, stack.situation.swarm))
-    .map(({ name }) => name);
 
 /** The services that `skep retry` redeploys. */
 export const servicesToRetry = (stack: StackSituation): readonly string[] => [

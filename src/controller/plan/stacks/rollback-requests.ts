@@ -60,7 +60,7 @@ export function startRollback(
   stack: StackSituation,
   record: StackRecord,
   target: Release,
-  request: Pick<Rollback, 'by' | 'why' | 'services' | 'agreed'>,
+  request: Pick<Rollback, 'by' | 'why' | 'services' | 'withdraws' | 'agreed'>,
 ): StackPlan {
   const { desired, situation } = stack;
   const { rollback: current } = record;

@@ -1,4 +1,5 @@
 import { fromIsoTime } from '../../../model/iso-time.ts';
+import { NO_SERVICE, unservedHostsOf } from '../../../model/rollback-risks.ts';
 import { isSameJson } from '../../../model/same-json.ts';
 import { withoutCertificateFaults } from '../../../model/sites/http-check.ts';
 import { routeUrlOf, unreadyRouteOf } from '../../../model/sites/route.ts';
@@ -33,7 +34,8 @@ export function withRoutesNoted(stack: StackSituation, record: StackRecord, { st
 export function routeChangesOf(release: Release, stack: StackSituation): Pick<RollbackTarget, 'routes'> {
   const routes = upstreamsOf(stack).flatMap(([host, current]) => {
     const { service, port } = release.routes?.[host] ?? current;
-    const [from, to] = [`${current.service}:${current.port}`, `${service}:${port}`];
+    const from = `${current.service}:${current.port}`;
+    const to = service in release.services ? `${service}:${port}` : NO_SERVICE;
     return from === to ? [] : { host, service, from, to };
   });
   return routes.length > 0 ? { routes } : {};
@@ -43,9 +45,14 @@ export function routeChangesOf(release: Release, stack: StackSituation): Pick<Ro
 export function withRouteChecks(
   stack: StackSituation,
   rollback: Rollback,
-  plan: StackPlan,
+  release: Release,
+  deployed: StackPlan,
 ): { readonly plan: StackPlan; readonly isComplete: boolean } {
-  if (plan.state !== 'Healthy' || rollback.isChecked) return { plan, isComplete: plan.state === 'Healthy' };
+  if (deployed.state !== 'Healthy') return { plan: deployed, isComplete: false };
+  const unserved = unservedHostsOf(routeChangesOf(release, stack), rollback.services);
+  const because = [deployed.because, ...unserved.map((host) => `route ${host} has no service`)].join(', and ');
+  const plan = { ...deployed, because };
+  if (rollback.isChecked) return { plan, isComplete: true };
   const { now, routes } = stack.situation;
   const waiting = (reason: string) => ({
     plan: { ...plan, because: `${plan.because}, but ${reason}`, recheckMs: STACK_RECHECK_MS },
@@ -60,7 +67,8 @@ export function withRouteChecks(
   // Ignore a future timestamp from a node whose clock is ahead.
   const since = Math.max(rollback.at, ...starts.filter((at) => at <= now));
   const check = routeChecksOf(stack).find(
-    ({ state, checkedAt }) => state !== 'Passing' || !checkedAt || fromIsoTime(checkedAt) < since,
+    ({ url, state, checkedAt }) =>
+      !unserved.map(routeUrlOf).includes(url) && (state !== 'Passing' || !checkedAt || fromIsoTime(checkedAt) < since),
   );
   if (!check) return { plan, isComplete: true };
   const result = check.state === 'Passing' ? '' : `: ${check.because}`;

@@ -24,7 +24,9 @@ export function stepOf(
   const to = image && !image.includes('@') && isSameImage(image, from) ? (from ?? image) : image;
   const [current, next] = [service.labels[LABEL.deployed], hash].map((one) => stack.observed.versions?.[one ?? '']);
   const changes =
-    current && next && Object.keys({ ...current, ...next }).filter((setting) => current[setting] !== next[setting]);
+    current &&
+    next &&
+    Object.keys({ ...current, ...next }).filter((setting) => current[setting]?.digest !== next[setting]?.digest);
   return {
     service: name,
     action: hash === undefined ? 'remove' : 'update',
@@ -47,10 +49,6 @@ export function withImageDigests(step: ServiceStep, service: ServiceView, digest
   return { ...step, from: named(current), to: named(digest) };
 }
 
-/** Compose projects often have their secrets in variables. */
-const SECRET =
-  /^secret |^variable (.*_)?(\w*SECRET|\w*PASSW(OR)?D|PASS|TOKEN|(API)?KEY|CREDENTIALS?|DSN|DATABASE_URL)(_|$)/i;
-
 /** Adds the risks that only edition 2 counts to the step back to version `hash`. */
 export function withRestartRisks(
   step: ServiceStep,
@@ -60,7 +58,7 @@ export function withRestartRisks(
 ): ServiceStep {
   if (!hasSafeDefaults(stack)) return step;
   const restored = stack.observed.versions?.[hash] ?? {};
-  const restoresSecret = step.changes?.some((setting) => SECRET.test(setting) && setting in restored) ?? true;
+  const restoresSecret = step.changes?.some((setting) => restored[setting]?.isSecret) ?? true;
   const mayHaveMigrated = step.to !== step.from && !isDatabase(service) && !isCompatible(service, stack);
   const database = mayHaveMigrated ? requiredBy(service.name, stack).find(isDatabase)?.name : undefined;
   return { ...step, ...(restoresSecret && { restoresSecret }), ...(database && { database }) };
@@ -70,7 +68,7 @@ export function withRestartRisks(
 export function withCreationRisks(step: ServiceStep, hash: string, stack: StackSituation): ServiceStep {
   if (!hasSafeDefaults(stack)) return step;
   const restored = stack.observed.versions?.[hash];
-  const restoresSecret = !restored || Object.keys(restored).some((setting) => SECRET.test(setting));
+  const restoresSecret = !restored || Object.values(restored).some(({ isSecret }) => isSecret);
   const database = requiredBy(step.service, stack).find(isDatabase)?.name;
   return { ...step, ...(restoresSecret && { restoresSecret }), ...(database && { database }) };
 }

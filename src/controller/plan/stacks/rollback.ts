@@ -6,7 +6,7 @@ import { confirmation } from '../confirmation.ts';
 import { imageDifference, servicePairsOf } from './comparison.ts';
 import { changedServices } from './differences.ts';
 import { imageGate, lostImagesOf } from './image-gate.ts';
-import { isStillServing } from './old-tasks.ts';
+import { isStillServing, runsOnlyOldTasks } from './old-tasks.ts';
 import { releasesOf, withReleases } from './release-list.ts';
 import { changedSince, isMigration, withFailure } from './releases.ts';
 import { describeTarget, withoutRollback } from './rollback-requests.ts';
@@ -48,12 +48,20 @@ export function evaluateRollback(
     return { state: 'RolledBack', because, recheckMs: STACK_RECHECK_MS, note: record, ...status };
   }
   const saved = withinRollback(stack, rollback, release);
+  // A new task may have become healthy since the decision. The rollback would then start old code, whatever its risks.
+  const replaced = changedSince(release, saved.liveServices).find(
+    (service) => rollback.withdraws?.includes(service.name) && !runsOnlyOldTasks(service, stack),
+  );
+  if (replaced && stack.observed.doing === null) {
+    const because = `the rollback was cancelled, because the old tasks of ${replaced.name} no longer serve alone`;
+    return { state: 'Deploying', because, recheckMs: REQUEUE_MS, note: withoutRollback(record, rollback) };
+  }
   if (!rollback.isStarted) {
     const plan = start(saved, record, rollback, release);
     return { ...plan, ...wayBackStatusOf(stack, record, plan.note?.rollback) };
   }
 
-  const { plan, isComplete } = withRouteChecks(saved, rollback, advance(saved, record));
+  const { plan, isComplete } = withRouteChecks(saved, rollback, release, advance(saved, record));
   const keep = releases.map(({ hash }) => hash);
   const steps = (plan.steps ?? []).map((step) => {
     if (step.kind === 'clean-deployment') return { ...step, release: release.hash, keep };
@@ -75,7 +83,7 @@ export function evaluateRollback(
   const checked = isComplete && stack.declared.routes?.length ? ({ ...rollback, isChecked: true } as const) : rollback;
   return {
     ...plan,
-    ...describe(plan, rollback, target, stack.observed.name, remaining),
+    ...describe(plan, rollback, target, saved, remaining),
     ...status,
     steps,
     note: withReleases({ ...note, ...retained, rollback: checked }, releases),
@@ -121,8 +129,7 @@ function start(stack: StackSituation, record: StackRecord, rollback: Rollback, r
   // An automatic rollback would start again at once, so it is held instead.
   if (lost && rollback.by !== null) return abandon(record, rollback, `cannot return to ${target}: ${lost}`);
   const imageWait = imageGate(stack, names);
-  if (imageWait)
-    return { ...imageWait, ...describe(imageWait, rollback, target, observed.name, undefined), note: record };
+  if (imageWait) return { ...imageWait, ...describe(imageWait, rollback, target, stack, undefined), note: record };
   const downgraded = pairs.flatMap(([declared, service]) =>
     hasVersionedData(service) &&
     !isStillServing(service, release, stack, record) &&
@@ -167,9 +174,9 @@ const cancelHint = (stack: string): string =>
 /** A stack that is rolled back is never Healthy, so no pipeline and no other stack takes its files for deployed. */
 function describe(
   { state, because }: StackPlan,
-  { by, why, services }: Rollback,
+  { at, by, why, services }: Rollback,
   target: string,
-  stack: string,
+  { observed: { name: stack }, liveServices }: StackSituation,
   remaining: RollbackTarget | undefined,
 ): Pick<StackPlan, 'state' | 'because' | 'cause'> {
   const subject = services ? `${services.join(', ')} ` : '';
@@ -179,8 +186,9 @@ function describe(
   }
   const origin = by === null ? `automatically, because ${why}` : `at the request of ${by}`;
   const isWithdrawal = by === null && services !== undefined;
+  const hasRestarted = liveServices.some(({ deployment }) => (deployment?.startedAt ?? 0) > at);
   const cause = isWithdrawal
-    ? `withdrew the new version of ${subject}${origin}; the tasks of ${target} kept running`
+    ? `withdrew the new version of ${subject}${origin}; ${hasRestarted ? `it has returned to ${target}` : `the tasks of ${target} kept running`}`
     : `returned ${subject}to ${target} ${origin}`;
   const others = isWithdrawal && remaining?.steps.length ? `; ${describeOthers(remaining, stack)}` : '';
   const message = `${cause}; ${because}; the stack stays there until its files change${others}`;

@@ -46,10 +46,26 @@ export function withSlowStarts<Plan extends StackPlan>(stack: StackSituation, pl
   return { ...plan, state: 'Failed', because, failure };
 }
 
-/** The updates that no automatic rollback may stop yet. A task that does not listen may still be migrating its data. */
-export function possibleMigrationsOf(stack: StackSituation, record: StackRecord): readonly string[] {
-  if (!hasSafeDefaults(stack) || stack.situation.now - record.at >= durationMs(stack.declared.timeout)) return [];
-  return startingUpdatesOf(stack, record).flatMap(({ name, ports = [], listening, elapsedMs, patienceMs = 0 }) =>
-    elapsedMs >= patienceMs && ports.some((port) => listening.includes(port)) ? [] : name,
+/**
+ * The services whose new task no automatic rollback may stop yet, because it may still be migrating its data.
+ * `until` completes "once the task …".
+ */
+export function possibleMigrationsOf(stack: StackSituation, record: StackRecord) {
+  const { declared, liveServices, situation } = stack;
+  if (!hasSafeDefaults(stack) || situation.now - record.at >= durationMs(declared.timeout)) return [];
+  const updates = startingUpdatesOf(stack, record).filter(
+    ({ ports = [], listening, elapsedMs, patienceMs = 0 }) =>
+      elapsedMs < patienceMs || !ports.some((port) => listening.includes(port)),
   );
+  const firstStarts = liveServices.filter(
+    ({ id, name, deployment }) =>
+      !deployment?.job &&
+      !deployment?.error?.isOfThis &&
+      !releasesOf(record).some(({ services }) => name in services) &&
+      situation.swarm.tasks.some(({ serviceId, state }) => serviceId === id && state === 'starting'),
+  );
+  return [
+    ...updates.map(({ name }) => ({ name, until: 'listens on its port' })),
+    ...firstStarts.map(({ name }) => ({ name, until: 'is healthy' })),
+  ];
 }

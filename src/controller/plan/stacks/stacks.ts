@@ -83,7 +83,7 @@ export function planStacks(situation: Situation, hasBeenReady: boolean, dataStep
     const { rollbackRequest } = records[observed.name] ?? {};
     const optionalFields = {
       ...(deployment && { deployment }),
-      ...((plan.isRetryable || plan.failure) && ({ isRetryable: true } as const)),
+      ...(plan.isRetryable && ({ isRetryable: true } as const)),
       ...(change && { change }),
       ...(plan.alternativeChange && { alternativeChange: plan.alternativeChange }),
       ...(state === 'Held' && plan.dataHold && { dataHold: plan.dataHold }),

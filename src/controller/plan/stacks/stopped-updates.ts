@@ -4,6 +4,7 @@ import { LABEL } from '../../../model/swarm/labels.ts';
 import type { ServiceView } from '../../../model/swarm/swarm-view.ts';
 import { isJob } from '../drains/placement.ts';
 import { explainTaskError, isUnderReplicated, taskCountsOf } from './health.ts';
+import { runsOnlyOldTasks, unhealthyServices } from './old-tasks.ts';
 import type { StackPlan, StackSituation } from './verdict.ts';
 
 /** Updates that Docker paused or rolled back. */
@@ -44,10 +45,12 @@ export function rollbackReasonsOf(
  * update has stopped.
  */
 export function evaluateStoppedUpdates(
-  { declared, desired, situation: { swarm } }: StackSituation,
+  stack: StackSituation,
   services: readonly ServiceView[],
   { rolledBack = {}, services: specHashes }: Pick<StackRecord, 'rolledBack' | 'services'>,
 ): StackPlan | null {
+  const { declared, desired } = stack;
+  const { swarm } = stack.situation;
   // A failed manual update is ordinary drift.
   const isCorrected = ({ name, labels, deployment }: ServiceView): boolean =>
     declared.drift === 'Correct' &&
@@ -81,18 +84,26 @@ export function evaluateStoppedUpdates(
   const clauses = [...texts.slice(0, MAX_NAMED_SERVICES), ...more];
   return {
     state: paused.length > 0 ? 'Failed' : 'RolledBack',
-    because: [...clauses, retryHint(declared)].join('; '),
+    ...withNextStep(clauses.join('; '), stack),
     failure: { reason: 'UpdateStopped', summary: clauses.join(', ') },
   };
 }
 
 /** The plan for a stack that still has this problem after its timeout. */
-export function timedOut(problem: string, declared: StackSituation['declared']): StackPlan {
-  const summary = `not healthy after ${declared.timeout}: ${problem}`;
-  return { state: 'Failed', because: `${summary}; ${retryHint(declared)}`, failure: { reason: 'Timeout', summary } };
+export function timedOut(problem: string, stack: StackSituation): StackPlan {
+  const summary = `not healthy after ${stack.declared.timeout}: ${problem}`;
+  return { state: 'Failed', ...withNextStep(summary, stack), failure: { reason: 'Timeout', summary } };
 }
 
-function retryHint({ name, images }: StackSituation['declared']): string {
+/** A retry leaves a service alone while only its old tasks serve. */
+function withNextStep(problem: string, stack: StackSituation): Pick<StackPlan, 'because' | 'isRetryable'> {
+  const { name, images } = stack.declared;
+  const skipped = stack.liveServices.flatMap((service) => (runsOnlyOldTasks(service, stack) ? service.name : []));
+  if (skipped.length > 0 && unhealthyServices(stack).length === 0)
+    return {
+      because: `${problem}; the old tasks of ${skipped.join(', ')} serve until a new task is healthy: deploy a corrected version`,
+    };
   const newImageHint = images === 'Follow' ? 'a new image for the tag, ' : '';
-  return `${newImageHint}a new commit or ${SKEP.retry('NAME', `stack/${name}`)} retries the deployment`;
+  const because = `${problem}; ${newImageHint}a new commit or ${SKEP.retry('NAME', `stack/${name}`)} retries the deployment`;
+  return { because, isRetryable: true };
 }

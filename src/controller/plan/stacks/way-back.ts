@@ -52,9 +52,10 @@ export function withWayBack(stack: StackSituation, previous: StackRecord, plan: 
   const isWhole = isDue && risksOf(target).length === 0;
   const withdrawals = target.steps.flatMap(({ service, isWithdrawal }) => (isWithdrawal ? service : []));
   if (why !== undefined && (isWhole || withdrawals.some((name) => deployment?.services[name]?.failure))) {
-    const migrating = possibleMigrationsOf(stack, note).join(', ');
-    if (migrating !== '') {
-      const wait = `skep rolls back once the new task of ${migrating} listens on its port, or after ${stack.declared.timeout}, because it may be migrating data`;
+    const stopped = isWhole ? target.steps.map(({ service }) => service) : withdrawals;
+    const migration = possibleMigrationsOf(stack, note).find(({ name }) => stopped.includes(name));
+    if (migration) {
+      const wait = `skep rolls back once the new task of ${migration.name} ${migration.until}, or after ${stack.declared.timeout}, because it may be migrating data`;
       const advice = adviceOf(target, describeRelease(release), stack.observed.name, false);
       return { ...described, because: withClauses(wait, ...advice), recheckMs: SLOW_RECHECK_MS };
     }
@@ -62,7 +63,11 @@ export function withWayBack(stack: StackSituation, previous: StackRecord, plan: 
     const record = plan.steps?.length
       ? withReleases({ ...previous, ...(deployment && { deployment }) }, releasesOf(note))
       : note;
-    return startRollback(stack, record, release, { by: null, why, ...(!isWhole && { services: withdrawals }) });
+    const scope = {
+      ...(!isWhole && { services: withdrawals }),
+      ...(withdrawals.length > 0 && { withdraws: withdrawals }),
+    };
+    return startRollback(stack, record, release, { by: null, why, ...scope });
   }
   if (described.state === 'Healthy') return described;
   const advice = adviceOf(target, describeRelease(release), stack.observed.name, isDue);

@@ -41,6 +41,23 @@ describe('the rollback of a routed stack', () => {
     expect(cluster.servedPort()).toBe(3000);
   });
 
+  it('does not wait for the route of a service that it removes, and says that the route has none', async () => {
+    const cluster = await aReleaseCluster();
+    const observe: HttpChecks['observe'] = () => {
+      const since = isoTime(cluster.clock.now());
+      const failing = { state: 'Failing', because: 'it responds with status 502', since, checkedAt: since } as const;
+      return [{ stack: 'shop', url: 'https://shop.test/', route: true, ...failing }];
+    };
+    await cluster.deploy({ api: app('1').api });
+    const stacks = [{ name: 'shop', compose: ['shop.yaml'], timeout: '2m', ...routeTo(3000) }];
+    cluster.sim.declare({ workers: { web: 2 }, spec: { stacks } });
+    await cluster.deploy(app('2'), 24_000);
+    Object.assign(cluster.sim.ports, { httpChecks: { observe, refresh() {} } });
+    const { code, stderr } = await cluster.operate('rollback', 'demo', '--timeout', '60s');
+    expect([code, stderr]).toEqual([0, expect.stringContaining('route shop.test: shop_web:3000 → no service')]);
+    expect(cluster.stack()?.because).toContain('shop.test has no service');
+  });
+
   it("is complete only once the route's check has passed, and then stays so", async () => {
     const cluster = await afterPortChange();
     cluster.site.state = 'Failing';

@@ -23,7 +23,12 @@ async function withRelease(services: object, fields: object = {}) {
     return own.flatMap((task) => (task.state === state ? task.id : []));
   }
   const typeIn = (line: string) => cluster.operate(...line.split(' ').slice(1));
-  return { ...cluster, tasks, typeIn, old: await tasks() };
+  const passHealthCheck = (tag = '') =>
+    cluster.sim.worlds.change(cluster.sim.cluster, null, cluster.signal, ({ world }) => {
+      const task = world?.swarms[0]?.tasks.find(({ state, image = '' }) => state === 'starting' && image.endsWith(tag));
+      Object.assign(task ?? {}, { state: 'running', startedAt: world?.at });
+    });
+  return { ...cluster, tasks, typeIn, passHealthCheck, old: await tasks() };
 }
 
 describe('a version that crashes', () => {
@@ -50,6 +55,12 @@ describe('a version that crashes', () => {
     expect(cluster.stack()?.state).toBe('Healthy');
   });
 
+  it('is withdrawn while another service may be migrating, which keeps its new version', async () => {
+    const cluster = await withRelease({ db, web: web('1'), worker: worker('1', { healthcheck }) });
+    await cluster.deploy({ db, web: web('fails'), worker: worker('not-listening', { healthcheck }) }, RELEASE_MS);
+    expect(await cluster.images()).toEqual(['postgres:17', 'web:1', 'worker:not-listening']);
+  });
+
   it('is withdrawn without onFailure, but only in edition 2', async () => {
     const startsFirst = { deploy: { update_config: { order: 'start-first' } } };
     for (const [edition, state] of [
@@ -74,10 +85,7 @@ describe('a version that crashes', () => {
     const cluster = await withRelease({ db, web: web('1') });
     await cluster.deploy({ db, web: web('not-listening') }, 50_000);
     await cluster.deploy({ db, web: web('fails') }, 2_000);
-    await cluster.sim.worlds.change(cluster.sim.cluster, null, cluster.signal, ({ world }) => {
-      const task = world?.swarms[0]?.tasks.find(({ state }) => state === 'starting');
-      Object.assign(task ?? {}, { state: 'running', startedAt: world?.at });
-    });
+    await cluster.passHealthCheck();
     await cluster.clock.step(20_000);
     const serving = await cluster.tasks();
     expect(serving).not.toEqual(cluster.old);
@@ -91,6 +99,8 @@ describe('a version that crashes', () => {
     await cluster.deploy({ db, web: web('2'), worker: worker('fails') }, RELEASE_MS);
     const serving = await cluster.tasks();
     await cluster.deploy({ db, web: web('fails'), worker: worker('3') }, RELEASE_MS);
+    expect(cluster.stack()).toMatchObject({ because: expect.not.stringContaining('skep retry') });
+    expect(cluster.stack()?.isRetryable).toBeUndefined();
     cluster.ask('retry');
     await cluster.reconcileFor(10_000);
     expect([cluster.stack()?.state, cluster.stack()?.rollback]).toEqual(['Failed', undefined]);
@@ -125,12 +135,40 @@ describe('an update that does not pass its health check', () => {
     const cluster = await withRelease({ web: web('1') });
     await cluster.deploy({ web: web('not-listening') }, 50_000);
     expect(cluster.stack()?.state).toBe('Failed');
-    await cluster.sim.worlds.change(cluster.sim.cluster, null, cluster.signal, ({ world }) => {
-      const task = world?.swarms[0]?.tasks.find(({ state }) => state === 'starting');
-      Object.assign(task ?? {}, { state: 'running', startedAt: world?.at });
-    });
+    await cluster.passHealthCheck();
     await cluster.reconcileFor(16_000);
     expect(cluster.stack()).toMatchObject({ state: 'Healthy', deployment: { result: 'Succeeded' } });
+  });
+
+  it.each([undefined, true])(
+    'succeeds if its task becomes healthy just before the withdrawal (isStarted: %s)',
+    async (isStarted) => {
+      const cluster = await withRelease({ db, web: web('1') });
+      await cluster.deploy({ db, web: web('not-ready') }, 28_000);
+      const rollback = () => cluster.sim.worlds.read(cluster.sim.cluster)?.record?.deployments?.shop?.rollback;
+      while (!rollback() || rollback()?.isStarted !== isStarted) {
+        await cluster.clock.step(1_000);
+        await cluster.sim.pass();
+      }
+      await cluster.passHealthCheck();
+      await cluster.clock.step(20_000);
+      const serving = await cluster.tasks();
+      await cluster.reconcileFor(RELEASE_MS);
+      expect([cluster.stack()?.state, await cluster.tasks()]).toEqual(['Healthy', serving]);
+    },
+  );
+
+  it('replaces the old task in a reboot before its withdrawal, and the advised rollback then restores that', async () => {
+    const cluster = await withRelease({ db, web: web('1') });
+    await cluster.deploy({ db, web: web('not-listening') }, 50_000);
+    await cluster.sim.worlds.change(cluster.sim.cluster, null, cluster.signal, ({ world }) => {
+      const task = world?.swarms[0]?.tasks.find(({ id }) => cluster.old.includes(id));
+      Object.assign(task ?? {}, { state: 'failed', desired: 'shutdown' });
+    });
+    await cluster.reconcileFor(90_000);
+    expect([cluster.stack()?.state, await cluster.tasks()]).toEqual(['Failed', []]);
+    await runAdvice(cluster.stack()?.because ?? '', SKEP.rollback('demo', 'shop'), cluster.typeIn);
+    expect([await cluster.images(), await cluster.tasks()]).toEqual([['postgres:17', 'web:1'], [expect.anything()]]);
   });
 
   it('is only reported without an edition, and not at all in a first start', async () => {
@@ -158,6 +196,32 @@ describe('the whole stack', () => {
     await cluster.deploy({ ...others, web: web('1'), worker: worker('fails', keys) }, 30_000);
     const expected = risk ? { state: 'Failed', because: expect.stringContaining(risk) } : { state: 'RolledBack' };
     expect(cluster.stack()).toMatchObject(expected);
+  });
+
+  it('does not remove a new service that may be migrating, until that is healthy', async () => {
+    const cluster = await withRelease({ web: web('1') });
+    await cluster.deploy({ web: web('fails'), wiki: { image: 'wiki:not-listening', healthcheck } }, 50_000);
+    expect(cluster.stack()).toMatchObject({ state: 'Failed', because: expect.stringContaining('may be migrating') });
+    await cluster.passHealthCheck('not-listening');
+    await cluster.reconcileFor(RELEASE_MS);
+    expect([cluster.stack()?.state, await cluster.images()]).toEqual(['RolledBack', ['web:1']]);
+  });
+
+  it.each<[string, (value: string) => object, string]>([
+    ['a password in a URL', (value) => ({ environment: { REDIS_URL: `redis://:${value}@cache` } }), 'Failed'],
+    ['a password in a connection string', (value) => ({ environment: { DB: `Host=db;Password=${value}` } }), 'Failed'],
+    ['a password in its command', (value) => ({ command: ['work', `--broker=amqp://app:${value}@mq`] }), 'Failed'],
+    ['a mounted env file', () => ({ volumes: ['./app.env:/app/settings:ro'] }), 'Failed'],
+    ['an env file as a config', () => ({ configs: [{ source: 'settings', target: '/app/.env' }] }), 'Failed'],
+    ['only a URL', (value) => ({ environment: { REDIS_URL: `redis://${value}:6379/0` } }), 'RolledBack'],
+  ])('counts older secrets as a risk: the failed service has %s', async (_, keysWith, state) => {
+    const cluster = await aReleaseCluster(SAFE);
+    for (const tag of ['1', 'fails']) {
+      cluster.files['app.env'] = `KEY=${tag}\n`;
+      const configs = { settings: { file: './app.env' } };
+      await cluster.deploy({ worker: worker(tag, keysWith(tag)) }, 40_000, { configs });
+    }
+    expect(cluster.stack()?.state).toBe(state);
   });
 
   it('has the same risks if it would create a service again that was renamed', async () => {
@@ -189,6 +253,21 @@ describe('the whole stack', () => {
       stderr + JSON.stringify([cluster.status(), cluster.sim.worlds.read(cluster.sim.cluster)?.record]),
     ).not.toContain('hunter');
   });
+});
+
+it('an application with SQLite on a volume never has two tasks, in a good release, a bad one or a rollback', async () => {
+  const cluster = await withRelease({ web: web('1', uploads) });
+  const counts = new Set<number>();
+  for (const tag of ['2', 'not-ready', null]) {
+    if (tag) await cluster.deploy({ web: web(tag, uploads) }, 0);
+    else cluster.ask('rollback', { change: `shop.${cluster.stack()?.hash}`, agreed: ['shop_web'] });
+    for (let i = 0; i < 80; i++) {
+      await cluster.reconcileFor(500, 500);
+      const tasks = cluster.sim.worlds.read(cluster.sim.cluster)?.swarms[0]?.tasks ?? [];
+      counts.add(tasks.filter(({ state }) => state === 'starting' || state === 'running').length);
+    }
+  }
+  expect([Math.max(...counts), await cluster.images()]).toEqual([1, ['web:2']]);
 });
 
 describe('skep deployments', () => {
