@@ -13,6 +13,8 @@ import { startOneNodeSite } from '../support/real-cluster/one-node-site.ts';
 
 const [DIRECT, THROUGH_NGINX] = ['crm.test', 'nginx.test'];
 const UPLOAD = '/?name=note';
+/** From the start of `skep deploy`, so it includes the build. */
+const MAX_BAD_RELEASE_S = 90;
 
 let site: Awaited<ReturnType<typeof startOneNodeSite>>;
 let project: Awaited<ReturnType<typeof createDjangoProject>>;
@@ -45,6 +47,7 @@ async function release(row: string, version: string, expected: { code: number; s
   }
   const answer = expect.stringContaining(`"version": "${expected.served}"`);
   expect([code, seen]).toMatchObject([expected.code, hosts.map(() => ({ failures: [], answer }))]);
+  if (expected.code !== 0) expect.soft(seconds).toBeLessThanOrEqual(MAX_BAD_RELEASE_S);
   return output;
 }
 
@@ -112,4 +115,14 @@ it.each<[string, string, (text: string) => string, RegExp]>([
 
 it('the corrected version is released without a confirmation', async () => {
   await release('Good, after a bad one', '5', { code: 0, served: '5' });
+});
+
+it('skep retry --job runs the completed migration again, and restarts nothing', async () => {
+  const db = await site.cluster.swarm('ps', '-q', '-f', 'name=^crm_db');
+  const sql = (text: string) => site.cluster.swarm('exec', db, 'psql', '-U', 'postgres', '-Atc', text);
+  await sql("DROP TABLE tags; DELETE FROM django_migrations WHERE name = '0002_tags'");
+  const old = await webTasks();
+  const { code, output } = await site.skep(['retry', 'crm', '--job', 'crm_migrate', '--yes-i-know', 'crm']);
+  expect([code, output]).toEqual([0, expect.stringContaining('python manage.py migrate')]);
+  expect([await sql('SELECT count(*) FROM tags'), await webTasks()]).toEqual(['0', old]);
 });

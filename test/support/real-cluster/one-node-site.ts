@@ -5,6 +5,7 @@ import { text } from 'node:stream/consumers';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { isAlive, readController } from '../../../src/report/status-files.ts';
 import { eventually } from '../engine/docker-oracle.ts';
+import { NODE_FLAGS } from '../engine/real-engine.ts';
 import { startAcmeLab } from './acme-lab.ts';
 import { startSkep } from './controller-process.ts';
 import { startRealCluster } from './real-cluster.ts';
@@ -14,7 +15,8 @@ const CADDY = 'localhost:1/caddy:test';
 
 /** One real node that is ready for `skep deploy --route`: Pebble issues the certificates of these hosts. */
 export async function startOneNodeSite(name: string, subnet: number, hosts: readonly string[]) {
-  const shape = { managers: 1, workers: {} } as const;
+  // Without SYS_PTRACE, no health check can run in a task whose first process is not root, such as PostgreSQL.
+  const shape = { managers: 1, workers: {}, local: { capAdd: [...NODE_FLAGS.capAdd, 'SYS_PTRACE'] } } as const;
   const settings = { health: { unhealthyAfter: '1h' }, swarm: { dispatcherHeartbeat: '20s' } };
   const cluster = await startRealCluster(name, subnet, { ...shape, spec: settings });
   const { engine, workspace } = cluster;
@@ -82,7 +84,7 @@ export async function startOneNodeSite(name: string, subnet: number, hosts: read
       return async () => {
         isStopped = true;
         await running;
-        console.log(host, JSON.stringify(seen));
+        console.log(host, JSON.stringify({ ...seen, answer: seen.answer.slice(0, 80) }));
         return seen;
       };
     },
