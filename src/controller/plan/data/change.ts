@@ -1,12 +1,13 @@
-import { type DataUser, declaredUserOf, placeOf, userOf } from '../../../model/data/data-users.ts';
-import { isSamePlace } from '../../../model/data/device.ts';
+import { type DataUser, declaredUserOf, nameOfPlace, placeOf, userOf } from '../../../model/data/data-users.ts';
+import { isSamePlace, type Place } from '../../../model/data/device.ts';
 import { nodesRunning } from '../../../model/data/volume-locations.ts';
 import { type Copy, copiesOfSources, isBind, isCurrent, isGuarded } from '../../../model/data/volumes.ts';
 import type { DeclaredStack, ObservedStack } from '../../../model/stack.ts';
+import { meetsConstraints } from '../../../model/swarm/constraints.ts';
 import type { ServiceView } from '../../../model/swarm/swarm-view.ts';
 import type { LiveSituation } from '../situation.ts';
 import { currentCopies, hasVanished, withFacts } from './current-copies.ts';
-import { futureUsers, hasLocally, liveServicesBySource } from './users.ts';
+import { futureUsers, hasLocally, liveServicesBySource, nodeNamed } from './users.ts';
 
 /** The deployment of one stack, from its files or from a saved release. */
 export interface StackDeployment {
@@ -65,10 +66,20 @@ export function changeOf(deployment: StackDeployment): Change {
   const vanished = currentCopies(situation).filter((copy) => hasVanished(copy, situation));
   const recorded = currentCopies(situation).filter((copy) => !vanished.includes(copy));
   const places = new Map(declared.flatMap((user) => user.sources.map((source) => [source, placeOf(user, source)])));
+  // The same path on two nodes is two directories, if the files keep their services apart.
+  const isApart = ({ source }: Place, copy: Copy): boolean => {
+    const member = copy.disk && nodeNamed(copy.disk.node, situation)?.member;
+    if (!member) return false;
+    const there = future.filter(({ constraints }) => meetsConstraints(constraints, member));
+    return (
+      !there.some(({ sources }) => sources.includes(source)) &&
+      there.some((user) => nameOfPlace(user, user.writes, copy))
+    );
+  };
   const aliases = [...places.values()].flatMap((place) =>
     (place.device ?? isBind(place.source)) && !copiesOfSources(recorded, [place.source]).some(isCurrent)
       ? recorded.flatMap((copy) =>
-          isCurrent(copy) && isSamePlace(copy, place) ? { ...copy, source: place.source } : [],
+          isCurrent(copy) && isSamePlace(copy, place) && !isApart(place, copy) ? { ...copy, source: place.source } : [],
         )
       : [],
   );

@@ -108,9 +108,9 @@ export function locate(user: DataUser, change: Change): readonly Location[] {
       [recorded, inUse, isBind(source) && !user.hasHome && !service ? [] : listed].find((list) => list.length > 0) ??
       [];
     // Services whose constraints exclude each other are meant to have a copy each.
-    const isPerNode = change.future.some(
+    const apart = change.future.filter(
       (other) => other.name !== user.name && other.sources.includes(source) && !canShareNode([user, other], situation),
     );
-    return at(isPerNode ? found.filter((node) => allows(user, node, situation)) : found);
+    return at(found.filter((node) => !apart.some((other) => allows(other, node, situation))));
   });
 }

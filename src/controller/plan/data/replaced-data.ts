@@ -19,8 +19,10 @@ export function replacedData(change: Change): readonly Finding[] {
   const left = starts.some(({ empty, isEmptyServer, foreign }) => empty.length + foreign.length > 0 || isEmptyServer)
     ? withoutWriter(precious, change).filter((copy) => !isDropped(copy))
     : [];
-  const losses = describeLosses([...dropped, ...bySource(left)], starts, change);
-  return losses.length > 0 ? losses : starts.flatMap((start) => olderData(start, change));
+  return [
+    ...describeLosses([...dropped, ...bySource(left)], starts, change),
+    ...starts.flatMap((start) => olderData(start, change)),
+  ];
 }
 
 const bySource = (copies: readonly Copy[], start?: Start): readonly Loss[] =>
@@ -45,10 +47,14 @@ function startOf(next: DataUser, change: Change): Start {
   const isForeign = ({ source, users: [writer], image = next.image }: Copy): boolean =>
     nameAndTagOf(image).name !== nameAndTagOf(next.image).name &&
     future.some(({ name, writes }) => name === writer && writes.includes(source));
+  const isElsewhere = (source: string): boolean => {
+    const own = copiesOfSources(known, [source]);
+    return own.length > 0 && own.every(({ disk }) => disk && !allows(next, disk.node, change.situation));
+  };
   const stored = opened.filter((source) => !next.scratch.includes(source));
   return {
     ...{ next, live, added: opened.filter((source) => !isOwn(source)) },
-    empty: stored.filter((source) => isEmpty(source, change) || isOutdated(source)),
+    empty: stored.filter((source) => isEmpty(source, change) || isOutdated(source) || isElsewhere(source)),
     foreign: live ? [] : stored.filter((source) => copiesOfSources(known, [source]).some(isForeign)),
     isEmptyServer: !live && next.database?.location === null,
   };

@@ -54,7 +54,37 @@ describe('a directory that gets the name of the volume that it replaced', () => 
   });
 });
 
+describe('a volume that an operator gave up', () => {
+  it('is named as older data, also if the commit loses other data', async () => {
+    const wiki = app('pages');
+    const cluster = await aDataCluster(shop({ web: app('old'), wiki }));
+    await cluster.commit(shop({ web: app('new'), wiki }), 6);
+    await cluster.confirm();
+    const stack = await cluster.commit(shop({ web: app('new'), archive: app('old'), wiki: app('texts') }), 6);
+    expect(stack?.dataHold?.problems).toEqual([
+      expect.stringContaining('instead of shop_pages'),
+      expect.stringMatching(/shop_archive on shop_old .* older than shop_new/),
+    ]);
+  });
+});
+
 describe('the same bound path on another node', () => {
+  it.each([
+    ['one', 'one', 'postgres:17'],
+    ['one', 'two', 'postgres:16'],
+    ['/srv/pg', 'two', 'postgres:17'],
+    ['one', '/srv/pg', 'postgres:17'],
+  ])('is another directory, also if %s is in use before %s of %s is added', async (first, second, image) => {
+    const cluster = await aDataCluster(shop({ web: WEB }));
+    const [, node, other] = cluster.status().nodes.map(({ name }) => name);
+    const [db, more] = [postgres(first, on(node, { labels: HOME })), { volumes: { one: BOUND, two: BOUND } }];
+    await cluster.commit(shop({ db }, more), 10);
+    const standby = postgres(second, { image, ...on(other, { labels: HOME }) });
+    expect(await cluster.commit(shop({ db, standby }, more), 10)).toMatchObject(HEALTHY);
+    const moved = shop({ main: postgres(second, on(cluster.status().nodes[3]?.name)), standby }, more);
+    expect(await cluster.commit(moved, 4)).toMatchObject(held(` ${node}`));
+  });
+
   it('does not keep a directory in use', async () => {
     const cluster = await aDataCluster(shop({ web: WEB }));
     const [, node, other] = cluster.status().nodes.map(({ name }) => name);
