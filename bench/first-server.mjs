@@ -40,7 +40,6 @@ try {
     `${separate} skep install prod`,
     `${separate} skep deploy`,
   ]);
-  await site.engine.docker('rm', '-fv', 's2');
   await measure('skep init', 's1', [`skep init ${first}`, 'skep deploy']);
   if (minutes > 0) await measureIdle();
 } finally {
