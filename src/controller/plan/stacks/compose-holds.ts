@@ -106,9 +106,14 @@ function emptyStartHold(stack: StackSituation, previous: StackRecord | undefined
   const leftByContainers = projectContainersOf(stack).flatMap(({ project, key, node, mounts = [] }) =>
     mounts.flatMap(({ source, target }) => {
       const service = serviceByKey(key, stack);
-      const mount = service?.mountPoints?.find((candidate) => candidate.target === target);
-      // A directory that the stack does not mount has become configs.
-      const isKept = mount ? mount.source === source : !service || source.startsWith('/');
+      const mountAt = (path: string) => service?.mountPoints?.find((candidate) => candidate.target === path);
+      // A directory that the stack does not mount has become configs, or is in the image. So is what an anonymous
+      // volume such as /app/node_modules hides of it.
+      const isMask = (bind: (typeof mounts)[number]): boolean =>
+        bind.source.startsWith('/') && target.startsWith(`${bind.target}/`) && !mountAt(bind.target);
+      const isReplaced = source.startsWith('/') || (ANONYMOUS_VOLUME.test(source) && mounts.some(isMask));
+      const mount = mountAt(target);
+      const isKept = mount ? mount.source === source : !service || isReplaced;
       return isKept ? [] : { project, node, source };
     }),
   );

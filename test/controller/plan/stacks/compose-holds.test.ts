@@ -70,6 +70,15 @@ describe('the first deployment of a Compose project', () => {
     ]);
   });
 
+  it('misses no anonymous volume that only hides a part of the source code', () => {
+    const source = { Type: 'bind', Source: '/srv/shop', Destination: '/app', RW: true };
+    const reasonWith = (Destination: string) =>
+      planFirst([], [container('shop', 'exited', [VOLUME, source, { ...VOLUME, Name: 'a'.repeat(64), Destination }])])
+        ?.because;
+    expect(reasonWith('/app/node_modules')).toContain('docker compose down');
+    expect(reasonWith('/cache')).toContain('without the data');
+  });
+
   it("waits for the project's stopped containers, until an operator confirms", () => {
     const containers = [container('shop', 'exited')];
     const plan = planFirst([], containers);
