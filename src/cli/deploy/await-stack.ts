@@ -1,3 +1,4 @@
+import { isDeepStrictEqual } from 'node:util';
 import { Command } from 'commander';
 import { CliError, EXIT } from '../../base/exit.ts';
 import { SKEP } from '../../model/commands.ts';
@@ -42,7 +43,7 @@ export async function awaitStack(plan: DeployPlan, timeoutMs: number, context: C
 
 /** Renders the written files, as the controller will. */
 async function targetOf(
-  { request, paths, located, spec, stack, ports }: DeployPlan,
+  { request, paths, located, spec, current, stack, ports }: DeployPlan,
   context: CliContext,
 ): Promise<WaitTarget> {
   const ref = { cluster: spec.metadata.name as ClusterName, path: located.file.path };
@@ -52,11 +53,14 @@ async function targetOf(
     throw new CliError(`The files are written, but stack ${stack.name} has errors: ${desired?.problem}`);
   const checkedOut = await checkedOutCommit(located.file.path);
   // On AWS, a port opens through a change of the cluster.
-  const needsCluster = request.open.length > 0 || (spec.spec.aws?.balancer?.follow === true && ports.length > 0);
+  const { aws } = spec.spec;
+  const needsCluster = request.open.length > 0 || !isDeepStrictEqual(aws?.network, current.spec.aws?.network);
+  const needsBalancer = Boolean(aws?.balancer) && ports.length + (stack.routes?.length ?? 0) > 0;
   return {
     ...{ for: 'Deployed', specHash: specHashOf(spec), needsController: true, ...(checkedOut && { checkedOut }) },
     stacks: { [stack.name]: filesHashOf(desired.value) },
     only: { stack: stack.name, after: stack.after, needsCluster },
+    needsBalancer,
   };
 }
 

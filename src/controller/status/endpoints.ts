@@ -1,10 +1,27 @@
 import type { Desired } from '../../model/desired.ts';
 import type { Machine, Observed } from '../../model/observed.ts';
+import { describeProblem } from '../../model/problem.ts';
 import { traitsOf } from '../../model/provider-traits.ts';
 import type { ClusterStatus } from '../../model/status/status.ts';
 import { type Publication, publicationsOf } from '../../model/swarm/published-ports.ts';
 import type { SwarmView } from '../../model/swarm/swarm-view.ts';
 import { portsStatusOf } from './ports.ts';
+import type { StatusInput } from './status-input.ts';
+
+/** Readiness does not depend on the load balancer, so `skep deploy` waits for this field. */
+export function balancerChangeOf({
+  desired,
+  observed,
+  plan,
+  failed,
+}: StatusInput): Pick<ClusterStatus, 'balancerChange'> {
+  const ports = observed.infrastructure.ok ? observed.infrastructure.value.ports : undefined;
+  if (!ports || !desired?.spec.spec.aws?.balancer) return {};
+  const problem = failed.find(({ step }) => step.kind === 'follow-ports')?.problem;
+  if (problem) return { balancerChange: { because: describeProblem(problem), hasFailed: problem.kind === 'refused' } };
+  const because = ports.underWay ?? ports.difference ?? plan.batch.find(({ kind }) => kind === 'follow-ports')?.why;
+  return because ? { balancerChange: { because, hasFailed: false } } : {};
+}
 
 /** The endpoints of the cluster's services, one string per port. */
 export function endpointsOf(desired: Desired | null, observed: Observed): string[] {

@@ -21,7 +21,7 @@ import { conditionsOf, messagesOf } from './conditions.ts';
 import { deploymentsOf } from './deployments.ts';
 import { recentActionsOf } from './done.ts';
 import { alertSettingsOf, withDowntime } from './downtime.ts';
-import { endpointsOf } from './endpoints.ts';
+import { balancerChangeOf, endpointsOf } from './endpoints.ts';
 import { generationsOf } from './generation.ts';
 import { historyOf } from './history.ts';
 import { jobNotices, jobsOf } from './jobs.ts';
@@ -113,6 +113,7 @@ export function makeStatus(input: StatusInput): StatusFile {
       ...withSizes(counts, input.plan.sizes),
       ...observedCostOf(input),
       endpoints: endpointsOf(desired, observed),
+      ...balancerChangeOf(input),
       ...(ports.length > 0 ? { ports } : {}),
       drift: driftEntries,
       ...(stacks.length > 0 ? { stacks } : {}),

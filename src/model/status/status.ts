@@ -276,6 +276,13 @@ const clusterStatus = z.strictObject({
   cost: costSchema.optional().describe('Cost of the machines; if absent: unknown'),
   staleSince: time('When observations started failing: nodes and counts are the last observed ones').optional(),
   endpoints: z.array(z.string()).describe('Addresses of published ports, e.g. 127.0.0.1:8080 -> 8080 (web)'),
+  balancerChange: z
+    .strictObject({
+      because: z.string().describe('What is pending, or why it failed'),
+      hasFailed: z.boolean().describe('Whether AWS refused the change'),
+    })
+    .optional()
+    .describe('Present while the AWS load balancer does not forward the declared and published ports yet'),
   ports: z
     .array(
       z.strictObject({

@@ -21,6 +21,8 @@ export interface WaitTarget extends Omit<LocalVersion, 'caveat'> {
    * count only while they keep the stack from being deployed.
    */
   readonly only?: { readonly stack: string; readonly after: readonly string[]; readonly needsCluster: boolean };
+  /** With `Deployed`: clients reach the stack through the AWS load balancer, so its pending changes count. */
+  readonly needsBalancer?: boolean;
   /** The controller is installed, so the status that it left behind when it stopped is no result. */
   readonly needsController?: true;
   /** The commit that is checked out in the specs directory. */
@@ -97,6 +99,8 @@ function evaluateDeployed(file: StatusFile | null, target: WaitTarget): WaitResu
   const isCurrent = result?.kind !== 'failed' && !results.some((one) => one.kind === 'waiting' && one.isUnseen);
   if (check?.hasFailed && isCurrent) return failed(check.message);
   if (result || !file) return result ?? { kind: 'done' };
+  const { because, hasFailed } = (target.needsBalancer && file.status.balancerChange) || {};
+  if (because) return (hasFailed ? failed : waiting)(`the load balancer is not ready: ${because}`);
   if (check) return waiting(check.message);
   // Between two crashes, all tasks are running and the stack is healthy.
   const failing = crashLoopsOf(file.status).find(({ stack }) => file.status.stacks?.some(({ name }) => name === stack));

@@ -1,5 +1,11 @@
-import { describe, expect, it } from 'vitest';
+import { describe, expect, it, vi } from 'vitest';
+import { specHashOf } from '../../../src/model/desired.ts';
+import type { ClusterName } from '../../../src/model/ids.ts';
+import { filesHashOf } from '../../../src/model/stack.ts';
+import { readDeclaredStacks } from '../../../src/operations/preview/observe-cluster.ts';
+import { checkSpec } from '../../../src/spec-files/save-spec.ts';
 import { aProject, specOf, WRITTEN } from '../support/compose-project.ts';
+import { aStatus, putController, putStatus } from '../support/status-builder.ts';
 
 const FILES = {
   'compose.yaml':
@@ -54,6 +60,40 @@ it.each([
   const { aws } = project.spec();
   expect([aws.network, aws.balancer.listeners]).toEqual([undefined, listeners]);
   expect(project.output()).toMatch(/443\/tcp .* through the load balancer/);
+});
+
+it.each([
+  [undefined, 0, 'is running on prod'],
+  [
+    { because: 'the stack is being updated', hasFailed: false },
+    1,
+    'the load balancer is not ready: the stack is being updated',
+  ],
+  [{ because: 'too many listeners', hasFailed: true }, 1, 'the load balancer is not ready: too many listeners'],
+])('skep deploy --route waits for the load balancer, with the change %j', async (balancerChange, code, text) => {
+  const project = await onAws('\n    balancer: {listeners: [{port: 80, to: 80}]}');
+  await project.deploy(...ROUTE, '--yes');
+  const { dir, context, stop } = project.harness;
+  const spec = checkSpec('prod.yaml', project.read('prod.yaml'), 'prod');
+  const ref = { cluster: 'prod' as ClusterName, path: project.path('prod.yaml'), spec };
+  const [{ name = '', desired = null } = {}] = await readDeclaredStacks(ref, {}, project.path(''), context);
+  const hash = desired?.ok ? filesHashOf(desired.value) : null;
+  const stack = {
+    name,
+    hash,
+    state: 'Healthy',
+    because: '',
+    running: 2,
+    declared: 2,
+    commit: null,
+    since: '2026-11-21T14:00:00Z',
+  } as const;
+  const hashes = { specHash: specHashOf(spec), observedSpecHash: specHashOf(spec) };
+  await putStatus(dir, aStatus('prod', { ...hashes, stacks: [stack], ...(balancerChange && { balancerChange }) }));
+  await putController(dir);
+  // Interrupts the command as soon as it waits.
+  vi.spyOn(context.clock, 'sleep').mockImplementation(async () => stop.abort());
+  expect([await project.deploy(...ROUTE, '--yes'), project.output()]).toEqual([code, expect.stringContaining(text)]);
 });
 
 it('the plan of a first deployment says where the data lives, and that it has no backup', async () => {

@@ -1,7 +1,9 @@
 import type { AutoScalingClient } from '@aws-sdk/client-auto-scaling';
 import type { CloudFormationClient, StackStatus } from '@aws-sdk/client-cloudformation';
 import { describe, expect, it } from 'vitest';
+import { balancerChangeOf } from '../../../src/controller/status/endpoints.ts';
 import type { ClusterName } from '../../../src/model/ids.ts';
+import { BALANCER_DRAIN_S } from '../../../src/model/sites/proxy-health.ts';
 import type { Group } from '../../../src/providers/aws/autoscaling/groups.ts';
 import { createBalancer } from '../../../src/providers/aws/balancer/balancer.ts';
 import { desiredBalancer, groupsOf, viewPorts } from '../../../src/providers/aws/balancer/view.ts';
@@ -208,8 +210,50 @@ describe('the targets of the load balancer', () => {
       ['80', '/.skep/health'],
       [undefined, undefined],
     ]);
+    const keepsConnections = { Key: 'target_health_state.unhealthy.connection_termination.enabled', Value: 'false' };
+    for (const { TargetGroupAttributes } of checks.slice(0, 2))
+      expect(TargetGroupAttributes).toContainEqual(keepsConnections);
+    expect(checks[2].TargetGroupAttributes).not.toContainEqual(keepsConnections);
+    const {
+      HealthCheckIntervalSeconds: intervalS,
+      HealthCheckTimeoutSeconds: timeoutS,
+      UnhealthyThresholdCount: count,
+    } = checks[0];
+    expect(intervalS * count + timeoutS).toBeLessThan(BALANCER_DRAIN_S);
     expect(Resources.Balancer.Properties.LoadBalancerAttributes).toEqual([
       { Key: 'load_balancing.cross_zone.enabled', Value: 'true' },
     ]);
+  });
+});
+
+describe('a change of the load balancer', () => {
+  const { sweep } = withPorts(['80/tcp']);
+  const spec = anAwsSpec({ balancer: { follow: true, listeners: [{ port: 443, to: 443 }] } });
+  const ports = viewPorts({ ...ref, spec }, sweep, 'me');
+  const step = { kind: 'follow-ports', ports: [], forwardTo: [], why: 'a port is missing' } as const;
+  const changeOf = (view: object | undefined, batch: readonly object[] = [], failed: readonly object[] = []) =>
+    balancerChangeOf({
+      desired: { spec },
+      observed: { infrastructure: { ok: true, value: { ports: view } } },
+      plan: { batch },
+      failed,
+    } as never).balancerChange;
+
+  it('is in the status until a new listener exists, which is no endpoint before that', () =>
+    expect([changeOf(ports), ports?.declared]).toEqual([
+      { because: expect.stringContaining('differs'), hasFailed: false },
+      undefined,
+    ]));
+
+  it('is in the status while it is planned, in progress or refused', () => {
+    const settled = viewPorts(ref, sweep, 'me', false);
+    const failed = [{ step, problem: { kind: 'refused', detail: 'quota' } }];
+    const changes = [
+      changeOf(settled),
+      changeOf(settled, [step]),
+      changeOf({ underWay: 'x' }),
+      changeOf(settled, [step], failed),
+    ];
+    expect(changes.map((change) => change?.hasFailed)).toEqual([undefined, false, false, true]);
   });
 });

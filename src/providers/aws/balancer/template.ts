@@ -150,15 +150,24 @@ const PROXY_CHECK = {
   UnhealthyThresholdCount: 2,
 } as const;
 
+/** By default, the load balancer resets the connections of a target that fails its check, which a draining proxy still serves. */
+const PROXY_DRAIN = {
+  'target_health_state.unhealthy.connection_termination.enabled': 'false',
+  'target_health_state.unhealthy.draining_interval_seconds': '60',
+} as const;
+
 function targets(cluster: ClusterName, config: Listener, hasRoutes: boolean) {
   const protocol = targetProtocolOf(config);
   const hasUdp = protocol !== 'TCP';
+  // The checks of a target group with the PROXY protocol carry its header, which the proxy would reject.
+  const checksProxy = hasRoutes && [80, 443].includes(config.to) && !config.proxyProtocol;
   const attributes = {
     // With client IP preservation, a node's connection to its own load balancer hangs (hairpinning). AWS always
     // preserves the client IP for UDP.
     ...(!hasUdp && { 'preserve_client_ip.enabled': 'false' }),
     ...(config.proxyProtocol && { 'proxy_protocol_v2.enabled': 'true' }),
     'deregistration_delay.timeout_seconds': '60',
+    ...(checksProxy && !hasUdp && PROXY_DRAIN),
   };
   const Properties = {
     Name: targetsName(config).replace('Targets', targetsPrefix(cluster)),
@@ -170,8 +179,7 @@ function targets(cluster: ClusterName, config: Listener, hasRoutes: boolean) {
     HealthCheckIntervalSeconds: 10,
     // UDP cannot be health-checked, so use a TCP port that every swarm node listens on.
     ...(protocol === 'UDP' && { HealthCheckPort: '7946' }),
-    // The checks of a target group with the PROXY protocol carry its header, which the proxy would reject.
-    ...(hasRoutes && [80, 443].includes(config.to) && !config.proxyProtocol && PROXY_CHECK),
+    ...(checksProxy && PROXY_CHECK),
     TargetGroupAttributes: Object.entries(attributes).map(([Key, Value]) => ({ Key, Value })),
   };
   return [targetsName(config), { Type: 'AWS::ElasticLoadBalancingV2::TargetGroup', Properties }] as const;

@@ -131,7 +131,9 @@ export function viewPorts(ref: ClusterRef, sweep: Sweep, owner: string, mayDetac
   const exists = stack !== null && !isCreateFailed(stack.status);
   const outputs = Object.entries((exists && stack.outputs) || {});
   const open = outputs.flatMap(([key, value]) => (key.startsWith('Follows') ? value.split(' ') : [])).sort();
-  const declared = outputs.length > 0 ? (balancer?.listeners ?? []).map(({ port, to }) => `${port} -> ${to}`) : [];
+  const declared = (balancer?.listeners ?? [])
+    .filter(({ port }) => outputs.some(([key]) => key.startsWith(`Targets${port}TCP`)))
+    .map(({ port, to }) => `${port} -> ${to}`);
   const awaited = awaitedStackOf(ref, sweep);
   const difference = awaited && awaited.outputs === null ? null : differenceOf(ref, sweep, open, owner, mayDetach);
   return {
