@@ -1,3 +1,4 @@
+import { sha256 } from './hash.ts';
 import type { MachineId } from './ids.ts';
 
 /** What EC2 reports about an instance, beyond what its Auto Scaling group lists. */
@@ -12,6 +13,8 @@ export interface InstanceView {
   readonly hasStaleMark?: true;
   /** Omitted if skep cannot protect the instance, because it is from a custom template or has no EBS root volume. */
   readonly protection?: Protection;
+  /** The root volume outlives the instance, whoever has set that. */
+  readonly isDiskKept?: true;
 }
 
 interface Protection {
@@ -40,6 +43,9 @@ export interface KeptDisk {
   /** The instance to which it is attached, if any. */
   readonly attachedTo?: string;
 }
+
+/** The value for `skep confirm --change` that deletes this disk. */
+export const deletionDigestOf = ({ volume }: KeptDisk): string => sha256(`delete ${volume}`).slice(0, 12);
 
 /** The us-east-1 list price of gp3, in US dollars. */
 export const DISK_PRICE_PER_GIB_MONTH = 0.08;

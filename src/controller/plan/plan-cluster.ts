@@ -82,7 +82,7 @@ export function planCluster(declared: Declared, observed: Observed, facts: PlanF
   if (plan.batch.some((step) => step.kind === 'write-record')) return plan;
   const intents = pruneIntents(record, facts, {
     now: observed.now,
-    shared: observed.infrastructure.ok ? observed.infrastructure.value.shared : null,
+    infrastructure: observed.infrastructure.ok ? observed.infrastructure.value : null,
   });
   const takesOver = isTakeover(record, facts);
   if (intents === record.intents && !takesOver) return plan;

@@ -5,7 +5,8 @@ import { type Copy, packCopies } from '../../model/data/volumes.ts';
 import type { Desired } from '../../model/desired.ts';
 import type { HealthMarker } from '../../model/health-marker.ts';
 import { MANAGERS, type MachineId } from '../../model/ids.ts';
-import type { SharedInfrastructure } from '../../model/observed.ts';
+import { deletionDigestOf } from '../../model/instance.ts';
+import type { InfrastructureView } from '../../model/observed.ts';
 import { durationsAfter, type Sample } from '../../model/policy/durations.ts';
 import type { PoolSizes } from '../../model/policy/pool-size.ts';
 import { labelKeys } from '../../model/read-record.ts';
@@ -77,11 +78,11 @@ interface ReconcileOutcome {
 export function pruneIntents(
   record: ClusterRecord,
   facts: PlanFacts,
-  { now, shared }: { readonly now: number; readonly shared: SharedInfrastructure | null },
+  { now, infrastructure }: { readonly now: number; readonly infrastructure: InfrastructureView | null },
   outcome: ReconcileOutcome = { specHash: record.specHash, asDeclared: false, isSpread: false },
 ): ClusterRecord['intents'] {
   const pauses = activePauses(record, now);
-  const confirmableDigests = shared && confirmableDigestsOf(shared);
+  const confirmableDigests = infrastructure && confirmableDigestsOf(infrastructure);
   const retained = record.intents.filter((intent) => {
     if (intent.kind === 'confirm') return intent.at >= facts.listedAt;
     if (intent.takeovers) return now < (intent.until ?? 0);
@@ -108,10 +109,13 @@ export function pruneIntents(
 }
 
 /**
- * Digests of the held changes that an operator can still confirm. Null if unknown, e.g. while a change is in progress.
+ * Digests of the held changes and kept disks that an operator can still confirm. Null if unknown, e.g. while a change is in
+ * progress.
  */
-const confirmableDigestsOf = ({ underWay, held = [] }: SharedInfrastructure): ReadonlySet<string> | null =>
-  underWay ? null : new Set(held.map(({ digest }) => digest));
+const confirmableDigestsOf = ({ shared, keptDisks = [] }: InfrastructureView): ReadonlySet<string> | null =>
+  shared.underWay
+    ? null
+    : new Set([...(shared.held ?? []).map(({ digest }) => digest), ...keptDisks.map(deletionDigestOf)]);
 
 export const ACCEPTED = 'the cluster spec was accepted';
 
@@ -238,7 +242,7 @@ export function nextRecord(situation: Situation, updates: RecordUpdates): Cluste
       ? pruneIntents(
           record,
           facts,
-          { now, shared },
+          { now, infrastructure: situation.infrastructure },
           {
             specHash: desired.specHash,
             asDeclared: updates.ready,

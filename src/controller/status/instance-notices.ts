@@ -1,15 +1,17 @@
 import { AWS_CLI, SKEP } from '../../model/commands.ts';
-import { COPY_KEPT_DISK, describeKeptDisk, type KeptDisk } from '../../model/instance.ts';
+import type { Desired } from '../../model/desired.ts';
+import { COPY_KEPT_DISK, deletionDigestOf, describeKeptDisk, type KeptDisk } from '../../model/instance.ts';
 import { formatUtcTime } from '../../model/iso-time.ts';
 import type { Machine, Observed } from '../../model/observed.ts';
 import { nodeSubject } from '../../model/problems/subject.ts';
 import type { ClusterStatus } from '../../model/status/status.ts';
-import { deletionDigestOf } from '../plan/pools/instances.ts';
+import { localDataHold } from '../plan/drains/local-data.ts';
 
 type Notice = NonNullable<ClusterStatus['notices']>[number];
 
 /** Notices about EC2 instances and their disks. */
-export function instanceNotices({ infrastructure, cluster }: Observed): readonly Notice[] {
+export function instanceNotices(observed: Observed, desired: Desired | null): readonly Notice[] {
+  const { infrastructure, cluster } = observed;
   if (!infrastructure.ok) return [];
   const { machines, keptDisks = [] } = infrastructure.value;
   return [
@@ -18,6 +20,9 @@ export function instanceNotices({ infrastructure, cluster }: Observed): readonly
       .map((disk) => keptDiskNotice(disk, cluster)),
     ...machines.flatMap(eventNotices),
     ...machines.flatMap((machine) => protectionNotices(machine, cluster)),
+    ...(desired?.spec.spec.aws?.template
+      ? machines.flatMap((machine) => customTemplateNotices(machine, observed, desired))
+      : []),
   ];
 }
 
@@ -57,4 +62,21 @@ function protectionNotices({ id, pool, instance }: Machine, cluster: string): re
     `${id} has local data, but is a Spot Instance, which has no termination protection. Its disk outlives it`,
     `move the data to an On-Demand pool with ${SKEP.move(cluster, 'SERVICE', 'NODE')}, or set localData: Discard on pool ${pool}`,
   );
+}
+
+/** The volumes of a custom template lack the cluster's tag, by which skep finds a kept disk and IAM limits its deletion. */
+function customTemplateNotices(machine: Machine, { swarm }: Observed, { pools }: Desired): readonly Notice[] {
+  const { id, engine, instance } = machine;
+  const isDiscarding = pools.some(({ name, localData }) => name === machine.pool && localData === 'Discard');
+  if (!swarm.ok || !swarm.value || !engine || !machine.things || instance?.isDiskKept || isDiscarding) return [];
+  const member = swarm.value.members.find((one) => one.id === engine.nodeId) ?? null;
+  if (localDataHold({ machine, member }, swarm.value, 'replace') === null) return [];
+  return [
+    {
+      kind: 'InstanceUnprotected',
+      subject: nodeSubject(id),
+      what: `${id} has local data, but skep does not protect the instances of a custom template, so a termination may delete its disk`,
+      cure: 'set DeleteOnTermination to false for its root volume in EC2, and in the template. skep sees that setting if it may call ec2:DescribeInstances, DescribeInstanceStatus and DescribeVolumes',
+    },
+  ];
 }

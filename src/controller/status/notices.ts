@@ -55,7 +55,7 @@ export function noticesOf(observed: Observed, desired: Desired | null, record: C
     ...leftoverDiskNotices(observed, desired),
     ...excludedHostNotices(observed),
     ...standbyNotices(observed),
-    ...instanceNotices(observed),
+    ...instanceNotices(observed, desired),
     ...balancerNotices(observed, desired),
     ...zoneNotices(observed, desired, record),
     ...closedPortNotices(observed, desired),

@@ -63,6 +63,8 @@ const copySchema = z.object({
   allowed: optional(z.array(z.string())),
   /** An operator has agreed that its users continue without it. */
   isGivenUp: flag,
+  /** An operator replaced it or gave it up while its EC2 instance was silent, and the instance has not responded since. */
+  isLeftBehind: flag,
   /** The source that its users got in its place when it was given up. */
   replacedBy: optional(z.array(z.string())),
   /** It has no writer, and an operator has confirmed a deployment that starts another service on a new volume. */

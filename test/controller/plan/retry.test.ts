@@ -25,7 +25,7 @@ describe('a retry', () => {
 
   it('is retained until a later one covers its subject, and never displaces a pause', () => {
     const pruned = (...intents: Intent[]) =>
-      pruneIntents(aRecord({ intents }), FACTS, { now: START + 100, shared: null }).map(({ id }) => id);
+      pruneIntents(aRecord({ intents }), FACTS, { now: START + 100, infrastructure: null }).map(({ id }) => id);
     const [all, nodes] = [anIntent('retry', 1), anIntent('retry', 2, 'nodes')];
     expect(pruned(all, nodes, anIntent('retry', 3, 'rollout'), anIntent('retry', 4, 'nodes'))).toEqual(['1', '3', '4']);
     expect(pruned(all, nodes, anIntent('retry', 3))).toEqual(['3']);

@@ -12,9 +12,9 @@ const said = (kind: Intent['kind'], id = kind as string, over: Partial<Intent> =
 /** @param isSpread left out: nobody knows what is true after this pass */
 const kept = (intents: readonly Intent[], shared: Partial<SharedInfrastructure> | null = {}, isSpread?: boolean) => {
   const record = aRecord({ intents });
-  const seen = shared && { ...anInfrastructure([]).shared, ...shared };
+  const seen = shared && { ...anInfrastructure([]), shared: { ...anInfrastructure([]).shared, ...shared } };
   const after = isSpread === undefined ? undefined : { specHash: record.specHash, asDeclared: false, isSpread };
-  return pruneIntents(record, FACTS, { now: START, shared: seen }, after).map(({ id }) => id);
+  return pruneIntents(record, FACTS, { now: START, infrastructure: seen }, after).map(({ id }) => id);
 };
 const change = said('confirm-change', 'a1', { change: 'a1' });
 const held = [{ digest: 'a1', what: 'x', why: 'y', differences: [] }];

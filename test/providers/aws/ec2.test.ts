@@ -1,9 +1,11 @@
 import { EnterStandbyCommand, TerminateInstanceInAutoScalingGroupCommand } from '@aws-sdk/client-auto-scaling';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { systemClock } from '../../../src/base/clock.ts';
+import { instanceNotices } from '../../../src/controller/status/instance-notices.ts';
 import type { ClusterName, MachineId } from '../../../src/model/ids.ts';
 import { type Aws, providerWithEc2, refOf, see, settle, startAws } from '../../support/aws/aws-provider.ts';
 import { startRegion } from '../../support/aws/region.ts';
+import { anObserved } from '../../support/planner/builders.ts';
 
 const { signal } = new AbortController();
 let aws: Aws;
@@ -163,12 +165,27 @@ it('reports a failed status check and the next scheduled event, but no past one'
   });
 });
 
+it('reports a retirement until the instance has been stopped and started', async () => {
+  const { ref, id, infrastructure, observe, ec2 } = await aCluster();
+  const NotBefore = '2027-01-20T00:00:00Z';
+  await aws.ec2({ Action: 'ModifyInstanceEventStartTime', InstanceId: id, NotBefore });
+  async function notices() {
+    const infrastructure = { ok: true, value: await observe(5_000) } as const;
+    return instanceNotices(anObserved({ infrastructure }), null).map(({ what }) => what);
+  }
+  expect(await notices()).toEqual([expect.stringContaining(`instance-stop for ${id}, from 2027-01-20`)]);
+  await ec2('StopInstances');
+  await infrastructure.startMachine(ref, id, signal);
+  expect([await notices(), await ec2('DescribeInstanceStatus')]).toEqual([[], expect.stringContaining('[Completed]')]);
+});
+
 describe('a protected instance', () => {
   it('cannot be terminated in EC2, and its disk outlives a termination by Auto Scaling until it is deleted', async () => {
     const { ref, id, infrastructure, observe, ec2, change, terminateInGroup } = await aCluster();
     await change('protect');
     const before = await observe(0);
     expect([before.machine?.instance?.protection, before.keptDisks]).toEqual([{ state: 'on' }, undefined]);
+    expect(before.machine?.instance?.isDiskKept).toBe(true);
     expect(await ec2('TerminateInstances')).toContain('OperationNotPermitted');
     const volume = id.replace('i-', 'vol-');
     expect(await infrastructure.deleteDisk?.(ref, volume, signal)).toMatchObject({ ok: false });

@@ -1,4 +1,4 @@
-import { type Copy, isCurrent } from '../../../model/data/volumes.ts';
+import { type Copy, copiesOfSources, isCurrent } from '../../../model/data/volumes.ts';
 import { isAwaitingRestore } from '../../../model/policy/pinned-node.ts';
 import { STACK_LABEL } from '../../../model/stack.ts';
 import type { StackRecord } from '../../../model/stack-record.ts';
@@ -6,13 +6,28 @@ import type { LiveSituation } from '../situation.ts';
 import { admit, keyOf } from './admit.ts';
 import { changeOf, type Finding } from './change.ts';
 import { currentCopies } from './current-copies.ts';
-import { futureUsers } from './users.ts';
+import { futureUsers, nodeNamed } from './users.ts';
 
 /**
  * The only writer of `data` in the record: what the swarm shows, and what operators have decided.
  * @param stacks the stacks' records as this reconciliation writes them
  */
-export function advanceData(situation: LiveSituation, stacks: Readonly<Record<string, StackRecord>>): readonly Copy[] {
+export const advanceData = (situation: LiveSituation, stacks: Readonly<Record<string, StackRecord>>): readonly Copy[] =>
+  confirmedCopies(situation, stacks).map((copy) => withLeftBehind(copy, situation));
+
+/** An outdated copy on a node that has responded since, or that no operator replaced, does not keep its instance stopped. */
+function withLeftBehind(marked: Copy, situation: LiveSituation): Copy {
+  if (isCurrent(marked) && !marked.isLeftBehind) return marked;
+  const { isLeftBehind: _, ...copy } = marked;
+  const { machine } = nodeNamed(copy.disk?.node, situation) ?? {};
+  if (isCurrent(copy) || !machine?.instance || machine.engine !== null) return copy;
+  const before = copiesOfSources(situation.copies, [copy.source]).find(({ disk }) => disk?.node === machine.id);
+  const isReplaced =
+    before && isCurrent(before) && (before.isGivenUp || situation.record.backups?.operation?.kind === 'restore');
+  return before?.isLeftBehind || isReplaced ? { ...copy, isLeftBehind: true } : copy;
+}
+
+function confirmedCopies(situation: LiveSituation, stacks: Readonly<Record<string, StackRecord>>): readonly Copy[] {
   const copies = currentCopies(situation);
   const confirmed = Object.values(stacks).flatMap(({ allowed = [] }) => allowed);
   if (confirmed.length === 0 && !copies.some(({ allowed, isGivenUp }) => allowed ?? isGivenUp)) return copies;

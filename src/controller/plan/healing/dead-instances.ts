@@ -20,14 +20,14 @@ export function isGivenUp({ machine, member }: Node, situation: Situation): bool
   const { operation } = record.backups ?? {};
   const restoring = [
     ...(operation?.kind === 'restore' && operation.node !== machine.id ? [operation.service] : []),
-    ...pendingRequests(record).flatMap(({ ref, service }) => (ref.kind === 'Restore' ? [service] : [])),
+    ...pendingRequests(record).flatMap(({ ref, service, intent }) =>
+      ref.kind === 'Restore' && intent.to !== machine.id ? [service] : [],
+    ),
   ];
   const current = onNode.filter(isCurrent);
   if (current.some(({ users }) => users.some((user) => restoring.includes(user)))) return true;
-  // A reader's empty volume and a rescheduled service's cache get these marks without an operator.
-  const data = onNode.filter(({ isUnwritten, isScratch }) => !isUnwritten && !isScratch);
   // A node that also has the only copy of other data is still needed.
-  return current.length === 0 && data.some(({ mark }) => mark === 'superseded' || mark === 'abandoned');
+  return current.length === 0 && onNode.some(({ isLeftBehind }) => isLeftBehind);
 }
 
 /** Whether the swarm is unreachable, and too few managers respond to elect a leader. */
@@ -36,12 +36,14 @@ const lacksManagers = ({ swarm, nodes, desired }: Situation): boolean =>
 
 /**
  * Whether a manager is terminated before its replacement is launched. Auto Scaling launches into the zone with the fewest
- * instances, and would count the dead one. That is safe only if EC2 or Auto Scaling confirms that it is dead.
+ * instances, and would count the dead one. That is safe only if EC2 confirms that it is dead: Auto Scaling's mark
+ * may be from an earlier failure.
  */
 export function leavesBeforeReplacement(node: Node, situation: Situation): boolean {
   const { machine, member } = node;
   if (machine.pool !== MANAGERS || !machine.instance || machine.engine !== null || !situation.mayShrink) return false;
-  const isOff = machine.state === 'stopped' || machine.instance.state === 'terminated';
-  const isDead = isOff || (machine.unhealthy === true && member?.state === 'down');
+  const { state } = machine.instance;
+  const isOff = machine.state === 'stopped' || state === 'terminated';
+  const isDead = isOff || (state !== 'unknown' && machine.unhealthy === true && member?.state === 'down');
   return isDead && !hasGuardedData(node, situation) && operatorHold(node, 'remove') === null;
 }

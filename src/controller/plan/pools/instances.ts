@@ -1,7 +1,6 @@
 import { SKEP } from '../../../model/commands.ts';
-import { sha256 } from '../../../model/hash.ts';
 import type { Hold } from '../../../model/hold.ts';
-import { describeKeptDisk, type InstanceChange, type KeptDisk } from '../../../model/instance.ts';
+import { deletionDigestOf, describeKeptDisk, type InstanceChange, type KeptDisk } from '../../../model/instance.ts';
 import type { Machine } from '../../../model/observed.ts';
 import type { ClusterRecord } from '../../../model/record.ts';
 import type { Step } from '../../../model/step.ts';
@@ -21,7 +20,10 @@ export function withInstanceSteps(steps: readonly Step[], situation: Situation):
   const isPostponed = (step: Step): boolean =>
     step.kind === 'remove-machine' &&
     changes.some(({ machine, change }) => machine === step.machine && change === 'unprotect');
-  const confirmed = (infrastructure.keptDisks ?? []).filter((disk) => isDeletionConfirmed(disk, record));
+  // EC2 refuses to delete an attached volume.
+  const confirmed = (infrastructure.keptDisks ?? []).filter(
+    (disk) => !disk.attachedTo && isDeletionConfirmed(disk, record),
+  );
   return [
     ...steps.filter((step) => !isPostponed(step)),
     ...changes,
@@ -68,9 +70,6 @@ const markSteps = ({ machine, member }: Node): readonly InstanceStep[] =>
   !machine.standby
     ? [changeInstance(machine, 'mark-healthy', 'the node is ready again')]
     : [];
-
-/** The value for `skep confirm --change` that deletes this disk. */
-export const deletionDigestOf = ({ volume }: KeptDisk): string => sha256(`delete ${volume}`).slice(0, 12);
 
 export const isDeletionConfirmed = (disk: KeptDisk, { intents }: ClusterRecord): boolean =>
   intents.some(({ kind, change }) => kind === 'confirm-change' && change === deletionDigestOf(disk));

@@ -99,6 +99,8 @@ export interface Member {
   readonly isHealthy: boolean;
   /** EC2's `DisableApiTermination`, which Auto Scaling ignores. */
   readonly isTerminationDisabled?: boolean;
+  /** EC2's scheduled `instance-stop` event. `notBefore` is an ISO 8601 time. */
+  readonly retirement?: { readonly notBefore: string; readonly isCompleted: boolean };
   readonly isProtected: boolean;
   /** Whether a rolling update is waiting for the instance to become ready. */
   readonly isAwaited: boolean;

@@ -166,5 +166,6 @@ export const withLost = (group: Group, id: string, isStopped = false): Group =>
     ...member,
     isRunning: false,
     isStopped,
+    ...(member.retirement && { retirement: { ...member.retirement, isCompleted: true } }),
     isHealthy: member.isHealthy && !isProcessActive(group, 'HealthCheck'),
   }));

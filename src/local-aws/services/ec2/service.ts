@@ -141,15 +141,30 @@ export function ec2({ reconcilerOf, resourcesIn, instances, store, clock }: Ec2O
       const value = Buffer.from(instance?.spec.userData ?? '').toString('base64');
       return { instanceId: instance?.id, userData: { value } };
     },
-    /** The status checks of a running instance always pass, and no event is ever scheduled. */
+    /** The status checks of a running instance always pass. */
     DescribeInstanceStatus(input, caller) {
       const instanceStatusSet = instancesById(caller, stringListIn(ownProperty(input, 'InstanceId')) ?? [])
         .filter(({ state }) => state === 'running' || textAt(input, 'IncludeAllInstances') === 'true')
-        .map(({ id, state }) => {
+        .map(({ id, state, member }) => {
           const check = { status: state === 'running' ? 'ok' : 'not-applicable' };
-          return { instanceId: id, instanceState: describeState(state), systemStatus: check, instanceStatus: check };
+          return {
+            instanceId: id,
+            instanceState: describeState(state),
+            systemStatus: check,
+            instanceStatus: check,
+            eventsSet: member?.retirement && [describeRetirement(member.retirement)],
+          };
         });
       return { instanceStatusSet };
+    },
+    /** Unlike on AWS, it also schedules a retirement that does not exist yet. A stop completes it, and nothing else does. */
+    ModifyInstanceEventStartTime(input, caller) {
+      const retirement = { notBefore: textAt(input, 'NotBefore'), isCompleted: false };
+      for (const { id, group } of requireState(membersIn(input, caller), 'running'))
+        reconcilerOf(caller).change(group, (current) =>
+          updateMember(current, id, (member) => ({ ...member, retirement })),
+        );
+      return { event: describeRetirement(retirement) };
     },
     ModifyInstanceAttribute(input, caller) {
       const protection = textAt(input, 'DisableApiTermination', 'Value');
@@ -278,6 +293,12 @@ function stateOf({ isRunning, isStopped, startedAt, state }: Member): State {
   if (!isRunning) return isStopped && state !== 'Terminated' ? 'stopped' : 'terminated';
   return state === 'Terminating' || state === 'Terminating:Proceed' ? 'shutting-down' : 'running';
 }
+
+const describeRetirement = ({ notBefore, isCompleted }: NonNullable<Member['retirement']>): OutputMap => ({
+  code: 'instance-stop',
+  description: `${isCompleted ? '[Completed] ' : ''}The instance is running on degraded hardware`,
+  notBefore,
+});
 
 const describeState = (name: State): OutputMap => ({ code: STATE_CODES[name], name });
 

@@ -32,6 +32,7 @@ export function withInstance(machine: Machine, reading: Reading, recent: RecentC
     ...(failedCheck && { failedCheck }),
     ...(event && { event }),
     ...(hasStaleMark && { hasStaleMark }),
+    ...(root?.isKept && { isDiskKept: true }),
     ...(mayProtect && root && !isEnding && { protection: protectionOf(instance, reading, recent.protectionError) }),
   };
   const isUnhealthy = isEnding || (isMarked && (failedCheck !== undefined || (state === 'stopped' && !isStartable)));

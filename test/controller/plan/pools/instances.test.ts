@@ -1,15 +1,15 @@
 import { describe, expect, it } from 'vitest';
 import { planCluster } from '../../../../src/controller/plan/plan-cluster.ts';
-import { deletionDigestOf } from '../../../../src/controller/plan/pools/instances.ts';
+import { instanceNotices } from '../../../../src/controller/status/instance-notices.ts';
 import { noticesOf } from '../../../../src/controller/status/notices.ts';
 import { AWS_CLI, REMEDIATION_COMMANDS } from '../../../../src/model/commands.ts';
 import { packCopies } from '../../../../src/model/data/volumes.ts';
 import type { MachineId } from '../../../../src/model/ids.ts';
-import type { InstanceView, KeptDisk } from '../../../../src/model/instance.ts';
+import { deletionDigestOf, type InstanceView, type KeptDisk } from '../../../../src/model/instance.ts';
 import type { InfrastructureView, Machine } from '../../../../src/model/observed.ts';
 import type { ClusterRecord, Intent } from '../../../../src/model/record.ts';
 import { describeStep } from '../../../../src/model/step.ts';
-import { anInfrastructure, START } from '../../../support/planner/builders.ts';
+import { aDesired, anInfrastructure, START } from '../../../support/planner/builders.ts';
 import {
   ADMITTED,
   aSituation,
@@ -79,6 +79,15 @@ describe('a stopped instance with data', () => {
     expect(stepsOf(stopped(aCluster({ deletion: { markedAt: START, because: 'rm' } })))).not.toContain('start-machine');
   });
 
+  it.each([
+    [WORKER, true],
+    ['demo-web-0002', false],
+  ])('while a restore to %s is queued, is started: %s', (to, isStarted) => {
+    const data = packCopies([{ source: 'shop_db', users: ['shop_db'], disk: { node: WORKER } }]);
+    const intents = [intent('restore', { service: 'shop_db', from: START, to })];
+    expect(stepsOf(stopped(aCluster({ data, intents }))).includes('start-machine')).toBe(isStarted);
+  });
+
   it('is replaced after a discard, and loses its protection before it is terminated', () => {
     const discarded = withMember(stopped(), WORKER, DISCARD);
     expect(stepsOf(discarded).sort()).toEqual(['grow-pool', 'unprotect']);
@@ -95,7 +104,7 @@ describe('a stopped instance with data', () => {
     ],
   ])('%s', (_, others, isStarted) => {
     const data = packCopies([
-      { source: 'shop_db', users: ['shop_db'], disk: { node: WORKER }, mark: 'superseded' },
+      { source: 'shop_db', users: ['shop_db'], disk: { node: WORKER }, mark: 'superseded', isLeftBehind: true },
       ...others,
     ]);
     expect(stepsOf(stopped(aCluster({ data }))).includes('start-machine')).toBe(isStarted);
@@ -103,15 +112,11 @@ describe('a stopped instance with data', () => {
 });
 
 describe('a stopped instance with an outdated copy of a volume', () => {
-  const outdatedOn = (node: string, more = {}) =>
+  const outdatedOn = (node: string, more: object = { isLeftBehind: true }) =>
     packCopies([{ source: 'shop_db', users: ['shop_db'], disk: { node }, mark: 'superseded', ...more }]);
 
-  it.each([
-    ["a reader's empty volume", { mark: 'abandoned', isUnwritten: true }],
-    ['a cache', { isScratch: true }],
-  ])('is started if that is only %s', (_, more) =>
-    expect(stepsOf(stopped(aCluster({ data: outdatedOn(WORKER, more) })))).toContain('start-machine'),
-  );
+  it('is started if it has responded since that copy was replaced', () =>
+    expect(stepsOf(stopped(aCluster({ data: outdatedOn(WORKER, {}) })))).toContain('start-machine'));
 
   it.each([
     ['is started if it is the only manager', 1, true],
@@ -169,6 +174,22 @@ describe('the protection', () => {
   it('does not make a cluster less than Ready', () =>
     expect(plan(withMachine(aCluster(), WORKER, { ...DATA, ...running('off') })).asDeclared).toBe(true));
 
+  it.each([
+    ['is a notice with a custom template', DATA, true],
+    ['is no notice with a custom template, without data', { things: [] }, false],
+    [
+      'is no notice with a custom template that keeps the disk',
+      { ...DATA, instance: { state: 'running', isDiskKept: true } },
+      false,
+    ],
+  ] as const)('%s', (_, machine, isReported) => {
+    const at = withMachine(aCluster(), WORKER, machine);
+    const desired = aDesired({ managers: 3, workers: { web: 3 } });
+    const spec = { spec: { aws: { template: 'stack.yaml' } } };
+    const notices = instanceNotices(observed(at), { ...desired, spec } as never);
+    expect(notices.map(({ kind }) => kind)).toEqual(isReported ? ['InstanceUnprotected'] : []);
+  });
+
   it('is a notice on a Spot Instance', () =>
     expect(
       noticesIn(withMachine(aCluster(), WORKER, running('on', { isSpot: true }))).map(({ kind }) => kind),
@@ -211,6 +232,16 @@ describe('a kept disk', () => {
         .map(describeStep),
     ).toEqual(['delete the EBS volume vol-1']));
 
+  it.each([
+    ['the cluster is paused', [intent('pause')], kept],
+    ['it is attached', [], { keptDisks: [{ ...DISK, attachedTo: 'i-2' }] }],
+  ])('retains its confirmation while %s, and until it is gone', (_, others, view) => {
+    const at = aCluster({ intents: [...others, own] });
+    const intentsAfter = (more: Partial<InfrastructureView>) =>
+      (plan(at, more).batch.find((step) => step.kind === 'write-record')?.next ?? at.record).intents;
+    expect([stepsOf(at, view), intentsAfter(view), intentsAfter({})]).toEqual([[], [...others, own], others]);
+  });
+
   it('is deleted with a confirmed deletion of the cluster, before the record', () =>
     expect(stepsOf(deleted([intent('confirm')]), empty)).toEqual(['delete-disk', 'delete-disk']));
 
@@ -235,6 +266,9 @@ describe('a manager that has left Raft', () => {
 
   it('is replaced first if it has data', () =>
     expect(stepsOf(demoted({ state: 'running', failedCheck: 'system' }, DATA))).toEqual(['grow-pool']));
+
+  it("is replaced first if only Auto Scaling's mark says that it is dead", () =>
+    expect(stepsOf(demoted({ state: 'unknown' }, {}))).toEqual(['grow-pool']));
 
   it('is replaced first if it may be alive', () => {
     const silent = demoted({ state: 'running' }, {});

@@ -214,6 +214,24 @@ describe('the remembered location of a volume', () => {
     ]);
   });
 
+  it('is left behind on a silent EC2 instance by a restore, until the instance responds', () => {
+    const { at } = plan({ disks: [W1, W2], remembered: [W2] });
+    const operation = { kind: 'restore', service: 'shop_db', node: W1, phase: 'start', stopped: {}, data: 'new' };
+    const restoring = { ...at, record: { ...at.record, backups: { services: {}, operation } as never } };
+    const stopped = { engine: null, instance: { state: 'stopped' } } as const;
+    const nodes = at.nodes.map((node) =>
+      node.machine.id === W2 ? { ...node, machine: { ...node.machine, ...stopped } } : node,
+    );
+    const restored = advanceData({ ...restoring, nodes }, {});
+    const stillSilent = advanceData({ ...at, nodes, copies: restored }, {});
+    const returned = advanceData({ ...at, copies: stillSilent }, {});
+    const stoppedAgain = advanceData({ ...at, nodes, copies: returned }, {});
+    const onW2 = [restored, stillSilent, returned, stoppedAgain].map((copies) =>
+      copies.find(({ disk }) => disk?.node === W2),
+    );
+    expect(onW2.map((copy) => copy && (copy.isLeftBehind ?? false))).toEqual([true, true, false, false]);
+  });
+
   it.each<[string, Case, readonly string[] | undefined]>([
     ['is where the service runs', {}, [W1]],
     ['is not where a task has only just started', { facts: { startedAt: START - 1_000 } }, undefined],
