@@ -1,4 +1,4 @@
-import { mkdir, writeFile } from 'node:fs/promises';
+import { mkdir, readFile, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { afterAll, afterEach, beforeAll, describe, expect, it } from 'vitest';
@@ -145,16 +145,19 @@ describe('PostgreSQL on a cluster that skep create launched on AWS', { timeout: 
     expect(missingIn(role, await sql(role, 'SELECT id FROM orders'))).toEqual([]);
   });
 
-  it('is reported if its node needs a reboot', async () => {
+  it('is reported if its node needs a reboot, or will be retired', async () => {
+    const NotBefore = new Date(Date.now() + 86_400_000).toISOString();
+    await request('ec2', { Action: 'ModifyInstanceEventStartTime', InstanceId: hosts.worker, NotBefore });
     await aws.engine.docker('exec', hosts.worker, 'touch', '/run/reboot-required');
     // A new controller process checks every node at once.
     await aws.engine.docker('exec', controller, 'systemctl', 'restart', 'skep-controller');
-    await until('the reboot is reported', ({ notices = [] }) =>
-      notices.some(({ kind, what }) => kind === 'RebootNeeded' && what.includes(hosts.worker)),
-    );
+    for (const expected of ['RebootNeeded', 'InstanceEvent'])
+      await until(expected, ({ notices = [] }) =>
+        notices.some(({ kind, what }) => kind === expected && what.includes(hosts.worker)),
+      );
   });
 
-  it('has every write on the kept disk after Auto Scaling has terminated its instance', async () => {
+  it('waits for its kept disk after Auto Scaling has terminated its instance', async () => {
     const [InstanceId, volume] = [hosts.worker, hosts.worker.replace('i-', 'vol-')];
     await whileWriting('worker', async () => {
       await request('autoscaling', {
@@ -176,33 +179,41 @@ describe('PostgreSQL on a cluster that skep create launched on AWS', { timeout: 
     );
     expect(because.slice(0, because.indexOf(volume))).not.toMatch(/restore|empty volume/);
     aws.log(await aws.run('skep status prod').catch(String));
+  });
 
-    const { docker } = aws.engine;
-    const copy = ['-v', 'copy:/var/lib/postgresql/data', 'postgres:17'];
-    await docker(
-      'run',
-      '--rm',
-      '--entrypoint',
-      'cp',
-      '-v',
-      `${volume}:/disk:ro`,
-      ...copy,
-      '-a',
-      '/disk/volumes/shop_workerdata/_data/.',
-      '/var/lib/postgresql/data',
+  it('serves those writes again after the steps in the manual', async () => {
+    const [lost, { docker, dockerHost }] = [hosts.worker, aws.engine];
+    const node = await until('it has a new worker', ({ nodes, phase }) =>
+      phase === 'Ready' ? nodes.find(({ role, name }) => role === 'worker' && name !== lost)?.name : null,
     );
-    await docker('run', '-d', '--name', 'copy', ...copy);
-    const rows = await eventually('the copy answers', LIMIT_MS, () =>
-      docker('exec', '-e', 'PGPASSWORD=secret', 'copy', ...PSQL, 'SELECT id FROM orders'),
+    // In place of attach-volume and mount, which the emulator lacks.
+    await docker('create', '--name', 'disk', '-v', `${lost.replace('i-', 'vol-')}:/disk:ro`, SERVICE_IMAGE);
+    await docker('exec', node, 'mkdir', '-p', '/mnt/var/lib/docker');
+    const client = `docker -H ${dockerHost}`;
+    await aws.run(
+      `${client} cp disk:/disk/volumes - | ${client} exec -i ${node} tar -xpf - --numeric-owner -C /mnt/var/lib/docker`,
     );
+    await docker('rm', 'disk');
+
+    const manual = await readFile(new URL('../../docs/guides/aws.md', import.meta.url), 'utf8');
+    const [copy = ''] = /^cp -a \/mnt.*/m.exec(manual) ?? [];
+    await docker('exec', node, 'sh', '-ec', copy.replaceAll('shop_data', 'shop_workerdata'));
+    await writeFile(join(aws.cwd, 'shop/compose.yaml'), PROJECT.replace('node.role==worker', `node.hostname==${node}`));
+    const deployed = await aws.type('skep deploy prod ./shop --yes');
+    const change = (await status())?.stacks?.[0]?.change;
+    if (deployed.code !== 0) await runAdvice(deployed.text, SKEP.confirm('prod', change), aws.run);
+    hosts.worker = node;
+    const rows = await eventually('the database answers', LIMIT_MS, () => sql('worker', 'SELECT id FROM orders'));
     expect(missingIn('worker', rows)).toEqual([]);
+    aws.log(`Acknowledged writes: ${acknowledged.worker.length} and ${acknowledged.manager.length}\n`);
   });
 
   it('loses the kept disk only with its confirmation', async () => {
     const { cure = '', change } = (await status())?.notices?.find(({ kind }) => kind === 'DiskKept') ?? {};
     await runAdvice(cure, SKEP.confirm('prod', change), aws.run);
     await until('the disk is not listed', ({ notices = [] }) => notices.every(({ kind }) => kind !== 'DiskKept'));
-    expect((await aws.account.protectedDisks('prod')).map(({ machine }) => machine)).toEqual([hosts.manager]);
+    const disks = await aws.account.protectedDisks('prod');
+    expect(disks.map(({ machine }) => machine).sort()).toEqual([hosts.manager, hosts.worker].sort());
   });
 
   it('leaves nothing that is billed after skep rm', async () => {
