@@ -3,7 +3,7 @@ import type { DesiredService, ImagePull } from '../../../model/stack.ts';
 import { meetsConstraints } from '../../../model/swarm/constraints.ts';
 import { type Member, PLAIN_SERVICE, type ServiceView } from '../../../model/swarm/swarm-view.ts';
 import { acceptsTasks, capacitiesOf, unschedulableReason } from '../drains/placement.ts';
-import { HOLD_BACK, intentOf } from '../nodes.ts';
+import { HOLD_BACK, intentOf, isManagedMember, membersWithoutMachine } from '../nodes.ts';
 import { canScaleUpFor, registryArch } from '../pools/pending-tasks.ts';
 import { wasDeployedWith } from './baseline.ts';
 import { declaredImage, imageDifference } from './comparison.ts';
@@ -33,6 +33,17 @@ export function eligibleNodesOf(declared: DesiredService, stack: StackSituation)
   return stack.situation.nodes.flatMap(({ machine, member }) =>
     member && members.some(({ id }) => id === member.id) && isAllowed(declared, member)
       ? { machine: machine.id, hostname: member.hostname, arch: registryArch(member.platform.arch) }
+      : [],
+  );
+}
+
+/** The hostnames of the eligible swarm members that are no machines of the cluster, so that skep cannot reach them. */
+export function eligibleUnmanagedOf(declared: DesiredService, stack: StackSituation): readonly string[] {
+  const { nodes, swarm, desired } = stack.situation;
+  const { members } = candidatesFor(declared, stack);
+  return membersWithoutMachine(nodes, swarm).flatMap((member) =>
+    members.includes(member) && !isManagedMember(member, desired.spec) && isAllowed(declared, member)
+      ? member.hostname
       : [],
   );
 }

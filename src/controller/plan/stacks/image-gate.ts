@@ -5,7 +5,7 @@ import { confirmation } from '../confirmation.ts';
 import { holdersOf, imagesOn, isListingImages, lastingProblemOf } from '../image-supply.ts';
 import { isLive, type Situation, SLOW_RECHECK_MS } from '../situation.ts';
 import { servicesOf } from './differences.ts';
-import { eligibleNodesOf } from './eligible-nodes.ts';
+import { eligibleNodesOf, eligibleUnmanagedOf } from './eligible-nodes.ts';
 import { STACK_RECHECK_MS, type StackPlan, type StackSituation } from './verdict.ts';
 
 /** A node cannot pull a shipped image, so no service is submitted until every node that may run it has its image. */
@@ -45,7 +45,16 @@ export function imageGate(stack: StackSituation, names: readonly string[]): Stac
     }),
   );
   const { change, isConfirmed } = confirmation(situation, `deploy ${observed.name} ${desired.hash} unchecked`);
-  if (lacking.length === 0 || isConfirmed) return null;
+  if (isConfirmed) return null;
+  const [unmanaged] = builtServicesOf(stack, names).flatMap(({ service }) =>
+    eligibleUnmanagedOf(service, stack).map((hostname) => ({ service: service.name, hostname })),
+  );
+  if (unmanaged) {
+    const drain = SKEP.docker('NAME', `node update --availability drain ${unmanaged.hostname}`);
+    const because = `${unmanaged.hostname} may get tasks of ${unmanaged.service}, but cannot get its built image, because skep does not manage that node; exclude it with a placement constraint, run ${drain}, or run ${SKEP.confirm('NAME', change)} to deploy anyway`;
+    return { state: 'Held', because, change, recheckMs: STACK_RECHECK_MS };
+  }
+  if (lacking.length === 0) return null;
   const stuck = lacking.find(({ problem }) => problem !== undefined);
   if (!stuck) {
     const hostnames = [...new Set(lacking.map(({ hostname }) => hostname))].join(', ');

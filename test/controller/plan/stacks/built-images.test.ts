@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { fail } from '../../../../src/base/result.ts';
+import { fail, ok } from '../../../../src/base/result.ts';
 import type { MachineId } from '../../../../src/model/ids.ts';
 import { shippedImageName } from '../../../../src/model/shipped-images.ts';
 import { rollbackRequestOf } from '../../../../src/model/stack.ts';
@@ -96,6 +96,29 @@ describe('a deployment of a built image', () => {
       if (way === 'drain') await cluster.sim.acts.drainByHand(cluster.sim.cluster, node as MachineId);
       if (way === 'confirm') cluster.ask('confirm-change', { change: change as string });
       await cluster.reconcileFor(120_000);
+      expect(await cluster.images()).toEqual([V2]);
+    },
+  );
+
+  it.each(['constraint', 'drain', 'confirm'])(
+    'is held for an unmanaged node, and continues after a %s',
+    async (way) => {
+      const cluster = await aBuiltCluster();
+      const { sim } = cluster;
+      await cluster.during(sim.acts.joinByHand(sim.cluster, 'laptop'));
+      await cluster.release(V2);
+      const { state, because, change } = cluster.stack() ?? {};
+      expect([state, because, await cluster.images()]).toEqual(['Held', expect.stringContaining('drain laptop'), [V1]]);
+      if (way === 'constraint') await cluster.declare(V2, 0, { placement: { constraints: ['node.hostname!=laptop'] } });
+      if (way === 'drain')
+        await cluster.during(
+          sim.worlds.change(sim.cluster, null, cluster.signal, ({ world }) => {
+            const member = world?.swarms[0]?.members.find(({ hostname }) => hostname === 'laptop');
+            return ok(Object.assign(member ?? {}, { availability: 'drain' }));
+          }),
+        );
+      if (way === 'confirm') cluster.ask('confirm-change', { change: change as string });
+      await cluster.reconcileFor(30_000);
       expect(await cluster.images()).toEqual([V2]);
     },
   );
