@@ -1,13 +1,18 @@
-import { resolve } from 'node:path';
+import { relative, resolve } from 'node:path';
 import type { StackDeclaration } from '../model/cluster-spec/stacks-schema.ts';
 import { isShippedImage, shippedArchOf } from '../model/shipped-images.ts';
 import { LABEL } from '../model/swarm/labels.ts';
 import { type Build, buildOf } from './project/build.ts';
 import { isWithin } from './project/entries.ts';
 import type { Project } from './project/load-project.ts';
+import type { Reader } from './project/reader.ts';
 import type { Mount, Service } from './project/schema.ts';
 
 /** Applies the `built` of a stack's entry to its project. Pure. */
+
+/** Directories that a build fills with dependencies or its output. */
+const BUILD_OUTPUT =
+  /(^|\/)(node_modules|bower_components|vendor|\.?venv|\.bundle|\.gradle|deps|_?build|dist|target|bin|obj|\.next|\.nuxt|\.output|\.svelte-kit|\.angular|__pycache__|[^/]+\.egg-info)(\/|$)/;
 
 const withTag = (image: string): string => (/[:@][^/]*$/.test(image) ? image : `${image}:latest`);
 
@@ -27,13 +32,13 @@ export function builderOf(project: Project, stack: string, key: string): string 
 export function withBuiltImages(
   project: Project,
   { name, built = {}, data = [] }: Pick<StackDeclaration, 'name' | 'built' | 'data'>,
-  warnings = new Set<string>(),
+  reader?: Pick<Reader, 'warnings' | 'refuse'>,
 ): Project {
   const services = [...project.services].map(([key, item]) => {
     const image = Object.hasOwn(built, key) ? built[key] : undefined;
     if (image === undefined) return [key, item] as const;
     const warn = (field: string, message: string, word?: string): void =>
-      void warnings.add(`${project.locate(['services', key, field], word)}: ${key}: ${message}`);
+      void reader?.warnings.add(`${project.locate(['services', key, field], word)}: ${key}: ${message}`);
     const { context } = buildIn(project, builderOf(project, name, key) ?? '') ?? {};
     if (context === undefined) {
       warn('image', "no service builds this image, so it is pulled: remove it from built in the stack's entry");
@@ -59,11 +64,30 @@ export function withBuiltImages(
         `skep recognizes a database by the name of its image, which a built one lacks: to back it up, set ${LABEL.backup} to postgres or mysql under deploy.labels`,
         dataDirectory,
       );
-    // Such a volume only hides part of the bind. On its own, it would retain the files of the first release.
-    const isMask = ({ type, source, target }: Mount): boolean =>
-      type === 'volume' && !source && sourceBinds.some((bind) => isWithin(bind.target, target));
+    const isMask = ({ type, source, target }: Mount): boolean => type === 'volume' && !source && isBuildOutput(target);
+    const isBuildOutput = (target: string): boolean =>
+      sourceBinds.some((bind) => isWithin(bind.target, target) && BUILD_OUTPUT.test(relative(bind.target, target)));
+    // A volume over build output only hides it from the bind. On its own, it would retain the files of the first release.
+    const kept = volumes.filter((mount) => !sourceBinds.includes(mount) && !isMask(mount));
+    for (const { type, source, target } of kept) {
+      const covered = sourceBinds.find((bind) => isWithin(target, bind.target));
+      const isBelow = type === 'volume' && sourceBinds.some((bind) => isWithin(bind.target, target));
+      if (covered)
+        reader?.refuse(
+          project.locate(['services', key, 'volumes'], target),
+          'service',
+          key,
+          `the mount at ${target} would hide the code that each new image has at ${covered.target}: list its volumes under "volumes: !override" in compose.skep.yaml, with only the directories that have data`,
+        );
+      else if (isBelow && (!source || isBuildOutput(target)))
+        warn(
+          'volumes',
+          `the volume at ${target} keeps its files when the image changes: if it has code or dependencies, leave it out with "volumes: !override" in compose.skep.yaml`,
+          target,
+        );
+    }
     const value: Service = {
-      ...{ ...rest, image, volumes: volumes.filter((mount) => !sourceBinds.includes(mount) && !isMask(mount)) },
+      ...{ ...rest, image, volumes: kept },
       // Swarm learns an image's platforms only from a registry.
       ...(isShippedImage(image) && { platform: `linux/${shippedArchOf(image)}` }),
     };

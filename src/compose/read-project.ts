@@ -24,7 +24,7 @@ export function readProject(
   decrypted: ReadonlyMap<string, Buffer> = new Map(),
 ): ReadProject {
   const reader = createReader({ directory, read, decrypted });
-  const project = withBuiltImages(loadProject(declaration, directory, reader), declaration, reader.warnings);
+  const project = withBuiltImages(loadProject(declaration, directory, reader), declaration, reader);
   const translated = translate(project, declaration, reader);
   const { files, errors, warnings, encrypted } = reader;
   // Without an optional env file, or a file of a mounted directory, the project would load as a different stack.

@@ -47,6 +47,27 @@ describe('a service under built', () => {
     expect(file.services.web?.volumes).toEqual([{ type: 'volume', source: 'web_cache', target: '/cache' }]);
   });
 
+  it('keeps a volume below that bind which may have data, and names one that may have code', () => {
+    const web = { build: '.', volumes: ['.:/app', '/app/uploads', 'media:/app/media', 'gems:/app/vendor/bundle'] };
+    const compose = { services: { web }, volumes: { media: {}, gems: {} } };
+    const { file, warnings } = translated({}, { web: IMAGE }, { 'compose.yaml': compose });
+    expect(file.services.web?.volumes?.map(({ source }) => source)).toEqual(['web_app_uploads', 'media', 'gems']);
+    expect(warnings.flatMap((text) => /volume at (\S+) keeps/.exec(text)?.[1] ?? [])).toEqual([
+      '/app/uploads',
+      '/app/vendor/bundle',
+    ]);
+  });
+
+  it('is refused with a volume above that bind, until an override mounts only its data', () => {
+    const files = {
+      'compose.yaml': { services: { web: { build: '.', volumes: ['srv:/srv', '.:/srv/app'] } }, volumes: { srv: {} } },
+      'compose.skep.yaml': 'services: {web: {volumes: !override ["srv:/srv/files"]}}',
+    };
+    const errorsWith = (...compose: string[]) => projectOf(files, { built: { web: IMAGE }, compose }).errors;
+    expect(errorsWith('compose.yaml')).toEqual([expect.stringMatching(/^compose.yaml:\d+:\d+: .*at \/srv would hide/)]);
+    expect(errorsWith('compose.yaml', 'compose.skep.yaml')).toEqual([]);
+  });
+
   it('still gets a read-only subdirectory that is its context, and one that is data', () => {
     const proxy = { build: './nginx', volumes: ['./nginx:/etc/nginx:ro'] };
     const store = { build: './store', volumes: ['./store:/data'] };
