@@ -66,7 +66,7 @@ describe('a plan for a service', () => {
       command: `run ${key}`,
     }));
     const deployed = { written, ...(first && { service: first }) };
-    expect(planOf(deployed, { written, service: { ...second, image: 'web:1' } })).toBe('values from env or env_file');
+    expect(planOf(deployed, { written, service: { ...second, image: 'web:1' } })).toMatch(/env file.*edition/);
     expect(planOf(deployed, { written: `${written}, user: app`, ...(second && { service: second }) })).toBe(
       'image web:1 → web:2, user',
     );

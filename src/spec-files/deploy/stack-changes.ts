@@ -60,7 +60,7 @@ export function changesOf(plan: DeployPlan): StackChanges | null {
     const written = changedFields(live, desired) ?? '';
     if (written !== ONLY_VALUES_CHANGED) return { service, action, reason: written };
     const [from, to] = [before?.file.services[service], rendered.file.services[service]];
-    return { service, action, reason: from && to ? describeDifference(from, to) : 'variables or the edition' };
+    return { service, action, reason: from && to ? describeDifference(from, to) : written };
   });
   const removed = deployed.filter((live) => !declared.some(({ name }) => name === live.name));
   const keptTags = declared.flatMap(({ name, image }) => {

@@ -13,7 +13,7 @@ const FIELDS_WITH_VALUES: Readonly<Record<string, string>> = { image: 'none', re
 const MAX_LISTED_FIELDS = 8;
 const VARIABLE = 'variable ';
 /** The result of `changedFields` if the text of the compose files is unchanged. */
-export const ONLY_VALUES_CHANGED = 'values from env or env_file';
+export const ONLY_VALUES_CHANGED = "values from an env file, or the stack's edition or entry";
 
 type DeployedService = Pick<ServiceView, 'labels' | 'image'>;
 
