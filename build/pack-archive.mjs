@@ -22,7 +22,8 @@ const LAUNCHER = `#!/bin/sh
 # skep with its own Node: needs nothing of the host but this shell and the C library.
 case $0 in */*) here=\${0%/*} ;; *) here=. ;; esac
 [ ! -h "$0" ] || here=$(dirname "$(readlink -f "$0")")
-exec "$here/node" "$here/bin/skep.js" "$@"
+# Without --, Node.js would take --env-file for itself, wherever it is.
+exec "$here/node" -- "$here/bin/skep.js" "$@"
 `;
 
 /** The files and directories that an archive of this kind takes from the sources. */
