@@ -4,28 +4,35 @@ import { runsOnInstance } from '../../model/aws-controller.ts';
 import { canonicalJson, sha256 } from '../../model/hash.ts';
 import { isSimulated } from '../../model/provider-traits.ts';
 import { shippedImageName } from '../../model/shipped-images.ts';
-import { bakeFileOf, checkContexts } from '../../operations/build/bake-file.ts';
+import { bakeFileOf } from '../../operations/build/bake-file.ts';
 import { assertBuildx, bake, imageIdOf, saveImage } from '../../operations/build/buildx.ts';
+import { checkContexts } from '../../operations/build/check-contexts.ts';
 import { archFor, candidateNodes, queryNodes, type TargetNode } from '../../operations/build/target-nodes.ts';
 import { printable } from '../../report/printable.ts';
 import { nameList } from '../../report/words.ts';
-import type { BuildTarget } from '../../spec-files/deploy/choose-builds.ts';
+import { type BuildTarget, UNKNOWN_DIGEST } from '../../spec-files/deploy/choose-builds.ts';
 import type { DeployDraft } from '../../spec-files/deploy/deploy-plan.ts';
 import { planDeployment } from '../../spec-files/deploy/plan-deployment.ts';
 import { print, printStderr } from '../command.ts';
 import type { CliContext } from '../context.ts';
 import { openNodes } from '../swarm/open-cluster.ts';
 
-/** The build step of `skep deploy`. It changes neither the specs directory nor the cluster. */
+/** The build step of `skep deploy`. It changes neither the specs directory, the cluster nor a registry. */
 
 export interface BuiltImage {
   readonly name: string;
   readonly services: readonly string[];
-  /** Its ID in the engine that built it, or its digest in the registry. */
+  /** Its ID in the engine that built it. */
   readonly id: string;
-  /** The nodes to send it to. Empty if it is in a registry. */
+  /** The nodes to send it to. Empty if it goes to a registry. */
   readonly nodes: readonly TargetNode[];
+  /** Its name in the registry. `name` then has a placeholder for the digest, which only the push reveals. */
+  readonly pushTo?: string;
 }
+
+const unpushed = (pushTo: string, services: readonly string[], id: string): BuiltImage => ({
+  ...{ name: `${pushTo}@${UNKNOWN_DIGEST}`, services, id, nodes: [], pushTo },
+});
 
 /** A controller on AWS reaches the nodes much faster than the operator's computer, so it supplies the others. */
 const NODES_OF_INSTANCE_CONTROLLER = 2;
@@ -43,8 +50,7 @@ export async function buildImages(
       `The controller of ${request.cluster} is skep ${olderController}, which cannot run the images that skep builds (${nameList(keys)}). Upgrade it first. Nothing was written.`,
     );
   // A mistake in the files should not cost a build.
-  await planDeployment(draft, context);
-  checkContexts(draft, keys);
+  checkContexts(await planDeployment(draft, context), keys);
   const images = await (isSimulated(current.spec.provider) ? simulateBuilds : runBuilds)(draft, context);
   const built = images.flatMap(({ name, services }) => services.map((key) => [key, name]));
   return { draft: { ...draft, entry: { ...draft.entry, built: Object.fromEntries(built) } }, images };
@@ -61,7 +67,7 @@ async function simulateBuilds(draft: DeployDraft, context: CliContext): Promise<
     const id = `sha256:${sha256(canonicalJson({ ...buildIn(loaded, key) }))}`;
     return pushTo === undefined
       ? { name: shippedImageName(project.name, 'amd64', id), services, id, nodes }
-      : { name: `${pushTo}@${id}`, services, id, nodes: [] };
+      : unpushed(pushTo, services, id);
   });
 }
 
@@ -72,28 +78,24 @@ async function runBuilds(draft: DeployDraft, context: CliContext): Promise<reado
   const localRepository = `skep-build/${`${request.cluster}-${project.name}`.toLowerCase().replace(/[^a-z\d]+/g, '-')}`;
   const targets = builds.targets.map((target) => ({
     ...target,
-    tag: target.pushTo ?? `${localRepository}:${target.key.replace(/^\W/, '_')}`,
+    tag: `${localRepository}:${target.key.replace(/^\W/, '_')}`,
     arch: archFor(target.key, nodes, draft),
   }));
+  print(context, describeBuild(targets).map(printable));
+  const file = bakeFileOf(draft, targets, context.env);
+  const results = await bake({ file, targets: targets.map(({ key }) => key), directory: project.source }, context);
   const images = new Map<string, BuiltImage>();
-  // Nothing is pushed unless the other builds have succeeded.
-  for (const output of ['load', 'push'] as const) {
-    const selected = targets.filter(({ pushTo }) => (pushTo === undefined) === (output === 'load'));
-    if (selected.length === 0) continue;
-    print(context, describeBuild(selected).map(printable));
-    const file = bakeFileOf(draft, selected, context.env);
-    const keys = selected.map(({ key }) => key);
-    const results = await bake({ file, targets: keys, output, directory: project.source }, context);
-    for (const { key, services, pushTo, arch, tag } of selected) {
-      const { 'containerimage.digest': digest, 'containerimage.config.digest': configDigest } = results[key] ?? {};
-      const id = pushTo ? digest : await imageIdOf(tag, context);
-      if (id === undefined) throw new CliError(`buildx reported no image for ${key}. Nothing was written.`);
-      const name = pushTo
-        ? `${pushTo}@${id}`
-        : shippedImageName(project.name, arch, configDigest ?? (await readConfigDigest(id, paths.state, context)));
-      const matching = pushTo ? [] : nodes.filter((node) => node.arch === arch).slice(0, limit);
-      images.set(name, { name, id, nodes: matching, services: [...(images.get(name)?.services ?? []), ...services] });
+  for (const { key, services, pushTo, arch, tag } of targets) {
+    const id = await imageIdOf(tag, context);
+    if (id === undefined) throw new CliError(`buildx reported no image for ${key}. Nothing was written.`);
+    if (pushTo) {
+      images.set(key, unpushed(pushTo, services, id));
+      continue;
     }
+    const digest = results[key]?.['containerimage.config.digest'] ?? (await readConfigDigest(id, paths.state, context));
+    const name = shippedImageName(project.name, arch, digest);
+    const matching = nodes.filter((node) => node.arch === arch).slice(0, limit);
+    images.set(name, { name, id, nodes: matching, services: [...(images.get(name)?.services ?? []), ...services] });
   }
   return [...images.values()];
 }
@@ -114,8 +116,7 @@ async function findNodes(draft: DeployDraft, limit: number, context: CliContext)
 
 function describeBuild(targets: readonly (BuildTarget & { readonly arch: string })[]): readonly string[] {
   const ownArch = process.arch === 'x64' ? 'amd64' : process.arch;
-  const describe = ({ key, arch, pushTo }: (typeof targets)[number]): string =>
-    `Building ${key} for linux/${arch}${pushTo ? `, and pushing it to ${pushTo}` : ''}.`;
+  const describe = ({ key, arch }: (typeof targets)[number]): string => `Building ${key} for linux/${arch}.`;
   const emulated = `This computer is ${ownArch}, so RUN steps need emulation, which is slow. BUILDX_BUILDER selects another builder.`;
   return [...targets.map(describe), ...(targets.some(({ arch }) => arch !== ownArch) ? [emulated] : [])];
 }

@@ -17,6 +17,7 @@ import { describeGaps } from './describe-gaps.ts';
 import { describePlan } from './describe-plan.ts';
 import { describeResult } from './describe-result.ts';
 import { keepComposeData } from './keep-compose-data.ts';
+import { pushImages } from './push-images.ts';
 import { recordImageVolumes } from './record-volumes.ts';
 import { reportPorts } from './report-ports.ts';
 import { sendImages } from './send-images.ts';
@@ -37,10 +38,11 @@ export async function deploy(
   const show = (path: string): string => relative(context.cwd, path) || '.';
   const drafted = await keepComposeData(await draftDeployment(request, paths, context), options.yes, context);
   const { draft, images } = await buildImages(drafted, context);
-  const plan = await planDeployment(await recordImageVolumes(draft, images, context), context);
-  print(context, [...describePlan(plan, show), ...describeGaps(plan)].map(printable));
-  await confirmPlan(plan, options.yes, context);
-  await sendImages(images, plan, context);
+  const proposal = await planDeployment(await recordImageVolumes(draft, images, context), context);
+  print(context, [...describePlan(proposal, show), ...describeGaps(proposal)].map(printable));
+  await confirmPlan(proposal, options.yes, context);
+  await sendImages(images, proposal, context);
+  const plan = await pushImages(images, proposal, context);
 
   await writeDeployment(plan, context);
   const changed = [plan.located.file.path, plan.project.home].map(show);

@@ -4,6 +4,7 @@ import { stringify } from 'yaml';
 import { isSopsEncrypted } from '../../compose/sops.ts';
 import { SKEP } from '../../model/commands.ts';
 import { nameList, plural } from '../../report/words.ts';
+import { UNKNOWN_DIGEST } from '../../spec-files/deploy/choose-builds.ts';
 import { describeDataLocation } from '../../spec-files/deploy/data-location.ts';
 import type { DeployPlan } from '../../spec-files/deploy/deploy-plan.ts';
 import { describeExposure, describeRouteExposure, publishedPortsOf } from '../../spec-files/deploy/exposure.ts';
@@ -23,6 +24,10 @@ export function describePlan(plan: DeployPlan, show: (path: string) => string): 
       `${project.existing ? 'Changes to its' : 'Its'} entry in ${show(located.file.path)}:`,
       describeEntry(plan),
     ),
+    ...section(
+      'Images to push. A service restarts for its image only if the push yields a new digest:',
+      plan.builds.targets.flatMap(({ pushTo }) => pushTo ?? []),
+    ),
     ...section(`Files in ${show(project.home)}:`, describeFiles(plan)),
     ...section(
       'These directories become new volumes on one node, and the services do not use the local ones:',
@@ -36,7 +41,7 @@ export function describePlan(plan: DeployPlan, show: (path: string) => string): 
     ...section('On a swarm:', project.existing ? [] : swarmNotes(plan)),
     ...editionAdvice(plan),
     '',
-  ];
+  ].map((line) => line.replaceAll(UNKNOWN_DIGEST, 'NEW_DIGEST'));
 }
 
 const section = (title: string, lines: readonly string[]): readonly string[] =>
@@ -98,11 +103,12 @@ function describeFiles({ project, git, copy }: DeployPlan): readonly string[] {
 
 /** Warnings that repeat on every run would hide a new one. */
 function describeWarnings(
-  { warnings, previous, located }: DeployPlan,
+  { warnings, previous, located, project }: DeployPlan,
   show: (path: string) => string,
 ): readonly string[] {
   const withoutPositions = (warning: string): string => warning.replace(/:\d+:\d+/g, '');
-  const known = new Set(previous?.notices.map(withoutPositions));
+  // skep 0.8 did not show all the warnings that its copy has now.
+  const known = new Set(project.hasOrigin ? previous?.notices.map(withoutPositions) : []);
   const fresh = warnings.filter((warning) => !known.has(withoutPositions(warning)));
   const count = warnings.length - fresh.length;
   const earlier = `${plural(count, 'earlier warning')} still ${count === 1 ? 'applies' : 'apply'}: ${SKEP.validate(show(located.file.path))}`;

@@ -55,7 +55,7 @@ export async function recordImageVolumes(
 
   let cluster: ReturnType<typeof openNodes> | undefined;
   async function readVolumes(key: string, image: string): Promise<readonly string[]> {
-    const unsent = built.find(({ name, nodes }) => name === image && nodes.length > 0);
+    const unsent = built.find(({ services }) => services.includes(key));
     if (unsent) return volumePathsOf(await inspectImage(unsent.id, context));
     cluster ??= openNodes(draft.request.cluster, draft.paths, context);
     const { provider, file: status } = await cluster;

@@ -59,6 +59,13 @@ export const stacksSchema = z.array(
       .describe(
         'With `format: Compose`: the image that was built for each service, which replaces its `image`. `skep deploy` and `skep set-image` write it',
       ),
+    pushTo: z
+      .array(z.string().min(1))
+      .optional()
+      .meta({ examples: [['registry.example.com/web']] })
+      .describe(
+        'With `format: Compose`: the repositories to which `skep deploy` pushes the images under `built`. `skep deploy --push` writes it',
+      ),
     imageVolumes: z
       .record(z.string(), z.array(z.string().startsWith('/')))
       .optional()

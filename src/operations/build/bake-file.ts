@@ -1,5 +1,3 @@
-import { existsSync, readFileSync, realpathSync } from 'node:fs';
-import { basename, dirname, join, relative, resolve, sep } from 'node:path';
 import { badInput } from '../../base/exit.ts';
 import { buildIn } from '../../compose/built-images.ts';
 import { type Build, isLocalContext } from '../../compose/project/build.ts';
@@ -7,7 +5,6 @@ import { isWithin } from '../../compose/project/entries.ts';
 import { isFields } from '../../compose/project/field-types.ts';
 import type { DeployDraft } from '../../spec-files/deploy/deploy-plan.ts';
 import { sourcePathOf } from '../../spec-files/deploy/locate-project.ts';
-import { isExcluded } from './dockerignore.ts';
 
 /**
  * The input of `docker buildx bake`: a Compose file with only the `build` sections. Given the project's own files, bake
@@ -15,7 +12,7 @@ import { isExcluded } from './dockerignore.ts';
  */
 
 type Env = Readonly<Record<string, string | undefined>>;
-type Draft = Pick<DeployDraft, 'loaded' | 'project' | 'paths' | 'located'>;
+type Draft = Pick<DeployDraft, 'loaded' | 'project'>;
 
 export interface BakeTarget {
   readonly key: string;
@@ -28,7 +25,7 @@ export interface BakeTarget {
 const IGNORED_KEYS = /^(tags|platforms|provenance|sbom|x-.*)$/;
 
 /** The sections of these services, and of those that they use as contexts, with the paths of the project itself. */
-function buildsOf({ loaded, project }: Draft, keys: readonly string[]): ReadonlyMap<string, Build> {
+export function buildsOf({ loaded, project }: Draft, keys: readonly string[]): ReadonlyMap<string, Build> {
   const builds = new Map<string, Build>();
   function add(key: string): void {
     const build = buildIn(loaded, key);
@@ -87,44 +84,3 @@ export function bakeFileOf(draft: Draft, targets: readonly BakeTarget[], shell: 
 /** The loader has resolved relative paths against the copy. A path that leaves it is refused, unless it is absolute. */
 const sourceOf = (project: Draft['project'], path: string): string =>
   isWithin(project.home, path) ? sourcePathOf(project, path) : path;
-
-/** A directory that does not exist yet resolves like its parent. */
-const realPathOf = (path: string): string =>
-  existsSync(path) ? realpathSync(path) : join(realPathOf(dirname(path)), basename(path));
-
-/** Refuses a context that is missing or outside the project, or through which skep's own files would enter an image. */
-export function checkContexts(draft: Draft, keys: readonly string[]): void {
-  const { loaded, project, paths, located } = draft;
-  const missingLines = new Map<string, Set<string>>();
-  for (const [key, build] of buildsOf(draft, keys))
-    for (const context of [build.context, ...Object.values(build.additional_contexts ?? {})].filter(isLocalContext)) {
-      const refuse = (problem: string) =>
-        badInput(`${loaded.locate(['services', key, 'build'])}: service ${key}: ${problem}. Nothing was written.`);
-      // `..` leads from the copy into the specs directory, which may itself be in the project.
-      if (!isWithin(project.source, context) || (project.home !== project.source && isWithin(paths.specs, context)))
-        throw refuse('a build context is outside of the project directory: deploy a parent directory, with --file');
-      if (!existsSync(context)) throw refuse(`the build context ${context} does not exist`);
-      const ownFile = `${resolve(context, String(build.dockerfile ?? 'Dockerfile'))}.dockerignore`;
-      const file = context === build.context && existsSync(ownFile) ? ownFile : join(context, '.dockerignore');
-      const rules = existsSync(file) ? readFileSync(file, 'utf8') : '';
-      const root = realPathOf(context);
-      const isOwn = (path: string): boolean => path !== root && isWithin(root, path);
-      const directories = [paths.specs, paths.status, paths.state].map(realPathOf).filter(isOwn);
-      // A project in the specs directory may contain the spec itself, which changes with every build.
-      const specFile = [realPathOf(located.file.path)].filter(
-        (path) => !directories.some((one) => isWithin(one, path)),
-      );
-      for (const path of [...directories, ...specFile.filter(isOwn)]) {
-        const segments = relative(root, path).split(sep);
-        const line = `/${segments.join('/').replace(/[*?[\\]/g, '\\$&')}`;
-        if (!isExcluded(rules, segments)) missingLines.set(file, (missingLines.get(file) ?? new Set()).add(line));
-      }
-    }
-  if (missingLines.size === 0) return;
-  throw badInput(
-    [
-      "A build context contains skep's own files, so an image could get your secrets and the cluster's keys. Nothing was written.",
-      ...[...missingLines].flatMap(([file, lines]) => [`Add these lines to the end of ${file}:`, ...lines]),
-    ].join('\n'),
-  );
-}

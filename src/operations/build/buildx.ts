@@ -6,7 +6,7 @@ import { join } from 'node:path';
 import { promisify } from 'node:util';
 import type { Caller } from '../../base/caller.ts';
 import { CliError } from '../../base/exit.ts';
-import { tailOf } from '../../base/tail.ts';
+import { lastLine, tailOf } from '../../base/tail.ts';
 import { type ImageArchive, storeArchive } from '../../docker/image-archive.ts';
 
 /** Runs the operator's own docker client, with their context, builder and registry logins. */
@@ -18,8 +18,6 @@ export interface Builder extends Caller {
 
 /** What bake reports about a target. */
 export interface BakedImage {
-  /** The manifest's digest. */
-  readonly 'containerimage.digest'?: string;
   readonly 'containerimage.config.digest'?: string;
 }
 
@@ -38,20 +36,19 @@ export interface Bake {
   /** The Compose file, and the variables that it refers to. */
   readonly file: { readonly text: string; readonly env: Readonly<Record<string, string>> };
   readonly targets: readonly string[];
-  readonly output: 'load' | 'push';
   /** bake reads no file outside it. */
   readonly directory: string;
 }
 
 export async function bake(
-  { file, targets, output, directory }: Bake,
+  { file, targets, directory }: Bake,
   { env, signal, stderr }: Builder,
 ): Promise<Readonly<Record<string, BakedImage>>> {
   const scratch = await mkdtemp(join(tmpdir(), 'skep-bake-'));
   try {
     const metadata = join(scratch, 'metadata.json');
     // With provenance, the containerd image store gives even a cached build a new ID.
-    const flags = ['--file', '-', `--${output}`, '--provenance=false', '--metadata-file', metadata];
+    const flags = ['--file', '-', '--load', '--provenance=false', '--metadata-file', metadata];
     const child = spawn('docker', ['buildx', 'bake', ...flags, '--', ...targets], {
       ...{ cwd: directory, env: { ...env, ...file.env }, signal },
       stdio: ['pipe', 'ignore', stderr.isTTY ? 'inherit' : 'pipe'],
@@ -83,17 +80,39 @@ export async function inspectImage(id: string, { env, signal }: Caller): Promise
   return JSON.parse(stdout);
 }
 
+/** Returns the digest of the image's manifest in the registry. */
+export async function pushImage(id: string, name: string, { env, signal, stderr }: Builder): Promise<string> {
+  const docker = (...args: string[]) => promisify(execFile)('docker', args, { env, signal });
+  const { stdout } = await docker('tag', id, name)
+    .then(() => {
+      const pushing = docker('push', name);
+      pushing.child.stdout?.on('data', (text: string) => stderr.write(text));
+      return pushing;
+    })
+    .catch((error: Error & { stderr?: string }) => {
+      signal.throwIfAborted();
+      throw new CliError(`Cannot push ${name}: ${lastLine(error.stderr || error.message)}. Nothing was written.`);
+    });
+  const digest = /digest: (sha256:[0-9a-f]{64})/.exec(stdout)?.[1];
+  if (digest === undefined) throw new CliError(`docker push reported no digest for ${name}. Nothing was written.`);
+  return digest;
+}
+
 /** Exports by ID, because another run may move the tag. @param scratch the directory for the archive */
 export async function saveImage(id: string, scratch: string, { env, signal }: Caller): Promise<ImageArchive> {
-  const child = spawn('docker', ['save', id], { env, signal, stdio: ['ignore', 'pipe', 'pipe'] });
-  const errors = tailOf(child.stderr, 600);
-  const closed = once(child, 'close').catch(() => [null]);
+  // The process starts with the first read, because Node.js discards the unread output of one that has exited.
   async function* content(): AsyncGenerator<Buffer> {
-    yield* child.stdout;
-    if ((await closed)[0] !== 0) throw new Error(errors().trim() || 'docker save was interrupted');
+    const child = spawn('docker', ['save', id], { env, signal, stdio: ['ignore', 'pipe', 'pipe'] });
+    const errors = tailOf(child.stderr, 600);
+    const closed = once(child, 'close').catch(() => [null]);
+    try {
+      yield* child.stdout;
+      if ((await closed)[0] !== 0) throw new Error(errors().trim() || 'docker save was interrupted');
+    } finally {
+      child.kill();
+    }
   }
   return storeArchive(content(), scratch).catch((error: Error) => {
-    child.kill();
     signal.throwIfAborted();
     throw new CliError(`Cannot export the built image: ${error.message}. Nothing was written.`);
   });

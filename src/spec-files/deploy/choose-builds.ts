@@ -22,7 +22,14 @@ export interface BuildPlan {
   readonly targets: readonly BuildTarget[];
   /** The entry's `built` until the targets are built: the last run's images, or else a placeholder. */
   readonly built: Readonly<Record<string, string>>;
+  /** The entry's `pushTo`. A digest under `built` is no consent to push, because `skep set-image` writes one too. */
+  readonly pushTo: readonly string[];
 }
+
+/** Stands for the digest of an image until it has been pushed. */
+export const UNKNOWN_DIGEST = `sha256:${'0'.repeat(64)}`;
+
+const repositoryOf = (image: string): string => image.replace(/:[^/]+$/, '');
 
 export function chooseBuilds(
   project: Project,
@@ -43,10 +50,10 @@ export function chooseBuilds(
   }
   function pushTargetOf(key: string): string | undefined {
     const image = imageOf(key)?.replace(/@.*/, '');
-    const repositoryOf = (reference = '') => reference.replace(/(:[^/@]+)?(@.*)?$/, '');
-    const last = recorded.get(key);
-    const wasPushed = last?.includes('@') && repositoryOf(last) === repositoryOf(image);
-    return image?.includes('/') && (mode === 'push' || wasPushed) ? image : undefined;
+    if (!image?.includes('/')) return undefined;
+    return mode === 'push' || (recorded.has(key) && existing?.pushTo?.includes(repositoryOf(image)))
+      ? image
+      : undefined;
   }
   const targets = builders.flatMap((key): readonly BuildTarget[] => {
     const pushTo = pushTargetOf(key);
@@ -65,5 +72,7 @@ export function chooseBuilds(
       return image === undefined ? [] : [[key, image] as const];
     }),
   );
-  return { targets: mode === 'none' ? [] : targets, built: Object.fromEntries(built) };
+  const repositories = targets.flatMap(({ pushTo }) => (pushTo ? repositoryOf(pushTo) : []));
+  const pushTo = [...new Set([...(existing?.pushTo ?? []), ...repositories])];
+  return { targets: mode === 'none' ? [] : targets, built: Object.fromEntries(built), pushTo };
 }

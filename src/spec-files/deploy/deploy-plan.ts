@@ -41,6 +41,8 @@ export interface DeployDraft {
   readonly request: DeployRequest;
   readonly paths: Paths;
   readonly located: LocatedSpec;
+  /** The specs of all other clusters. */
+  readonly others: readonly LocatedSpec[];
   /** The cluster's spec before this run. */
   readonly current: ClusterSpec;
   /** Null if no controller has reported on the cluster. */

@@ -51,7 +51,20 @@ export async function draftDeployment(request: DeployRequest, paths: Paths, call
   const data = await planData(request, project, deployed, absent, caller);
   const status = await readStatus(paths.status, request.cluster);
   const olderController = await controllerOlderThan('0.9', request.cluster, paths.status);
-  const draft = { request, paths, located, current, status, olderController, project, loaded, builds, data, decrypt };
+  const draft = {
+    request,
+    paths,
+    located,
+    others,
+    current,
+    status,
+    olderController,
+    project,
+    loaded,
+    builds,
+    data,
+    decrypt,
+  };
   return { ...draft, entry: entryOf(draft) };
 }
 

@@ -46,6 +46,8 @@ export interface LocatedProject {
   readonly origin: Origin;
   /** The existing copy came from another directory, and no git remote shows that it is this project's. */
   readonly isFromElsewhere: boolean;
+  /** The existing copy records its origin, which one of skep 0.8 does not. */
+  readonly hasOrigin: boolean;
   /** What Compose would read, under `home`. */
   readonly found: FileChoice;
   /** The stack's entry from an earlier run. */
@@ -164,6 +166,7 @@ export async function locateProject(
       directory: known.directory,
       name: declaredNameOf(moved({ compose, env }, home, source), readSource),
     },
+    hasOrigin: earlier?.directory !== undefined,
     isFromElsewhere: isSame === undefined && earlier?.directory !== undefined,
   };
 }

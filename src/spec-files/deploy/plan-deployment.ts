@@ -20,17 +20,14 @@ import { specTextWith } from './stack-entry.ts';
 
 /** Renders and checks a draft, and works out what to write. Writes nothing, so it can run again with another `entry`. */
 export async function planDeployment(draft: DeployDraft, caller: Caller): Promise<DeployPlan> {
-  const { request, located, project, data, decrypt } = draft;
+  const { located, project, data, decrypt } = draft;
   const { home, existing, read } = project;
   const specDirectory = dirname(located.file.path);
-  function parse(text: string) {
-    const spec = checkSpec(located.file.shown, text, request.cluster);
-    const stack = spec.spec.stacks?.find(({ name }) => name === project.name);
-    if (!stack) throw new Error(`the entry of stack ${project.name} was not written`);
-    return { text, spec, stack };
-  }
-
-  const local = { ...parse(specTextWith(draft, draft.entry)).stack, ...pathsFrom(home, project), privateFiles: [] };
+  const local = {
+    ...parse(draft, specTextWith(draft, draft.entry)).stack,
+    ...pathsFrom(home, project),
+    privateFiles: [],
+  };
   const result = await renderProject(local, { directory: home, read, run: runProgram, decrypt }, caller.signal);
   if (!result.ok) {
     const problem =
@@ -51,7 +48,7 @@ export async function planDeployment(draft: DeployDraft, caller: Caller): Promis
   const services = Object.keys(rendered.file.services);
   const plan: DeployPlan = {
     ...draft,
-    ...parse(withOpenPorts(specTextWith(draft, entry), draft, ports)),
+    ...parse(draft, withOpenPorts(specTextWith(draft, entry), draft, ports)),
     ...{ entry, rendered, services, ports, git, copy },
     previous: copy && (await renderCopy(draft, caller)),
     warnings: [
@@ -63,6 +60,19 @@ export async function planDeployment(draft: DeployDraft, caller: Caller): Promis
   };
   await checkPlan(plan, caller);
   return plan;
+}
+
+/** The plan with other names for its built images. Reads no file again, so it writes the files that were confirmed. */
+export function withBuilt(plan: DeployPlan, built: Readonly<Record<string, string>>): DeployPlan {
+  const entry = { ...plan.entry, built: { ...plan.entry.built, ...built } };
+  return { ...plan, entry, ...parse(plan, withOpenPorts(specTextWith(plan, entry), plan, plan.ports)) };
+}
+
+function parse({ request, located, project }: DeployDraft, text: string) {
+  const spec = checkSpec(located.file.shown, text, request.cluster);
+  const stack = spec.spec.stacks?.find(({ name }) => name === project.name);
+  if (!stack) throw new Error(`the entry of stack ${project.name} was not written`);
+  return { text, spec, stack };
 }
 
 /** The stack as the last run left it. Null if there is none, or it cannot be rendered here. */

@@ -1,5 +1,5 @@
-import { existsSync } from 'node:fs';
-import { mkdir, readFile, rm, rmdir } from 'node:fs/promises';
+import { existsSync, mkdirSync, renameSync, rmdirSync, rmSync } from 'node:fs';
+import { mkdir, readFile, rm, writeFile } from 'node:fs/promises';
 import { dirname, join, relative, resolve, sep } from 'node:path';
 import { z } from 'zod';
 import { parseJson } from '../../base/parse-json.ts';
@@ -15,6 +15,8 @@ import type { Origin } from './project-origin.ts';
 export const MANIFEST = '.skep-copied.json';
 /** Has the digests of private files, and stays out of git, because a digest lets its reader guess a short secret. */
 export const PRIVATE_MANIFEST = '.skep-copied.private.json';
+/** Has the new files until they are moved into place. Its own `.gitignore` hides what a killed run leaves there. */
+const STAGING = '.skep-staging';
 const PRIVATE = 'private';
 /** Starts the manifest's keys for the fields of `Origin`. skep 0.8 skips them as paths outside the copy. */
 const ORIGIN = '/';
@@ -109,34 +111,59 @@ export async function planCopy(files: readonly CopiedFile[], previous: Manifest,
 }
 
 /**
- * Safe to repeat after an interruption: a file that already has its new content counts as unchanged. A running controller
- * reads the spec 50 ms after it changes, and stack files at any time. So new files come first, which the new entry may
- * name, and the files that the old entry needs change only after the spec.
+ * A controller reads the files at any time, and this process may be killed. So the files are prepared aside, and the
+ * keystones are missing until all the others and the spec are in place. A controller leaves a stack that it cannot load
+ * as it is, and a second run completes the copy.
+ * @param keystones files without which the stack does not load, with either its old or its new entry
+ * @param writeSpec null if the spec stays the same
  */
-export async function writeCopy(copy: string, plan: CopyPlan, writeSpec: () => Promise<unknown>): Promise<void> {
-  const { write, remove, seen } = plan;
-  async function removeFiles(paths: readonly string[]): Promise<void> {
-    for (const path of paths) {
-      await rm(path, { force: true });
-      for (let parent = dirname(path); parent !== copy; parent = dirname(parent)) await rmdir(parent).catch(() => {});
+export async function writeCopy(
+  copy: string,
+  plan: CopyPlan,
+  keystones: readonly string[],
+  writeSpec: (() => Promise<unknown>) | null,
+): Promise<void> {
+  const { write, remove, seen, manifest, privatePaths } = plan;
+  const isAtomic = write.length + remove.length + (writeSpec ? 1 : 0) <= 1;
+  const withheld = isAtomic ? [] : keystones.filter((path) => seen.has(path));
+  const contents = new Map([
+    ...withheld.flatMap((path) => (manifest.has(path) ? [[path, seen.get(path) ?? Buffer.alloc(0)] as const] : [])),
+    ...write.map(({ path, bytes }) => [path, bytes] as const),
+  ]);
+  const staging = join(copy, STAGING);
+  const staged = [...contents].map(([path, bytes], index) => ({ path, bytes, from: join(staging, String(index)) }));
+  // These calls are synchronous, so that a running controller rarely notices the gap.
+  function place(files: typeof staged): void {
+    for (const { from, path } of files) {
+      mkdirSync(dirname(path), { recursive: true });
+      renameSync(from, path);
     }
   }
-  async function writeFiles(areNew: boolean): Promise<void> {
-    // Compose files were read first, and are written last.
-    for (const { path, bytes, isPrivate } of write.filter((file) => !seen.get(file.path) === areNew).toReversed()) {
-      await mkdir(dirname(path), { recursive: true });
-      await writeAtomic(path, bytes, isPrivate ? 0o600 : 0o644);
-    }
+  await rm(staging, { recursive: true, force: true });
+  await mkdir(staging, { recursive: true });
+  try {
+    await writeFile(join(staging, '.gitignore'), '*\n');
+    for (const { from, path, bytes } of staged)
+      await writeAtomic(from, bytes, privatePaths.includes(path) ? 0o600 : 0o644);
+    for (const path of [...withheld, ...remove]) rmSync(path, { force: true });
+    for (const path of remove) removeEmptyParents(copy, path);
+    place(staged.filter(({ path }) => !withheld.includes(path)));
+    // An entry whose directory has no manifest is not skep's copy.
+    if (!existsSync(join(copy, MANIFEST))) await writeManifests(copy, plan);
+    await writeSpec?.();
+    place(staged.filter(({ path }) => withheld.includes(path)));
+  } finally {
+    await rm(staging, { recursive: true, force: true });
   }
-  const isInTheWay = (old: string): boolean => write.some(({ path }) => isWithin(old, path) || isWithin(path, old));
-  await removeFiles(remove.filter(isInTheWay));
-  await writeFiles(true);
-  // An entry whose directory has no manifest is not skep's copy.
-  if (!existsSync(join(copy, MANIFEST))) await writeManifests(copy, plan);
-  await writeSpec();
-  await writeFiles(false);
-  await removeFiles(remove.filter((path) => !isInTheWay(path)));
   await writeManifests(copy, plan);
+}
+
+function removeEmptyParents(copy: string, path: string): void {
+  try {
+    for (let parent = dirname(path); parent !== copy; parent = dirname(parent)) rmdirSync(parent);
+  } catch {
+    // The directory has other files.
+  }
 }
 
 async function writeManifests(copy: string, { manifest, origin, privatePaths }: CopyPlan): Promise<void> {

@@ -40,6 +40,7 @@ export function entryOf({
     ...(profiles && { profiles }),
     ...(data.paths.length > 0 && { data: [...data.paths] }),
     ...((Object.keys(builds.built).length > 0 || existing?.built) && { built: builds.built }),
+    ...(builds.pushTo.length > 0 && { pushTo: [...builds.pushTo] }),
     ...((routes.length > 0 || existing?.routes) && { routes }),
     ...(request.registryAuth && { registryAuth: true }),
     ...(hasNewDefaults && { onFailure: 'Rollback' }),

@@ -9,27 +9,35 @@ import { assertSpecUnchanged, saveSpec } from '../save-spec.ts';
 import { realPathOf, repositoryOf } from './ask-git.ts';
 import type { DeployPlan } from './deploy-plan.ts';
 import { ignoredByGit, updateGitignore } from './ignored-files.ts';
-import { sourcePathOf } from './locate-project.ts';
+import { listedFilesOf, sourcePathOf } from './locate-project.ts';
 import { MANIFEST, PRIVATE_MANIFEST, writeCopy } from './project-copy.ts';
 
 /** Updates `.gitignore` before it writes any secret. Once it has started, an interrupt does not stop it halfway. */
 export async function writeDeployment(plan: DeployPlan, caller: Caller): Promise<void> {
   const { request, located, project, text, spec, copy } = plan;
   const { path, shown, text: before } = located.file;
-  await assertSpecUnchanged(path, shown, before);
-  assertFilesUnchanged(plan);
-  assertNoOutsideLink(plan);
-  if (caller.signal.aborted) throw new CliError('Interrupted. Nothing was written.');
+  await assertWritable(plan, caller);
   await ignorePrivateFiles(plan, { ...caller, signal: new AbortController().signal });
   if (request.takeover) await replaceFile(sourcePathOf(project, project.takeoverPath), request.takeover.text);
   const writeSpec = () => saveSpec({ path, shown, before, after: text, name: spec.metadata.name });
-  await (copy ? writeCopy(project.home, copy, writeSpec) : writeSpec());
+  const keystones = (project.existing ? [listedFilesOf(located, project.existing), project] : []).flatMap(
+    ({ compose }) => compose.slice(0, 1),
+  );
+  await (copy ? writeCopy(project.home, copy, keystones, text === before ? null : writeSpec) : writeSpec());
   // Until now, such a file may have had private content.
   await updateGitignore(
     project.home,
     [],
     plan.git.files.flatMap((file) => (file.isPrivate ? [] : file.path)),
   );
+}
+
+export async function assertWritable(plan: DeployPlan, { signal }: Caller): Promise<void> {
+  const { path, shown, text } = plan.located.file;
+  await assertSpecUnchanged(path, shown, text);
+  assertFilesUnchanged(plan);
+  assertNoOutsideLink(plan);
+  if (signal.aborted) throw new CliError('Interrupted. Nothing was written.');
 }
 
 /** The question, a build and the transfer of images can take minutes. */

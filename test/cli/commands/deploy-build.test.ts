@@ -6,7 +6,7 @@ import { describeResult } from '../../../src/cli/deploy/describe-result.ts';
 import { pathsOf } from '../../../src/cli/files/paths.ts';
 import type { MachineId } from '../../../src/model/ids.ts';
 import { shippedImageName } from '../../../src/model/shipped-images.ts';
-import { bakeFileOf, checkContexts } from '../../../src/operations/build/bake-file.ts';
+import { bakeFileOf } from '../../../src/operations/build/bake-file.ts';
 import { archFor } from '../../../src/operations/build/target-nodes.ts';
 import type { BuildMode } from '../../../src/spec-files/deploy/choose-builds.ts';
 import { draftDeployment } from '../../../src/spec-files/deploy/draft-deployment.ts';
@@ -45,9 +45,7 @@ describe('the services that skep deploy builds', () => {
     ['with pull_policy: build', { ...VENDOR, pull_policy: 'build' }, undefined, undefined, 'sent'],
     ['with --push', VENDOR, {}, 'push', 'pushed'],
     ['that was sent before', VENDOR, { web: SHIPPED }, undefined, 'sent'],
-    ['that was pushed before', VENDOR, { web: PUSHED }, undefined, 'pushed'],
-    ['that was pushed before, with --build', VENDOR, { web: PUSHED }, 'build', 'pushed'],
-    ['that got another repository from set-image', VENDOR, { web: PUSHED.replace('web', 'x') }, undefined, 'sent'],
+    ['that got a digest from set-image', VENDOR, { web: PUSHED }, undefined, 'sent'],
   ])('include a service %s', async (_, web, built, mode, expected) => {
     const { builds } = await (await aBuiltProject({ web }, built)).draft(mode);
     const [target] = builds.targets;
@@ -173,13 +171,25 @@ describe('skep deploy refuses to build', () => {
     expect(harness.stderr.text()).toContain('has no running node');
   });
 
-  it('a project in the specs directory whose context has the spec itself', async () => {
-    const draft = await (await aBuiltProject({ web: { build: '.' } })).draft();
-    const located = {
-      ...draft.located,
-      file: { ...draft.located.file, path: join(draft.project.source, 'prod.yaml') },
-    };
-    expect(() => checkContexts({ ...draft, located }, ['web'])).toThrow('\n/prod.yaml');
+  it("a project that is the specs directory, until its context lacks the specs and others' secrets", async () => {
+    const { harness, put, path, output } = await aProject({ 'compose.override.yaml': '{}' });
+    await harness.run('deploy', 'prod', 'My.Shop', '--yes');
+    const api = '  stacks: [{name: api, compose: [stacks/api.yaml], env: api.env}]\n';
+    await put('clusters', {
+      ...{ 'compose.yaml': 'services: {app: {build: ., env_file: app.env}}', 'app.env': 'A=1' },
+      ...{ 'test.yaml': specOf('test') + api, 'stacks/api.yaml': 'services: {}', 'api.env': 'B=2' },
+    });
+    const deploy = (...flags: string[]) => harness.run('deploy', 'prod', 'clusters', '--yes', ...flags);
+    expect(await deploy()).toBe(2);
+    const lines = output().split('.dockerignore:\n')[1] ?? '';
+    expect(lines).toBe('/prod.yaml\n/stacks/myshop\n/test.yaml\n/api.env\n');
+    appendFileSync(path('.dockerignore'), lines);
+    await deploy();
+    expect(output()).toContain('has no running node');
+    expect([await deploy('--state', 'clusters'), output()]).toEqual([
+      2,
+      expect.stringContaining("skep's state directory"),
+    ]);
   });
 });
 

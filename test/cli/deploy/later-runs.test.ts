@@ -69,6 +69,16 @@ describe('the files of a later skep deploy', () => {
   });
 });
 
+it('skep deploy shows every warning once for a copy that skep 0.8 wrote', async () => {
+  const { deploy, put, read, output } = await aWorkspace({ 'shop/compose.yaml': web(', cpu_shares: 2') });
+  await deploy('shop');
+  const digests = Object.entries(JSON.parse(read('stacks/shop/.skep-copied.json'))).filter(([key]) => key[0] !== '/');
+  await put('clusters/stacks/shop', { '.skep-copied.json': JSON.stringify(Object.fromEntries(digests)) });
+  await deploy('shop');
+  await deploy('shop');
+  expect(output().match(/cpu_shares|earlier warning/g)).toEqual(['cpu_shares', 'cpu_shares', 'earlier warning']);
+});
+
 describe('a .env that sets COMPOSE_FILE', () => {
   const FILES = {
     'shop/.env': 'COMPOSE_FILE=deploy/compose.yaml\nCOMPOSE_PROJECT_NAME=store\nTAG=7',

@@ -1,0 +1,73 @@
+import { existsSync, readFileSync } from 'node:fs';
+import { dirname, join, relative, resolve, sep } from 'node:path';
+import { badInput } from '../../base/exit.ts';
+import { isLocalContext } from '../../compose/project/build.ts';
+import { diskEntries, isWithin } from '../../compose/project/entries.ts';
+import { realPathOf } from '../../spec-files/deploy/ask-git.ts';
+import type { DeployPlan } from '../../spec-files/deploy/deploy-plan.ts';
+import { MANIFEST } from '../../spec-files/deploy/project-copy.ts';
+import { secretFilesOf } from '../../spec-files/secret-files.ts';
+import { buildsOf } from './bake-file.ts';
+import { isExcluded } from './dockerignore.ts';
+
+/** Refuses a context that is missing or outside the project, or through which skep's own files would enter an image. */
+export function checkContexts(plan: DeployPlan, keys: readonly string[]): void {
+  const { loaded, project, paths } = plan;
+  const own = ownPathsOf(plan);
+  const missingLines = new Map<string, Set<string>>();
+  for (const [key, build] of buildsOf(plan, keys))
+    for (const context of [build.context, ...Object.values(build.additional_contexts ?? {})].filter(isLocalContext)) {
+      const refuse = (problem: string) =>
+        badInput(`${loaded.locate(['services', key, 'build'])}: service ${key}: ${problem}. Nothing was written.`);
+      // `..` leads from the copy into the specs directory, which may itself be in the project.
+      if (!isWithin(project.source, context) || (project.home !== project.source && isWithin(paths.specs, context)))
+        throw refuse('a build context is outside of the project directory: deploy a parent directory, with --file');
+      if (!existsSync(context)) throw refuse(`the build context ${context} does not exist`);
+      const root = realPathOf(context);
+      const kind = (['status', 'state'] as const).find((name) => realPathOf(paths[name]) === root);
+      if (kind) throw refuse(`its build context is skep's ${kind} directory: choose another one with --${kind}`);
+      const ownFile = `${resolve(context, String(build.dockerfile ?? 'Dockerfile'))}.dockerignore`;
+      const file = context === build.context && existsSync(ownFile) ? ownFile : join(context, '.dockerignore');
+      const rules = existsSync(file) ? readFileSync(file, 'utf8') : '';
+      const inside = own.filter((path) => path !== root && isWithin(root, path));
+      for (const path of inside.filter((one) => !inside.some((other) => other !== one && isWithin(other, one)))) {
+        const segments = relative(root, path).split(sep);
+        const line = `/${segments.join('/').replace(/[*?[\\]/g, '\\$&')}`;
+        if (!isExcluded(rules, segments)) missingLines.set(file, (missingLines.get(file) ?? new Set()).add(line));
+      }
+    }
+  if (missingLines.size === 0) return;
+  throw badInput(
+    [
+      "A build context contains skep's own files, so an image could get your secrets and the cluster's keys. Nothing was written.",
+      ...[...missingLines].flatMap(([file, lines]) => [`Add these lines to the end of ${file}:`, ...lines]),
+    ].join('\n'),
+  );
+}
+
+/**
+ * The real paths that belong in no image. A project in the specs directory cannot exclude all of that directory, so they
+ * include the specs, the copies of other projects, and the secrets that its own stack does not read.
+ */
+function ownPathsOf({ paths, located, others, git }: DeployPlan): readonly string[] {
+  const read = diskEntries(paths.specs);
+  function textOf(path: string): string {
+    const entry = read(path);
+    return entry.kind === 'file' ? entry.bytes.toString() : '';
+  }
+  const inSpecs = [located, ...others.filter(({ document }) => document.name !== null)].flatMap((place) => {
+    const directory = dirname(place.file.path);
+    const stacks = read(join(directory, 'stacks'));
+    const copies = (stacks.kind === 'directory' ? stacks.names : []).map((name) => join(directory, 'stacks', name));
+    const secrets = [
+      ...secretFilesOf(place, textOf, read).map(({ path }) => path),
+      ...(place.document.spec?.spec.stacks ?? []).flatMap(({ privateFiles = [] }) => privateFiles),
+    ].map((path) => resolve(directory, path));
+    return [
+      place.file.path,
+      ...copies.filter((copy) => existsSync(join(copy, MANIFEST))),
+      ...secrets.filter((path) => !git.files.some((file) => file.path === path)),
+    ];
+  });
+  return [paths.specs, paths.status, paths.state, ...inSpecs].map(realPathOf);
+}

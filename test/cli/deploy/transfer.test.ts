@@ -1,0 +1,118 @@
+import { chmodSync, readFileSync, writeFileSync } from 'node:fs';
+import { createServer } from 'node:http';
+import { connect } from 'node:net';
+import { delimiter, join } from 'node:path';
+import { describe, expect, it, onTestFinished } from 'vitest';
+import { ok } from '../../../src/base/result.ts';
+import { tarOf } from '../../../src/docker/tar.ts';
+import { sha256 } from '../../../src/model/hash.ts';
+import { aProject, specOf, WRITTEN } from '../support/compose-project.ts';
+import { aNode, aStatus, putStatus } from '../support/status-builder.ts';
+
+const IMAGE = 'registry.example.com/web:live';
+const DIGEST = `sha256:${'d'.repeat(64)}`;
+const CONFIG = '{"rootfs": {"diff_ids": ["layer"]}}';
+
+const DOCKER = `#!/bin/sh
+here=\${0%/*}
+echo "$*" >>"$here/calls"
+case "$1 $2" in
+  'buildx bake') cat >/dev/null; while [ "$1" != --metadata-file ]; do shift; done; echo '{}' >"$2" ;;
+  'image inspect') case $3 in *json*) echo '{}' ;; *) echo built ;; esac ;;
+  save*) cat "$here/image.tar" ;;
+  push*) [ ! -e "$here/denied" ] || { echo denied >&2; exit 1; }; echo 'live: digest: ${DIGEST} size: 1' ;;
+esac
+`;
+
+/** A project with `build`, a docker client that only pretends, and the nodes w1 and w2. */
+async function aProjectWithNodes() {
+  const compose = (user: string) => JSON.stringify({ services: { web: { build: '.', image: IMAGE, user } } });
+  const files = { 'compose.yaml': compose('1'), 'compose.override.yaml': '{}' };
+  const project = await aProject(files, specOf('prod', 'provider: local'));
+  const { dir, context } = project.harness;
+  await project.put('bin', { docker: DOCKER, calls: '' });
+  chmodSync(join(dir, 'bin/docker'), 0o755);
+  const manifest = JSON.stringify([{ Config: 'config', Layers: ['layer'] }]);
+  const archive = tarOf({ config: CONFIG, layer: 'x', 'manifest.json': manifest });
+  writeFileSync(join(dir, 'bin/image.tar'), archive);
+  /** The nodes whose disks are full. */
+  const full = new Set<string>();
+  for (const node of ['w1', 'w2']) {
+    const server = createServer((request, response) => {
+      const path = new URL(request.url ?? '', 'http://engine').pathname;
+      const send = (body: unknown, status = 200) =>
+        void response.writeHead(status, { 'content-type': 'application/json' }).end(JSON.stringify(body));
+      request.resume().on('end', () => {
+        if (path.endsWith('/images/load'))
+          return send(full.has(node) ? { error: 'no space left' } : { stream: `Loaded image ID: ${DIGEST}\n` });
+        if (path.endsWith('/images/json')) return send([]);
+        if (!path.endsWith('/json')) return send({ Arch: 'amd64' });
+        return path.includes('d'.repeat(64)) ? send({ RootFS: { Layers: ['layer'] } }) : send({}, 404);
+      });
+    });
+    await new Promise<void>((resolve) => server.listen(join(dir, node), resolve));
+    onTestFinished(() => void server.close());
+  }
+  const reach = async (_: string, node: string) => ok(connect(join(dir, node)));
+  Object.assign(context, { provider: async () => ({ reach, close: async () => {} }) });
+  Object.assign(context.env, { PATH: join(dir, 'bin') + delimiter + process.env.PATH });
+  await putStatus(dir, aStatus('prod', { provider: 'local', nodes: [aNode('w1'), aNode('w2')] }));
+  return {
+    ...{ ...project, full },
+    edit: () => project.put('My.Shop', { 'compose.yaml': compose('2') }),
+    written: () => ['prod.yaml', 'stacks/myshop/compose.yaml', 'stacks/myshop/.skep-copied.json'].map(project.read),
+    pushes: () => readFileSync(join(dir, 'bin/calls'), 'utf8').match(/.*push.*/g) ?? [],
+    built: () => project.spec().stacks[0].built.web,
+  };
+}
+
+describe('a transfer that fails', () => {
+  it.each([[['w2']], [['w1', 'w2']]])('on %j writes nothing, in the first run or a later one', async (nodes) => {
+    const { deploy, full, edit, written, isUntouched, output, built } = await aProjectWithNodes();
+    for (const node of nodes) full.add(node);
+    expect([await deploy('--yes', '--build'), isUntouched()]).toEqual([1, true]);
+    expect(output()).toMatch(/Cannot send the image of web to w2: no space left.*Nothing was written/s);
+    full.clear();
+    await deploy('--yes', '--build');
+    expect(built()).toContain(sha256(CONFIG).slice(0, 16));
+    const before = written();
+    await edit();
+    for (const node of nodes) full.add(node);
+    expect([await deploy('--yes'), written()]).toEqual([1, before]);
+  });
+
+  it('to a registry writes nothing', async () => {
+    const { deploy, put, isUntouched, output } = await aProjectWithNodes();
+    await put('bin', { denied: '' });
+    expect([await deploy('--yes', '--push'), isUntouched()]).toEqual([1, true]);
+    expect(output()).toContain(`Cannot push ${IMAGE}: denied`);
+  });
+});
+
+describe('skep deploy pushes', () => {
+  it('only after its question, and in later runs without the flag', async () => {
+    const { deploy, answers, pushes, built, output } = await aProjectWithNodes();
+    answers.push('n', 'y');
+    await deploy('--push');
+    expect([pushes(), output()]).toEqual([[], expect.stringContaining(`${IMAGE}@NEW_DIGEST`)]);
+    expect([await deploy('--push'), built()]).toEqual([WRITTEN, `${IMAGE}@${DIGEST}`]);
+    await deploy('--yes', '--no-build');
+    await deploy('--yes');
+    expect(pushes()).toEqual([`push ${IMAGE}`, `push ${IMAGE}`]);
+  });
+
+  it('nothing because set-image has named a digest', async () => {
+    const { deploy, harness, pushes, built } = await aProjectWithNodes();
+    await deploy('--yes', '--build');
+    expect(await harness.run('set-image', 'prod', 'myshop_web', `${IMAGE}@${DIGEST}`)).toBe(0);
+    await deploy('--yes');
+    expect([pushes(), built()]).toEqual([[], expect.stringMatching(/^127\.0\.0\.1:0\//)]);
+  });
+
+  it('nothing if the spec has changed during the question', async () => {
+    const { deploy, harness, put, read, pushes } = await aProjectWithNodes();
+    const ask = () => put('clusters', { 'prod.yaml': `${read('prod.yaml')}# edited` }).then(() => 'y');
+    Object.assign(harness.context, { ask });
+    expect([await deploy('--push'), pushes()]).toEqual([1, []]);
+  });
+});
