@@ -15,6 +15,7 @@ import {
   problemTitle,
   type ReportedProblem,
   reportedProblemsOf,
+  resolvedTitle,
   truncate,
 } from './problem-lines.ts';
 import { isDeletion, type TrackedAlert } from './tracked-alerts.ts';
@@ -243,11 +244,16 @@ function resolutionsOf(
       `${isOrAre(retained)} no longer pending deletion`,
       [...retained.slice(0, detailCount).map(stateOf), ...omittedLines(detailCount, retained)],
     ],
-    [recovered, `${isOrAre(recovered)} no longer unhealthy`, nameLines(recovered)],
   ];
-  return outcomes.flatMap(([names, outcome, line]) =>
-    names.length === 0 ? [] : { title: `${subject(names)} ${outcome}`, line },
-  );
+  const ended = alerts.filter(({ cluster, toldAt }) => cluster === recovered[0] && toldAt !== null);
+  const resolution = () =>
+    recovered.length === 1 ? resolvedTitle(subject(recovered), ended) : `Resolved: the alerts of ${subject(recovered)}`;
+  return [
+    ...outcomes.flatMap(([names, outcome, line]) =>
+      names.length === 0 ? [] : { title: `${subject(names)} ${outcome}`, line },
+    ),
+    ...(recovered.length === 0 ? [] : [{ title: resolution(), line: nameLines(recovered) }]),
+  ];
 }
 
 /** Deletions come first, then lost quorums. */

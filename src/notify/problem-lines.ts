@@ -1,6 +1,6 @@
 import { SKEP } from '../model/commands.ts';
 import { clusterUrl, type FleetName } from '../model/fleet-name.ts';
-import { catalogRowOf, STACKS_NOT_READY } from '../model/problems/catalog.ts';
+import { catalogRowOf, labelOf, STACKS_NOT_READY } from '../model/problems/catalog.ts';
 import { AWAITING_CONFIRMATION } from '../model/problems/node-problems.ts';
 import type { Subject } from '../model/problems/subject.ts';
 import { nameInMessages } from '../model/status/alert-wording.ts';
@@ -157,6 +157,15 @@ export function describeRecoveries(recovered: readonly TrackedAlert[]): readonly
       .filter((alert) => !places.includes(placeOf(alert)))
       .map((alert) => `Resolved for ${placeOf(alert)}: ${catalogRowOf(alert.reason).title}`),
   ]);
+}
+
+/** Names what the last alerts of a cluster were about, sites first. A subject may have been removed, so it is not called healthy. */
+export function resolvedTitle(cluster: string, ended: readonly TrackedAlert[]): string {
+  const specific = ended.filter(({ isSummary }) => !isSummary);
+  const names = (specific.length > 0 ? [...specific.filter(isSiteDown), ...specific] : ended).map(
+    ({ subject, reason }) => (subject ? nameInMessages(subject) : labelOf(reason)),
+  );
+  return `Resolved in ${cluster}: ${nameList(unique(names), MAX_TITLE_SUBJECTS)}`;
 }
 
 /** Completes the title of a message about something else, which must not read as if these sites worked. */

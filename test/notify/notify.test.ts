@@ -242,7 +242,7 @@ describe('notifications', () => {
     fleet.rows = [{ ...FINE, ...HELD }];
     expect(await fleet.lead(40_000)).toEqual(['shop is unhealthy']);
     fleet.rows = [FINE];
-    expect(await fleet.lead(10 * MINUTE)).toEqual(['shop is no longer unhealthy']);
+    expect(await fleet.lead(10 * MINUTE)).toEqual(['Resolved in shop: Quorum lost']);
     expect(got.at(-1)?.text).toContain('No cluster has an active alert.');
     expect(await fleet.lead(10 * MINUTE)).toEqual([]);
   });
@@ -256,7 +256,7 @@ describe('notifications', () => {
     expect(lines).toHaveLength(13);
     expect(lines.slice(-2)).toEqual(['And 989 more: skep status', 'Other alerts remain active in: c500.']);
     fleet.rows = names.map((name) => ({ ...FINE, name }));
-    expect(await fleet.lead(5 * MINUTE)).toEqual(['1000 clusters are no longer unhealthy']);
+    expect(await fleet.lead(5 * MINUTE)).toEqual(['Resolved: the alerts of 1000 clusters']);
     expect(got.at(-1)?.text).toContain('c008, c009 and 990 more.');
   });
 
@@ -268,13 +268,13 @@ describe('notifications', () => {
     expect(got.at(-1)?.body).toMatchObject({ data: { began: names, ended: [] } });
     const with3 = (...ill: string[]) => names.map((name) => ({ ...FINE, name, ...(ill.includes(name) && DEGRADED) }));
     fleet.rows = with3('c1', 'c2', 'c3');
-    expect(await fleet.lead(5 * MINUTE)).toEqual(['27 clusters are no longer unhealthy']);
+    expect(await fleet.lead(5 * MINUTE)).toEqual(['Resolved: the alerts of 27 clusters']);
     const { lines, ended } = (got.at(-1)?.body.data ?? {}) as { lines: string[]; ended: string[] };
     expect([lines.at(-1), ended.length]).toEqual(['Other alerts remain active in: c1, c2, c3.', 27]);
     fleet.rows = with3('c1');
     expect(await fleet.lead(5 * MINUTE)).toEqual([]);
     fleet.rows = with3();
-    expect(await fleet.lead(5 * MINUTE)).toEqual(['3 clusters are no longer unhealthy']);
+    expect(await fleet.lead(5 * MINUTE)).toEqual(['Resolved: the alerts of 3 clusters']);
   });
 
   it('do not treat an unreadable fleet as healthy', async () => {

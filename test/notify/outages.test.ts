@@ -149,7 +149,7 @@ describe('an outage', () => {
     const inState = (state: Stack['state']) => ({ stacks: [stack('shop', state)] });
     expect(told([200, inState('Failed')], [100, {}], [300, inState('Deploying')], [200, {}])).toEqual([
       '120: StacksNotReady shop',
-      '720: prod is no longer unhealthy',
+      '720: Resolved in prod: stack shop',
     ]);
   });
 
@@ -206,7 +206,7 @@ describe('an outage', () => {
     expect(told(...repeated<Period>(5, [290, running], [10, crashed]), [300, crashed], [200, {}])).toEqual([
       '120: RecurringCrashes web',
       '1610: ServiceDown web',
-      '1920: prod is no longer unhealthy',
+      '1920: Resolved in prod: web',
     ]);
   });
 
@@ -225,16 +225,13 @@ describe('an outage', () => {
       withServices(service('web', { downtime: 'planned' })),
       { ...down, alerts: { delayMs: 120_000, mute: [{ reason: 'ServiceDown' }] } },
     ])
-      expect(told([200, down], [600, next], [200, {}])).toEqual([
-        '120: ServiceDown web',
-        '920: prod is no longer unhealthy',
-      ]);
+      expect(told([200, down], [600, next], [200, {}])).toEqual(['120: ServiceDown web', '920: Resolved in prod: web']);
   });
 
   it('of the whole swarm is not resolved while skep creates a new one', () => {
     expect(told([200, { phase: 'Degraded' }], [600, { phase: 'Creating' }], [200, {}])).toEqual([
       '120: Degraded',
-      '920: prod is no longer unhealthy',
+      '920: Resolved in prod: Degraded',
     ]);
   });
 
@@ -293,7 +290,7 @@ describe('an outage', () => {
       [30, withServices(service('b'))],
       [60, {}],
     ] as const;
-    expect(told(...periods)).toEqual(['120: ServiceDown a', '340: prod is no longer unhealthy']);
+    expect(told(...periods)).toEqual(['120: ServiceDown a', '340: Resolved in prod: a']);
   });
 });
 
@@ -327,11 +324,11 @@ describe('a failed deployment', () => {
     const deploying = { stacks: [stack('shop', 'Deploying')] };
     expect(told([200, { stacks: [stack('shop', 'Failed')] }], [600, deploying], [200, {}])).toEqual([
       '120: StacksNotReady shop',
-      '920: prod is no longer unhealthy',
+      '920: Resolved in prod: stack shop',
     ]);
     expect(told([200, { ...deploying, ...crashing }], [600, deploying], [200, {}])).toEqual([
       '120: ServiceDown shop_web',
-      '920: prod is no longer unhealthy',
+      '920: Resolved in prod: shop_web',
     ]);
   });
 
@@ -427,7 +424,7 @@ describe('a site', () => {
     expect(told([200, checked({})], [600, lost], [200, {}])).toEqual([
       `120: SiteDown ${URL}`,
       '320: CertificateMissing shop.test',
-      '920: prod is no longer unhealthy',
+      '920: Resolved in prod: shop.test',
     ]);
     expect(JSON.stringify(messagesFor([200, checked({})], [600, lost]))).not.toContain('has recovered');
   });
@@ -437,7 +434,7 @@ describe('a site', () => {
     expect(told([200, both], [600, checked({})], [200, {}])).toEqual([
       `120: ServiceDown shop_web, SiteDown ${URL}`,
       '320: shop_web in prod has recovered; shop.test is still down',
-      '920: prod is no longer unhealthy',
+      '920: Resolved in prod: shop.test',
     ]);
   });
 

@@ -15,7 +15,7 @@ import { notify } from '../../../src/notify/notify.ts';
 
 const MINUTE = 60_000;
 const FIRING = expect.stringContaining('prod is unhealthy');
-const RESOLVED = expect.stringContaining('prod is no longer unhealthy');
+const RESOLVED = expect.stringContaining('Resolved in prod: ');
 
 function temporaryDirectory(): string {
   const directory = mkdtempSync(join(tmpdir(), 'skep-alerts-'));
