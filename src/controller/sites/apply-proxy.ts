@@ -5,6 +5,7 @@ import { caddyConfigOf, type ServedCertificate } from './caddy-config.ts';
 import { generatePlaceholder, parseCertificate } from './certificates.ts';
 import {
   closesPorts,
+  imageNameOf,
   isPaused,
   isUpdating,
   mayResume,
@@ -14,7 +15,7 @@ import {
   planProxy,
   proxyOf,
 } from './plan-proxy.ts';
-import { proxyServiceOf, RESTART_TIMING } from './proxy-service.ts';
+import { type ProxyImage, proxyServiceOf, RESTART_TIMING } from './proxy-service.ts';
 import { objectsOf, type ProxyState, type ProxyStore } from './proxy-store.ts';
 import { type ProxySettings, restartReasonsOf } from './restart-reasons.ts';
 import type { RouteWork } from './route-status.ts';
@@ -43,9 +44,9 @@ export async function applyProxy(
   const proxy = proxyOf(state);
   if (proxy && isUpdating(proxy, clock.now())) return 'updating';
   const plan = planProxy(state, routes);
-  const isRedirected = routes.some(({ delay }) => delay?.isRedirected);
+  const mayBeRedirected = routes.some(({ delay }) => delay?.mayBeRedirected);
   const reasons = [
-    ...restartReasonsOf(state, plan, { ...deps, thumbprint, isRedirected }, clock.now()),
+    ...restartReasonsOf(state, plan, { ...deps, thumbprint, mayBeRedirected }, clock.now()),
     ...(proxy && mayResume(proxy, deps.runsEverywhere, clock.now()) ? ['its paused update continues'] : []),
   ];
   if (!proxy || reasons.length > 0) {
@@ -95,16 +96,20 @@ async function prepareProxy(state: ProxyState, plan: ProxyPlan, thumbprint: stri
   return proxyServiceOf({ image, config, certificates, networks, isIdle: plan.isIdle, topology });
 }
 
-async function nextImageOf(state: ProxyState, { store, topology, image }: ApplyDeps): Promise<string> {
+/** Rejects if the image changes to one that the manager neither has nor can pull, because a node would lose its proxy. */
+async function nextImageOf(state: ProxyState, { store, topology, image }: ApplyDeps): Promise<ProxyImage> {
   const declared = image ?? DEFAULT_PROXY_IMAGE;
-  const current = proxyOf(state)?.Spec.TaskTemplate.ContainerSpec?.Image;
-  if (!current) return declared;
-  const fallback = isProxyImage(current, image) ? current : null;
+  const current = imageNameOf(state);
+  const isOneNode = topology === 'oneNode';
+  if (current === undefined || (!isOneNode && isProxyImage(current, declared))) return { name: declared };
+  const failure = await store.pullImage(declared);
+  // Without a registry, the proxy keeps an image that satisfies the spec, such as the former default.
+  const name = failure && isProxyImage(current, image) ? current : declared;
+  const pinned = await store.pinnedNameOf(name);
+  if (failure && pinned === null && name !== current)
+    throw new Error(`the image ${name} cannot be pulled: ${failure.message}`);
   // The new task can only be prepared once the old one has released the ports, so its pull would be downtime.
-  if (topology === 'oneNode') return store.pinImage(declared, fallback);
-  if (fallback === null || isProxyImage(fallback, declared)) return declared;
-  // Nobody asked for the new default. If it cannot be pulled, one node would lose its proxy, and the others the update.
-  return (await store.pinImage(declared, fallback)) === fallback ? fallback : declared;
+  return isOneNode && pinned !== null ? { name, pinned } : { name };
 }
 
 async function placeholderOf(state: ProxyState, { store, clock }: ApplyDeps): Promise<ServedCertificate> {

@@ -38,6 +38,8 @@ const respond = (status: number, fields: object = {}) => [
   { handler: 'static_response', status_code: status, ...fields },
 ];
 
+const subroute = (routes: readonly object[]) => [{ handler: 'subroute', routes }];
+
 export function caddyConfigOf({ routes, acme, trustedProxies, shutdown }: CaddyInputs): string {
   const challenge = {
     match: [{ path_regexp: { name: 'acme', pattern: `^${CHALLENGE_PATH.replace('.', '\\.')}([\\w-]+)$` } }],
@@ -51,16 +53,14 @@ export function caddyConfigOf({ routes, acme, trustedProxies, shutdown }: CaddyI
     match: [{ host: routes.map(({ host }) => host) }],
     handle: respond(308, { headers: { Location: ['https://{http.request.host}{http.request.uri}'] } }),
   };
-  const sites = [
-    ...clientHeaderRoutes(trustedProxies),
-    ...routes.flatMap((route) => [
-      proxyRoute(route, trustedProxies, HOLD.check, { header: { 'User-Agent': [CHECK_USER_AGENT] } }),
-      proxyRoute(route, trustedProxies, HOLD.client),
-    ]),
-  ];
+  const clientHeaders = clientHeaderRoutes(trustedProxies);
+  const sites = routes.flatMap((route) => [
+    proxyRoute(route, trustedProxies, HOLD.check, { header: { 'User-Agent': [CHECK_USER_AGENT] } }),
+    proxyRoute(route, trustedProxies, HOLD.client),
+  ]);
   const terminatedInFront = {
     match: [{ remote_ip: { ranges: trustedProxies }, header: { 'X-Forwarded-Proto': ['https'] } }],
-    handle: [{ handler: 'subroute', routes: sites }],
+    handle: subroute([...clientHeaders, ...sites]),
   };
   const common = { automatic_https: { disable: true }, read_header_timeout: '30s' };
   const http = {
@@ -81,7 +81,8 @@ export function caddyConfigOf({ routes, acme, trustedProxies, shutdown }: CaddyI
     ...common,
     listen: [`:${PORTS.https}`],
     protocols: ['h1', 'h2'],
-    routes: [...challenges, ...sites, { handle: respond(404) }],
+    // skep 0.8, which leads again after a downgrade, fails on a route here whose matcher has no host.
+    routes: [{ handle: subroute([...challenges, ...clientHeaders]) }, ...sites, { handle: respond(404) }],
     tls_connection_policies: [
       ...routes.map((route) => ({ match: { sni: [route.host] }, ...selecting(route) })),
       ...placeholders.map(selecting),

@@ -22,7 +22,8 @@ export interface OrderDeps {
   readonly sink: EventSink;
   /** True: the certificate expires so soon that an order starts although one of the host's addresses is dead. */
   readonly isUrgent: boolean;
-  selfCheck(host: string): Promise<Obstacle | null>;
+  /** Null if the spec turns the check off. */
+  readonly selfCheck: ((host: string) => Promise<Obstacle | null>) | null;
   /** Loading the ACME library blocks the process for a moment, which must not interrupt an order that already counts. */
   loadAcme(): Promise<{ readonly orderCertificate: typeof orderCertificate }>;
 }
@@ -34,8 +35,8 @@ export interface Delay {
   readonly fault?: 'dns' | 'other';
   /** True: nothing was tried. */
   readonly isPostponed?: true;
-  /** True: the challenge was redirected to HTTPS. */
-  readonly isRedirected?: boolean | undefined;
+  /** True: the challenge was redirected to HTTPS, or the order has just failed without a check that could tell. */
+  readonly mayBeRedirected?: boolean | undefined;
   /** When to try again, in ms since the epoch. */
   readonly until: number;
 }
@@ -57,12 +58,12 @@ export async function ensureCertificate(
     .sort((a, b) => b.number - a.number);
   if (clock.now() < nextOrderTime(orders, clock.now(), retriedAt(deps.intents, `stack/${stack}`)))
     return pauseAfter(orders, stack, deps);
-  const obstacle = await deps.selfCheck(host);
+  const obstacle = await deps.selfCheck?.(host);
   if (obstacle && !(obstacle.isPartial && deps.isUrgent))
     return {
       message: obstacle.message,
       fault: obstacle.isDns ? 'dns' : 'other',
-      isRedirected: obstacle.isRedirected,
+      mayBeRedirected: obstacle.isRedirected,
       until: clock.now() + SELF_CHECK_INTERVAL_MS,
     };
 
@@ -93,7 +94,7 @@ export async function ensureCertificate(
   sink.emit('SKP333', { host, what: `${host}: ${error}` });
   const failed = { ...order, error, notBefore: notBeforeOf(failure.retryAfter, clock.now()) };
   await store.updateOrder(failed);
-  return pauseAfter([failed, ...orders], stack, deps);
+  return { ...pauseAfter([failed, ...orders], stack, deps), mayBeRedirected: deps.selfCheck === null };
 }
 
 /** @param orders newest first */

@@ -32,6 +32,8 @@ export interface HttpChecks {
 export interface CheckTarget extends Pick<HttpCheck, 'stack' | 'url' | 'route' | 'upstream'> {
   /** Changes with anything that makes earlier results meaningless. */
   readonly key: string;
+  /** True: its route is about to lead elsewhere, and then the check starts again without a result. */
+  readonly isProvisional?: boolean;
   readonly probe: Probe;
   /** Null if the status passes. Otherwise what was expected. */
   rejects(status: number): string | null;
@@ -99,6 +101,7 @@ export function createHttpChecks(clock: Clock): HttpChecks {
       const running = (clusters.get(cluster) ?? []).filter((check) => !check.signal.aborted);
       const checks = targets.map((target) => {
         const check = running.find((other) => other.target.key === target.key);
+        if (check?.target.isProvisional && !target.isProvisional) return start(cluster, target, undefined, signal);
         if (check) return Object.assign(check, { target });
         const isSame = ({ stack, url, route }: Pick<HttpCheck, 'stack' | 'url' | 'route'>): boolean =>
           stack === target.stack && url === target.url && route === target.route;

@@ -4,9 +4,9 @@ import type { Observed } from '../../model/observed.ts';
 import type { Plan } from '../../model/plan.ts';
 import { describeProblem } from '../../model/problem.ts';
 import { isSimulated } from '../../model/provider-traits.ts';
-import { isCheckDown } from '../../model/sites/http-check.ts';
 import { withRestoredRoutes } from '../../model/sites/restored-routes.ts';
 import {
+  isBehindPendingRoute,
   lacksCertificate,
   PROXY_SERVICE,
   type Route,
@@ -40,7 +40,8 @@ export function observeSites(
   const ref = declared && { ...declared, spec: withRestoredRoutes(declared.spec, stacks) };
   // A simulated cluster serves no site, so the names in its spec belong to other sites.
   const isReal = ref !== null && !isSimulated(ref.spec.spec.provider);
-  const routes = isReal && !ref.isGoing ? (routing?.observe(ref, previous?.status.routes ?? []) ?? []) : [];
+  const swarm = observed.swarm.ok ? observed.swarm.value : null;
+  const routes = isReal && !ref.isGoing ? (routing?.observe(ref, previous?.status.routes ?? [], swarm) ?? []) : [];
   const targets = [
     ...(ref && !ref.isGoing && (isReal || simulatedProbe) ? declaredChecksOf(ref.spec, simulatedProbe) : []),
     ...(ref ? routesOf(ref.spec) : []).flatMap((route) =>
@@ -48,21 +49,19 @@ export function observeSites(
         ? routeCheck(route, proxyProbe(cluster, route.host, proxyMachinesOf(observed, previous), provider))
         : [],
     ),
-  ];
+  ].map((target) => ({ ...target, isProvisional: isBehindPendingRoute(target, routes) }));
   const results = httpChecks?.observe(cluster, targets, previous?.status.httpChecks ?? [], signal) ?? [];
   return { ...(results.length > 0 && { httpChecks: results }), ...(routes.length > 0 && { routes }) };
 }
 
 /**
  * A route is checked once the proxy has it, and also when its service or the proxy breaks later: a check that disappeared
- * would read as a recovery. A working route that moves to another service is checked again once the proxy has that.
+ * would read as a recovery.
  */
-export function isChecked(route: RouteStatus, previous: Pick<ClusterStatus, 'httpChecks' | 'routes'> = {}): boolean {
+export function isChecked(route: RouteStatus, previous: Pick<ClusterStatus, 'httpChecks'> = {}): boolean {
   if (route.state === 'Configured') return true;
-  const check = previous.httpChecks?.find((other) => other.route && other.url === routeUrlOf(route.host));
-  if (!check || lacksCertificate(route.problem)) return false;
-  const hasMoved = !previous.routes?.some(({ host, service }) => host === route.host && service === route.service);
-  return isCheckDown(check) || !hasMoved;
+  const wasChecked = previous.httpChecks?.some((check) => check.route && check.url === routeUrlOf(route.host));
+  return wasChecked === true && !lacksCertificate(route.problem);
 }
 
 /** The application may well refuse a request for `/` without a login. */
@@ -119,19 +118,13 @@ export function syncSites(
   }: { plan: Plan; observed: Observed; desired: Desired | null; provider: Provider | null },
   { routes, mayStart, sink, signal }: Reconciliation,
 ): void {
-  const { cluster, swarm, record } = observed;
+  const { cluster, swarm, record, stacks = [] } = observed;
   if (!plan.mayChangeRoutes || !desired || !provider || !swarm.ok || !swarm.value || !record.ok) return;
   if (isSimulated(desired.spec.spec.provider)) return;
   const ref = { cluster, spec: withRestoredRoutes(desired.spec, record.value?.deployments), path: desired.source.path };
-  const invalidStacks = (observed.stacks ?? []).flatMap(({ name, desired: files }) =>
-    files?.ok === false ? name : [],
-  );
   const intents = record.value?.intents ?? [];
   const restarts = { topology: topologyOf(desired), maintenance: desired.maintenance };
-  routes?.sync(
-    { ref, provider, swarm: swarm.value, intents, invalidStacks, ...restarts, sink, mayWrite: mayStart },
-    signal,
-  );
+  routes?.sync({ ref, provider, swarm: swarm.value, intents, stacks, ...restarts, sink, mayWrite: mayStart }, signal);
 }
 
 /** From the spec, so that neither a lost node nor autoscaling restarts the proxy. */

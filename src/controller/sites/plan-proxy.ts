@@ -18,6 +18,13 @@ const MAX_START_MS = 2 * 60_000;
 export const proxyOf = ({ services }: ProxyState): ApiService | undefined =>
   services.find(({ Spec }) => Spec.Name === PROXY_SERVICE && Spec.Labels?.[LABEL.kind] === PROXY_KIND.service);
 
+/** The name of the proxy's image, also if the service refers to it by its ID. */
+export function imageNameOf(state: ProxyState): string | undefined {
+  const { Labels, TaskTemplate } = proxyOf(state)?.Spec ?? {};
+  const image = TaskTemplate?.ContainerSpec?.Image;
+  return image?.startsWith('sha256:') ? (Labels?.[LABEL.image] ?? image) : image;
+}
+
 /** Why the proxy must not be created, and the stack of the service that is in its way. Null if there is no conflict. */
 export function conflictOf(
   state: ProxyState,
@@ -51,9 +58,17 @@ export const isPaused = ({ UpdateStatus: update }: ApiService): boolean => updat
 export const mayResume = (proxy: ApiService, runsEverywhere: boolean, now: number): boolean =>
   isPaused(proxy) && runsEverywhere && now - Date.parse(proxy.UpdatedAt) >= MAX_UPDATE_MS;
 
-export function currentConfigOf(state: ProxyState): StoredObject<'config'> | undefined {
-  const spec = JSON.stringify(proxyOf(state)?.Spec ?? {});
-  return objectsOf(state, 'config').find(({ id }) => spec.includes(`"${id}"`));
+const configIn = (spec: unknown, state: ProxyState): StoredObject<'config'> | undefined =>
+  objectsOf(state, 'config').find(({ id }) => JSON.stringify(spec ?? {}).includes(`"${id}"`));
+
+export const currentConfigOf = (state: ProxyState) => configIn(proxyOf(state)?.Spec, state);
+
+/** Host → upstream, for each version of the proxy that a node may run. */
+export function runningUpstreamsOf(state: ProxyState, now: number): readonly ReadonlyMap<string, string>[] {
+  const proxy = proxyOf(state);
+  const isMixed = proxy && (isUpdating(proxy, now) || isPaused(proxy));
+  const specs = [proxy?.Spec, ...(isMixed ? [proxy.PreviousSpec] : [])];
+  return specs.map((spec) => readCaddyConfig(configIn(spec, state)?.data).upstreams);
 }
 
 /** A challenge may arrive at any node, so no order starts while one is restarting. */
@@ -123,7 +138,7 @@ export function planProxy(state: ProxyState, routes: readonly PlannedRoute[]) {
   for (const { host, service, port, wanted, isFrozen } of [...routes].sort((a, b) => (a.host < b.host ? -1 : 1))) {
     const certificate = certificateOf(state, host, wanted);
     if (!certificate) continue;
-    // A renamed service may never be deployed, so the site stays with the one that serves it now.
+    // The release that changes the service or the port may never run, so the site stays where it is served now.
     const upstream =
       (networksOf(state, service) && !isFrozen ? undefined : upstreams.get(host)) ?? `${service}:${port}`;
     served.push({ host, upstream, secret: certificate, fingerprint: certificate.fingerprint });

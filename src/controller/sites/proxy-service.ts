@@ -22,8 +22,14 @@ export const RESTART_TIMING = {
 } as const;
 export type Topology = keyof typeof RESTART_TIMING;
 
+export interface ProxyImage {
+  readonly name: string;
+  /** The name with a digest, or the image's ID. */
+  readonly pinned?: string;
+}
+
 interface ProxyInputs {
-  readonly image: string;
+  readonly image: ProxyImage;
   readonly config: { readonly id: string; readonly name: string };
   readonly certificates: readonly ServedCertificate[];
   /** Network IDs. */
@@ -54,7 +60,7 @@ export function proxyServiceOf({ image, config, certificates, networks, isIdle, 
     Mode: { Global: {} },
     TaskTemplate: {
       ContainerSpec: {
-        Image: image,
+        Image: image.pinned ?? image.name,
         Command: ['caddy', 'run', '--config', CONFIG_PATH],
         Env: ['XDG_DATA_HOME=/tmp', 'XDG_CONFIG_HOME=/tmp'],
         ReadOnly: true,
@@ -77,6 +83,10 @@ export function proxyServiceOf({ image, config, certificates, networks, isIdle, 
   };
   return {
     ...spec,
-    Labels: { [LABEL.kind]: PROXY_KIND.service, [LABEL.hash]: sha256(canonicalJson(spec)).slice(0, 16) },
+    Labels: {
+      [LABEL.kind]: PROXY_KIND.service,
+      [LABEL.hash]: sha256(canonicalJson(spec)).slice(0, 16),
+      [LABEL.image]: image.name,
+    },
   };
 }

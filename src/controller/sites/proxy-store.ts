@@ -78,6 +78,11 @@ export interface ApiNetwork {
   readonly Options?: Readonly<Record<string, string>> | null;
 }
 
+interface ApiImage {
+  readonly Id: string;
+  readonly RepoDigests?: readonly string[] | null;
+}
+
 export interface ProxyState {
   readonly services: readonly ApiService[];
   /** The overlay networks. */
@@ -163,21 +168,22 @@ export function createProxyStore(engine: Engine, mayWrite: () => boolean, signal
     /** A network that is still in use stays. */
     removeNetwork: ({ Id }: ApiNetwork): Promise<void> =>
       write<void>({ method: 'DELETE', path: `/networks/${Id}` }).catch(ignoreRefusal),
-    /**
-     * Pulls the image to the manager, and returns its name with a digest, for which Docker contacts no registry when a task
-     * starts. Rejects if the pull fails and the manager does not have the image.
-     * @param fallback what to return if the pull fails
-     */
-    async pinImage(image: string, fallback: string | null): Promise<string> {
+    /** Pulls the image to the manager, and returns the error if that fails. */
+    pullImage(image: string): Promise<Error | undefined> {
       const limit = AbortSignal.any([signal, AbortSignal.timeout(PULL_MS.total)]);
-      const failure = await pullImage(engine, image, limit, { limitMs: PULL_MS.start }).catch((error: Error) => error);
-      if (failure && fallback !== null) return fallback;
-      const { RepoDigests } = await get<{ RepoDigests?: readonly string[] }>(`/images/${image}/json`).catch((error) => {
-        throw failure ? new Error(`the image ${image} cannot be pulled: ${failure.message}`) : error;
-      });
+      return pullImage(engine, image, limit, { limitMs: PULL_MS.start }).catch((error) => error);
+    },
+    /**
+     * A name of the manager's image for which Docker contacts no registry when a task starts: one with a digest, or the ID
+     * of an image that was loaded. Null if the manager does not have the image.
+     */
+    async pinnedNameOf(image: string): Promise<string | null> {
+      const local = await get<ApiImage>(`/images/${image}/json`).catch(ignoreStatus(404));
+      if (!local) return null;
+      if (image.includes('@')) return image;
       const repository = image.replace(/^docker\.io\/(library\/)?/, '').replace(/:[^/]*$/, '');
-      const digest = RepoDigests?.find((name) => name.startsWith(`${repository}@`))?.split('@')[1];
-      return failure || !digest || image.includes('@') ? image : `${image}@${digest}`;
+      const digest = local.RepoDigests?.find((name) => name.startsWith(`${repository}@`))?.split('@')[1];
+      return digest ? `${image}@${digest}` : local.Id;
     },
     /** Docker rejects the update if the service has changed since it was read. */
     submitProxy: (body: Readonly<Record<string, unknown>>, existing: ApiService | undefined): Promise<unknown> =>

@@ -5,10 +5,10 @@ import { renewalTimeOf } from './order-schedule.ts';
 import {
   closesPorts,
   currentConfigOf,
+  imageNameOf,
   networksOf,
   ownNetworkOf,
   type ProxyPlan,
-  proxyOf,
   servedCertificateOf,
   upstreamNetworksOf,
 } from './plan-proxy.ts';
@@ -31,8 +31,8 @@ export interface ProxySettings {
 interface RestartInputs extends ProxySettings {
   /** Of the ACME account key. Null without an account. */
   readonly thumbprint: string | null;
-  /** True: a challenge was redirected to HTTPS, and got a wrong answer there. */
-  readonly isRedirected: boolean;
+  /** True: a challenge has failed, and may have been redirected to HTTPS. */
+  readonly mayBeRedirected: boolean;
 }
 
 /** Empty if the proxy stays as it is. */
@@ -45,7 +45,7 @@ export function restartReasonsOf(
   const text = currentConfigOf(state)?.data;
   if (text === undefined) return ['its configuration is missing'];
   const config = readCaddyConfig(text);
-  const image = proxyOf(state)?.Spec.TaskTemplate.ContainerSpec?.Image ?? '';
+  const image = imageNameOf(state) ?? '';
   const attached = networksOf(state, PROXY_SERVICE) ?? [];
   const reachable = plan.routes.map((route) => upstreamNetworksOf(state, route)).filter(({ length }) => length > 0);
   const routeReasons = plan.routes.map(({ host, upstream, secret }) => {
@@ -68,7 +68,7 @@ export function restartReasonsOf(
       'the trusted proxies changed',
     closesPorts(attached) && 'it has only internal networks, so its ports are closed',
     !config.drains && inputs.topology !== 'oneNode' && 'the cluster now has several nodes',
-    inputs.isRedirected && !config.answersChallengesOverTls && 'it must answer challenges on port 443',
+    inputs.mayBeRedirected && !config.answersChallengesOverTls && 'it must answer challenges on port 443',
   ].filter((reason) => reason !== false);
   // A network that the proxy no longer needs cannot be removed with its stack.
   const hasOtherNetworks =

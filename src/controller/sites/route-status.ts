@@ -5,21 +5,29 @@ import type { Delay } from './ensure-certificate.ts';
 import {
   certificateOf,
   isPaused,
-  isUpdating,
   networksOf,
   type PlannedRoute,
   proxyOf,
+  runningUpstreamsOf,
   servedCertificateOf,
 } from './plan-proxy.ts';
-import { objectsOf, type ProxyState, type StoredObject } from './proxy-store.ts';
+import type { ProxyState, StoredObject } from './proxy-store.ts';
 
 /** The status of a route after a pass. Pure. */
 
 /** A route, and why it lacks the certificate that it should have. */
 export type RouteWork = PlannedRoute & { readonly delay?: Delay | undefined };
 
-export const refused = ({ stack, host, service }: Route, because: string): RouteStatus => ({
-  ...{ stack, host, service },
+const namesOf = ({ stack, host, service, port }: Route) => ({ stack, host, service, port });
+
+export const pending = (route: Route, because: string): RouteStatus => ({
+  ...namesOf(route),
+  state: 'Pending',
+  because,
+});
+
+export const refused = (route: Route, because: string): RouteStatus => ({
+  ...namesOf(route),
   state: 'Failed',
   problem: 'RouteRefused',
   because,
@@ -27,14 +35,14 @@ export const refused = ({ stack, host, service }: Route, because: string): Route
 
 /** @param isSettled whether the proxy has every change that may restart it now */
 export function statusOf(route: RouteWork, state: ProxyState, isSettled: boolean, now: number): RouteStatus {
-  const { stack, host, service, wanted, delay } = route;
-  const names = { stack, host, service };
+  const { host, service, port, wanted, delay } = route;
+  const names = namesOf(route);
   if (networksOf(state, service)?.length === 0)
     return refused(route, `${service} is on no overlay network, so the proxy cannot reach it`);
   const certificate = certificateOf(state, host, wanted);
   if (!certificate) {
     const because = delay?.message ?? 'waiting for a certificate';
-    if (!delay?.fault) return { ...names, state: 'Pending', because };
+    if (!delay?.fault) return pending(route, because);
     return {
       ...names,
       state: 'Failed',
@@ -50,20 +58,18 @@ export function statusOf(route: RouteWork, state: ProxyState, isSettled: boolean
       route,
       `the update of ${PROXY_SERVICE} stopped because a task failed; it continues once that task runs`,
     );
-  const hasHost = (spec: unknown): boolean =>
-    objectsOf(state, 'certificate').some(
-      (one) => one.host === host && JSON.stringify(spec ?? {}).includes(`"${one.id}"`),
-    );
-  const isServed = hasHost(proxy?.Spec) && (hasHost(proxy?.PreviousSpec) || !proxy || !isUpdating(proxy, now));
-  if (!isServed)
-    return {
-      ...names,
-      state: 'Pending',
-      because: 'the proxy is restarting with it',
-      certificateExpiresAt,
-    };
   if (networksOf(state, service) === null)
-    return { ...names, state: 'Pending', because: `${service} is not deployed`, certificateExpiresAt };
+    return { ...pending(route, `${service} is not deployed`), certificateExpiresAt };
+  const upstreams = runningUpstreamsOf(state, now).map((running) => running.get(host));
+  const isSwitched = (upstream: string | undefined): boolean => upstream === `${service}:${port}`;
+  if (!upstreams.every(isSwitched)) {
+    const [current] = upstreams;
+    const because =
+      route.isFrozen && current !== undefined && !isSwitched(current)
+        ? `it leads to ${current} until ${service} runs the stack's current files`
+        : 'the proxy is restarting with it';
+    return { ...pending(route, because), certificateExpiresAt };
+  }
   const waiting = `its renewed certificate is served from the next maintenance window on`;
   const verdict = served === certificate ? certificateVerdict(served, delay, now) : { because: waiting };
   return { ...names, state: 'Configured', certificateExpiresAt, ...verdict, ...(!isSettled && { isUpdating: true }) };

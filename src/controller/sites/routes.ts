@@ -16,6 +16,7 @@ import {
   type RouteStatus,
   routesOf,
 } from '../../model/sites/route.ts';
+import type { ObservedStack } from '../../model/stack.ts';
 import { LABEL } from '../../model/swarm/labels.ts';
 import type { SwarmView } from '../../model/swarm/swarm-view.ts';
 import type { Provider } from '../../providers/provider.ts';
@@ -29,8 +30,12 @@ import type { SyncDeps } from './sync-routes.ts';
  * starts a pass, so a paused or held cluster is left alone.
  */
 export interface Routes {
-  /** @param previous the routes in the last status, which hold until a new controller has finished a pass */
-  observe(ref: RoutesRef, previous: readonly RouteStatus[]): readonly RouteStatus[];
+  /**
+   * A removed route stays Pending until the proxy no longer serves it.
+   * @param previous the routes in the last status, which hold until a new controller has finished a pass
+   * @param swarm null if it could not be observed
+   */
+  observe(ref: RoutesRef, previous: readonly RouteStatus[], swarm: SwarmView | null): readonly RouteStatus[];
   /** Starts a pass, unless one is running or there is nothing to do yet. */
   sync(request: SyncRequest, signal: AbortSignal): void;
   /** Calls `onHint` when a route has changed, or a pass is due. */
@@ -45,8 +50,7 @@ interface SyncRequest {
   readonly provider: Pick<Provider, 'dial'>;
   readonly swarm: SwarmView;
   readonly intents: readonly RetryIntent[];
-  /** The stacks whose files are invalid. */
-  readonly invalidStacks?: readonly string[];
+  readonly stacks: readonly ObservedStack[];
   readonly topology: Topology;
   readonly maintenance: Maintenance;
   readonly sink: EventSink;
@@ -58,8 +62,8 @@ type ProxyHealth = Pick<SyncDeps, 'runsEverywhere' | 'isProxyUp' | 'proxyFailure
 
 interface ClusterRoutes {
   statuses: readonly RouteStatus[];
-  /** The routes that `statuses` describes. Omitted before the first pass. */
-  synced?: readonly Route[];
+  /** The hosts that the proxy may serve. Omitted before the first pass. */
+  served?: readonly string[];
   /** `spec.https` in that pass. */
   settings?: string;
   /** When each running task of the proxy was first seen, in ms of the monotonic clock. */
@@ -83,6 +87,7 @@ const FAILURES_UNTIL_REPORTED = 3;
 /** Docker shows a task that crashes at its start as running for a moment. */
 const MIN_UPTIME_MS = 3_000;
 const ENGINE_TIMEOUT_MS = 60_000;
+const REMOVING = 'it was removed, and the proxy still serves it';
 
 /** The IDs of the nodes on which the proxy runs. */
 export function proxyNodesOf({ services, tasks, members }: SwarmView): readonly string[] {
@@ -141,14 +146,14 @@ export function createRoutes(options: BackupStoresOptions, clock: Clock): Routes
 
   async function run(request: SyncRequest, state: ClusterRoutes, health: ProxyHealth, signal: AbortSignal) {
     const { cluster, spec } = request.ref;
-    const before = state.statuses;
+    const { statuses: before, served: servedBefore } = state;
     try {
-      const { routes, nextAt, postponed = [] } = await pass(request, health, signal);
+      const { routes, served, nextAt, postponed = [] } = await pass(request, health, signal);
       const lasting = before.filter(
         ({ host, problem }) => postponed.includes(host) && problem && problem !== 'RouteRefused',
       );
       const statuses = routes.map((route) => lasting.find(({ host }) => host === route.host) ?? route);
-      Object.assign(state, { statuses, synced: routesOf(spec), settings: settingsOf(spec), nextAt, failures: 0 });
+      Object.assign(state, { statuses, served, settings: settingsOf(spec), nextAt, failures: 0 });
     } catch (error) {
       state.nextAt = clock.now() + RETRY_MS;
       state.failures += 1;
@@ -163,7 +168,9 @@ export function createRoutes(options: BackupStoresOptions, clock: Clock): Routes
     }
     state.isRunning = false;
     if (signal.aborted) return void clusters.delete(cluster);
-    if (state.isOutdated || canonicalJson(before) !== canonicalJson(state.statuses)) hints.notify(cluster);
+    const hasChanged =
+      canonicalJson([before, servedBefore ?? null]) !== canonicalJson([state.statuses, state.served ?? null]);
+    if (state.isOutdated || hasChanged) hints.notify(cluster);
     const waitMs = state.nextAt - clock.now();
     state.nextAt = Math.min(state.nextAt, clock.now() + MAX_IDLE_MS);
     if (!Number.isFinite(waitMs)) return;
@@ -177,16 +184,22 @@ export function createRoutes(options: BackupStoresOptions, clock: Clock): Routes
   }
 
   return {
-    observe({ cluster, spec }, previous) {
-      const { statuses = [], synced, settings = settingsOf(spec) } = clusters.get(cluster) ?? {};
-      return routesOf(spec).map((route): RouteStatus => {
+    observe({ cluster, spec }, previous, swarm) {
+      const { statuses = [], served, settings = settingsOf(spec) } = clusters.get(cluster) ?? {};
+      const declared = routesOf(spec).map((route): RouteStatus => {
         const status = statusIn([...statuses, ...previous], route);
-        const hasNewSettings = settings !== settingsOf(spec);
+        if (settings === settingsOf(spec)) return status;
         // The new settings may repair the proxy, so its failure must not fail the command that brings them.
-        if (hasNewSettings && status.problem === 'RouteRefused') return statusIn([], route);
-        const isEdited = hasNewSettings || synced?.some(({ host, port }) => host === route.host && port !== route.port);
-        return isEdited && status.state === 'Configured' ? { ...status, isUpdating: true } : status;
+        if (status.problem === 'RouteRefused') return statusIn([], route);
+        return status.state === 'Configured' ? { ...status, isUpdating: true } : status;
       });
+      if (swarm && !swarm.services.some(({ name }) => name === PROXY_SERVICE)) return declared;
+      const removed = previous
+        .filter(({ host }) => !declared.some((route) => route.host === host) && (served?.includes(host) ?? true))
+        .map(
+          ({ stack, host, service }): RouteStatus => ({ stack, host, service, state: 'Pending', because: REMOVING }),
+        );
+      return [...declared, ...removed];
     },
     sync(request, outer) {
       const { ref, swarm, intents } = request;
@@ -238,10 +251,20 @@ export function createRoutes(options: BackupStoresOptions, clock: Clock): Routes
   };
 }
 
-function statusIn(statuses: readonly RouteStatus[], { stack, host, service }: Route): RouteStatus {
-  const known = statuses.find((status) => status.host === host && status.service === service);
-  return known ?? { stack, host, service, state: 'Pending', because: 'waiting for the cluster' };
+function statusIn(statuses: readonly RouteStatus[], { stack, host, service, port }: Route): RouteStatus {
+  const known = statuses.find(
+    (status) => status.host === host && status.service === service && (status.port ?? port) === port,
+  );
+  return known ?? { stack, host, service, port, state: 'Pending', because: 'waiting for the cluster' };
 }
 
-const routesToSync = ({ ref, invalidStacks = [] }: SyncRequest): readonly Route[] =>
-  routesOf(ref.spec).map((route) => (invalidStacks.includes(route.stack) ? { ...route, isFrozen: true } : route));
+/** Until Docker has completed the update of a service, its old tasks may serve, or a rollback may bring them back. */
+function runsCurrentFiles({ stack, service }: Route, { stacks, swarm }: SyncRequest): boolean {
+  const { desired, doing } = stacks.find(({ name }) => name === stack) ?? {};
+  const live = swarm.services.find(({ name }) => name === service);
+  if (!desired?.ok || doing || !live || live.updating || live.deployment?.runsOnlyOldTasks) return false;
+  return desired.value.services.some(({ name, hash }) => name === service && hash === live.labels[LABEL.deployed]);
+}
+
+const routesToSync = (request: SyncRequest): readonly Route[] =>
+  routesOf(request.ref.spec).map((route) => (runsCurrentFiles(route, request) ? route : { ...route, isFrozen: true }));

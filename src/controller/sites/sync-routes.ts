@@ -6,9 +6,17 @@ import { type ApplyDeps, applyProxy, removeProxy } from './apply-proxy.ts';
 import { generateKey, parseCertificate, thumbprintOf } from './certificates.ts';
 import { type Delay, ensureCertificate, type OrderDeps } from './ensure-certificate.ts';
 import { renewalTimeOf } from './order-schedule.ts';
-import { answersChallenges, certificateOf, conflictOf, isPaused, isWanted, proxyOf } from './plan-proxy.ts';
+import {
+  answersChallenges,
+  certificateOf,
+  conflictOf,
+  isPaused,
+  isWanted,
+  proxyOf,
+  runningUpstreamsOf,
+} from './plan-proxy.ts';
 import { objectsOf, type ProxyState } from './proxy-store.ts';
-import { type RouteWork, refused, statusOf } from './route-status.ts';
+import { pending, type RouteWork, refused, statusOf } from './route-status.ts';
 import type { Obstacle } from './self-check.ts';
 
 /**
@@ -33,6 +41,8 @@ export interface SyncResult {
   readonly routes: readonly RouteStatus[];
   /** The hosts whose order had to wait for the proxy, so that this pass learned nothing about their problems. */
   readonly postponed?: readonly string[];
+  /** The hosts that the proxy may serve on some node, including those of removed routes. */
+  readonly served: readonly string[];
   /** When the next pass has something to do, in ms since the epoch. */
   readonly nextAt: number;
 }
@@ -47,7 +57,7 @@ export async function syncRoutes(deps: SyncDeps, signal: AbortSignal): Promise<S
   const first = await store.read();
   if (deps.routes.length === 0) {
     await removeProxy(first, deps);
-    return { routes: [], nextAt: NEVER };
+    return { routes: [], served: [], nextAt: NEVER };
   }
   const conflict = conflictOf(first);
   if (conflict !== null) {
@@ -55,9 +65,9 @@ export async function syncRoutes(deps: SyncDeps, signal: AbortSignal): Promise<S
     const isTemporary = deps.stacks.includes(conflict.stack ?? '');
     const verdictOf = (route: Route): RouteStatus =>
       isTemporary
-        ? { stack: route.stack, host: route.host, service: route.service, state: 'Pending', because: conflict.because }
+        ? pending(route, conflict.because)
         : refused(route, `${conflict.because}; change that service, or remove the routes`);
-    return { routes: deps.routes.map(verdictOf), nextAt: NEVER };
+    return { routes: deps.routes.map(verdictOf), served: [], nextAt: NEVER };
   }
 
   const key = await accountKeyOf(first, deps);
@@ -68,15 +78,17 @@ export async function syncRoutes(deps: SyncDeps, signal: AbortSignal): Promise<S
   const progress = await applyProxy(state, ordered, key === null ? null : thumbprintOf(key), deps);
   const isSettled = progress === 'settled';
   const proxy = proxyOf(state);
+  const served = runningUpstreamsOf(state, clock.now()).flatMap((upstreams) => [...upstreams.keys()]);
   // During an update, the failure may be that of the version that is being replaced.
   const isBroken = progress !== 'updating' && (!deps.isProxyUp || (proxy && isPaused(proxy)));
   if (isBroken && deps.proxyFailure !== undefined) {
     const because = `the proxy ${PROXY_SERVICE} cannot run: ${deps.proxyFailure}`;
-    return { routes: ordered.map((route) => refused(route, because)), nextAt: clock.now() + POLL_MS };
+    return { routes: ordered.map((route) => refused(route, because)), served, nextAt: clock.now() + POLL_MS };
   }
   const times = ordered.map((route) => route.delay?.until ?? dueTimeOf(route, state, 'due'));
   return {
     routes: ordered.map((route) => statusOf(route, state, isSettled, clock.now())),
+    served,
     postponed: ordered.flatMap(({ host, delay }) => (delay?.isPostponed ? host : [])),
     nextAt: Math.min(...times, isSettled ? NEVER : clock.now() + POLL_MS),
   };
@@ -93,7 +105,7 @@ async function orderDueCertificates(
   if (!acme) return routes;
   const thumbprint = thumbprintOf(key);
   const account = { directory: acme.directory ?? LETS_ENCRYPT, email: acme.email, key };
-  const selfCheck = async (host: string) => (acme.selfCheck ? deps.selfCheck(host, thumbprint) : null);
+  const selfCheck = acme.selfCheck ? (host: string) => deps.selfCheck(host, thumbprint) : null;
   const canAnswer = deps.isProxyUp && answersChallenges(state, thumbprint, deps.runsEverywhere, clock.now());
   const soon = (): number => clock.now() + POLL_MS;
   async function order(route: RouteWork): Promise<Delay | null> {

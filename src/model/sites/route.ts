@@ -17,7 +17,7 @@ export interface Route {
   readonly port: number;
   /** The user's own PEM file, as the spec names it. */
   readonly certificate?: string | undefined;
-  /** The files of its stack are invalid, so the proxy keeps the host's current target. */
+  /** Its service does not run the stack's current files yet, so the proxy keeps the host's current target. */
   readonly isFrozen?: true;
 }
 
@@ -33,6 +33,10 @@ export type RouteStatus = z.output<typeof routeStatusSchema>;
 /** Whether a route with this problem cannot be served, and therefore has no check. */
 export const lacksCertificate = (problem: string | undefined): boolean =>
   problem === 'DnsRecordMissing' || problem === 'CertificateMissing';
+
+/** Whether a check's request may still reach an upstream that the spec no longer names. */
+export const isBehindPendingRoute = ({ url }: { readonly url: string }, routes: readonly RouteStatus[] = []): boolean =>
+  routes.some(({ host, state }) => state === 'Pending' && `${url}/`.startsWith(routeUrlOf(host)));
 
 /** The first route that a deployment still waits for. A missing certificate or DNS record fails no deployment. */
 export function unreadyRouteOf(routes: readonly RouteStatus[] = []): UnpassedCheck | undefined {

@@ -45,6 +45,7 @@ export const routeStatusSchema = z.strictObject({
   stack: z.string().describe('The stack that declares it'),
   host: z.string().describe('The domain name'),
   service: z.string().describe('The Docker service name'),
+  port: z.int().optional().describe('The port in its containers; if absent: written by skep 0.8'),
   state: z
     .enum(['Pending', 'Configured', 'Failed'])
     .describe('Configured: the proxy has it, with a certificate. Its entry in `httpChecks` says whether it works'),

@@ -1,5 +1,5 @@
 import { unpassedCheckOf } from '../../model/sites/http-check.ts';
-import { unreadyRouteOf } from '../../model/sites/route.ts';
+import { isBehindPendingRoute, unreadyRouteOf } from '../../model/sites/route.ts';
 import type { GitStatus } from '../../model/status/fleet-status.ts';
 import { crashLoopsOf } from '../../model/status/health.ts';
 import { withFirstCause } from '../../model/status/service-causes.ts';
@@ -94,8 +94,9 @@ function evaluateDeployed(file: StatusFile | null, target: WaitTarget): WaitResu
   const results = isClusterAwaited(file, target) ? [evaluateReady(file, target.specHash), stacks] : [stacks];
   const result = results.find(({ kind }) => kind === 'failed') ?? results.find(({ kind }) => kind === 'waiting');
   const route = unreadyRouteOf(file?.status.routes);
+  const checks = file?.status.httpChecks?.filter((one) => !isBehindPendingRoute(one, file.status.routes));
   // A refused route explains why its check gets no response.
-  const check = route?.hasFailed ? route : (unpassedCheckOf(file?.status.httpChecks, file?.status.stacks) ?? route);
+  const check = route?.hasFailed ? route : (unpassedCheckOf(checks, file?.status.stacks) ?? route);
   const isCurrent = result?.kind !== 'failed' && !results.some((one) => one.kind === 'waiting' && one.isUnseen);
   if (check?.hasFailed && isCurrent) return failed(check.message);
   if (result || !file) return result ?? { kind: 'done' };

@@ -42,9 +42,12 @@ export function aSwarm(...hosts: string[]) {
   const world = { now: Date.UTC(2026, 0, 1), orders: [] as { host: string; at: number }[], writes: 0, diesAtWrite: -1 };
   const networks: ApiNetwork[] = [{ Id: 'net' }];
   const events: string[] = [];
-  /** `digest` is what a pull gives; without one, the pull fails. */
-  const image = { digest: undefined as string | undefined, isPresent: true };
-  const stream = async () => Readable.from([image.digest ? '{}' : '{"error": "no such host"}']);
+  /** `digest` is what a pull gives; without one, the pull fails. `pulled` is the manager's digest, which a loaded image lacks. */
+  const image: { digest?: string | undefined; pulled?: string | undefined; isPresent: boolean } = { isPresent: true };
+  async function stream() {
+    image.pulled = image.digest ?? image.pulled;
+    return Readable.from([image.digest ? '{}' : '{"error": "no such host"}']);
+  }
   function callNetworks({ method, path, body }: EngineCall) {
     if (method === 'GET') return [...networks];
     if (method === 'DELETE')
@@ -59,7 +62,11 @@ export function aSwarm(...hosts: string[]) {
     const [, kind = '', id] = path.split('/');
     if (kind === 'networks') return callNetworks({ method, path, body } as EngineCall);
     if (kind === 'images' && !image.isPresent) throw new EngineError(404, 'no such image');
-    if (kind === 'images') return { RepoDigests: ['mirror.test/caddy@sha256:other', `caddy@${image.digest}`] };
+    if (kind === 'images')
+      return {
+        Id: 'sha256:id',
+        RepoDigests: ['mirror.test/caddy@sha256:other', `caddy@${image.pulled}`].slice(0, image.pulled ? 2 : 1),
+      };
     const list = lists[kind] ?? [];
     const found = list.find(({ ID }) => ID === id);
     const shown = (one: Resource) => ({ ...structuredClone(one), Version: { Index: 1 }, CreatedAt: '2026-01-01' });
@@ -106,5 +113,5 @@ export function aSwarm(...hosts: string[]) {
   const proxy = () =>
     lists.services?.find(({ Spec }) => Spec.Name === 'skep-edge')?.Spec as unknown as ReturnType<typeof proxyServiceOf>;
   const restarts = () => events.filter((event) => event.startsWith('proxy restarts'));
-  return { lists, networks, image, events, world, deps, pass, run, proxy, restarts };
+  return { call, lists, networks, image, events, world, deps, pass, run, proxy, restarts };
 }

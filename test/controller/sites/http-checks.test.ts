@@ -102,7 +102,6 @@ describe('a controller', () => {
 describe("a route's check", () => {
   const route = { stack: 'shop', host: 'shop.test', service: 'shop_web', state: 'Pending', because: '' } as const;
   const previously = (state: 'Passing' | 'Failing') => ({
-    routes: [route],
     httpChecks: [{ stack: 'shop', url: URL, route: true, state, because: '', since: '2026-01-01T00:00:00Z' } as const],
   });
 
@@ -113,7 +112,7 @@ describe("a route's check", () => {
   it.each([
     ['its service is removed', {}, [true, true]],
     ['the update of the proxy is paused', { state: 'Failed', problem: 'RouteRefused' }, [true, true]],
-    ['the route moves to another service', { service: 'shop_app' }, [false, true]],
+    ['the route moves to another service', { service: 'shop_app' }, [true, true]],
     ['a new swarm gets no certificate', { state: 'Failed', problem: 'DnsRecordMissing' }, [false, false]],
   ] as const)('continues only as long as its result matters, when %s', (_, change, expected) => {
     const changed = { ...route, ...change };

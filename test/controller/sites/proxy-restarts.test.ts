@@ -31,7 +31,7 @@ describe('the proxy of skep 0.8', () => {
     await run(61 * DAY, DAY, { topology });
     expect(restarts()).toEqual(['proxy restarts: shop.test has a new certificate']);
     // The new default image cannot be pulled.
-    expect(proxy().TaskTemplate.ContainerSpec.Image).toBe('caddy:2.10');
+    expect(proxy().Labels['skep.image']).toBe('caddy:2.10');
   });
 
   it.each([
@@ -64,6 +64,25 @@ describe('the proxy of skep 0.8', () => {
     const { run, restarts } = anOldSwarm();
     await run(62 * DAY, DAY, { selfCheck: async () => ({ isDns: true, isRedirected: true, message: 'status 404' }) });
     expect(restarts()).toEqual(['proxy restarts: it must answer challenges on port 443']);
+  });
+
+  it('does so too if an order fails, and no check can tell why', async () => {
+    const { run, restarts, deps } = anOldSwarm();
+    const acme = deps.acme && { ...deps.acme, selfCheck: false };
+    await run(62 * DAY, DAY, { acme, order: async () => fail({ message: 'status 404' }) });
+    expect(restarts()).toEqual(['proxy restarts: it must answer challenges on port 443']);
+  });
+
+  it('can be restored by a 0.8 leader, which reads the upstreams of the current configuration', async () => {
+    const { run, lists, proxy } = aSwarm('shop.test');
+    await run(5 * MINUTE, MINUTE, { trustedProxies: ['10.0.0.0/8'] });
+    const config = lists.configs?.find(({ ID }) => ID === proxy().TaskTemplate.ContainerSpec.Configs[0]?.ConfigID);
+    const routes: { match?: { host: string[] }[]; handle?: { upstreams?: { dial: string }[] }[] }[] = JSON.parse(
+      atob(String(config?.Spec.Data)),
+    ).apps.http.servers.https.routes;
+    // As `upstreamsIn` of 0.8.0 does.
+    const read = routes.map(({ match, handle }) => [match?.[0]?.host[0], handle?.[0]?.upstreams?.[0]?.dial]);
+    expect(read).toContainEqual(['shop.test', 'shop_web:80']);
   });
 });
 
@@ -176,10 +195,15 @@ describe('on one node, the proxy', () => {
     expect([imageOf(swarm), swarm.restarts().length]).toEqual(['caddy:2.11@sha256:1', 2]);
   });
 
-  it('is not stopped for an image that cannot be pulled', async () => {
-    const swarm = await aServingSwarm('shop.test');
-    swarm.image.isPresent = false;
-    await expect(swarm.pass({ ...oneNode, image: 'cady:2' })).rejects.toThrow('cady:2 cannot be pulled: no such host');
+  it.each([
+    ['that Docker pulled', 'sha256:1', 'caddy:2.11@sha256:1'],
+    ['that was loaded', undefined, 'sha256:id'],
+  ])('names an image %s so that Docker asks no registry, and only until the cluster grows', async (_, pulled, name) => {
+    const swarm = aSwarm('shop.test');
+    swarm.image.pulled = pulled;
+    await swarm.run(62 * DAY, DAY, oneNode);
+    expect([imageOf(swarm), swarm.restarts().length]).toEqual([name, 2]);
+    await swarm.pass();
     expect(imageOf(swarm)).toBe('caddy:2.11');
   });
 
@@ -190,6 +214,16 @@ describe('on one node, the proxy', () => {
     expect(swarm.restarts().slice(1)).toEqual(['proxy restarts: the cluster now has several nodes']);
   });
 });
+
+it.each(['oneNode', 'severalNodes'] as const)(
+  'no proxy stops for an image that cannot be pulled, with %s',
+  async (topology) => {
+    const { image, pass, restarts } = await aServingSwarm('shop.test');
+    image.isPresent = false;
+    await expect(pass({ topology, image: 'cady:2' })).rejects.toThrow('cady:2 cannot be pulled: no such host');
+    expect(restarts()).toEqual([]);
+  },
+);
 
 describe('a proxy that runs nowhere', () => {
   const broken = { isProxyUp: false, runsEverywhere: false, proxyFailure: 'port 80 is in use' };

@@ -25,7 +25,7 @@ describe('a route', () => {
     expect(unreadyRouteOf(await run(5 * MINUTE, MINUTE))).toBeUndefined();
     const edited = { routes: deps.routes.map((route) => ({ ...route, port: 81 })) };
     const { routes } = await pass(edited);
-    expect([routes[0]?.state, unreadyRouteOf(routes)?.hasFailed]).toEqual(['Configured', false]);
+    expect([routes[0]?.state, unreadyRouteOf(routes)?.hasFailed]).toEqual(['Pending', false]);
     expect(unreadyRouteOf(await run(5 * MINUTE, MINUTE, edited))).toBeUndefined();
   });
 

@@ -1,7 +1,7 @@
 import type { DeploymentRecord } from '../../../model/deployment.ts';
 import { fromIsoTime } from '../../../model/iso-time.ts';
 import { type HttpCheck, isCheckDown, withoutCertificateFaults } from '../../../model/sites/http-check.ts';
-import { PROXY_SERVICE, routeUrlOf } from '../../../model/sites/route.ts';
+import { isBehindPendingRoute, PROXY_SERVICE, routeUrlOf } from '../../../model/sites/route.ts';
 import { isJob } from '../drains/placement.ts';
 import { taskCountsOf } from './health.ts';
 import { outageExplaining } from './outages.ts';
@@ -50,7 +50,10 @@ export function failedChecks(stack: StackSituation, { note, deployment }: Deploy
     (note && currentRelease(stack, note)?.at) ?? Number.POSITIVE_INFINITY,
     ...services.map((service) => service.deployment?.startedAt ?? 0),
   );
-  const check = regressionsOf(stack, deployment).find(
+  const regressions = regressionsOf(stack, deployment).filter(
+    (one) => !isBehindPendingRoute(one, stack.situation.routes),
+  );
+  const check = regressions.find(
     ({ state, since, checkedAt = since }) =>
       state === 'Failing' && fromIsoTime(checkedAt) - Math.max(fromIsoTime(since), steadySince) >= MIN_FAILING_MS,
   );

@@ -1,0 +1,137 @@
+import { describe, expect, it, onTestFinished, vi } from 'vitest';
+import { ok } from '../../../src/base/result.ts';
+import { failedChecks } from '../../../src/controller/plan/stacks/http-checks.ts';
+import { createHttpChecks } from '../../../src/controller/sites/http-checks.ts';
+import { createRoutes } from '../../../src/controller/sites/routes.ts';
+import { isoTime } from '../../../src/model/iso-time.ts';
+import { type RouteStatus, unreadyRouteOf } from '../../../src/model/sites/route.ts';
+import type { ObservedStack } from '../../../src/model/stack.ts';
+import type { ServiceView } from '../../../src/model/swarm/swarm-view.ts';
+import { evaluateWait } from '../../../src/operations/wait/evaluate-wait.ts';
+import { aStatus } from '../../cli/support/status-builder.ts';
+import { aDesired, aRef, aService, aSwarm as aSwarmView } from '../../support/planner/builders.ts';
+import { aSwarm, MINUTE } from './fake-swarm.ts';
+
+const manager = vi.hoisted(() => ({ call: {}, close() {} }));
+vi.mock('../../../src/controller/stacks/manager-client.ts', () => ({ managerEngineOf: () => manager }));
+
+const { signal } = new AbortController();
+const to = (host: string, port = 80) => ({ host, service: 'web', port });
+
+/** A new controller for a proxy that serves these hosts from port 80. The stack's files have the hash `new`. */
+async function aController(...hosts: string[]) {
+  const swarm = aSwarm(...hosts);
+  const { deps, world, lists } = swarm;
+  let statuses: readonly RouteStatus[] = await swarm.run(5 * MINUTE, MINUTE);
+  manager.call = swarm.call;
+  const routes = createRoutes({ specs: '' } as never, deps.clock);
+  onTestFinished(routes.close);
+  const desired = ok({ services: [{ name: 'shop_web', hash: 'new' }] });
+  const stacks = [{ name: 'shop', desired, doing: null }] as unknown as ObservedStack[];
+
+  /** Returns the status from before the pass that it starts. */
+  async function reconcile(declared: readonly object[], web: Partial<ServiceView> = {}) {
+    const stack = { name: 'shop', compose: ['shop.yaml'], ...(declared.length > 0 && { routes: declared }) };
+    const ref = aRef({ spec: { provider: 'local', https: { acme: deps.acme }, stacks: [stack] } });
+    const services = [
+      aService('shop_web', { labels: { 'skep.deployed': 'new' }, ...web }),
+      ...(swarm.proxy() ? [aService('skep-edge', { labels: { 'skep.kind': 'proxy' } })] : []),
+    ];
+    const view = aSwarmView({ services });
+    statuses = routes.observe(ref, statuses, view);
+    const request = { ref, swarm: view, stacks, intents: [], sink: deps.sink, provider: {} as never };
+    routes.sync(
+      { ...request, topology: 'severalNodes', maintenance: aDesired().maintenance, mayWrite: () => true },
+      signal,
+    );
+    await vi.dynamicImportSettled();
+    await new Promise(setImmediate);
+    world.now += 10_000;
+    return statuses;
+  }
+  function setUpdateState(State: string): void {
+    const proxy = lists.services?.find(({ Spec }) => Spec.Name === 'skep-edge');
+    Object.assign(proxy ?? {}, { UpdateStatus: { State, StartedAt: new Date(world.now).toISOString() } });
+  }
+  swarm.events.length = 0;
+  return { ...swarm, reconcile, setUpdateState };
+}
+
+describe('a removed route', () => {
+  it('delays the wait until every node has restarted without it', async () => {
+    const { reconcile, setUpdateState } = await aController('a.test', 'b.test');
+    const removed = async () => (await reconcile([to('a.test')])).find(({ host }) => host === 'b.test')?.state;
+    expect(await removed()).toBe('Pending');
+    setUpdateState('updating');
+    expect([await removed(), await removed()]).toEqual(['Pending', 'Pending']);
+    setUpdateState('completed');
+    expect([await removed(), await removed()]).toEqual(['Pending', undefined]);
+  });
+
+  it('that was the last one delays the wait until the proxy is gone', async () => {
+    const { reconcile } = await aController('a.test');
+    expect([await reconcile([]), await reconcile([])]).toMatchObject([[{ state: 'Pending' }], []]);
+  });
+});
+
+describe('a changed port', () => {
+  const moved = [to('a.test', 3000)];
+
+  it.each<[string, Partial<ServiceView>]>([
+    ['has not been submitted, or was rolled back', { labels: { 'skep.deployed': 'old' } }],
+    ['is being rolled out', { updating: true }],
+    ['has stopped', { deployment: { specHash: '', monitorMs: 0, startedAt: 0, runsOnlyOldTasks: true } }],
+  ])('is not applied while its release %s', async (_, web) => {
+    const { reconcile, restarts } = await aController('a.test');
+    expect(await reconcile(moved, web)).toMatchObject([{ state: 'Pending' }]);
+    expect([await reconcile(moved, web), restarts()]).toMatchObject([
+      [{ state: 'Pending', because: expect.stringContaining('leads to shop_web:80 until') }],
+      [],
+    ]);
+    await reconcile(moved);
+    await reconcile(moved);
+    expect([unreadyRouteOf(await reconcile(moved)), restarts()]).toEqual([
+      undefined,
+      ['proxy restarts: a.test now leads to shop_web:3000'],
+    ]);
+  });
+
+  it('needs a check that started after the proxy had it', async () => {
+    const checks = createHttpChecks(aSwarm().deps.clock);
+    const { cluster } = aRef();
+    const probe = async () => ({ status: 200 });
+    const target = { stack: 'shop', url: 'https://a.test/', key: 'a', probe, rejects: () => null };
+    const stateWith = (isProvisional: boolean) =>
+      checks.observe(cluster, [{ ...target, isProvisional }], [], signal)[0]?.state;
+    await expect.poll(() => stateWith(true), { interval: 1 }).toBe('Passing');
+    expect(stateWith(false)).toBe('Pending');
+    await expect.poll(() => stateWith(false), { interval: 1 }).toBe('Passing');
+  });
+
+  describe.each([
+    ['Pending', false],
+    ['Configured', true],
+  ] as const)('whose route is %s, and whose check has failed for long,', (state, counts) => {
+    const [since, checkedAt] = [isoTime(0), isoTime(10 * MINUTE)];
+    const url = 'https://a.test/';
+    const httpChecks = [{ stack: 'shop', url, route: true, state: 'Failing', because: '', since, checkedAt } as const];
+    const routes = [{ stack: 'shop', host: 'a.test', service: 'shop_web', state, because: '' }];
+
+    it(`fails the wait: ${counts}`, () => {
+      const file = aStatus('demo', { httpChecks, routes });
+      Object.assign(file.status, { stacks: [{ name: 'shop', state: 'Healthy', since }] });
+      const { kind } = evaluateWait(file, { for: 'Deployed', specHash: file.status.specHash });
+      expect(kind).toBe(counts ? 'failed' : 'waiting');
+    });
+
+    it(`fails the release: ${counts}`, () => {
+      const stack = {
+        ...{ observed: { name: 'shop' }, declared: { routes: [to('a.test')] }, desired: { hash: 'new' } },
+        ...{ liveServices: [], situation: { swarm: aSwarmView(), httpChecks, routes } },
+      };
+      const deployment = { services: { shop_web: {} }, passingChecks: [`route ${url}`] };
+      const note = { hash: 'new', releases: [{ hash: 'new', at: 0 }] };
+      expect(failedChecks(stack as never, { note, deployment } as never)).toHaveLength(counts ? 1 : 0);
+    });
+  });
+});
