@@ -1,10 +1,9 @@
 import { once } from 'node:events';
 import { get } from 'node:https';
-import { connect } from 'node:net';
 import { text } from 'node:stream/consumers';
 import { afterAll, expect, it } from 'vitest';
 import { MANAGERS_SERVICE_IMAGE, type ManagersSite, startManagersSite } from '../support/hosts/managers.ts';
-import { startAcmeLab } from '../support/real-cluster/acme-lab.ts';
+import { ownAddressFor, startAcmeLab } from '../support/real-cluster/acme-lab.ts';
 import { CADDY, slowService } from '../support/real-cluster/routed-cluster.ts';
 
 /** A route on the provider `hosts`, with the controller installed on the only server. */
@@ -15,15 +14,6 @@ afterAll(async () => {
   lab?.stop();
   await site?.down();
 });
-
-/** The address at which a server reaches this machine. */
-async function ownAddressFor(server: string): Promise<string> {
-  const socket = connect(22, server);
-  await once(socket, 'connect');
-  const { localAddress = '' } = socket;
-  socket.destroy();
-  return localAddress;
-}
 
 it('orders a certificate and serves the site, without a warning about the laptop', async () => {
   site = await startManagersSite('routed', ['m1'], { managers: 1 });

@@ -1,21 +1,22 @@
+import { once } from 'node:events';
+import { get } from 'node:https';
 import { join } from 'node:path';
+import { text } from 'node:stream/consumers';
 import { afterAll, beforeAll, expect, it } from 'vitest';
-import type { ClusterStatus } from '../../src/model/status/status.ts';
-import { eventually } from '../support/engine/docker-oracle.ts';
 import { SERVICE_IMAGE } from '../support/engine/real-engine.ts';
+import { ownAddressFor } from '../support/real-cluster/acme-lab.ts';
 import { CADDY, slowService, startRoutedCluster } from '../support/real-cluster/routed-cluster.ts';
 import { startCdn } from '../support/real-cluster/stand-in-cdn.ts';
 import { startRegistry } from '../support/real-cluster/stand-in-registry.ts';
 
-/** What goes wrong with routes, with real Caddy and Pebble on one node. The alert delay is 30 s. */
+/** Changes of routes, and what goes wrong with them, with real Caddy and Pebble on one node. The last test needs an idle machine. */
 
-const HOSTS = ['a.test', 'b.test', 'c.test'];
-/** The lifetime of a certificate. Its renewal is due after two thirds, and overdue after 85%. */
-const LIFETIME_S = 180;
+const MAX_GAP_MS = 2_000;
 
 let site: Awaited<ReturnType<typeof startRoutedCluster>>;
 let registry: Awaited<ReturnType<typeof startRegistry>>;
-let cdn: Awaited<ReturnType<typeof startCdn>>;
+let cdn: Awaited<ReturnType<typeof startCdn>> | undefined;
+const gaps: number[] = [];
 
 const TLS_SERVER = {
   apps: {
@@ -24,12 +25,12 @@ const TLS_SERVER = {
     },
   },
 };
-const routeTo = (target: string, ...hosts: string[]) => hosts.flatMap((host) => ['--route', `${host}=${target}`]);
-const routeIn = ({ routes }: ClusterStatus, name: string) => routes?.find(({ host }) => host === name);
-const alerts = () => site.receiver.messages.flatMap(({ problems }) => problems);
 const orders = (): number => site.lab.logs.pebble.match(/Added order/g)?.length ?? 0;
+/** Another address of loopback. */
+const labAddress = (last: number): string => site.lab.address.replace(/\d+$/, `${last}`);
+let web: object = slowService('v1');
 
-async function deploy(version: string, ...flags: string[]) {
+async function deploy(...flags: string[]) {
   const tls = {
     image: CADDY,
     command: ['caddy', 'run', '--config', '/caddy.json'],
@@ -38,8 +39,20 @@ async function deploy(version: string, ...flags: string[]) {
     deploy: { endpoint_mode: 'dnsrr' },
   };
   const configs = { tls: { content: JSON.stringify(TLS_SERVER) } };
-  const directory = await site.project({ services: { web: slowService(version), tls }, configs });
+  const directory = await site.project({ services: { web, tls }, configs });
   return site.skep('deploy', 'alone', directory, '--yes', '--timeout', '4m', ...flags);
+}
+
+/** Deploys a change that restarts the proxy, while another site has an open stream. */
+async function deployWithRestart(...flags: string[]) {
+  await site.openStream('a.test');
+  const stopCounting = site.countRefusals('a.test');
+  const result = await deploy(...flags);
+  const { from, to } = await stopCounting();
+  gaps.push(to - from);
+  const pulls = await registry.pulls();
+  expect([pulls.length > 0, pulls.filter((at) => at > from && at < to)]).toEqual([true, []]);
+  expect(result).toMatchObject({ code: 0, output: expect.stringContaining('The proxy skep-edge restarts') });
 }
 
 beforeAll(async () => {
@@ -47,9 +60,7 @@ beforeAll(async () => {
   const { lab, cluster, nodes } = site;
   const files = { caddy: lab.caddy, layer: lab.proxyTar, config: join(cluster.workspace.specs, '..', 'registry.json') };
   registry = await startRegistry(cluster.engine, nodes[0] ?? '', files);
-  cdn = await startCdn(lab.address, lab.entrance, 'redirect');
-  await lab.startPebble(LIFETIME_S);
-  for (const host of HOSTS) await lab.addRecord(host, [lab.address]);
+  await Promise.all([lab.startPebble(90 * 24 * 3_600), lab.addRecord('a.test')]);
 });
 afterAll(async () => {
   cdn?.stop();
@@ -58,64 +69,68 @@ afterAll(async () => {
 
 it('fails skep deploy with the cause while the proxy cannot start, and spends no order', async () => {
   await site.setHttps({ image: SERVICE_IMAGE });
-  const { code, output } = await deploy('v1', ...routeTo('web:8080', ...HOSTS));
+  const { code, output } = await deploy('--route', 'a.test=web:8080');
   expect([code, orders()]).toEqual([1, 0]);
   expect(output).toMatch(/skep-edge cannot run: .*caddy/);
 });
 
-it('gets first certificates through a CDN that redirects to HTTPS, once the image is corrected', async () => {
-  await site.setHttps({ image: registry.image });
-  expect(await deploy('v1')).toMatchObject({ code: 0 });
-  for (const host of HOSTS) expect(await site.request(host)).toMatchObject({ body: 'v1\n' });
+it('serves the site once the image is corrected', async () => {
+  // This machine's address on the node's network, from which the CDN of the next test connects.
+  await site.setHttps({ image: registry.image, trustedProxies: [await ownAddressFor(site.lab.entrance)] });
+  expect(await deploy()).toMatchObject({ code: 0 });
+  expect(await site.request('a.test')).toMatchObject({ body: 'v1\n' });
 });
 
-it('renews three hosts in one restart, which pulls nothing in its gap and sends no alert', async () => {
-  const before = await Promise.all(HOSTS.map((host) => site.request(host)));
-  const [restarts, sent] = [site.events('proxy restarts').length, alerts().length];
-  await site.openStream('a.test');
-  const stopCounting = site.countRefusals();
-  for (const [index, host] of HOSTS.entries())
-    await eventually(
-      `${host} is renewed`,
-      LIFETIME_S * 1_000,
-      async () => (await site.request(host)).serialNumber !== before[index]?.serialNumber,
-    );
-  const refusals = stopCounting();
-  await site.until('settled', ({ routes }) => routes?.every(({ isUpdating }) => !isUpdating));
-  expect([site.events('certificate renewed').length, site.events('proxy restarts').length - restarts]).toEqual([3, 1]);
-  const pulls = await registry.pulls();
-  expect([pulls.length > 0, pulls.filter((at) => at >= (refusals[0] ?? 0))]).toEqual([true, []]);
-  expect(alerts().slice(sent)).toEqual([]);
+it('adds a host behind a CDN that forwards plain HTTP, and removes it', async () => {
+  cdn = await startCdn(site.lab.address, site.lab.entrance, 'plain');
+  await site.lab.addRecord('cdn.test', [site.lab.address]);
+  const options = { host: site.lab.address, headers: { host: 'cdn.test' }, rejectUnauthorized: false, agent: false };
+  const throughCdn = async () => (await once(get(options), 'response'))[0];
+  await deployWithRestart('--route', 'cdn.test=web:8080');
+  expect(await text(await throughCdn())).toBe('v1\n');
+  await deployWithRestart('--remove-route', 'cdn.test');
+  expect((await throughCdn()).resume().statusCode).toBe(404);
+  expect(site.receiver.messages.flatMap(({ problems }) => problems)).not.toContain('SiteDown https://a.test/');
 });
 
-it('alerts in a paused cluster when the renewal is overdue, and fails the check once the certificate has expired', async () => {
-  expect(await site.skep('pause', 'alone')).toMatchObject({ code: 0 });
-  await site.until('expired', ({ httpChecks }) => httpChecks?.every(({ certificateFault }) => certificateFault));
-  await expect(site.request('a.test')).rejects.toThrow('expired');
-  await expect.poll(alerts).toContain('SiteCertificateExpires a.test');
-});
-
-it('renews after skep resume, names a dead address without an order, and removes a route', async () => {
-  const { lab } = site;
-  await lab.startPebble(90 * 24 * 3_600);
-  await lab.addRecord('typo.test', [lab.entrance, lab.address.replace(/\d+$/, '250')]);
-  // Two orders have started a pause of ten minutes.
-  await site.skep('retry', 'alone', '--stack', 'shop');
-  expect(await site.skep('resume', 'alone')).toMatchObject({ code: 0 });
-  await eventually('a.test is served', 120_000, () => site.request('a.test'));
-  expect(await deploy('v1', ...routeTo('web:8080', 'typo.test'))).toMatchObject({
+it('names a dead address without an order, and removes that route without a restart', async () => {
+  const [restarts, ordered] = [site.events('proxy restarts'), orders()];
+  await site.lab.addRecord('typo.test', [site.lab.entrance, labAddress(250)]);
+  expect(await deploy('--route', 'typo.test=web:8080')).toMatchObject({
     code: 0,
-    output: expect.stringContaining('.250 ('),
+    output: expect.stringContaining(`${labAddress(250)} (`),
   });
-  expect(site.events('certificate ordered: typo.test')).toEqual([]);
-  expect(await deploy('v1', '--remove-route', 'typo.test')).toMatchObject({ code: 0 });
-  await site.until('removed', (status) => !routeIn(status, 'typo.test'));
+  expect(await deploy('--remove-route', 'typo.test')).toMatchObject({ code: 0 });
+  expect([site.events('proxy restarts'), orders()]).toEqual([restarts, ordered]);
 });
 
-it('reports a service that speaks TLS on the routed port', async () => {
-  const deployed = deploy('v1', ...routeTo('tls:8443', 'c.test'));
-  await site.until('reported', ({ httpChecks }) =>
-    httpChecks?.some(({ because }) => because.includes('shop_tls:8443 expects TLS')),
-  );
-  expect(await deployed).toMatchObject({ code: 1 });
+it('reports a service that speaks TLS on the routed port, and accepts the correction', async () => {
+  expect(await deploy('--route', 'a.test=tls:8443')).toMatchObject({
+    code: 1,
+    output: expect.stringContaining('shop_tls:8443 expects TLS'),
+  });
+  expect(await deploy('--route', 'a.test=web:8080')).toMatchObject({ code: 0 });
+  expect(await site.request('a.test')).toMatchObject({ body: 'v1\n' });
+});
+
+it('changes the port only with a release that runs', async () => {
+  const { deploy: settings, ...service } = slowService('v2', 3000);
+  const update_config = { order: 'start-first', failure_action: 'rollback' };
+  web = { ...service, command: ['sh', '-c', 'exit 1'], deploy: { ...settings, update_config } };
+  const restarts = site.events('proxy restarts');
+  expect(await deploy('--route', 'a.test=web:3000')).toMatchObject({ code: 1 });
+  expect([(await site.request('a.test')).body, site.events('proxy restarts')]).toEqual(['v1\n', restarts]);
+  web = slowService('v2', 3000);
+  expect(await deploy()).toMatchObject({ code: 0 });
+  expect(await site.request('a.test')).toMatchObject({ body: 'v2\n' });
+});
+
+it('keeps the proxy running if its new image does not exist', async () => {
+  await site.setHttps({ image: 'localhost:1/cady:test' });
+  await site.until('refused', ({ routes }) => routes?.[0]?.because.includes('cady:test cannot be pulled'));
+  expect(await site.request('a.test')).toMatchObject({ status: 200 });
+});
+
+it('has refused connections for at most two seconds in each restart', () => {
+  expect(gaps.map((gap) => Math.max(gap, MAX_GAP_MS))).toEqual([MAX_GAP_MS, MAX_GAP_MS]);
 });

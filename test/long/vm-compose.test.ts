@@ -1,8 +1,10 @@
-import { mkdir, mkdtemp, writeFile } from 'node:fs/promises';
+import { execFileSync } from 'node:child_process';
+import { mkdir, mkdtemp, readFile, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, it } from 'vitest';
 import { stringify } from 'yaml';
+import { generatePlaceholder } from '../../src/controller/sites/certificates.ts';
 import { removeFolder } from '../support/remove-folder.ts';
 import { log } from '../support/vm-lab/load.ts';
 import { type ManagedLab, manageLab } from '../support/vm-lab/managed-lab.ts';
@@ -63,5 +65,33 @@ it('a project runs unedited, with virtual IPs and the routing mesh', { timeout: 
     const answer = await vmLab(['exec', 'curl', '-fsS', '--noproxy', '*', '-m', '60', url]);
     expect(answer.split('\n'), guest).toEqual(NAMES.map((name) => `${name} rows`));
     expect(await responds(guest, '/', 5432), `the loopback port on ${guest}`).toBe(false);
+  }
+});
+
+it('a route leads to a virtual IP', { timeout: 1_800_000 }, async () => {
+  const caddy = '127.0.0.1:1/caddy:test';
+  const tools = execFileSync(new URL('../env/https-tools.sh', import.meta.url).pathname, { encoding: 'utf8' }).trim();
+  const tar = await readFile(join(tools, 'proxy.tar'));
+  await Promise.all(guests.map((guest) => vmLab(['ssh', guest, 'docker', 'import', '-', caddy], tar)));
+  await lab.workspace.commit('shop.pem', generatePlaceholder('shop.test'));
+  await lab.set('https', { image: caddy });
+  await lab.set('stacks.0.routes', [{ host: 'shop.test', service: 'web', port: 8080, certificate: 'shop.pem' }]);
+  log(await lab.skep('wait', 'lab', '--for', 'Deployed', '--timeout', '15m'));
+  expect(await on('vm1')("docker service inspect -f '{{.Spec.EndpointSpec.Mode}}' shop_web")).toBe('vip');
+  const curl = [
+    'exec',
+    'curl',
+    '-fsS',
+    '--noproxy',
+    '*',
+    '-m',
+    '60',
+    '--cacert',
+    join(lab.workspace.specs, 'shop.pem'),
+  ];
+  for (const guest of guests) {
+    const address = `shop.test:443:${addressOf(guest)}`;
+    const answer = await vmLab([...curl, '--resolve', address, 'https://shop.test/cgi-bin/names']);
+    expect(answer.split('\n'), guest).toEqual(NAMES.map((name) => `${name} rows`));
   }
 });

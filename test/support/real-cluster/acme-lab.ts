@@ -1,5 +1,6 @@
 import { type ChildProcess, execFileSync, spawn } from 'node:child_process';
 import { randomInt } from 'node:crypto';
+import { createSocket } from 'node:dgram';
 import { once } from 'node:events';
 import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { get } from 'node:https';
@@ -9,6 +10,16 @@ import { text } from 'node:stream/consumers';
 import { eventually } from '../engine/docker-oracle.ts';
 
 const ENV = new URL('../../env/', import.meta.url).pathname;
+
+/** The address from which this machine connects to a node. Sends nothing. */
+export async function ownAddressFor(node: string): Promise<string> {
+  const socket = createSocket('udp4');
+  socket.connect(80, node);
+  await once(socket, 'connect');
+  const { address } = socket.address();
+  socket.close();
+  return address;
+}
 
 /**
  * Pebble, a DNS server that knows only the names that a test gives it, and HAProxy in front of several nodes. All listen on one

@@ -2,11 +2,10 @@ import { once } from 'node:events';
 import { mkdir, readFile, writeFile } from 'node:fs/promises';
 import type { IncomingMessage } from 'node:http';
 import { request as send } from 'node:https';
-import { connect } from 'node:net';
 import { join } from 'node:path';
 import { text } from 'node:stream/consumers';
 import { setTimeout as sleep } from 'node:timers/promises';
-import type { TLSSocket } from 'node:tls';
+import { connect, type TLSSocket } from 'node:tls';
 import { parse } from 'yaml';
 import type { ClusterStatus } from '../../../src/model/status/status.ts';
 import { readController } from '../../../src/report/status-files.ts';
@@ -21,16 +20,16 @@ import { startRealCluster } from './real-cluster.ts';
 export const CADDY = 'localhost:1/caddy:test';
 
 /** One replica that needs three seconds to listen, and serves its version, `/cgi-bin/echo` and the endless `/cgi-bin/stream`. */
-export const slowService = (version: string) => ({
+export const slowService = (version: string, port = 8080) => ({
   image: SERVICE_IMAGE,
   command: ['sh', '-c', SLOW_SERVER],
-  environment: { VERSION: version },
+  environment: { VERSION: version, PORT: `${port}` },
   deploy: { endpoint_mode: 'dnsrr' },
 });
 const SLOW_SERVER = `mkdir -p /tmp/www/cgi-bin; cd /tmp/www; echo "$$VERSION" >index.html
 printf '#!/bin/sh\\necho; head -c "$$CONTENT_LENGTH"' >cgi-bin/echo
 printf '#!/bin/sh\\necho; while echo event; do sleep 1; done' >cgi-bin/stream
-chmod +x cgi-bin/*; sleep 3; trap 'kill $$!; sleep 1; exit' TERM; httpd -f -p 8080 & wait`;
+chmod +x cgi-bin/*; sleep 3; trap 'kill $$!; sleep 1; exit' TERM; httpd -f -p $$PORT & wait`;
 
 /** Two replicas that answer with their version and the client's address, and finish their requests when they stop. */
 export const webService = (version: string, status = 200) => ({
@@ -181,19 +180,32 @@ export async function startRoutedCluster(name: string, subnet: number, workers =
         'data',
       );
     },
-    /** Connects to port 443 every 50 ms until the result is called, which returns when the failed attempts started. */
-    countRefusals() {
-      const refusals: number[] = [];
-      const timer = setInterval(() => {
-        const at = Date.now();
-        const socket = connect(443, lab.entrance, () => socket.destroy()).on('error', () => refusals.push(at));
-      }, 50).unref();
-      return (): readonly number[] => {
-        clearInterval(timer);
-        console.log(
-          `${refusals.length} connections were refused within ${(refusals.at(-1) ?? 0) - (refusals[0] ?? 0)} ms`,
+    /**
+     * Starts a TLS handshake every 50 ms until the result is called. That returns the longest interval between the starts of
+     * two handshakes that succeeded within a second, in ms since the epoch.
+     */
+    countRefusals(servername: string) {
+      const attempts: Promise<{ at: number; result: string }>[] = [];
+      async function attempt() {
+        const [at, socket] = [Date.now(), connect({ host: lab.entrance, port: 443, servername, ca: lab.roots })];
+        const result = await once(socket, 'secureConnect', { signal: AbortSignal.timeout(1_000) }).then(
+          () => 'ok',
+          (error) => String(error.code),
         );
-        return refusals;
+        socket.on('error', () => {}).destroy();
+        return { at, result };
+      }
+      const timer = setInterval(() => attempts.push(attempt()), 50).unref();
+      return async () => {
+        clearInterval(timer);
+        const all = await Promise.all(attempts);
+        const times = [all[0], ...all.filter(({ result }) => result === 'ok'), all.at(-1)].map((one) => one?.at ?? 0);
+        const intervals = times.map((to, index) => ({ from: times[index - 1] ?? to, to }));
+        const gap = intervals.reduce((a, b) => (b.to - b.from > a.to - a.from ? b : a));
+        const counts: Record<string, number> = {};
+        for (const { result } of all) counts[result] = (counts[result] ?? 0) + 1;
+        console.log(`handshakes: ${JSON.stringify(counts)}; the longest gap was ${gap.to - gap.from} ms`);
+        return gap;
       };
     },
     /** The controller's log lines for an event. */

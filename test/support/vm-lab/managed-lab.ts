@@ -47,10 +47,10 @@ export async function manageLab(...runFlags: readonly string[]) {
       await controller.result;
       controller = startSkepInLab(workspace, 'run', ...runFlags);
     },
-    /** Sets a field below `spec`. */
+    /** Sets a field below `spec`, such as `stacks.0.routes`. */
     async set(field: string, value: unknown): Promise<void> {
       const spec = parseDocument(readFileSync(join(workspace.specs, 'lab.yaml'), 'utf8'));
-      spec.setIn(['spec', field], value);
+      spec.setIn(['spec', ...field.split('.')], value);
       await workspace.commit('lab.yaml', `${spec}`);
     },
     async close(): Promise<void> {

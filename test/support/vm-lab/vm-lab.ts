@@ -15,7 +15,7 @@ export type Guest = (typeof GUESTS)[number];
 export const addressOf = (guest: Guest): string => `10.77.0.1${guest.slice(2)}`;
 
 /** Runs `test/env/vm-lab.sh`, and returns its output. Rejects if it fails. */
-export const vmLab = (args: readonly string[], input = ''): Promise<string> =>
+export const vmLab = (args: readonly string[], input: string | Buffer = ''): Promise<string> =>
   new Promise((resolve, reject) => {
     const child = execFile(SCRIPT, args, { maxBuffer: 2 ** 26 }, (error, stdout) =>
       error ? reject(error) : resolve(stdout.trim()),
