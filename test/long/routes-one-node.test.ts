@@ -121,7 +121,7 @@ it('changes the port only with a release that runs', async () => {
   expect(await deploy('--route', 'a.test=web:3000')).toMatchObject({ code: 1 });
   expect([(await site.request('a.test')).body, site.events('proxy restarts')]).toEqual(['v1\n', restarts]);
   web = slowService('v2', 3000);
-  expect(await deploy()).toMatchObject({ code: 0 });
+  expect(await deploy('--route', 'a.test=web:3000')).toMatchObject({ code: 0 });
   expect(await site.request('a.test')).toMatchObject({ body: 'v2\n' });
 });
 

@@ -76,5 +76,5 @@ it('serves the site and adds an ordered and an own certificate while a node is l
 it('removes the proxy with the last route, and keeps the ordered certificates', async () => {
   await site.declare({});
   await eventually('the proxy is gone', 60_000, async () => !(await hasProxy()));
-  expect((await site.cluster.swarm('secret', 'ls', '-q')).split('\n')).toHaveLength(2);
+  await expect.poll(async () => (await site.cluster.swarm('secret', 'ls', '-q')).split('\n')).toHaveLength(2);
 });
