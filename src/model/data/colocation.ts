@@ -1,5 +1,6 @@
 import type { DataUser } from './data-users.ts';
 import { databaseImageOf, isOtherDatabaseImage, isReplicatingImage, nameAndTagOf } from './database-image.ts';
+import { isBind } from './volumes.ts';
 
 /** With its data on three nodes, an application stops when any of them is lost. With its data on one, only that node matters. */
 
@@ -14,12 +15,16 @@ function arePeers(a: DataUser, b: DataUser): boolean {
   return isStore && isSeparate && !a.isJob && !b.isJob && name === nameAndTagOf(b.image).name;
 }
 
+/** skep does not know which nodes have a host path. Docker finds one, because the others reject the task. */
+export const hasBind = ({ mounts }: DataUser): boolean => mounts.some(isBind);
+
 /** The services of a stack whose data belongs on one node. */
 export function colocatedUsers(users: readonly DataUser[]): readonly DataUser[] {
   const pinned = users.filter(({ hasHome, isGlobal, writes }) => hasHome && !isGlobal && writes.length > 0);
   return pinned.filter(
     (user) =>
       user.replicas === 1 &&
+      !hasBind(user) &&
       user.constraints.every((constraint) => PLATFORM_CONSTRAINT.test(constraint)) &&
       !pinned.some((other) => arePeers(user, other)),
   );

@@ -1,4 +1,4 @@
-import { colocatedUsers } from '../../../model/data/colocation.ts';
+import { colocatedUsers, hasBind } from '../../../model/data/colocation.ts';
 import type { DataUser } from '../../../model/data/data-users.ts';
 import { pinnedNodeFromLabels } from '../../../model/policy/pinned-node.ts';
 import { type ObservedStack, STACK_LABEL } from '../../../model/stack.ts';
@@ -19,11 +19,11 @@ import { discardsData } from './users.ts';
 const isColocating = ({ name }: ObservedStack, { desired }: LiveSituation): boolean =>
   (desired.spec.spec.stacks?.find((stack) => stack.name === name)?.edition ?? 1) >= 2;
 
-/** The colocated services, with those that share their volumes. Leaves out a group that has another pinned member. */
+/** The colocated services, with those that share their volumes. Leaves out a group that has a member with constraints or a bind. */
 function groupsOf(change: Change): readonly Group[] {
   if (!isColocating(change.observed, change.situation)) return [];
   const users = colocatedUsers(change.declared);
-  const isFree = (user: DataUser): boolean => users.includes(user) || user.constraints.length === 0;
+  const isFree = (user: DataUser): boolean => users.includes(user) || (user.constraints.length === 0 && !hasBind(user));
   return users.map((user) => groupOf(user, change)).filter(({ members }) => members.every(isFree));
 }
 

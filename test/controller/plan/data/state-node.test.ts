@@ -1,6 +1,8 @@
-import { describe, expect, it } from 'vitest';
+import { describe, expect, it, vi } from 'vitest';
 import { pinnedNodeFromLabels } from '../../../../src/model/policy/pinned-node.ts';
+import type { Stacks } from '../../../../src/providers/stacks.ts';
 import { aReleaseCluster } from '../stacks/release-cluster.ts';
+import { aDataCluster, shop } from './data-cluster.ts';
 
 const VOLUMES = { volumes: { a: {}, b: {}, c: {} } };
 const stateful = (image: string, volume: string, more: object = {}) => ({
@@ -54,6 +56,21 @@ describe('a new Compose project', () => {
     expect([web, search]).toEqual([db, expect.stringContaining('-managers-')]);
     expect(db).toContain('-web-');
   });
+
+  it.each(['/srv/files:/files', '/etc/app.conf:/app.conf:ro'])(
+    'lets Docker find a node that has the bind %s',
+    async (bind) => {
+      const { sim, commit } = await aDataCluster({});
+      const submitted = vi.spyOn(sim.provider.stacks as Stacks, 'deploy').mock.calls;
+      const web = { image: 'web:1', volumes: ['c:/data', bind] };
+      await commit(shop({ db: SHOP.db, web }, { ...VOLUMES, stack: { format: 'Compose', edition: 2 } }), 3);
+      const specs = submitted[0]?.[1].map((service) => JSON.stringify(service));
+      expect(specs).toEqual([
+        expect.stringContaining('node.hostname=='),
+        expect.not.stringContaining('node.hostname=='),
+      ]);
+    },
+  );
 
   it('leaves out brokers of one image on separate volumes', async () => {
     const brokers = { one: stateful('rabbitmq:4', 'a'), two: stateful('rabbitmq:4', 'b') };
