@@ -15,7 +15,7 @@ import { hostnameOf } from '../backups/disk-identity.ts';
 import { isStoppedBySkep } from '../backups/missing-data.ts';
 import type { Node } from '../nodes.ts';
 import { type Change, type Finding, isPrecious, isScratch, liveServiceOf, liveUserOf } from './change.ts';
-import { canShareNode } from './groups.ts';
+import { canShareNode, isPermanentlyPinned } from './groups.ts';
 import { composeKeyOf } from './rename-advice.ts';
 import { holdsData, isRemote, itemsOf } from './users.ts';
 
@@ -45,7 +45,8 @@ function secondReplica(next: DataUser, source: string, change: Change): Finding 
   return {
     subject: `replicas ${next.name} ${next.replicas} ${source}`,
     problem: `its files would run several replicas of ${next.name} on one data directory in ${describeData(source, change)}, which corrupts it`,
-    advice: `set deploy.replicas to 1${isShared ? '' : ', or deploy.placement.max_replicas_per_node to 1 for separate data on each node'}`,
+    // All replicas of a pinned service run on its node.
+    advice: `set the replicas of ${next.name} to 1${next.isGlobal ? ', in place of mode: global' : ''}${isShared || isPermanentlyPinned(next, liveServiceOf(next, change)) ? '' : ', or deploy.placement.max_replicas_per_node to 1 for separate data on each node'}`,
     ...(isServerOn(next, source) && { isFinal: true }),
   };
 }

@@ -1,14 +1,6 @@
-import { SKEP } from '../../../model/commands.ts';
 import type { DataUser } from '../../../model/data/data-users.ts';
-import { describeDisplacement, nodesRunning } from '../../../model/data/volume-locations.ts';
-import {
-  copiesOfSources,
-  copiesUsedBy,
-  describeCopy,
-  isBind,
-  isCurrent,
-  nodesOfCopies,
-} from '../../../model/data/volumes.ts';
+import { nodesRunning } from '../../../model/data/volume-locations.ts';
+import { copiesOfSources, copiesUsedBy, isBind, isCurrent, nodesOfCopies } from '../../../model/data/volumes.ts';
 import { NOWHERE, pinnedNodeFromConstraints, pinnedNodeFromLabels } from '../../../model/policy/pinned-node.ts';
 import { isExcludedFrom, surgeOf } from '../../../model/policy/surge.ts';
 import type { DesiredService } from '../../../model/stack.ts';
@@ -16,11 +8,12 @@ import { meetsConstraints } from '../../../model/swarm/constraints.ts';
 import type { Member } from '../../../model/swarm/swarm-view.ts';
 import { keepsWaiting } from '../backups/awaiting.ts';
 import { acceptsTasks } from '../drains/placement.ts';
-import { type Change, type Finding, isPrecious, isScratch, liveServiceOf, liveUserOf } from './change.ts';
-import { chooseNode, type Group, groupOf, isPermanentlyPinned } from './groups.ts';
+import { type Change, type Finding, isScratch, liveServiceOf } from './change.ts';
+import { chooseNode, groupOf, isPermanentlyPinned } from './groups.ts';
+import { apart, displacement, spread, stranded } from './left-data.ts';
 import { allows, dataNodesFor, type Location, locate, permanentPinOf } from './locate.ts';
 import { stateNodeFor } from './state-node.ts';
-import { hasLocally, isRemote, nodeNamed } from './users.ts';
+import { isRemote } from './users.ts';
 
 /** All users of a volume run on its disk. A deployment replaces tasks, and Docker may schedule the new ones anywhere. */
 
@@ -131,147 +124,6 @@ function nodesOf(user: DataUser, all: readonly Location[], change: Change): read
   return (earlier.length > 0 ? earlier : pin !== null && hasLocalData ? [pin] : []).filter(isAllowed);
 }
 
-/** The deployment would keep a service that has left its only volume on the new copy, unless its files choose a node. */
-function displacement(user: DataUser, change: Change): readonly Finding[] {
-  const service = liveServiceOf(user, change);
-  const displaced = service?.displaced;
-  const copies = displaced ? copiesUsedBy(service, copiesOfSources(change.copies, user.sources)) : [];
-  const isAllowed = (hostname: string): boolean =>
-    change.situation.swarm.members.some(
-      (member) => member.hostname === hostname && meetsConstraints(user.constraints, member),
-    );
-  const left = copies.filter(({ source, isScratch }) => displaced?.volumes.includes(source) && !isScratch);
-  if (
-    !displaced ||
-    nodesOfCopies(left).length !== 1 ||
-    !nodesOfCopies(left).every((node) => displaced.from.includes(node))
-  )
-    return [];
-  if (![...displaced.from, ...displaced.to].every(isAllowed)) return [];
-  return [
-    {
-      subject: `keep ${user.name} on ${displaced.to} and leave ${displaced.from}`,
-      problem: describeDisplacement(user.name, displaced),
-      advice: `to return to that data, add node.hostname==${displaced.from[0]} under deploy.placement.constraints of ${[...new Set(left.flatMap(({ users }) => users))].join(' and ')}`,
-      copies: left,
-      givesUp: true,
-    },
-  ];
-}
-
-/** The files exclude a node that has the service's data. */
-function stranded(user: DataUser, locations: readonly Location[], change: Change): readonly Finding[] {
-  const { situation } = change;
-  const left = locations.flatMap(({ source, nodes, isUsed }) => {
-    const excluded = isScratch(source, change) ? [] : nodes.filter((node) => !allows(user, node, situation));
-    return isUsed || excluded.length === nodes.length ? excluded.map((node) => ({ source, node })) : [];
-  });
-  if (left.length === 0) return [];
-  const nodes = [...new Set(left.map(({ node }) => node))];
-  const description = nodes
-    .map(
-      (node) =>
-        `${user.name} without ${left.flatMap((one) => (one.node === node ? one.source : [])).join(', ')} of ${node}`,
-    )
-    .join(', and ');
-  const copies = copiesOfSources(change.copies, user.sources).filter(
-    (copy) => isCurrent(copy) && left.some(({ source, node }) => source === copy.source && node === copy.disk?.node),
-  );
-  const finding = { subject: `strand ${description} ${user.constraints}`, copies, givesUp: true } as const;
-  const { displaced } = liveServiceOf(user, change) ?? {};
-  // The volume left behind may be an empty copy, so do not advise staying on that node.
-  if (displaced)
-    return [
-      {
-        ...finding,
-        problem: describeDisplacement(user.name, displaced),
-        advice: `the files would start ${description}`,
-      },
-    ];
-  const goal = pinnedNodeFromConstraints(user);
-  const goalNode = nodeNamed(goal ?? undefined, situation);
-  const isEmptied = (source: string): boolean =>
-    copiesOfSources(change.copies, [source]).some(({ mark, disk }) => mark === 'emptied' && disk?.node === goal);
-  const others = left.flatMap(({ source }) =>
-    goalNode && hasLocally(goalNode, source) && !isEmptied(source) ? source : [],
-  );
-  // That copy may be the one that the operator wants, and a move would replace it.
-  if (others.length > 0)
-    return [
-      {
-        ...finding,
-        problem: `its files would start ${description}, on the other copy of ${[...new Set(others)].join(', ')} that ${goal} has`,
-        advice: `to keep the current data, let ${user.name} run on ${nodes.join(' and ')}`,
-      },
-    ];
-  // A move requires a backup repository.
-  const move =
-    goal && !user.isGlobal && situation.desired.spec.spec.backups
-      ? `, or move the data: ${SKEP.move('NAME', user.name, goal)}`
-      : '';
-  const advice = `to keep the data, let ${nodes.map((node) => `${user.name} run on ${node}`).join(' and ')}${move}`;
-  return [{ ...finding, problem: `its files would start ${description}`, advice }];
-}
-
-/** A global service that takes over one node's volume, or may run on more nodes, gets an empty one on each of those. */
-function spread(user: DataUser, change: Change): readonly Finding[] {
-  const live = liveUserOf(user, change);
-  const others = change.situation.swarm.members.filter(
-    (member) =>
-      meetsConstraints(user.constraints, member) && !(live?.isGlobal && meetsConstraints(live.constraints, member)),
-  );
-  return user.writes.flatMap((source) => {
-    const [copy, second] = copiesOfSources(change.known, [source]);
-    if (!copy?.disk || second || !isPrecious(copy, change) || !allows(user, copy.disk.node, change.situation))
-      return [];
-    const empty = others.flatMap(({ hostname }) => (hostname === copy.disk?.node ? [] : hostname));
-    if (empty.length === 0 || change.future.some(({ name, isGlobal }) => !isGlobal && copy.users.includes(name)))
-      return [];
-    return {
-      subject: `global ${user.name} ${describeCopy(copy)} ${empty}`,
-      problem: `its files would also start ${user.name} on ${empty.join(', ')}, without the data in ${describeCopy(copy)}`,
-      advice: `to keep the data in one place, add node.hostname==${copy.disk.node} under deploy.placement.constraints of ${user.name}`,
-      copies: [copy],
-    };
-  });
-}
-
-/** The files give the service volumes on different disks, or connect it to a service whose data is on another disk. */
-function apart(user: DataUser, locations: readonly Location[], group: Group, change: Change): readonly Finding[] {
-  const live = liveUserOf(user, change);
-  const added = user.sources.filter((source) => !live?.sources.includes(source));
-  if (added.length === 0 || (user.replicas > 1 && !user.hasHome)) return [];
-  const hasCommonNode = (list: readonly Location[]): boolean =>
-    list.length === 0 ||
-    list.some(({ nodes }) => nodes.some((node) => list.every((other) => other.nodes.includes(node))));
-  // A shared volume that does not exist yet would be created on both nodes.
-  const unborn = added.filter(
-    (source) => group.shared.includes(source) && !locations.some((one) => one.source === source),
-  );
-  const sharers = group.members.filter(
-    (other) => other !== user && other.sources.some((source) => unborn.includes(source)),
-  );
-  const all = [...locations, ...sharers.flatMap((other) => locate(other, change))].filter(
-    ({ source }) => !isScratch(source, change),
-  );
-  if (hasCommonNode(all)) return [];
-  const places = [...new Set(all.map(({ source, nodes }) => `${source} on ${nodes.join(' and ')}`))].sort().join(', ');
-  const names = [user, ...sharers].map(({ name }) => name).sort();
-  const goal = all[0]?.nodes[0] ?? '';
-  const away = all.flatMap(({ source, nodes }) => (nodes.includes(goal) ? [] : source));
-  const [mover] = copiesOfSources(change.known, away).flatMap(({ users }) => users);
-  // A move requires a backup repository, and takes no bind mount.
-  const canMove = mover && change.situation.desired.spec.spec.backups && !all.some(({ source }) => isBind(source));
-  const move = canMove ? `, or first bring the volumes to one node: ${SKEP.move('NAME', mover, goal)}` : '';
-  return [
-    {
-      subject: `apart ${names} ${places}`,
-      problem: `${names.join(' and ')} would need volumes on different nodes (${places}), and would get an empty volume in place of one`,
-      advice: `to keep the data, leave out ${added.join(', ')}${move}`,
-    },
-  ];
-}
-
 function homeObstacle(
   user: DataUser,
   nodes: readonly string[],
@@ -288,7 +140,7 @@ function homeObstacle(
   if (nodes.length > 1)
     return final(
       `${nodes.join(' and ')} have data for ${name}, which can be pinned to only one node`,
-      `choose one, e.g. node.hostname==${nodes[0]} under deploy.placement.constraints in the compose file`,
+      `choose one, e.g. node.hostname==${nodes[0]} under deploy.placement.constraints in the compose file, and then confirm leaving the other data`,
     );
   const eligible = dataNodesFor(user, situation).filter(({ member }) => meetsConstraints(user.constraints, member));
   const silent = eligible.flatMap(({ machine, member }) => (machine.things === null ? member.hostname : []));

@@ -113,9 +113,12 @@ export function describeLosses(losses: readonly Loss[], starts: readonly Start[]
 
 /** @param volume the new volume that can take the copy's name. Empty if there is none. */
 function editOf({ source, device }: Copy, next: DataUser, volume: string, { declared }: Change): string {
-  if (volume === '' || [volume, source].some(isBind)) return `mount ${source} again`;
-  if (isTemplate(volume)) return `set the replicas of ${next.name} to 1, because each would get a new volume`;
+  if (isBind(source)) return `mount ${source} again`;
   const name = `"name: ${source.replace('{{.Task.Slot}}', '1')}"`;
+  // The files may never have had this name, as for a data directory or another stack's volume.
+  if (volume === '' || isBind(volume))
+    return `mount ${source} again, as before or as a volume with ${name}${device ? ' and its earlier driver and driver_opts' : ''}`;
+  if (isTemplate(volume)) return `set the replicas of ${next.name} to 1, because each would get a new volume`;
   const options = device === next.devices?.[volume] ? '' : ', with its earlier driver and driver_opts';
   if (!next.generated.includes(volume)) return `set ${name} on the volume ${volumeKeyOf(volume, next)}${options}`;
   const mounts = declared.flatMap(({ name, targets }) => (targets[volume] ? `${targets[volume]} in ${name}` : []));

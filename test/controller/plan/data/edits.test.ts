@@ -83,7 +83,7 @@ describe('a service that takes over a volume', () => {
 describe('a second server on a data directory', () => {
   it.each<[string, object, string]>([
     ['another service', { db: postgres(), copy: postgres() }, 'skep.database: client'],
-    ['a replica', { db: postgres('data', { deploy: { replicas: 2 } }) }, 'deploy.replicas'],
+    ['a replica', { db: postgres('data', { deploy: { replicas: 2 } }) }, 'replicas of shop_db to 1'],
   ])('is held without a confirmation if it is %s', async (_, services, advice) => {
     const cluster = await aDataCluster(shop({ db: postgres() }));
     const stack = await cluster.commit(shop(services), 6);
