@@ -8,6 +8,7 @@ import { LABEL } from '../../../model/swarm/labels.ts';
 import type { LocalDataItem } from '../../../model/swarm/local-data-item.ts';
 import type { ServiceView } from '../../../model/swarm/swarm-view.ts';
 import { confirmation } from '../confirmation.ts';
+import { liveServicesBySource } from '../data/users.ts';
 import { emptyRecord, STACK_RECHECK_MS, type StackPlan, type StackSituation } from './verdict.ts';
 
 /** The holds that belong to `format: Compose`. Each applies only before a deployment has changed any service. */
@@ -96,6 +97,16 @@ function projectContainersOf(stack: StackSituation) {
   return containers.filter(({ project }) => project === stack.observed.name || isSameApplication(project));
 }
 
+/** Whether another stack or service has taken a volume over from Compose, which keeps its labels. */
+const isUsedElsewhere = (volume: string, { observed, situation }: StackSituation): boolean =>
+  liveServicesBySource(situation).has(volume) ||
+  situation.stacks.some(
+    ({ name, desired }) =>
+      name !== observed.name &&
+      desired?.ok &&
+      desired.value.services.some(({ mountPoints }) => mountPoints?.some(({ source }) => source === volume)),
+  );
+
 const EMPTY_START = 'the stack would start without the data of ';
 
 /** The reason is persisted, because `docker compose down` removes the containers that show where the data is. */
@@ -120,7 +131,7 @@ function emptyStartHold(stack: StackSituation, previous: StackRecord | undefined
   const leftVolumes = items.flatMap(({ kind, name, node, compose }) => {
     const successor = `${observed.name}_${compose?.key}`;
     const isReplaced = sources.includes(successor) && !items.some((item) => item.name === successor);
-    return kind === 'volume' && compose && isReplaced && !sources.includes(name)
+    return kind === 'volume' && compose && isReplaced && !sources.includes(name) && !isUsedElsewhere(name, stack)
       ? { project: compose.project, node, source: name }
       : [];
   });
@@ -146,7 +157,8 @@ function emptyDirectoriesReason(stack: StackSituation, sources: readonly string[
   const { observed, declared, desired } = stack;
   const volumes = itemsOf(stack).filter(({ kind }) => kind === 'volume' || kind === 'free');
   const found = volumes.find(
-    ({ name, compose }) => compose && (compose.project === observed.name || sources.includes(name)),
+    ({ name, compose }) =>
+      compose && (compose.project === observed.name || (sources.includes(name) && !isUsedElsewhere(name, stack))),
   );
   if (!found?.compose) return undefined;
   // A directory inside a listed one gets a volume of its own.

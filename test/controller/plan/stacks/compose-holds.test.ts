@@ -1,10 +1,12 @@
 import { describe, expect, it } from 'vitest';
+import { ok } from '../../../../src/base/result.ts';
 import { desiredFrom } from '../../../../src/compose/stack-file.ts';
 import { composeHold } from '../../../../src/controller/plan/stacks/compose-holds.ts';
 import type { StackSituation } from '../../../../src/controller/plan/stacks/verdict.ts';
 import type { StackRecord } from '../../../../src/model/stack-record.ts';
 import { localDataOf } from '../../../../src/providers/swarm/list-local-data.ts';
 import { translated } from '../../../simulation/search/edits/application.ts';
+import { aService, aSwarm } from '../../../support/planner/builders.ts';
 import { aReleaseCluster } from './release-cluster.ts';
 
 const VOLUME = { Type: 'volume', Name: 'shop_data', Destination: '/data', RW: true };
@@ -33,6 +35,7 @@ function planFirst(
     data = {},
     db = {},
     paths = [] as string[],
+    others = {},
   } = {},
 ) {
   const services = { db: { image: 'db', volumes: ['data:/data'], ...db } };
@@ -42,6 +45,8 @@ function planFirst(
       now: 0,
       desired: { cluster: 'demo', spec: { spec: { backups: { restoreBeforeStart: true } } } },
       stacks: [],
+      swarm: aSwarm(),
+      ...others,
       record: { intents: confirmed.map((change) => ({ kind: 'confirm-change', change })) },
     },
     nodes: [{ machine: { things: localDataOf(volumes, containers) }, member: { hostname: 'm1' } }],
@@ -59,6 +64,19 @@ function planFirst(
 describe('the first deployment of a Compose project', () => {
   it('is not held by the volumes that the same project left, nor by another application', () => {
     expect(planFirst([volume('shop_data', 'shop')], [container('blog', 'running', [], 'ghost')])).toBeNull();
+  });
+
+  it.each([
+    ['a running service', { swarm: aSwarm({ services: [aService('notes_db', { localData: ['notes_data'] })] }) }],
+    [
+      'another stack',
+      { stacks: [{ name: 'notes', desired: ok({ services: [{ mountPoints: [{ source: 'notes_data' }] }] }) }] },
+    ],
+  ])('is not held by a volume that %s has taken over from Compose', (_, others) => {
+    const volumes = [volume('notes_data', 'notes')];
+    expect(planFirst(volumes, [], { others })).toBeNull();
+    const sharing = { data: { name: 'notes_data' }, db: { volumes: ['data:/data', './pg:/rows'] }, paths: ['./pg'] };
+    expect(planFirst(volumes, [], { others, ...sharing })).toBeNull();
   });
 
   it('waits for a container that uses its volume, and offers no confirmation', () => {
