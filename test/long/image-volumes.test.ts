@@ -75,6 +75,11 @@ describe("PostgreSQL with only its image's VOLUME", () => {
     await query('store_db', CREATE);
   });
 
+  it('gets a new port, although its task is older than its pin', async () => {
+    await expectRowAfter(() => deploy({ ports: ['5433:5432'] }));
+    expect(await site.hosts.docker('w1', 'port', await containerOf('store_db'))).toContain(':5433');
+  });
+
   it('keeps its rows through a kill', () =>
     expectRowAfter(async () => site.hosts.docker('w1', 'kill', await containerOf('store_db'))));
 

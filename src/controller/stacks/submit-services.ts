@@ -16,6 +16,7 @@ import type { ManagerClient } from './manager-client.ts';
 import { pinBeforeUpdate } from './pin-services.ts';
 import { restoreStackLabels } from './restore-stack-labels.ts';
 import { describePortConflict } from './shared-ports.ts';
+import { withStaleEndpoints } from './stale-endpoints.ts';
 import { failed, SUCCEEDED } from './step-result.ts';
 
 /** Creates and updates a stack's services with `docker stack deploy`. */
@@ -84,6 +85,7 @@ export async function submitServices(
     stack,
   ];
   await pinBeforeUpdate(engine, step, signal);
+  const previous = await listStackResources<RunningService>(engine, 'services', stack, signal);
   const text = fileToDeploy(stack, file, kept, names, images, rendered.desired);
   const { problem, stderr } = await docker(args, text, rendered.values);
   if (problem !== null) {
@@ -97,7 +99,11 @@ export async function submitServices(
   }
   const deployedServices = await listStackResources<RunningService>(engine, 'services', stack, signal);
   const notices = [...missingDigestWarnings(deployedServices), ...dockerWarningsIn(stderr, file)];
-  const restarted = step.forceRestart?.filter((name) => names.includes(name)) ?? [];
+  const forced = [
+    ...(step.forceRestart ?? []),
+    ...(await withStaleEndpoints(engine, previous, deployedServices, signal)),
+  ];
+  const restarted = names.filter((name) => forced.includes(name));
   return { ...(await forceUpdateServices(restarted, client)), notices };
 }
 

@@ -80,8 +80,9 @@ export function changesOf(plan: DeployPlan): StackChanges | null {
 
 /** Leaves out the settings that Docker changes without replacing a task. */
 function taskHashOf({ file }: RenderedStack, key: string): string {
-  const { deploy: { placement, resources, restart_policy: policy } = {}, ...service } = file.services[key] ?? {};
-  const task = { ...service, depends_on: undefined, policies: [placement, resources, policy] };
+  const { deploy: { placement, resources, restart_policy: policy, endpoint_mode: mode } = {}, ...service } =
+    file.services[key] ?? {};
+  const task = { ...service, depends_on: undefined, policies: [placement, resources, policy, mode ?? 'vip'] };
   return desiredFrom('', { ...file, services: { [key]: task } }).hash;
 }
 
