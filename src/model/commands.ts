@@ -357,7 +357,9 @@ export const ON_CONTROLLER_HOST = {
   asRootBySsh: (ssh: string, command: string) => `${ssh} sudo ${command}`,
   /** @param ssh the full SSH login command */
   checkEngine: (ssh: string) => `${ssh} docker version`,
-  addFiles: (paths: readonly string[]) => `git add -- ${paths.map(quoteShellWord).join(' ')}`,
+  /** @param repository if it is not that of the working directory. The paths are then relative to it. */
+  addFiles: (paths: readonly string[], repository?: string) =>
+    line('git', repository && `-C ${quoteShellWord(repository)}`, 'add --', ...paths.map(quoteShellWord)),
   untrack: (path: string) => `git rm --cached -- ${quoteShellWord(path)}`,
   /** @param commits newest first */
   revertCommits: (commits: readonly string[]) => `git revert ${commits.map((commit) => commit.slice(0, 12)).join(' ')}`,

@@ -1,10 +1,10 @@
 import { relative } from 'node:path';
 import { EXIT } from '../../base/exit.ts';
-import { ON_CONTROLLER_HOST } from '../../model/commands.ts';
 import type { Paths } from '../../model/paths.ts';
 import { printable } from '../../report/printable.ts';
 import type { DeployRequest } from '../../spec-files/deploy/deploy-plan.ts';
 import { draftDeployment } from '../../spec-files/deploy/draft-deployment.ts';
+import { gitAddOf } from '../../spec-files/deploy/git-add.ts';
 import { planDeployment } from '../../spec-files/deploy/plan-deployment.ts';
 import { writeDeployment } from '../../spec-files/deploy/write-deployment.ts';
 import { print } from '../command.ts';
@@ -45,8 +45,7 @@ export async function deploy(
   const plan = await pushImages(images, proposal, context);
 
   await writeDeployment(plan, context);
-  const changed = [plan.located.file.path, plan.project.home].map(show);
-  print(context, printable(`skep commits nothing. To keep this version: ${ON_CONTROLLER_HOST.addFiles(changed)}`));
+  print(context, printable(`skep commits nothing. To keep this version: ${gitAddOf(plan, context.cwd)}`));
   if (!(await deliverFiles(plan, context))) return EXIT.failure;
 
   if (!(await awaitStack(plan, options.timeoutMs, context))) return EXIT.failure;

@@ -1,3 +1,4 @@
+import { execSync } from 'node:child_process';
 import { existsSync, readFileSync } from 'node:fs';
 import { createServer } from 'node:http';
 import { connect } from 'node:net';
@@ -86,6 +87,15 @@ describe('skep deploy of a project that runs under Compose', () => {
     expect(site.output()).toContain('The stack gets your local ./conf');
     const [entry] = site.spec().stacks;
     expect([entry.compose.at(-1), entry.data]).toEqual([`stacks/shop/${OVERRIDE}`, undefined]);
+  });
+
+  it("prints a git add that stages the override in the project's repository, and the specs in theirs", async () => {
+    const site = await aSite();
+    const sh = (line = '') => execSync(line, { cwd: site.harness.dir }).toString();
+    sh('git init -q My.Shop && git init -q clusters');
+    await site.deploy('--yes');
+    sh(/this version: (.*)/.exec(site.output())?.[1]);
+    expect(sh('git -C My.Shop ls-files && git -C clusters ls-files prod.yaml')).toBe(`${OVERRIDE}\nprod.yaml\n`);
   });
 
   it('gives a service without a container the directory that the others keep', async () => {

@@ -23,7 +23,7 @@ async function aRepository(files: Readonly<Record<string, string>> = {}, directo
       sh(
         `${project
           .output()
-          .match(/git add -- .*/g)
+          .match(/(?<=this version: ).*/g)
           ?.at(-1)} && git grep --cached -e ""`,
       ),
   };

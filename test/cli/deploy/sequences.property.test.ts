@@ -114,11 +114,9 @@ it('changes no choice that the operator did not change, and stages no secret', {
         }
         const add = shop
           .output()
-          .match(/git add -- .*/g)
+          .match(/(?<=this version: ).*/g)
           ?.at(-1);
-        expect(shop.sh(`cd clusters && ${add?.replaceAll('clusters/', '')} && git grep --cached -e ""`)).not.toContain(
-          SECRET,
-        );
+        expect(shop.sh(`${add} && git -C clusters grep --cached -e ""`)).not.toContain(SECRET);
       }
     }),
     { numRuns: SEQUENCES },
