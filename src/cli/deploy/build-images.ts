@@ -50,7 +50,7 @@ export async function buildImages(
       `The controller of ${request.cluster} is skep ${olderController}, which cannot run the images that skep builds (${nameList(keys)}). Upgrade it first. Nothing was written.`,
     );
   // A mistake in the files should not cost a build.
-  checkContexts(await planDeployment(draft, context), keys);
+  for (const line of checkContexts(await planDeployment(draft, context), keys)) printStderr(context, printable(line));
   const images = await (isSimulated(current.spec.provider) ? simulateBuilds : runBuilds)(draft, context);
   const built = images.flatMap(({ name, services }) => services.map((key) => [key, name]));
   return { draft: { ...draft, entry: { ...draft.entry, built: Object.fromEntries(built) } }, images };

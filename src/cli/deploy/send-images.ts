@@ -96,7 +96,8 @@ async function toEachNode(
   for (const { machine, error } of failures)
     printStderr(context, printable(`Cannot send the image of ${nameList(services)} to ${machine}: ${error.message}`));
   const required = failures.find(({ isRequired }) => isRequired);
-  if (failures.length === nodes.length) throw new CliError('No node has received the image. Nothing was written.');
+  if (failures.length === nodes.length)
+    throw new CliError('No node has received the image. Nothing was written: try again.');
   if (required)
     throw new CliError(
       `Nothing was written. Repair ${required.machine}, or deploy without it after: ${SKEP.docker(cluster, `node update --availability drain ${required.machine}`)}`,

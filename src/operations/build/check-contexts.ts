@@ -5,16 +5,23 @@ import { isLocalContext } from '../../compose/project/build.ts';
 import { diskEntries, isWithin } from '../../compose/project/entries.ts';
 import { realPathOf } from '../../spec-files/deploy/ask-git.ts';
 import type { DeployPlan } from '../../spec-files/deploy/deploy-plan.ts';
+import { sourcePathOf } from '../../spec-files/deploy/locate-project.ts';
 import { MANIFEST } from '../../spec-files/deploy/project-copy.ts';
 import { secretFilesOf } from '../../spec-files/secret-files.ts';
 import { buildsOf } from './bake-file.ts';
 import { isExcluded } from './dockerignore.ts';
 
-/** Refuses a context that is missing or outside the project, or through which skep's own files would enter an image. */
-export function checkContexts(plan: DeployPlan, keys: readonly string[]): void {
+/** The lines that each ignore file lacks. */
+type MissingLines = Map<string, Set<string>>;
+
+/**
+ * Refuses a context that is missing or outside the project, or through which skep's own files would enter an image.
+ * Returns the lines of a warning about the project's private files, which a build may need.
+ */
+export function checkContexts(plan: DeployPlan, keys: readonly string[]): readonly string[] {
   const { loaded, project, paths } = plan;
-  const own = ownPathsOf(plan);
-  const missingLines = new Map<string, Set<string>>();
+  const own = { paths: ownPathsOf(plan), missing: new Map() as MissingLines };
+  const unwanted = { paths: privatePathsOf(plan), missing: new Map() as MissingLines };
   for (const [key, build] of buildsOf(plan, keys))
     for (const context of [build.context, ...Object.values(build.additional_contexts ?? {})].filter(isLocalContext)) {
       const refuse = (problem: string) =>
@@ -29,20 +36,39 @@ export function checkContexts(plan: DeployPlan, keys: readonly string[]): void {
       const ownFile = `${resolve(context, String(build.dockerfile ?? 'Dockerfile'))}.dockerignore`;
       const file = context === build.context && existsSync(ownFile) ? ownFile : join(context, '.dockerignore');
       const rules = existsSync(file) ? readFileSync(file, 'utf8') : '';
-      const inside = own.filter((path) => path !== root && isWithin(root, path));
-      for (const path of inside.filter((one) => !inside.some((other) => other !== one && isWithin(other, one)))) {
-        const segments = relative(root, path).split(sep);
-        const line = `/${segments.join('/').replace(/[*?[\\]/g, '\\$&')}`;
-        if (!isExcluded(rules, segments)) missingLines.set(file, (missingLines.get(file) ?? new Set()).add(line));
+      for (const { paths: candidates, missing } of [own, unwanted]) {
+        const inside = candidates.filter((path) => path !== root && isWithin(root, path));
+        for (const path of inside.filter((one) => !inside.some((other) => other !== one && isWithin(other, one)))) {
+          const segments = relative(root, path).split(sep);
+          const line = `/${segments.join('/').replace(/[*?[\\]/g, '\\$&')}`;
+          if (!isExcluded(rules, segments)) missing.set(file, (missing.get(file) ?? new Set()).add(line));
+        }
       }
     }
-  if (missingLines.size === 0) return;
-  throw badInput(
-    [
-      "A build context contains skep's own files, so an image could get your secrets and the cluster's keys. Nothing was written.",
-      ...[...missingLines].flatMap(([file, lines]) => [`Add these lines to the end of ${file}:`, ...lines]),
-    ].join('\n'),
-  );
+  if (own.missing.size > 0)
+    throw badInput(
+      [
+        "A build context contains skep's own files, so an image could get your secrets and the cluster's keys. Nothing was written.",
+        ...adviceFor(own.missing),
+      ].join('\n'),
+    );
+  if (unwanted.missing.size === 0) return [];
+  return [
+    'Warning: a build context contains private files or .git. An image that copies them discloses them, and one with .git changes with every commit.',
+    ...adviceFor(unwanted.missing),
+  ];
+}
+
+const adviceFor = (missing: MissingLines): readonly string[] =>
+  [...missing].flatMap(([file, lines]) => [`Add these lines to the end of ${file}:`, ...lines]);
+
+/** The real paths of the project's history, and of its files that skep keeps out of git. */
+function privatePathsOf({ project, git }: DeployPlan): readonly string[] {
+  const inProject = [...git.ignored.keys()].filter((path) => isWithin(project.home, path));
+  return [join(project.home, '.git'), ...inProject]
+    .map((path) => sourcePathOf(project, path))
+    .filter((path) => existsSync(path))
+    .map(realPathOf);
 }
 
 /**

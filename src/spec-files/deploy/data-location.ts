@@ -1,10 +1,11 @@
+import { SKEP } from '../../model/commands.ts';
 import { isLocalVolume, LOCAL_VOLUME_DRIVER } from '../../model/swarm/local-data-item.ts';
 import type { DeployPlan } from './deploy-plan.ts';
 
 /** For a stack's first deployment: where its volumes are, and whether anything backs them up. Pure. */
 export function describeDataLocation({
   rendered: { file },
-  spec: { spec },
+  spec: { metadata, spec },
 }: Pick<DeployPlan, 'rendered' | 'spec'>): readonly string[] {
   const mounted = Object.values(file.services).flatMap(({ volumes = [] }) =>
     volumes.flatMap(({ type, source, read_only }) => (type === 'volume' && source && !read_only ? source : [])),
@@ -17,6 +18,8 @@ export function describeDataLocation({
   const disk = spec.aws ? 'the EBS root volume of one instance, in one zone' : 'the disk of one node';
   return [
     `${local.join(', ')}: each is stored only on ${disk}.`,
-    ...(spec.backups ? [] : ['This data has no backup. To back it up, set spec.backups: see docs/guides/backups.md.']),
+    ...(spec.backups
+      ? []
+      : [`This data has no backup. To take the first one: ${SKEP.firstBackup(metadata.name, 'REPOSITORY')}`]),
   ];
 }

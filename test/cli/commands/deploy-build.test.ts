@@ -1,4 +1,5 @@
 // biome-ignore-all lint/suspicious/noTemplateCurlyInString: these are variables of Compose files
+import { execFileSync } from 'node:child_process';
 import { appendFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, expect, it } from 'vitest';
@@ -7,6 +8,7 @@ import { pathsOf } from '../../../src/cli/files/paths.ts';
 import type { MachineId } from '../../../src/model/ids.ts';
 import { shippedImageName } from '../../../src/model/shipped-images.ts';
 import { bakeFileOf } from '../../../src/operations/build/bake-file.ts';
+import { checkContexts } from '../../../src/operations/build/check-contexts.ts';
 import { archFor } from '../../../src/operations/build/target-nodes.ts';
 import type { BuildMode } from '../../../src/spec-files/deploy/choose-builds.ts';
 import { draftDeployment } from '../../../src/spec-files/deploy/draft-deployment.ts';
@@ -191,6 +193,20 @@ describe('skep deploy refuses to build', () => {
       expect.stringContaining("skep's state directory"),
     ]);
   });
+});
+
+it('warns of private files and .git in a build context, until the printed lines are added', async () => {
+  const project = await aBuiltProject({ web: { build: '.', env_file: 'app.env' } });
+  execFileSync('git', ['init', '-q', project.source]);
+  await project.put('My.Shop', { 'app.env': 'PASSWORD=1', Dockerfile: 'FROM scratch' });
+  const check = async () =>
+    checkContexts(await planDeployment(await project.draft(), project.harness.context), ['web']);
+  await project.deploy('--yes');
+  expect(project.harness.stderr.text()).toContain('Warning: a build context contains private files');
+  const lines = (await check()).slice(2);
+  expect(lines).toEqual(expect.arrayContaining(['/.git', '/app.env']));
+  appendFileSync(join(project.source, '.dockerignore'), lines.join('\n'));
+  expect(await check()).toEqual([]);
 });
 
 describe('skep set-image', () => {

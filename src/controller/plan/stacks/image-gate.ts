@@ -33,7 +33,7 @@ export function imageGate(stack: StackSituation, names: readonly string[]): Stac
   if (!situation.images) return null; // a forecast assumes that the nodes have them
   const lost = lostImagesOf(stack, names);
   if (lost !== undefined) {
-    const because = `${lost}; to build and send it, run ${SKEP.deploy('NAME')} in the project's directory`;
+    const because = `${lost}; to build and send it, run ${SKEP.deploy(situation.desired.spec.metadata.name)} in the project's directory`;
     return { state: 'Held', because, recheckMs: STACK_RECHECK_MS };
   }
   const lacking = builtServicesOf(stack, names).flatMap(({ service, image }) =>
