@@ -8,6 +8,13 @@ import { untimedMessageOf } from '../../model/status/summary.ts';
 import type { LocalVersion } from '../../spec-files/delivery/local-version.ts';
 import { unrequestedRestores } from './awaited-restores.ts';
 
+interface RouteTarget {
+  readonly host: string;
+  /** Its name in Docker. */
+  readonly service: string;
+  readonly port?: number | undefined;
+}
+
 /** With `Deployed`, `commit` and `push` identify the stacks whose hash cannot be computed here. */
 export interface WaitTarget extends Omit<LocalVersion, 'caveat'> {
   /** `Deployed`: both `Ready` and `StacksReady`, every HTTP check passes, and no service of a stack is in a crash loop. */
@@ -21,6 +28,11 @@ export interface WaitTarget extends Omit<LocalVersion, 'caveat'> {
    * count only while they keep the stack from being deployed.
    */
   readonly only?: { readonly stack: string; readonly after: readonly string[]; readonly needsCluster: boolean };
+  /**
+   * With `only`: a colleague's version of the spec may replace this one before the controller has read it. Any version but
+   * `earlierHash` counts if the stack has the same files, and these routes.
+   */
+  readonly successor?: { readonly earlierHash: string | null; readonly routes: readonly RouteTarget[] };
   /** With `Deployed`: clients reach the stack through the AWS load balancer, so its pending changes count. */
   readonly needsBalancer?: boolean;
   /** The controller is installed, so the status that it left behind when it stopped is no result. */
@@ -48,11 +60,19 @@ export const failed = (reason: string): WaitResult => ({ kind: 'failed', reason 
 export function evaluateWait(whole: StatusFile | null, target: WaitTarget): WaitResult {
   const file = whole && target.only ? withOnlyStack(whole, target.only) : whole;
   if (target.for === 'Deleted') return evaluateDeleted(file);
-  const result = evaluateRunning(file, target);
+  const result = evaluateRunning(file, file && isSuccessor(file, target) ? { ...target, specHash: null } : target);
   // An outdated status proves nothing: the new spec may set restoreBeforeStart to false.
   if (file === null || (result.kind === 'waiting' && result.isUnseen)) return result;
   const blocked = unrequestedRestores(file);
   return blocked === null ? result : failed(blocked);
+}
+
+/** `evaluateStacks` compares the files. */
+function isSuccessor({ status }: StatusFile, { successor, specHash }: WaitTarget): boolean {
+  const describe = (routes: readonly RouteTarget[] = []): string =>
+    `${routes.map(({ host, service, port }) => `${host}=${service}:${port}`).sort()}`;
+  if (!successor || [specHash, successor.earlierHash].includes(status.specHash)) return false;
+  return status.observedSpecHash === status.specHash && describe(status.routes) === describe(successor.routes);
 }
 
 function withOnlyStack(file: StatusFile, { stack, after }: NonNullable<WaitTarget['only']>): StatusFile {

@@ -123,3 +123,26 @@ it('names a failed fetch only while the controller has not seen the files', () =
   const other = { kind: 'waiting', reason: 'a node is starting' } as const;
   expect(withDeliveryProblem(other, file, undefined, target)).toEqual(other);
 });
+
+describe("the wait of skep deploy, after a colleague's version has replaced its spec", () => {
+  const route = { host: 'shop.test', service: 'shop_web', port: 80 };
+  const target = {
+    for: 'Deployed',
+    specHash: 'mine',
+    stacks: { shop: 'files-2' },
+    only: { stack: 'shop', after: [], needsCluster: false },
+    successor: { earlierHash: 'earlier', routes: [route] },
+  } as const;
+  it.each([
+    ['with the same files and routes', 'later', 'files-2', 80, 'done'],
+    ['with other files', 'later', 'files-1', 80, 'waiting'],
+    ['with another port', 'later', 'files-2', 81, 'waiting'],
+    ['but not the version before it', 'earlier', 'files-2', 80, 'waiting'],
+  ])('%s', (_, specHash, hash, port, kind) => {
+    const rest = { because: '', running: 1, declared: 1, commit: null, since: '2026-11-21T14:00:00Z' };
+    const stack = { name: 'shop', state: 'Healthy', hash, ...rest } as const;
+    const routes = [{ ...route, port, stack: 'shop', state: 'Configured', because: '' } as const];
+    const file = aStatus('demo', { specHash, observedSpecHash: specHash, stacks: [stack], routes });
+    expect(evaluateWait(file, target).kind).toBe(kind);
+  });
+});
