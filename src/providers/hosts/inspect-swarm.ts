@@ -26,7 +26,8 @@ import { surveySwarm } from './survey.ts';
 /** Each probe is a local ssh process. */
 const MAX_CONCURRENT_PROBES = 8;
 const HOST_CHECK_TIMEOUT_MS = 30_000;
-const LIST_ADDRESSES = 'PATH=$PATH:/usr/sbin:/sbin ip -o -4 address show scope global';
+/** Only the last line of a script is returned. */
+const LIST_ADDRESSES = 'echo $(PATH=$PATH:/usr/sbin:/sbin ip -o -4 address show scope global)';
 
 /** Checks a swarm through one of its managers, and then each of its servers. Read-only. */
 export async function inspectSwarm(
