@@ -41,7 +41,12 @@ export async function openTerminal({ laptop, hosts, archive }: ManagersSite): Pr
   writeFileSync(at('bin/ssh'), `#!/bin/sh\nexec /usr/bin/ssh -F ${at('.ssh/config')} "$@"\n`, { mode: 0o755 });
   writeFileSync(at('.gitconfig'), '[user]\nname = Ada\nemail = ada@shop.test\n');
   await run('chown', ['-R', `${NOBODY.uid}:${NOBODY.gid}`, home, laptop]);
-  const env = { HOME: home, USER: 'nobody', TERM: 'xterm', PATH: `${at('bin')}:${at('skep')}:/usr/local/bin:/usr/bin:/bin` };
+  const env = {
+    HOME: home,
+    USER: 'nobody',
+    TERM: 'xterm',
+    PATH: `${at('bin')}:${at('skep')}:/usr/local/bin:/usr/bin:/bin`,
+  };
 
   const attempt: Terminal['attempt'] = async (line, { beforeAnswer, killAt } = {}) => {
     const command = `stty cols 4000 rows 50; echo $$ >${at('pid')}; exec env ${line}`;
