@@ -128,7 +128,7 @@ export function planUnreachableSwarm(
   const peers = managers.map((node) => node.machine.engine?.peers?.length ?? 0);
   // A leader that has just been demoted is a worker already, while its successor is still being elected.
   const voters = managers.filter(({ machine: { engine } }) => engine?.swarm !== 'active' || engine.isManager);
-  const total = Math.max(voters.length, pool.count, ...peers);
+  const total = areOthersUnpromoted(managers) ? reachable.length : Math.max(voters.length, pool.count, ...peers);
   // In a new cluster all managers are promoted together, and briefly none responds.
   const newestCreatedAt = Math.max(0, ...managers.map((node) => node.machine.createdAt));
   const isBeingCreated =
@@ -219,6 +219,14 @@ export function unreachableServersAdvice(
 
 const heldPlan = (hold: Hold): UnreachablePlan => ({ holds: [hold], waits: [] });
 const waitingFor = (wait: Wait): UnreachablePlan => ({ holds: [], waits: [wait] });
+
+/** Whether every Raft member responds as a manager, so that the rest of the pool is still to be promoted. */
+function areOthersUnpromoted(managers: readonly Node[]): boolean {
+  const engines = managers.map(({ machine }) => machine.engine);
+  const peers = engines.flatMap((engine) => engine?.peers ?? []);
+  const responds = (id: string): boolean => engines.some((engine) => engine?.isManager && engine.nodeId === id);
+  return !engines.includes(null) && peers.length > 0 && peers.every(responds);
+}
 
 /** Whether at least half of the Raft peers no longer have a machine. Machines created since have no vote. */
 function isMajorityGone(managers: readonly Node[]): boolean {

@@ -64,6 +64,22 @@ describe('a swarm in which no manager responds', () => {
     expect(madeOf(['manager', 'worker', 'worker'], {}, { createdAt: START })).toEqual(['QuorumLost']);
   });
 
+  it('is awaited while the only Raft member responds, and the other two are still to be promoted', () => {
+    const at = aSituation({ managers: 3, web: 2 }, { managers: 3, workers: { web: 2 } });
+    const ids = at.machines.flatMap(({ engine }) => engine?.nodeId ?? []);
+    function holdsWith(peers: readonly NodeId[]) {
+      const machines = at.machines.map(
+        (m, i): Machine => ({
+          ...m,
+          engine: m.engine && { ...m.engine, isManager: i === 0, ...(i === 0 && { peers }) },
+        }),
+      );
+      const { holds } = planCluster(at.declared, seen({ ...at, machines }, { swarm: NO_LEADER }), FACTS);
+      return holds.map(({ reason }) => reason);
+    }
+    expect([holdsWith(ids.slice(0, 1)), holdsWith(ids.slice(0, 3))]).toEqual([[], ['QuorumLost']]);
+  });
+
   it('is held when the responding managers have elected no leader for five minutes', () => {
     const elects = (minutes: number) => madeOf(['manager', 'manager', 'stopped'], {}, {}, START - minutes * 60_000);
     expect(elects(4)).toBe('waits');
