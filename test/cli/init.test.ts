@@ -2,6 +2,7 @@ import { readdir, readFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { describe, expect, it } from 'vitest';
 import { ok } from '../../src/base/result.ts';
+import { runCli } from '../../src/cli/run-cli.ts';
 import { scriptText } from '../../src/install/managers/server-scripts.ts';
 import { ON_SERVER } from '../../src/model/commands.ts';
 import { layerDigest } from '../../src/model/installed/file-set.ts';
@@ -97,6 +98,7 @@ async function aSite(servers: Readonly<Record<string, Server>>, answers: readonl
   });
   return {
     ...harness,
+    provider: provider as unknown as Provider,
     changes,
     questions,
     init: (...args: string[]) => harness.run('init', ...args),
@@ -117,6 +119,18 @@ describe('skep init', () => {
     const site = await aSite({ s1: at(1, { lines: engine('26.1.5+dfsg1') }), s2: at(2) }, ['yes']);
     await site.init('s1', 's2');
     expect(site.changes).toEqual(['26.1.5 on s2']);
+  });
+
+  it('says how far it came when it is interrupted', async () => {
+    const site = await aSite({ s1: at(1) }, ['yes']);
+    const interrupt = new AbortController();
+    async function provider(): Promise<Provider> {
+      if (site.questions.length === 0) return site.provider;
+      interrupt.abort();
+      throw interrupt.signal.reason;
+    }
+    expect(await runCli(['init', 's1'], { ...site.context, provider, signal: interrupt.signal })).toBe(1);
+    expect(site.stderr.text()).toMatch(/Interrupted in step 3\..* run the same command again/);
   });
 
   it('finishes an installation of Docker that was interrupted', async () => {

@@ -41,6 +41,7 @@ interface Step {
   perform(): Promise<unknown>;
 }
 
+const RERUN = 'To finish the setup, run the same command again.';
 const NO_SETTINGS = { files: {}, descriptions: [] };
 const namesOf = (servers: readonly PlacedServer[]): string => servers.map(({ name }) => name).join(', ');
 
@@ -63,7 +64,9 @@ export async function init(request: InitRequest, options: InitOptions, paths: Pa
   for (const [i, { text, perform }] of todo.entries()) {
     printStderr(context, printable(`Step ${i + 1} of ${todo.length}: ${text}`));
     await perform().catch((error: unknown) => {
-      throw withResumeHint(error);
+      throw context.signal.aborted
+        ? new CliError(`Interrupted in step ${i + 1}. The earlier steps are done. ${RERUN}`)
+        : withResumeHint(error);
     });
   }
   const git = gitSourceIn(facts.files ?? {});
@@ -75,7 +78,7 @@ export async function init(request: InitRequest, options: InitOptions, paths: Pa
   return withServers(name, paths, context, async (opened) => {
     const code = await waitUntilReady(opened, options, paths, context);
     if (code === EXIT.success) print(context, summaryOf(run, opened, isOnlyCluster).map(printable));
-    else printStderr(context, `For details: ${SKEP.explain(name)}`);
+    else printStderr(context, `For details: ${SKEP.explain(name)}\nThe controller keeps working. ${RERUN}`);
     return code;
   });
 }
