@@ -62,6 +62,8 @@ export async function takeFirstBackup(request: FirstBackup, paths: Paths, contex
     throw new CliError('No backup was taken. Fix the cause and run the same command again: it continues from here.');
   const status = (await readStatus(paths.status, name))?.status;
   const services = status ? backedUpServices(status).map(({ service }) => service) : [];
+  const omitted = (status?.backups ?? []).flatMap(({ service }) => (services.includes(service) ? [] : service));
+  if (omitted.length > 0) printStderr(context, printable(`Skipping ${omitted.join(', ')}: no backup method is set.`));
   const codes: number[] = [];
   const installed = { name, document: { spec, path: located.file.path } };
   const limit = timeoutMs === undefined ? [] : [`--timeout=${Math.ceil(timeoutMs / 1_000)}s`];
@@ -71,7 +73,6 @@ export async function takeFirstBackup(request: FirstBackup, paths: Paths, contex
         ? await forwardCommand(installed, command, ['backup', name, service, ...limit], context)
         : await saveService(name, service, { wait: true, ...(timeoutMs && { timeout: timeoutMs }) }, paths, context),
     );
-  const omitted = (status?.backups ?? []).flatMap(({ service }) => (services.includes(service) ? [] : service));
   if (omitted.length > 0)
     printStderr(
       context,

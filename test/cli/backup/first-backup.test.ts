@@ -138,7 +138,7 @@ describe('skep backup --to', () => {
   it('fails and names a service whose data it cannot back up', async () => {
     const site = await aSite({ backups: [aBackup('shop_db'), aBackup('shop_web', { state: 'None' })] });
     expect(await site.run()).toBe(1);
-    expect(site.output()).toContain('Not backed up: shop_web');
+    expect(site.output()).toMatch(/Skipping shop_web.*backup of shop_db.*Not backed up: shop_web/s);
     expect(await site.intents()).toMatchObject([{ service: 'shop_db' }]);
   });
 

@@ -188,7 +188,7 @@ function runningProjectHold(stack: StackSituation): StackPlan | null {
     replaced.length === 0
       ? ''
       : `the stack gets only the project's files in place of ${[...new Set(replaced)].sort().join(', ')}, so mount any that holds data; then `;
-  const advice = `${caution}stop the project with docker compose down, without -v (${GUIDE})`;
+  const advice = `${caution}run docker compose down, without -v, in the project's directory on that node (${GUIDE})`;
   for (const { name, node, compose } of itemsOf(stack)) {
     const shared = compose?.isRunning && compose.mounts?.find(({ source }) => sources.includes(source));
     // Two servers on one data directory corrupt it, so no confirmation ends this hold.
