@@ -14,7 +14,9 @@ export interface InstalledCluster {
 /** Most commands call this, and searching the text costs far less than loading the schema and parsing every spec. */
 export async function mentionsRunsOn(specs: string): Promise<boolean> {
   const walk = await walkTree(realFiles, specs).catch(() => null);
-  return walk?.kind === 'tree' && walk.files.some(({ bytes }) => bytes && decodeText(bytes).includes('runsOn'));
+  if (walk?.kind !== 'tree') return false;
+  // The walk omits a file that was replaced meanwhile, as by `skep deploy` in another terminal.
+  return !walk.steady || walk.files.some(({ bytes }) => bytes && decodeText(bytes).includes('runsOn'));
 }
 
 /** Empty on a manager or a controller's instance, where every command is already local. */
