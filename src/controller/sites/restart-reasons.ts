@@ -48,9 +48,12 @@ export function restartReasonsOf(
   const image = imageNameOf(state) ?? '';
   const attached = networksOf(state, PROXY_SERVICE) ?? [];
   const reachable = plan.routes.map((route) => upstreamNetworksOf(state, route)).filter(({ length }) => length > 0);
-  const routeReasons = plan.routes.map(({ host, upstream, secret }) => {
+  const routeReasons = plan.routes.map((route) => {
+    const { host, upstream, secret } = route;
     const served = servedCertificateOf(state, host);
-    if (!served || !config.upstreams.has(host)) return `${host} was added`;
+    // The network of a service that does not exist yet would interrupt the other sites a second time.
+    const awaitsService = config.upstreams.size > 0 && upstreamNetworksOf(state, route).length === 0;
+    if (!served || !config.upstreams.has(host)) return !awaitsService && `${host} was added`;
     if (config.upstreams.get(host) !== upstream) return `${host} now leads to ${upstream}`;
     const next = objectsOf(state, 'certificate').find(({ id }) => id === secret.id);
     const isRenewal = served.issuer !== null && served.issuer === next?.issuer;

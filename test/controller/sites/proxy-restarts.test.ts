@@ -101,6 +101,23 @@ describe('on several nodes, the proxy', () => {
 });
 
 describe("the proxy's networks", () => {
+  it("get a new stack's network in the same restart as its route", async () => {
+    const swarm = await aServingSwarm('shop.test');
+    const routes = [...swarm.deps.routes, { stack: 'blog', host: 'blog.test', service: 'blog_web', port: 80 }];
+    await swarm.run(5 * MINUTE, MINUTE, { routes });
+    swarm.networks.push({ Id: 'blog' });
+    swarm.lists.services?.push({
+      ID: 'blog',
+      Spec: { Name: 'blog_web', TaskTemplate: { Networks: [{ Target: 'blog' }] } },
+    });
+    expect(await swarm.run(5 * MINUTE, MINUTE, { routes })).toMatchObject(Array(2).fill({ state: 'Configured' }));
+    expect([swarm.restarts(), networksOf(swarm).sort()]).toEqual([
+      ['proxy restarts: blog.test was added'],
+      ['blog', 'net'],
+    ]);
+    expect(swarm.world.orders).toHaveLength(2);
+  });
+
   it('include one of its own only while all others are internal', async () => {
     const swarm = aSwarm('shop.test');
     const Options = { 'com.docker.network.driver.mtu': '1300', 'com.docker.network.driver.overlay.vxlanid_list': '1' };
