@@ -24,7 +24,7 @@ export function risksOf({ steps: all, jobs = [] }: Pick<RollbackTarget, 'steps'>
     ...clause(namesOf(withData('remove')), (names) => `${names} has data and would be removed (its volumes remain)`),
     ...clause(
       namesOf(steps.filter(({ database }) => database)),
-      (names) => `${names} would restart with an older image, and the newer one may have migrated the database`,
+      (names) => `the newer image of ${names} may have migrated the database`,
     ),
     ...clause(
       namesOf(steps.filter(({ restoresSecret }) => restoresSecret)),

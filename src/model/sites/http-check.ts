@@ -52,12 +52,13 @@ export function unpassedCheckOf(
         ? []
         : [{ message: `waiting for the check of ${url}`, hasFailed: false }];
     const failingMs = fromIsoTime(checkedAt) - Math.max(fromIsoTime(since), fromIsoTime(stack.since));
-    return [
-      {
-        message: `the check of ${url} fails: ${because}`,
-        hasFailed: state === 'Failing' && (failingMs >= MAX_WARM_UP_MS || stack.lateFailure !== undefined),
-      },
-    ];
+    const hasFailed = state === 'Failing' && (failingMs >= MAX_WARM_UP_MS || stack.lateFailure !== undefined);
+    // Docker reports a task without a health check as running before it listens.
+    const advice =
+      hasFailed && check.upstream
+        ? `; if ${check.upstream} is only slow to start, the site returns by itself: add a healthcheck with a start_period, so that skep waits for it`
+        : '';
+    return [{ message: `the check of ${url} fails: ${because}${advice}`, hasFailed }];
   });
   return unpassed.find(({ hasFailed }) => hasFailed) ?? unpassed[0];
 }
