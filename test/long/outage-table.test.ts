@@ -26,9 +26,12 @@ interface Version {
   readonly resources?: object;
   readonly check?: object;
   readonly key?: string;
+  /** Of `one`. */
+  readonly placement?: object;
 }
 
-function release(subject: string, { tag, script = SERVE, migration = 'true', resources, check, key = 'a' }: Version) {
+function release(subject: string, version: Version) {
+  const { tag, script = SERVE, migration = 'true', resources, check, key = 'a', placement } = version;
   const app = { image: shop.image(tag), command: ['sh', '-c', script], secrets: ['key'], depends_on: ['migrate'] };
   const dnsrr = { endpoint_mode: 'dnsrr' };
   const services = {
@@ -44,7 +47,7 @@ function release(subject: string, { tag, script = SERVE, migration = 'true', res
         labels: { 'skep.backward-compatible': 'true' },
       },
     },
-    one: { ...app, healthcheck: check, deploy: { ...dnsrr, resources } },
+    one: { ...app, healthcheck: check, deploy: { ...dnsrr, resources, placement } },
     two: {
       ...app,
       healthcheck: check ?? CHECK,
@@ -156,4 +159,43 @@ it.each<[string, Version, (stack: Stack) => unknown]>([
     await until('Failed', hasFailed);
   });
   expect(outages).toEqual([0, 0]);
+});
+
+it('a task that starts while the nodes lose their gossip has no DNS record elsewhere, until Docker synchronizes them', async () => {
+  const { engine, swarm } = shop.cluster;
+  for (const tag of ['3', '2']) {
+    await release(`On the worker: ${tag}`, { tag, placement: { constraints: ['node.role==worker'] } });
+    await untilSaved();
+  }
+  const manager = await shop.cluster.node('managers');
+  const dropGossip = (action: string) =>
+    Promise.all(
+      ['udp', 'tcp'].map((protocol) =>
+        engine.docker(
+          'exec',
+          manager,
+          'iptables',
+          '-w',
+          action,
+          'INPUT',
+          '-p',
+          protocol,
+          '--dport',
+          '7946',
+          '-j',
+          'DROP',
+        ),
+      ),
+    );
+  const request = () => swarm('exec', 'client-one', 'busybox', 'timeout', '20', 'wget', '-qO-', 'http://one:8080/');
+  const tasks = () => swarm('service', 'ps', '-q', '-f', 'desired-state=running', 'shop_one');
+  await dropGossip('-I');
+  console.log(await shop.skep('rollback', 'out'));
+  const running = await tasks();
+  await expect(request()).rejects.toThrow('bad address');
+  await dropGossip('-D');
+  const restoredAt = Date.now();
+  expect(await eventually('the record returns', 120_000, request)).toBe('3');
+  console.log(`The DNS record returned after ${Math.round((Date.now() - restoredAt) / 1_000)} s`);
+  expect(await tasks()).toBe(running);
 });

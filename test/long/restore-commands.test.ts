@@ -1,9 +1,12 @@
-import { writeFile } from 'node:fs/promises';
+import { execFile } from 'node:child_process';
+import { readFile, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
+import { promisify } from 'node:util';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import { stringify } from 'yaml';
+import { parse, stringify } from 'yaml';
 import { eventually } from '../support/engine/docker-oracle.ts';
 import { SHOP_IMAGES, SHOP_PASSWORD, type ShopSite, startShopSite } from '../support/hosts/shop-site.ts';
+import { launcher } from '../support/real-cluster/controller-process.ts';
 
 const SERVER = 'solo';
 const DAY_MS = 86_400_000;
@@ -121,5 +124,102 @@ describe('the backup commands, with a controller and a real repository', () => {
     await skep(0, 'restore', 'prod', 'shop_notes', '--empty');
     await skep(0, 'wait', 'prod', '--for', 'Deployed');
     expect(await site.exec('shop_notes', 'ls', '/data')).toBe('');
+  });
+});
+
+describe('the commands of docs/guides/backups.md', () => {
+  let site: ShopSite;
+  const sql = (text: string) => site.exec('shop_db', 'psql', '-U', 'postgres', '-d', 'shop', '-Atc', text);
+  const uploads = () => site.exec('shop_web', 'ls', '/app/uploads');
+
+  /** Runs a script in which `skep` has the workspace, and its questions are answered. */
+  async function shell(script: string): Promise<string> {
+    const { specs, status, state } = site.workspace;
+    const skep = `skep() {
+      case $1 in restore | retry) set -- "$@" --yes-i-know prod ;; esac
+      ${process.execPath} ${launcher} "$1" --specs ${specs} --status ${status} --state ${state} "\${@:2}" 2>&3
+    }`;
+    const args = ['-eo', 'pipefail', '-c', `exec 3>&1\n${skep}\n${script}`];
+    const run = promisify(execFile)('bash', args, { cwd: join(specs, '..') });
+    const { stdout } = await run.catch((error) => expect.fail(`${error.message}\n${error.stdout}`));
+    console.log(stdout);
+    return stdout;
+  }
+
+  async function commandsUnder(heading: string): Promise<string> {
+    const guide = await readFile(new URL('../../docs/guides/backups.md', import.meta.url), 'utf8');
+    return /```sh\n(.*?)```/s.exec(guide.slice(guide.indexOf(`# ${heading}\n`)))?.[1] ?? expect.fail(heading);
+  }
+
+  /** The migration adds these columns. */
+  function composeFile(columns: readonly string[], replicas: number): string {
+    const schema = columns.map((name) => `ALTER TABLE orders ADD IF NOT EXISTS ${name} text`);
+    const migration = ['CREATE TABLE IF NOT EXISTS orders (id text)', ...schema].join(';');
+    const db = {
+      image: SHOP_IMAGES.postgres,
+      environment: { POSTGRES_PASSWORD: 'shop', POSTGRES_DB: 'shop' },
+      volumes: ['db:/var/lib/postgresql/data'],
+      healthcheck: { test: 'pg_isready -h 127.0.0.1 -U postgres', interval: '2s' },
+    };
+    const migrate = {
+      image: SHOP_IMAGES.postgres,
+      entrypoint: ['psql', '-h', 'tasks.db', '-U', 'postgres', '-d', 'shop', '-c', migration],
+      environment: { PGPASSWORD: 'shop' },
+      deploy: { labels: { 'skep.backup': 'none', 'skep.data': 'discard' } },
+      depends_on: { db: { condition: 'service_healthy' } },
+    };
+    const web = {
+      ...service('uploads', 'files', replicas),
+      volumes: ['uploads:/app/uploads'],
+      depends_on: { migrate: { condition: 'service_completed_successfully' } },
+    };
+    return stringify({ services: { db, migrate, web }, volumes: { db: {}, uploads: {} } });
+  }
+
+  async function untilDeployed(): Promise<void> {
+    const command = site.skep('wait', 'prod', '--for', 'Deployed');
+    expect(await command.ended, command.log()).toBe(0);
+  }
+
+  async function deploy(columns: readonly string[], replicas: number): Promise<void> {
+    await writeFile(join(site.workspace.specs, 'stacks/shop.yaml'), composeFile(columns, replicas));
+    await untilDeployed();
+  }
+
+  beforeAll(async () => {
+    site = await startShopSite('guide', [SERVER]);
+    const spec = parse(await readFile(join(site.workspace.specs, 'prod.yaml'), 'utf8'));
+    Object.assign(spec.spec.stacks[0], { format: 'Compose', edition: 2, onFailure: 'Rollback' });
+    await site.workspace.commit('prod.yaml', stringify(spec));
+    await writeFile(join(site.workspace.specs, 'stacks/shop.yaml'), composeFile(['note'], 1));
+    site.startController();
+    await untilDeployed();
+  });
+  afterAll(() => site?.down());
+
+  it('load a dump with an older schema, and its files', async () => {
+    const psql = 'skep exec prod shop_db -- psql -U postgres';
+    await shell(`${psql} -c 'CREATE DATABASE old'
+      ${psql} -d old -c "CREATE TABLE orders AS SELECT 'first'::text id"
+      skep exec prod shop_db -- pg_dump -U postgres -Fc old >shop.dump
+      ${psql} -c 'DROP DATABASE old'
+      mkdir uploads; touch uploads/first`);
+    await shell(await commandsUnder('Load data from another server'));
+    expect([await sql('SELECT id, note FROM orders'), await uploads()]).toEqual(['first|', 'first']);
+  });
+
+  it('restore a database and its uploads to the same time', async () => {
+    await shell('skep backup prod');
+    const at = new Date().toISOString();
+    await sql("INSERT INTO orders VALUES ('second')");
+    await site.exec('shop_web', 'touch', '/app/uploads/second');
+    await deploy(['note', 'tag'], 1);
+    await deploy(['note', 'tag'], 0);
+    const commands = await commandsUnder('Restore a database and its uploads to the same time');
+    const output = await shell(commands.replaceAll(/--at \S+/g, `--at ${at}`));
+    expect(output).toContain('skep retry prod --job shop_migrate');
+    await expect(uploads()).rejects.toThrow('no task of shop_web is running');
+    await deploy(['note', 'tag'], 1);
+    expect([await sql('SELECT id, note, tag FROM orders'), await uploads()]).toEqual(['first||', 'first']);
   });
 });
