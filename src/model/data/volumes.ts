@@ -52,6 +52,8 @@ const copySchema = z.object({
   isScratch: flag,
   /** Only readers have mounted it, so Docker may have created it empty. */
   isUnwritten: flag,
+  /** Its only writers are jobs or global services. Otherwise such a service is a sidecar, which does not take it over. */
+  isUnplaced: flag,
   backup: optional(z.enum(BACKUP_METHODS)),
   database: optional(databaseSchema),
   /**

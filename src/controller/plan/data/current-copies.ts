@@ -58,7 +58,7 @@ function copiesOf(source: string, services: readonly ServiceView[], situation: L
   const recorded = copiesOfSources(situation.copies, [source]).filter(
     (copy) => !(hasVanished(copy, situation) && copy.isGivenUp),
   );
-  const owners = writers.filter((service) => !recorded.some((copy) => isGlobalSidecar(userOf(service), copy)));
+  const owners = writers.filter((service) => !recorded.some((copy) => isSidecar(userOf(service), copy)));
   const holders = placed.length > 0 ? placed : owners;
   const isShared =
     isRemote(source, services.map(userOf), situation) || (recorded.length > 0 && recorded.every(({ disk }) => !disk));
@@ -81,15 +81,14 @@ function copiesOf(source: string, services: readonly ServiceView[], situation: L
   return withoutReadersCopies(copies, writers, placed);
 }
 
-/** It has an empty volume on every other node. If it took the copy over, the record would lose the node with the data. */
-const isGlobalSidecar = (user: DataUser, copy: Copy): boolean =>
-  user.isGlobal &&
-  copy.disk !== undefined &&
-  isCurrent(copy) &&
-  !copy.isUnwritten &&
-  !copy.users.includes(user.name) &&
-  !isExclusiveOn(user, copy.source) &&
-  nameAndTagOf(copy.image ?? user.image).name !== nameAndTagOf(user.image).name;
+/** Whether a job or a global service only accompanies the copy's writer. The copy is released when that writer is removed. */
+function isSidecar(user: DataUser, copy: Copy): boolean {
+  const { source, disk, users, image = user.image, isUnwritten, isUnplaced, wasAsked, isGivenUp } = copy;
+  if (!isCurrent(copy) || isUnwritten || users.includes(user.name) || isExclusiveOn(user, source)) return false;
+  if (!isUnplaced && !wasAsked && !isGivenUp) return true;
+  // It has an empty volume on every other node, so the record would lose the node with the data.
+  return user.isGlobal && disk !== undefined && nameAndTagOf(image).name !== nameAndTagOf(user.image).name;
+}
 
 const isRelocated = (services: readonly ServiceView[], situation: LiveSituation): boolean =>
   services.some((service) => newDataNodeOf(service, situation) !== null);
@@ -178,8 +177,10 @@ function mountFactsOf(copy: Copy, services: readonly ServiceView[], situation: L
     writers.length > 0
       ? writers.some((user) => user.otherDatabase && isExclusiveOn(user, source))
       : copy.isOtherDatabase;
+  const isUnplaced = writers.length > 0 ? placedWriters.length === 0 : copy.isUnplaced;
   const { isUnwritten, wasAsked, replacedBy } = copy;
   return {
+    ...(isUnplaced && { isUnplaced }),
     ...{ ...(device && { device }), ...(isScratch && { isScratch }), ...(isOtherDatabase && { isOtherDatabase }) },
     ...(isUnwritten && writers.length === 0 && { isUnwritten }),
     ...(wasAsked &&

@@ -98,11 +98,11 @@ function withoutWriter(precious: readonly Copy[], change: Change): readonly Copy
     ),
   ];
   return precious.filter((copy) => {
-    const { users, wasAsked, releasedAt } = copy;
+    const { source, users, wasAsked } = copy;
     if (wasAsked || staying.some((user) => keepsInUse(user, copy, change))) return false;
-    // The other stack is held itself.
-    const isElsewhere = staying.some(({ name, stack }) => name === users[0] && stack !== observed.name);
-    return !(isElsewhere && isGuarded(copy) && releasedAt === undefined);
+    const owner = staying.find(({ name, stack }) => name === users[0] && stack !== observed.name);
+    const isHeldItself = owner && isGuarded(copy) && liveUserOf(owner, change)?.writes.includes(source);
+    return !isHeldItself;
   });
 }
 
@@ -120,8 +120,7 @@ function keepsInUse(user: DataUser, copy: Copy, change: Change): boolean {
       !change.declared.some((next) => next.database?.product === database.product && !liveUserOf(next, change))
     );
   if (user.isGlobal && copy.releasedAt !== undefined) return !liveUserOf(user, change)?.writes.includes(source);
-  const live = liveUserOf({ name: owner }, change);
-  return holdsData(user) || !(live && holdsData(live) && live.writes.includes(source));
+  return holdsData(user) || Boolean(copy.isUnplaced ?? isUnwritten);
 }
 
 /** A service returns to a copy that was replaced, after a restore, a move or a confirmation. */

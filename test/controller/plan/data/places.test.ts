@@ -136,6 +136,43 @@ describe('a sidecar with a writable mount', () => {
     expect(await cluster.commit(kept)).toMatchObject(HEALTHY);
   });
 
+  describe('in another stack', () => {
+    const tools = (fields: object, more: object = {}) => ({
+      services: { saver: { image: 'app:1', volumes: [mount('data', '/source', more)], ...fields } },
+      volumes: { data: { name: 'shop_data', external: true } },
+    });
+    const files = { services: { web: pinned('data') } };
+
+    it.each([
+      ['a job', tools(JOB)],
+      ['a global service', tools(GLOBAL)],
+      ['a pinned reader', tools(labelled(HOME), { read_only: true })],
+    ])('does not hide the rename of a stack that is removed at once: %s', async (_, sidecar) => {
+      const cluster = await aDataCluster({ shop: files });
+      const node = cluster.nodeOf('shop_web');
+      await cluster.commit({ shop: files, tools: sidecar }, 4);
+      // A global service with the same image is held as a second writer.
+      expect(await cluster.confirm('tools', 10)).toMatchObject(HEALTHY);
+      expect(await cluster.commit({ store: files, tools: sidecar })).toMatchObject({ state: 'Held' });
+      expect(cluster.nodeOf('shop_web')).toBeUndefined();
+      const kept = { ...files, volumes: { data: { name: 'shop_data' } } };
+      expect(await cluster.commit({ store: kept, tools: sidecar })).toMatchObject(HEALTHY);
+      expect(cluster.nodeOf('store_web')).toBe(node);
+    });
+
+    it('becomes the writer of the volume once the operator has confirmed the rename', async () => {
+      const cluster = await aDataCluster({ shop: files });
+      await cluster.commit({ shop: files, tools: tools(JOB) }, 10);
+      expect(await cluster.commit({ store: files, tools: tools(JOB) })).toMatchObject(held('"name: shop_data"'));
+      expect(await cluster.confirm('store')).toMatchObject(HEALTHY);
+      const store = { services: { ...files.services, wiki: app('pages') } };
+      expect(await cluster.commit({ store, tools: tools(JOB) })).toMatchObject(HEALTHY);
+      expect(await cluster.commit({ tools: { ...tools(JOB), volumes: {} }, store }, 4)).toMatchObject(
+        held('instead of shop_data'),
+      );
+    });
+  });
+
   it('does not take over the copy of a removed service if it is global', async () => {
     const saver = { image: 'saver:1', volumes: [mount('data', '/source')], ...GLOBAL };
     const cluster = await aDataCluster(shop({ db: pinned('data') }));
