@@ -1,3 +1,4 @@
+import { isServerOn } from '../../../model/data/data-users.ts';
 import { type Copy, copiesOfSources, isCurrent } from '../../../model/data/volumes.ts';
 import { isAwaitingRestore } from '../../../model/policy/pinned-node.ts';
 import { STACK_LABEL } from '../../../model/stack.ts';
@@ -33,18 +34,19 @@ function confirmedCopies(situation: LiveSituation, stacks: Readonly<Record<strin
   if (confirmed.length === 0 && !copies.some(({ allowed, isGivenUp }) => allowed ?? isGivenUp)) return copies;
   const findings = findingsOf(situation);
   return copies.map((copy): Copy => {
-    const { allowed: before = [], isGivenUp: wasGivenUp, ...rest } = copy;
+    const { allowed: before = [], isGivenUp: wasGivenUp, ...facts } = copy;
     const about = findings.filter((finding) => finding.copies?.includes(copy));
+    const accepted = about.filter((finding) => confirmed.includes(keyOf(finding)));
+    const replacedBy = accepted.flatMap((finding) => finding.replacedBy ?? []);
+    const rest = { ...facts, ...(replacedBy.length > 0 && { replacedBy }) };
     // The confirmation of one stack does not end the hold of another.
     const isDisputed = about.some(
       (finding) => (finding.givesUp ?? finding.dismisses) && !confirmed.includes(keyOf(finding)),
     );
-    const own = isDisputed ? [] : about.filter((finding) => confirmed.includes(keyOf(finding)));
+    const own = isDisputed ? [] : accepted;
     if (own.length > 0 && own.every(({ dismisses }) => dismisses) && !wasGivenUp) return { ...rest, wasAsked: true };
     const allowed = own.length > 0 && { allowed: [...new Set(own.map(keyOf))] };
-    const replacedBy = own.flatMap((finding) => finding.replacedBy ?? []);
-    if (own.some(({ givesUp }) => givesUp))
-      return { ...rest, ...allowed, isGivenUp: true, ...(replacedBy.length > 0 && { replacedBy }) };
+    if (own.some(({ givesUp }) => givesUp)) return { ...rest, ...allowed, isGivenUp: true };
     if (!wasGivenUp || !isCurrent(copy) || (isDisputed && copy.mark !== 'lost')) return { ...rest, ...allowed };
     // The finding is gone: the change has happened, or the files were reverted.
     const isWanted = futureUsers(situation).some(({ sources }) => sources.includes(copy.source));
@@ -52,7 +54,13 @@ function confirmedCopies(situation: LiveSituation, stacks: Readonly<Record<strin
     const isWaiting = situation.swarm.services.some((one) => copy.users.includes(one.name) && isAwaitingRestore(one));
     if (copy.releasedAt !== undefined && !isWanted && !isWaiting) return { ...rest, mark: 'abandoned' };
     const isPending = copy.mark === 'lost' ? before.length === 0 : !isWanted;
-    return { ...rest, ...allowed, ...(isPending && { isGivenUp: true }) };
+    // A database's volume that is still mounted, but that no server opens any more, must not hold each new server.
+    const isUnopened =
+      isWanted && copy.database && !futureUsers(situation).some((user) => isServerOn(user, copy.source));
+    const { replacedBy: _, ...kept } = rest;
+    return isPending
+      ? { ...rest, ...allowed, isGivenUp: true }
+      : { ...kept, ...allowed, ...(isUnopened && { wasAsked: true }) };
   });
 }
 

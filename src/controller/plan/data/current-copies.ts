@@ -178,14 +178,16 @@ function mountFactsOf(copy: Copy, services: readonly ServiceView[], situation: L
       ? writers.some((user) => user.otherDatabase && isExclusiveOn(user, source))
       : copy.isOtherDatabase;
   const isUnplaced = writers.length > 0 ? placedWriters.length === 0 : copy.isUnplaced;
+  const opensData = (user: DataUser): boolean =>
+    writers.includes(user) && !(copy.database && user.database && !isServerOn(user, source));
+  const isWanted = () => futureUsers(situation).some(({ sources }) => sources.includes(source));
   const { isUnwritten, wasAsked, replacedBy } = copy;
   return {
     ...(isUnplaced && { isUnplaced }),
     ...{ ...(device && { device }), ...(isScratch && { isScratch }), ...(isOtherDatabase && { isOtherDatabase }) },
     ...(isUnwritten && writers.length === 0 && { isUnwritten }),
-    ...(wasAsked &&
-      services.every((one) => !writers.includes(userOf(one)) || isRetained(one, situation)) && { wasAsked }),
-    ...(copy.isGivenUp && replacedBy && { replacedBy }),
+    ...(wasAsked && services.every((one) => !opensData(userOf(one)) || isRetained(one, situation)) && { wasAsked }),
+    ...(replacedBy && (copy.isGivenUp || !isWanted()) && { replacedBy }),
   };
 }
 
@@ -207,7 +209,9 @@ export function withFacts(copy: Copy, services: readonly ServiceView[], situatio
 
   const server = own.find((service) => isServerOn(userOf(service), source));
   const [lastWriter = ''] = names;
-  const isNoServerNow = future.some((user) => user.name === lastWriter && !isServerOn(user, source));
+  const isNoServerNow = future.some(
+    (user) => user.name === lastWriter && !isServerOn(user, source) && user.database?.location !== null,
+  );
   // The data of a removed server is still a database, and its successor inherits its backups.
   const isOrphaned =
     !server && (lastDatabase ? !isNoServerNow || !own.some(({ name }) => name === lastWriter) : awaitsBacker);

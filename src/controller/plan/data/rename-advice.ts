@@ -10,7 +10,8 @@ import { isRetained } from './users.ts';
 export interface Start {
   readonly next: DataUser;
   readonly live: DataUser | undefined;
-  /** The sources that it has never used. */
+  readonly opened: readonly string[];
+  /** Those that it has never used. */
   readonly added: readonly string[];
   /** Those that are new, or that an operator has given up. */
   readonly empty: readonly string[];

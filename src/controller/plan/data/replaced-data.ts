@@ -53,7 +53,7 @@ function startOf(next: DataUser, change: Change): Start {
   };
   const stored = opened.filter((source) => !next.scratch.includes(source));
   return {
-    ...{ next, live, added: opened.filter((source) => !isOwn(source)) },
+    ...{ next, live, opened, added: opened.filter((source) => !isOwn(source)) },
     empty: stored.filter((source) => isEmpty(source, change) || isOutdated(source) || isElsewhere(source)),
     foreign: live ? [] : stored.filter((source) => copiesOfSources(known, [source]).some(isForeign)),
     isEmptyServer: !live && next.database?.location === null,
@@ -124,9 +124,11 @@ function keepsInUse(user: DataUser, copy: Copy, change: Change): boolean {
 }
 
 /** A service returns to a copy that was replaced, after a restore, a move or a confirmation. */
-function olderData({ next, added }: Start, { known, copies }: Change): readonly Finding[] {
-  const unknown = added.filter((source) => !known.some((copy) => copy.source === source));
-  return copiesOfSources(copies, unknown).flatMap((copy) => {
+function olderData({ next, opened }: Start, { known, copies }: Change): readonly Finding[] {
+  const hasCurrentData = (source: string) =>
+    copiesOfSources(known, [source]).some(({ replacedBy, isGivenUp }) => !replacedBy || isGivenUp);
+  const outdated = opened.filter((source) => !hasCurrentData(source));
+  return copiesOfSources(copies, outdated).flatMap((copy) => {
     const [newer] = copiesOfSources(copies, copy.replacedBy ?? []);
     if (copy.mark !== 'superseded' && !newer) return [];
     return {

@@ -55,6 +55,31 @@ describe('a directory that gets the name of the volume that it replaced', () => 
 });
 
 describe('a volume that an operator gave up', () => {
+  it('is named as older data, also if another stack was asked about it meanwhile', async () => {
+    const before = { ...shop({ web: app('old') }), blog: { services: { web: WEB } } };
+    const cluster = await aDataCluster(before);
+    const blog = { services: { web: WEB, wiki: app('pages', { image: 'wiki:1' }) } };
+    await cluster.commit({ ...shop({ site: app('new') }), blog }, 4);
+    await cluster.confirm('shop', 12);
+    expect(await cluster.confirm('blog', 8)).toMatchObject(HEALTHY);
+    const stack = await cluster.commit({ ...shop({ site: app('new'), web: app('old') }), blog }, 4);
+    expect(stack).toMatchObject(held('older than shop_new'));
+  });
+
+  it.each(['db', 'main'])(
+    'holds only another version if %s still mounts it beside its data directory',
+    async (name) => {
+      const beside = { [name]: postgres('data', { volumes: [mount('data', '/var/lib/postgresql')] }) };
+      const cluster = await aDataCluster(shop({ db: postgres() }));
+      await cluster.commit(shop(beside), 4);
+      await cluster.confirm('shop', 12);
+      const other = postgres('rows');
+      expect(await cluster.commit(shop({ ...beside, other }), 10)).toMatchObject(HEALTHY);
+      const older = postgres('data', { image: 'postgres:16' });
+      expect(await cluster.commit(shop({ older, other }), 4)).toMatchObject(held('PostgreSQL 17 wrote'));
+    },
+  );
+
   it('is named as older data, also if the commit loses other data', async () => {
     const wiki = app('pages');
     const cluster = await aDataCluster(shop({ web: app('old'), wiki }));
