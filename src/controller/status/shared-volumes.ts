@@ -8,22 +8,32 @@ import { LABEL } from '../../model/swarm/labels.ts';
 import type { ServiceView, SwarmView } from '../../model/swarm/swarm-view.ts';
 import { canShareNode } from '../plan/data/groups.ts';
 import { isRemote, servicesBySource } from '../plan/data/users.ts';
+import { nodesOf } from '../plan/nodes.ts';
 
 type Notice = NonNullable<ClusterStatus['notices']>[number];
 
 /** The gate holds only what a deployment makes worse. A split or a second server that exists already is reported. */
 export function sharedVolumeNotices(swarm: SwarmView, machines: readonly Machine[]): Notice[] {
-  const nodes = machines.map((machine) => ({ machine }));
+  const nodes = nodesOf({ machines }, swarm);
+  // The container of a task that the swarm has given up runs for as long as its machine does.
+  const liveNodes = nodes.flatMap(({ machine, member }) =>
+    machine.state === 'stopped' || machine.isDead ? [] : (member?.id ?? []),
+  );
+  const tasks = swarm.tasks.filter(
+    ({ desired, state, nodeId }) =>
+      state === 'running' && (desired === 'running' || (nodeId && liveNodes.includes(nodeId))),
+  );
   return [...servicesBySource(swarm)].flatMap(([source, services]) => {
     if (isTemplate(source)) return [];
     const isShared = isRemote(source, services.map(userOf), { nodes });
     return [
-      ...twoWriters(source, services, isShared, swarm),
+      ...twoWriters(source, services, isShared, { ...swarm, tasks }),
       ...(isShared || isBind(source) ? [] : split(source, services, swarm)),
     ];
   });
 }
 
+/** @param swarm with only the tasks that run */
 function twoWriters(source: string, services: readonly ServiceView[], isShared: boolean, swarm: SwarmView): Notice[] {
   // Another volume may lead to the same directory.
   const places = services.map((service) => placeOf(userOf(service), source));
@@ -34,12 +44,11 @@ function twoWriters(source: string, services: readonly ServiceView[], isShared: 
   if (servers.every((service) => userOf(service).isDiscarded)) return [];
   const tasks = servers.flatMap((service) =>
     swarm.tasks
-      .filter(
-        ({ serviceId, desired, state }) => serviceId === service.id && desired === 'running' && state === 'running',
-      )
-      .map(({ nodeId }) => ({
+      .filter(({ serviceId }) => serviceId === service.id)
+      .map(({ nodeId, desired }) => ({
         name: service.name,
         nodeId,
+        isReplaced: desired !== 'running',
         key: `${isShared || nodeId} ${userOf(service).database?.location?.path}`,
       })),
   );
@@ -47,11 +56,20 @@ function twoWriters(source: string, services: readonly ServiceView[], isShared: 
   const names = [...new Set(rivals.map(({ name }) => name))].sort();
   const [first] = names;
   if (first === undefined || !services.some(({ name }) => name === first)) return [];
-  const node = swarm.members.find(({ id }) => id === rivals[0]?.nodeId)?.hostname;
+  const old = rivals.find(({ isReplaced }) => isReplaced);
+  const node = swarm.members.find(({ id }) => id === (old ?? rivals[0])?.nodeId)?.hostname;
+  const common = { kind: 'TwoWriters', subject: serviceSubject(first) } as const;
+  if (old)
+    return [
+      {
+        ...common,
+        what: `Docker has replaced the task of ${old.name} on ${node}, whose container may still write the data directory in ${source}, and two servers corrupt it`,
+        cure: `make sure that the old container on ${node} has stopped, and check the database`,
+      },
+    ];
   return [
     {
-      kind: 'TwoWriters',
-      subject: serviceSubject(first),
+      ...common,
       what: `${names.length > 1 ? names.join(' and ') : `several tasks of ${first}`} run on one data directory in ${source}${isShared ? '' : ` on ${node}`}, which corrupts it`,
       cure:
         names.length > 1

@@ -1,5 +1,7 @@
 import { REMEDIATION_COMMANDS, withName } from '../../model/commands.ts';
+import { isServerOn, userOf } from '../../model/data/data-users.ts';
 import { nodesWithOtherCopies } from '../../model/data/volume-locations.ts';
+import { isBind, normalizeSource } from '../../model/data/volumes.ts';
 import type { Desired } from '../../model/desired.ts';
 import type { Observed } from '../../model/observed.ts';
 import type { ClusterStatus } from '../../model/status/status.ts';
@@ -22,8 +24,8 @@ interface UnpinnedService {
 
 /**
  * Reports services that may be rescheduled to a node without their volume, e.g. after a node failure. A service that
- * has already moved gets the `VolumeLeft` notice instead. Bind mounts are ignored: Docker starts no task on a node that
- * lacks the path, and a path that exists on every node is often shared storage.
+ * has already moved gets the `VolumeLeft` notice instead. Bind mounts are ignored, except a database's: Docker starts no
+ * task on a node that lacks the path, and a path that exists on every node is often shared storage.
  */
 export function unpinnedServiceNotices(
   { infrastructure, swarm, cluster }: Observed,
@@ -38,7 +40,7 @@ export function unpinnedServiceNotices(
     const machine = machineOf(member.id) ?? null;
     if (desired?.pools.find(({ name }) => name === machine?.pool)?.localData === 'Discard') continue;
     for (const { service, data } of leftBehind({ machine, member }, value)) {
-      const volumes = data.filter((name) => !name.startsWith('/'));
+      const volumes = data.filter((name) => !isBind(name) || isServerOn(userOf(service), normalizeSource(name)));
       if (volumes.length === 0 || service.displaced || unpinned.has(service.id)) continue;
       const copies = nodesWithOtherCopies(service, volumes, value, (id) => machineOf(id)?.things);
       unpinned.set(service.id, { service, volumes, member, copies });
@@ -49,7 +51,8 @@ export function unpinnedServiceNotices(
   const listed = sorted.slice(0, MAX_NAMES_LISTED);
   const suffix = sorted.length > listed.length ? `, and so may ${sorted.length - listed.length} more` : '';
   const descriptions = listed.map(
-    ({ service, volumes, member }) => `${service.name} without ${volumes.join(', ')} of ${member.hostname}`,
+    ({ service, volumes, member }) =>
+      `${service.name} without ${volumes.join(', ')} of ${member.hostname}${volumes.every(isBind) ? ', unless that is shared storage' : ''}`,
   );
   return [
     {

@@ -75,6 +75,12 @@ describe('the NoHome notice', () => {
     );
   });
 
+  it('names a database on a bind mount', () => {
+    const service = { image: 'postgres:17', localData: ['/srv/db'], databaseData: ['/srv/db'] };
+    const [notice] = noticed(service, {}, [{ kind: 'folder', name: '/srv/db' }]);
+    expect(notice?.what).toContain(`db without /srv/db of ${W1}, unless that is shared storage`);
+  });
+
   it.each<[string, Parameters<typeof noticed>]>([
     ['is pinned to its node', [{ constraints: [`node.hostname==${W1}`] }]],
     ['has only bind mounts', [{ localData: ['/srv/db'] }]],

@@ -1,9 +1,11 @@
 import { describe, expect, it } from 'vitest';
 import { unlabellingSteps } from '../../../../src/controller/plan/lifecycle/adoption.ts';
 import { planCluster } from '../../../../src/controller/plan/plan-cluster.ts';
+import { sharedVolumeNotices } from '../../../../src/controller/status/shared-volumes.ts';
 import type { NodeId } from '../../../../src/model/ids.ts';
 import type { Machine } from '../../../../src/model/observed.ts';
 import { type Member, PLAIN_SERVICE, type ServiceView } from '../../../../src/model/swarm/swarm-view.ts';
+import { aTask } from '../../../support/planner/builders.ts';
 import {
   ADMITTED,
   aSituation,
@@ -105,4 +107,26 @@ describe('a node that skep paused, and that is back', () => {
 
 it('a drain that is cancelled while the old container runs leaves the node paused', () => {
   expect(changesOf({ member: draining('web'), machine: writing('db') })).toEqual([FENCED]);
+});
+
+describe('a replacement that Docker has started while the old container may still run', () => {
+  const down = { state: 'down' } as const;
+  const NFS = { ...DATABASE, localData: [], networkData: ['data'] };
+
+  it.each<[string, Case, string, boolean]>([
+    ['on the same node', { member: {} }, NODE, true],
+    ['on network storage', { member: down, service: NFS }, 'demo-web-0002', true],
+    ['on a volume of another node', { member: down }, 'demo-web-0002', false],
+    [
+      'after the machine has stopped',
+      { member: down, service: NFS, machine: { state: 'stopped' } },
+      'demo-web-0002',
+      false,
+    ],
+  ])('is reported if both can write one directory: %s', (_, given, node, isReported) => {
+    const { swarm, machines } = situationOf(given);
+    const tasks = [...swarm.tasks, aTask('db', `n-${node}`, { serviceId: 's' })];
+    const notice = { kind: 'TwoWriters', what: expect.stringContaining(`db on ${NODE}`) };
+    expect(sharedVolumeNotices({ ...swarm, tasks }, machines)).toMatchObject(isReported ? [notice] : []);
+  });
 });
