@@ -115,11 +115,25 @@ export function startController(sim: Simulation, process: SimulatedProcess, owne
       clock,
       random,
       sink,
-      reconcile: (cluster, cx) => reconcileAndTrace(sim, process, { dependencies, activeReconciles }, cluster, cx),
+      async reconcile(cluster, cx) {
+        const last = activeReconciles.get(cluster);
+        if (last?.outcome && isIdlePoll(sim, last)) return last.outcome;
+        const outcome = await reconcileAndTrace(sim, process, { dependencies, activeReconciles }, cluster, cx);
+        Object.assign(activeReconciles.get(cluster) ?? {}, { outcome });
+        return outcome;
+      },
     },
     // The controller is never stopped gracefully; its process is killed.
     new AbortController().signal,
   );
+}
+
+/** Whether only its timer has repeated a reconciliation that did nothing, and the world has not changed since. */
+function isIdlePoll({ clock, worlds, idleMs }: Simulation, { reconcile: last, outcome }: ActiveReconcile): boolean {
+  if (!last || !outcome?.nextMs || outcome.failed || last.plan.batch.length + last.readFaults.length > 0) return false;
+  const ageMs = clock.monotonic() - last.at;
+  // The store returns the same objects until the world changes.
+  return ageMs >= outcome.nextMs && ageMs < idleMs && worlds.read(last.cluster)?.swarms === last.worlds?.before?.swarms;
 }
 
 const rejectSubprocess = (): Promise<never> =>

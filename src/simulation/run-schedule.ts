@@ -72,6 +72,7 @@ export async function runScenario(
   createUsers?: (context: ScenarioContext) => SimulatedUsers,
 ): Promise<ScenarioResult> {
   const sim = createSimulation(scenario.seed, withMinRecheckDelay(plan, scenario.leastRecheckMs ?? 0), {
+    idleMs: scenario.idleMs ?? 0,
     hasHosts: scenario.hosts !== undefined,
     hasPeople: scenario.operator !== undefined || scenario.hasRollbacks === true,
   });

@@ -37,6 +37,8 @@ export interface Scenario {
    * time.
    */
   readonly leastRecheckMs?: number;
+  /** For this long, in ms, a controller repeats no poll that would observe the same world. A deadline may be that late. */
+  readonly idleMs?: number;
   /** The existing hosts, for `provider: hosts`. Undefined if skep creates the machines. */
   readonly hosts?: readonly NewHost[];
   /** Set if a cloud provider plugin creates the machines (`provider: cloud`). */

@@ -40,6 +40,8 @@ export interface Simulation {
   readonly overrides: { provider: ProviderFactory | null };
   /** Whether the machines are existing hosts, rather than created by skep. */
   readonly hasHosts: boolean;
+  /** See `Scenario`. */
+  readonly idleMs: number;
   readonly tree: FileTree;
   readonly lease: SharedLease;
   readonly faults: PendingFaults;
@@ -69,12 +71,13 @@ const FORECASTS_EVERY = 150;
 const START = Date.UTC(2027, 0, 2, 12);
 
 interface SimulationOptions {
+  readonly idleMs?: number;
   readonly hasHosts?: boolean;
   readonly hasPeople?: boolean;
 }
 
 export function createSimulation(seed: number, decide: PlannerFunction, options: SimulationOptions = {}): Simulation {
-  const { hasHosts = false, hasPeople = false } = options;
+  const { hasHosts = false, hasPeople = false, idleMs = 0 } = options;
   const people = { idle: Promise.resolve() };
   const clock = hasPeople ? createVirtualClock(START, () => whenIdle(people)) : createVirtualClock(START);
   const random = seededRandom(seed * 7_919 + 1);
@@ -89,6 +92,7 @@ export function createSimulation(seed: number, decide: PlannerFunction, options:
     worlds: createWorldStore({ at: 'memory', clock }),
     overrides: { provider: null },
     hasHosts,
+    idleMs,
     tree,
     lease: createSharedLease(),
     faults: createPendingFaults((how, method) => count(injectedFaults, `${how} × ${method}`)),

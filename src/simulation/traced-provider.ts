@@ -1,4 +1,5 @@
 import { seededRandom } from '../base/random.ts';
+import type { Outcome } from '../controller/loop/workers.ts';
 import type { ClusterName } from '../model/ids.ts';
 import type { Provider } from '../providers/provider.ts';
 import type { Call } from '../providers/simulated/faults.ts';
@@ -20,6 +21,8 @@ export interface ActiveReconcile {
   /** What the reconciliation observed and planned. Null until it has planned. */
   reconcile: ReconcileEntry | null;
   readonly readFaults: string[];
+  /** Set when it has ended. */
+  readonly outcome?: Outcome;
 }
 
 /** One process's reconciliations in progress, by cluster. A cluster has at most one at a time. */

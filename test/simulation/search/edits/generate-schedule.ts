@@ -75,6 +75,7 @@ export function generateEditScenario(seed: number): Scenario {
     quietAt: STANDS_MS,
     patienceMs: 10 * 60_000,
     leastRecheckMs: pick(RECHECKS_MS),
+    idleMs: 10_000,
   };
 }
 
