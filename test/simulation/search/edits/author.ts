@@ -11,6 +11,7 @@ import { noApplication, renderStacks, usersOf } from './application.ts';
 import { accept, areHarmless, followAdvice, isAmbiguous, isQuestion } from './decisions.ts';
 import { createDesk } from './desk.ts';
 import { EDITS, HARMLESS } from './edits.ts';
+import { describeUnreported, isReported, noticesSince } from './exceptions.ts';
 import { createOracle, type Report } from './oracle.ts';
 
 type AuthorEvent = Extract<ScenarioEvent, { kind: 'change-files' | 'commit' | 'operate' }>;
@@ -29,7 +30,7 @@ export function createAuthor(stage: ScenarioContext, cluster: ClusterName) {
   const violations: Violation[] = [];
   const report: Report = (invariant, at, why) => void violations.push({ invariant, at: at - startedAt, why });
   const desk = createDesk(stage, cluster);
-  const oracle = createOracle(report, (name) => desk.say(`exception ${name}`));
+  const oracle = createOracle(report);
   const format = scenario.stackOptions?.format === 'Compose' ? 'Compose' : 'Stack';
   const world = () => sim.worlds.read(cluster);
   const journal = () => world()?.journal?.events ?? [];
@@ -95,7 +96,7 @@ export function createAuthor(stage: ScenarioContext, cluster: ClusterName) {
     for (let round = 0; round < MAX_REACTIONS; round += 1) {
       const held = question();
       if (!held) break;
-      desk.say('exception question');
+      desk.say('a harmless commit is asked about an unused volume');
       await confirm(held, true);
       await rest(isOver);
     }
@@ -209,7 +210,11 @@ export function createAuthor(stage: ScenarioContext, cluster: ClusterName) {
     if (candidates.length === 0 || !isCalm) return;
     const { id } = dice.pick(candidates);
     desk.say(`partition of ${id}`);
-    if (!isPinned) oracle.expectRescheduling(dataOn(id).filter((data) => !staysPut(data)));
+    if (!isPinned)
+      oracle.notePartition(
+        id,
+        dataOn(id).filter((data) => !staysPut(data)),
+      );
     await stage.actions.cutOff(cluster, id);
     // It outlasts the controller's faults, because only a running controller can fence the node.
     const healed = sim.clock.sleep(dice.between(70_000, 120_000), NEVER).then(() => stage.actions.heal(cluster, id));
@@ -218,14 +223,6 @@ export function createAuthor(stage: ScenarioContext, cluster: ClusterName) {
     if (isPinned) return;
     await healed;
     await rest();
-    const reported = JSON.stringify([desk.status()?.notices, desk.status()?.holds]);
-    for (const { service, place } of oracle.rescheduled())
-      if (!reported.split(/[^\w-]+/).includes(service))
-        report(
-          'D7',
-          sim.clock.now(),
-          `Docker started ${service} without its data on ${place.disk}, and no notice names it`,
-        );
   }
 
   async function operate({ command, roll }: Extract<AuthorEvent, { kind: 'operate' }>): Promise<void> {
@@ -296,6 +293,11 @@ export function createAuthor(stage: ScenarioContext, cluster: ClusterName) {
     end: checkBackups,
     judge(): readonly Violation[] {
       followJournal();
+      for (const exception of oracle.exceptions()) {
+        desk.say(`exception ${exception.name}`);
+        if (!isReported(exception, noticesSince(sim.entries, exception.at - startedAt)))
+          report('D7', exception.at, describeUnreported(exception));
+      }
       return violations;
     },
   };

@@ -2,6 +2,7 @@ import { databaseImageOf } from '../../../../src/providers/simulated/images.ts';
 import type { JournalEvent } from '../../../../src/providers/simulated/world.ts';
 import type { StackContainer } from '../../../../src/providers/stacks.ts';
 import type { RoleLabels } from './application.ts';
+import { checkpointOf } from './checkpoint.ts';
 
 /** The contents of a world's volumes and snapshots, which follow from its journal. */
 
@@ -14,8 +15,6 @@ export interface Contents {
   readonly writes: number;
   /** The product, major version and C library that wrote it. Null for files, and for a dump that was just loaded. */
   readonly format: string | null;
-  /** The only task with this format ended within the monitor period, before skep records a format. */
-  readonly isUnsettled?: boolean;
 }
 
 export interface Place {
@@ -129,5 +128,5 @@ export function createStorage() {
     return staged?.own;
   }
 
-  return { read, write, apply };
+  return { read, write, apply, checkpoint: () => checkpointOf(volumes, snapshots, aside, remote, devices) };
 }

@@ -1,7 +1,7 @@
 import type { ScenarioResult } from '../../../../src/simulation/run-schedule.ts';
 import { type About, countersOf } from '../about.ts';
 import { EDITS } from './edits.ts';
-import { EXCEPTIONS } from './oracle.ts';
+import { EXCEPTIONS } from './exceptions.ts';
 
 const happens = (prefix: string, least: number): About[string] => ({
   least,
@@ -11,6 +11,7 @@ const happens = (prefix: string, least: number): About[string] => ({
 
 const ABOUT: About = {
   'a harmless commit is checked': happens('commit, harmless', 900),
+  'a harmless commit is asked about an unused volume': happens('a harmless commit is asked', 0),
   'a hold is confirmed': happens('skep confirm: ', 100),
   'an upgrade is confirmed': happens('skep confirm the upgrade', 5),
   "a hold's advice is followed": happens('the files follow', 0),
@@ -20,7 +21,7 @@ const ABOUT: About = {
   'a worker is cut off': happens('partition of', 50),
   'a service is moved': happens('skep move', 20),
   ...Object.fromEntries(
-    Object.entries(EXCEPTIONS).map(([name, what]) => [`exception: ${what}`, happens(`exception ${name}`, 0)]),
+    Object.entries(EXCEPTIONS).map(([name, { what }]) => [`exception: ${what}`, happens(`exception ${name}`, 0)]),
   ),
   ...Object.fromEntries(Object.keys(EDITS).map((name) => [`edit ${name}`, happens(`edit ${name}:`, 2)])),
 };

@@ -31,12 +31,15 @@ export function accept({ because, dataHold }: HeldStack, app: Application, oracl
     const decisions: readonly Decision[] = dataHold
       ? effects
       : ['other format', ...(isUpgrade ? [] : (['other data'] as const))];
-    for (const data of Object.keys(app.volumes)) {
+    for (const [data, volume] of Object.entries(app.volumes)) {
       const last = oracle.latest(data);
       const users = usersOf(app, data).map(({ stack, key }) => `${stack}_${key}`);
       // A problem that names a volume is about that volume, and not about the other data of its service.
       const namesVolume = oracle.mounted().some((source) => words.includes(source));
-      const names = namesVolume ? [last?.place.name] : [last?.service, ...users];
+      // After a confirmed change of its mount, the data is on an anonymous volume.
+      const volumes =
+        last?.place.name === '' ? usersOf(app, data).map(({ stack }) => sourceOf(volume, stack)) : [last?.place.name];
+      const names = namesVolume ? volumes : [last?.service, ...users];
       if (!names.some((name) => name !== undefined && words.includes(name))) continue;
       for (const decision of decisions) oracle.decide(data, decision);
       if (users.length === 0 && decisions.includes('other data')) oracle.giveUp(data);

@@ -23,6 +23,9 @@ const newName = (app: Application, prefix: string): string => `${prefix}${++app.
 const isKnownDatabase = ({ role, image }: Service): boolean => role?.use === 'server' && !!databaseImageOf(image);
 const isOldPostgres = (service: Service): boolean =>
   service.role?.use === 'server' && databaseImageOf(service.image)?.directory === PG_DIRECTORY;
+/** Its data directory is on the image's anonymous volume. */
+const missesItsMount = (service: Service): boolean =>
+  isOldPostgres(service) && service.role?.target === '/var/lib/postgresql';
 const isJob = ({ mode }: Service): boolean => mode === 'scheduled' || mode === 'one-shot';
 /** The service that the data was created for. */
 const isOwner = ({ role, key, mode }: Service): boolean =>
@@ -382,8 +385,9 @@ export const HARMFUL = {
     (service) => isKnownDatabase(service) && service.isHome === true,
     (service) => set(service, { replicas: 2 }),
   ),
-  'second-server': onVolume(isKnownDatabase, ({ key: _, logs: _logs, ...service }, _volume, context) =>
-    add(context, 'twin', structuredClone(service)),
+  'second-server': onVolume(
+    (service) => isKnownDatabase(service) && !missesItsMount(service),
+    ({ key: _, logs: _logs, ...service }, _volume, context) => add(context, 'twin', structuredClone(service)),
   ),
   'constrain-elsewhere': onVolume(
     (service, { kind }, { hostnames }) => isOwner(service) && kind !== 'nfs' && hostnames.length > 0,

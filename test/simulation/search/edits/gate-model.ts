@@ -8,10 +8,12 @@ import { type LiveSituation, situationOf } from '../../../../src/controller/plan
 import type { StackSituation } from '../../../../src/controller/plan/stacks/verdict.ts';
 import { versionHold } from '../../../../src/controller/plan/stacks/version-hold.ts';
 import { containerOf } from '../../../../src/controller/stacks/stack-container.ts';
+import { sharedVolumeNotices } from '../../../../src/controller/status/shared-volumes.ts';
 import { packCopies } from '../../../../src/model/data/volumes.ts';
 import type { MachineId, NodeId } from '../../../../src/model/ids.ts';
 import { pinToNode } from '../../../../src/model/policy/pinned-node.ts';
 import type { ClusterRecord } from '../../../../src/model/record.ts';
+import { isSameJson } from '../../../../src/model/same-json.ts';
 import { type DesiredService, type ObservedStack, STACK_LABEL } from '../../../../src/model/stack.ts';
 import { meetsConstraints } from '../../../../src/model/swarm/constraints.ts';
 import { LABEL } from '../../../../src/model/swarm/labels.ts';
@@ -33,6 +35,7 @@ import {
   aTask,
   START,
 } from '../../../support/planner/builders.ts';
+import { checkpointOf, type Restore } from './checkpoint.ts';
 import type { HeldStack } from './decisions.ts';
 
 /**
@@ -232,9 +235,11 @@ export function createGateModel(spec: { readonly deletionPolicy: string; readonl
       const exiting = stopping;
       stopping = [];
       const results = situation.stacks.map((observed) => deploy(observed, situation));
-      const data = packCopies(advanceData(situation, record.deployments ?? {}));
-      const isIdle =
-        !results.includes(true) && exiting.length === 0 && JSON.stringify(data) === JSON.stringify(record.data);
+      const copies = advanceData(situation, record.deployments ?? {});
+      const data = packCopies(copies);
+      // Only a hold or a decision makes the next pass depend on the record that this one writes.
+      const isPlain = !results.some(Boolean) && !copies.some(({ allowed, isGivenUp }) => allowed ?? isGivenUp);
+      const isIdle = !results.includes(true) && exiting.length === 0 && (isPlain || isSameJson(data, record.data));
       record = { ...record, data };
       now += PASS_MS;
       exit(exiting);
@@ -254,6 +259,22 @@ export function createGateModel(spec: { readonly deletionPolicy: string; readonl
       const stack = { hash: '', at: now, commit: null, services: {}, isClean: false, allowed };
       record = { ...record, deployments: { ...record.deployments, [name]: stack } };
       return settle();
+    },
+    notices() {
+      const { swarm, nodes } = observe();
+      return sharedVolumeNotices(
+        swarm,
+        nodes.map(({ machine }) => machine),
+      );
+    },
+    checkpoint(): Restore {
+      const restoreVolumes = checkpointOf(...volumes.values());
+      const saved = { services, running: [...running], record, files, rollback, now, events: journal.length };
+      return () => {
+        restoreVolumes();
+        ({ services, record, files, rollback, now } = saved);
+        [running, stopping, journal.length] = [[...saved.running], [], saved.events];
+      };
     },
     serviceNames: (): readonly string[] => services.map(({ name }) => name),
   };

@@ -1,16 +1,22 @@
 import { seededRandom } from '../../../../src/base/random.ts';
 import { diceOf } from '../../../../src/simulation/dice.ts';
 import { noApplication, renderStacks } from './application.ts';
+import type { Restore } from './checkpoint.ts';
 import { accept, areHarmless, followAdvice, isAmbiguous, isQuestion } from './decisions.ts';
 import { EDITS, HARMFUL, HARMLESS } from './edits.ts';
+import { describeUnreported, isReported } from './exceptions.ts';
 import { createGateModel, type GateHold, HOSTNAMES } from './gate-model.ts';
 import { createOracle } from './oracle.ts';
 
 /** Searches the gate without the controller: the same edits and the same oracle, but no crashes, faults or timing. */
 
 export interface GateResult {
-  /** Each with the story that led to it. */
-  readonly violations: string[];
+  /** The breaches of an invariant about data, each with the story that led to it. */
+  readonly losses: string[];
+  /** The same for the holds of a harmless commit, and of a commit that follows a hold's advice. */
+  readonly needlessHolds: string[];
+  stories: number;
+  commits: number;
   /** The commits of harmless edits, those that were held, and those that only got a question about an unused volume. */
   harmless: number;
   held: number;
@@ -33,9 +39,11 @@ const PAIR_BASE = [
   'add-scratch',
 ];
 const MAX_REACTIONS = 6;
+/** Sequences share their first commits, which makes each four times as cheap. They branch at each of the last ones. */
+const BRANCHING = { commits: 3, ways: 4 };
 
-/** @param commits the edits of each commit. `roll-back` returns one removed service to the commit before. */
-function run(seed: number, commits: readonly (readonly string[])[], result: GateResult): void {
+/** A cluster and the author of its files. */
+function startStory(seed: number, result: GateResult) {
   const dice = diceOf(seededRandom(seed));
   const [deletionPolicy, format] = [
     dice.pick(['Delete', 'Delete', 'Retain']),
@@ -47,15 +55,19 @@ function run(seed: number, commits: readonly (readonly string[])[], result: Gate
     dice,
   );
   const story = [`seed ${seed}: ${format}, ${deletionPolicy}${hasBackups ? ', with backups' : ''}`];
-  const found: string[] = [];
-  const oracle = createOracle(
-    (invariant, _, why) => void found.push(`${invariant}: ${why}`),
-    (name) => void Object.assign(result.exceptions, { [name]: (result.exceptions[name] ?? 0) + 1 }),
-  );
+  let losses: string[] = [];
+  const oracle = createOracle((invariant, _, why) => void losses.push(`${invariant}: ${why}`));
   let [app, deployed, previous] = [noApplication(format), noApplication(format), noApplication(format)];
   const history: string[] = [];
+  let reported = 0;
+  const told = (problems: readonly string[]): string => [...problems, ...story].join('\n  ');
   const seen = (holds: readonly GateHold[]): GateHold | undefined => {
     oracle.follow(model.journal);
+    for (const exception of oracle.exceptions().slice(reported)) {
+      reported += 1;
+      result.exceptions[exception.name] = (result.exceptions[exception.name] ?? 0) + 1;
+      if (!isReported(exception, model.notices())) losses.push(`D7: ${describeUnreported(exception)}`);
+    }
     story.push(...holds.map(({ name, because }) => `${name} is held: ${because}`));
     return holds.find(({ dataHold }) => dataHold) ?? holds[0];
   };
@@ -67,22 +79,20 @@ function run(seed: number, commits: readonly (readonly string[])[], result: Gate
   };
 
   function rollBack(): void {
-    const files = renderStacks(app);
     const gone = previous.services.find(
-      ({ stack, key }) => files.some(({ name }) => name === stack) && !model.serviceNames().includes(`${stack}_${key}`),
+      ({ stack, key }) =>
+        deployed.services.some((one) => one.stack === stack) && !model.serviceNames().includes(`${stack}_${key}`),
     );
-    const stack = renderStacks(previous).find(({ name }) => name === gone?.stack);
+    const stack = gone && renderStacks(previous).find(({ name }) => name === gone.stack);
     if (!gone || !stack) return;
     story.push(`roll back ${gone.stack}_${gone.key}`);
-    seen(model.commit(files, { stack, service: `${gone.stack}_${gone.key}` }));
+    seen(model.commit(renderStacks(deployed), { stack, service: `${gone.stack}_${gone.key}` }));
   }
 
-  for (const names of commits) {
-    if (names[0] === 'roll-back') {
-      rollBack();
-      break;
-    }
+  /** Returns whether the story can continue. */
+  function commitEdits(names: readonly string[]): boolean {
     const edits: string[] = [];
+    app = structuredClone(deployed);
     for (const name of names) {
       const nodeOf = (data: string) => HOSTNAMES.find((id) => id === oracle.latest(data)?.place.disk);
       const what =
@@ -90,20 +100,21 @@ function run(seed: number, commits: readonly (readonly string[])[], result: Gate
       if (what) for (const list of [edits, history]) list.push(name);
       if (what) story.push(`${name}: ${what}`);
     }
-    if (edits.length === 0) continue;
+    if (edits.length === 0) return true;
     // The services of a retained stack keep running, next to their successors.
     const isRetained =
       deletionPolicy === 'Retain' &&
       deployed.services.some(({ stack }) => !app.services.some((one) => one.stack === stack));
     const isHarmless = areHarmless(edits, history, app) && !isRetained;
     story.push('commit');
+    result.commits += 1;
     let hold = commit();
     if (isHarmless) {
       result.harmless += 1;
       if (hold && isQuestion(hold, app, oracle)) result.asked += 1;
       for (let round = 0; hold && round < MAX_REACTIONS && isQuestion(hold, app, oracle); round++) hold = confirm(hold);
       if (hold) result.held += 1;
-      if (hold) found.push(`D6: ${hold.because}`);
+      if (hold) result.needlessHolds.push(told([`D6: ${hold.because}`]));
     }
     const reaction = dice.pick(['confirm', 'follow']);
     for (let round = 0; hold && round < MAX_REACTIONS; round++) {
@@ -112,53 +123,96 @@ function run(seed: number, commits: readonly (readonly string[])[], result: Gate
         story.push('follow the advice');
         hold = commit();
         if (hold && round === 0 && edits.length === 1 && !isRetained && !isQuestion(hold, app, oracle))
-          found.push(`D6: the advice leads to: ${hold.because}`);
+          result.needlessHolds.push(told([`D6: the advice leads to: ${hold.because}`]));
       } else break;
     }
     // A stack may be half deployed by now, which only the full search follows.
-    if (hold || isRetained) break;
-    [previous, deployed] = [deployed, structuredClone(app)];
+    if (hold || isRetained) return false;
+    [previous, deployed] = [deployed, app];
     oracle.forgetDecisions();
-    app = structuredClone(app);
+    return losses.length === 0;
   }
-  if (found.length > 0) result.violations.push([...found, ...story].join('\n  '));
+
+  return {
+    commitEdits,
+    /** @param isDeployed whether the last commit was deployed. A removed service is then rolled back. */
+    end(isDeployed: boolean): void {
+      if (isDeployed) rollBack();
+      result.stories += 1;
+      if (losses.length > 0) result.losses.push(told(losses));
+    },
+    checkpoint(): Restore {
+      const restores = [model.checkpoint(), oracle.checkpoint()];
+      const saved = { deployed, previous, lengths: [story.length, history.length] as const };
+      return () => {
+        for (const restore of restores) restore();
+        ({ deployed, previous } = saved);
+        [story.length, history.length, losses, reported] = [...saved.lengths, [], 0];
+      };
+    },
+  };
 }
 
-const noResult = (): GateResult => ({ violations: [], harmless: 0, held: 0, asked: 0, exceptions: {} });
+const noResult = (): GateResult => ({
+  ...{ losses: [], needlessHolds: [], exceptions: {} },
+  ...{ stories: 0, commits: 0, harmless: 0, held: 0, asked: 0 },
+});
 
 export const PAIR_COUNT = 2 * NAMES.length ** 2;
+/** The pairs take turns on this many clusters. A prime number gives every edit each of them. */
+const PAIR_CLUSTERS = 37;
 
 /** Every `step`th ordered pair of edits, in one commit and in two. */
 export function searchPairs(step: number): GateResult {
   const result = noResult();
-  for (let i = 0; i < PAIR_COUNT; i += step) {
-    const pair = Math.floor(i / 2);
-    const [a = '', b = ''] = [NAMES[pair % NAMES.length], NAMES[Math.floor(pair / NAMES.length)]];
-    run(i, [PAIR_BASE, ...(i % 2 === 0 ? [[a, b]] : [[a], [b]]), ['roll-back']], result);
+  for (let seed = 0; seed < PAIR_CLUSTERS; seed++) {
+    const story = startStory(seed, result);
+    if (!story.commitEdits(PAIR_BASE)) throw new Error(`the first commit of seed ${seed} is not deployed`);
+    const restore = story.checkpoint();
+    for (let i = seed * step; i < PAIR_COUNT; i += PAIR_CLUSTERS * step) {
+      const pair = Math.floor(i / 2);
+      const [a = '', b = ''] = [NAMES[pair % NAMES.length], NAMES[Math.floor(pair / NAMES.length)]];
+      restore();
+      story.end((i % 2 === 0 ? [[a, b]] : [[a], [b]]).every(story.commitEdits));
+    }
   }
   return result;
 }
 
+/** At least `count` sequences of three to six commits after the first. A hold that remains ends one earlier. */
 export function searchSequences(from: number, count: number): GateResult {
   const result = noResult();
   const harmful = NAMES.filter((name) => name in HARMFUL);
-  for (let seed = from; seed < from + count; seed++) {
+  for (let seed = from; result.stories < count; seed++) {
     const { pick, between, chance } = diceOf(seededRandom(~seed));
     const some = (length: number, draw: () => string) => Array.from({ length }, draw);
-    const commits = Array.from({ length: between(3, 6) }, () => {
-      const isHarmless = chance(0.5);
-      return some(between(1, 3), () => pick(isHarmless || chance(0.3) ? Object.keys(HARMLESS) : harmful));
-    });
-    run(seed, [some(between(3, 5), () => pick(ADDITIONS)), ...commits, ['roll-back']], result);
+    const story = startStory(seed, result);
+    const drawCommit = (isHarmless = chance(0.5)) =>
+      some(between(1, 3), () => pick(isHarmless || chance(0.3) ? Object.keys(HARMLESS) : harmful));
+    const continueWith = (edits: readonly string[], commitsLeft: number): void => {
+      const isDeployed = story.commitEdits(edits);
+      if (!isDeployed || commitsLeft === 0) return void story.end(isDeployed);
+      const restore = story.checkpoint();
+      for (let way = commitsLeft > BRANCHING.commits ? 1 : BRANCHING.ways; way > 0; way--) {
+        restore();
+        continueWith(drawCommit(), commitsLeft - 1);
+      }
+    };
+    continueWith(
+      some(between(3, 5), () => pick(ADDITIONS)),
+      between(3, 6),
+    );
   }
   return result;
 }
 
-export function describeResult({ violations, harmless, held, asked, exceptions }: GateResult): string {
+export function describeResult(result: GateResult): string {
+  const { losses, needlessHolds, stories, commits, harmless, held, asked, exceptions } = result;
   const share = (count: number): string => `${count} (${((100 * count) / Math.max(1, harmless)).toFixed(2)}%)`;
   return [
-    `${violations.length} stories with a violation`,
+    `${losses.length} of ${stories} stories with ${commits} different commits have a silent loss`,
     `of ${harmless} harmless commits, ${share(held)} were held, and ${share(asked)} got a question about an unused volume`,
+    `${needlessHolds.length - held} commits that followed a hold's advice were held`,
     `exceptions of the oracle: ${JSON.stringify(exceptions)}`,
   ].join('; ');
 }

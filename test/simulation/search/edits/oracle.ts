@@ -1,5 +1,6 @@
 import type { JournalEvent } from '../../../../src/providers/simulated/world.ts';
 import type { RoleLabels } from './application.ts';
+import { checkpointOf, type Restore } from './checkpoint.ts';
 import {
   ANONYMOUS,
   type Contents,
@@ -10,6 +11,7 @@ import {
   placeOf,
   roleOf,
 } from './contents.ts';
+import type { Exception } from './exceptions.ts';
 
 /**
  * Follows each dataset through the world's journal. It knows the roles and the operator's decisions, and reads neither
@@ -23,7 +25,7 @@ export const EDIT_INVARIANTS = {
   D4: 'a database opens only files of its own product, major version and C library',
   D5: 'data that had backups can still be backed up',
   D6: 'a harmless commit deploys without a hold',
-  D7: 'a service that Docker starts without its volume is reported',
+  D7: 'a breach of D1 or D2 that skep cannot prevent is reported',
 } as const;
 
 export type Report = (invariant: keyof typeof EDIT_INVARIANTS, at: number, why: string) => void;
@@ -33,13 +35,6 @@ export const REPLACED_RULES: readonly string[] = ['S26', 'S27', 'S34', 'S40'];
 
 /** What an operator has accepted for one role, once. */
 export type Decision = 'other data' | 'other format' | 'older data' | 'no backups' | 'second writer';
-
-/** The conditions in which a run accepts what an invariant forbids. The reference documents each, and each run counts them. */
-export const EXCEPTIONS = {
-  unsettled: 'another database version opens files whose only task ended within the monitor period',
-  rescheduled: 'Docker starts an unpinned service elsewhere, which must be reported instead',
-  question: 'a harmless commit is asked, once, about a volume that the files no longer mount',
-} as const;
 
 export type Oracle = ReturnType<typeof createOracle>;
 
@@ -51,9 +46,6 @@ interface Opened {
   readonly place: Place;
 }
 
-/** Docker's default monitor period, and the time that a container may take to stop. */
-const MONITOR_MS = 15_000;
-
 /** The last write to some data. */
 interface Latest extends Opened {
   readonly contents: Contents;
@@ -63,7 +55,7 @@ const isSamePlace = (a: Place, b: Place): boolean => describePlace(a) === descri
 const isSameState = (a: Contents | undefined, b: Contents): boolean =>
   a?.dataset === b.dataset && a.writes === b.writes;
 
-export function createOracle(report: Report, count: (exception: keyof typeof EXCEPTIONS) => void = () => {}) {
+export function createOracle(report: Report) {
   const storage = createStorage();
   const latest = new Map<string, Latest>();
   const running = new Map<string, Opened>();
@@ -75,9 +67,11 @@ export function createOracle(report: Report, count: (exception: keyof typeof EXC
   /** The data for which an operator has accepted several writers. */
   const shared = new Set<string>();
   const asking = new Set<string>();
-  const formatChangedAt = new Map<string, number>();
-  /** The data that Docker may start services without, and the containers that it has started so. */
-  const [rescheduling, strays] = [new Set<string>(), new Map<string, Opened>()];
+  /** Data → the partitioned machine, from which Docker may reschedule its unpinned users. */
+  const partitioned = new Map<string, string>();
+  /** Each data with a place that a confirmation has let it leave. */
+  const moved = new Set<string>();
+  let exceptions: Exception[] = [];
   let [datasets, replayed] = [0, 0];
   const consume = (data: string, decision: Decision): boolean => decisions.delete(`${data} ${decision}`);
 
@@ -105,7 +99,10 @@ export function createOracle(report: Report, count: (exception: keyof typeof EXC
     const last = latest.get(role.data);
     if (!last || isSameState(found, last.contents) || last.place.source.startsWith(ANONYMOUS)) return;
     const isElsewhere = place.source === last.place.source && place.disk !== last.place.disk;
-    if (consume(role.data, 'other data') || givenUp.has(role.data)) return;
+    if (consume(role.data, 'other data') || givenUp.has(role.data)) {
+      moved.add(`${role.data} ${describePlace({ ...last.place, path: '' })}`);
+      return;
+    }
     const what = !found ? 'nothing' : found.data === role.data ? 'older data' : `the data of ${found.data}`;
     const why = `${service} finds ${what} in ${describePlace(place)}; ${last.service} wrote ${role.data} to ${describePlace(last.place)}`;
     report(isElsewhere ? 'D2' : 'D3', at, why);
@@ -118,6 +115,21 @@ export function createOracle(report: Report, count: (exception: keyof typeof EXC
       report('D2', at, `${service} reads ${describePlace(place)}; the data is in ${describePlace(last.place)}`);
   }
 
+  function exceptionFor({ service, machine, role, place }: Opened): Exception['name'] | undefined {
+    const { place: home } = latest.get(role.data) ?? { place };
+    const cutOff = partitioned.get(role.data);
+    if (place.disk === 'network') {
+      const isTwice = [...running.values()].some((other) => other.service === service && other.machine === cutOff);
+      return role.use === 'server' && machine !== cutOff && isTwice ? 'network' : undefined;
+    }
+    if (place.source !== home.source || place.disk === home.disk) return undefined;
+    if (home.disk === cutOff) return place.name.startsWith('/') ? 'bind' : 'rescheduled';
+    const staysBehind =
+      placesByService.get(service)?.disk === place.disk &&
+      moved.has(`${role.data} ${describePlace({ ...place, path: '' })}`);
+    return staysBehind && !decisions.has(`${role.data} other data`) ? 'split' : undefined;
+  }
+
   function start(event: Extract<JournalEvent, { kind: 'start' }>): void {
     const { service, spec, task, at, machine } = event;
     const role = roleOf(spec);
@@ -128,10 +140,10 @@ export function createOracle(report: Report, count: (exception: keyof typeof EXC
     if (!role) return;
     const place = placeOf(event, role);
     const opened = { service, image: spec.Image, machine, role, place };
-    if (rescheduling.has(role.data)) {
-      const { place: home } = latest.get(role.data) ?? opened;
-      if (home.disk !== place.disk && role.use !== 'reader' && !place.source.startsWith('/')) strays.set(task, opened);
-      count('rescheduled');
+    const name = exceptionFor(opened);
+    if (name) {
+      if (name !== 'split') backups.delete(role.data);
+      exceptions.push({ name, subject: name === 'split' ? place.name : service, at });
       return;
     }
     checkNeighbors(opened, at);
@@ -141,11 +153,10 @@ export function createOracle(report: Report, count: (exception: keyof typeof EXC
     const [found, format] = [storage.read(place), role.use === 'server' ? formatOf(spec) : null];
     checkContents(opened, found, at);
     givenUp.delete(role.data);
-    if (found?.format && format && found.format !== format && !consume(role.data, 'other format')) {
-      if (found.isUnsettled) count('unsettled');
-      else report('D4', at, `${service} opens ${describePlace(place)} with ${format}, but ${found.format} wrote it`);
-    }
-    if (format !== found?.format) formatChangedAt.set(role.data, at);
+    // A hold about a format names the volume, which may have the data of another role.
+    const mayReformat = () => [role.data, found?.data ?? ''].some((data) => consume(data, 'other format'));
+    if (found?.format && format && found.format !== format && !mayReformat())
+      report('D4', at, `${service} opens ${describePlace(place)} with ${format}, but ${found.format} wrote it`);
     const { dataset = ++datasets, writes = 0 } = found ?? {};
     const last = latest.get(role.data);
     // Backups end with their dataset. Whether that may be replaced was checked above.
@@ -155,14 +166,12 @@ export function createOracle(report: Report, count: (exception: keyof typeof EXC
     latest.set(role.data, { ...opened, contents });
   }
 
-  function exit(task: string, at: number): void {
+  function exit(task: string): void {
     const opened = running.get(task);
     running.delete(task);
-    strays.delete(task);
     const found = opened && opened.role.use !== 'reader' ? storage.read(opened.place) : undefined;
     if (!opened || !found) return;
-    const isUnsettled = at - (formatChangedAt.get(found.data) ?? 0) < MONITOR_MS;
-    const contents = { ...found, writes: found.writes + 1, isUnsettled };
+    const contents = { ...found, writes: found.writes + 1 };
     storage.write(opened.place, contents);
     const last = latest.get(found.data);
     if (last && isSamePlace(last.place, opened.place)) latest.set(found.data, { ...last, contents });
@@ -185,7 +194,7 @@ export function createOracle(report: Report, count: (exception: keyof typeof EXC
     follow(events: readonly JournalEvent[]): void {
       for (const event of events.slice(replayed)) {
         if (event.kind === 'start') start(event);
-        else if (event.kind === 'exit') exit(event.task, event.at);
+        else if (event.kind === 'exit') exit(event.task);
         else work(event);
       }
       replayed = Math.max(replayed, events.length);
@@ -210,14 +219,23 @@ export function createOracle(report: Report, count: (exception: keyof typeof EXC
       for (const source of asking) asked.add(source);
       for (const set of [decisions, asking]) set.clear();
     },
-    /** From now on, the oracle only notes where the users of this data start. */
-    expectRescheduling(names: readonly string[]): void {
-      for (const data of names) {
-        rescheduling.add(data);
-        backups.delete(data);
-      }
+    notePartition(machine: string, unpinnedData: readonly string[]): void {
+      for (const data of unpinnedData) partitioned.set(data, machine);
     },
-    rescheduled: (): readonly Opened[] => [...strays.values()],
+    /** The starts that broke an invariant in a way that skep only has to report. */
+    exceptions: (): readonly Exception[] => exceptions,
+    checkpoint(): Restore {
+      const maps = [latest, running, placesByService, backups, partitioned];
+      const restores = [
+        storage.checkpoint(),
+        checkpointOf(...maps, decisions, givenUp, mounted, asked, shared, asking, moved),
+      ];
+      const saved = [datasets, replayed] as const;
+      return () => {
+        for (const restore of restores) restore();
+        [datasets, replayed, exceptions] = [...saved, []];
+      };
+    },
     running: (): readonly Opened[] => [...running.values()],
     latest: (data: string): Latest | undefined => latest.get(data),
     /** The data that has had a backup and is in use, with the names of its services. */

@@ -9,9 +9,11 @@ export interface Counts {
   broken: AllCounts['broken'];
   /** How often each command was typed, or each button pressed. */
   followed: Record<string, number>;
+  /** The schedules that left machines which an operator had wrongly declared deleted. */
+  exceptions: number;
 }
 
-export const noCounts = (): Counts => ({ all: none(), schedules: 0, broken: [], followed: {} });
+export const noCounts = (): Counts => ({ all: none(), schedules: 0, broken: [], followed: {}, exceptions: 0 });
 
 export function addRan(counts: Counts, ran: ScenarioResult): void {
   const all = none();
@@ -22,7 +24,8 @@ export function addRan(counts: Counts, ran: ScenarioResult): void {
     const what = kindOf(entry.command);
     followed[what] = (followed[what] ?? 0) + 1;
   }
-  addCounts(counts, { all, schedules: 1, broken: all.broken, followed });
+  const isException = ran.trace.entries.some((entry) => entry.kind === 'act' && entry.what.startsWith('exception'));
+  addCounts(counts, { all, schedules: 1, broken: all.broken, followed, exceptions: Number(isException) });
 }
 
 /** The command without its names. */
@@ -44,15 +47,17 @@ function kindOf(command: string): string {
 export function addCounts(sum: Counts, more: Counts): void {
   addAll(sum.all, more.all);
   for (const [name, n] of Object.entries(more.followed)) sum.followed[name] = (sum.followed[name] ?? 0) + n;
+  sum.exceptions += more.exceptions;
   sum.schedules += more.schedules;
   sum.broken.push(...more.broken);
 }
 
 /** The counts in words, for people. */
-export function tellCounts({ all, schedules, broken, followed }: Counts): string {
+export function tellCounts({ all, schedules, broken, followed, exceptions }: Counts): string {
   return [
     `${schedules} schedules in which somebody does what skep says, ${broken.length} with an invariant broken`,
     `${all.ready} of ${all.eligible} that were to reach Ready did`,
+    `exception: ${exceptions} left machines that skep had reported as unlisted, and that the operator declared deleted`,
     'What the operator did, and how often:',
     ...Object.entries(followed)
       .sort(([, a], [, b]) => b - a)

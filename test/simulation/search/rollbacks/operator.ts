@@ -5,9 +5,10 @@ import type { EventOutcome } from '../../../../src/simulation/machine-failures.t
 import type { ScenarioContext } from '../../../../src/simulation/run-schedule.ts';
 import type { ScenarioEvent } from '../../../../src/simulation/scenario.ts';
 import { siteStatusIn } from '../../../../src/simulation/stacks/site.ts';
-import type { Trace, Violation } from '../../../../src/simulation/trace.ts';
+import { reconcileEntriesOf, type Trace, type Violation } from '../../../../src/simulation/trace.ts';
 import { commandsIn } from '../../../../src/web/sentence.tsx';
 import { createDesk as createAuthorDesk } from '../edits/desk.ts';
+import { noticesSince } from '../edits/exceptions.ts';
 import { createOracle } from '../edits/oracle.ts';
 import { createDesk } from '../operator/desk.ts';
 import { createScreen } from '../operator/screen.ts';
@@ -19,8 +20,8 @@ type WayBack = Extract<ScenarioEvent, { kind: 'way-back' }>;
 
 const CLUSTER = 'alpha' as ClusterName;
 const NEVER = new AbortController().signal;
-/** How long after a partition and a controller's crash the node may still return without having been paused. */
-const UNFENCED_MS = 60_000;
+/** A controller needs this long to pause a node that it has seen down. */
+const FENCE_MS = 2_000;
 /** How long a task that is going to exit runs at most. */
 const EXIT_INTERVAL_MS = 12_000;
 /** The exit of one hold can lead to another: of a rollback, of a failed version, and of a major version. */
@@ -153,16 +154,36 @@ export function createReleaseOperator(stage: ScenarioContext) {
     },
     judge(trace: Trace): readonly Violation[] {
       followJournal();
-      // Only a running controller can pause a partitioned node. That limit is documented.
-      const cuts = trace.entries.filter((entry) => entry.kind === 'act' && entry.action?.startsWith('cut'));
-      const crashes = trace.entries.filter(({ kind }) => kind === 'life');
-      const isUnfenced = ({ invariant, at, why }: Violation): boolean =>
-        invariant === 'D1' &&
-        /^(\S+) starts .* while \1 runs there$/.test(why) &&
-        [cuts, crashes].every((entries) => entries.some((entry) => entry.at <= at && at < entry.at + UNFENCED_MS));
-      const avoidable = violations.filter((violation) => !isUnfenced(violation));
+      const avoidable = violations.filter((violation) => !isUnfenceable(violation, trace));
       if (avoidable.length < violations.length) say('exception unfenced');
       return [...avoidable, ...Object.values(ROLLBACK_INVARIANTS).flatMap(({ check }) => check(trace))];
     },
   };
+}
+
+/**
+ * Whether a task overlapped its replacement after a partition that no controller could fence, because it had crashed. If a
+ * controller then observed both tasks, it must have reported them.
+ */
+function isUnfenceable({ invariant, at, why }: Violation, trace: Trace): boolean {
+  const [, service] = /^(\S+) starts .* while \1 runs there$/.exec(why) ?? [];
+  const { entries } = trace;
+  const cut = entries.findLast((entry) => entry.kind === 'act' && entry.action?.startsWith('cut') && entry.at <= at);
+  if (invariant !== 'D1' || !service || !cut) return false;
+  const looks = reconcileEntriesOf(trace).flatMap(({ at: lookedAt, observed: { swarm } }) =>
+    swarm.ok && swarm.value && lookedAt >= cut.at ? { ...swarm.value, at: lookedAt } : [],
+  );
+  const crashes = entries.filter((entry) => entry.kind === 'life' && cut.at <= entry.at && entry.at <= at);
+  const couldFence = looks.some(
+    (look) =>
+      look.members.some(({ state }) => state === 'down') &&
+      look.at + FENCE_MS < at &&
+      !crashes.some((crash) => look.at <= crash.at && crash.at < look.at + FENCE_MS),
+  );
+  const wasObserved = looks.some(({ services, tasks }) => {
+    const { id } = services.find(({ name }) => name === service) ?? {};
+    return tasks.filter(({ serviceId, state }) => serviceId === id && state === 'running').length > 1;
+  });
+  const isReported = noticesSince(entries, at).some(({ kind }) => kind === 'TwoWriters');
+  return crashes.length > 0 && !couldFence && (isReported || !wasObserved);
 }
