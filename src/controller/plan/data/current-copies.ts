@@ -186,7 +186,8 @@ function mountFactsOf(copy: Copy, services: readonly ServiceView[], situation: L
     ...(isUnplaced && { isUnplaced }),
     ...{ ...(device && { device }), ...(isScratch && { isScratch }), ...(isOtherDatabase && { isOtherDatabase }) },
     ...(isUnwritten && writers.length === 0 && { isUnwritten }),
-    ...(wasAsked && services.every((one) => !opensData(userOf(one)) || isRetained(one, situation)) && { wasAsked }),
+    ...(wasAsked &&
+      (!isWanted() || services.every((one) => !opensData(userOf(one)) || isRetained(one, situation))) && { wasAsked }),
     ...(replacedBy && (copy.isGivenUp || !isWanted()) && { replacedBy }),
   };
 }

@@ -61,7 +61,8 @@ function candidatesOf(loss: Loss, starts: readonly Start[], { situation }: Chang
       const isRecent = isSimilar && !start.live && situation.now - releasedAt < RENAME_MS;
       // Another volume of a database server is not meant for a data directory.
       const fits = !database || !next.database?.location || isSameTarget;
-      const isLikely = loss.start !== undefined || (fits && (writer !== undefined || isRecent));
+      const isSuccessor = writer !== undefined && (isSimilar || isSameSoftware || isSameTarget);
+      const isLikely = loss.start !== undefined || (fits && (isSuccessor || isRecent));
       const signs = [isLikely, !!loss.start, isSameKey, isSameSoftware, isSameTarget, isSameVolumeKey];
       return { loss, next, volume, isLikely, score: signs.reduce((sum, sign) => 2 * sum + Number(sign), 0) };
     });
@@ -91,7 +92,7 @@ export function describeLosses(losses: readonly Loss[], starts: readonly Start[]
         {
           ...common,
           problem: `no service would write ${data}, which ${writer} wrote, and its files would start ${next.name} with ${volume ? `the new volume ${volume}` : 'no volume'}`,
-          advice: `if you still need that data, declare ${writer} again; otherwise confirm, and skep does not ask about it again`,
+          advice: `if that data is unrelated, confirm, and skep does not ask about it again; otherwise declare ${writer} again`,
           dismisses: true,
         },
       ];

@@ -134,6 +134,21 @@ describe("a stack that names another stack's volume without its options", () => 
   });
 });
 
+describe('a new stack that has nothing in common with one that is being removed', () => {
+  it('is asked once, and is not advised to mount the old volumes', async () => {
+    const cluster = await aDataCluster(shop({ db: postgres(), web: app('media') }), { deletionPolicy: 'Confirm' });
+    const services = { saver: { image: 'busybox', volumes: [mount('exports', '/out')] } };
+    const stack = await cluster.commit({ tools: { services } }, 4);
+    expect(stack?.dataHold?.advice).toEqual(
+      [0, 1].map(() => expect.stringMatching(/^if that data is unrelated, confirm/)),
+    );
+    expect(await cluster.confirm('tools', 10)).toMatchObject(HEALTHY);
+    expect(await cluster.commit({ tools: { services: { ...services, more: app('more') } } }, 10)).toMatchObject(
+      HEALTHY,
+    );
+  });
+});
+
 describe('a copy of a stack', () => {
   it('is held if its service would write the same network volume', async () => {
     const files = { services: { vault: app('data') }, volumes: { data: { name: 'vault', ...nfs() } } };
