@@ -269,7 +269,7 @@ export const ON_SERVER = {
    */
   limitSwarmPorts(from: readonly string[], dataPathPort: number) {
     const jumps = ['tcp --dport 2377', 'tcp --dport 7946', 'udp --dport 7946', `udp --dport ${dataPathPort}`];
-    const rules = [':SWARM -', `-A SWARM -s ${from.join(',')} -j ACCEPT`, '-A SWARM -j DROP'];
+    const rules = [':SWARM -', `-A SWARM -s ${from.toSorted().join(',')} -j ACCEPT`, '-A SWARM -j DROP'];
     const lines = ['*filter', ...rules, ...jumps.map((match) => `-I INPUT -p ${match} -j SWARM`), 'COMMIT'];
     const restore = 'iptables-restore --noflush /etc/swarm.rules';
     return [

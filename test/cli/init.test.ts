@@ -237,7 +237,8 @@ describe('the addresses of a new swarm', () => {
     );
     await put(site.dir, 'clusters/prod.yaml', SPEC);
     expect(await site.init('s2')).toBe(1);
-    expect(site.output()).toContain(ON_SERVER.limitSwarmPorts(['10.0.0.1', '10.0.0.2'], 4789));
+    // The command is the same in whatever order the servers have joined.
+    expect(site.output()).toContain(ON_SERVER.limitSwarmPorts(['10.0.0.2', '10.0.0.1'], 4789));
     expect([site.questions.length, site.changes]).toEqual([2, []]);
   });
 

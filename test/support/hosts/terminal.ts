@@ -61,8 +61,12 @@ export async function openTerminal({ laptop, hosts, archive }: ManagersSite): Pr
       if (isKilled || text === before) return;
       if (killAt?.test(text)) isKilled = kill(Number(readFileSync(at('pid'), 'utf8')));
       else if (QUESTION.test(text)) {
-        await beforeAnswer?.(text);
-        child.stdin.write('yes\n');
+        // A refusal ends the command, whose output then has the cause.
+        const answer = await beforeAnswer?.(text).then(
+          () => 'yes',
+          (error) => `no: ${String(error).slice(0, 200).replaceAll('\n', ' ')}`,
+        );
+        child.stdin.write(`${answer ?? 'yes'}\n`);
       }
     });
     const [code] = await once(child, 'close');
