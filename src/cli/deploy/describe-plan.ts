@@ -30,7 +30,7 @@ export function describePlan(plan: DeployPlan, show: (path: string) => string): 
     ),
     ...section(`Files in ${show(project.home)}:`, describeFiles(plan)),
     ...section(
-      'These directories become new volumes on one node, and the services do not use the local ones:',
+      'These directories become new, empty volumes on one node. If a server already has their data, follow docs/guides/from-compose.md:',
       data.added,
     ),
     ...section('Storage:', [...describeStorage(plan), ...(project.existing ? [] : describeDataLocation(plan))]),

@@ -2,6 +2,14 @@ import { describe, expect, it } from 'vitest';
 import { aProject } from '../support/compose-project.ts';
 
 describe('the plan of skep deploy', () => {
+  it('says that a data directory starts empty, although a stopped Compose project leaves no trace of it', async () => {
+    const { deploy, output } = await aProject({
+      'compose.yaml': 'services: {web: {image: web, volumes: [./data:/data]}}',
+    });
+    await deploy('--yes');
+    expect(output()).toMatch(/empty volumes.*from-compose\.md:\n {2}\.\/data\n/);
+  });
+
   it('says once that the data is on one node, and names each new path that the nodes must have', async () => {
     const composeOf = (...binds: readonly string[]) => {
       const web = { image: 'web', volumes: ['/etc/localtime:/etc/localtime:ro', ...binds] };
