@@ -114,7 +114,8 @@ export function describeLosses(losses: readonly Loss[], starts: readonly Start[]
 }
 
 /** @param volume the new volume that can take the copy's name. Empty if there is none. */
-function editOf({ source, device }: Copy, next: DataUser, volume: string, { declared }: Change): string {
+function editOf(copy: Copy, next: DataUser, volume: string, { declared, situation }: Change): string {
+  const { source, device, users, database } = copy;
   if (isBind(source)) return `mount ${source} again`;
   const name = `"name: ${source.replace('{{.Task.Slot}}', '1')}"`;
   // The files may never have had this name, as for a data directory or another stack's volume.
@@ -122,7 +123,18 @@ function editOf({ source, device }: Copy, next: DataUser, volume: string, { decl
     return `mount ${source} again, as before or as a volume with ${name}${device ? ' and its earlier driver and driver_opts' : ''}`;
   if (isTemplate(volume)) return `set the replicas of ${next.name} to 1, because each would get a new volume`;
   const options = device === next.devices?.[volume] ? '' : ', with its earlier driver and driver_opts';
-  if (!next.generated.includes(volume)) return `set ${name} on the volume ${volumeKeyOf(volume, next)}${options}`;
-  const mounts = declared.flatMap(({ name, targets }) => (targets[volume] ? `${targets[volume]} in ${name}` : []));
+  const written = situation.swarm.services.map(userOf).filter((user) => users.includes(user.name));
+  /** Mounted above or below its earlier target, a volume shows its files at other paths. A database's directory has its own check. */
+  function targetFor(user: string, target: string): string {
+    const before = (written.find((one) => one.name === user) ?? written[0])?.targets[source] ?? target;
+    return !database && (target.startsWith(`${before}/`) || before.startsWith(`${target}/`)) ? before : target;
+  }
+  const mounting = declared.flatMap(({ name, targets: { [volume]: target } }) => (target ? { name, target } : []));
+  const mounts = mounting.map(({ name, target }) => `${targetFor(name, target)} in ${name}`);
+  if (!next.generated.includes(volume)) {
+    const isShifted = mounting.some(({ name, target }) => targetFor(name, target) !== target);
+    const remount = isShifted ? `, and mount it at ${mounts.join(' and at ')}` : '';
+    return `set ${name} on the volume ${volumeKeyOf(volume, next)}${options}${remount}`;
+  }
   return `declare a volume with ${name}${options}, and mount it at ${mounts.join(' and at ')}, in place of the present mount`;
 }

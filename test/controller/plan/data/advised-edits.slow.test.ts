@@ -90,6 +90,17 @@ const CASES: Readonly<Record<string, Case>> = {
       { kept: { name: source } },
     ],
   },
+  'a subdirectory in place of the volume': {
+    forms: SHARABLE,
+    before: ({ app }) => ({ app: app(labelled({ 'skep.backup': 'files' })) }),
+    spec: BACKUPS,
+    edit: ({ app, mount }, { source }) => [
+      { app: app({ ...labelled({ 'skep.backup': 'files' }), volumes: [mount('part', '/data/part')] }) },
+      'mount it at /data in shop_app',
+      { app: app({ ...labelled({ 'skep.backup': 'files' }), volumes: [named('kept', '/data')] }) },
+      { kept: { name: source } },
+    ],
+  },
   'a bind in place of the volume': {
     before: aDatabase,
     edit: ({ db }, { source }) => [
