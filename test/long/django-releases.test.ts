@@ -126,3 +126,10 @@ it('skep retry --job runs the completed migration again, and restarts nothing', 
   expect([code, output]).toEqual([0, expect.stringContaining('python manage.py migrate')]);
   expect([await sql('SELECT count(*) FROM tags'), await webTasks()]).toEqual(['0', old]);
 });
+
+it('a route to the wrong port fails skep deploy, which names that port', async () => {
+  expect(await deploy('--route', `${DIRECT}=web:8001`, '--timeout', '45s')).toMatchObject({
+    code: 1,
+    output: expect.stringContaining('crm_web does not listen on its routed port 8001'),
+  });
+});

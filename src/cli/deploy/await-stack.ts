@@ -43,7 +43,7 @@ export async function awaitStack(plan: DeployPlan, timeoutMs: number, context: C
 
 /** Renders the written files, as the controller will. */
 async function targetOf(
-  { request, paths, located, spec, current, status, stack, ports }: DeployPlan,
+  { request, paths, located, spec, current, status, project, stack, ports }: DeployPlan,
   context: CliContext,
 ): Promise<WaitTarget> {
   const ref = { cluster: spec.metadata.name as ClusterName, path: located.file.path };
@@ -57,11 +57,14 @@ async function targetOf(
   const needsCluster = request.open.length > 0 || !isDeepStrictEqual(aws?.network, current.spec.aws?.network);
   const needsBalancer = Boolean(aws?.balancer) && ports.length + (stack.routes?.length ?? 0) > 0;
   const routes = (stack.routes ?? []).map((route) => ({ ...route, service: `${stack.name}_${route.service}` }));
+  const served = status?.status.routes?.filter((route) => route.stack === stack.name) ?? [];
+  const keepsRoutes =
+    isDeepStrictEqual(project.existing?.routes, stack.routes) && served.every(({ isUpdating }) => !isUpdating);
   const successor = { earlierHash: status?.status.specHash ?? null, routes };
   return {
     ...{ for: 'Deployed', specHash: specHashOf(spec), needsController: true, ...(checkedOut && { checkedOut }) },
     stacks: { [stack.name]: filesHashOf(desired.value) },
-    only: { stack: stack.name, after: stack.after, needsCluster },
+    only: { stack: stack.name, after: stack.after, needsCluster, keepsRoutes },
     needsBalancer,
     // The status does not show whether another version has this one's changes of the cluster.
     ...(!needsCluster && !needsBalancer && { successor }),

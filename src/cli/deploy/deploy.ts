@@ -48,8 +48,8 @@ export async function deploy(
   print(context, printable(`skep commits nothing. To keep this version: ${gitAddOf(plan, context.cwd)}`));
   if (!(await deliverFiles(plan, context))) return EXIT.failure;
 
-  if (!(await awaitStack(plan, options.timeoutMs, context))) return EXIT.failure;
-  print(context, (await describeResult(plan)).map(printable));
-  await reportPorts(plan, context);
-  return EXIT.success;
+  const isDeployed = await awaitStack(plan, options.timeoutMs, context);
+  if (isDeployed) print(context, (await describeResult(plan)).map(printable));
+  await reportPorts(plan, isDeployed, context);
+  return isDeployed ? EXIT.success : EXIT.failure;
 }

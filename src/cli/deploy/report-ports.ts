@@ -4,10 +4,12 @@ import type { ClusterName } from '../../model/ids.ts';
 import { isOneShot } from '../../model/jobs/one-shot.ts';
 import { isScheduled } from '../../model/jobs/schedule.ts';
 import { isSimulated } from '../../model/provider-traits.ts';
+import { routeUrlOf } from '../../model/sites/route.ts';
 import { type ExpectedPort, findMissedPorts, type MissedPort } from '../../operations/containers/check-listeners.ts';
 import { findTask } from '../../operations/containers/find-task.ts';
 import { engineOf } from '../../operations/containers/task-containers.ts';
 import { printable } from '../../report/printable.ts';
+import { readStatus } from '../../report/status-files.ts';
 import type { DeployPlan } from '../../spec-files/deploy/deploy-plan.ts';
 import { printStderr } from '../command.ts';
 import type { CliContext } from '../context.ts';
@@ -17,20 +19,27 @@ const MAX_PARALLEL_SERVICES = 8;
 
 /**
  * Warns about each published or routed TCP port on which a task does not listen. It is no failure, because projects also
- * publish the ports of features that are turned off.
+ * publish the ports of features that are turned off. After a failure, it checks only the routes whose check fails.
  */
 export async function reportPorts(
   { request, paths, spec, stack, rendered }: DeployPlan,
+  isDeployed: boolean,
   context: CliContext,
 ): Promise<void> {
+  const { httpChecks = [] } = (await readStatus(paths.status, request.cluster))?.status ?? {};
+  const isFailing = (host: string): boolean =>
+    httpChecks.some(({ url, state }) => url.startsWith(routeUrlOf(host)) && state === 'Failing');
+  const routes = (stack.routes ?? []).filter(({ host }) => isDeployed || isFailing(host));
   const services = Object.entries(rendered.file.services).flatMap(([key, { ports = [], deploy = {} }]) => {
-    const published = ports.flatMap(({ target = 0, protocol = 'tcp' }) => (protocol === 'tcp' ? target : []));
-    const routed = (stack.routes ?? []).flatMap(({ service, port }) => (service === key ? port : []));
+    const published = ports.flatMap(({ target = 0, protocol = 'tcp' }) =>
+      protocol === 'tcp' && isDeployed ? target : [],
+    );
+    const routed = routes.flatMap(({ service, port }) => (service === key ? port : []));
     const expected = [...new Set([...published, ...routed])].map((port) => ({ port, isRouted: routed.includes(port) }));
     const runs = deploy.replicas !== 0 && !isOneShot(deploy) && !isScheduled(deploy.labels ?? {});
     return runs && expected.length > 0 ? { name: `${stack.name}_${key}`, expected } : [];
   });
-  if (services.length === 0 || isSimulated(spec.spec.provider)) return;
+  if (services.length === 0 || context.signal.aborted || isSimulated(spec.spec.provider)) return;
   const opened = openNodes(request.cluster, paths, context);
   async function check(name: string, expected: readonly ExpectedPort[]): Promise<readonly string[]> {
     const cluster = await opened;

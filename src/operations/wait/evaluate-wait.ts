@@ -27,7 +27,13 @@ export interface WaitTarget extends Omit<LocalVersion, 'caveat'> {
    * With `Deployed`: other stacks do not count, except for those that this one waits for. Unless `needsCluster`, the nodes
    * count only while they keep the stack from being deployed.
    */
-  readonly only?: { readonly stack: string; readonly after: readonly string[]; readonly needsCluster: boolean };
+  readonly only?: {
+    readonly stack: string;
+    readonly after: readonly string[];
+    readonly needsCluster: boolean;
+    /** Its routes have not changed, so a restart of the proxy is for another stack. */
+    readonly keepsRoutes?: boolean;
+  };
   /**
    * With `only`: a colleague's version of the spec may replace this one before the controller has read it. Any version but
    * `earlierHash` counts if the stack has the same files, and these routes.
@@ -75,14 +81,16 @@ function isSuccessor({ status }: StatusFile, { successor, specHash }: WaitTarget
   return status.observedSpecHash === status.specHash && describe(status.routes) === describe(successor.routes);
 }
 
-function withOnlyStack(file: StatusFile, { stack, after }: NonNullable<WaitTarget['only']>): StatusFile {
+function withOnlyStack(file: StatusFile, { stack, after, keepsRoutes }: NonNullable<WaitTarget['only']>): StatusFile {
   const { stacks = [], httpChecks = [], routes = [], backups = [] } = file.status;
   const own = stacks.filter(({ name }) => name === stack);
   const awaited = own[0]?.waitsFor === 'Stacks' ? stacks.filter(({ name }) => after.includes(name)) : [];
   const status = {
     stacks: [...own, ...awaited],
     httpChecks: httpChecks.filter((check) => check.stack === stack),
-    routes: routes.filter((route) => route.stack === stack),
+    routes: routes
+      .filter((route) => route.stack === stack)
+      .map(({ isUpdating, ...route }) => ({ ...route, ...(isUpdating && !keepsRoutes && { isUpdating }) })),
     backups: backups.filter(({ service }) => own[0]?.services?.some(({ name }) => name === service)),
   };
   return { ...file, status: { ...file.status, ...status } };

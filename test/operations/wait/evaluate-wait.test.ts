@@ -145,4 +145,12 @@ describe("the wait of skep deploy, after a colleague's version has replaced its 
     const file = aStatus('demo', { specHash, observedSpecHash: specHash, stacks: [stack], routes });
     expect(evaluateWait(file, target).kind).toBe(kind);
   });
+
+  it("waits for a restart of the proxy only if the stack's routes have changed", () => {
+    const routes = [{ ...route, stack: 'shop', state: 'Configured', because: '', isUpdating: true } as const];
+    const file = aStatus('demo', { specHash: 'mine', observedSpecHash: 'mine', routes });
+    const kindOf = (keepsRoutes: boolean) =>
+      evaluateWait(file, { ...target, stacks: {}, only: { ...target.only, keepsRoutes } }).kind;
+    expect([kindOf(false), kindOf(true)]).toEqual(['waiting', 'done']);
+  });
 });
