@@ -1,8 +1,8 @@
 import { type DataUser, isServerOn, nameOfPlace, userOf } from '../../../model/data/data-users.ts';
 import { nameAndTagOf } from '../../../model/data/database-image.ts';
 import { type Copy, describeCopy, isBind, isTemplate } from '../../../model/data/volumes.ts';
-import { type Change, type Finding, isEmpty } from './change.ts';
-import { isRetained } from './users.ts';
+import { type Change, type Finding, isEmpty, liveUserOf } from './change.ts';
+import { isRetained, liveServicesBySource } from './users.ts';
 
 /** Describes the data that a deployment would leave behind. Names and images suggest which edit keeps it. */
 
@@ -87,7 +87,9 @@ export function describeLosses(losses: readonly Loss[], starts: readonly Start[]
     if (!next) return [];
     const [data, writer = next.name] = [copies.map(describeCopy).join(', '), users[0]];
     const common = { subject: `leave ${data} ${loss.start?.next.name ?? next.stack}`, copies };
-    if (!loss.start && !match?.isLikely)
+    const isUnrelated = !loss.start && !match?.isLikely;
+    if (isUnrelated && !own.some(({ isLikely }) => isLikely) && isHeldElsewhere(copies[0], change)) return [];
+    if (isUnrelated)
       return [
         {
           ...common,
@@ -111,6 +113,17 @@ export function describeLosses(losses: readonly Loss[], starts: readonly Start[]
       },
     ];
   });
+}
+
+/** Whether the copy's writer still runs in another stack, which gets a new volume and so is asked about the copy itself. */
+function isHeldElsewhere({ source, users: [name = ''] }: Copy, change: Change): boolean {
+  const writer = liveUserOf({ name }, change);
+  if (!writer?.writes.includes(source) || writer.stack === change.observed.name) return false;
+  const isNew = (volume: string) => !liveServicesBySource(change.situation).has(volume) && isEmpty(volume, change);
+  return change.future.some(
+    ({ stack, isDiscarded, writes, scratch }) =>
+      stack === writer.stack && !isDiscarded && writes.some((volume) => !scratch.includes(volume) && isNew(volume)),
+  );
 }
 
 /** @param volume the new volume that can take the copy's name. Empty if there is none. */

@@ -149,6 +149,17 @@ describe('a new stack that has nothing in common with one that is being removed'
   });
 });
 
+describe('a held rename', () => {
+  it('holds another stack only if that has a similar service', async () => {
+    const cluster = await aDataCluster(shop({ db: postgres() }));
+    const renamed = shop({ main: postgres('rows') });
+    expect(await cluster.commit({ wiki: { services: { site: app('pages') } }, ...renamed }, 12)).toMatchObject(HEALTHY);
+    expect(cluster.stack()).toMatchObject(held('instead of shop_data'));
+    const wiki = { services: { site: app('pages'), db: postgres() } };
+    expect(await cluster.commit({ wiki, ...renamed }, 4)).toMatchObject(held('instead of shop_data'));
+  });
+});
+
 describe('a copy of a stack', () => {
   it('is held if its service would write the same network volume', async () => {
     const files = { services: { vault: app('data') }, volumes: { data: { name: 'vault', ...nfs() } } };
