@@ -25,7 +25,8 @@ const isOldPostgres = (service: Service): boolean =>
   service.role?.use === 'server' && databaseImageOf(service.image)?.directory === PG_DIRECTORY;
 /** Its data directory is on the image's anonymous volume. */
 const missesItsMount = (service: Service): boolean =>
-  isOldPostgres(service) && service.role?.target === '/var/lib/postgresql';
+  isOldPostgres(service) &&
+  !(service.pgdata ? service.pgdata.startsWith(`${service.role?.target}`) : service.role?.target === PG_DIRECTORY);
 const isJob = ({ mode }: Service): boolean => mode === 'scheduled' || mode === 'one-shot';
 /** The service that the data was created for. */
 const isOwner = ({ role, key, mode }: Service): boolean =>
@@ -336,7 +337,8 @@ export const HARMFUL = {
   ),
   // Another stack gives the same directory another volume name.
   'copy-to-staging': onVolume(
-    (service, { kind, name }) => isOwner(service) && !name && (kind === 'nfs' || kind === 'bound'),
+    (service, { kind, name }) =>
+      isOwner(service) && !missesItsMount(service) && !name && (kind === 'nfs' || kind === 'bound'),
     ({ key: _, logs: _logs, ...service }, _volume, context) =>
       add(context, 'twin', { ...structuredClone(service), stack: 'staging' }),
   ),
@@ -359,7 +361,11 @@ export const HARMFUL = {
       `bind ${Object.assign(volume, { bind: newName(app, '/srv/data'), isDirectory: undefined }).bind}`,
   ),
   'move-mount': onVolume(
-    (service) => isOwner(service) && isOldPostgres(service),
+    // A twin would keep writing the same data elsewhere.
+    (service, _, { app }) =>
+      isOwner(service) &&
+      isOldPostgres(service) &&
+      usersOf(app, service.role.data).filter(isKnownDatabase).length === 1,
     ({ role }) => {
       role.target = role.target === PG_DIRECTORY ? '/var/lib/postgresql' : PG_DIRECTORY;
       return `mount at ${role.target}`;
