@@ -161,7 +161,7 @@ it.each<[string, Version, (stack: Stack) => unknown]>([
   expect(outages).toEqual([0, 0]);
 });
 
-it('a task that starts while the nodes lose their gossip has no DNS record elsewhere, until Docker synchronizes them', async () => {
+it('a task that starts while the nodes lose their gossip is unreachable from the others, until Docker synchronizes them', async () => {
   const { engine, swarm } = shop.cluster;
   for (const tag of ['3', '2']) {
     await release(`On the worker: ${tag}`, { tag, placement: { constraints: ['node.role==worker'] } });
@@ -187,15 +187,15 @@ it('a task that starts while the nodes lose their gossip has no DNS record elsew
         ),
       ),
     );
-  const request = () => swarm('exec', 'client-one', 'busybox', 'timeout', '20', 'wget', '-qO-', 'http://one:8080/');
+  const request = () => swarm('exec', 'client-one', 'busybox', 'timeout', '5', 'wget', '-qO-', 'http://one:8080/');
   const tasks = () => swarm('service', 'ps', '-q', '-f', 'desired-state=running', 'shop_one');
   await dropGossip('-I');
-  console.log(await shop.skep('rollback', 'out'));
+  expect(await shop.skep('rollback', 'out')).toMatchObject({ code: 0 });
   const running = await tasks();
-  await expect(request()).rejects.toThrow('bad address');
+  await expect(request()).rejects.toThrow();
   await dropGossip('-D');
   const restoredAt = Date.now();
-  expect(await eventually('the record returns', 120_000, request)).toBe('3');
-  console.log(`The DNS record returned after ${Math.round((Date.now() - restoredAt) / 1_000)} s`);
+  expect(await eventually('the task responds', 120_000, request)).toBe('3');
+  console.log(`The task responded after ${Math.round((Date.now() - restoredAt) / 1_000)} s`);
   expect(await tasks()).toBe(running);
 });

@@ -209,7 +209,7 @@ describe('the commands of docs/guides/backups.md', () => {
   });
 
   it('restore a database and its uploads to the same time', async () => {
-    await shell('skep backup prod');
+    await shell('skep backup prod shop_db; skep backup prod shop_web');
     const at = new Date().toISOString();
     await sql("INSERT INTO orders VALUES ('second')");
     await site.exec('shop_web', 'touch', '/app/uploads/second');
