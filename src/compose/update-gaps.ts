@@ -1,6 +1,7 @@
 import { durationMs } from '../model/cluster-spec/duration.ts';
 import type { StackDeclaration } from '../model/cluster-spec/stacks-schema.ts';
 import { mountsOf } from './service-data.ts';
+import { dependenciesOf } from './service-needs.ts';
 import type { ComposeService, StackFile } from './stack-file.ts';
 import { gapOf, isJob } from './translate/update-order.ts';
 
@@ -47,7 +48,14 @@ export function describeReleases(stack: StackDeclaration, file: StackFile): read
   return Object.entries(file.services).flatMap(([key, service]) => {
     if (isJob(service)) return [];
     const gap = gapOf(key, file, stack);
-    return gap === null ? `${key}: no gap, because its new task starts first` : `${key}: has a gap, because ${gap}`;
+    if (gap !== null) return `${key}: has a gap, because ${gap}`;
+    // Without a virtual IP, the service's address changes with its task.
+    const clients = Object.entries(file.services).flatMap(([name, other]) =>
+      service.deploy?.endpoint_mode === 'dnsrr' && dependenciesOf(other).includes(key) && !isJob(other) ? name : [],
+    );
+    return clients.length === 0
+      ? `${key}: no gap, because its new task starts first`
+      : `${key}: no gap only if ${clients.join(', ')} resolves its name again, because dnsrr changes its address: nginx needs a resolver for that, see docs/guides/https.md`;
   });
 }
 

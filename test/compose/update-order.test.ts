@@ -42,6 +42,11 @@ describe('a service of edition 2', () => {
     expect([update, plan[0]]).toEqual([{ order: 'start-first' }, expect.stringMatching(/^web: no gap/)]);
   });
 
+  it('has no gap with dnsrr only if its clients resolve its name again', async () => {
+    const { plan } = await rendered({ healthcheck, deploy: { endpoint_mode: 'dnsrr' } }, {}, nginx);
+    expect(plan[0]).toMatch(/^web: no gap only if nginx resolves .*resolver/);
+  });
+
   const plain = (more: object) => ({ volumes, ...labelled({ ...PLAIN, ...more }) });
   it.each<[string, object, RegExp, object?]>([
     ['has no health check', { healthcheck: undefined }, /add a healthcheck/],

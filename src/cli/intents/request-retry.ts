@@ -45,7 +45,7 @@ export async function requestRetry(
   print(
     context,
     effect
-      ? `${cluster}: retry requested${name.length > 0 ? ` for ${kind} ${name}` : ''}. skep ${effect}.`
+      ? `${cluster}: retry requested${name.length > 0 ? ` for ${kind} ${name}` : ''}. skep ${effect}.${kind === 'stack' ? ` For the result: ${SKEP.status(cluster)}` : ''}`
       : [`${cluster}: retry requested. Without an option, it has all of these effects:`, ...all],
   );
   return EXIT.success;
@@ -57,6 +57,12 @@ function assertExists(cluster: string, kind: string | undefined, name: string, s
   const known = kind === 'stack' ? stacks.map((stack) => stack.name) : jobs.map(({ service }) => service);
   if (known.includes(name)) return;
   const stack = services.find((service) => service.name === name)?.stack;
+  if (kind === 'job' && stack && stacks.some((one) => one.jobs?.some((job) => job.name === name)))
+    throw badInput(
+      printable(
+        `Job ${name} has not completed. If it has failed, run it again with ${SKEP.retry(cluster, `stack/${stack}`)}`,
+      ),
+    );
   const hint = stack
     ? `It is a service of a stack: ${SKEP.retry(cluster, `stack/${stack}`)}`
     : `It has: ${known.join(', ') || 'none'}`;

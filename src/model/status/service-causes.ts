@@ -9,8 +9,10 @@ const causesInStack = ({ services = [] }: Pick<ClusterStatus, 'services'>, stack
 /** A stack's message, followed by the first cause among its services. */
 export function withFirstCause(
   status: Pick<ClusterStatus, 'services'>,
-  { name, because }: { readonly name: string; readonly because: string },
+  { name, state, because, deployment }: NonNullable<ClusterStatus['stacks']>[number],
 ): string {
+  // Until Docker has all services, the cause may be that of the version which is being replaced.
+  if (state === 'Deploying' && (deployment?.phase === 'check' || deployment?.phase === 'submit')) return because;
   const [cause] = causesInStack(status, name);
   return cause === undefined ? because : `${because}. Cause in ${cause}`;
 }

@@ -7,6 +7,7 @@ import { ok } from '../../../../src/base/result.ts';
 import { createBackupListings } from '../../../../src/controller/backup-listings.ts';
 import type { BackupStores } from '../../../../src/controller/backup-stores.ts';
 import { SKEP } from '../../../../src/model/commands.ts';
+import { withFirstCause } from '../../../../src/model/status/service-causes.ts';
 import type { Stacks } from '../../../../src/providers/stacks.ts';
 import { removeFolder } from '../../../support/remove-folder.ts';
 import { runAdvice } from '../../../support/run-advice.ts';
@@ -69,6 +70,19 @@ describe.each([
     }
     expect([runs(), rerunOf(cluster)?.state, cluster.stack()?.state]).toEqual([1, 'Completed', 'Healthy']);
   });
+});
+
+it('a failed job is named by --job, and is no longer the cause while its correction deploys', async () => {
+  const cluster = await aReleaseCluster({ order: 'DependsOn' });
+  await cluster.deploy(shop('1', migration('fails')));
+  expect(await cluster.operate(...RERUN)).toMatchObject({
+    code: 2,
+    stderr: expect.stringMatching(/shop_migrate has not completed.*skep retry demo --stack shop/),
+  });
+  const message = () => withFirstCause(cluster.status(), cluster.stack() ?? expect.fail('no stack'));
+  expect(message()).toContain('Cause in shop_migrate');
+  await cluster.deploy(shop('1', migration('2')), 2_000);
+  expect([cluster.stack()?.state, message()]).toEqual(['Deploying', expect.not.stringContaining('Cause in')]);
 });
 
 describe('a completed job', () => {
