@@ -60,7 +60,10 @@ function secondService(next: DataUser, source: string, change: Change): Finding 
   const others = change.future.flatMap((user) => {
     const name = nameOfPlace(user, user.writes, place);
     if (!name || user.name === next.name || user.isJob || user.replicas === 0) return [];
-    const isApart = !isRemote(source, [next], situation) && !canShareNode([user, next], situation);
+    // Another stack may be held before its service has moved.
+    const running = (user.stack !== next.stack && liveUserOf(user, change)) || user;
+    const isApart =
+      !isRemote(source, [next], situation) && ![user, running].some((one) => canShareNode([one, next], situation));
     return isApart || (user.isDiscarded && next.isDiscarded) ? [] : { user, name };
   });
   const data = describeData(source, change);

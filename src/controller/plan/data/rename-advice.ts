@@ -63,7 +63,7 @@ function candidatesOf(loss: Loss, starts: readonly Start[], { situation }: Chang
       const fits = !database || !next.database?.location || isSameTarget;
       const isSuccessor = writer !== undefined && (isSimilar || isSameSoftware || isSameTarget);
       const isLikely = loss.start !== undefined || (fits && (isSuccessor || isRecent));
-      const signs = [isLikely, !!loss.start, isSameKey, isSameSoftware, isSameTarget, isSameVolumeKey];
+      const signs = [isLikely, !!loss.start, isSameKey, isSameSoftware, isSuccessor, isSameTarget, isSameVolumeKey];
       return { loss, next, volume, isLikely, score: signs.reduce((sum, sign) => 2 * sum + Number(sign), 0) };
     });
   });

@@ -149,7 +149,23 @@ describe('a new stack that has nothing in common with one that is being removed'
   });
 });
 
+describe('a server whose held files would take it to another node', () => {
+  it('keeps a second one off its directory', async () => {
+    const cluster = await aDataCluster(shop({ web: WEB }));
+    const [, node, other] = cluster.status().nodes.map(({ name }) => name);
+    const files = (at?: string) => ({ services: { db: postgres('data', on(at)) }, volumes: { data: BOUND } });
+    await cluster.commit({ shop: files(node) }, 10);
+    expect(await cluster.commit({ staging: files(node), shop: files(other) }, 6)).toMatchObject(held('two servers'));
+  });
+});
+
 describe('a held rename', () => {
+  it('names the volume of the running service, rather than that of a removed one', async () => {
+    const cluster = await aDataCluster(shop({ db: postgres(), old: postgres('archive') }));
+    await cluster.commit(shop({ db: postgres() }), 8);
+    expect(await cluster.commit(shop({ main: postgres('rows') }), 4)).toMatchObject(held('instead of shop_data'));
+  });
+
   it('holds another stack only if that has a similar service', async () => {
     const cluster = await aDataCluster(shop({ db: postgres() }));
     const renamed = shop({ main: postgres('rows') });

@@ -320,7 +320,12 @@ export const HARMFUL = {
     (_, volume, { app }) => renameVolume(volume, app),
   ),
   'change-device': onVolume(
-    (service, { bind, isDirectory }) => isOwner(service) && isKnownDatabase(service) && !bind && !isDirectory,
+    (service, { bind, isDirectory }, { app }) =>
+      isOwner(service) &&
+      isKnownDatabase(service) &&
+      !bind &&
+      !isDirectory &&
+      usersOf(app, service.role.data).every(({ stack }) => stack === service.stack),
     (_, volume, { app, dice }) => {
       const kind = volume.kind === 'nfs' ? dice.pick(['nfs', undefined] as const) : 'nfs';
       return `volume ${JSON.stringify(Object.assign(volume, { kind, device: newName(app, '/export/other') }))}`;
