@@ -56,7 +56,11 @@ function confirmedCopies(situation: LiveSituation, stacks: Readonly<Record<strin
     const isPending = copy.mark === 'lost' ? before.length === 0 : !isWanted;
     // A database's volume that is still mounted, but that no server opens any more, must not hold each new server.
     const isUnopened =
-      isWanted && copy.database && !futureUsers(situation).some((user) => isServerOn(user, copy.source));
+      isWanted &&
+      copy.database &&
+      futureUsers(situation).every(
+        (user) => !user.writes.includes(copy.source) || (user.database && !isServerOn(user, copy.source)),
+      );
     const { replacedBy: _, ...kept } = rest;
     return isPending
       ? { ...rest, ...allowed, isGivenUp: true }
