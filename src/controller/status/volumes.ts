@@ -35,7 +35,7 @@ function statusOf(copy: Copy, record: ClusterRecord, swarm: SwarmView): VolumeSt
   const backups = [
     ...mounting
       .flatMap((service) => (backsUp(userOf(service), source) && services[service.name]) || [])
-      .map(lastGoodOf),
+      .map((entry) => (disk && entry.displacedFrom?.includes(disk.node) ? entry.displacedGood : lastGoodOf(entry))),
     ...(isCurrent(copy) && copy.backup ? recorded.map((name) => released[name]?.good) : []),
   ];
   const times = backups.flatMap((backup) => backup?.at ?? []);

@@ -42,7 +42,7 @@ const serviceSchema = z.object({
   good: optional(recordedSnapshotSchema),
   /** The last backup, if it is much smaller than the last good one. Nothing is pruned meanwhile. */
   shrunk: optional(recordedSnapshotSchema),
-  /** When a restore or an undo replaced the data. Omitted once a good backup has followed. */
+  /** When a restore, an undo or the return of a displaced service replaced the data. Omitted once a good backup has followed. */
   swappedAt: optional(z.number()),
   /** The backup of the data that was swapped in then. It takes the place of `good`: see `lastGoodOf`. */
   swappedIn: optional(recordedSnapshotSchema),
@@ -87,8 +87,9 @@ const serviceSchema = z.object({
    * and remains the default for a restore, however many backups of the new volume follow.
    */
   notRestored: optional(recordedSnapshotSchema),
-  /** While `notRestored` is due to a displacement: the nodes that have the earlier data. */
+  /** While the service is displaced: the nodes that have its earlier data, and the last good backup of that data. */
   displacedFrom: optional(ids),
+  displacedGood: optional(recordedSnapshotSchema),
   /** The ID of the last good backup under the service's former name. */
   predecessor: optional(z.string()),
   /**

@@ -8,27 +8,36 @@ import { isStoppedBySkep } from './missing-data.ts';
 
 /**
  * While Docker runs a service on an empty volume of another node, the last backup of its data stays the default for a
- * restore. If the service returns to that data, nothing is left to restore.
+ * restore, unless an operator accepts the new volume. A return to that data counts as a restore of that backup.
  */
 export function withDisplacement(
   service: ServiceView,
   recorded: ServiceBackupRecord,
   situation: LiveSituation,
 ): ServiceBackupRecord {
-  const { displacedFrom, notRestored, ...entry } = recorded;
-  const { displaced, replicas } = service;
-  if (displacedFrom && notRestored) {
+  const { displacedFrom, displacedGood, ...entry } = recorded;
+  const { name, displaced, replicas } = service;
+  if (displacedFrom) {
     const running = nodesRunning(service, situation.swarm);
-    if (displaced || running.length === 0) return recorded;
-    const hasReturned = running.every((node) => displacedFrom.includes(node));
-    return hasReturned ? { ...entry, good: notRestored } : { ...entry, notRestored };
+    // A backup that is still running is of the volume that the service has left.
+    const isBusy = situation.record.backups?.operation?.service === name;
+    if (displaced || running.length === 0 || isBusy) return recorded;
+    if (!running.every((node) => displacedFrom.includes(node))) return entry;
+    const { good, swappedIn, shrunk, failed, notRestored, ...rest } = entry;
+    return {
+      ...rest,
+      swappedAt: situation.now,
+      ...(displacedGood && { good: displacedGood, swappedIn: displacedGood }),
+      ...(notRestored && notRestored.id !== displacedGood?.id && { notRestored }),
+    };
   }
-  if (notRestored) return recorded;
+  if (!displaced || replicas !== 1 || isStoppedBySkep(service, situation)) return entry;
+  // skep's pin to the new node follows an operator's decision.
+  const isPinned = displaced.to.some((node) => node === pinnedNodeFromLabels(service.labels));
+  if (isPinned || !displaced.volumes.some((volume) => backsUp(userOf(service), volume))) return entry;
   const good = lastGoodOf(entry);
+  const left = { ...entry, displacedFrom: displaced.from };
+  if (!good?.bytes || displaced.to.some((node) => node === good.node)) return left;
   const isDisposable = situation.desired.spec.spec.backups?.restoreBeforeStart === false;
-  if (!displaced || !good?.bytes || replicas !== 1 || isDisposable || isStoppedBySkep(service, situation)) return entry;
-  // skep's pin to the new node, or a good backup from there, follows an operator's decision.
-  const isAccepted = displaced.to.some((node) => node === good.node || node === pinnedNodeFromLabels(service.labels));
-  const isLeft = !isAccepted && displaced.volumes.some((volume) => backsUp(userOf(service), volume));
-  return isLeft ? { ...entry, notRestored: good, displacedFrom: displaced.from } : entry;
+  return { ...(!isDisposable && { notRestored: good }), ...left, displacedGood: good };
 }

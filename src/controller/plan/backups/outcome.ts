@@ -49,20 +49,26 @@ export function outcomeOf(operation: Operation, entry: ServiceBackupRecord, clus
 }
 
 function backupOutcome(
-  { service, problem }: Pick<BackupOperation, 'service' | 'problem'>,
+  { service, node, problem }: Pick<BackupOperation, 'service' | 'node' | 'problem'>,
   entry: ServiceBackupRecord,
   cluster: string,
 ): Outcome {
-  const { shrunk, caveat } = entry;
+  const { shrunk, caveat, displacedFrom, notRestored } = entry;
+  const from = displacedFrom?.join(', ');
+  const displaced = from
+    ? `. Warning: ${service} is displaced to ${node}, so this backup lacks its earlier data on ${from}`
+    : '';
   const good = lastGoodOf(entry);
   if (problem !== undefined || !good)
     return { hasSucceeded: false, message: `the backup of ${service} failed: ${problem}` };
   if (shrunk)
     return {
       hasSucceeded: false,
-      message: `the backup of ${service} has only ${formatByteSize(shrunk.bytes)}, and the last good one has ${formatByteSize(good.bytes)}. If data was lost, run ${SKEP.restore(cluster, service)}. To accept the new size, run ${SKEP.backUp(cluster, service)} again`,
+      message: `the backup of ${service} has only ${formatByteSize(shrunk.bytes)}, and the last good one has ${formatByteSize(good.bytes)}. If data was lost, run ${SKEP.restore(cluster, service)}. To accept the new size, run ${SKEP.backUp(cluster, service)} again${displaced}`,
     };
-  const message = `backed up ${service}: snapshot ${good.id.slice(0, 8)}, ${formatByteSize(good.bytes)}`;
+  const effect =
+    from && !notRestored ? `. A restore now uses the backups from ${node}, until ${service} returns to ${from}` : '';
+  const message = `backed up ${service}: snapshot ${good.id.slice(0, 8)}, ${formatByteSize(good.bytes)}${displaced}${effect}`;
   return { hasSucceeded: true, message: caveat === undefined ? message : `${message}. Warning: ${caveat}` };
 }
 

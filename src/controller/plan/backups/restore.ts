@@ -167,7 +167,8 @@ function afterSwap(
   result: DataResult,
   now: number,
 ): ServiceBackupRecord {
-  const { failed, shrunk, halfSwappedOn, notRestored, displacedFrom, rowsLost, swappedIn, ...entry } = previous;
+  const { failed, shrunk, halfSwappedOn, notRestored, displacedFrom, displacedGood, rowsLost, swappedIn, ...entry } =
+    previous;
   const { mark, from, node } = operation;
   const location = operation.swap.kind === 'swap' && { node, replaced: result.replaced ?? [] };
   const replacedBackup = lastGoodOf(previous);

@@ -34,7 +34,8 @@ export function expiredSnapshots(
 ): readonly string[] {
   if (keep === 'All') return [];
   const ownSnapshots = snapshots.filter((snapshot) => isFromThisSwarm(snapshot, entry));
-  const retained = new Set([entry.good?.id, entry.provedId, entry.rowsLost?.before, entry.notRestored?.id]);
+  const { good, provedId, rowsLost, notRestored, displacedGood } = entry;
+  const retained = new Set([good?.id, provedId, rowsLost?.before, notRestored?.id, displacedGood?.id]);
   // A suspiciously small backup never represents its period.
   const candidates = goodSnapshots(ownSnapshots).toReversed();
   for (const period of ['daily', 'weekly', 'monthly'] as const) {

@@ -83,9 +83,10 @@ export function admit(
   const result = { placements, findings: all, warnings: lostScratch(change) };
   if (open.length === 0 || (isConfirmed && !isFinal)) return { ...result, hold: null };
   const text = open.map(({ problem, advice }) => `${problem}; ${advice}`).join('; ');
-  const outcome = open.every(({ givesUp, dismisses }) => givesUp ?? dismisses)
+  const effect = open.every(({ givesUp, dismisses, outcome }) => !outcome && (givesUp ?? dismisses))
     ? 'deploys the stack without the data, which stays in place'
     : 'deploys the files as they are';
+  const outcome = open.every((one) => one.outcome) ? open.map((one) => one.outcome).join('; it also ') : effect;
   const details = {
     problems: open.map(({ problem }) => problem),
     advice: [...new Set(open.map(({ advice }) => advice))],

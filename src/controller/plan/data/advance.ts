@@ -33,7 +33,11 @@ function confirmedCopies(situation: LiveSituation, stacks: Readonly<Record<strin
   const confirmed = Object.values(stacks).flatMap(({ allowed = [] }) => allowed);
   if (confirmed.length === 0 && !copies.some(({ allowed, isGivenUp }) => allowed ?? isGivenUp)) return copies;
   const findings = findingsOf(situation);
-  return copies.map((copy): Copy => {
+  const abandoned = findings.flatMap((finding) => (confirmed.includes(keyOf(finding)) && finding.abandons) || []);
+  const isFirst = (copy: Copy): boolean =>
+    [...copies, ...abandoned].find(({ source, disk }) => source === copy.source && disk?.node === copy.disk?.node) ===
+    copy;
+  return [...copies, ...abandoned.filter(isFirst)].map((copy): Copy => {
     const { allowed: before = [], isGivenUp: wasGivenUp, ...facts } = copy;
     const about = findings.filter((finding) => finding.copies?.includes(copy));
     const accepted = about.filter((finding) => confirmed.includes(keyOf(finding)));

@@ -48,6 +48,10 @@ export interface Finding {
   readonly replacedBy?: string;
   /** True: after a confirmation, these copies stay as they are, and hold no new service. */
   readonly dismisses?: true;
+  /** The copies that a displaced service leaves after a confirmation. The record does not have them until then. */
+  readonly abandons?: readonly Copy[];
+  /** What a confirmation does, if the general description would mislead. */
+  readonly outcome?: string;
   /** True: no confirmation allows it. */
   readonly isFinal?: true;
 }

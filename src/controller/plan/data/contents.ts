@@ -134,7 +134,7 @@ export function changedDevices(change: Change): readonly Finding[] {
       const isUnknown = before === undefined && (disk ? live.some(({ devices }) => !devices) : isShared);
       if (before === device || isUnknown || next.isDiscarded || !isPrecious(copy, change)) return [];
       if (external.some((mount) => mount.source === source)) return [];
-      const isCertain = live.length > 0 && (before !== undefined || isShared);
+      const isCertain = live.length > 0;
       // Another stack defines the volume, and this one has always named it with other options.
       const own = live.find(({ name }) => name === next.name);
       if (isCertain && own?.devices && own.devices[source] === device) return [];

@@ -11,6 +11,7 @@ import {
 } from '../../../model/data/volumes.ts';
 import { pinnedNodeFromConstraints } from '../../../model/policy/pinned-node.ts';
 import { meetsConstraints } from '../../../model/swarm/constraints.ts';
+import { diskOf } from '../backups/disk-identity.ts';
 import { type Change, type Finding, isPrecious, isScratch, liveServiceOf, liveUserOf } from './change.ts';
 import type { Group } from './groups.ts';
 import { allows, type Location, locate } from './locate.ts';
@@ -67,14 +68,24 @@ export function stranded(user: DataUser, locations: readonly Location[], change:
   const finding = { subject: `strand ${description} ${user.constraints}`, copies, givesUp: true } as const;
   const { displaced } = liveServiceOf(user, change) ?? {};
   // The volume left behind may be an empty copy, so do not advise staying on that node.
-  if (displaced)
+  if (displaced) {
+    const [from, to] = [displaced.from.join(', '), nodes.join(', ')];
+    const isReturning = displaced.from.every((node) => allows(user, node, situation));
+    const abandons = left.flatMap(({ source, node: hostname }) => {
+      const node = displaced.volumes.includes(source) && nodeNamed(hostname, situation);
+      return node ? ({ source, disk: diskOf(node), users: [user.name], mark: 'abandoned' } as const) : [];
+    });
     return [
       {
-        ...finding,
-        problem: describeDisplacement(user.name, displaced),
-        advice: `the files would start ${description}`,
+        ...{ ...finding, abandons },
+        problem: `${describeDisplacement(user.name, displaced)}, and its files would start ${description}`,
+        advice: `if you need what ${user.name} has written on ${to}, copy it from there`,
+        ...(isReturning && {
+          outcome: `returns ${user.name} to its data on ${from}, and leaves the copy on ${to} in place`,
+        }),
       },
     ];
+  }
   const goal = pinnedNodeFromConstraints(user);
   const goalNode = nodeNamed(goal ?? undefined, situation);
   const isEmptied = (source: string): boolean =>

@@ -86,6 +86,30 @@ describe('a service that Docker restarted on an empty volume while its node stil
     world.request('save');
     world.repeat(2, EMPTY, MINUTE);
     expect(world.state()?.warnings).toEqual([]);
+    expect(world.result()?.message).toContain(
+      `lacks its earlier data on ${HOME}. A restore now uses the backups from ${OTHER}`,
+    );
+  });
+
+  it('gets the backup of its data back when it returns after that request, and then a new one', () => {
+    const { world, real } = displaced();
+    world.request('save');
+    world.repeat(4, EMPTY);
+    world.unpinnedOn = HOME;
+    world.settle();
+    expect(world.state()).toMatchObject({ snapshot: { id: real }, warnings: [] });
+    expect(world.stored()).toContain(real);
+    world.repeat(1, {}, MINUTE);
+    expect(defaultSnapshot(world.repository)).toMatchObject({ id: world.state()?.snapshot?.id, at: world.now });
+  });
+
+  it('does not take a backup that ends after its return for one of its data', () => {
+    const { world, real } = displaced();
+    world.request('save');
+    world.settle({ backup: null });
+    world.unpinnedOn = HOME;
+    world.settle(EMPTY);
+    expect(world.state()).toMatchObject({ snapshot: { id: real }, warnings: [] });
   });
 
   it('does not accept the empty volume through the backup before a job', () => {

@@ -27,6 +27,7 @@ describe('the device of a volume', () => {
 
   it.each([
     [{}, nfs()],
+    [{}, BOUND],
     [nfs(), {}],
     [nfs(), nfs(':/other')],
   ])('cannot change from %j to %j, but the volume can get a new name', async (before, after) => {
@@ -364,6 +365,38 @@ describe('two services on different nodes that start to share a volume', () => {
     await cluster.ask('move', '', 40, { service, to, limitMs: 300_000 });
     expect(cluster.stack()).toMatchObject(HEALTHY);
     expect(cluster.containers()).toMatchObject([{ node: to }, { node: to }]);
+  });
+});
+
+describe('a displaced service that an operator backs up', () => {
+  it('returns to its data and its backups, and leaves a listed copy', async () => {
+    const web = (deploy: object = {}) => shop({ web: app('data', labelled({ 'skep.backup': 'files' }, deploy)) });
+    const cluster = await aDataCluster(web(), BACKUPS);
+    const { sim, status } = cluster;
+    const save = () => cluster.ask('save', '', 10, { service: 'shop_web' });
+    await save();
+    const [node, lastBackupAt] = [cluster.nodeOf('shop_web'), status().volumes?.[0]?.lastBackupAt];
+    await sim.acts.drainByHand(sim.cluster, node as MachineId);
+    await cluster.reconcile(6);
+    await sim.acts.editMember(sim.cluster, node as MachineId, { availability: 'active' });
+    const other = cluster.nodeOf('shop_web');
+    await save();
+    expect(status().backups?.[0]?.snapshot?.at).not.toBe(lastBackupAt);
+    expect(status().volumes).toMatchObject([{ node, state: 'Displaced', lastBackupAt }]);
+    const stack = await cluster.commit(web(on(node).deploy), 4);
+    expect(stack).toMatchObject(
+      held(`returns shop_web to its data on ${node}, and leaves the copy on ${other} in place`),
+    );
+    const confirmedAt = sim.clock.now();
+    expect(await cluster.confirm('shop', 25)).toMatchObject(HEALTHY);
+    const states = status().volumes?.map((volume) => [volume.node, volume.state]);
+    expect(states?.sort()).toEqual(
+      [
+        [node, 'Bound'],
+        [other, 'Superseded'],
+      ].sort(),
+    );
+    expect(Date.parse(status().backups?.[0]?.snapshot?.at ?? '')).toBeGreaterThan(confirmedAt);
   });
 });
 
