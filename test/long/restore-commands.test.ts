@@ -203,7 +203,7 @@ describe('the commands of docs/guides/backups.md', () => {
       ${psql} -d old -c "CREATE TABLE orders AS SELECT 'first'::text id"
       skep exec prod shop_db -- pg_dump -U postgres -Fc old >shop.dump
       ${psql} -c 'DROP DATABASE old'
-      mkdir uploads; touch uploads/first`);
+      mkdir uploads; echo photo >uploads/first`);
     await shell(await commandsUnder('Load data from another server'));
     expect([await sql('SELECT id, note FROM orders'), await uploads()]).toEqual(['first|', 'first']);
   });
