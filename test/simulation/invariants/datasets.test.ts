@@ -58,6 +58,11 @@ describe('the oracle of datasets', () => {
     ['another PGDATA', 'D3', restartWith({ env: ['PGDATA=/var/lib/postgresql/data/pg'] })],
     ['a restore that nobody asked for', 'D3', [start('a'), DUMP, exit('a'), ...RESTORE, start('b')]],
     ['another major version', 'D4', restartWith({ image: 'postgres:16' })],
+    [
+      'another version after a first task of a second',
+      'D4',
+      [start('a'), exit('a', 1_000), start('b', { image: 'postgres:16' })],
+    ],
     ['another C library', 'D4', restartWith({ image: 'postgres:17-alpine' })],
   ])('reports %s', (_, invariant, events) => expect(violationsIn(events)).toEqual([invariant]));
 
@@ -68,10 +73,6 @@ describe('the oracle of datasets', () => {
     [
       'an upgrade from a final dump',
       [start('a'), exit('a'), DUMP, ...RESTORE, start('b', { image: 'postgres:18', target: '/var/lib/postgresql' })],
-    ],
-    [
-      'another version after a first task of a second',
-      [start('a'), exit('a', 1_000), start('b', { image: 'postgres:16' })],
     ],
     ['two writers of files', [start('a', FILES), start('b', FILES)]],
   ])('accepts %s', (_, events) => expect(violationsIn(events)).toEqual([]));
