@@ -1,4 +1,5 @@
-import { cpSync, existsSync, readFileSync, rmSync } from 'node:fs';
+import fs, { cpSync, existsSync, readFileSync, rmSync } from 'node:fs';
+import { syncBuiltinESMExports } from 'node:module';
 import { join } from 'node:path';
 import { expect, it, vi } from 'vitest';
 import { diskEntries } from '../../../src/compose/project/entries.ts';
@@ -6,16 +7,22 @@ import { readProject } from '../../../src/compose/read-project.ts';
 import { checkSpec } from '../../../src/spec-files/save-spec.ts';
 import { aProject, WRITTEN } from '../support/compose-project.ts';
 
-/** Called after each rename, which is how every file gets its content. */
-const hooks = vi.hoisted(() => ({ afterRename: () => {} }));
-vi.mock('node:fs', async (original) => {
-  const fs = await original<typeof import('node:fs')>();
-  return { ...fs, renameSync: (from: string, to: string) => void [fs.renameSync(from, to), hooks.afterRename()] };
-});
-vi.mock('node:fs/promises', async (original) => {
-  const fs = await original<typeof import('node:fs/promises')>();
-  return { ...fs, rename: (from: string, to: string) => fs.rename(from, to).then(() => hooks.afterRename()) };
-});
+/** Every file gets its content through a rename. `vi.mock` would miss the modules that earlier test files have loaded. */
+async function withRenameHook(afterRename: () => void, run: () => Promise<unknown>): Promise<void> {
+  const [{ renameSync }, { rename }] = [fs, fs.promises];
+  const spies = [
+    vi.spyOn(fs, 'renameSync').mockImplementation((from, to) => {
+      renameSync(from, to);
+      afterRename();
+    }),
+    vi.spyOn(fs.promises, 'rename').mockImplementation((from, to) => rename(from, to).then(afterRename)),
+  ];
+  syncBuiltinESMExports();
+  await run().finally(() => {
+    for (const spy of spies) spy.mockRestore();
+    syncBuiltinESMExports();
+  });
+}
 
 /** The versions that a controller would deploy from this directory: none, or those of the entry and of each file. */
 function versionsIn(specs: string): string {
@@ -37,12 +44,11 @@ it('skep deploy leaves no mix of two versions wherever it is killed, and a secon
   rmSync(join(harness.dir, 'My.Shop/site/v1.js'));
   await put('My.Shop', filesOf('v2'));
   const snapshots: string[] = [];
-  hooks.afterRename = () => {
+  const takeSnapshot = () => {
     snapshots.push(join(harness.dir, `killed-${snapshots.length}`));
     cpSync(path('.'), snapshots.at(-1) as string, { recursive: true });
   };
-  await deploy('--yes', '--profile', 'v2');
-  hooks.afterRename = () => {};
+  await withRenameHook(takeSnapshot, () => deploy('--yes', '--profile', 'v2'));
   expect([...new Set(snapshots.map(versionsIn))]).toEqual(['v1', 'none', 'v2']);
 
   const specs = snapshots.find((snapshot) => versionsIn(snapshot) === 'none') as string;

@@ -20,7 +20,7 @@ describe('the plan of skep deploy', () => {
     await put('My.Shop', { 'compose.yaml': composeOf('/srv/a:/a', '/srv/b:/b:ro') });
     await deploy('--yes');
     expect(output().match(/The data of .*|does not create \S+/g)).toEqual([
-      expect.stringMatching(/db.* web stays on one node.* Losing that node stops the application/),
+      expect.stringMatching(/of db stays on one node.* Losing that node stops the application/),
       'does not create /srv/a.',
       'does not create /srv/b.',
     ]);
