@@ -3,6 +3,7 @@ import { ok } from '../../../src/base/result.ts';
 import { failedChecks } from '../../../src/controller/plan/stacks/http-checks.ts';
 import { createHttpChecks } from '../../../src/controller/sites/http-checks.ts';
 import { createRoutes } from '../../../src/controller/sites/routes.ts';
+import * as managerClient from '../../../src/controller/stacks/manager-client.ts';
 import { isoTime } from '../../../src/model/iso-time.ts';
 import { type RouteStatus, unreadyRouteOf } from '../../../src/model/sites/route.ts';
 import type { ObservedStack } from '../../../src/model/stack.ts';
@@ -12,9 +13,6 @@ import { aStatus } from '../../cli/support/status-builder.ts';
 import { aDesired, aRef, aService, aSwarm as aSwarmView } from '../../support/planner/builders.ts';
 import { aSwarm, MINUTE } from './fake-swarm.ts';
 
-const manager = vi.hoisted(() => ({ call: {}, close() {} }));
-vi.mock('../../../src/controller/stacks/manager-client.ts', () => ({ managerEngineOf: () => manager }));
-
 const { signal } = new AbortController();
 const to = (host: string, port = 80) => ({ host, service: 'web', port });
 
@@ -23,7 +21,9 @@ async function aController(...hosts: string[]) {
   const swarm = aSwarm(...hosts);
   const { deps, world, lists } = swarm;
   let statuses: readonly RouteStatus[] = await swarm.run(5 * MINUTE, MINUTE);
-  manager.call = swarm.call;
+  // Test files share their modules, so `vi.mock` would depend on their order.
+  const spy = vi.spyOn(managerClient, 'managerEngineOf').mockReturnValue({ call: swarm.call, close() {} } as never);
+  onTestFinished(() => spy.mockRestore());
   const routes = createRoutes({ specs: '' } as never, deps.clock);
   onTestFinished(routes.close);
   const desired = ok({ services: [{ name: 'shop_web', hash: 'new' }] });
