@@ -13,7 +13,7 @@ export interface InstanceView {
   readonly hasStaleMark?: true;
   /** Omitted if skep cannot protect the instance, because it is from a custom template or has no EBS root volume. */
   readonly protection?: Protection;
-  /** The root volume outlives the instance, whoever has set that. */
+  /** The root volume is kept when the instance terminates, whether or not skep configured that. */
   readonly isDiskKept?: true;
 }
 
