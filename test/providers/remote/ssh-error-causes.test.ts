@@ -47,6 +47,14 @@ describe('a changed host key', () => {
   });
 });
 
+describe('a tunnel of the AWS CLI', () => {
+  it('fails with the error of version 1, not with the list of commands that follows it', () => {
+    const error = 'aws: error: argument operation: Invalid choice';
+    const stderr = `  aws <command> help\n${error}, valid choices are:\n\nsend-ssh-public-key\nhelp    \n${NO_WAY}`;
+    expect(parseSshError(stderr, way).message).toBe(error);
+  });
+});
+
 describe('behind a bastion', () => {
   it.each([
     ['ssh: connect to host b port 22: Connection timed out'],

@@ -31,6 +31,8 @@ const VIA_PROXY = /UNKNOWN port 65535/;
 const GENERIC_PROXY_ERROR = /UNKNOWN port 65535|^kex_exchange_identification: |^stdio forwarding failed/;
 /** The bastion's own error: it is up, but could not reach the server. */
 const BASTION_ERROR = /open failed: connect failed: (.*)/;
+/** An AWS CLI that lacks the tunnel prints its commands after this line. */
+const AWS_USAGE_ERROR = /^aws: error: .*Invalid choice/m;
 
 /** Classifies and describes a failed connection from ssh's error output. */
 export function parseSshError(stderr: string, target: SshTarget): NotReached {
@@ -63,6 +65,8 @@ function describeSshError(stderr: string, target: SshTarget): string {
   }
   if (/host key is known for/.test(stderr))
     return target.hostKey === null ? 'the host key is unknown' : describeChangedKey(stderr, target);
+  const [usageError] = AWS_USAGE_ERROR.exec(stderr) ?? [];
+  if (usageError) return usageError;
   // Behind a bastion, the last lines are generic, and the line before them has the cause.
   const isProxied = VIA_PROXY.test(stderr);
   const lines = stderr.split('\n').map((line) => line.trim());
