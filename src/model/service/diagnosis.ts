@@ -1,4 +1,4 @@
-import { isAwaitingRestore } from '../policy/pinned-node.ts';
+import { isAwaitingRestore, pinnedNodeFromConstraints } from '../policy/pinned-node.ts';
 import { isShippedImage } from '../shipped-images.ts';
 import { type ConstrainedNode, meetsConstraints } from '../swarm/constraints.ts';
 import type { Member } from '../swarm/swarm-view.ts';
@@ -95,10 +95,13 @@ function diagnoseScheduling({ error, constraints }: TaskFailure, nodes: readonly
     const unmet = constraints.filter((constraint) => !isMet([constraint]));
     const list = (unmet.length > 0 ? unmet : constraints).join(' and ');
     const label = /node\.labels\./i.test(list) ? ', or add the label to a node' : '';
+    // The constraint may be skep's pin, which is in no file.
+    const gone = pinnedNodeFromConstraints({ constraints: unmet });
+    const data = gone === null ? '' : `if the service has data on ${gone}, follow the stack's advice; otherwise `;
     return cause(
       'ConstraintUnsatisfied',
       `no node satisfies the placement constraint ${list}`,
-      `correct deploy.placement.constraints${label}`,
+      `${data}correct deploy.placement.constraints${label}`,
     );
   }
   const eligible = nodes.filter((node) => meetsConstraints(constraints, node));

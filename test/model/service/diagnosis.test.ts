@@ -78,7 +78,7 @@ describe('the diagnosis', () => {
     [
       pending(UNSATISFIED, 'node.role==worker', 'node.hostname==w9'),
       'ConstraintUnsatisfied',
-      'constraint node.hostname==w9;',
+      "constraint node.hostname==w9; if the service has data on w9, follow the stack's advice; otherwise correct",
     ],
     [pending(UNSATISFIED, 'node.hostname==nowhere/awaiting-restore'), 'ConstraintUnsatisfied', 'until it has its data'],
     [
