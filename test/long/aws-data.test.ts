@@ -201,7 +201,7 @@ describe('PostgreSQL on a cluster that skep create launched on AWS', { timeout: 
     await writeFile(join(aws.cwd, 'shop/compose.yaml'), PROJECT.replace('node.role==worker', `node.hostname==${node}`));
     const deployed = await aws.type('skep deploy prod ./shop --yes');
     const change = (await status())?.stacks?.[0]?.change;
-    if (deployed.code !== 0) await runAdvice(deployed.text, SKEP.confirm('prod', change), aws.run);
+    await runAdvice(deployed.text, SKEP.confirm('prod', change), aws.run);
     hosts.worker = node;
     const rows = await eventually('the database answers', LIMIT_MS, () => sql('worker', 'SELECT id FROM orders'));
     expect(missingIn('worker', rows)).toEqual([]);
