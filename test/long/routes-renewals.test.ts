@@ -15,7 +15,7 @@ let cdn: Awaited<ReturnType<typeof startCdn>>;
 const alerts = () => site.receiver.messages.flatMap(({ problems }) => problems);
 
 beforeAll(async () => {
-  site = await startRoutedCluster('renewals', 18, 0);
+  site = await startRoutedCluster('renew', 18, 0);
   const { lab } = site;
   cdn = await startCdn(lab.address, lab.entrance, 'redirect');
   await Promise.all([lab.startPebble(LIFETIME_S), site.setHttps()]);
@@ -29,7 +29,7 @@ afterAll(async () => {
 it('gets first certificates through a CDN that redirects to HTTPS, and says when the controller must run', async () => {
   const directory = await site.project({ services: { web: slowService('v1') } });
   const routes = HOSTS.flatMap((host) => ['--route', `${host}=web:8080`]);
-  expect(await site.skep('deploy', 'renewals', directory, '--yes', '--timeout', '4m', ...routes)).toMatchObject({
+  expect(await site.skep('deploy', 'renew', directory, '--yes', '--timeout', '4m', ...routes)).toMatchObject({
     code: 0,
     output: expect.stringContaining('on this computer must run between'),
   });
@@ -54,7 +54,7 @@ it('renews three hosts in one restart, which sends no alert', async () => {
 });
 
 it('alerts in a paused cluster when the renewal is overdue, and fails the check once the certificate has expired', async () => {
-  expect(await site.skep('pause', 'renewals')).toMatchObject({ code: 0 });
+  expect(await site.skep('pause', 'renew')).toMatchObject({ code: 0 });
   await site.until('expired', ({ httpChecks }) => httpChecks?.every(({ certificateFault }) => certificateFault));
   await expect(site.request('a.test')).rejects.toThrow('expired');
   await expect.poll(alerts).toContain('SiteCertificateExpires a.test');
@@ -62,7 +62,7 @@ it('alerts in a paused cluster when the renewal is overdue, and fails the check 
 
 it('renews after skep resume', async () => {
   // Two orders have started a pause of ten minutes.
-  await site.skep('retry', 'renewals', '--stack', 'shop');
-  expect(await site.skep('resume', 'renewals')).toMatchObject({ code: 0 });
+  await site.skep('retry', 'renew', '--stack', 'shop');
+  expect(await site.skep('resume', 'renew')).toMatchObject({ code: 0 });
   await eventually('a.test is served', 120_000, () => site.request('a.test'));
 });
