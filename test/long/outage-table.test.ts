@@ -190,7 +190,10 @@ it('a task that starts while the nodes lose their gossip is unreachable from the
   const request = () => swarm('exec', 'client-one', 'busybox', 'timeout', '5', 'wget', '-qO-', 'http://one:8080/');
   const tasks = () => swarm('service', 'ps', '-q', '-f', 'desired-state=running', 'shop_one');
   await dropGossip('-I');
-  expect(await shop.skep('rollback', 'out')).toMatchObject({ code: 0 });
+  expect(await shop.skep('rollback', 'out')).toMatchObject({
+    code: 0,
+    output: expect.stringContaining('has not checked that clients reach'),
+  });
   const running = await tasks();
   await expect(request()).rejects.toThrow();
   await dropGossip('-D');

@@ -22,6 +22,7 @@ import { assertNotRefused, chooseServices, chooseStack, chooseTarget } from './c
 
 /** Status files change at most a few times a second. */
 const POLL_MS = 250;
+const UNCHECKED = 'Its tasks are healthy. Without a route or HTTP check, skep has not checked that clients reach them.';
 
 export interface RollbackRequest {
   readonly cluster: string;
@@ -73,7 +74,14 @@ export async function runRollback(request: RollbackRequest, paths: Paths, contex
     ? [`To make this permanent, undo the change to ${limit.join(', ')} in the files.`]
     : revertAdvice(file.status, result, await commitsToRevert(paths.specs, file, result, context));
   const undo = undoAdvice(cluster, stack.name);
-  print(context, [summary, ...(acceptsScopedRequests(status) ? [undo] : []), ...advice].map(printable));
+  // Docker can report a task as healthy while the other nodes lack its DNS record.
+  const isChecked = file.status.httpChecks?.some((check) => check.stack === stack.name);
+  print(
+    context,
+    [summary, ...(isChecked ? [] : [UNCHECKED]), ...(acceptsScopedRequests(status) ? [undo] : []), ...advice].map(
+      printable,
+    ),
+  );
   return EXIT.success;
 }
 

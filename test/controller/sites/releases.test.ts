@@ -2,6 +2,7 @@ import { describe, expect, it } from 'vitest';
 import type { MachineId } from '../../../src/model/ids.ts';
 import { aSiteCluster } from './site-cluster.ts';
 
+const UNSEEN = 'has not checked that clients reach';
 const DB = { image: 'db:1', volumes: [{ type: 'volume', source: 'data', target: '/data' }] };
 
 async function deployed(fields: object = { onFailure: 'Rollback' }, others: object = {}) {
@@ -35,6 +36,15 @@ describe('a release that is healthy for Docker and broken for clients', () => {
 });
 
 describe('skep rollback', () => {
+  it('says so if no check has seen that clients reach the tasks', async () => {
+    const cluster = await deployed({ httpChecks: undefined });
+    await cluster.release('2', 30_000);
+    expect(await cluster.operate('rollback', 'demo')).toMatchObject({
+      code: 0,
+      stdout: expect.stringContaining(UNSEEN),
+    });
+  });
+
   it.each([
     [200, 0],
     [503, 1],
@@ -45,7 +55,7 @@ describe('skep rollback', () => {
     cluster.ask('rollback', { change: `shop.${cluster.stack()?.hash}` });
     await cluster.reconcileFor(120_000);
     expect(await cluster.images()).toEqual(['web:1']);
-    expect((await cluster.skep('rollback', 'demo')).code).toBe(code);
+    expect(await cluster.skep('rollback', 'demo')).toMatchObject({ code, stdout: expect.not.stringContaining(UNSEEN) });
   });
 });
 
