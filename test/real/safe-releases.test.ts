@@ -26,7 +26,7 @@ const service = (script: string, volume: string, port = 8080) => ({
 });
 
 /** The job runs in each release that changes `web`, so only a rollback that starts no task is without a risk. */
-async function deploy(script: string, { notes = '2', port = 8080, flags = [] as string[] } = {}) {
+async function deploy(script: string, { notes = '2', port = 8080, flags = [] as string[], web = {} } = {}) {
   const deploy = { endpoint_mode: 'dnsrr' };
   const services = {
     migrate: { image: IMAGE, entrypoint: ['echo', script], deploy },
@@ -35,6 +35,7 @@ async function deploy(script: string, { notes = '2', port = 8080, flags = [] as 
       ...service(script, 'uploads', port),
       depends_on: { migrate: { condition: 'service_completed_successfully' } },
       deploy: { ...deploy, labels: { 'skep.plain-files': 'true' } },
+      ...web,
     },
   };
   const project = join(site.cluster.workspace.specs, '../shop');
@@ -119,4 +120,11 @@ describe.runIf(LONG)('with the patience of its health check', () => {
     expect([code, output]).toEqual([0, expect.stringContaining('route shop.test: shop_web:3000 → shop_web:8080')]);
     expect(await site.post('shop.test')).toBe(before);
   });
+});
+
+it.runIf(LONG)('a version without a health check may start slowly', async () => {
+  const options = { web: { healthcheck: undefined }, flags: ['--route', 'shop.test=web:8080'] };
+  const { code, output } = await deploy(`sleep 50; ${serve('6')}`, options);
+  expect([code, output]).toEqual([0, expect.stringContaining('may still be starting')]);
+  expect(await site.post('shop.test')).toBe('6');
 });

@@ -41,6 +41,8 @@ export interface CheckTarget extends Pick<HttpCheck, 'stack' | 'url' | 'route' |
 
 const INTERVAL_MS = 10_000;
 const TIMEOUT_MS = 10_000;
+/** A deployment may be waiting for its route. Each result causes a reconciliation, which must not repeat the check at once. */
+const SETTLING_INTERVAL_MS = 2_000;
 
 /** @param probe replaces the network in a simulation */
 export const declaredChecksOf = ({ spec }: ClusterSpec, probe = probeUrl): readonly CheckTarget[] =>
@@ -119,7 +121,10 @@ export function createHttpChecks(clock: Clock): HttpChecks {
       for (const [index, check] of (clusters.get(cluster) ?? []).entries()) {
         const stack = stacks.find(({ name }) => name === check.target.stack);
         const reported = httpChecks[index];
-        if (!stack || !reported || isCheckedSince(reported, stack.since)) continue;
+        if (!stack || !reported) continue;
+        const isSettling = reported.route && stack.deployment?.phase === 'settle' && stack.state === 'Deploying';
+        const isDue = isSettling && !isCheckedSince(reported, isoTime(clock.now() - SETTLING_INTERVAL_MS));
+        if (!isDue && isCheckedSince(reported, stack.since)) continue;
         // After the wall clock was set back, no request would be recent enough.
         if (Date.parse(stack.since) > clock.now()) continue;
         check.isAwaited = true;

@@ -212,6 +212,8 @@ export interface StackFacts {
    * on which all such tasks are known to listen. Agents report no ports.
    */
   readonly starting?: { readonly since: number; readonly ports: readonly number[] };
+  /** True: the last update changed the endpoint, and Docker kept a task that has the old one. See `stale-endpoint.ts`. */
+  readonly hasStalePorts?: true;
   /** True: the rollback was requested with `docker service rollback`, and was not Docker's own decision. */
   readonly isManualRollback?: true;
   /**

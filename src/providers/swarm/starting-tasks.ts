@@ -3,6 +3,7 @@ import { readListeners } from '../../docker/listeners.ts';
 import type { ClusterName } from '../../model/ids.ts';
 import type { Machine } from '../../model/observed.ts';
 import { MIN_PATIENCE_MS } from '../../model/stack.ts';
+import { changesEndpoint, isRetainedTask } from '../../model/swarm/stale-endpoint.ts';
 import type { StackFacts } from '../../model/swarm/swarm-view.ts';
 import type { ApiService, ApiTask } from './api.ts';
 import { comparableTaskSpec } from './job-facts.ts';
@@ -15,12 +16,18 @@ export type ReadPorts = (task: ApiTask) => readonly number[] | undefined;
 
 /** @param tasks the desired tasks */
 export function updateFactsOf(
-  { ID, Spec, UpdateStatus }: ApiService,
+  { ID, Spec, PreviousSpec, UpdateStatus }: ApiService,
   tasks: readonly ApiTask[],
   readPorts: ReadPorts | null,
-): Pick<StackFacts, 'starting' | 'runsOnlyOldTasks'> {
-  if (UpdateStatus?.State !== 'updating' && UpdateStatus?.State !== 'paused') return {};
+): Pick<StackFacts, 'starting' | 'runsOnlyOldTasks' | 'hasStalePorts'> {
   const inState = (state: string) => tasks.filter((task) => task.ServiceID === ID && task.Status.State === state);
+  if (UpdateStatus?.State !== 'updating' && UpdateStatus?.State !== 'paused') {
+    const isStale =
+      PreviousSpec &&
+      changesEndpoint(PreviousSpec, Spec) &&
+      inState('running').some((task) => isRetainedTask(task.Spec, Spec.TaskTemplate));
+    return isStale ? { hasStalePorts: true } : {};
+  }
   const isNew = (task: ApiTask): boolean => comparableTaskSpec(task.Spec) === comparableTaskSpec(Spec.TaskTemplate);
   const [running, starting] = [inState('running'), inState('starting').filter(isNew)];
   const since = Math.min(...starting.map(({ Status }) => Date.parse(Status.Timestamp)));

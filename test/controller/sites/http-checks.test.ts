@@ -1,13 +1,15 @@
 import { once } from 'node:events';
 import { createServer, type RequestListener } from 'node:http';
 import type { AddressInfo } from 'node:net';
-import { describe, expect, it, onTestFinished } from 'vitest';
+import { describe, expect, it, onTestFinished, vi } from 'vitest';
 import { systemClock } from '../../../src/base/clock.ts';
 import { createHttpChecks, declaredChecksOf } from '../../../src/controller/sites/http-checks.ts';
 import { isChecked } from '../../../src/controller/sites/observe-sites.ts';
 import { httpChecksSchema } from '../../../src/model/cluster-spec/http-checks-schema.ts';
 import type { ClusterSpec } from '../../../src/model/cluster-spec/schema.ts';
 import type { ClusterName } from '../../../src/model/ids.ts';
+import { isoTime } from '../../../src/model/iso-time.ts';
+import { createFakeClock } from '../../support/fake-clock.ts';
 import { aReleaseCluster } from '../plan/stacks/release-cluster.ts';
 import { aSiteCluster, URL } from './site-cluster.ts';
 
@@ -103,6 +105,25 @@ describe("a route's check", () => {
   const route = { stack: 'shop', host: 'shop.test', service: 'shop_web', state: 'Pending', because: '' } as const;
   const previously = (state: 'Passing' | 'Failing') => ({
     httpChecks: [{ stack: 'shop', url: URL, route: true, state, because: '', since: '2026-01-01T00:00:00Z' } as const],
+  });
+
+  it.each([
+    ['settle', 2],
+    ['watch', 1],
+  ])('is repeated early, but not in a loop, only while a deployment settles (%s)', async (phase, expected) => {
+    const clock = createFakeClock();
+    const [checks, cluster, since] = [createHttpChecks(clock), 'demo' as ClusterName, isoTime(clock.now())];
+    const probe = vi.fn(async () => ({ status: 200 }));
+    const target = { stack: 'shop', url: URL, route: true, key: '', probe, rejects: () => null } as const;
+    const stacks = [{ name: 'shop', since, state: 'Deploying', deployment: { phase } }];
+    for (const ms of [0, 3_000, 0, 0, 0]) {
+      const httpChecks = checks.observe(cluster, [target], [], AbortSignal.any([]));
+      if (httpChecks[0]?.checkedAt) checks.refresh(cluster, { stacks, httpChecks } as never);
+      await clock.settle();
+      await clock.step(ms);
+    }
+    await checks.close();
+    expect(probe).toHaveBeenCalledTimes(expected);
   });
 
   it('starts once the proxy has the route', () => {

@@ -27,6 +27,15 @@ describe('an update', () => {
     expect(updateFactsOf(serviceIn('completed'), [taskOf('web:2', 'starting')], null)).toEqual({});
   });
 
+  it('that changed only the ports has stale ones while a task from before a pin runs', () => {
+    const TaskTemplate = { ...specOf('web:1'), Placement: { Constraints: ['node.hostname==w1'] } };
+    const on = (PublishedPort: number) => ({ TaskTemplate, EndpointSpec: { Ports: [{ PublishedPort }] } });
+    const factsOf = (port: number, task: ApiTask) =>
+      updateFactsOf({ ID: 'web', Spec: on(port), PreviousSpec: on(80) } as unknown as ApiService, [task], null);
+    expect(factsOf(81, old)).toEqual({ hasStalePorts: true });
+    expect([factsOf(80, old), factsOf(81, { ...old, Spec: TaskTemplate })]).toEqual([{}, {}]);
+  });
+
   it('listens on a port only if every starting task does', () => {
     const tasks = [taskOf('web:2', 'starting', 1), taskOf('web:2', 'starting', 2)];
     const facts = updateFactsOf(serviceIn('updating'), tasks, (task) => (task === tasks[0] ? [80, 9000] : [9000]));

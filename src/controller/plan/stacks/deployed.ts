@@ -13,6 +13,7 @@ import { servicesAwaitingPin } from './pinned-nodes.ts';
 import { withUnpinning } from './pins.ts';
 import { releasesOf } from './release-list.ts';
 import { withCurrentRelease } from './releases.ts';
+import { awaitRoutes } from './route-starts.ts';
 import { evaluateStoppedUpdates, rollbackReasonsOf, timedOut } from './stopped-updates.ts';
 import {
   isRetryRequested,
@@ -96,6 +97,8 @@ function evaluateServices(stack: StackSituation, stackRecord: StackRecord): Stac
     if (elapsedMs < durationMs(declared.timeout)) return { state: 'Deploying', because: healthProblem, recheckMs };
     return { ...timedOut(healthProblem, stack), recheckMs };
   }
+  const unfinished = replaceStaleTasks(stack, longRunning, stackRecord) ?? awaitRoutes(stack, stackRecord);
+  if (unfinished !== null) return unfinished;
   const { running, declared: desiredCount } = taskCounts;
   const summary =
     desiredCount === 0 ? 'no long-running tasks are expected' : `${running} of ${desiredCount} tasks running`;
@@ -161,6 +164,17 @@ const awaitingRemoval = (services: readonly string[], problem?: string): StackPl
   problem === undefined
     ? { state: 'Deploying', because: `removing ${services.join(', ')}, which the compose files no longer declare` }
     : { state: 'Degraded', because: `could not remove ${services.join(', ')}: ${problem}` };
+
+/** The submission forces this update itself, unless the controller dies first. Null if no task has its old ports. */
+function replaceStaleTasks(stack: StackSituation, services: readonly ServiceView[], record: StackRecord) {
+  const { observed, desired, situation } = stack;
+  const names = services.flatMap(({ name, deployment }) => (deployment?.hasStalePorts && !deployment.job ? name : []));
+  if (record.isClean || names.length === 0) return null;
+  const because = `the tasks of ${names.join(', ')} still have their old ports`;
+  return observed.doing !== null || remainingBackoffMs(observed.name, desired.hash, situation) > 0
+    ? ({ state: 'Deploying', because, recheckMs: STACK_RECHECK_MS } as const)
+    : { ...deployAtOnce(stack, names, because, record), isAgain: true };
+}
 
 /** Pins services with `skep.data: home` to the node where they first started. Null if there is nothing to pin now. */
 function pinToFirstNode(

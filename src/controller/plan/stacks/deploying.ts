@@ -17,7 +17,7 @@ import { advisedLabels } from './comparison.ts';
 import { changedServices, undeclaredServicesOf } from './differences.ts';
 import { needsForceUpdate } from './health.ts';
 import { imageGate } from './image-gate.ts';
-import { oldTaskHold } from './old-tasks.ts';
+import { oldTaskHold, runsOnlyOldTasks } from './old-tasks.ts';
 import { isScaleUpOnly } from './pins.ts';
 import { routeHold } from './route-hold.ts';
 import { isRetryRequested, STACK_RECHECK_MS, type StackPlan, type StackSituation } from './verdict.ts';
@@ -72,7 +72,16 @@ export function deploy(
       previous,
     ),
   );
-  if (hold) return { state: 'Held', ...hold };
+  // A withdrawal starts no task, so it cannot lose data, although the failed version may have mounted a new volume.
+  const withdrawn = liveServices.flatMap((service) =>
+    names.includes(service.name) &&
+    previous?.rollback?.withdraws?.includes(service.name) &&
+    runsOnlyOldTasks(service, stack)
+      ? service.name
+      : [],
+  );
+  if (hold && withdrawn.length === 0) return { state: 'Held', ...hold };
+  if (hold && withdrawn.length < names.length) return deploy(stack, withdrawn, reason, previous);
   const handOver = handOverOf(change, wave, (name) => placements.get(name)?.nodes ?? []);
   if (handOver.wait !== null) {
     const { wait: because, waitsFor } = handOver;
@@ -91,7 +100,9 @@ export function deploy(
   const changed = changedServices({ desired, liveServices }).map(({ name }) => name);
   const forceUpdated = liveServices.filter(
     (service) =>
-      !changed.includes(service.name) && names.includes(service.name) && needsForceUpdate(service, situation.swarm),
+      !changed.includes(service.name) &&
+      names.includes(service.name) &&
+      (needsForceUpdate(service, situation.swarm) || service.deployment?.hasStalePorts),
   );
   const images = imagesToRestore(stack, names, previous);
   const missing = names.filter(

@@ -72,8 +72,9 @@ const failedJobs: Source = (stack, plan) =>
 /** An unhealthy service that the deployment did not change is evidence against the dependencies that it did change. */
 const timeouts: Source = (stack, { failure, note, deployment }) => {
   const { desired, situation } = stack;
+  if (failure?.services)
+    return failure.services.map((service) => ({ service, reason: failure.reason, at: situation.now }));
   if (failure?.reason !== 'Timeout') return [];
-  if (failure.services) return failure.services.map((service) => ({ service, reason: 'Timeout', at: situation.now }));
   return submittedServices(stack)
     .filter((service) => isJobRunning(service, situation.swarm) || firstHealthProblem([service], note?.at ?? 0, stack))
     .flatMap(({ name }) => {

@@ -61,6 +61,19 @@ describe('a version that crashes', () => {
     expect(await cluster.images()).toEqual(['postgres:17', 'web:1', 'worker:not-listening']);
   });
 
+  it.each([
+    ['its correction', '3', true],
+    ['a revert', '1', false],
+  ])('is withdrawn although it mounts a new volume, and %s is not held', async (_, tag, keepsVolume) => {
+    const cluster = await withRelease({ web: web('1'), worker: worker('1') });
+    const keys = { ...uploads, ...labelled('skep.plain-files') };
+    await cluster.deploy({ web: web('fails', keys), worker: worker('2') }, 50_000);
+    expect([cluster.stack()?.state, await cluster.tasks()]).toEqual(['RolledBack', cluster.old]);
+    expect(await cluster.images()).toEqual(['web:1', 'worker:1']);
+    await cluster.deploy({ web: web(tag, keepsVolume ? keys : {}), worker: worker('3') }, 30_000);
+    expect(cluster.stack()?.state).toBe('Healthy');
+  });
+
   it('is withdrawn without onFailure, but only in edition 2', async () => {
     const startsFirst = { deploy: { update_config: { order: 'start-first' } } };
     for (const [edition, state] of [
