@@ -119,6 +119,16 @@ const deploymentAttemptSchema = z.object({
 });
 export type DeploymentAttempt = Stored<typeof deploymentAttemptSchema>;
 
+const failedVersionSchema = z.object({
+  hash: z.string(),
+  /** Leaves out the values of variables. */
+  definition: z.string(),
+  /** Set if its old tasks kept serving: a digest of its hash and those of its dependencies. */
+  inputs: optional(z.string()),
+  /** True: an HTTP check failed, and any service with this flag may have been the cause. */
+  isSuspect: flag,
+});
+
 /** The persisted state of a deployed stack. */
 export const stackRecordSchema = z.object({
   /** The hash of the desired deployment that was deployed last. */
@@ -167,8 +177,8 @@ export const stackRecordSchema = z.object({
   rollback: optional(rollbackSchema),
   /** The last rollback intent that skep has handled, and why it refused it, if it did. */
   rollbackRequest: optional(z.object({ id: z.string(), refusal: optional(z.string()) })),
-  /** Service → a version that failed and was rolled back. `definition` leaves out the values of variables. */
-  failedVersions: optional(z.record(z.string(), z.object({ hash: z.string(), definition: z.string() }))),
+  /** Service → a version that failed and was rolled back. */
+  failedVersions: optional(z.record(z.string(), failedVersionSchema)),
   /** One-shot job → its last run. */
   jobRuns: optional(z.record(z.string(), jobRunSchema)),
   /** Service → its last backup before a job. */

@@ -11,6 +11,7 @@ function stackWith(hash: string, fields: Readonly<Record<string, string>>, image
   const labels = { 'skep.deployed': 'good', 'skep.fields': JSON.stringify(GOOD) };
   return {
     observed: { name: 'shop' },
+    declared: { name: 'shop' },
     desired: { hash, services: [{ name: 'shop_web', hash, image, fields }] },
     liveServices: [aService('shop_web', { labels, image: GOOD.image })],
     situation: { desired: { cluster: 'prod' }, record: { intents: [], cluster: 'prod' }, stacks: [], now: 0 },
@@ -33,6 +34,15 @@ describe('after a rollback, a change of only the values of variables', () => {
 
   it('is deployed if it changes the image', () => {
     expect(stateAfter(stackWith('v2', GOOD, 'web:2'), stackWith('v3', GOOD, 'web:3'))).toBeUndefined();
+  });
+
+  it('is deployed if a followed tag has another digest', () => {
+    const followed = (hash: string, digest: string) => {
+      const stack = stackWith(hash, broken);
+      return { ...stack, desired: { ...stack.desired, followed: { filesHash: '', images: { 'web:1': digest } } } };
+    };
+    expect(stateAfter(followed('v2', 'sha256:a'), followed('v3', 'sha256:a'))).toBe('Held');
+    expect(stateAfter(followed('v2', 'sha256:a'), followed('v3', 'sha256:b'))).toBeUndefined();
   });
 
   it('is deployed if the failed version had changed only such values', () => {
