@@ -85,9 +85,9 @@ it('skep validate resolves a template relative to its spec in a subdirectory', a
 });
 
 /** Validates a document with one stack. `env`: the file with its variables. */
-async function withStack(compose: string, env = 'TAG=1') {
+async function withStack(compose: string, env = 'TAG=1', fields = '') {
   const harness = await createCliHarness();
-  const stacks = '[{name: shop, compose: [stacks/shop.yaml], env: stacks/shop.env}]';
+  const stacks = `[{name: shop, compose: [stacks/shop.yaml], env: stacks/shop.env${fields}}]`;
   const spec = `{provider: simulated, managers: {count: 1}, stacks: ${stacks}}`;
   const document = `{apiVersion: skep/v1alpha1, kind: ClusterSpec, metadata: {name: demo}, spec: ${spec}}`;
   await mkdir(join(harness.dir, 'clusters', 'stacks'), { recursive: true });
@@ -110,6 +110,14 @@ it('skep validate warns once about settings that cause downtime on every update,
   expect(err.match(/may fail during updates/g)).toHaveLength(1);
   expect(err).toMatch(/stack shop: requests to web .*\n +order: start-first .*\n +healthcheck: /);
   expect(code).toBe(0);
+});
+
+it('skep validate names the services for which onFailure: Rollback cannot act, and succeeds', async () => {
+  const compose = '{services: {web: {image: web, volumes: ["uploads:/media"]}}, volumes: {uploads: {}}}';
+  expect(await withStack(compose, '', ', format: Compose, onFailure: Rollback')).toMatchObject({
+    code: 0,
+    err: expect.stringMatching(/does not act after a change to web, .*skep.plain-files/s),
+  });
 });
 
 it('skep validate reports the line of an invalid stack', async () => {
