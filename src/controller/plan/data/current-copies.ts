@@ -164,7 +164,8 @@ function mountFactsOf(copy: Copy, services: readonly ServiceView[], situation: L
   const writers = (placedWriters.length > 0 ? own : all).filter(({ writes }) => writes.includes(source));
   const isLabelled = (user: DataUser): boolean => {
     const declared = futureUsers(situation).find(({ name, sources }) => name === user.name && sources.includes(source));
-    return user.hasHome && (declared ? declared.hasHome && !declared.isHomeImplied : !copy.isScratch);
+    // Only files tell who set the label. A service whose stack is retained or unreadable has none.
+    return user.hasHome && (declared && declared !== user ? declared.hasHome && !declared.isHomeImplied : !copy.isScratch);
   };
   const isScratch =
     writers.length > 0

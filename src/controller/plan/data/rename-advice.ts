@@ -37,9 +37,18 @@ const volumeKeyOf = (volume: string, { volumeKeys, stack }: DataUser): string =>
   volumeKeys[volume] ?? composeKeyOf(volume, stack);
 const softwareOf = (image = '') => nameAndTagOf(image).name.split('/').at(-1);
 
+/** Whether the files have a volume with the copy's name or key, and allow its data to be lost. */
+const isDiscardedNow = ({ source, stack }: Copy, { desired, declared, observed }: Change): boolean =>
+  [
+    ...desired.services.flatMap(({ storage }) => storage?.discardedData ?? []),
+    ...declared.flatMap(({ isDiscarded, writes }) => (isDiscarded ? writes : [])),
+  ].some((volume) => volume === source || composeKeyOf(volume, observed.name) === composeKeyOf(source, stack));
+
 /** Each way in which a service, with one of its new volumes, could be meant to have the data. */
-function candidatesOf(loss: Loss, starts: readonly Start[], { situation }: Change) {
+function candidatesOf(loss: Loss, starts: readonly Start[], change: Change) {
+  const { situation } = change;
   const [copy] = loss.copies;
+  const isCache = isDiscardedNow(copy, change);
   const { source, users, stack, image, database, isUnwritten, releasedAt = 0 } = copy;
   const writer = situation.swarm.services
     .map(userOf)
@@ -59,12 +68,15 @@ function candidatesOf(loss: Loss, starts: readonly Start[], { situation }: Chang
         : volume !== '' && writer?.targets[source] === next.targets[volume];
       const isSimilar = isSameKey || isSameVolumeKey || (isSameSoftware && (!!database || stack !== next.stack));
       const isRecent = isSimilar && !start.live && situation.now - releasedAt < RENAME_MS;
-      // Another volume of a database server is not meant for a data directory.
-      const fits = !database || !next.database?.location || isSameTarget;
+      // Another volume of a database server is not meant for a data directory, and no volume for what is a cache now.
+      const fits = isSameTarget || !(isCache || (database && next.database?.location));
       const isSuccessor = writer !== undefined && (isSimilar || isSameSoftware || isSameTarget);
       const isLikely = loss.start !== undefined || (fits && (isSuccessor || isRecent));
       const signs = [isLikely, !!loss.start, isSameKey, isSameSoftware, isSuccessor, isSameTarget, isSameVolumeKey];
-      return { loss, next, volume, isLikely, score: signs.reduce((sum, sign) => 2 * sum + Number(sign), 0) };
+      const score = signs.reduce((sum, sign) => 2 * sum + Number(sign), 0);
+      // At the target of a cache, the data would be neither used nor guarded.
+      const canTakeName = isSameTarget || isSameVolumeKey || !next.scratch.includes(volume);
+      return { loss, next, volume, isLikely, canTakeName, score };
     });
   });
 }
@@ -103,7 +115,7 @@ export function describeLosses(losses: readonly Loss[], starts: readonly Start[]
     const isNew = stack !== next.stack || (!isRenamed && !loss.start?.live);
     const awaitsRestore = backup && isNew && next.backup && next.backup !== 'none';
     const keepsRunning = situation.swarm.services.some((one) => one.name === writer && isRetained(one, situation));
-    const edit = editOf(copies[0], next, match && isEmpty(volume, change) ? volume : '', change);
+    const edit = editOf(copies[0], next, match?.canTakeName && isEmpty(volume, change) ? volume : '', change);
     return [
       {
         ...common,

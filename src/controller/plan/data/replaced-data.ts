@@ -51,7 +51,8 @@ function startOf(next: DataUser, change: Change): Start {
     const own = copiesOfSources(known, [source]);
     return own.length > 0 && own.every(({ disk }) => disk && !allows(next, disk.node, change.situation));
   };
-  const stored = opened.filter((source) => !next.scratch.includes(source));
+  const isLabelled = next.hasHome && !next.isHomeImplied;
+  const stored = opened.filter((source) => isLabelled || !next.scratch.includes(source));
   return {
     ...{ next, live, opened, added: opened.filter((source) => !isOwn(source)) },
     empty: stored.filter((source) => isEmpty(source, change) || isOutdated(source) || isElsewhere(source)),

@@ -130,6 +130,42 @@ describe('a mount for a cache, logs or temporary files', () => {
     const cluster = await aDataCluster(project({ web: { ...mounting('cache:/cache'), ...fields } }));
     expect(await cluster.commit(project({ web: { ...WEB, ...fields } }), 4)).toMatchObject(held('without shop_cache'));
   });
+
+  it('with the label skep.data: home is kept through the rename of its stack', async () => {
+    const { shop: files } = project({ web: { ...mounting('cache:/cache'), ...labelled(HOME) } });
+    const cluster = await aDataCluster({ shop: files });
+    const { dataHold } = (await cluster.commit({ store: files }, 6)) ?? {};
+    expect(await cluster.commit({ store: follow(dataHold?.advice[0] ?? '', files) })).toMatchObject(HEALTHY);
+    expect(cluster.containers()).toMatchObject([{ service: 'store_web', writes: ['shop_cache'] }]);
+  });
+
+  it('is not asked about when a renamed stack is retained', async () => {
+    const files = { ...project({ web: mounting('cache:/cache', 'up:/up') }).shop, volumes: { cache: {}, up: {} } };
+    const cluster = await aDataCluster({ shop: files }, { deletionPolicy: 'Retain' });
+    const stack = await cluster.commit({ store: files }, 6);
+    expect(stack?.dataHold?.advice).toEqual([expect.stringContaining('"name: shop_up" on the volume up')]);
+  });
+
+  it('is not advised to take the name of other data', async () => {
+    const cluster = await aDataCluster(shop({ web: app('uploads') }));
+    const stack = await cluster.commit(shop({ web: { ...WEB, volumes: [mount('cache', '/var/cache')] } }), 4);
+    expect(stack?.dataHold?.advice).toEqual([expect.stringContaining('mount shop_uploads again')]);
+  });
+});
+
+describe('a cache that a renamed stack labels skep.data: discard', () => {
+  const DISCARD = { 'skep.data': 'discard' };
+  const web = (...volumes: string[]) => ({ image: 'app:1', volumes: volumes.map((one) => mount(one, `/${one}`)) });
+
+  it.each<[string, Files]>([
+    ['volume', { services: { web: web('thumbs', 'up') }, volumes: { thumbs: { labels: DISCARD } } }],
+    ['service', { services: { web: web('up'), resizer: { ...web('thumbs'), ...labelled(DISCARD) } } }],
+  ])('on its %s is asked about once, without advice to mount it', async (_, files) => {
+    const cluster = await aDataCluster(shop({ web: web('thumbs') }));
+    const stack = await cluster.commit({ store: files }, 6);
+    expect(stack?.dataHold?.advice).toEqual([expect.stringMatching(/^if that data is unrelated, confirm/)]);
+    expect(await cluster.confirm('store')).toMatchObject(HEALTHY);
+  });
 });
 
 describe('a confirmation', () => {
