@@ -10,6 +10,7 @@ describe("a database's data directory", () => {
     ['postgres:17-alpine', named('/var/lib/postgresql/'), '/var/lib/postgresql/data'],
     ['mirror:5000/postgres:9.6', anonymous('/var/lib/postgresql/data'), '/var/lib/postgresql/data'],
     ['postgres:18', named('/var/lib/postgresql/data'), '/var/lib/postgresql'],
+    ['pgvector/pgvector:0.8.0-pg16', named('/var/lib/postgresql'), '/var/lib/postgresql/data'],
     ['mysql:8', named('/etc/mysql'), '/var/lib/mysql'],
     ['postgis/postgis:16-3.4', named('/docker-entrypoint-initdb.d'), '/var/lib/postgresql/data'],
     ['mongo:8', named('/tmp'), '/data/db'],
@@ -19,7 +20,17 @@ describe("a database's data directory", () => {
   );
 
   it.each([
+    ['/var/lib/postgresql/data', '/pgdata'],
+    ['/var/lib/postgresql', '/var/lib/postgresql/data/pg'],
+  ])('is volatile in postgres:17 with a volume at %s and PGDATA=%s', (target, directory) =>
+    expect(volatileDirectoryOf('postgres:17', [named(target)], [`PGDATA=${directory}`])).toBe(directory),
+  );
+
+  it.each([
     ['postgres:17', named('/var/lib/postgresql/data'), []],
+    ['postgres:17', named('/var/lib/postgresql/data/'), ['PGDATA=/var/lib/postgresql/data/pg']],
+    ['postgres:17', named('/dumps'), ['PGDATA=/pgdata', 'PGHOST=db']],
+    ['bitnami/postgresql:16', named('/var/lib/postgresql'), []],
     ['postgres:17', named('/var/lib/postgresql'), ['PGDATA=/var/lib/postgresql/pg']],
     ['postgres:18', named('/var/lib/postgresql'), []],
     ['postgres:latest', named('/var/lib/postgresql'), []],

@@ -1,11 +1,12 @@
-import { type DataUser, isServerOn, nameOfPlace, placeOf, userOf } from '../../model/data/data-users.ts';
-import { nodesRunning } from '../../model/data/volume-locations.ts';
+import { type DataUser, isExclusiveOn, isServerOn, nameOfPlace, placeOf, userOf } from '../../model/data/data-users.ts';
+import { needsOwnDisk, nodesRunning } from '../../model/data/volume-locations.ts';
 import { isBind, isTemplate } from '../../model/data/volumes.ts';
 import type { Machine } from '../../model/observed.ts';
 import { serviceSubject } from '../../model/problems/subject.ts';
 import type { ClusterStatus } from '../../model/status/status.ts';
 import { LABEL } from '../../model/swarm/labels.ts';
 import type { ServiceView, SwarmView } from '../../model/swarm/swarm-view.ts';
+import { pinOf } from '../plan/backups/data-nodes.ts';
 import { canShareNode } from '../plan/data/groups.ts';
 import { isRemote, servicesBySource } from '../plan/data/users.ts';
 import { nodesOf } from '../plan/nodes.ts';
@@ -28,7 +29,7 @@ export function sharedVolumeNotices(swarm: SwarmView, machines: readonly Machine
     const isShared = isRemote(source, services.map(userOf), { nodes });
     return [
       ...twoWriters(source, services, isShared, { ...swarm, tasks }),
-      ...(isShared || isBind(source) ? [] : split(source, services, swarm)),
+      ...(isShared ? [] : groupsOf(source, services, swarm).flatMap((group) => split(source, group, swarm))),
     ];
   });
 }
@@ -79,6 +80,18 @@ function twoWriters(source: string, services: readonly ServiceView[], isShared: 
   ];
 }
 
+/**
+ * The services that are meant to see the same files. The same path on every node may be shared storage, so a host directory
+ * connects only the services of one stack, and only if one of them is pinned or a database.
+ */
+function groupsOf(source: string, services: readonly ServiceView[], { services: all }: SwarmView) {
+  if (!isBind(source)) return [services];
+  return [...new Set(services.flatMap((service) => userOf(service).stack ?? []))]
+    .map((stack) => all.filter((service) => userOf(service).stack === stack && userOf(service).mounts.includes(source)))
+    .filter((group) => group.every((service) => needsOwnDisk(service, source)))
+    .filter((group) => group.some((service) => pinOf(service) !== null || isExclusiveOn(userOf(service), source)));
+}
+
 function split(source: string, services: readonly ServiceView[], swarm: SwarmView): Notice[] {
   const sharers = services.filter((service) => !userOf(service).isJob && !userOf(service).isGlobal);
   const users = sharers.map(userOf);
@@ -98,7 +111,9 @@ function split(source: string, services: readonly ServiceView[], swarm: SwarmVie
     {
       kind: 'VolumeSplit',
       subject: serviceSubject(writers.map(({ name }) => name).sort()[0] ?? ''),
-      what: `the volume ${source} has separate data on ${copies.join(' and ')}, because a local volume is not shared between nodes`,
+      what: isBind(source)
+        ? `the directory ${source} has separate data on ${copies.join(' and ')}, unless it is shared storage`
+        : `the volume ${source} has separate data on ${copies.join(' and ')}, because a local volume is not shared between nodes`,
       cure: `to share it, merge the copies on one node, and constrain its services to that node with node.hostname==NODE; for a copy on each node, set deploy.placement.max_replicas_per_node to 1, or ${LABEL.data}: discard for a cache`,
     },
   ];

@@ -1,7 +1,7 @@
 import { REMEDIATION_COMMANDS, withName } from '../../model/commands.ts';
-import { isServerOn, userOf } from '../../model/data/data-users.ts';
-import { nodesWithOtherCopies } from '../../model/data/volume-locations.ts';
-import { isBind, normalizeSource } from '../../model/data/volumes.ts';
+import { isSystemPath } from '../../model/data/admission.ts';
+import { needsOwnDisk, nodesWithOtherCopies } from '../../model/data/volume-locations.ts';
+import { isBind } from '../../model/data/volumes.ts';
 import type { Desired } from '../../model/desired.ts';
 import type { Observed } from '../../model/observed.ts';
 import type { ClusterStatus } from '../../model/status/status.ts';
@@ -24,8 +24,7 @@ interface UnpinnedService {
 
 /**
  * Reports services that may be rescheduled to a node without their volume, e.g. after a node failure. A service that
- * has already moved gets the `VolumeLeft` notice instead. Bind mounts are ignored, except a database's: Docker starts no
- * task on a node that lacks the path, and a path that exists on every node is often shared storage.
+ * has already moved gets the `VolumeLeft` notice instead.
  */
 export function unpinnedServiceNotices(
   { infrastructure, swarm, cluster }: Observed,
@@ -40,7 +39,7 @@ export function unpinnedServiceNotices(
     const machine = machineOf(member.id) ?? null;
     if (desired?.pools.find(({ name }) => name === machine?.pool)?.localData === 'Discard') continue;
     for (const { service, data } of leftBehind({ machine, member }, value)) {
-      const volumes = data.filter((name) => !isBind(name) || isServerOn(userOf(service), normalizeSource(name)));
+      const volumes = data.filter((name) => !isSystemPath(name) && needsOwnDisk(service, name));
       if (volumes.length === 0 || service.displaced || unpinned.has(service.id)) continue;
       const copies = nodesWithOtherCopies(service, volumes, value, (id) => machineOf(id)?.things);
       unpinned.set(service.id, { service, volumes, member, copies });

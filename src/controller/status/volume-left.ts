@@ -1,5 +1,6 @@
 import { REMEDIATION_COMMANDS, withName } from '../../model/commands.ts';
 import { describeDisplacement } from '../../model/data/volume-locations.ts';
+import { isBind } from '../../model/data/volumes.ts';
 import { serviceSubject } from '../../model/problems/subject.ts';
 import type { ClusterStatus } from '../../model/status/status.ts';
 import { LABEL } from '../../model/swarm/labels.ts';
@@ -12,7 +13,7 @@ export const displacedVolumeNotices = (swarm: SwarmView, cluster: string): Notic
   swarm.services.flatMap((service): Notice[] => {
     const { name, displaced } = service;
     if (!displaced) return [];
-    const remediation = withName(remedyOf(service, displaced.from, swarm), cluster);
+    const remediation = withName(remedyOf(service, displaced, swarm), cluster);
     return [
       {
         kind: 'VolumeLeft',
@@ -25,13 +26,16 @@ export const displacedVolumeNotices = (swarm: SwarmView, cluster: string): Notic
 
 function remedyOf(
   { name, deployment, replicas }: ServiceView,
-  dataNodes: readonly string[],
+  { volumes, from: dataNodes, to }: NonNullable<ServiceView['displaced']>,
   { members }: SwarmView,
 ): string {
   const [node = ''] = dataNodes;
   if (!members.some(({ hostname }) => hostname === node))
     return `${node} is no longer in the swarm: restore a backup of ${name}, or label the service ${LABEL.data}=discard`;
-  const accept = `to continue without that data, remove the earlier volume on ${dataNodes.join(', ')}`;
+  // Engines do not report whether an unused host directory exists.
+  const accept = volumes.some(isBind)
+    ? `to continue on ${to[0]}, constrain ${name} with node.hostname==${to[0]}`
+    : `to continue without that data, remove the earlier volume on ${dataNodes.join(', ')}`;
   if ((replicas ?? 1) > 1) return `to return to that data, constrain ${name} to the nodes that have it; ${accept}`;
   // The stack's next deployment would remove a constraint that is not in its files.
   return deployment === undefined

@@ -71,6 +71,9 @@ type Mounts = readonly {
   readonly isReadOnly?: boolean | undefined;
 }[];
 
+const chosenDirectoryOf = (env: readonly string[]): string | undefined =>
+  env.findLast((entry) => entry.startsWith('PGDATA='))?.slice('PGDATA='.length);
+
 /** The data directory of a database image, if the service has no mount that could hold its data. */
 function unmountedDirectoryOf(image: string, mounts: Mounts, env: readonly string[]): string | null {
   const { product, directory: own } = databaseImageOf(image) ?? {};
@@ -78,22 +81,36 @@ function unmountedDirectoryOf(image: string, mounts: Mounts, env: readonly strin
   if (mayHoldData || env.some((entry) => CLIENT_VARIABLE.test(entry))) return null;
   if (product !== 'PostgreSQL') return own ?? (product ? MYSQL_DIRECTORY : MONGO_IMAGE.test(image) ? '/data/db' : null);
   const isOld = (databaseVersionOf(image)?.major[0] ?? FIRST_VERSIONED_MAJOR) < FIRST_VERSIONED_MAJOR;
-  const chosen = env.findLast((entry) => entry.startsWith('PGDATA='))?.slice('PGDATA='.length);
-  return own ?? chosen ?? (isOld ? OLD_POSTGRES_DIRECTORY : POSTGRES_HOME);
+  return own ?? chosenDirectoryOf(env) ?? (isOld ? OLD_POSTGRES_DIRECTORY : POSTGRES_HOME);
+}
+
+/** Whether `PGDATA` is on no named volume or bind mount. @param volume the image's `VOLUME`, which hides a mount above it */
+function isUncovered(chosen: string, volume: string, mounts: Mounts, env: readonly string[]): boolean {
+  const directory = posix.resolve('/', chosen);
+  const top = isWithin(directory, volume) ? volume : '/';
+  const covers = (target: string): boolean => isWithin(directory, target) && isWithin(target, top);
+  const isClient = env.some((entry) => CLIENT_VARIABLE.test(entry));
+  return (
+    !isClient &&
+    !mounts.some(({ type, source, target }) => (source || type !== 'volume') && covers(posix.resolve('/', target)))
+  );
 }
 
 /** The data directory of a database image, if Docker keeps it on an anonymous volume: no mount covers it, or a wrong one. */
 export function volatileDirectoryOf(image: string, mounts: Mounts, env: readonly string[]): string | null {
   const unmounted = unmountedDirectoryOf(image, mounts, env);
   if (unmounted !== null) return unmounted;
-  const [, name, major] = /(?:^|\/)(postgres|mysql|mariadb)(?::(\d+)?[^/]*)?$/.exec(image) ?? [];
-  if (name === undefined || env.some((entry) => entry.startsWith('PGDATA='))) return null;
+  const { product, directory: own } = databaseImageOf(image) ?? {};
+  if (!product || own) return null;
+  const isPostgres = product === 'PostgreSQL';
+  const [major = Number.NaN] = databaseVersionOf(image)?.major ?? [];
+  const isOldPostgres = isPostgres && major < FIRST_VERSIONED_MAJOR;
+  const declared = isPostgres ? (isOldPostgres ? OLD_POSTGRES_DIRECTORY : POSTGRES_HOME) : MYSQL_DIRECTORY;
+  const chosen = chosenDirectoryOf(env);
+  if (chosen) return isPostgres && isUncovered(chosen, isOldPostgres ? declared : '/', mounts, env) ? chosen : null;
   const mountAt = (path: string) => mounts.find(({ target }) => target.replace(/\/+$/, '') === path);
-  const isOldPostgres = name === 'postgres' && Number(major) < FIRST_VERSIONED_MAJOR;
-  const declared = name === 'postgres' ? (isOldPostgres ? OLD_POSTGRES_DIRECTORY : POSTGRES_HOME) : MYSQL_DIRECTORY;
   const mount = mountAt(declared);
-  if (!mount && name === 'postgres' && Number(major) >= FIRST_VERSIONED_MAJOR && mountAt(OLD_POSTGRES_DIRECTORY))
-    return declared;
+  if (!mount && isPostgres && major >= FIRST_VERSIONED_MAJOR && mountAt(OLD_POSTGRES_DIRECTORY)) return declared;
   if (!mount) return isOldPostgres && mountAt(POSTGRES_HOME) ? declared : null;
   const hasInnerMount = mounts.some(({ source, target }) => source && target.startsWith(`${declared}/`));
   return mount.type === 'volume' && !mount.source && !hasInnerMount ? declared : null;

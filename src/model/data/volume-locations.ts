@@ -13,10 +13,14 @@ export function nodesRunning({ id }: Pick<ServiceView, 'id'>, { tasks, members }
   return [...new Set(members.flatMap((member) => (ids.has(member.id) ? member.hostname : [])))].sort();
 }
 
+/** False for a host directory of several replicas, which is probably shared storage. */
+export const needsOwnDisk = ({ replicas }: ServiceView, source: string): boolean =>
+  !isBind(source) || (replicas ?? 1) <= 1;
+
 /** Sets `displaced` on each service that left a node with its volumes, and runs on a node that did not have them. */
 export function withDisplacements(swarm: SwarmView, copies: readonly Copy[]): SwarmView {
   const services = swarm.services.map((service) => {
-    const own = copiesUsedBy(service, copies).filter(({ source }) => !isBind(source));
+    const own = copiesUsedBy(service, copies).filter(({ source }) => needsOwnDisk(service, source));
     if (own.length === 0) return service;
     const running = nodesRunning(service, swarm);
     const nodesWith = (source: string) => nodesOfCopies(own.filter((copy) => copy.source === source));
@@ -37,7 +41,8 @@ export function describeDisplacement(
   { volumes, from, to }: NonNullable<ServiceView['displaced']>,
 ): string {
   const earlier = volumes.length === 1 ? `volume ${volumes[0]} is` : `volumes ${volumes.join(', ')} are`;
-  return `${name} runs on ${to.join(', ')}, but its earlier ${earlier} on ${from.join(', ')}`;
+  const caveat = volumes.every(isBind) ? ', unless that is shared storage' : '';
+  return `${name} runs on ${to.join(', ')}, but its earlier ${earlier} on ${from.join(', ')}${caveat}`;
 }
 
 /**

@@ -1,12 +1,15 @@
 import { describe, expect, it } from 'vitest';
 import { noticesOf } from '../../../src/controller/status/notices.ts';
+import { sharedVolumeNotices } from '../../../src/controller/status/shared-volumes.ts';
 import { unpinnedServiceNotices } from '../../../src/controller/status/unpinned-notices.ts';
+import { STACK_LABEL } from '../../../src/model/stack.ts';
 import type { LocalDataItem } from '../../../src/model/swarm/local-data-item.ts';
 import type { ServiceView } from '../../../src/model/swarm/swarm-view.ts';
 import { aDesired, aService, aTask } from '../../support/planner/builders.ts';
 import { aSituation, seen, withMachine } from '../../support/planner/worlds.ts';
 
 const W1 = 'demo-web-0001';
+const FOLDER = { kind: 'folder', name: '/srv/db' } as const;
 
 /** A database on w1, of two workers. */
 function noticed(over: Partial<ServiceView> = {}, pool: object = {}, things: readonly LocalDataItem[] = []) {
@@ -55,6 +58,31 @@ describe('the notices about a service that runs on w1, while w2 has a volume of 
   });
 });
 
+describe('two services that mount one host path on different nodes', () => {
+  const inStack = (name: string) => ({ labels: { [STACK_LABEL]: name } });
+  const PINNED = { constraints: [`node.hostname==${W1}`] };
+
+  it.each<[string, Partial<ServiceView>, Partial<ServiceView>, boolean]>([
+    ['one is pinned', PINNED, {}, true],
+    [
+      'one is a database, and the other reads it',
+      { image: 'postgres:17', databaseData: ['/srv/db'] },
+      { localData: [], readOnlyData: ['/srv/db'] },
+      true,
+    ],
+    ['neither is', {}, {}, false],
+    ['the other has several replicas', PINNED, { replicas: 2 }, false],
+    ['they are in different stacks', PINNED, inStack('blog'), false],
+  ])('get VolumeSplit only if the path is known to be local: %s', (_, first, second, isReported) => {
+    const { swarm, machines } = aSituation({ managers: 1, web: 2 }, {});
+    const common = { localData: ['/srv/db'], ...inStack('shop') };
+    const services = [aService('a', { ...common, ...first }), aService('b', { ...common, ...second })];
+    const tasks = [aTask('a', `n-${W1}`), aTask('b', 'n-demo-web-0002')];
+    const notice = { kind: 'VolumeSplit', what: expect.stringContaining('/srv/db') };
+    expect(sharedVolumeNotices({ ...swarm, services, tasks }, machines)).toMatchObject(isReported ? [notice] : []);
+  });
+});
+
 describe('the NoHome notice', () => {
   it('names a service that may start without its volume, with the command that pins it to its node', () => {
     expect(noticed()).toEqual([
@@ -75,15 +103,14 @@ describe('the NoHome notice', () => {
     );
   });
 
-  it('names a database on a bind mount', () => {
-    const service = { image: 'postgres:17', localData: ['/srv/db'], databaseData: ['/srv/db'] };
-    const [notice] = noticed(service, {}, [{ kind: 'folder', name: '/srv/db' }]);
+  it('names a service with a bind mount', () => {
+    const [notice] = noticed({ localData: ['/srv/db'] }, {}, [FOLDER]);
     expect(notice?.what).toContain(`db without /srv/db of ${W1}, unless that is shared storage`);
   });
 
   it.each<[string, Parameters<typeof noticed>]>([
     ['is pinned to its node', [{ constraints: [`node.hostname==${W1}`] }]],
-    ['has only bind mounts', [{ localData: ['/srv/db'] }]],
+    ['has several replicas on a bind mount', [{ localData: ['/srv/db'], replicas: 2 }, {}, [FOLDER]]],
     ['has its volume on a file server', [{}, {}, [{ kind: 'free', name: 'db-data' }]]],
     ['has discardable data', [{ labels: { 'skep.data': 'discard' } }]],
     ['runs in a pool whose data is discardable', [{}, { localData: 'Discard' }]],

@@ -165,7 +165,9 @@ function mountFactsOf(copy: Copy, services: readonly ServiceView[], situation: L
   const isLabelled = (user: DataUser): boolean => {
     const declared = futureUsers(situation).find(({ name, sources }) => name === user.name && sources.includes(source));
     // Only files tell who set the label. A service whose stack is retained or unreadable has none.
-    return user.hasHome && (declared && declared !== user ? declared.hasHome && !declared.isHomeImplied : !copy.isScratch);
+    return (
+      user.hasHome && (declared && declared !== user ? declared.hasHome && !declared.isHomeImplied : !copy.isScratch)
+    );
   };
   const isScratch =
     writers.length > 0

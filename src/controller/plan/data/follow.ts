@@ -1,6 +1,6 @@
 import type { DataDisk } from '../../../model/data/data-disks.ts';
 import { userOf } from '../../../model/data/data-users.ts';
-import { nodesRunning } from '../../../model/data/volume-locations.ts';
+import { needsOwnDisk, nodesRunning } from '../../../model/data/volume-locations.ts';
 import { type Copy, isBind, isCurrent, isGuarded } from '../../../model/data/volumes.ts';
 import {
   lacksPinConstraint,
@@ -113,8 +113,9 @@ function followService(
     // A lost node is worth a report only if it had the only copy.
     const mayHaveData = node ? !isGoneFrom(node, copy) : own.length === 1;
     if (running.length === 0) return mayHaveData || (own.length === 1 && isGuarded(copy));
-    // The same path on another node may be shared storage.
-    if (!mayHaveData || copy.isGivenUp || isBind(source)) return false;
+    if (!mayHaveData || copy.isGivenUp) return false;
+    // The same path on another node may have nothing to do with a service that never used this one.
+    if (isBind(source) && (used.length === 0 || !needsOwnDisk(service, source))) return false;
     return !isSettled || mayReturnTo(copy.disk?.node ?? '', service, situation);
   });
   const reached = running.flatMap((hostname) => {

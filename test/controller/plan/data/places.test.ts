@@ -400,6 +400,44 @@ describe('a displaced service that an operator backs up', () => {
   });
 });
 
+describe('data on a bind mount', () => {
+  /** Docker moves the task of shop_db to another node. */
+  async function afterDrain(services: object, spec: object = {}) {
+    const cluster = await aDataCluster(shop(services), spec);
+    const { sim } = cluster;
+    const node = cluster.nodeOf('shop_db') as MachineId;
+    await sim.acts.drainByHand(sim.cluster, node);
+    await cluster.reconcile(6);
+    await sim.acts.editMember(sim.cluster, node, { availability: 'active' });
+    await cluster.reconcile(2);
+    const left = () => cluster.status().notices?.filter(({ kind }) => kind === 'VolumeLeft') ?? [];
+    return { ...cluster, node, left };
+  }
+
+  it('is reported when Docker moves its database, which can return to it', async () => {
+    const { node, left, commit, confirm, nodeOf } = await afterDrain({ db: postgres('/srv/pg') });
+    expect(left()).toMatchObject([{ what: expect.stringContaining(`/srv/pg is on ${node}, unless that is shared`) }]);
+    await commit(shop({ db: postgres('/srv/pg', on(node)) }), 4);
+    expect(await confirm()).toMatchObject(HEALTHY);
+    expect([nodeOf('shop_db'), left()]).toEqual([node, []]);
+  });
+
+  it('is no longer reported after the advised constraint on the new node', async () => {
+    const db = (deploy: object = {}) => app('/srv/files', labelled({ 'skep.backup': 'files' }, deploy));
+    const { left, commit } = await afterDrain({ db: db() }, BACKUPS);
+    const [, node] =
+      /to continue on \S+, constrain shop_db with node.hostname==(\S+)$/.exec(left()[0]?.cure ?? '') ?? [];
+    expect(await commit(shop({ db: db(on(node).deploy) }))).toMatchObject(HEALTHY);
+    expect(left()).toEqual([]);
+  });
+
+  it('counts as shared storage if its service has several replicas', async () => {
+    const deploy = { replicas: 2, placement: { max_replicas_per_node: 1 } };
+    const { left } = await afterDrain({ db: app('/srv/files', labelled({ 'skep.backup': 'files' }, deploy)) }, BACKUPS);
+    expect(left()).toEqual([]);
+  });
+});
+
 describe('a released volume whose node is lost', () => {
   it('holds the service that returns, until an operator accepts an empty start', async () => {
     const db = postgres('data', labelled(HOME, { placement: { constraints: ['node.role==worker'] } }));

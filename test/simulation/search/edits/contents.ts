@@ -40,6 +40,13 @@ export function formatOf({ Image }: StackContainer): string | null {
   return image && `${image.product} ${image.major} (${image.libc})`;
 }
 
+/** Since version 18, the entrypoint of the postgres image exits if something is mounted at the old data directory. */
+export function refusesToStart({ Image, Env, Mounts }: StackContainer): boolean {
+  const isVersioned = databaseImageOf(Image)?.volume === '/var/lib/postgresql';
+  const isDefault = !Env.some((entry) => entry.startsWith('PGDATA='));
+  return isVersioned && isDefault && Mounts.some(({ Target }) => Target === '/var/lib/postgresql/data');
+}
+
 /** Resolves a container's data directory as Docker does: to the innermost mount, which may be the image's `VOLUME`. */
 export function placeOf({ machine, task, spec }: Extract<JournalEvent, { kind: 'start' }>, role: RoleLabels): Place {
   const image = role.use === 'server' ? databaseImageOf(spec.Image) : null;

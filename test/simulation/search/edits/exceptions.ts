@@ -3,8 +3,8 @@ import type { Entry } from '../../../../src/simulation/trace.ts';
 
 /** What skep cannot prevent, and must report instead. The reference documents each case, and each run counts them. */
 export const EXCEPTIONS = {
-  rescheduled: { what: 'Docker starts an unpinned service on a node without its volume', notice: 'VolumeLeft' },
-  bind: { what: 'Docker starts an unpinned database on the same path of another node', notice: 'NoHome' },
+  rescheduled: { what: 'Docker starts an unpinned service on a node without its data', notice: 'VolumeLeft' },
+  anonymous: { what: 'a database loses its anonymous volume with its task', notice: 'AnonymousVolume' },
   network: { what: 'Docker starts a second server on network storage during a partition', notice: 'TwoWriters' },
   split: { what: 'a service stays on a copy that another one has left after a confirmation', notice: 'VolumeSplit' },
 } as const;
@@ -13,6 +13,7 @@ export interface Exception {
   readonly name: keyof typeof EXCEPTIONS;
   /** The service or the volume that the notice must name. */
   readonly subject: string;
+  /** Only a notice since then counts. */
   readonly at: number;
 }
 

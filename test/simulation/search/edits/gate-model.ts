@@ -8,6 +8,7 @@ import { type LiveSituation, situationOf } from '../../../../src/controller/plan
 import type { StackSituation } from '../../../../src/controller/plan/stacks/verdict.ts';
 import { versionHold } from '../../../../src/controller/plan/stacks/version-hold.ts';
 import { containerOf } from '../../../../src/controller/stacks/stack-container.ts';
+import { anonymousVolumeNotices } from '../../../../src/controller/status/backups.ts';
 import { sharedVolumeNotices } from '../../../../src/controller/status/shared-volumes.ts';
 import { packCopies } from '../../../../src/model/data/volumes.ts';
 import type { MachineId, NodeId } from '../../../../src/model/ids.ts';
@@ -18,7 +19,7 @@ import { type DesiredService, type ObservedStack, STACK_LABEL } from '../../../.
 import { meetsConstraints } from '../../../../src/model/swarm/constraints.ts';
 import { LABEL } from '../../../../src/model/swarm/labels.ts';
 import type { LocalDataItem } from '../../../../src/model/swarm/local-data-item.ts';
-import type { ServiceView } from '../../../../src/model/swarm/swarm-view.ts';
+import type { ServiceView, SwarmView } from '../../../../src/model/swarm/swarm-view.ts';
 import { databaseImageOf } from '../../../../src/providers/simulated/images.ts';
 import type { JournalEvent } from '../../../../src/providers/simulated/world.ts';
 import type { StackContainer } from '../../../../src/providers/stacks.ts';
@@ -74,6 +75,8 @@ export function createGateModel(spec: { readonly deletionPolicy: string; readonl
   /** A partial rollback: the files that its stack returns to, for one service. */
   let rollback: { readonly stack: Files[number]; readonly service: string } | null = null;
   let now = START;
+  /** What each pass has observed. */
+  const swarms: { readonly at: number; readonly value: SwarmView }[] = [];
 
   function thingsOn(node: string): readonly LocalDataItem[] {
     const mounts = [...running, ...stopping].flatMap(({ service, spec: { Mounts }, node: own }) =>
@@ -232,6 +235,7 @@ export function createGateModel(spec: { readonly deletionPolicy: string; readonl
   function settle(): readonly GateHold[] {
     for (let pass = 1; ; pass++) {
       const situation = observe();
+      swarms.push({ at: now, value: situation.swarm });
       const exiting = stopping;
       stopping = [];
       const results = situation.stacks.map((observed) => deploy(observed, situation));
@@ -260,20 +264,23 @@ export function createGateModel(spec: { readonly deletionPolicy: string; readonl
       record = { ...record, deployments: { ...record.deployments, [name]: stack } };
       return settle();
     },
-    notices() {
+    /** The current notices, and those about anonymous volumes since then. */
+    noticesSince(since: number) {
       const { swarm, nodes } = observe();
-      return sharedVolumeNotices(
-        swarm,
-        nodes.map(({ machine }) => machine),
+      const machines = nodes.map(({ machine }) => machine);
+      const earlier = swarms.flatMap(({ at, value }) =>
+        at > since ? anonymousVolumeNotices({ swarm: { ok: true, value }, cluster: record.cluster }, []) : [],
       );
+      return [...sharedVolumeNotices(swarm, machines), ...earlier];
     },
     checkpoint(): Restore {
       const restoreVolumes = checkpointOf(...volumes.values());
       const saved = { services, running: [...running], record, files, rollback, now, events: journal.length };
+      const passes = swarms.length;
       return () => {
         restoreVolumes();
         ({ services, record, files, rollback, now } = saved);
-        [running, stopping, journal.length] = [[...saved.running], [], saved.events];
+        [running, stopping, journal.length, swarms.length] = [[...saved.running], [], saved.events, passes];
       };
     },
     serviceNames: (): readonly string[] => services.map(({ name }) => name),

@@ -66,7 +66,7 @@ function startStory(seed: number, result: GateResult) {
     for (const exception of oracle.exceptions().slice(reported)) {
       reported += 1;
       result.exceptions[exception.name] = (result.exceptions[exception.name] ?? 0) + 1;
-      if (!isReported(exception, model.notices())) losses.push(`D7: ${describeUnreported(exception)}`);
+      if (!isReported(exception, model.noticesSince(exception.at))) losses.push(`D7: ${describeUnreported(exception)}`);
     }
     story.push(...holds.map(({ name, because }) => `${name} is held: ${because}`));
     return holds.find(({ dataHold }) => dataHold) ?? holds[0];

@@ -9,6 +9,7 @@ import {
   formatOf,
   type Place,
   placeOf,
+  refusesToStart,
   roleOf,
 } from './contents.ts';
 import type { Exception } from './exceptions.ts';
@@ -44,11 +45,14 @@ interface Opened {
   readonly machine: string;
   readonly role: RoleLabels;
   readonly place: Place;
+  readonly at: number;
 }
 
 /** The last write to some data. */
 interface Latest extends Opened {
   readonly contents: Contents;
+  /** The container exited before it had written anything. */
+  readonly isRefused: boolean;
 }
 
 const isSamePlace = (a: Place, b: Place): boolean => describePlace(a) === describePlace(b);
@@ -97,12 +101,15 @@ export function createOracle(report: Report) {
   function checkContents(opened: Opened, found: Contents | undefined, at: number): void {
     const { service, role, place } = opened;
     const last = latest.get(role.data);
-    if (!last || isSameState(found, last.contents) || last.place.source.startsWith(ANONYMOUS)) return;
+    if (!last || last.isRefused || isSameState(found, last.contents)) return;
     const isElsewhere = place.source === last.place.source && place.disk !== last.place.disk;
     if (consume(role.data, 'other data') || givenUp.has(role.data)) {
       moved.add(`${role.data} ${describePlace({ ...last.place, path: '' })}`);
       return;
     }
+    // Docker has deleted that volume with its task, so the notice was due while the task ran.
+    if (last.place.source.startsWith(ANONYMOUS))
+      return void exceptions.push({ name: 'anonymous', subject: last.service, at: last.at });
     const what = !found ? 'nothing' : found.data === role.data ? 'older data' : `the data of ${found.data}`;
     const why = `${service} finds ${what} in ${describePlace(place)}; ${last.service} wrote ${role.data} to ${describePlace(last.place)}`;
     report(isElsewhere ? 'D2' : 'D3', at, why);
@@ -123,7 +130,7 @@ export function createOracle(report: Report) {
       return role.use === 'server' && machine !== cutOff && isTwice ? 'network' : undefined;
     }
     if (place.source !== home.source || place.disk === home.disk) return undefined;
-    if (home.disk === cutOff) return place.name.startsWith('/') ? 'bind' : 'rescheduled';
+    if (home.disk === cutOff) return 'rescheduled';
     const staysBehind =
       placesByService.get(service)?.disk === place.disk &&
       moved.has(`${role.data} ${describePlace({ ...place, path: '' })}`);
@@ -139,7 +146,7 @@ export function createOracle(report: Report) {
     }
     if (!role) return;
     const place = placeOf(event, role);
-    const opened = { service, image: spec.Image, machine, role, place };
+    const opened = { service, image: spec.Image, machine, role, place, at };
     const name = exceptionFor(opened);
     if (name) {
       if (name !== 'split') backups.delete(role.data);
@@ -163,7 +170,7 @@ export function createOracle(report: Report) {
     if (last?.contents.dataset !== dataset || role.unsaved === 'true') backups.delete(role.data);
     const contents = { data: role.data, dataset, writes: writes + 1, format };
     storage.write(place, contents);
-    latest.set(role.data, { ...opened, contents });
+    latest.set(role.data, { ...opened, contents, isRefused: refusesToStart(spec) });
   }
 
   function exit(task: string): void {
