@@ -538,6 +538,19 @@ describe('a removed database that is added again with another mount target', () 
   });
 });
 
+describe('a volume that its database still mounts, but no longer opens after a confirmation', () => {
+  it('holds no new server, and keeps the version that wrote it', async () => {
+    const db = (target: string, image = 'postgres:16') => ({ image, volumes: [mount('data', target)] });
+    const cluster = await aDataCluster(shop({ db: db(PGDATA) }));
+    await cluster.commit(shop({ main: db('/var/lib/postgresql') }), 4);
+    expect(await cluster.confirm()).toMatchObject(HEALTHY);
+    const services = { main: db('/var/lib/postgresql'), other: postgres('rows') };
+    expect(await cluster.commit(shop(services))).toMatchObject(HEALTHY);
+    const stack = await cluster.commit(shop({ ...services, main: db(PGDATA, 'postgres:17') }), 6);
+    expect(stack).toMatchObject(held('PostgreSQL 16'));
+  });
+});
+
 describe('a sidecar with a database image', () => {
   it('gets no dump once it is labelled as a client', async () => {
     const dump = { image: 'postgres:17', volumes: [mount('dumps')], ...labelled({ 'skep.database': 'client' }) };
