@@ -1,4 +1,4 @@
-import type { DataUser } from '../../../model/data/data-users.ts';
+import { type DataUser, userOf } from '../../../model/data/data-users.ts';
 import { nodesRunning } from '../../../model/data/volume-locations.ts';
 import { copiesOfSources, copiesUsedBy, isBind, isCurrent, nodesOfCopies } from '../../../model/data/volumes.ts';
 import { NOWHERE, pinnedNodeFromConstraints, pinnedNodeFromLabels } from '../../../model/policy/pinned-node.ts';
@@ -54,7 +54,8 @@ export function placementOf(declared: DesiredService, user: DataUser, change: Ch
   const groupNodes = [
     ...new Set(group.members.flatMap((member) => nodesOf(member, locate(member, change), change))),
   ].filter(suitsGroup);
-  const hasOwnData = locations.some(({ source }) => service || !group.shared.includes(source));
+  const mounted = service ? userOf(service).sources : [];
+  const hasOwnData = locations.some(({ source }) => mounted.includes(source) || !group.shared.includes(source));
   const own = nodesOf(user, locations, change).filter((node) => hasOwnData || suitsGroup(node));
   const newNode = () => stateNodeFor(user, change) ?? (isInGroup ? chooseNode(group, change) : undefined);
   const nodes =

@@ -654,6 +654,17 @@ describe('two changes in one commit', () => {
     expect(cluster.containers().map(({ node }) => node)).toEqual([other, other]);
   });
 
+  it('keep a reader with its writer, which gets a volume on a node that it may not run on', async () => {
+    const proxy = (volume: string) => ({ image: 'proxy:1', volumes: [mount(volume, '/www', { read_only: true })] });
+    const cluster = await aDataCluster(shop({ web: app('a'), proxy: proxy('a'), wiki: app('b') }));
+    const node = cluster.nodeOf('shop_web');
+    expect(cluster.nodeOf('shop_wiki')).not.toBe(node);
+    const web = app('b', { deploy: { placement: { constraints: [`node.hostname==${node}`] } } });
+    await cluster.commit(shop({ web, proxy: proxy('b'), wiki: app('a') }), 8);
+    expect(await cluster.confirm()).toMatchObject(HEALTHY);
+    expect([cluster.nodeOf('shop_web'), cluster.nodeOf('shop_proxy')]).toEqual([node, node]);
+  });
+
   it('give a pinned reader a new volume on the node of its writer', async () => {
     const proxy = (volume: string) => ({ image: 'proxy:1', volumes: [mount(volume, '/www', { read_only: true })] });
     const cluster = await aDataCluster(shop({ web: app('uploads', labelled(HOME)), proxy: proxy('uploads') }));
