@@ -96,7 +96,7 @@ const namedVolumesOf = (service: ServiceView): readonly string[] =>
 
 /** Repeats in the repository what the record knows about the data, so that a rebuilt swarm chooses the same backup. */
 function lineageTags(entry: ServiceBackupRecord, isRequested: boolean): readonly string[] {
-  const { shrunk, failed, swappedIn, notRestored, predecessor } = entry;
+  const { shrunk, failed, swappedIn, notRestored, predecessor, displacedFrom } = entry;
   // `skep backup` shows both sizes and asks for confirmation only in the state Shrank.
   const accepted = isRequested && !failed ? shrunk : undefined;
   const expected = accepted ?? swappedIn;
@@ -104,7 +104,8 @@ function lineageTags(entry: ServiceBackupRecord, isRequested: boolean): readonly
     ...(accepted ? [TAG.accepted] : []),
     ...(expected ? [TAG.expectedBytes(expected.bytes)] : []),
     ...(swappedIn ? [TAG.restored(swappedIn.id)] : []),
-    ...(notRestored && !isRequested ? [TAG.notRestored(notRestored.id)] : []),
+    // A displaced service may still return to its data, so a request accepts nothing yet.
+    ...(notRestored && (!isRequested || displacedFrom) ? [TAG.notRestored(notRestored.id)] : []),
     ...(predecessor ? [TAG.continues(predecessor)] : []),
   ];
 }

@@ -66,8 +66,10 @@ function backupOutcome(
       hasSucceeded: false,
       message: `the backup of ${service} has only ${formatByteSize(shrunk.bytes)}, and the last good one has ${formatByteSize(good.bytes)}. If data was lost, run ${SKEP.restore(cluster, service)}. To accept the new size, run ${SKEP.backUp(cluster, service)} again${displaced}`,
     };
-  const effect =
-    from && !notRestored ? `. A restore now uses the backups from ${node}, until ${service} returns to ${from}` : '';
+  const defaultBackup = notRestored
+    ? `. A restore still uses the backup of ${formatUtcTime(notRestored.at)}`
+    : `. A restore now uses the backups from ${node}, until ${service} returns to ${from}`;
+  const effect = from ? defaultBackup : '';
   const message = `backed up ${service}: snapshot ${good.id.slice(0, 8)}, ${formatByteSize(good.bytes)}${displaced}${effect}`;
   return { hasSucceeded: true, message: caveat === undefined ? message : `${message}. Warning: ${caveat}` };
 }

@@ -41,7 +41,7 @@ export function warningsOf(
       `another swarm (${otherSwarm}) also backs up ${name} as cluster ${cluster}. If this cluster replaced it, shut it down`,
     NotRestored:
       entry.notRestored !== undefined &&
-      `${name} started without being restored, and the repository has a backup of ${formatUtcTime(entry.notRestored.at)} of its earlier data. To restore that backup, run ${SKEP.restore(cluster, name)}. To keep the current data, run ${SKEP.backUp(cluster, name)}`,
+      `${name} started without being restored, and the repository has a backup of ${formatUtcTime(entry.notRestored.at)} of its earlier data. To restore that backup, run ${SKEP.restore(cluster, name)}. To keep the current data, ${entry.displacedFrom ? `constrain ${name} to the node that it runs on, and then ` : ''}run ${SKEP.backUp(cluster, name)}`,
     AnonymousVolume:
       entry.volatileDirectory &&
       `${name} loses its data whenever its task is replaced, because ${entry.volatileDirectory} is on no named volume or bind mount. Run ${SKEP.backUp(cluster, name)}, mount a new named volume at exactly that path, and run ${SKEP.restore(cluster, name)}`,

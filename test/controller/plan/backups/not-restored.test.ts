@@ -41,8 +41,10 @@ describe('a service that Docker restarted on an empty volume after its node was 
     });
   });
 
-  it('keeps its current data once an operator requests a backup', () => {
+  it('keeps its current data once an operator has pinned it there, and requests a backup', () => {
     const { world } = afterLoss();
+    world.update('shop_db', { home: OTHER });
+    world.repeat(2, EMPTY, MINUTE);
     world.request('save');
     world.settle(EMPTY);
     expect(world.state()).toMatchObject({ node: OTHER, warnings: [] });
@@ -81,14 +83,12 @@ describe('a service that Docker restarted on an empty volume while its node stil
     expect(world.state()).toMatchObject({ snapshot: { id: real }, warnings: [] });
   });
 
-  it('keeps its current data once an operator requests a backup', () => {
-    const { world } = displaced();
+  it('keeps that default when an operator requests a backup', () => {
+    const { world, real } = displaced();
     world.request('save');
     world.repeat(2, EMPTY, MINUTE);
-    expect(world.state()?.warnings).toEqual([]);
-    expect(world.result()?.message).toContain(
-      `lacks its earlier data on ${HOME}. A restore now uses the backups from ${OTHER}`,
-    );
+    expect([world.state()?.notRestored?.id, defaultSnapshot(world.repository)?.id]).toEqual([real, real]);
+    expect(world.result()?.message).toContain(`lacks its earlier data on ${HOME}. A restore still uses`);
   });
 
   it('gets the backup of its data back when it returns after that request, and then a new one', () => {
