@@ -16,7 +16,7 @@ import type { LiveSituation } from '../situation.ts';
 import { type Change, liveServiceOf, nodesWithEmptyCopies } from './change.ts';
 import { canShareNode, isPermanentlyPinned } from './groups.ts';
 import { isJobLeftBehind } from './jobs-on-data.ts';
-import { discardsData, hasLocally, isRemote, itemsOf, liveServicesBySource, nodeNamed } from './users.ts';
+import { discardsData, hasLocally, isRemote, isRetained, itemsOf, liveServicesBySource, nodeNamed } from './users.ts';
 
 /** The nodes that have one source of a service. */
 export interface Location {
@@ -59,7 +59,9 @@ export function locate(user: DataUser, change: Change): readonly Location[] {
   const isGlobal = user.isGlobal || (service !== undefined && userOf(service).isGlobal);
   if (isGlobal || (service && isJobLeftBehind(service, situation))) {
     // A global service has its own copy wherever it runs, apart from those of the services that stay.
-    const isTaken = ({ users }: Copy) => change.future.some(({ name }) => name !== user.name && users.includes(name));
+    const retained = situation.swarm.services.flatMap((other) => (isRetained(other, situation) ? other.name : []));
+    const isTaken = ({ users }: Copy) =>
+      change.future.some(({ name }) => name !== user.name && users.includes(name) && !retained.includes(name));
     return (user.isGlobal ? user.writes : user.sources).flatMap((source) => {
       const current = copiesOfSources(change.copies, [source]).filter(isCurrent);
       const nodes = nodesOfCopies(

@@ -307,6 +307,17 @@ describe('a copy that only a reader has mounted', () => {
 });
 
 describe('a global database with a node constraint', () => {
+  it('is held if it would start elsewhere in a renamed stack, while the old one is retained', async () => {
+    const cluster = await aDataCluster(shop({ web: WEB }), { deletionPolicy: 'Retain' });
+    const [node, other] = cluster.status().nodes.map(({ name }) => name);
+    const files = (name: string | undefined) => ({
+      services: { db: postgres('data', on(name, { mode: 'global' })) },
+      volumes: { data: { name: 'rows' } },
+    });
+    await cluster.commit({ shop: files(node) }, 10);
+    expect(await cluster.commit({ store: files(other) }, 6)).toMatchObject(held(`without rows of ${node}`));
+  });
+
   it('is held if it would start elsewhere, and stays on its node when it becomes replicated', async () => {
     const cluster = await aDataCluster(shop({ web: WEB }));
     const [, node, other] = cluster.status().nodes.map(({ name }) => name);
