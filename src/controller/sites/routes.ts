@@ -98,10 +98,17 @@ export function proxyNodesOf({ services, tasks, members }: SwarmView): readonly 
   );
 }
 
-function proxyFailureOf({ services, members }: SwarmView): string | undefined {
+/** Why the proxy's tasks fail. Undefined if they do not, or only wait for a task that is stopping. */
+export function proxyFailureOf({ services, members }: SwarmView): string | undefined {
   const { failure, updating } = services.find(({ name }) => name === PROXY_SERVICE) ?? {};
   // In an update, the new task waits for the ports of the old one.
-  return failure && !updating ? diagnose(failure, members).message : undefined;
+  if (!failure || updating) return undefined;
+  const { reason, message } = diagnose(failure, members);
+  // The tasks of a removed service, such as the user's former proxy, keep their ports until they have stopped.
+  const hasRival = services.some(
+    ({ name, ports = [] }) => name !== PROXY_SERVICE && ports.some((port) => PROXY_PORTS.includes(port)),
+  );
+  return reason === 'PortInUse' && !hasRival ? undefined : message;
 }
 
 const settingsOf = ({ spec }: RoutesRef['spec']): string => canonicalJson(spec.https ?? null);

@@ -2,7 +2,7 @@ import { describe, expect, it, onTestFinished, vi } from 'vitest';
 import { ok } from '../../../src/base/result.ts';
 import { failedChecks } from '../../../src/controller/plan/stacks/http-checks.ts';
 import { createHttpChecks } from '../../../src/controller/sites/http-checks.ts';
-import { createRoutes } from '../../../src/controller/sites/routes.ts';
+import { createRoutes, proxyFailureOf } from '../../../src/controller/sites/routes.ts';
 import * as managerClient from '../../../src/controller/stacks/manager-client.ts';
 import { isoTime } from '../../../src/model/iso-time.ts';
 import { type RouteStatus, unreadyRouteOf } from '../../../src/model/sites/route.ts';
@@ -71,6 +71,18 @@ describe('a removed route', () => {
   it('that was the last one delays the wait until the proxy is gone', async () => {
     const { reconcile } = await aController('a.test');
     expect([await reconcile([]), await reconcile([])]).toMatchObject([[{ state: 'Pending' }], []]);
+  });
+});
+
+describe('a proxy that waits for its ports', () => {
+  const error = 'no suitable node (host-mode port already in use on 1 node)';
+  const pending = { node: null, state: 'pending', image: 'caddy', exitCode: null, memoryLimitBytes: null };
+  const proxy = aService('skep-edge', { ports: [80, 443], failure: { ...pending, error, constraints: [] } });
+
+  it('has failed only while another service publishes them', () => {
+    const failureWith = (...others: ServiceView[]) => proxyFailureOf(aSwarmView({ services: [proxy, ...others] }));
+    expect(failureWith()).toBeUndefined();
+    expect(failureWith(aService('own', { ports: [443] }))).toContain('port is in use');
   });
 });
 
