@@ -77,12 +77,15 @@ describe('a removed route', () => {
 describe('a proxy that waits for its ports', () => {
   const error = 'no suitable node (host-mode port already in use on 1 node)';
   const pending = { node: null, state: 'pending', image: 'caddy', exitCode: null, memoryLimitBytes: null };
-  const proxy = aService('skep-edge', { ports: [80, 443], failure: { ...pending, error, constraints: [] } });
+  const proxy = aService('skep-edge', {
+    ports: ['80/tcp', '443/tcp'],
+    failure: { ...pending, error, constraints: [] },
+  });
 
   it('has failed only while another service publishes them', () => {
     const failureWith = (...others: ServiceView[]) => proxyFailureOf(aSwarmView({ services: [proxy, ...others] }));
     expect(failureWith()).toBeUndefined();
-    expect(failureWith(aService('own', { ports: [443] }))).toContain('port is in use');
+    expect(failureWith(aService('own', { ports: ['443/tcp'] }))).toContain('port is in use');
   });
 });
 
