@@ -1,6 +1,6 @@
 import type { RenderedStack } from '../../compose/rendered-stack.ts';
 import { isSystemPath } from '../../model/data/admission.ts';
-import { colocatedUsers } from '../../model/data/colocation.ts';
+import { colocatedUsers, isFreelyPlaced } from '../../model/data/colocation.ts';
 import { declaredUserOf } from '../../model/data/data-users.ts';
 import { nameList } from '../../report/words.ts';
 import type { DeployPlan } from '../../spec-files/deploy/deploy-plan.ts';
@@ -9,7 +9,10 @@ import type { DeployPlan } from '../../spec-files/deploy/deploy-plan.ts';
 export function describeStorage({ project, stack, rendered, previous }: DeployPlan): readonly string[] {
   const users = rendered.desired.services.map((service) => declaredUserOf(stack.name, service));
   const isNew = !project.existing && (stack.edition ?? 1) >= 2;
-  const keys = (isNew ? colocatedUsers(users) : []).map(({ name }) => name.slice(stack.name.length + 1));
+  const placed = users.flatMap((user) => (user.isGlobal || isFreelyPlaced(user) ? [] : user.mounts));
+  const keys = (isNew ? colocatedUsers(users) : [])
+    .filter(({ writes }) => !writes.some((source) => placed.includes(source)))
+    .map(({ name }) => name.slice(stack.name.length + 1));
   const binds = bindsOf(rendered).filter((path) => !previous || !bindsOf(previous).includes(path));
   return [
     ...(keys.length > 0

@@ -16,16 +16,16 @@ function arePeers(a: DataUser, b: DataUser): boolean {
 }
 
 /** skep does not know which nodes have a host path. Docker finds one, because the others reject the task. */
-export const hasBind = ({ mounts }: DataUser): boolean => mounts.some(isBind);
+const hasBind = ({ mounts }: DataUser): boolean => mounts.some(isBind);
+
+/** Whether the service's file leaves the choice of its node to skep. */
+export const isFreelyPlaced = (user: DataUser): boolean =>
+  !hasBind(user) && user.constraints.every((constraint) => PLATFORM_CONSTRAINT.test(constraint));
 
 /** The services of a stack whose data belongs on one node. */
 export function colocatedUsers(users: readonly DataUser[]): readonly DataUser[] {
   const pinned = users.filter(({ hasHome, isGlobal, writes }) => hasHome && !isGlobal && writes.length > 0);
   return pinned.filter(
-    (user) =>
-      user.replicas === 1 &&
-      !hasBind(user) &&
-      user.constraints.every((constraint) => PLATFORM_CONSTRAINT.test(constraint)) &&
-      !pinned.some((other) => arePeers(user, other)),
+    (user) => user.replicas === 1 && isFreelyPlaced(user) && !pinned.some((other) => arePeers(user, other)),
   );
 }

@@ -25,4 +25,18 @@ describe('the plan of skep deploy', () => {
       'does not create /srv/b.',
     ]);
   });
+
+  it('does not say so of a volume that a service with a placement rule reads', async () => {
+    const nginx = {
+      image: 'nginx',
+      volumes: ['b:/b:ro'],
+      deploy: { placement: { constraints: ['node.role==manager'] } },
+    };
+    const services = { db: { image: 'db', volumes: ['a:/a'] }, web: { image: 'web', volumes: ['b:/b'] }, nginx };
+    const { deploy, output } = await aProject({
+      'compose.yaml': JSON.stringify({ services, volumes: { a: {}, b: {} } }),
+    });
+    await deploy('--yes');
+    expect(output()).toContain('The data of db stays on one node');
+  });
 });

@@ -1,4 +1,4 @@
-import { colocatedUsers, hasBind } from '../../../model/data/colocation.ts';
+import { colocatedUsers, isFreelyPlaced } from '../../../model/data/colocation.ts';
 import type { DataUser } from '../../../model/data/data-users.ts';
 import { pinnedNodeFromLabels } from '../../../model/policy/pinned-node.ts';
 import { type ObservedStack, STACK_LABEL } from '../../../model/stack.ts';
@@ -23,8 +23,7 @@ const isColocating = ({ name }: ObservedStack, { desired }: LiveSituation): bool
 function groupsOf(change: Change): readonly Group[] {
   if (!isColocating(change.observed, change.situation)) return [];
   const users = colocatedUsers(change.declared);
-  const isFree = (user: DataUser): boolean => users.includes(user) || (user.constraints.length === 0 && !hasBind(user));
-  return users.map((user) => groupOf(user, change)).filter(({ members }) => members.every(isFree));
+  return users.map((user) => groupOf(user, change)).filter(({ members }) => members.every(isFreelyPlaced));
 }
 
 const nodesOf = ({ members }: Group, change: Change): readonly string[] =>

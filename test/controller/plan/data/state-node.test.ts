@@ -39,6 +39,12 @@ describe('a new Compose project', () => {
     expect(cluster.stack()?.notices ?? []).toEqual([]);
   });
 
+  it('also keeps a volume there that a service with a platform reads, as one with a built image does', async () => {
+    const nginx = { image: 'nginx:1', platform: 'linux/amd64', volumes: ['c:/files:ro'], depends_on: ['web'] };
+    const { db, web } = await (await deployed({ db: SHOP.db, web: SHOP.web, nginx })).nodes();
+    expect(web).toBe(db);
+  });
+
   it('is spread by Docker without edition 2', async () => {
     expect(await (await deployed(SHOP, {})).nodeCount()).toBeGreaterThan(1);
   });
