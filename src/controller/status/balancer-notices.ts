@@ -6,7 +6,10 @@ import type { ClusterStatus } from '../../model/status/status.ts';
 type Notice = NonNullable<ClusterStatus['notices']>[number];
 
 /** Notices about an existing load balancer on AWS. */
-export function balancerNotices({ infrastructure, cluster }: Observed, desired: Desired | null): readonly Notice[] {
+export function balancerNotices(
+  { infrastructure, cluster, swarm }: Observed,
+  desired: Desired | null,
+): readonly Notice[] {
   const balancer = desired?.spec.spec.aws?.balancer;
   const { at, withoutTarget = [] } = (infrastructure.ok && infrastructure.value.ports) || {};
   if (!balancer || !at) return [];
@@ -14,10 +17,16 @@ export function balancerNotices({ infrastructure, cluster }: Observed, desired: 
     balancer.pools.length > 0
       ? `a pool in spec.aws.balancer.pools (${balancer.pools.join(', ')}) has a ready node, and that `
       : '';
+  const inHostMode = ((swarm.ok && swarm.value?.services) || []).find(({ hostPorts }) =>
+    withoutTarget.some((port) => hostPorts.includes(`${port}/tcp`)),
+  );
+  const hostMode = inHostMode
+    ? `${inHostMode.name} uses host mode, so add the pool of its node to spec.aws.balancer.pools, which defaults to the workers. Also `
+    : '';
   const noTarget: Notice = {
     kind: 'NoHealthyTarget',
     what: `the load balancer ${at} has no healthy target for port ${withoutTarget.join(', ')}, so connections to it fail`,
-    cure: `check that ${pools}a running service publishes the port: ${SKEP.ps(cluster)}`,
+    cure: `${hostMode}check that ${pools}a running service publishes the port: ${SKEP.ps(cluster)}`,
   };
   const crossZone: Notice = {
     kind: 'CrossZoneOff',
