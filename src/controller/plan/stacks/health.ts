@@ -112,11 +112,14 @@ function describePinnedWait(
   if (pinnedNode === null || namesakes.some(acceptsTasks)) return null;
   const waiting = `it waits for ${pinnedNode}, where its data is`;
   if (namesakes.some(({ state }) => state === 'ready')) return `${waiting}, to accept tasks again`;
+  const state = infrastructure.machines.find(({ id }) => id === pinnedNode)?.instance?.state;
+  if (state === 'stopping' || state === 'stopped') return `${waiting}; that instance is only stopped`;
+  const check = state === 'unknown' ? '; first check in EC2 whether that instance is only stopped' : '';
   const entry = record.backups?.services[name];
   const keptDisk = keptDiskAdvice(infrastructure.keptDisks, pinnedNode);
   const ifLost = keptDisk
     ? `${waiting}; ${keptDisk}; only if you give that disk up`
-    : `${waiting}; if that node is permanently lost`;
+    : `${waiting}${check}; if that node is permanently lost`;
   if (entry?.good) return `${ifLost}, restore its backup: ${SKEP.restoreLostNode(record.cluster, pinnedNode)}`;
   // The repository may have backups of an earlier swarm.
   const search = entry ? `, look for a backup with ${SKEP.listBackups(record.cluster, name)}; without one` : '';

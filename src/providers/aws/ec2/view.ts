@@ -41,7 +41,10 @@ export function withInstance(machine: Machine, reading: Reading, recent: RecentC
     instance: view,
     ...(isUnhealthy && { unhealthy: true }),
     ...(machine.engine === null && { detail: detailOf(view) ?? machine.detail }),
-    ...(isStartable && { state: 'stopped', detail: 'skep starts a stopped instance unless it is in Standby' }),
+    ...(isStartable && {
+      state: 'stopped',
+      detail: 'skep starts a stopped instance unless it is in Standby or the cluster is paused',
+    }),
     ...(state === 'pending' && machine.state === 'running' && { state: 'booting' }),
   };
 }
