@@ -21,7 +21,7 @@ export function replacedData(change: Change): readonly Finding[] {
     : [];
   return [
     ...describeLosses([...dropped, ...bySource(left)], starts, change),
-    ...starts.flatMap((start) => olderData(start, change)),
+    ...starts.flatMap((start) => [...olderData(start, change), ...dismissedData(start, change)]),
   ];
 }
 
@@ -138,6 +138,23 @@ function olderData({ next, opened }: Start, { known, copies }: Change): readonly
       advice: 'to start without the older data, remove that volume',
     };
   });
+}
+
+/**
+ * A rollback of single services returns one to a copy that an operator has let go. Its successor stays, so no volume loses
+ * its writer, and skep cannot tell which service that is.
+ */
+function dismissedData({ next, live, opened }: Start, change: Change): readonly Finding[] {
+  const { observed, known, declared, future } = change;
+  const isPartial = future.some((user) => user.stack === observed.name && !declared.includes(user));
+  if (!observed.rollback || !isPartial || live) return [];
+  return copiesOfSources(known, opened)
+    .filter(({ source, wasAsked }) => wasAsked && next.writes.includes(source))
+    .map((copy) => ({
+      subject: `dismissed ${next.name} ${describeCopy(copy)}`,
+      problem: `the rollback would start ${next.name} on ${describeCopy(copy)}, and a service that has got a new volume since may have newer data`,
+      advice: `if that service replaced ${next.name}, cancel the rollback`,
+    }));
 }
 
 /** A new name must not end the hold or the report of a service whose data is missing. */

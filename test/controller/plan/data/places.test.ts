@@ -357,6 +357,20 @@ describe.each([
   });
 });
 
+describe('a partial rollback to a volume that an operator has called unrelated', () => {
+  it('is held, because the service that replaced its writer keeps running on newer data', async () => {
+    const cluster = await aDataCluster(shop({ kv: app('data', { image: 'redis:7' }) }));
+    const main = { image: 'valkey/valkey:8', volumes: [mount('other', '/store')] };
+    const { hash = '' } = (await cluster.commit(shop({ main }), 4)) ?? {};
+    expect(cluster.stack()).toMatchObject(held('if that data is unrelated'));
+    expect(await cluster.confirm()).toMatchObject(HEALTHY);
+    await cluster.ask('rollback', rollbackRequestOf({ name: 'shop', hash }), 6, { services: ['shop_kv'] });
+    expect(cluster.stack()).toMatchObject(held('may have newer data'));
+    await cluster.confirm();
+    expect(cluster.nodeOf('shop_kv')).toBeDefined();
+  });
+});
+
 describe('a reader next to a service that is stopped for its backups', () => {
   it('is held until that service is frozen instead', async () => {
     const web = (method: string) => app('data', labelled({ 'skep.backup': method }));

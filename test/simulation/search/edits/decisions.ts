@@ -36,9 +36,12 @@ export function accept({ because, dataHold }: HeldStack, app: Application, oracl
       const users = usersOf(app, data).map(({ stack, key }) => `${stack}_${key}`);
       // A problem that names a volume is about that volume, and not about the other data of its service.
       const namesVolume = oracle.mounted().some((source) => words.includes(source));
+      const declared = usersOf(app, data).map(({ stack }) => sourceOf(volume, stack));
       // After a confirmed change of its mount, the data is on an anonymous volume.
-      const volumes =
-        last?.place.name === '' ? usersOf(app, data).map(({ stack }) => sourceOf(volume, stack)) : [last?.place.name];
+      const volumes = last?.place.name === '' ? declared : [last?.place.name];
+      // A problem about a format names the volume that would be opened, which may not be the one that was written last.
+      if (effects.includes('other format') && declared.some((name) => words.includes(name)))
+        oracle.decide(data, 'other format');
       const names = namesVolume ? volumes : [last?.service, ...users];
       if (!names.some((name) => name !== undefined && words.includes(name))) continue;
       for (const decision of decisions) oracle.decide(data, decision);
