@@ -13,8 +13,10 @@ describe('the search of the data gate alone', () => {
     [`${SEQUENCES} sequences of edits`, () => searchSequences(FROM, SEQUENCES)],
   ])('finds no silent loss, and holds under 1% of the harmless commits in %s', { timeout: LIMIT_MS }, (_, search) => {
     const result = search();
-    process.stdout.write(`${describeResult(result)}\n`);
-    expect(result.losses.slice(0, 5)).toEqual([]);
+    const failures = [...result.losses, ...result.failedAdvice];
+    const seeds = new Set(failures.map((story) => /seed (\d+)/.exec(story)?.[1]));
+    process.stdout.write(`${[...failures, describeResult(result)].join('\n')}\n`);
+    expect([...seeds], 'the seeds with a silent loss, or with advice that does not work').toEqual([]);
     expect(result.needlessHolds.length, result.needlessHolds[0]).toBeLessThan(result.harmless / 100);
   });
 });

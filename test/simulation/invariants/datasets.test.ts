@@ -2,6 +2,8 @@ import { describe, expect, it } from 'vitest';
 import type { DataAction } from '../../../src/model/data/data-work.ts';
 import type { MachineId } from '../../../src/model/ids.ts';
 import type { JournalEvent } from '../../../src/providers/simulated/world.ts';
+import { noApplication } from '../search/edits/application.ts';
+import { accept, repeatsAdvice } from '../search/edits/decisions.ts';
 import { createOracle, type Decision } from '../search/edits/oracle.ts';
 
 const DATABASE = {
@@ -83,5 +85,38 @@ describe('the oracle of datasets', () => {
     const other = [start('a', { data: 'users' }), exit('a'), start('b', { data: 'users', source: 'shop_new' })];
     expect(violationsIn(other, 'other data')).toEqual(['D3']);
     expect(violationsIn([start('a'), start('b')], 'other data')).toEqual(['D1']);
+  });
+});
+
+describe('the author of the files', () => {
+  const holdOf = (problem: string, ...advice: string[]) => ({
+    ...{ name: 'shop', because: [problem, ...advice].join('; ') },
+    dataHold: { problems: [problem], advice },
+  });
+
+  it.each([
+    ['shop_data', []],
+    ['blog_data', ['D4']],
+  ])('accepts another format of an earlier volume only if the hold names it: %s', (source, violations) => {
+    const found: string[] = [];
+    const oracle = createOracle((invariant) => void found.push(invariant));
+    const blog = start('blog', { data: 'posts', source: 'blog_data' });
+    const events = [blog, ...restartWith({ source: 'shop_new' }), exit('b')];
+    oracle.decide('orders', 'other data');
+    oracle.follow(events);
+    const role = { data: 'orders', use: 'server', target: DATABASE.target } as const;
+    const services = [{ stack: 'shop', key: 'db', image: 'postgres:16', role }];
+    const app = { ...noApplication(), services, volumes: { orders: { key: 'data' } } };
+    accept(holdOf(`its files would start shop_db on ${source}, which PostgreSQL 17 wrote`), app, oracle);
+    oracle.decide('orders', 'other data');
+    oracle.follow([...events, start('c', { image: 'postgres:16' })]);
+    expect(found).toEqual(violations);
+  });
+
+  it('blames advice for the next hold, unless that only repeats an edit that was left out', () => {
+    const [name, target] = ['set "name: shop_data"', 'restore the target of the mount'];
+    expect(repeatsAdvice(holdOf('', name, target), holdOf('', target))).toBe(true);
+    expect(repeatsAdvice(holdOf('', name), holdOf('', target))).toBe(false);
+    expect(repeatsAdvice(holdOf('', name, target), holdOf('', name, target))).toBe(false);
   });
 });

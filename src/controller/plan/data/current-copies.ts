@@ -184,11 +184,17 @@ function mountFactsOf(copy: Copy, services: readonly ServiceView[], situation: L
   const opensData = (user: DataUser): boolean =>
     writers.includes(user) && !(copy.database && user.database && !isServerOn(user, source));
   const isWanted = () => futureUsers(situation).some(({ sources }) => sources.includes(source));
+  // A job runs where the data is, and not where only a reader has a copy.
+  const isWrittenElsewhere =
+    writers.every(({ isJob }) => isJob) &&
+    copiesOfSources(situation.copies, [source]).some(
+      (other) => isCurrent(other) && !other.isUnwritten && other.disk?.node !== copy.disk?.node,
+    );
   const { isUnwritten, wasAsked, replacedBy } = copy;
   return {
     ...(isUnplaced && { isUnplaced }),
     ...{ ...(device && { device }), ...(isScratch && { isScratch }), ...(isOtherDatabase && { isOtherDatabase }) },
-    ...(isUnwritten && writers.length === 0 && { isUnwritten }),
+    ...(isUnwritten && (writers.length === 0 || isWrittenElsewhere) && { isUnwritten }),
     ...(wasAsked &&
       (!isWanted() || services.every((one) => !opensData(userOf(one)) || isRetained(one, situation))) && { wasAsked }),
     ...(replacedBy && (copy.isGivenUp || !isWanted()) && { replacedBy }),

@@ -357,6 +357,20 @@ describe.each([
   });
 });
 
+describe('a renamed writer of a volume that a job writes too, and that a service reads on every node', () => {
+  it('starts on the node with the data', async () => {
+    const job = app('data', labelled({ 'skep.one-shot': 'true' }));
+    const exporter = {
+      ...{ image: 'exporter:1', volumes: [mount('data', '/files', { read_only: true })] },
+      deploy: { replicas: 3, placement: { max_replicas_per_node: 1 } },
+    };
+    const cluster = await aDataCluster(shop({ web: app('data', labelled(HOME)), job, exporter }));
+    const node = cluster.nodeOf('shop_web');
+    expect(await cluster.commit(shop({ site: app('data', labelled(HOME)), job, exporter }))).toMatchObject(HEALTHY);
+    expect(cluster.nodeOf('shop_site')).toBe(node);
+  });
+});
+
 describe('a partial rollback to a volume that an operator has called unrelated', () => {
   it('is held, because the service that replaced its writer keeps running on newer data', async () => {
     const cluster = await aDataCluster(shop({ kv: app('data', { image: 'redis:7' }) }));

@@ -82,6 +82,14 @@ const changesNames = (edit: string): boolean =>
 export const isAmbiguous = (edits: readonly string[]): boolean =>
   edits.includes('exchange-volumes') && edits.some(changesNames);
 
+/** The edits that `followAdvice` does not make. `test/controller/plan/data` applies them. */
+const UNFOLLOWED = [/restore the target of the mount/, /if only one may write it, remove/];
+
+/** Whether a hold only repeats advice of the previous one that the author has not followed. */
+export const repeatsAdvice = (previous: HeldStack, { dataHold }: HeldStack): boolean =>
+  dataHold?.advice.every((advice) => UNFOLLOWED.some((edit) => edit.test(advice) && edit.test(previous.because))) ??
+  false;
+
 /** Makes the edit that a hold recommends. False if it recommends none. */
 export function followAdvice(
   { name: stack, because }: HeldStack,

@@ -2,7 +2,7 @@ import { seededRandom } from '../../../../src/base/random.ts';
 import { diceOf } from '../../../../src/simulation/dice.ts';
 import { noApplication, renderStacks } from './application.ts';
 import type { Restore } from './checkpoint.ts';
-import { accept, areHarmless, followAdvice, isAmbiguous, isQuestion } from './decisions.ts';
+import { accept, areHarmless, followAdvice, isAmbiguous, isQuestion, repeatsAdvice } from './decisions.ts';
 import { EDITS, HARMFUL, HARMLESS } from './edits.ts';
 import { describeUnreported, isReported } from './exceptions.ts';
 import { createGateModel, type GateHold, HOSTNAMES } from './gate-model.ts';
@@ -13,8 +13,9 @@ import { createOracle } from './oracle.ts';
 export interface GateResult {
   /** The breaches of an invariant about data, each with the story that led to it. */
   readonly losses: string[];
-  /** The same for the holds of a harmless commit, and of a commit that follows a hold's advice. */
+  /** The same for the holds of a harmless commit, and for those of a commit that follows a hold's advice. */
   readonly needlessHolds: string[];
+  readonly failedAdvice: string[];
   stories: number;
   commits: number;
   /** The commits of harmless edits, those that were held, and those that only got a question about an unused volume. */
@@ -121,9 +122,11 @@ function startStory(seed: number, result: GateResult) {
       if (reaction === 'confirm' && hold.covers) hold = confirm(hold);
       else if (followAdvice(hold, app, deployed, oracle)) {
         story.push('follow the advice');
+        const advised: GateHold = hold;
         hold = commit();
-        if (hold && round === 0 && edits.length === 1 && !isRetained && !isQuestion(hold, app, oracle))
-          result.needlessHolds.push(told([`D6: the advice leads to: ${hold.because}`]));
+        const mustDeploy = round === 0 && edits.length === 1 && !isRetained;
+        if (hold && mustDeploy && !isQuestion(hold, app, oracle) && !repeatsAdvice(advised, hold))
+          result.failedAdvice.push(told([`D6: the advice leads to: ${hold.because}`]));
       } else break;
     }
     // A stack may be half deployed by now, which only the full search follows.
@@ -154,7 +157,7 @@ function startStory(seed: number, result: GateResult) {
 }
 
 const noResult = (): GateResult => ({
-  ...{ losses: [], needlessHolds: [], exceptions: {} },
+  ...{ losses: [], needlessHolds: [], failedAdvice: [], exceptions: {} },
   ...{ stories: 0, commits: 0, harmless: 0, held: 0, asked: 0 },
 });
 
@@ -207,12 +210,12 @@ export function searchSequences(from: number, count: number): GateResult {
 }
 
 export function describeResult(result: GateResult): string {
-  const { losses, needlessHolds, stories, commits, harmless, held, asked, exceptions } = result;
+  const { losses, failedAdvice, stories, commits, harmless, held, asked, exceptions } = result;
   const share = (count: number): string => `${count} (${((100 * count) / Math.max(1, harmless)).toFixed(2)}%)`;
   return [
     `${losses.length} of ${stories} stories with ${commits} different commits have a silent loss`,
     `of ${harmless} harmless commits, ${share(held)} were held, and ${share(asked)} got a question about an unused volume`,
-    `${needlessHolds.length - held} commits that followed a hold's advice were held`,
+    `${failedAdvice.length} commits that followed a hold's advice were held`,
     `exceptions of the oracle: ${JSON.stringify(exceptions)}`,
   ].join('; ');
 }
