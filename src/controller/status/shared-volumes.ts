@@ -5,6 +5,7 @@ import type { Machine } from '../../model/observed.ts';
 import { serviceSubject } from '../../model/problems/subject.ts';
 import type { ClusterStatus } from '../../model/status/status.ts';
 import { LABEL } from '../../model/swarm/labels.ts';
+import { hasSharedBinds } from '../../model/swarm/local-data-item.ts';
 import type { ServiceView, SwarmView } from '../../model/swarm/swarm-view.ts';
 import { pinOf } from '../plan/backups/data-nodes.ts';
 import { canShareNode } from '../plan/data/groups.ts';
@@ -26,7 +27,9 @@ export function sharedVolumeNotices(swarm: SwarmView, machines: readonly Machine
   );
   return [...servicesBySource(swarm)].flatMap(([source, services]) => {
     if (isTemplate(source)) return [];
-    const isShared = isRemote(source, services.map(userOf), { nodes });
+    const isShared =
+      isRemote(source, services.map(userOf), { nodes }) ||
+      (isBind(source) && services.some(({ labels }) => hasSharedBinds(labels)));
     return [
       ...twoWriters(source, services, isShared, { ...swarm, tasks }),
       ...(isShared ? [] : groupsOf(source, services, swarm).flatMap((group) => split(source, group, swarm))),

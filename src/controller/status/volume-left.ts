@@ -19,10 +19,13 @@ export const displacedVolumeNotices = (swarm: SwarmView, cluster: string): Notic
         kind: 'VolumeLeft',
         subject: serviceSubject(name),
         what: describeDisplacement(name, displaced),
-        cure: remediation,
+        cure: displaced.volumes.some(isBind) ? `${sharedBindAdviceFor(service)}; ${remediation}` : remediation,
       },
     ];
   });
+
+const sharedBindAdviceFor = ({ name, deployment }: ServiceView): string =>
+  `if its bind mounts are shared storage, ${deployment ? `add ${LABEL.data}: shared to the deploy.labels of ${name}` : `label ${name} ${LABEL.data}=shared`}`;
 
 function remedyOf(
   { name, deployment, replicas }: ServiceView,

@@ -1,5 +1,5 @@
 import type { NodeId } from '../ids.ts';
-import type { LocalDataItem } from '../swarm/local-data-item.ts';
+import { hasSharedBinds, type LocalDataItem } from '../swarm/local-data-item.ts';
 import type { ServiceView, SwarmView } from '../swarm/swarm-view.ts';
 import { type Copy, copiesUsedBy, isBind, nodesOfCopies } from './volumes.ts';
 
@@ -13,9 +13,9 @@ export function nodesRunning({ id }: Pick<ServiceView, 'id'>, { tasks, members }
   return [...new Set(members.flatMap((member) => (ids.has(member.id) ? member.hostname : [])))].sort();
 }
 
-/** False for a host directory of several replicas, which is probably shared storage. */
-export const needsOwnDisk = ({ replicas }: ServiceView, source: string): boolean =>
-  !isBind(source) || (replicas ?? 1) <= 1;
+/** False for a host directory that is declared as shared storage, or probably is that, because it has several replicas. */
+export const needsOwnDisk = ({ replicas, labels }: ServiceView, source: string): boolean =>
+  !isBind(source) || ((replicas ?? 1) <= 1 && !hasSharedBinds(labels));
 
 /** Sets `displaced` on each service that left a node with its volumes, and runs on a node that did not have them. */
 export function withDisplacements(swarm: SwarmView, copies: readonly Copy[]): SwarmView {

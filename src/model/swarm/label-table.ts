@@ -47,8 +47,8 @@ export const LABEL_TABLE: Readonly<
   Record<(typeof LABEL)[keyof typeof LABEL], UserLabel | ManagedLabel> & Record<string, UserLabel | ManagedLabel>
 > = {
   [LABEL.data]: user(
-    { service: ['home', 'discard'], volume: ['discard'], node: ['discard'], container: ['discard'] },
-    '`home` pins a service to the node that has its data. `discard` allows its local data to be lost',
+    { service: ['home', 'discard', 'shared'], volume: ['discard'], node: ['discard'], container: ['discard'] },
+    '`home` pins a service to the node that has its data. `discard` allows its local data to be lost. `shared` declares that its bind mounts are shared storage',
   ),
   [LABEL.database]: user(
     { service: ['client'] },

@@ -33,6 +33,9 @@ export type LocalDataItem = Readonly<z.output<typeof localDataItemSchema>>;
 export const isDiscarded = (labels: Readonly<Record<string, string>> | null | undefined): boolean =>
   labels?.[LABEL.data] === 'discard';
 
+/** Whether a service's labels declare that its bind mounts show the same files on every node. */
+export const hasSharedBinds = (labels: Readonly<Record<string, string>>): boolean => labels[LABEL.data] === 'shared';
+
 /** Whether other machines can mount a file system of this type (`mount -t`) too. */
 export const isSharedFileSystem = (type: string): boolean =>
   /^(nfs4?|cifs|smb3|ceph|glusterfs|gfs2|ocfs2|lustre|beegfs|gpfs|afs|9p|virtiofs|vboxsf|autofs|fuse(\..+)?)$/.test(

@@ -1,10 +1,11 @@
 import { describe, expect, it } from 'vitest';
+import { leftBehind } from '../../../src/controller/plan/drains/left-behind.ts';
 import { noticesOf } from '../../../src/controller/status/notices.ts';
 import { sharedVolumeNotices } from '../../../src/controller/status/shared-volumes.ts';
 import { unpinnedServiceNotices } from '../../../src/controller/status/unpinned-notices.ts';
 import { STACK_LABEL } from '../../../src/model/stack.ts';
 import type { LocalDataItem } from '../../../src/model/swarm/local-data-item.ts';
-import type { ServiceView } from '../../../src/model/swarm/swarm-view.ts';
+import type { Member, ServiceView } from '../../../src/model/swarm/swarm-view.ts';
 import { aDesired, aService, aTask } from '../../support/planner/builders.ts';
 import { aSituation, seen, withMachine } from '../../support/planner/worlds.ts';
 
@@ -80,6 +81,19 @@ describe('two services that mount one host path on different nodes', () => {
     const tasks = [aTask('a', `n-${W1}`), aTask('b', 'n-demo-web-0002')];
     const notice = { kind: 'VolumeSplit', what: expect.stringContaining('/srv/db') };
     expect(sharedVolumeNotices({ ...swarm, services, tasks }, machines)).toMatchObject(isReported ? [notice] : []);
+  });
+});
+
+describe('the drain of a node with a bind mount', () => {
+  it.each([
+    [{}, ['/srv/db', 'data']],
+    [{ 'skep.data': 'shared' }, ['data']],
+  ])('would leave behind, with the labels %j: %j', (labels, data) => {
+    const { swarm } = aSituation({ managers: 1, web: 2 }, {});
+    const member = swarm.members.find(({ hostname }) => hostname === W1) as Member;
+    const services = [aService('db', { localData: ['/srv/db', 'data'], labels })];
+    const tasks = [aTask('db', member.id)];
+    expect(leftBehind({ machine: null, member }, { ...swarm, services, tasks })).toMatchObject([{ data }]);
   });
 });
 

@@ -1,7 +1,9 @@
 import { lastGoodOf, type ServiceBackupRecord } from '../../../model/data/backups.ts';
 import { backsUp, userOf } from '../../../model/data/data-users.ts';
 import { nodesRunning } from '../../../model/data/volume-locations.ts';
+import { isBind } from '../../../model/data/volumes.ts';
 import { pinnedNodeFromLabels } from '../../../model/policy/pinned-node.ts';
+import { hasSharedBinds } from '../../../model/swarm/local-data-item.ts';
 import type { ServiceView } from '../../../model/swarm/swarm-view.ts';
 import type { LiveSituation } from '../situation.ts';
 import { isStoppedBySkep } from './missing-data.ts';
@@ -22,6 +24,11 @@ export function withDisplacement(
     // A backup that is still running is of the volume that the service has left.
     const isBusy = situation.record.backups?.operation?.service === name;
     if (displaced || running.length === 0 || isBusy) return recorded;
+    if (hasSharedBinds(service.labels) && userOf(service).sources.every(isBind)) {
+      // The service never left its data.
+      const { notRestored, ...rest } = entry;
+      return notRestored?.id === displacedGood?.id ? rest : entry;
+    }
     if (!running.every((node) => displacedFrom.includes(node))) return entry;
     const { good, swappedIn, shrunk, failed, notRestored, ...rest } = entry;
     return {

@@ -28,7 +28,12 @@ export function displacement(user: DataUser, change: Change): readonly Finding[]
     change.situation.swarm.members.some(
       (member) => member.hostname === hostname && meetsConstraints(user.constraints, member),
     );
-  const left = copies.filter(({ source, isScratch }) => displaced?.volumes.includes(source) && !isScratch);
+  // A bind mount may be shared storage. The report continues after a deployment, unless that pins the service.
+  const isReportEnough = (source: string): boolean =>
+    isBind(source) && !change.declared.some(({ hasHome, mounts }) => hasHome && mounts.includes(source));
+  const left = copies.filter(
+    ({ source, isScratch }) => displaced?.volumes.includes(source) && !isScratch && !isReportEnough(source),
+  );
   if (
     !displaced ||
     nodesOfCopies(left).length !== 1 ||

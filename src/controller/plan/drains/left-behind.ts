@@ -3,7 +3,7 @@ import type { Hold } from '../../../model/hold.ts';
 import type { Machine } from '../../../model/observed.ts';
 import { withoutPin } from '../../../model/policy/pin.ts';
 import { meetsConstraints } from '../../../model/swarm/constraints.ts';
-import { isDiscarded } from '../../../model/swarm/local-data-item.ts';
+import { hasSharedBinds, isDiscarded } from '../../../model/swarm/local-data-item.ts';
 import type { Member, ServiceView, SwarmView } from '../../../model/swarm/swarm-view.ts';
 import { hasProtectedData, matchesMountName } from './local-data.ts';
 import { isJob, occupiesNode, tasksOn } from './placement.ts';
@@ -59,12 +59,13 @@ function isPinned(service: ServiceView, member: Member, swarm: SwarmView): boole
  * Only named volumes and bind mounts outlive a task. Docker removes an anonymous volume with its task, wherever the
  * next one starts. Anonymous volumes are identified by their container path.
  */
-function dataOn(machine: Machine | null, { localData, pluginData = [] }: ServiceView): readonly string[] {
+function dataOn(machine: Machine | null, { localData, pluginData = [], labels }: ServiceView): readonly string[] {
   const items = machine?.things;
   const kindsOf = (data: string) =>
     (items ?? []).flatMap(({ kind, name }) => (matchesMountName(name, data) ? [kind] : []));
   return [
     ...localData.filter((data) => {
+      if (data.startsWith('/') && hasSharedBinds(labels)) return false;
       const kinds = kindsOf(data);
       return data.startsWith('/') && items ? kinds.includes('folder') : !kinds.includes('free');
     }),

@@ -112,10 +112,12 @@ it('a drain that is cancelled while the old container runs leaves the node pause
 describe('a replacement that Docker has started while the old container may still run', () => {
   const down = { state: 'down' } as const;
   const NFS = { ...DATABASE, localData: [], networkData: ['data'] };
+  const SHARED = { ...DATABASE, localData: ['/pg'], databaseData: ['/pg'], labels: { 'skep.data': 'shared' } };
 
   it.each<[string, Case, string, boolean]>([
     ['on the same node', { member: {} }, NODE, true],
     ['on network storage', { member: down, service: NFS }, 'demo-web-0002', true],
+    ['on a bind mount that is declared shared', { member: down, service: SHARED }, 'demo-web-0002', true],
     ['on a volume of another node', { member: down }, 'demo-web-0002', false],
     [
       'after the machine has stopped',

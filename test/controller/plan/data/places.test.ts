@@ -445,6 +445,7 @@ describe('data on a bind mount', () => {
     const cluster = await aDataCluster(shop(services), spec);
     const { sim } = cluster;
     const node = cluster.nodeOf('shop_db') as MachineId;
+    if ('backups' in spec) await cluster.ask('save', '', 10, { service: 'shop_db' });
     await sim.acts.drainByHand(sim.cluster, node);
     await cluster.reconcile(6);
     await sim.acts.editMember(sim.cluster, node, { availability: 'active' });
@@ -468,6 +469,31 @@ describe('data on a bind mount', () => {
       /to continue on \S+, constrain shop_db with node.hostname==(\S+)$/.exec(left()[0]?.cure ?? '') ?? [];
     expect(await commit(shop({ db: db(on(node).deploy) }))).toMatchObject(HEALTHY);
     expect(left()).toEqual([]);
+  });
+
+  it('holds no release after that move, but a pin that would end the report', async () => {
+    const { left, commit } = await afterDrain({ db: postgres('/srv/pg') });
+    expect(await commit(shop({ db: postgres('/srv/pg', { image: 'postgres:17.2' }) }))).toMatchObject(HEALTHY);
+    expect(left()).toHaveLength(1);
+    expect(await commit(shop({ db: postgres('/srv/pg', labelled(HOME)) }), 4)).toMatchObject(held('/srv/pg is on'));
+  });
+
+  it('is not reported if its service declares it shared', async () => {
+    const { node, nodeOf, status } = await afterDrain({ db: postgres('/srv/pg', labelled({ 'skep.data': 'shared' })) });
+    expect(nodeOf('shop_db')).not.toBe(node);
+    expect(status().notices?.filter(({ what }) => what.includes('shared storage')) ?? []).toEqual([]);
+  });
+
+  it('can be declared shared after the move, as the notice advises, and then has good backups', async () => {
+    const db = (labels: object = {}) => app('/srv/files', labelled({ 'skep.backup': 'files', ...labels }));
+    const { left, commit, status } = await afterDrain({ db: db() }, BACKUPS);
+    const kinds = () => status().notices?.map(({ kind }) => kind) ?? [];
+    const warnings = () => JSON.stringify(status().backups);
+    expect(left()[0]?.cure).toContain('add skep.data: shared to the deploy.labels of shop_db');
+    expect(warnings()).toContain('NotRestored');
+    expect(await commit(shop({ db: db({ 'skep.data': 'shared' }) }))).toMatchObject(HEALTHY);
+    expect(kinds().filter((kind) => ['VolumeLeft', 'NoHome'].includes(kind))).toEqual([]);
+    expect(warnings()).not.toContain('NotRestored');
   });
 
   it('counts as shared storage if its service has several replicas', async () => {

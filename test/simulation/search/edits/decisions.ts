@@ -39,9 +39,9 @@ export function accept({ because, dataHold }: HeldStack, app: Application, oracl
       const declared = usersOf(app, data).map(({ stack }) => sourceOf(volume, stack));
       // After a confirmed change of its mount, the data is on an anonymous volume.
       const volumes = last?.place.name === '' ? declared : [last?.place.name];
-      // A problem about a format names the volume that would be opened, which may not be the one that was written last.
-      if (effects.includes('other format') && declared.some((name) => words.includes(name)))
-        oracle.decide(data, 'other format');
+      // These problems name the volume that would be opened, which may not be the one that was written last.
+      for (const effect of ['other format', 'second writer'] as const)
+        if (effects.includes(effect) && declared.some((name) => words.includes(name))) oracle.decide(data, effect);
       const names = namesVolume ? volumes : [last?.service, ...users];
       if (!names.some((name) => name !== undefined && words.includes(name))) continue;
       for (const decision of decisions) oracle.decide(data, decision);
