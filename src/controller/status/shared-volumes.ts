@@ -1,3 +1,4 @@
+import { formatUtcTime } from '../../model/iso-time.ts';
 import { type DataUser, isExclusiveOn, isServerOn, nameOfPlace, placeOf, userOf } from '../../model/data/data-users.ts';
 import { needsOwnDisk, nodesRunning } from '../../model/data/volume-locations.ts';
 import { isBind, isTemplate } from '../../model/data/volumes.ts';
@@ -8,14 +9,18 @@ import { LABEL } from '../../model/swarm/labels.ts';
 import { hasSharedBinds } from '../../model/swarm/local-data-item.ts';
 import type { ServiceView, SwarmView } from '../../model/swarm/swarm-view.ts';
 import { pinOf } from '../plan/backups/data-nodes.ts';
+import { hostnameOf } from '../plan/backups/disk-identity.ts';
 import { canShareNode } from '../plan/data/groups.ts';
-import { isRemote, servicesBySource } from '../plan/data/users.ts';
-import { nodesOf } from '../plan/nodes.ts';
+import { isRemote, itemsOf, servicesBySource } from '../plan/data/users.ts';
+import { type Node, nodesOf } from '../plan/nodes.ts';
 
 type Notice = NonNullable<ClusterStatus['notices']>[number];
 
+/** How long an overlap that has ended is reported. */
+const OVERLAP_REPORT_MS = 24 * 3_600_000;
+
 /** The gate holds only what a deployment makes worse. A split or a second server that exists already is reported. */
-export function sharedVolumeNotices(swarm: SwarmView, machines: readonly Machine[]): Notice[] {
+export function sharedVolumeNotices(swarm: SwarmView, machines: readonly Machine[], now: number): Notice[] {
   const nodes = nodesOf({ machines }, swarm);
   // The container of a task that the swarm has given up runs for as long as its machine does.
   const liveNodes = nodes.flatMap(({ machine, member }) =>
@@ -30,8 +35,9 @@ export function sharedVolumeNotices(swarm: SwarmView, machines: readonly Machine
     const isShared =
       isRemote(source, services.map(userOf), { nodes }) ||
       (isBind(source) && services.some(({ labels }) => hasSharedBinds(labels)));
+    const current = twoWriters(source, services, isShared, { ...swarm, tasks });
     return [
-      ...twoWriters(source, services, isShared, { ...swarm, tasks }),
+      ...(current.length > 0 ? current : earlierWriters(source, services, nodes, now)),
       ...(isShared ? [] : groupsOf(source, services, swarm).flatMap((group) => split(source, group, swarm))),
     ];
   });
@@ -81,6 +87,25 @@ function twoWriters(source: string, services: readonly ServiceView[], isShared: 
           : `set the replicas of ${first} to 1, and check the database`,
     },
   ];
+}
+
+/** An overlap lasts a few seconds, and no controller may have run then. The node's containers still show it. */
+function earlierWriters(source: string, services: readonly ServiceView[], nodes: readonly Node[], now: number): Notice[] {
+  const notices = nodes.flatMap((node) =>
+    itemsOf(node, source).flatMap(({ overlap }): Notice[] => {
+      const server = services.map(userOf).find((user) => user.name === overlap?.service && isServerOn(user, source));
+      if (!overlap || !server || server.isDiscarded || now - overlap.endedAt > OVERLAP_REPORT_MS) return [];
+      return [
+        {
+          kind: 'TwoWriters',
+          subject: serviceSubject(server.name),
+          what: `two containers of ${server.name} ran on one data directory in ${source} on ${hostnameOf(node)} until ${formatUtcTime(overlap.endedAt)}, which can corrupt it or lose writes`,
+          cure: `check the database, and restore a backup if it is damaged; the report ends after a day, or when you remove the stopped containers of ${server.name} on ${hostnameOf(node)}`,
+        },
+      ];
+    }),
+  );
+  return notices.slice(0, 1);
 }
 
 /**

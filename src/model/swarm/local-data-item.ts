@@ -16,6 +16,11 @@ export const localDataItemSchema = z.object({
    * a `container`, and by older agents.
    */
   writers: z.exactOptional(z.array(z.string()).readonly()),
+  /**
+   * Two containers of this database ran with it mounted writable until then, in ms since the epoch by the node's clock.
+   * Omitted by older agents.
+   */
+  overlap: z.exactOptional(z.object({ service: z.string(), endedAt: z.number() })),
   /** For a container or volume that Docker Compose created. Omitted by older agents. */
   compose: z.exactOptional(
     z.object({

@@ -1,7 +1,7 @@
 import type { MachineId } from '../../model/ids.ts';
 import { isDiscarded, isLocalFolder, isLocalVolume, type LocalDataItem } from '../../model/swarm/local-data-item.ts';
 import type { StackMount } from '../stacks.ts';
-import { localDataOf } from '../swarm/list-local-data.ts';
+import { databaseTasks, localDataOf } from '../swarm/list-local-data.ts';
 import { addLocalResource } from './local-resources.ts';
 import { machineOfNode } from './reach.ts';
 import { REMOVAL_STOP_MS } from './times.ts';
@@ -76,11 +76,12 @@ export function listLocalData(world: World, machine: WorldMachine): readonly Loc
   if (items.length === 0) return items;
   const containers = containersOn(world, machine).map(({ task, service, spec, isRunning }) => ({
     Id: task,
+    Image: spec.Image,
     Names: [`/${service}.${task}`],
     Labels: { 'com.docker.swarm.task.id': task, 'com.docker.swarm.service.name': service },
     State: isRunning ? 'running' : 'exited',
-    Mounts: spec.Mounts.map(({ Type, Source = '', ReadOnly }) => ({
-      ...{ Type, RW: !ReadOnly },
+    Mounts: spec.Mounts.map(({ Type, Source = '', Target, ReadOnly }) => ({
+      ...{ Type, RW: !ReadOnly, Destination: Target },
       ...(Type === 'volume' ? { Name: Source } : { Source }),
     })),
   }));
@@ -90,7 +91,12 @@ export function listLocalData(world: World, machine: WorldMachine): readonly Loc
       ...{ Name: name, Labels: null, Options: null },
       ...(kind === 'volume' ? { Driver: 'local' } : { Driver: 'shared', Scope: 'global' }),
     }));
-  return [...localDataOf(volumes, containers), ...items.filter(({ kind }) => kind === 'container')];
+  const runs = databaseTasks(containers).flatMap(({ Id, State }) => {
+    const { startedAt, exitedAt, crashedAt } = world.swarms.flatMap(({ tasks }) => tasks).find(({ id }) => id === Id) ?? {};
+    const to = State === 'running' ? null : (exitedAt ?? crashedAt);
+    return startedAt && to !== undefined ? [[Id, { from: startedAt, to }] as const] : [];
+  });
+  return [...localDataOf(volumes, containers, new Map(runs)), ...items.filter(({ kind }) => kind === 'container')];
 }
 
 /** Appends the containers that have exited and started to the journal, if the world has one. */

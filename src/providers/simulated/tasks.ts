@@ -99,6 +99,7 @@ function settleTask(world: World, swarm: WorldSwarm, service: WorldService, task
     if (runTimeMs !== undefined) task.changesAt = world.at + runTimeMs;
   } else {
     task.state = isDesired(task) ? 'complete' : 'shutdown';
+    if (task.container) task.exitedAt = world.at;
     recordTaskExit(machineOfNode(world, task.node), service, world.at);
   }
 }

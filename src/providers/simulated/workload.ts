@@ -96,6 +96,8 @@ export interface WorldTask {
   container?: StackContainer;
   /** Number of restarts of this replica before this task. */
   restarts: number;
+  /** When its container stopped or completed, if it has mounts. */
+  exitedAt?: number;
   /** When its process exited with an error, after it had been running. */
   crashedAt?: number;
   /** Set if the task keeps failing and restarting. `since` is its first failure, and `limit` is `max_attempts`. */

@@ -1,5 +1,8 @@
 import type { Engine } from '../../docker/engine.ts';
+import { holdsDatabase } from '../../model/data/database-directory.ts';
+import { databaseImageOf } from '../../model/data/database-image.ts';
 import { isDiscarded, isLocalFolder, isLocalVolume, type LocalDataItem } from '../../model/swarm/local-data-item.ts';
+import { type ContainerRun, lastOverlapOf, readRuns } from './container-runs.ts';
 
 /** The fields that skep reads from `GET /volumes`. */
 interface VolumeRow {
@@ -14,6 +17,7 @@ interface VolumeRow {
 /** The fields that skep reads from `GET /containers/json`. */
 interface ContainerRow {
   readonly Id: string;
+  readonly Image?: string;
   readonly Names: readonly string[] | null;
   readonly Labels: Readonly<Record<string, string>> | null;
   readonly State: string;
@@ -50,13 +54,26 @@ export async function listLocalData(
     { method: 'GET', path: '/containers/json', query: { all: true }, limitMs },
     signal,
   );
-  return localDataOf(Volumes ?? [], containers);
+  return localDataOf(Volumes ?? [], containers, await readRuns(engine, databaseTasks(containers), limitMs, signal));
 }
 
-/** Pure. */
+/** The task containers of each database that has more than one here. */
+export function databaseTasks(containers: readonly ContainerRow[]): readonly ContainerRow[] {
+  const databases = containers.filter(
+    ({ Image = '', Labels, Mounts }) =>
+      Labels?.[SERVICE_LABEL] !== undefined &&
+      Mounts?.some(({ RW, Destination = '' }) => RW && (holdsDatabase(Destination, []) || databaseImageOf(Image))),
+  );
+  return databases.filter((one) =>
+    databases.some((other) => other !== one && other.Labels?.[SERVICE_LABEL] === one.Labels?.[SERVICE_LABEL]),
+  );
+}
+
+/** Pure. @param runs by container ID */
 export function localDataOf(
   volumes: readonly VolumeRow[],
   containers: readonly ContainerRow[],
+  runs: ReadonlyMap<string, ContainerRun> = new Map(),
 ): readonly LocalDataItem[] {
   const allItems = [
     ...volumes.filter(({ Name }) => !ANONYMOUS_VOLUME.test(Name)).map(volumeItem),
@@ -64,9 +81,17 @@ export function localDataOf(
   ];
   const byKey = new Map(allItems.map((item) => [`${ORDER.indexOf(item.kind)} ${item.name}`, item]));
   const writers = writersBySource(containers);
+  const timed = containers.flatMap(({ Id, Labels, Mounts }) => {
+    const [run, service = ''] = [runs.get(Id), Labels?.[SERVICE_LABEL]];
+    return run ? { ...run, service, sources: (Mounts ?? []).flatMap((mount) => (mount.RW ? sourceOf(mount) : [])) } : [];
+  });
+  const withWriters = (item: LocalDataItem): LocalDataItem => {
+    const overlap = lastOverlapOf(timed.filter(({ sources }) => sources.includes(item.name)));
+    return { ...item, writers: writers.get(item.name) ?? [], ...(overlap && { overlap }) };
+  };
   const items = [...byKey]
     .sort(([a], [b]) => (a < b ? -1 : 1))
-    .map(([, item]) => (item.kind === 'container' ? item : { ...item, writers: writers.get(item.name) ?? [] }));
+    .map(([, item]) => (item.kind === 'container' ? item : withWriters(item)));
   const unnamed = items.slice(MAX_LISTED_ITEMS).filter(({ kind }) => kind !== 'free').length;
   // No service has a volume with this name, so the placeholder blocks removal of the node.
   const overflow: readonly LocalDataItem[] = unnamed > 0 ? [{ kind: 'volume', name: `(${unnamed} more)` }] : [];
@@ -78,13 +103,15 @@ function writersBySource(containers: readonly ContainerRow[]): ReadonlyMap<strin
   for (const { Labels, State, Mounts } of containers) {
     const service = Labels?.[SERVICE_LABEL];
     if (service === undefined || !RUNNING_STATES.includes(State)) continue;
-    for (const { Type, Name = '', Source = '', RW } of Mounts ?? []) {
-      const source = Type === 'volume' ? Name : Source;
-      if (RW) writers.set(source, [...new Set([...(writers.get(source) ?? []), service])].sort());
+    for (const mount of Mounts ?? []) {
+      const source = sourceOf(mount);
+      if (mount.RW) writers.set(source, [...new Set([...(writers.get(source) ?? []), service])].sort());
     }
   }
   return writers;
 }
+
+const sourceOf = ({ Type, Name = '', Source = '' }: MountRow): string => (Type === 'volume' ? Name : Source);
 
 const RUNNING_STATES = ['running', 'paused', 'restarting'];
 

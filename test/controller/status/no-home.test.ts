@@ -80,7 +80,7 @@ describe('two services that mount one host path on different nodes', () => {
     const services = [aService('a', { ...common, ...first }), aService('b', { ...common, ...second })];
     const tasks = [aTask('a', `n-${W1}`), aTask('b', 'n-demo-web-0002')];
     const notice = { kind: 'VolumeSplit', what: expect.stringContaining('/srv/db') };
-    expect(sharedVolumeNotices({ ...swarm, services, tasks }, machines)).toMatchObject(isReported ? [notice] : []);
+    expect(sharedVolumeNotices({ ...swarm, services, tasks }, machines, 0)).toMatchObject(isReported ? [notice] : []);
   });
 });
 

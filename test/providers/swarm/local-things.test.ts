@@ -1,6 +1,7 @@
 import { describe, expect, it } from 'vitest';
+import type { Engine } from '../../../src/docker/engine.ts';
 import type { LocalDataItem } from '../../../src/model/swarm/local-data-item.ts';
-import { localDataOf } from '../../../src/providers/swarm/list-local-data.ts';
+import { listLocalData, localDataOf } from '../../../src/providers/swarm/list-local-data.ts';
 
 type Volume = Parameters<typeof localDataOf>[0][number];
 type Container = Parameters<typeof localDataOf>[1][number];
@@ -98,5 +99,62 @@ describe('the local data of an engine', () => {
         [],
       ),
     ).toHaveLength(200);
+  });
+});
+
+describe('two containers of one database', () => {
+  const NEVER = '0001-01-01T00:00:00Z';
+  const at = (second: number) => `2026-01-01T00:00:${second.toFixed(9).padStart(12, '0')}Z`;
+  type Run = readonly [started: string, finished: string, over?: Partial<Container>];
+
+  /** A run without a start time has been removed since the listing. */
+  function engineWith(runs: readonly Run[]) {
+    const inspected: string[] = [];
+    const isRunning = ([started, finished]: Run) => started !== NEVER && finished === NEVER;
+    const containers = runs.map((run, i) =>
+      aContainer('db', {
+        ...{ Id: `${i}`, Image: 'postgres:17', State: isRunning(run) ? 'running' : 'exited' },
+        Labels: { ...task, 'com.docker.swarm.service.name': 'db' },
+        Mounts: [{ ...mount('volume', ''), Name: 'pg', Destination: '/pg' }],
+        ...run[2],
+      }),
+    );
+    async function call({ path }: { path: string }) {
+      if (path === '/volumes') return { Volumes: [aVolume('pg')] };
+      if (path === '/containers/json') return containers;
+      inspected.push(path);
+      const run = runs[Number(path.split('/')[2])];
+      if (!run?.[0]) throw new Error('No such container');
+      return { State: { Running: isRunning(run), StartedAt: run[0], FinishedAt: run[1] } };
+    }
+    const engine = { call } as unknown as Engine;
+    return { inspected, overlap: async () => (await listLocalData(engine, 1, AbortSignal.any([])))[0]?.overlap };
+  }
+
+  it.each([NEVER, at(50)])('have overlapped if one started before the other exited, and ran until %s', async (end) => {
+    const { overlap, inspected } = engineWith([
+      [at(10), end],
+      [at(1), at(10.2)],
+    ]);
+    const expected = { service: 'db', endedAt: Date.parse(at(10.2)) };
+    expect([await overlap(), await overlap()]).toEqual([expected, expected]);
+    expect(inspected).toHaveLength(2);
+  });
+
+  it.each<[string, Run]>([
+    ['exited first', [at(1), at(9.99)]],
+    ['still runs', [at(1), NEVER]],
+    ['never started', [NEVER, at(20)]],
+    ['was just removed', ['', at(20)]],
+    ['had another volume', [at(1), at(20), { Mounts: [{ ...mount('volume', ''), Name: 'old' }] }]],
+  ])('have no past overlap if the other %s', async (_, run) => {
+    expect(await engineWith([[at(10), NEVER], run]).overlap()).toBeUndefined();
+  });
+
+  it('are the only ones that are inspected', async () => {
+    const web: Run = [at(1), at(20), { Image: 'web', Labels: { ...task, 'com.docker.swarm.service.name': 'web' } }];
+    const { overlap, inspected } = engineWith([[at(10), NEVER], web, web]);
+    await overlap();
+    expect(inspected).toEqual([]);
   });
 });

@@ -79,6 +79,12 @@ describe('the oracle of datasets', () => {
     ['two writers of files', [start('a', FILES), start('b', FILES)]],
   ])('accepts %s', (_, events) => expect(violationsIn(events)).toEqual([]));
 
+  it('counts a start after PostgreSQL 18 has refused the old mount', () => {
+    const oracle = createOracle((invariant) => expect.unreachable(invariant));
+    oracle.follow([start('a', { image: 'postgres:18' }), exit('a'), start('b')]);
+    expect(oracle.exceptions()).toMatchObject([{ name: 'refused', subject: 'shop_db' }]);
+  });
+
   it('lets a decision excuse one start of one role', () => {
     expect(violationsIn(restartWith({ source: 'shop_new' }), 'other data')).toEqual([]);
     expect(violationsIn([...restartWith({ source: 'shop_new' }), exit('b'), start('c')], 'other data')).toEqual(['D3']);

@@ -2,7 +2,7 @@ import { describe, expect, it } from 'vitest';
 import { unlabellingSteps } from '../../../../src/controller/plan/lifecycle/adoption.ts';
 import { planCluster } from '../../../../src/controller/plan/plan-cluster.ts';
 import { sharedVolumeNotices } from '../../../../src/controller/status/shared-volumes.ts';
-import type { NodeId } from '../../../../src/model/ids.ts';
+import type { MachineId, NodeId } from '../../../../src/model/ids.ts';
 import type { Machine } from '../../../../src/model/observed.ts';
 import { type Member, PLAIN_SERVICE, type ServiceView } from '../../../../src/model/swarm/swarm-view.ts';
 import { aTask } from '../../../support/planner/builders.ts';
@@ -15,8 +15,10 @@ import {
   withMachine,
   withMember,
 } from '../../../support/planner/worlds.ts';
+import { aDataCluster, HOME, labelled, postgres, shop } from './data-cluster.ts';
 
 const NODE = 'demo-web-0001';
+const WORKER = { placement: { constraints: ['node.role==worker'] } };
 const FENCED = { availability: 'pause', labels: { ...ADMITTED('web'), 'skep.availability': 'pause' } } as const;
 const DATABASE = { image: 'postgres:17', databaseData: ['data'] };
 const writing = (...writers: string[]): Partial<Machine> => ({ things: [{ kind: 'volume', name: 'data', writers }] });
@@ -129,6 +131,28 @@ describe('a replacement that Docker has started while the old container may stil
     const { swarm, machines } = situationOf(given);
     const tasks = [...swarm.tasks, aTask('db', `n-${node}`, { serviceId: 's' })];
     const notice = { kind: 'TwoWriters', what: expect.stringContaining(`db on ${NODE}`) };
-    expect(sharedVolumeNotices({ ...swarm, tasks }, machines)).toMatchObject(isReported ? [notice] : []);
+    expect(sharedVolumeNotices({ ...swarm, tasks }, machines, 0)).toMatchObject(isReported ? [notice] : []);
+  });
+});
+
+describe('a partition while no controller runs', () => {
+  it('is reported for a day if two servers have overlapped', async () => {
+    const cluster = await aDataCluster(shop({ db: postgres('data', labelled(HOME, WORKER)) }));
+    const { sim } = cluster;
+    const reports = () => cluster.status().notices?.filter(({ kind }) => kind === 'TwoWriters') ?? [];
+    const node = cluster.nodeOf('shop_db') as MachineId;
+    await cluster.commit(shop({ db: postgres('data', { ...labelled(HOME, WORKER), image: 'postgres:17.2' }) }));
+    expect(reports()).toEqual([]);
+    for (const act of [sim.acts.cutOff, sim.acts.heal]) {
+      await act(sim.cluster, node);
+      await sim.clock.step(60_000);
+      await sim.world();
+    }
+    await cluster.reconcile(2);
+    expect(cluster.containers()).toHaveLength(1);
+    expect(reports()).toMatchObject([{ what: expect.stringContaining(`in shop_data on ${node} until`) }]);
+    await sim.clock.step(24 * 3_600_000);
+    await cluster.reconcile(1);
+    expect(reports()).toEqual([]);
   });
 });

@@ -271,7 +271,7 @@ export function createGateModel(spec: { readonly deletionPolicy: string; readonl
       const earlier = swarms.flatMap(({ at, value }) =>
         at > since ? anonymousVolumeNotices({ swarm: { ok: true, value }, cluster: record.cluster }, []) : [],
       );
-      return [...sharedVolumeNotices(swarm, machines), ...earlier];
+      return [...sharedVolumeNotices(swarm, machines, now), ...earlier];
     },
     checkpoint(): Restore {
       const restoreVolumes = checkpointOf(...volumes.values());

@@ -101,7 +101,8 @@ export function createOracle(report: Report) {
   function checkContents(opened: Opened, found: Contents | undefined, at: number): void {
     const { service, role, place } = opened;
     const last = latest.get(role.data);
-    if (!last || last.isRefused || isSameState(found, last.contents)) return;
+    if (!last || isSameState(found, last.contents)) return;
+    if (last.isRefused) return void exceptions.push({ name: 'refused', subject: last.service, at: last.at });
     const isElsewhere = place.source === last.place.source && place.disk !== last.place.disk;
     if (consume(role.data, 'other data') || givenUp.has(role.data)) {
       moved.add(`${role.data} ${describePlace({ ...last.place, path: '' })}`);

@@ -162,8 +162,8 @@ export function createReleaseOperator(stage: ScenarioContext) {
 }
 
 /**
- * Whether a task overlapped its replacement after a partition that no controller could fence, because it had crashed. If a
- * controller then observed both tasks, it must have reported them.
+ * Whether a task overlapped its replacement after a partition that no controller could fence, because it had crashed,
+ * and the next one has reported that.
  */
 function isUnfenceable({ invariant, at, why }: Violation, trace: Trace): boolean {
   const [, service] = /^(\S+) starts .* while \1 runs there$/.exec(why) ?? [];
@@ -180,10 +180,6 @@ function isUnfenceable({ invariant, at, why }: Violation, trace: Trace): boolean
       look.at + FENCE_MS < at &&
       !crashes.some((crash) => look.at <= crash.at && crash.at < look.at + FENCE_MS),
   );
-  const wasObserved = looks.some(({ services, tasks }) => {
-    const { id } = services.find(({ name }) => name === service) ?? {};
-    return tasks.filter(({ serviceId, state }) => serviceId === id && state === 'running').length > 1;
-  });
-  const isReported = noticesSince(entries, at).some(({ kind }) => kind === 'TwoWriters');
-  return crashes.length > 0 && !couldFence && (isReported || !wasObserved);
+  const isReported = noticesSince(entries, at).some(({ kind, what }) => kind === 'TwoWriters' && what.includes(service));
+  return crashes.length > 0 && !couldFence && isReported;
 }
