@@ -75,7 +75,11 @@ function dataNotices(observed: Observed, desired: Desired | null, record: Cluste
   const swarm = withDisplacements(listedSwarm, recordedCopies(record, listedSwarm.services));
   return [
     ...displacedVolumeNotices(swarm, observed.cluster),
-    ...sharedVolumeNotices(swarm, observed.infrastructure.ok ? observed.infrastructure.value.machines : [], observed.now),
+    ...sharedVolumeNotices(
+      swarm,
+      observed.infrastructure.ok ? observed.infrastructure.value.machines : [],
+      observed.now,
+    ),
     ...unpinnedServiceNotices({ ...observed, swarm: { ok: true, value: swarm } }, desired),
   ];
 }

@@ -1,7 +1,7 @@
-import { formatUtcTime } from '../../model/iso-time.ts';
 import { type DataUser, isExclusiveOn, isServerOn, nameOfPlace, placeOf, userOf } from '../../model/data/data-users.ts';
 import { needsOwnDisk, nodesRunning } from '../../model/data/volume-locations.ts';
 import { isBind, isTemplate } from '../../model/data/volumes.ts';
+import { formatUtcTime } from '../../model/iso-time.ts';
 import type { Machine } from '../../model/observed.ts';
 import { serviceSubject } from '../../model/problems/subject.ts';
 import type { ClusterStatus } from '../../model/status/status.ts';
@@ -90,7 +90,12 @@ function twoWriters(source: string, services: readonly ServiceView[], isShared: 
 }
 
 /** An overlap lasts a few seconds, and no controller may have run then. The node's containers still show it. */
-function earlierWriters(source: string, services: readonly ServiceView[], nodes: readonly Node[], now: number): Notice[] {
+function earlierWriters(
+  source: string,
+  services: readonly ServiceView[],
+  nodes: readonly Node[],
+  now: number,
+): Notice[] {
   const notices = nodes.flatMap((node) =>
     itemsOf(node, source).flatMap(({ overlap }): Notice[] => {
       const server = services.map(userOf).find((user) => user.name === overlap?.service && isServerOn(user, source));

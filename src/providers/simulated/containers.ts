@@ -92,7 +92,8 @@ export function listLocalData(world: World, machine: WorldMachine): readonly Loc
       ...(kind === 'volume' ? { Driver: 'local' } : { Driver: 'shared', Scope: 'global' }),
     }));
   const runs = databaseTasks(containers).flatMap(({ Id, State }) => {
-    const { startedAt, exitedAt, crashedAt } = world.swarms.flatMap(({ tasks }) => tasks).find(({ id }) => id === Id) ?? {};
+    const { startedAt, exitedAt, crashedAt } =
+      world.swarms.flatMap(({ tasks }) => tasks).find(({ id }) => id === Id) ?? {};
     const to = State === 'running' ? null : (exitedAt ?? crashedAt);
     return startedAt && to !== undefined ? [[Id, { from: startedAt, to }] as const] : [];
   });

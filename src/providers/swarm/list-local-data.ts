@@ -83,7 +83,9 @@ export function localDataOf(
   const writers = writersBySource(containers);
   const timed = containers.flatMap(({ Id, Labels, Mounts }) => {
     const [run, service = ''] = [runs.get(Id), Labels?.[SERVICE_LABEL]];
-    return run ? { ...run, service, sources: (Mounts ?? []).flatMap((mount) => (mount.RW ? sourceOf(mount) : [])) } : [];
+    return run
+      ? { ...run, service, sources: (Mounts ?? []).flatMap((mount) => (mount.RW ? sourceOf(mount) : [])) }
+      : [];
   });
   const withWriters = (item: LocalDataItem): LocalDataItem => {
     const overlap = lastOverlapOf(timed.filter(({ sources }) => sources.includes(item.name)));

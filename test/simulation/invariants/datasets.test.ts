@@ -3,7 +3,7 @@ import type { DataAction } from '../../../src/model/data/data-work.ts';
 import type { MachineId } from '../../../src/model/ids.ts';
 import type { JournalEvent } from '../../../src/providers/simulated/world.ts';
 import { noApplication } from '../search/edits/application.ts';
-import { accept, repeatsAdvice } from '../search/edits/decisions.ts';
+import { accept, isAboutNewData, repeatsAdvice } from '../search/edits/decisions.ts';
 import { createOracle, type Decision } from '../search/edits/oracle.ts';
 
 const DATABASE = {
@@ -117,6 +117,17 @@ describe('the author of the files', () => {
     oracle.decide('orders', 'other data');
     oracle.follow([...events, start('c', { image: 'postgres:16' })]);
     expect(found).toEqual(violations);
+  });
+
+  it.each([
+    ['orders', false],
+    ['posts', true],
+  ])('knows whether a service with the data %s is new, and replaces none', (data, isNew) => {
+    const oracle = createOracle(() => undefined);
+    oracle.follow([start('a')]);
+    const role = { data, use: 'server', target: DATABASE.target } as const;
+    const app = { ...noApplication(), services: [{ stack: 'shop', key: 'main', image: 'postgres:17', role }] };
+    expect(isAboutNewData(holdOf('', 'if shop_main replaces shop_db, mount shop_data again'), app, oracle)).toBe(isNew);
   });
 
   it('blames advice for the next hold, unless that only repeats an edit that was left out', () => {

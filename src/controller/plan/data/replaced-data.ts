@@ -145,14 +145,17 @@ function olderData({ next, opened }: Start, { known, copies }: Change): readonly
  * its writer, and skep cannot tell which service that is.
  */
 function dismissedData({ next, live, opened }: Start, change: Change): readonly Finding[] {
-  const { observed, known, declared, future } = change;
+  const { observed, copies, declared, future, situation } = change;
   const isPartial = future.some((user) => user.stack === observed.name && !declared.includes(user));
   if (!observed.rollback || !isPartial || live) return [];
-  return copiesOfSources(known, opened)
-    .filter(({ source, wasAsked }) => wasAsked && next.writes.includes(source))
+  // Only a global service is not kept with the current copy.
+  const isReopened = ({ disk, mark, isUnwritten }: Copy): boolean =>
+    next.isGlobal && mark !== undefined && !isUnwritten && disk !== undefined && allows(next, disk.node, situation);
+  return copiesOfSources(copies, opened)
+    .filter((copy) => next.writes.includes(copy.source) && (copy.wasAsked ?? isReopened(copy)))
     .map((copy) => ({
       subject: `dismissed ${next.name} ${describeCopy(copy)}`,
-      problem: `the rollback would start ${next.name} on ${describeCopy(copy)}, and a service that has got a new volume since may have newer data`,
+      problem: `the rollback would start ${next.name} on ${describeCopy(copy)}, and a service that has started on another volume since may have newer data`,
       advice: `if that service replaced ${next.name}, cancel the rollback`,
     }));
 }

@@ -78,9 +78,13 @@ export function areHarmless(edits: readonly string[], history: readonly string[]
 const changesNames = (edit: string): boolean =>
   /^(rename-(service|stack|and|everything)|move-service|remove|add-again)/.test(edit);
 
-/** Two services that exchange their volumes and also get new names have the same files as two that only get new names. */
+/**
+ * Two services that exchange their volumes and also get new names have the same files as two that only get new names. Two
+ * servers of one role, of which one then gets another directory, leave open which of them has the role's data.
+ */
 export const isAmbiguous = (edits: readonly string[]): boolean =>
-  edits.includes('exchange-volumes') && edits.some(changesNames);
+  (edits.includes('exchange-volumes') && edits.some(changesNames)) ||
+  (edits.includes('second-server') && edits.lastIndexOf('change-pgdata') > edits.indexOf('second-server'));
 
 /** The edits that `followAdvice` does not make. `test/controller/plan/data` applies them. */
 const UNFOLLOWED = [/restore the target of the mount/, /if only one may write it, remove/];
@@ -89,6 +93,14 @@ const UNFOLLOWED = [/restore the target of the mount/, /if only one may write it
 export const repeatsAdvice = (previous: HeldStack, { dataHold }: HeldStack): boolean =>
   dataHold?.advice.every((advice) => UNFOLLOWED.some((edit) => edit.test(advice) && edit.test(previous.because))) ??
   false;
+
+/** Whether all advice starts with "if A replaces B", where A is for new data. The author would confirm that instead. */
+export const isAboutNewData = ({ dataHold }: HeldStack, app: Application, oracle: Oracle): boolean =>
+  dataHold?.advice.every((advice) =>
+    app.services.some(
+      ({ stack, key, role }) => advice.startsWith(`if ${stack}_${key} replaces `) && role && !oracle.latest(role.data),
+    ),
+  ) ?? false;
 
 /** Makes the edit that a hold recommends. False if it recommends none. */
 export function followAdvice(

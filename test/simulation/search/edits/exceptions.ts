@@ -5,7 +5,10 @@ import type { Entry } from '../../../../src/simulation/trace.ts';
 export const EXCEPTIONS = {
   rescheduled: { what: 'Docker starts an unpinned service on a node without its data', notice: 'VolumeLeft' },
   anonymous: { what: 'a database loses its anonymous volume with its task', notice: 'AnonymousVolume' },
-  refused: { what: 'PostgreSQL 18 exits on the old mount, and its successor starts elsewhere', notice: 'AnonymousVolume' },
+  refused: {
+    what: 'PostgreSQL 18 exits on the old mount, and its successor starts elsewhere',
+    notice: 'AnonymousVolume',
+  },
   network: { what: 'Docker starts a second server on network storage during a partition', notice: 'TwoWriters' },
   split: { what: 'a service stays on a copy that another one has left after a confirmation', notice: 'VolumeSplit' },
 } as const;

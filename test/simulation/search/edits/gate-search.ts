@@ -2,7 +2,15 @@ import { seededRandom } from '../../../../src/base/random.ts';
 import { diceOf } from '../../../../src/simulation/dice.ts';
 import { noApplication, renderStacks } from './application.ts';
 import type { Restore } from './checkpoint.ts';
-import { accept, areHarmless, followAdvice, isAmbiguous, isQuestion, repeatsAdvice } from './decisions.ts';
+import {
+  accept,
+  areHarmless,
+  followAdvice,
+  isAboutNewData,
+  isAmbiguous,
+  isQuestion,
+  repeatsAdvice,
+} from './decisions.ts';
 import { EDITS, HARMFUL, HARMLESS } from './edits.ts';
 import { describeUnreported, isReported } from './exceptions.ts';
 import { createGateModel, type GateHold, HOSTNAMES } from './gate-model.ts';
@@ -123,8 +131,8 @@ function startStory(seed: number, result: GateResult) {
       else if (followAdvice(hold, app, deployed, oracle)) {
         story.push('follow the advice');
         const advised: GateHold = hold;
+        const mustDeploy = round === 0 && edits.length === 1 && !isRetained && !isAboutNewData(advised, app, oracle);
         hold = commit();
-        const mustDeploy = round === 0 && edits.length === 1 && !isRetained;
         if (hold && mustDeploy && !isQuestion(hold, app, oracle) && !repeatsAdvice(advised, hold))
           result.failedAdvice.push(told([`D6: the advice leads to: ${hold.because}`]));
       } else break;

@@ -180,6 +180,8 @@ function isUnfenceable({ invariant, at, why }: Violation, trace: Trace): boolean
       look.at + FENCE_MS < at &&
       !crashes.some((crash) => look.at <= crash.at && crash.at < look.at + FENCE_MS),
   );
-  const isReported = noticesSince(entries, at).some(({ kind, what }) => kind === 'TwoWriters' && what.includes(service));
+  const isReported = noticesSince(entries, at).some(
+    ({ kind, what }) => kind === 'TwoWriters' && what.includes(service),
+  );
   return crashes.length > 0 && !couldFence && isReported;
 }
