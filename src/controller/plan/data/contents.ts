@@ -177,7 +177,9 @@ export function endedBackups(change: Change): readonly Finding[] {
     const [joining] = change.declared.filter(
       (user) => user !== stopped && users.includes(user) && !liveUserOf(user, change)?.sources.includes(source),
     );
-    if (stopped && joining && (liveServicesBySource(change.situation).get(source) ?? []).length < 2)
+    // During a hand-over, only the record still tells that the volume was shared before.
+    const sharers = Math.max(copy.users.length, liveServicesBySource(change.situation).get(source)?.length ?? 0);
+    if (stopped && joining && sharers < 2)
       return {
         subject: `backups ${describeCopy(copy)}`,
         problem: `its files would end the backups of ${describeCopy(copy)}, because ${LABEL.backup}: stop does not work while ${joining.name} mounts it too`,

@@ -399,6 +399,14 @@ describe('a partial rollback of a global database that was renamed and left its 
 });
 
 describe('a reader next to a service that is stopped for its backups', () => {
+  it('is not held in another stack if both have shared the volume before', async () => {
+    const proxy = { image: 'proxy:1', volumes: [mount('data', '/www', { read_only: true })] };
+    const services = { ledger: app('data', labelled({ 'skep.backup': 'stop' })), proxy };
+    const { commit } = await aDataCluster(shop({ web: WEB, ...services }), BACKUPS);
+    const books = { services, volumes: { data: { name: 'shop_data' } } };
+    expect(await commit({ books, ...shop({ web: WEB }) }, 30)).toMatchObject(HEALTHY);
+  });
+
   it('is held until that service is frozen instead', async () => {
     const web = (method: string) => app('data', labelled({ 'skep.backup': method }));
     const proxy = { image: 'nginx', volumes: [mount('data', '/www', { read_only: true })] };
