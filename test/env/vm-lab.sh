@@ -21,7 +21,7 @@
 #   VM_MEMORY, VM_CPUS  Per guest. Default: 1536 (MB) and 1
 #   VM_BOOT_TIMEOUT     In seconds. Default: 480
 #
-# Requires root on Debian 12. The guests share a bridge in a separate network namespace, with no route out. There, vmN is attached to
+# Requires root on Debian 12, and test/env/setup. The guests share a bridge in a separate network namespace, with no route out. There, vmN is attached to
 # tapN: `vm-lab.sh exec ip link set tap2 mtu 1400`.
 #
 # Each guest has a 6 GB disk, 256 MB of swap, nftables, ufw and firewalld (all disabled), ipvsadm, conntrack, tcpdump and curl. Its local
@@ -37,6 +37,7 @@ dir=${VM_LAB_DIR:-${TMPDIR:-/tmp}/$lab}
 subnet=10.77.0
 image=$cache/vm-lab-1 # Increment when build_image changes.
 emulator=$cache/vm-lab-qemu-1
+tools=$cache/vm-lab-tools-1
 
 usage() { sed -n '2,/^set/{/^#/p}' "${BASH_SOURCE[0]}" >&2; exit 2; }
 fail() { echo "vm-lab: $*" >&2; exit 1; }
@@ -48,18 +49,9 @@ pid_of() {
   local pid
   pid=$(cat "$dir/$1/pid" 2>/dev/null) && grep -qaF "$dir/$1/pid" "/proc/$pid/cmdline" 2>/dev/null && echo "$pid"
 }
-send_to_monitor() { echo "$2" | socat -t 0.3 - "UNIX-CONNECT:$dir/$1/monitor" >/dev/null; }
+tool() { LD_LIBRARY_PATH=$tools/usr/lib/x86_64-linux-gnu:$tools/lib/x86_64-linux-gnu "$tools/usr/bin/$1" "${@:2}"; }
+send_to_monitor() { echo "$2" | tool socat -t 0.3 - "UNIX-CONNECT:$dir/$1/monitor" >/dev/null; }
 guest_ssh() { in_lab ssh -F "$dir/ssh_config" "$@"; }
-
-install_tools() {
-  local missing=() package
-  for package in qemu-utils mmdebstrap e2fsprogs grub-pc-bin grub-common iproute2 openssh-client socat dpkg-dev; do
-    dpkg -s "$package" >/dev/null 2>&1 || missing+=("$package")
-  done
-  [ ${#missing[@]} != 0 ] || return 0
-  apt-get -qq update >&2
-  DEBIAN_FRONTEND=noninteractive apt-get -qq -y --no-install-recommends install "${missing[@]}" >&2
-}
 
 # shellcheck disable=SC2016 # apt expands $(REPO_URI)
 debian_mirror() { apt-get indextargets --format '$(REPO_URI)' 'Created-By: Packages' | grep '/debian/\?$' | sed -n 1p; }
@@ -156,6 +148,15 @@ unpack_emulator() { # WORK_DIR
   rm -rf "${work:?}"/apt-* "${work:?}"/usr/share/{doc,man,locale}
 }
 
+# Unpacks the programs that `tool` runs, with their libraries other than libc. Nothing is installed on this machine.
+unpack_tools() { # WORK_DIR
+  local work=${1:?} deb
+  isolated_apt "$work" bookworm apt-get check
+  isolated_apt "$work" bookworm apt-get -y --download-only --no-install-recommends install qemu-utils grub-pc-bin grub-common socat >/dev/null
+  for deb in "$work"/apt-bookworm/archives/*.deb; do [[ ${deb##*/} = libc6_* ]] || dpkg-deb -x "$deb" "$work"; done
+  rm -rf "${work:?}"/apt-* "${work:?}"/usr/share/{doc,man,locale}
+}
+
 ensure_cached() { # DIR BUILD_FUNCTION
   mkdir -p "$cache"
   (
@@ -170,7 +171,7 @@ ensure_cached() { # DIR BUILD_FUNCTION
 }
 
 ensure_image() {
-  install_tools
+  ensure_cached "$tools" unpack_tools
   ensure_cached "$emulator" unpack_emulator
   ensure_cached "$image" build_image
 }
@@ -200,12 +201,12 @@ create_network() {
 create_guest() { # NAME
   local home=$dir/$1 disk
   mkdir "$home"
-  for disk in root swap; do qemu-img create -q -f qcow2 -F raw -b "$image/$disk.raw" "$home/$disk.qcow2"; done
+  for disk in root swap; do tool qemu-img create -q -f qcow2 -F raw -b "$image/$disk.raw" "$home/$disk.qcow2"; done
   # QEMU loads GRUB, which boots /vmlinuz from the guest's disk. Debian links that to the newest kernel, which has NVMe and ext4 built in.
   printf '%s\n' "linux (hd0)/vmlinuz root=/dev/nvme0n1 rootwait rw console=ttyS0 quiet net.ifnames=0 systemd.hostname=$1 mitigations=off nokaslr \
 tsc=reliable no_timer_check nowatchdog cryptomgr.notests init_on_alloc=0 audit=0 systemd.ssh_auto=no" boot >"$home/grub.cfg"
-  grub-mkimage -O i386-pc -p '(hd0)/' -c "$home/grub.cfg" -o "$home/core.img" biosdisk ext2 linux boot
-  cat /usr/lib/grub/i386-pc/lnxboot.img "$home/core.img" >"$home/grub"
+  tool grub-mkimage -d "$tools/usr/lib/grub/i386-pc" -O i386-pc -p '(hd0)/' -c "$home/grub.cfg" -o "$home/core.img" biosdisk ext2 linux boot
+  cat "$tools/usr/lib/grub/i386-pc/lnxboot.img" "$home/core.img" >"$home/grub"
 }
 
 power_on() { # NAME
