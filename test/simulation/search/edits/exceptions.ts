@@ -5,10 +5,8 @@ import type { Entry } from '../../../../src/simulation/trace.ts';
 export const EXCEPTIONS = {
   rescheduled: { what: 'Docker starts an unpinned service on a node without its data', notice: 'VolumeLeft' },
   anonymous: { what: 'a database loses its anonymous volume with its task', notice: 'AnonymousVolume' },
-  refused: {
-    what: 'PostgreSQL 18 exits on the old mount, and its successor starts elsewhere',
-    notice: 'AnonymousVolume',
-  },
+  // No notice is due: that server has written nothing, and its task fails, which the simulation does not model.
+  refused: { what: 'PostgreSQL 18 exits on the old mount before it writes anything', notice: null },
   network: { what: 'Docker starts a second server on network storage during a partition', notice: 'TwoWriters' },
   split: { what: 'a service stays on a copy that another one has left after a confirmation', notice: 'VolumeSplit' },
 } as const;
@@ -24,6 +22,7 @@ export interface Exception {
 type Notices = ClusterStatus['notices'];
 
 export const isReported = ({ name, subject }: Exception, notices: Notices = []): boolean =>
+  EXCEPTIONS[name].notice === null ||
   notices.some(({ kind, what }) => kind === EXCEPTIONS[name].notice && what.split(/[^\w-]+/).includes(subject));
 
 export const describeUnreported = ({ name, subject }: Exception): string =>
