@@ -29,6 +29,19 @@ function leavesNetwork({ stack, previous, rendered }: DeployPlan): boolean {
   });
 }
 
+/** The ports that the stack has published so far, and that a route replaces. */
+const describeClosedPorts = ({ stack, previous }: DeployPlan): readonly string[] => [
+  ...new Set(
+    (stack.routes ?? []).flatMap(({ service, port }) =>
+      (previous?.file.services[service]?.ports ?? []).flatMap(({ protocol = 'tcp', target, published }) =>
+        protocol === 'tcp' && target === port && published
+          ? `Warning: port ${published} of ${service} closes now, so the service is unreachable until its route works.`
+          : [],
+      ),
+    ),
+  ),
+];
+
 /** For the plan. */
 export function describeRouteChanges(plan: DeployPlan): readonly string[] {
   const { request, spec, current } = plan;
@@ -41,6 +54,7 @@ export function describeRouteChanges(plan: DeployPlan): readonly string[] {
     lines.push(
       `The proxy ${PROXY_SERVICE} restarts if it is on a network that a routed service leaves. ${RESTART_EFFECT}`,
     );
+  lines.push(...describeClosedPorts(plan));
   if (!request.routes?.length || locallyRenewedUrls(spec).length === 0) return lines;
   return [
     ...lines,

@@ -47,6 +47,13 @@ describe('the routes of skep deploy', () => {
     expect((await run()).output).toContain(RESTART);
   });
 
+  it('warn once that a published port closes', async () => {
+    const { run, put } = await aRoutedProject();
+    await put('My.Shop', { 'compose.override.yaml': 'services: {api: {image: api, ports: ["8081:3000"]}}' });
+    const runs = [await run(), await run('--route', 'api.test=api:3000'), await run()];
+    expect(runs.map(({ output }) => output.includes('port 8081 of api closes'))).toEqual([false, true, false]);
+  });
+
   it('can be corrected, and removed to the last one', async () => {
     const { run, hosts } = await aRoutedProject();
     const { output } = await run('--remove-route', 'shpo.test', '--route', 'shop.test=web:80');
