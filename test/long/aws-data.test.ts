@@ -15,7 +15,7 @@ import { SERVICE_IMAGE } from '../support/engine/real-engine.ts';
 import { runAdvice } from '../support/run-advice.ts';
 
 const LIMIT_MS = 300_000;
-/** The README's cluster. Two cores carry only `--managers 1 --size 1`. */
+/** The README's cluster. On a busy machine, use `--managers 1 --size 1`. */
 const NODES = process.env.SKEP_TEST_AWS_NODES ?? '--managers 3 --size 2';
 const ROLES = ['worker', 'manager'] as const;
 type Role = (typeof ROLES)[number];
@@ -165,7 +165,8 @@ describe('PostgreSQL on a cluster that skep create launched on AWS', { timeout: 
         InstanceId,
         ShouldDecrementDesiredCapacity: 'false',
       });
-      await until('the termination is held', ({ holds }) => holds.some(({ reason }) => reason === 'LocalDataHeld'));
+      const hold = await until('it is held', ({ holds }) => holds.find(({ reason }) => reason === 'LocalDataHeld'));
+      expect(hold.release).toContain('down until you copy the data');
       // The hook would time out.
       const hook = { AutoScalingGroupName: 'skep-prod-Pool-default', LifecycleHookName: 'skep-terminate', InstanceId };
       await request('autoscaling', { Action: 'CompleteLifecycleAction', ...hook, LifecycleActionResult: 'CONTINUE' });
@@ -201,6 +202,7 @@ describe('PostgreSQL on a cluster that skep create launched on AWS', { timeout: 
     await writeFile(join(aws.cwd, 'shop/compose.yaml'), PROJECT.replace('node.role==worker', `node.hostname==${node}`));
     const deployed = await aws.type('skep deploy prod ./shop --yes');
     const change = (await status())?.stacks?.[0]?.change;
+    expect(deployed.text).toContain('confirm only if you have copied the data');
     await runAdvice(deployed.text, SKEP.confirm('prod', change), aws.run);
     hosts.worker = node;
     const rows = await eventually('the database answers', LIMIT_MS, () => sql('worker', 'SELECT id FROM orders'));

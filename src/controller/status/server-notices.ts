@@ -87,7 +87,7 @@ function rebootNeededNotices(
   const [first] = conditions;
   if (!first) return [];
   const names = listServers(conditions, ({ what, since }) =>
-    [since === undefined ? '' : `since ${formatDay(since)}`, what].join(' '),
+    [since === undefined ? '' : `since ${formatDay(since)}`, what].filter(Boolean).join(': '),
   );
   const ineffective = conditions.filter(({ machine, condition }) =>
     isRebootFutile(
@@ -111,7 +111,7 @@ function rebootNeededNotices(
 function rebootAdviceFor({ machine: { id } }: MachineCondition, cluster: string, record: ClusterRecord | null): string {
   const spec = record?.spec.spec;
   if (!spec || !usesExistingMachines(spec.provider))
-    return `one at a time: ${drainCommand(id)}; reboot it; ${REMEDIATION_COMMANDS.activate(id)}`;
+    return `services with data on a server are down during its reboot. One at a time: ${drainCommand(id)}; reboot it; ${REMEDIATION_COMMANDS.activate(id)}`;
   if (spec.care?.reboot === 'WhenNeeded')
     return `skep reboots them one at a time; to start now: ${SKEP.reboot(cluster)}`;
   return `${SKEP.reboot(cluster)}; to enable automatic reboots: ${SKEP.update(cluster, 'spec.care.reboot', 'WhenNeeded')}`;

@@ -51,7 +51,7 @@ describe('host condition notices', () => {
     const six = Object.fromEntries(['w1', 'w2', 'w3', 'w4', 'w5', 'w6'].map((name) => [name, [needed]]));
     const [said, ...more] = prod(six).notices;
     expect(more).toEqual([]);
-    expect(said).toContain('w1 (since 2026-12-10 linux-image-6.1.0-31-amd64), w2');
+    expect(said).toContain('w1 (since 2026-12-10: linux-image-6.1.0-31-amd64), w2');
     expect(said).toContain(', 1 more →');
     expect(said).toContain('skep docker demo -- node update --availability drain w1');
   });

@@ -98,13 +98,16 @@ export function stranded(user: DataUser, locations: readonly Location[], change:
   const others = left.flatMap(({ source }) =>
     goalNode && hasLocally(goalNode, source) && !isEmptied(source) ? source : [],
   );
+  const kept = situation.infrastructure.keptDisks?.find(({ machine }) => nodes.includes(machine));
   // That copy may be the one that the operator wants, and a move would replace it.
   if (others.length > 0)
     return [
       {
         ...finding,
         problem: `its files would start ${description}, on the other copy of ${[...new Set(others)].join(', ')} that ${goal} has`,
-        advice: `to keep the current data, let ${user.name} run on ${nodes.join(' and ')}`,
+        advice: kept
+          ? `${kept.machine} was terminated, so confirm only if you have copied the data from ${kept.volume} to ${goal}`
+          : `to keep the current data, let ${user.name} run on ${nodes.join(' and ')}`,
       },
     ];
   // A move requires a backup repository.

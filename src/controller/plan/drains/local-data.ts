@@ -67,7 +67,10 @@ export const hasGuardedData = (node: Node, { swarm, record }: Situation): boolea
 
 /** What saves the disk of an EC2 instance that is silent or being terminated. */
 function instanceRemedies({ id, engine, instance, leaving }: Machine): readonly string[] {
-  if (leaving) return instance?.protection?.state === 'on' ? ['let AWS terminate the instance: its disk is kept'] : [];
+  if (leaving)
+    return instance?.protection?.state === 'on'
+      ? ['let AWS terminate the instance: its disk is kept, but its services are down until you copy the data']
+      : [];
   if (engine !== null || !instance) return [];
   const start = AWS_CLI.startInstance(id);
   if (instance.state === 'unknown')
