@@ -4,10 +4,13 @@ import { database, type EditedSite, startEditedSite } from '../support/hosts/edi
 /** Delays the shutdown, so that a replacement that does not wait for it always starts too early. */
 const SLOW_TO_STOP = `docker-entrypoint.sh postgres & trap 'sleep 5; kill -INT $$!; wait' INT TERM; wait`;
 
+const LONG = process.env.SKEP_TEST_LONG === '1';
+
 describe('a database whose node returns from a network partition', () => {
   let edited: EditedSite;
   const node = () =>
     edited.site.hosts.docker('m1', 'node', 'inspect', '-f', '{{.Status.State}} {{.Spec.Availability}}', 'w1');
+  const status = async () => JSON.stringify(await edited.site.workspace.statusOf('prod'));
   const firewall = (how: '-I' | '-D') =>
     edited.site.hosts.on(
       'w1',
@@ -50,5 +53,19 @@ describe('a database whose node returns from a network partition', () => {
     await edited.expectAllRows('shop_db');
     await edited.expectCleanStart('shop_db');
     await edited.deployed();
+    expect(await status()).not.toContain('TwoWriters');
+  });
+
+  it.runIf(LONG)('is reported after an overlap that skep could not prevent has ended', async () => {
+    const { hosts } = edited.site;
+    const running = () => hosts.docker('w1', 'ps', '-qf', 'name=shop_db');
+    const old = await running();
+    // skep pauses no node with this label.
+    await hosts.docker('m1', 'node', 'update', '--label-add', 'skep.hold=test', 'w1');
+    await firewall('-I');
+    await expect.poll(node).toBe('down active');
+    await firewall('-D');
+    await expect.poll(running).toSatisfy((ids: string) => ids !== '' && !ids.includes(old));
+    await expect.poll(status, { interval: 2_000 }).toContain('two containers of shop_db ran on one data directory');
   });
 });
