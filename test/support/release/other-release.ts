@@ -28,6 +28,7 @@ export const LATER = [
   'poll.at',
   'publicAddress',
   'writers',
+  'overlap',
   'compose',
   'compose.isRunning',
   'compose.mounts',
