@@ -9,9 +9,10 @@ import { CADDY, slowService, startRoutedCluster } from '../support/real-cluster/
 import { startCdn } from '../support/real-cluster/stand-in-cdn.ts';
 import { startRegistry } from '../support/real-cluster/stand-in-registry.ts';
 
-/** Changes of routes, and what goes wrong with them, with real Caddy and Pebble on one node. The last test needs an idle machine. */
+/** Changes of routes, and what goes wrong with them, with real Caddy and Pebble on one node. */
 
-const MAX_GAP_MS = 2_000;
+/** Two seconds need an idle machine. A run beside other tests sets a limit that is still below the proxy's grace period. */
+const MAX_GAP_MS = Number(process.env.SKEP_TEST_PROXY_GAP_MS ?? 2_000);
 
 let site: Awaited<ReturnType<typeof startRoutedCluster>>;
 let registry: Awaited<ReturnType<typeof startRegistry>>;
@@ -131,6 +132,6 @@ it('keeps the proxy running if its new image does not exist', async () => {
   expect(await site.request('a.test')).toMatchObject({ status: 200 });
 });
 
-it('has refused connections for at most two seconds in each restart', () => {
+it(`has refused connections for at most ${MAX_GAP_MS} ms in each restart`, () => {
   expect(gaps.map((gap) => Math.max(gap, MAX_GAP_MS))).toEqual([MAX_GAP_MS, MAX_GAP_MS]);
 });
