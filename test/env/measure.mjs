@@ -1,4 +1,4 @@
-// Measures a row that runs alone, and stores its times.
+// Stores the times that the rows of a run took.
 import { readFileSync, writeFileSync } from 'node:fs';
 import { commandOf, readTable, writeTable } from './test-table.mjs';
 
@@ -6,23 +6,22 @@ import { commandOf, readTable, writeTable } from './test-table.mjs';
 const SLOWEST_FILES = new URL('slowest-files.json', import.meta.url);
 const SLOW_FILE_SECONDS = 10;
 
-/** Calls `run`, and stores the row's times if it passes. Engines are not child processes, so this counts the whole machine's CPU time. */
-export async function measure(row, run) {
-  const busyBefore = busySeconds();
-  const result = await run();
-  if (result.outcome !== 'passed') return result;
-  const times = { seconds: Math.max(1, result.seconds), cpuSeconds: Math.round(busySeconds() - busyBefore) };
-  writeTable(readTable().map((each) => (each.id === row.id ? { ...each, ...times } : each)));
-  if (row.tier === 'ci' && commandOf(row).file === null) {
-    const slow = Object.fromEntries(result.fileSeconds.filter(([, seconds]) => seconds > SLOW_FILE_SECONDS));
-    const all = { ...JSON.parse(readFileSync(SLOWEST_FILES, 'utf8')), ...slow };
-    writeFileSync(SLOWEST_FILES, `${JSON.stringify(all, null, 2)}\n`);
-  }
-  return result;
+/** The sum of the durations in the output of the shell's `times`, such as `1m2.5s 0m0.3s`. */
+export function cpuSecondsOf(text) {
+  const durations = [...text.matchAll(/(\d+)m([\d.]+)s/g)];
+  return Math.round(durations.reduce((sum, [, minutes, seconds]) => sum + 60 * Number(minutes) + Number(seconds), 0));
 }
 
-/** The CPU time that this machine has used since it booted. */
-function busySeconds() {
-  const [, user, nice, system, , , irq, softIrq] = readFileSync('/proc/stat', 'utf8').split(/\s+/).map(Number);
-  return (user + nice + system + irq + softIrq) / 100;
+/** Stores the times of each row that passed. */
+export function storeTimes(resultOf) {
+  const slowest = JSON.parse(readFileSync(SLOWEST_FILES, 'utf8'));
+  const rows = readTable().map((row) => {
+    const { outcome, seconds, cpuSeconds, fileSeconds } = resultOf(row) ?? {};
+    if (outcome !== 'passed') return row;
+    if (row.tier === 'ci' && commandOf(row).file === null)
+      Object.assign(slowest, Object.fromEntries(fileSeconds.filter(([, each]) => each > SLOW_FILE_SECONDS)));
+    return { ...row, seconds: Math.max(1, seconds), cpuSeconds };
+  });
+  writeTable(rows);
+  writeFileSync(SLOWEST_FILES, `${JSON.stringify(slowest, null, 2)}\n`);
 }

@@ -2,6 +2,7 @@
 import { execFileSync, spawn } from 'node:child_process';
 import { copyFileSync, existsSync, openSync, readFileSync, rmSync } from 'node:fs';
 import { relative } from 'node:path';
+import { cpuSecondsOf } from './measure.mjs';
 import { shippedNode } from './shipped-node.mjs';
 import { commandOf } from './test-table.mjs';
 
@@ -13,6 +14,9 @@ const AS_A_CLONE = ['unit', 'package', 'real/start', 'real/life', 'long/file-bac
 
 /** The lowest CPU priority. Linux divides CPU time between sessions first, and `nice` applies only within a session. */
 const IN_BACKGROUND = ['sh', '-c', '(echo 19 >/proc/self/autogroup) 2>/dev/null; exec nice -n 19 "$@"', 'sh'];
+
+/** Writes the CPU time of the command and its child processes to file descriptor 3. */
+const TIMED = ['sh', '-c', '"$@" 3>&-; code=$?; times >&3; exit $code', 'sh'];
 
 /**
  * Returns a function that runs a row and resolves to its result. It never rejects.
@@ -38,19 +42,25 @@ export function createRowRunner(root, directory, extraArgs) {
   /** @param user the result of `prepareOrdinaryUser`; null: the current user */
   return function runRow(row, { isInBackground = false, user = null } = {}) {
     const at = `${directory}/${row.test.replaceAll('/', '-')}`;
-    rmSync(`${at}.json`, { force: true });
+    for (const suffix of ['json', 'cpu']) rmSync(`${at}.${suffix}`, { force: true });
     const report = user ? `${user.output}/report.json` : `${at}.json`;
     const node = programOf(row, report);
-    const [program, ...args] = [...(isInBackground ? IN_BACKGROUND : []), (user ?? node).program, ...node.args];
+    const [program, ...args] = [
+      ...(isInBackground ? IN_BACKGROUND : []),
+      ...TIMED,
+      (user ?? node).program,
+      ...node.args,
+    ];
     const { cwd, env, ...account } = user?.options ?? { cwd: root, env: { ...process.env, ...node.env } };
     const log = openSync(`${at}.log`, 'w');
     const startedAt = performance.now();
     const child = spawn(program, [...args, ...extraArgs], {
       ...account,
       cwd,
-      stdio: ['ignore', log, log],
+      stdio: ['ignore', log, log, openSync(`${at}.cpu`, 'a')],
       detached: isInBackground,
-      env: { ...env, ...commandOf(row).env, NO_COLOR: '1' }, // with CI set, FORCE_COLOR=0 enables colors
+      // With CI set, FORCE_COLOR=0 enables colors.
+      env: { ...env, ...commandOf(row).env, NO_COLOR: '1', SKEP_TEST_CPU_LOG: `${at}.cpu` },
     });
     if (isInBackground) endWithThis(child);
     return new Promise((resolve) => {
@@ -61,6 +71,7 @@ export function createRowRunner(root, directory, extraArgs) {
         resolve({
           outcome: code !== 0 ? 'failed' : passed > 0 ? 'passed' : 'not run',
           seconds: Math.round((performance.now() - startedAt) / 1_000),
+          cpuSeconds: cpuSecondsOf(readFileSync(`${at}.cpu`, 'utf8')),
           // A row that failed without a failed test counts as one.
           ...{ passed, failed: code === 0 ? 0 : Math.max(numFailedTests, 1) },
           log: `${at}.log`,

@@ -6,7 +6,7 @@
 //        node test/env/run-tests.mjs --suite NAME [ARGS]     a suite, or one test such as long/moves. ARGS go to vitest or the fault search
 //
 //   --resume    skips the rows that passed in the last run, if that was on the same commit with the same changes
-//   --measure   runs one row at a time, and writes its times to the table. The machine must be idle
+//   --measure   writes the times of the rows that passed to the table
 //
 // SKEP_TEST_REQUIRE_ALL=1 implies --all, and makes a row that did not run a failure.
 // A run of rows ends with a table of promises, and the line `N passed, N failed`.
@@ -15,7 +15,7 @@ import { existsSync, readFileSync } from 'node:fs';
 import { availableParallelism } from 'node:os';
 import { fileURLToPath } from 'node:url';
 import { linters, runCheck } from './lint.mjs';
-import { measure } from './measure.mjs';
+import { storeTimes } from './measure.mjs';
 import { prepareOrdinaryUser } from './ordinary-user.mjs';
 import { openResults, promiseTable, revisionOf } from './results.mjs';
 import { createRowRunner } from './run-row.mjs';
@@ -24,8 +24,8 @@ import { commandOf, readTable, rowsOfTier } from './test-table.mjs';
 
 const root = fileURLToPath(new URL('../..', import.meta.url));
 const TSC = 'node_modules/typescript-7/bin/tsc';
-/** A row that has not been measured is taken to keep one core busy. */
-const UNMEASURED = { seconds: 60, cpuSeconds: 60 };
+/** A row that has not been measured is taken to be an average long test. */
+const UNMEASURED = { seconds: 300, cpuSeconds: 180 };
 
 const FLAGS = ['--all', '--promises', '--suite', '--resume', '--measure'];
 const [isAll, isPromises, isSuite, isResumed, isMeasured] = FLAGS.map((flag) => process.argv.includes(flag));
@@ -67,7 +67,7 @@ async function runRows(rows, extraArgs) {
   const parts = [needs('stores', 'browser', 'long') ? 'stand-ins' : '', needs('real', 'long') ? 'images' : ''];
   const prepared = node('test/env/prepare.mjs', ...parts);
 
-  const [unit, slow] = ['unit', 'slow'].map((name) => todo.find(({ test, tier }) => test === name && tier === 'ci'));
+  const unit = todo.find(({ test, tier }) => test === 'unit' && tier === 'ci');
   const isBuilt = await node(TSC, '-p', 'tsconfig.build.json');
   // The README promises that `npm test` needs no root. The user's copy is prepared during the type check.
   const isRoot = process.platform === 'linux' && process.getuid() === 0;
@@ -81,28 +81,27 @@ async function runRows(rows, extraArgs) {
 
   const runRow = createRowRunner(root, directory, extraArgs);
   async function run(row, options) {
-    const ran = () => runRow(row, options);
-    const { log, fileSeconds: _, ...result } = await (isMeasured ? measure(row, ran) : ran());
+    const { log, ...result } = await runRow(row, options);
     results.store(row, result);
     const word = { passed: 'ok    ', failed: 'FAILED', 'not run': 'empty ' }[result.outcome];
     console.log(`${word} ${String(result.seconds).padStart(5)} s  ${row.id}`);
     if (isSuite || result.outcome === 'failed') process.stdout.write(readFileSync(log));
   }
 
-  // Runs in parallel with the other rows, at the lowest priority.
-  const background = slow && !isMeasured ? run(slow, { isInBackground: true }) : null;
+  // Simulations have their own clock, so they can use whatever CPU time the other rows leave.
+  const simulations = isSuite ? [] : todo.filter((row) => ['slow', 'search'].includes(commandOf(row).project));
+  const background = runQueue(simulations.map(withTimes), availableParallelism(), (row) =>
+    run(row, { isInBackground: true }),
+  );
   if (unit) await run(unit, { user });
   user?.remove();
   const checks = isSuite ? [] : linters().filter(({ program }) => !obstacles[program]);
   const lints = await Promise.all(checks.map(runCheck));
   const isPrepared = await prepared;
-  const queued = todo.filter((row) => row !== unit && !(row === slow && background));
-  await runQueue(
-    queued.map((row) => ({ ...row, ...(row.seconds === null && UNMEASURED) })),
-    isMeasured ? 0 : availableParallelism(),
-    (row) => run(row),
-  );
+  const queued = todo.filter((row) => row !== unit && !simulations.includes(row));
+  await runQueue(queued.map(withTimes), availableParallelism(), (row) => run(row));
   await background;
+  if (isMeasured) storeTimes(results.of);
 
   const skipped = new Set(rows.flatMap((row) => obstacleOf(row) || []));
   if (!isSuite && obstacles.shellcheck) skipped.add(obstacles.shellcheck);
@@ -116,6 +115,10 @@ async function runRows(rows, extraArgs) {
   const failed = sum('failed') + (isComplete ? 0 : notRun) + [isPrepared, ...lints].filter((isOk) => !isOk).length;
   console.log(`${sum('passed')} passed, ${failed} failed`);
   process.exitCode = sum('passed') > 0 && failed === 0 ? 0 : 1;
+}
+
+function withTimes(row) {
+  return { ...row, ...(row.seconds === null && UNMEASURED) };
 }
 
 function refuse(message) {

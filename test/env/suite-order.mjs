@@ -1,6 +1,6 @@
 /**
  * Runs suites in parallel, longest first, within the capacity of the cores. A suite that exceeds that capacity runs alone.
- * Each suite has `seconds` and `cpuSeconds`, measured when it ran alone. `run` resolves when the suite ends, and never rejects.
+ * Each suite has `seconds` and `cpuSeconds`. `run` resolves when the suite ends, and never rejects.
  */
 export async function runQueue(suites, cores, run) {
   const waiting = [...suites].sort((a, b) => b.seconds - a.seconds);
