@@ -19,6 +19,7 @@ import { isAlive, readController, readFleet, readStatus } from '../../report/sta
 import { dayAndTime, timeOfDay } from '../../report/time.ts';
 import { printStderr } from '../command.ts';
 import type { CliContext } from '../context.ts';
+import { createProgressFilter } from './progress-filter.ts';
 
 export interface WaitOptions {
   readonly name: string;
@@ -36,7 +37,7 @@ const POLL_MS = 250;
 const STABLE_POLL_MS = 5_000;
 
 /**
- * Waits until a cluster has met the target for `wellForMs`. Prints one line per change to stderr, and returns the exit
+ * Waits until a cluster has met the target for `wellForMs`. Prints its progress to stderr, and returns the exit
  * code.
  */
 export async function waitFor(
@@ -46,12 +47,9 @@ export async function waitFor(
   const { clock, signal } = context;
   let remainingMs = timeoutMs;
   let stability = INITIAL_STABILITY;
-  let lastLine = '';
-  const report = (text: string): void => {
-    const line = `${target.only?.stack ?? name}  ${printable(text)}`;
-    if (line !== lastLine) printStderr(context, `${timeOfDay(clock.now())} ${line}`);
-    lastLine = line;
-  };
+  const shouldPrint = createProgressFilter();
+  const report = (text: string): void =>
+    printStderr(context, `${timeOfDay(clock.now())} ${target.only?.stack ?? name}  ${printable(text)}`);
   for (let polls = 0; ; polls++) {
     const file = await readStatus(statusDir, name);
     const polledAt = clock.monotonic();
@@ -89,7 +87,8 @@ export async function waitFor(
     }
     const isHealthy = stability.healthySince !== null;
     const goal = isHealthy ? ` for the next ${describeDuration(wellForMs)}` : '';
-    report(`${file ? labelOf(file.status, result.reason, target) : 'waiting'}  ${result.reason}${goal}`);
+    const progress = `${file ? labelOf(file.status, result.reason, target) : 'waiting'}  ${result.reason}${goal}`;
+    if (shouldPrint(progress, polledAt)) report(progress);
     if (polls === 0) await warnIfNoController(statusDir, context);
     if (signal.aborted) return EXIT.failure;
     if (!isHealthy && remainingMs <= 0) {

@@ -177,3 +177,11 @@ it('skep wait names the service of its headline while it waits for something els
   const { said } = await waitThrough(() => file, ['demo', '--timeout', '20s']);
   expect(said).toContain('Updating, service down (other)  a node is joining');
 });
+
+it('skep wait prints the alternating lines of a crash loop once, and the line that then lasts', async () => {
+  const [down, starting] = ['web has no task', 'web is starting'];
+  const course = (minute: number) => broken(minute < 6 && minute % 2 === 1 ? starting : down);
+  const { said } = await waitThrough(course, ['demo', '--timeout', '10m']);
+  expect(said.match(/web .*/g)).toEqual([down, starting, down, down]);
+  expect(said).toContain(`not Ready after 10m: ${down}`);
+});
