@@ -112,7 +112,7 @@ export default defineConfig({
       },
       // Real Docker engines. `long` has the suites that CI has no time for.
       { test: { ...REAL, name: 'real', include: ['test/real/**/*.test.ts'] } },
-      { test: { ...REAL, name: 'long', include: ['test/long/**/*.test.ts'] } },
+      { test: { ...REAL, ...SEEDED, name: 'long', include: ['test/long/**/*.test.ts'] } },
     ]),
   },
 });

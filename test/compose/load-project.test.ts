@@ -50,6 +50,22 @@ services:
     expect(file.services.web?.environment).toEqual({ A: '493', B: '1.1', C: 'yes', D: '22:22', E: '1e+06' });
   });
 
+  it('keeps a number with a leading point as text if an underscore is not between digits', () => {
+    const { file } = projectOf({
+      'compose.yaml': 'services:\n  web: {image: web, environment: {A: .00_, B: ._5, C: .5_0, D: 0.5_}}',
+    });
+    expect(file.services.web?.environment).toEqual({ A: '.00_', B: '._5', C: '0.5', D: '0.5' });
+  });
+
+  it("takes a variable without a value from an included project's env file only if that project lists it", () => {
+    const { project } = projectOf({
+      'compose.yaml': 'include: [db/compose.yaml]\nservices:\n  db: {environment: [OUTER]}',
+      'db/compose.yaml': 'services:\n  db: {image: db, environment: [INNER]}',
+      'db/.env': 'INNER=1\nOUTER=2',
+    });
+    expect(project.services.get('db')?.value.environment).toEqual({ INNER: '1', OUTER: null });
+  });
+
   it('drops an undefined $word from an env file as Compose does, and warns without the value', () => {
     const { web, warnings } = serviceWith({ environment: ['PASSWORD'] }, {}, { '.env': 'PASSWORD=ab$cd' });
     expect([web.environment, locationsOf(warnings)]).toEqual([{ PASSWORD: 'ab' }, ['.env:1']]);

@@ -130,7 +130,14 @@ const pathsUnder = (paths: Paths, prefix: readonly string[]): Paths =>
 function mergeItems(base: Item, override: Item, discarded: Paths): Item {
   const kept = discarded.reduce<unknown>(without, base.value);
   const origins = [...base.origins, ...override.origins];
-  return { value: merge(kept, override.value) as Fields, origins, values: base.values };
+  return { value: merge(kept, override.value) as Fields, origins, values: valuesOf(base, override) };
+}
+
+/** A variable that the override lists without a value does not come from the env file of an included project. */
+function valuesOf(base: Item, override: Item): Values {
+  const { environment } = override.value as Service;
+  const isHidden = (name: string) => environment?.[name] === null && !Object.hasOwn(override.values, name);
+  return Object.fromEntries(Object.entries(base.values).filter(([name]) => !isHidden(name)));
 }
 
 function mergeModels(base: Model, override: Model, discarded: Paths): Model {

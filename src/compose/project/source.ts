@@ -104,6 +104,8 @@ function scalarOf({ source = '', type, tag }: Scalar): Pick<SourceNode, 'scalar'
   if (!/^[-+.\d]/.test(source)) return { scalar: source };
   if (/^\d{4}-\d\d?-\d\d?([Tt ]\d\d?:\d\d?:\d\d?(\.\d+)?(Z|[-+]\d\d:\d\d)?)?$/.test(source))
     return { scalar: source, isDate: true };
+  // Go drops every underscore, except that after a leading point each must be between two digits.
+  if (/^\..*((?<!\d)_|_(?!\d))/.test(source)) return { scalar: source };
   const digits = source.replaceAll('_', '');
   const [, sign, magnitude] = /^([-+]?)(0x[\da-f]+|0b[01]+|0o?[0-7]+|[1-9]\d*|0)$/i.exec(digits) ?? [];
   const integer = magnitude && BigInt(magnitude.replace(/^0(?=\d)/, '0o')) * (sign === '-' ? -1n : 1n);
