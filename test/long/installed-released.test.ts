@@ -1,4 +1,5 @@
 import { execFileSync } from 'node:child_process';
+import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import type { StatusFile } from '../../src/model/status/status.ts';
@@ -9,7 +10,11 @@ import { unpackRelease } from '../support/released-source.ts';
 import { removeFolder } from '../support/remove-folder.ts';
 
 const MANAGERS = ['m1', 'm2', 'm3'];
-const VERSION_0_7 = '59ce9e74';
+/** The commit of the last release, or of an earlier one. */
+const RELEASE = process.env.SKEP_TEST_RELEASE ?? 'aefef40f';
+const versionIn = (directory: string): string =>
+  JSON.parse(readFileSync(join(directory, 'package.json'), 'utf8')).version;
+const VERSION = versionIn(join(import.meta.dirname, '../..'));
 
 /** The cases build on each other. */
 describe('managers that run the last release', () => {
@@ -54,10 +59,10 @@ describe('managers that run the last release', () => {
   }
 
   /** The status of a leader with this version, once it has evaluated the stack. */
-  async function statusUnder(version: RegExp) {
+  async function statusUnder(version: string) {
     const leader = await leaderAmong(site, MANAGERS, 60_000);
     const report = await reportOn(site, leader);
-    expect(report?.version).toMatch(version);
+    expect(report?.version).toBe(version);
     return eventually(`${leader} has reconciled`, 90_000, async () => {
       const text = await site.hosts.on(leader, 'cat', '/var/lib/skep-controller/status/prod.json');
       const { status } = JSON.parse(text) as StatusFile;
@@ -66,7 +71,7 @@ describe('managers that run the last release', () => {
   }
 
   beforeAll(async () => {
-    released = unpackRelease(VERSION_0_7);
+    released = unpackRelease(RELEASE);
     execFileSync('npm', ['run', 'build', '--', '--noCheck'], { cwd: released });
     execFileSync(process.execPath, ['test/env/stage-release.mjs', 'staged'], { cwd: released });
     execFileSync('tar', ['-cf', oldArchive(), '-C', join(released, 'staged'), 'skep']);
@@ -105,14 +110,14 @@ describe('managers that run the last release', () => {
 
   it('let it lead again after a rollback, and lose neither the rollback nor the place of the data', async () => {
     await succeed(['rollback', 'prod', 'shop', '--yes-i-know', 'prod']);
-    const { volumes } = await statusUnder(/^0\.8/);
+    const { volumes } = await statusUnder(VERSION);
     expect(volumes).toContainEqual(expect.objectContaining({ name: 'shop_files', state: 'Bound' }));
     const webTasks = await tasksOf('shop_web');
 
     await succeed(install(oldArchive()));
-    expect((await statusUnder(/^0\.7/)).holds).toEqual([]);
+    expect((await statusUnder(versionIn(released))).holds).toEqual([]);
     await succeed(install(await site.archive()));
-    expect((await statusUnder(/^0\.8/)).volumes).toEqual(volumes);
+    expect((await statusUnder(VERSION)).volumes).toEqual(volumes);
     expect(await shopEnvOn(site, 'm1')).toContain('VERSION=one');
     expect(await Promise.all([runs(), tasksOf('shop_files'), tasksOf('shop_web')])).toEqual([
       'one\ntwo',
