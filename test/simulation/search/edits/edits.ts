@@ -197,8 +197,9 @@ export const HARMLESS = {
     }),
   'add-global-database': addConstrained('db', { image: 'postgres:17', mode: 'global' }, 'server', PG_DIRECTORY),
   'add-lone-job': addConstrained('job', { mode: 'scheduled' }, 'writer', '/reports'),
+  // Docker cannot change the mode of a service, so this needs a new name.
   'global-to-pinned': onVolume(isGlobalServer, (service) =>
-    set(service, { mode: undefined, node: undefined, isHome: true }),
+    set(service, { key: service.key.replace('db', 'pinned'), mode: undefined, node: undefined, isHome: true }),
   ),
   // With `format: Compose`, a service with a volume is pinned to one node.
   'add-sampler': onVolume(
