@@ -101,7 +101,16 @@ describe('under a client that records each acknowledged write', () => {
       ({ status }) => status.stacks?.[0]?.state === 'Healthy',
       180_000,
     );
-    await rollBack('shop');
+    // The server now has a new database on an anonymous volume, which the rollback deletes.
+    const [, discard = ''] = /--change (\w+)/.exec(await edited.skep(1, 'rollback', 'prod', 'shop')) ?? [];
+    await held('anonymous volume');
+    await edited.skep(0, 'confirm', 'prod', '--change', discard);
+    await edited.site.workspace.until(
+      'prod',
+      'rolled back',
+      ({ status }) => status.stacks?.[0]?.state === 'RolledBack',
+      180_000,
+    );
     await edited.site.hosts.docker('m1', 'unpause', 'client');
     await edited.expectAllRows('shop_db');
   });
