@@ -261,7 +261,12 @@ export function createAuthor(stage: ScenarioContext, cluster: ClusterName) {
   /** Asks for a backup of all data that has had one. */
   async function checkBackups(): Promise<void> {
     followJournal();
-    for (const { data, services } of oracle.backedUp()) {
+    for (const { data, services: running } of oracle.backedUp()) {
+      // The service with the label may be down while another one writes its volume.
+      const labelled = usersOf(app, data).flatMap(({ stack, key, backup, fails }) =>
+        backup && fails ? `${stack}_${key}` : [],
+      );
+      const services = [...new Set([...running, ...labelled])];
       const since = sim.clock.now();
       for (let attempt = 0; attempt < 3 && !oracle.hasBackupSince(data, since); attempt += 1) {
         for (const service of services) await desk.request(`backup ${service}`, 'save', { service });
@@ -271,6 +276,8 @@ export function createAuthor(stage: ScenarioContext, cluster: ClusterName) {
         });
       }
       const answer = desk.status()?.backupRequests?.findLast(({ service }) => services.includes(service))?.message;
+      // A backup needs a running task, so skep only has to say that there is none.
+      if (labelled.some((service) => answer?.startsWith(`no task of ${service} is running`))) continue;
       if (!oracle.hasBackupSince(data, since) && oracle.backedUp().some((one) => one.data === data))
         report('D5', sim.clock.now(), `${data} of ${services.join(', ')} had backups, and gets none now: ${answer}`);
     }

@@ -42,10 +42,17 @@ export function accept({ because, dataHold }: HeldStack, app: Application, oracl
       // These problems name the volume that would be opened, which may not be the one that was written last.
       for (const effect of ['other format', 'second writer'] as const)
         if (effects.includes(effect) && declared.some((name) => words.includes(name))) oracle.decide(data, effect);
+      if (
+        problem.includes('an empty data directory') &&
+        [declared, users].every((list) => list.some((name) => words.includes(name)))
+      )
+        oracle.decide(data, 'other data');
       const names = namesVolume ? volumes : [last?.service, ...users];
       if (!names.some((name) => name !== undefined && words.includes(name))) continue;
       for (const decision of decisions) oracle.decide(data, decision);
-      if (users.length === 0 && decisions.includes('other data')) oracle.giveUp(data);
+      // A scheduled job starts long after its deployment.
+      const isUnused = usersOf(app, data).every(({ mode }) => mode === 'scheduled');
+      if (isUnused && decisions.includes('other data')) oracle.giveUp(data);
     }
   }
 }
