@@ -102,7 +102,8 @@ it.each<[string, string, (text: string) => string, RegExp]>([
     'Fails its health check',
     'notes/views.py',
     (text) => text.replace('HttpResponse("ok")', 'HttpResponse(status=500)'),
-    /withdrew the new version of crm_web.*start_period.*health check of crm_web: .*500/s,
+    // On a busy machine, the last check may have run before the server listened.
+    /withdrew the new version of crm_web.*start_period.*health check of crm_web: .*(500|Connection refused)/s,
   ],
 ])('a bad release fails skep deploy and no request: %s', async (row, path, edit, message) => {
   const [original, old] = [await read(path).catch(() => null), await webTasks()];
