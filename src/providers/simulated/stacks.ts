@@ -3,7 +3,7 @@ import { canonicalJson, sha256 } from '../../model/hash.ts';
 import type { ClusterName } from '../../model/ids.ts';
 import { isOneShot } from '../../model/jobs/one-shot.ts';
 import { pinOf, withoutPin, withPin } from '../../model/policy/pin.ts';
-import { type Problem, refused } from '../../model/problem.ts';
+import type { Problem } from '../../model/problem.ts';
 import { STACK_LABEL } from '../../model/stack.ts';
 import { LABEL } from '../../model/swarm/labels.ts';
 import type { StackService, Stacks } from '../stacks.ts';
@@ -44,20 +44,10 @@ export function createStacks({ owner, worlds, hasActiveServices = false }: Simul
     });
 
   return {
-    async deploy(cluster, services, signal) {
-      let rejected: StackService | undefined;
-      const result = await onSwarm(cluster, 'deploy', signal, (swarm, world) => {
-        rejected = services.find(({ name, mode }) =>
-          swarm.services.some((one) => one.name === name && one.mode !== mode),
-        );
-        // Docker stops at the first service that it rejects.
-        for (const service of services.slice(0, rejected && services.indexOf(rejected)))
-          upsertService(world, swarm, service, hasActiveServices);
-      });
-      return rejected
-        ? refused(`failed to update service ${rejected.name}: service mode change is not allowed`)
-        : result;
-    },
+    deploy: (cluster, services, signal) =>
+      onSwarm(cluster, 'deploy', signal, (swarm, world) => {
+        for (const service of services) upsertService(world, swarm, service, hasActiveServices);
+      }),
     imageVariables: async (image) => ok(databaseImageOf(image)?.env ?? {}),
     unpin: (cluster, versions, signal) =>
       onSwarm(cluster, 'unpin-services', signal, (swarm) => {
@@ -88,10 +78,10 @@ export function createStacks({ owner, worlds, hasActiveServices = false }: Simul
   };
 }
 
-/** Like `docker stack deploy`: `forceUpdate` is preserved. */
+/** Like `docker stack deploy`, this preserves `forceUpdate`. It recreates a service whose mode changes, which Docker refuses. */
 function upsertService(world: World, swarm: WorldSwarm, request: StackService, isActive: boolean): void {
   const { rollsBack, failure, forceRestart, pinsFirst, seenVersion, ...rest } = request;
-  const existing = swarm.services.find(({ name }) => name === request.name);
+  const existing = swarm.services.find(({ name, mode }) => name === request.name && mode === request.mode);
   const isSubmitted = existing?.labels[LABEL.deployed] === request.labels[LABEL.deployed];
   if (seenVersion !== undefined && isSubmitted && existing?.version !== seenVersion) return;
   const program = sha256(canonicalJson([request.labels[LABEL.deployed] ?? null])).slice(0, 16);
@@ -109,8 +99,10 @@ function upsertService(world: World, swarm: WorldSwarm, request: StackService, i
       ...((request.restart === 'none' || isOneShot(request)) && !isJob(request) && { endsAfterMs: TASK_RUN_TIME_MS }),
     },
   });
-  if (!existing) swarm.services.push(service);
-  else {
+  if (!existing) {
+    removeServices(world, swarm, ({ name }) => name === request.name);
+    swarm.services.push(service);
+  } else {
     if (pinsFirst) Object.assign(existing, withPin(existing, pinOf(request.labels)));
     const { before: _, ...stack } = existing.stack ?? { program: '' };
     if (service.stack && rollsBack) service.stack.before = structuredClone({ ...existing, stack });

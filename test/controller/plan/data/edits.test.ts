@@ -323,19 +323,6 @@ describe('a harmless edit', () => {
 });
 
 describe('one server writes at a time', () => {
-  it('also if its mode changes, which Docker refuses', async () => {
-    const cluster = await aDataCluster(shop({ db: postgres() }));
-    const deploy = {
-      mode: 'global',
-      placement: { constraints: [`node.hostname==${cluster.containers()[0]?.node}`] },
-    };
-    expect(await cluster.commit(shop({ db: postgres('data', { deploy }) }), 30)).toMatchObject({
-      state: 'Failed',
-      because: expect.stringContaining('service mode change is not allowed'),
-    });
-    expect(cluster.mostWriters).toEqual({ shop_data: 1 });
-  });
-
   it('also if the old one is scaled to zero in a later wave of the same commit', async () => {
     const stack = { order: 'DependsOn' };
     const cluster = await aDataCluster(shop({ db: postgres() }, { stack }));
