@@ -66,6 +66,13 @@ services:
     expect(project.services.get('db')?.value.environment).toEqual({ INNER: '1', OUTER: null });
   });
 
+  it.each([
+    ['sleep 22>log', ['sleep']],
+    ['sleep 2m>log', ['sleep', '2m']],
+  ])('takes only a number for a file descriptor in the command %s', (command, words) => {
+    expect(serviceWith({ command }).web.command).toEqual(words);
+  });
+
   it('drops an undefined $word from an env file as Compose does, and warns without the value', () => {
     const { web, warnings } = serviceWith({ environment: ['PASSWORD'] }, {}, { '.env': 'PASSWORD=ab$cd' });
     expect([web.environment, locationsOf(warnings)]).toEqual([{ PASSWORD: 'ab' }, ['.env:1']]);

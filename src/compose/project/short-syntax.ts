@@ -22,7 +22,7 @@ export function splitCommand(line: string): string[] {
     } else if (char === '"' || char === "'") closer = char;
     else if (';&|<>'.includes(char)) {
       // In `2>file`, the digit is a file descriptor.
-      if (char === '>' && /^\d/.test(word ?? '')) word = null;
+      if (char === '>' && /^\d+$/.test(word ?? '')) word = null;
       break;
     } else {
       if (char === ')' || (char === '(' && !word?.endsWith('$'))) throw new SyntaxError('has an unquoted parenthesis');
