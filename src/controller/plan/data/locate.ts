@@ -7,7 +7,12 @@ import {
   isTemplate,
   nodesOfCopies,
 } from '../../../model/data/volumes.ts';
-import { NOWHERE, pinnedNodeFromConstraints, pinnedNodeFromLabels } from '../../../model/policy/pinned-node.ts';
+import {
+  lacksPinConstraint,
+  NOWHERE,
+  pinnedNodeFromConstraints,
+  pinnedNodeFromLabels,
+} from '../../../model/policy/pinned-node.ts';
 import { meetsConstraints } from '../../../model/swarm/constraints.ts';
 import type { Member, ServiceView } from '../../../model/swarm/swarm-view.ts';
 import { occupiesNode, tasksOn } from '../drains/placement.ts';
@@ -93,8 +98,10 @@ export function locate(user: DataUser, change: Change): readonly Location[] {
       const running = hostnames(nodesUsing(service, source));
       // A replica that is down right now still has its data.
       const down = running.length > 0 && own.length > 1 && !service.displaced ? own : [];
+      // The label of a pin whose constraint was removed does not show where the service has run since.
+      const strayed = lacksPinConstraint(service) ? own : [];
       if (running.length > 0 || pin !== null)
-        return at([...running, ...(pin === null ? down : [pin])], running.length > 0);
+        return at([...running, ...(pin === null ? down : [...strayed, pin])], running.length > 0);
     }
     if (own.length > 0) return at(own);
     const others = services.filter((other) => other !== service && !userOf(other).isGlobal);

@@ -1,7 +1,12 @@
 import { type DataUser, userOf } from '../../../model/data/data-users.ts';
 import { nodesRunning } from '../../../model/data/volume-locations.ts';
 import { copiesOfSources, copiesUsedBy, isBind, isCurrent, nodesOfCopies } from '../../../model/data/volumes.ts';
-import { NOWHERE, pinnedNodeFromConstraints, pinnedNodeFromLabels } from '../../../model/policy/pinned-node.ts';
+import {
+  lacksPinConstraint,
+  NOWHERE,
+  pinnedNodeFromConstraints,
+  pinnedNodeFromLabels,
+} from '../../../model/policy/pinned-node.ts';
 import { isExcludedFrom, surgeOf } from '../../../model/policy/surge.ts';
 import type { DesiredService } from '../../../model/stack.ts';
 import { meetsConstraints } from '../../../model/swarm/constraints.ts';
@@ -125,22 +130,22 @@ function nodesOf(user: DataUser, all: readonly Location[], change: Change): read
   return (earlier.length > 0 ? earlier : pin !== null && hasLocalData ? [pin] : []).filter(isAllowed);
 }
 
-function homeObstacle(
-  user: DataUser,
-  nodes: readonly string[],
-  hasNoData: boolean,
-  { situation }: Change,
-): Finding | null {
+function homeObstacle(user: DataUser, nodes: readonly string[], hasNoData: boolean, change: Change): Finding | null {
   const { name } = user;
+  const { situation } = change;
   const final = (problem: string, advice: string): Finding => ({
     subject: `home ${name}`,
     problem,
     advice,
     isFinal: true,
   });
+  const service = liveServiceOf(user, change);
+  const lostPin = service && lacksPinConstraint(service) ? permanentPinOf(user, service) : null;
   if (nodes.length > 1)
     return final(
-      `${nodes.join(' and ')} have data for ${name}, which can be pinned to only one node`,
+      lostPin !== null && nodes.includes(lostPin)
+        ? `${name} has run on ${nodes.filter((node) => node !== lostPin).join(' and ')} since its pin to ${lostPin} was removed, and can be pinned to only one node`
+        : `${nodes.join(' and ')} have data for ${name}, which can be pinned to only one node`,
       `choose one, e.g. node.hostname==${nodes[0]} under deploy.placement.constraints in the compose file, and then confirm leaving the other data`,
     );
   const eligible = dataNodesFor(user, situation).filter(({ member }) => meetsConstraints(user.constraints, member));

@@ -126,6 +126,16 @@ describe('the deployment of a service with a local volume', () => {
     expect(plan({ service: placed, runsOn: [] }).kept).toEqual(placed);
   });
 
+  it('is held if it last ran on another node than the one whose constraint was removed', () => {
+    const service = { labels: { 'skep.data': 'home', 'skep.home': W1 } };
+    const strayed = plan({ data: { hasHome: true }, service, runsOn: [], disks: [W2], remembered: [W2] });
+    expect(strayed).toMatchObject({
+      state: 'Held',
+      steps: [],
+      because: expect.stringContaining(`shop_db has run on ${W2} since its pin to ${W1} was removed`),
+    });
+  });
+
   it('unpins the service when the label skep.data: home is removed from the file', () => {
     const service = withPinnedNode({ constraints: [], labels: { 'skep.data': 'home' } }, W1);
     expect(plan({ service }).kept).toEqual(pinTo(W1));
