@@ -1,4 +1,5 @@
 import { commandsIn } from '../../../../src/web/sentence.tsx';
+import { STRANGER } from '../operators/host-acts.ts';
 
 /** A command as people read it. */
 export interface Offer {
@@ -14,9 +15,12 @@ export interface Offer {
 const OF_NO_USE =
   /^skep adopt$|^skep (status|explain|doctor|plan|events|validate)\b|^skep docker \S+ -- node ls| skep\.data=discard | (FILE|BACKUP|NAME|ID|REPOSITORY|HOST:PORT)\b/;
 
+/** skep advises this only "if that skep is yours". */
+const TAKEOVER = `skep run --owner ${STRANGER}`;
+
 /** The first command in a text that can be typed as it stands. */
 export function offeredIn(text: string, last?: string): Offer | null {
-  const command = commandsIn(text).find((one) => one !== last && !OF_NO_USE.test(one));
+  const command = commandsIn(text).find((one) => one !== last && one !== TAKEOVER && !OF_NO_USE.test(one));
   if (command === undefined) return null;
   const after = text.slice(text.indexOf(command) + command.length);
   return { command, on: /^ on ([\w.-]*\w)/.exec(after)?.[1] ?? null };

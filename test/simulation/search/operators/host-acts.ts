@@ -18,6 +18,9 @@ import {
 import type { WorldStore } from '../../../../src/providers/simulated/world-store.ts';
 import type { NewHost, PreexistingSwarm } from '../../../../src/simulation/scenario.ts';
 
+/** The owner of a server that another team's skep has claimed. */
+export const STRANGER = 'others';
+
 type Done = Promise<Result<void, Problem>>;
 
 /** What people and nature do to servers that were there before skep. */
@@ -94,7 +97,7 @@ export function createHostActs(worlds: WorldStore, signal: AbortSignal = new Abo
 
 function newHost(world: World, { name, zone, engineVersion, of }: NewHost): WorldMachine {
   const { at } = world;
-  const theirs = { owner: 'others', cluster: 'theirs', pool: 'web', zone, hash: '', since: at };
+  const theirs = { owner: STRANGER, cluster: 'theirs', pool: 'web', zone, hash: '', since: at };
   const host: WorldHost = { claim: of === 'another-owner' ? theirs : null };
   const data = { kind: 'volume', name: 'letters', at } as const;
   const container = { kind: 'container', name: 'mydb', at } as const;
