@@ -41,6 +41,10 @@ export const withRemediation = (problem: string): string =>
       /failed to update (config|secret) (\S+): .*only updates to Labels are allowed.*/,
       'the content of $1 $2 changed, and Docker cannot update it: rename it, or omit `name:`',
     )
+    .replace(
+      /failed to update service (\S+): .*service mode change is not allowed.*/,
+      'Docker cannot change the mode of $1: rename the service, or revert its `deploy.mode`',
+    )
     // The engine's error quotes the whole value, and parts of it.
     .replace(
       /(?:Error response from daemon: )?(?:rpc error: .*? desc = )?expanding env failed: expanding env "([^="]*).*/,

@@ -311,6 +311,18 @@ describe('a stack', () => {
     expect(await c.swarm('service', 'ps', '-q', 'shop_migrate'), 'it ran once').not.toContain('\n');
   });
 
+  it('keeps running a service whose mode Docker refuses to change, until the service gets a new name', async () => {
+    await deployed({ services: { web: service({ deploy: quick }) } });
+    const global = service({ deploy: { ...quick, mode: 'global' } });
+    await write('stacks/shop/compose.yaml', { services: { web: global } });
+    expect((await until('Failed')).because).toContain('Docker cannot change the mode of shop_web: rename the service');
+    await eventually('it still runs', 20_000, async () => (await services()).join() === 'shop_web 1/1');
+    await deployed({ services: { agent: global } });
+    await eventually('only the new service', 20_000, async () =>
+      /^shop_agent (\d)\/\1$/.test((await services()).join()),
+    );
+  });
+
   it('runs a job on schedule, and reports its result', async () => {
     const labels = {
       'swarm.cronjob.enable': 'true',
