@@ -1,7 +1,7 @@
 import { lastGoodOf, type ServiceBackupRecord } from '../../../model/data/backups.ts';
 import { isDiskMissing } from '../../../model/data/data-disks.ts';
 import { isSamePlace } from '../../../model/data/device.ts';
-import { defaultSnapshot, isRestorable, type Snapshot } from '../../../model/data/snapshot.ts';
+import { defaultSnapshot, isRestorable, type Snapshot, volumesOf } from '../../../model/data/snapshot.ts';
 import { localSourcesOf } from '../../../model/data/sources.ts';
 import { copiesOfSources, isBind, isCurrent, isTemplate } from '../../../model/data/volumes.ts';
 import { isAwaitingRestore } from '../../../model/policy/pinned-node.ts';
@@ -113,7 +113,11 @@ export function servicesToHoldBack(
   const mayRetry =
     (situation.data?.listing?.failures ?? LISTING_ATTEMPTS) < Math.min(LISTING_ATTEMPTS, situation.nodes.length);
   if (availabilities.some(({ kind }) => kind === 'unknown' || (kind === 'error' && mayRetry))) return null;
-  const held = availabilities.filter(({ kind }) => kind !== 'none').map(({ service }) => service);
+  const held = availabilities
+    .filter(
+      (one) => one.kind !== 'none' && !(one.kind === 'backup' && hasVolumesOf(one.snapshot, one.service, situation)),
+    )
+    .map(({ service }) => service);
   const waiting = situation.swarm.services.filter(isAwaitingRestore);
   const sources = [
     ...held.flatMap(({ data }) => data?.sources ?? []),
@@ -126,6 +130,15 @@ export function servicesToHoldBack(
         : service.data?.sources.some((source) => sources.includes(source)),
     )
     .map(({ name }) => name);
+}
+
+/** Whether the service still has each volume that it had at a backup. The missing ones are then new, and no backup has them. */
+function hasVolumesOf(snapshot: Snapshot, { data }: DesiredService, situation: LiveSituation): boolean {
+  const volumes = volumesOf(snapshot);
+  return (
+    volumes.every((volume) => data?.sources.includes(volume) && isOnSomeNode(volume, situation)) &&
+    copiesOfSources(situation.copies, volumes).some((copy) => isCurrent(copy) && copy.backup)
+  );
 }
 
 /** Whether the service awaits a restore after its deployment too. False if its files now mount other volumes, which exist. */

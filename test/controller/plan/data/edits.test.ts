@@ -511,6 +511,20 @@ describe('a pinned service', () => {
   });
 });
 
+describe('a backed-up database that was removed', () => {
+  it('returns to its data without a restore, although it gets a further volume', async () => {
+    const web = { image: 'app:1' };
+    const cluster = await aDataCluster(shop({ web, db: postgres() }), BACKUPS);
+    await cluster.reconcile(80);
+    const node = cluster.nodeOf('shop_db');
+    expect(cluster.status().backups).toMatchObject([{ service: 'shop_db', state: 'Good' }]);
+    await cluster.commit(shop({ web }));
+    const db = postgres('', { volumes: [mount('data', PGDATA), mount('logs', '/var/log/postgresql')] });
+    expect(await cluster.commit(shop({ web, db }))).toMatchObject(HEALTHY);
+    expect(cluster.nodeOf('shop_db')).toBe(node);
+  });
+});
+
 describe('a database whose data may now be discarded', () => {
   it('gets another volume without a hold', async () => {
     const cluster = await aDataCluster(shop({ db: postgres('data', labelled(HOME)) }));
