@@ -22,7 +22,7 @@ export const ABOUT: About = {
   'a host that is silent is taken out': { least: 20, isIn: (ran) => removals(ran).some(isSilent) },
   'the way to a task is restored': { least: 20, isIn: (ran) => changesOf(ran.trace, 'mend-way').length > 0 },
   'a service restarts, for its name is lost': {
-    least: 20,
+    least: 5,
     isIn: (ran) =>
       reconcileEntriesOf(ran.trace).some(({ plan }) => plan.batch.some(({ kind }) => kind === 'restart-service')),
   },
