@@ -27,8 +27,8 @@ import { fileURLToPath } from 'node:url';
 import { parseArgs } from 'node:util';
 import { load } from './search/load.mjs';
 
-/** A process is replaced after this many seeds: it retains what each killed controller waited for, 0.1 MB a schedule. */
-const SEEDS_PER_PROCESS = 2_000;
+/** A process is replaced at this heap size. Node.js retains the signals that a killed controller waited on, up to 15 MB a schedule. */
+const MAX_HEAP_BYTES = 1e9;
 /** Seeds are handed out in portions of at most this size, so that all processes end at about the same time. */
 const MAX_PORTION = 50;
 const FIXED_SEEDS = JSON.parse(readFileSync(new URL('fixed-seeds.json', import.meta.url), 'utf8'));
@@ -48,9 +48,9 @@ async function work() {
         counts.broken.push({ seed, invariant: 'a fault of the program', why: error.stack });
       }
     }
-    process.send(counts);
+    process.send({ counts, isFull: process.memoryUsage().heapUsed > MAX_HEAP_BYTES });
   });
-  process.send(noCounts());
+  process.send({ counts: noCounts(), isFull: false });
 }
 
 async function oneOfReplicas(seed) {
@@ -82,23 +82,19 @@ async function all(seeds, processes) {
   const waiting = [...seeds];
   let hasCrashed = false;
 
-  const nextPortion = (limit) =>
-    waiting.splice(0, Math.min(limit, MAX_PORTION, Math.ceil(waiting.length / processes / 4)));
+  const nextPortion = () => waiting.splice(0, Math.min(MAX_PORTION, Math.ceil(waiting.length / processes / 4)));
 
   /** Resolves to false if the process could not even start. */
   function runProcess() {
     const child = fork(fileURLToPath(import.meta.url), ['--work', `--${kind}`]);
-    let portion = nextPortion(SEEDS_PER_PROCESS);
-    let [given, hasStarted] = [portion.length, false];
-    child.on('message', (counts) => {
+    let portion = nextPortion();
+    let hasStarted = false;
+    child.on('message', ({ counts, isFull }) => {
       // Printed at once, so that a failure can be examined while the search continues.
       for (const { seed, invariant, why } of counts.broken) console.log(`seed ${seed} broke ${invariant}: ${why}`);
       addCounts(sum, counts);
       process.stderr.write(`\r${sum.schedules} of ${seeds.length}, ${sum.broken.length} broken `);
-      if (hasStarted) {
-        portion = nextPortion(SEEDS_PER_PROCESS - given);
-        given += portion.length;
-      }
+      if (hasStarted) portion = isFull ? [] : nextPortion();
       hasStarted = true;
       if (portion.length > 0) child.send(portion);
       else child.disconnect();
