@@ -30,8 +30,11 @@ export async function performAtConsole(
   const call = (action: string, input: object) =>
     groups.call(action, { AutoScalingGroupName: name, ...input }, worlds).then(
       () => count(injectedFaults, `${action} × console`),
-      // An instance whose group was deleted meanwhile would block the deletion of the network, so the operator terminates it.
-      () => (action === 'AttachInstances' && groups.of(cluster).length === 0 ? terminate() : undefined),
+      // skep asks to attach or terminate a detached instance, and its group may have been deleted meanwhile.
+      () =>
+        action === 'AttachInstances' && !groups.of(cluster).some((group) => group.name === name)
+          ? terminate()
+          : undefined,
     );
   if (how === 'capacity') {
     const DesiredCapacity = decrements ? 0 : ms % (MAX_TYPED_CAPACITY + 1);
