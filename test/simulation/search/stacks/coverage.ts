@@ -22,7 +22,7 @@ const hasDeath = ({ scenario, trace }: ScenarioResult): boolean =>
 
 const hasGrown = ({ trace }: Traced): boolean =>
   reconcileEntriesOf(trace).some(({ plan }) =>
-    Object.values(plan.sizes ?? {}).some((says) => / more comes?\b/.test(says)),
+    Object.values(plan.sizes ?? {}).some((says) => says.includes(' more requested')),
   );
 
 export const ABOUT: About = {
