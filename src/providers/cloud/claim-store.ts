@@ -98,6 +98,10 @@ const updateClaim = (
 export const withId = (stored: StoredClaims | null, name: MachineId, id: string): StoredClaims | null =>
   updateClaim(stored, name, { id: stored?.claims.find((claim) => claim.name === name)?.id ?? id });
 
+/** Records the zone that the next create request names, unless an earlier request has produced a machine meanwhile. */
+export const withZone = (stored: StoredClaims | null, name: MachineId, zone: string): StoredClaims | null =>
+  stored?.claims.find((claim) => claim.name === name)?.id === undefined ? updateClaim(stored, name, { zone }) : stored;
+
 /** Records when the listing first became suspect. */
 export const withEmptySince = (stored: StoredClaims | null, timestamp: number): StoredClaims | null =>
   stored && stored.emptySince === undefined ? { ...stored, emptySince: timestamp } : stored;

@@ -20,6 +20,7 @@ import {
   withId,
   withoutClaim,
   withRetryTime,
+  withZone,
 } from './claim-store.ts';
 import type { Cloud } from './cloud.ts';
 import { newHostKey } from './host-key.ts';
@@ -120,7 +121,10 @@ export function createMachines(options: MachinesOptions): Machines {
         choicesOf(block, pool).map((settings) => ({ at: candidateZone, settings })),
       );
       const capacityErrors = new Set<string>();
+      const claimZone = (next: string) => claimStore.change(cluster, (stored) => withZone(stored, name, next));
       for (const { at, settings } of candidates) {
+        // The node may join, and get the label of its zone, before the cloud lists it.
+        if (at !== zone) await claimZone(at);
         const key = newHostKey();
         const userData = userDataOf({
           name,
@@ -139,6 +143,8 @@ export function createMachines(options: MachinesOptions): Machines {
         if (result.problem.kind !== 'no-capacity') return result;
         capacityErrors.add(result.problem.what);
       }
+      // The next attempt starts in the preferred zone again.
+      if (zones.length > 1) await claimZone(zone);
       return fail({ kind: 'no-capacity', what: [...capacityErrors].join('; ') });
     };
     return runOperation(ref, name, 'create', create, signal);
