@@ -114,9 +114,8 @@ export function servicesToHoldBack(
     (situation.data?.listing?.failures ?? LISTING_ATTEMPTS) < Math.min(LISTING_ATTEMPTS, situation.nodes.length);
   if (availabilities.some(({ kind }) => kind === 'unknown' || (kind === 'error' && mayRetry))) return null;
   const held = availabilities
-    .filter(
-      (one) => one.kind !== 'none' && !(one.kind === 'backup' && hasVolumesOf(one.snapshot, one.service, situation)),
-    )
+    .filter(({ kind }) => kind !== 'none')
+    .filter((one) => one.kind !== 'backup' || !hasVolumesOf(one.snapshot, one.service, situation))
     .map(({ service }) => service);
   const waiting = situation.swarm.services.filter(isAwaitingRestore);
   const sources = [
