@@ -1,7 +1,7 @@
 import { chown, mkdir, readFile, realpath, stat } from 'node:fs/promises';
 import { dirname } from 'node:path';
 import { encodeLike } from './text-file.ts';
-import { writeAtomic } from './write-atomic.ts';
+import { removeAbandonedWrites, writeAtomic } from './write-atomic.ts';
 
 /**
  * Atomically replaces a user-edited file. Follows symlinks and preserves the mode, owner and encoding. A new file gets
@@ -14,6 +14,7 @@ export async function replaceFile(path: string, text: string): Promise<void> {
   const mode = existing === null ? 0o644 : existing.mode & 0o777;
   const owner = existing ?? (await stat(dirname(target)));
   const bytes = existing === null ? Buffer.from(text) : encodeLike(await readFile(target), text);
+  await removeAbandonedWrites(target);
   await writeAtomic(target, bytes, mode, { owner });
 }
 
@@ -21,6 +22,7 @@ export async function replaceFile(path: string, text: string): Promise<void> {
 export async function createFile(path: string, text: string, mode = 0o644): Promise<void> {
   await createDirectory(dirname(path));
   const owner = await stat(dirname(path));
+  await removeAbandonedWrites(path);
   await writeAtomic(path, text, mode, { owner, mustBeNew: true });
 }
 

@@ -47,3 +47,22 @@ export async function removeTemporaryFiles(directory: string): Promise<void> {
     if (name.startsWith('.') && name.endsWith('.tmp')) await rm(join(directory, name), { force: true });
   }
 }
+
+/** Removes the temporary files that killed writers of `path` left. Those of running processes, and all other files, stay. */
+export async function removeAbandonedWrites(path: string): Promise<void> {
+  const directory = dirname(path);
+  for (const name of await readdir(directory).catch(() => [])) {
+    const [, file, pid] = /^\.(.+)\.(\d+)\.\d+\.tmp$/.exec(name) ?? [];
+    // A file that cannot be removed, such as another user's in /tmp, must not prevent the write.
+    if (file === basename(path) && hasExited(Number(pid))) await rm(join(directory, name)).catch(() => {});
+  }
+}
+
+function hasExited(pid: number): boolean {
+  try {
+    process.kill(pid, 0);
+    return false;
+  } catch (error) {
+    return (error as NodeJS.ErrnoException).code === 'ESRCH';
+  }
+}
