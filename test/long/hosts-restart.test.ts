@@ -114,8 +114,10 @@ it('two managers and a worker that all need a reboot are rebooted one at a time,
   const terminal = await openTerminal(workspace, engine.dockerHost);
   const left = new Set(POINTS);
   await killing(workspace, engine, left, async () => {
-    const told = await workspace.until('swarm', 'told', (file) => rebootNotice(file) !== undefined, 120_000);
-    expect(rebootNotice(told)?.what).toContain('bravo');
+    // The checks of the servers finish one by one.
+    const namesAll = (file: StatusFile) =>
+      ['bravo', 'charlie', 'delta'].every((name) => rebootNotice(file)?.what.includes(name));
+    const told = await workspace.until('swarm', 'the notice names all three', namesAll, 120_000);
     expect(board.restarted).toEqual([]);
     const cure = rebootNotice(told)?.cure ?? '';
     await runAdvice(cure, SKEP.update('swarm', 'spec.care.reboot', 'WhenNeeded'), terminal);
