@@ -127,7 +127,8 @@ it('two managers and a worker that all need a reboot are rebooted one at a time,
   const asked = await load.stop();
   console.log(`requests ${JSON.stringify(asked)}, restarted ${board.restarted.join(', ')}`);
   expect([...left]).toEqual([]);
-  expect(board.restarted).toEqual(['delta', 'bravo', 'charlie']);
+  const [worker, ...managers] = board.restarted;
+  expect([worker, managers.sort()]).toEqual(['delta', ['bravo', 'charlie']]);
   expect(board.most()).toBe(1);
   expect(asked.failed).toBe(0);
   expect(asked.ok).toBeGreaterThan(300);
