@@ -17,8 +17,14 @@ export interface DockerTarget {
 }
 
 /**
+ * Ctrl-C signals the whole process group, and skep may see the client and ssh exit before its own signal arrives. A cut stream is
+ * reported only after this time without a signal.
+ */
+const SIGNAL_DELAY_MS = 500;
+
+/**
  * Runs the docker client against an engine and returns its exit code. The client exits with 0 when a stream is cut or when it is
- * signalled, so this rejects with a `Refusal` in those cases.
+ * signalled, so this rejects with a `CliError` in those cases.
  * @param prefix is written before each line of output. Without it, the client inherits skep's stdio
  */
 export async function runDocker(
@@ -27,7 +33,7 @@ export async function runDocker(
   context: CliContext,
   prefix?: string,
 ): Promise<number> {
-  const { signal } = context;
+  const { clock, signal } = context;
   const connectionErrors: Error[] = [];
   const execs: string[] = [];
   // Never aborted: on a signal, the client is stopped before its connections are closed.
@@ -36,15 +42,21 @@ export async function runDocker(
     onLost: (error) => connectionErrors.push(error),
     onRequest: (head) => execs.push(...attachedExecOf(head)),
   });
-  try {
-    const code = signal.aborted ? EXIT.failure : await spawnClient(socket.path, args, context, prefix);
-    if (signal.aborted) throw interruptionError(signal.reason);
+  async function verifyStreams(code: number): Promise<void> {
     if (connectionErrors[0])
       throw new CliError(
         `Lost the connection to ${target.name}: ${connectionErrors[0].message}. The output is incomplete, and the command may still be running there.`,
         code || EXIT.failure,
       );
     if (code === 0) for (const id of execs) await verifyExecExited(id, target, context);
+  }
+  try {
+    const code = signal.aborted ? EXIT.failure : await spawnClient(socket.path, args, context, prefix);
+    if (signal.aborted) throw interruptionError(signal.reason);
+    await verifyStreams(code).catch(async (error: unknown) => {
+      await clock.sleep(SIGNAL_DELAY_MS, signal).catch(() => {});
+      throw signal.aborted ? interruptionError(signal.reason) : error;
+    });
     return code;
   } finally {
     await socket.close();

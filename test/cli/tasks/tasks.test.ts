@@ -5,6 +5,7 @@ import { type AddressInfo, createServer as createPort } from 'node:net';
 import { join } from 'node:path';
 import { text } from 'node:stream/consumers';
 import { describe, expect, it, onTestFinished } from 'vitest';
+import { type Clock, systemClock } from '../../../src/base/clock.ts';
 import { Interrupted } from '../../../src/base/exit.ts';
 import { SKEP } from '../../../src/model/commands.ts';
 import { RELAY_SCRIPT } from '../../../src/operations/containers/dial-inside.ts';
@@ -13,6 +14,13 @@ import { runAdvice } from '../../support/run-advice.ts';
 import { createCliHarness } from '../support/cli-context.ts';
 
 import { aCluster } from './a-cluster.ts';
+
+/** A client that attaches to an exec instance, and exits with 0. */
+function attachAndExit(id: string): string {
+  const attach = `require('http').request({ socketPath: process.env.DOCKER_HOST.slice(7), method: 'POST',
+    path: '/v1.51/exec/${id}/start', headers: { Upgrade: 'tcp' } }, () => process.exit(0)).end()`;
+  return `exec "${process.execPath}" -e "${attach}"`;
+}
 
 describe('skep exec', () => {
   it("runs docker exec on the task's node, and exits with its code", async () => {
@@ -126,11 +134,23 @@ describe('skep exec', () => {
     ['finished', 0, ''],
   ])('checks the exec instance after the client exits with 0: %s', async (id, code, message) => {
     const harness = await aCluster({ w1: [{ name: 'shop_web.1.abc' }] });
-    const attach = `require('http').request({ socketPath: process.env.DOCKER_HOST.slice(7), method: 'POST',
-      path: '/v1.51/exec/${id}/start', headers: { Upgrade: 'tcp' } }, () => process.exit(0)).end()`;
-    await harness.clientRuns(`exec "${process.execPath}" -e "${attach}"`);
+    Object.assign(harness.context, { clock: systemClock });
+    await harness.clientRuns(attachAndExit(id));
     expect(await harness.run('exec', 'demo', 'shop_web', 'sh')).toBe(code);
     expect(harness.stderr.text()).toContain(message);
+  });
+
+  it('reports the interruption when Ctrl-C ends the client before the signal reaches skep', async () => {
+    const harness = await aCluster({ w1: [{ name: 'shop_web.1.abc' }] });
+    await harness.clientRuns(attachAndExit('running'));
+    const sleep: Clock['sleep'] = (ms, signal) => {
+      // The other sleeps are time limits of requests, which have signals of their own.
+      if (signal === harness.stop.signal) harness.stop.abort(new Interrupted('SIGINT'));
+      return harness.clock.sleep(ms, signal);
+    };
+    Object.assign(harness.context, { clock: { ...systemClock, sleep } });
+    expect(await harness.run('exec', 'demo', 'shop_web', 'sh')).toBe(130);
+    expect(harness.stderr.text()).toBe('Interrupted by SIGINT. The output may be incomplete.\n');
   });
 });
 
