@@ -1,12 +1,12 @@
 import { mkdtempSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { expect, it, onTestFinished } from 'vitest';
+import { describe, expect, it, onTestFinished } from 'vitest';
 import { noFailpoint } from '../../../src/base/failpoint.ts';
-import { ok } from '../../../src/base/result.ts';
+import { fail, ok } from '../../../src/base/result.ts';
 import type { MachineId } from '../../../src/model/ids.ts';
 import { refused } from '../../../src/model/problem.ts';
-import { createClaimStore } from '../../../src/providers/cloud/claim-store.ts';
+import { createClaimStore, withId } from '../../../src/providers/cloud/claim-store.ts';
 import type { Cloud } from '../../../src/providers/cloud/cloud.ts';
 import { createMachines } from '../../../src/providers/cloud/machines.ts';
 import { tagsFor } from '../../../src/providers/cloud/tags.ts';
@@ -31,7 +31,7 @@ function listing(pools: readonly string[], mutate: Cloud['mutate'], clock = crea
   const cloud: Cloud = { list: async () => ok({ account: null, machines }), mutate, close: async () => {} };
   const claimStore = createClaimStore(createDirectoryStore(folder));
   const common = { owner: 'me', cloud, claimStore, clock };
-  return createMachines({
+  const operations = createMachines({
     ...common,
     tracker: createTracker({ ...common, retriedAt: () => 0, onHint: () => {} }),
     loginKeys: async () => ok([]),
@@ -41,6 +41,7 @@ function listing(pools: readonly string[], mutate: Cloud['mutate'], clock = crea
     failpoint: noFailpoint,
     closed: signal,
   });
+  return { ...operations, claimStore };
 }
 
 it('a deletion that fails in the background is reported to the next reconciliation, which retries it', async () => {
@@ -73,4 +74,35 @@ it('the machine limit is slightly above what the pools need, not counting machin
   };
   expect(await make([...managers.slice(1), 'old', 'old'])).toEqual(ok(undefined));
   expect(await make([...managers, 'old', 'old'])).toMatchObject({ problem: { kind: 'no-capacity' } });
+});
+
+describe('the claim of a machine whose zone has no capacity', () => {
+  const name = 'new' as MachineId;
+  const NO_CAPACITY = fail({ kind: 'no-capacity', what: 'sold out' } as const);
+
+  /** Asks for a machine in zone `a`. Returns the claimed zone at each request to the cloud, and at the end. */
+  async function claimedZones(hasCapacity: string | null, hasLateMachine = false) {
+    const zones: (string | undefined)[] = [];
+    const noteZone = async () => zones.push((await claimStore.read(ref.cluster))?.claims[0]?.zone);
+    const { resize, claimStore } = listing([], async (_, request) => {
+      await noteZone();
+      if (hasLateMachine) await claimStore.change(ref.cluster, (stored) => withId(stored, name, 'late'));
+      return request.do === 'create' && request.machine.zone === hasCapacity ? ok({ id: 'id' }) : NO_CAPACITY;
+    });
+    await resize(ref, { machines: [{ id: name, pool: 'managers', zone: 'a', hash: 'v1:a' }] } as never, signal);
+    await noteZone();
+    return zones;
+  }
+
+  it('names the next zone before the cloud is asked', async () => {
+    expect(await claimedZones('b')).toEqual(['a', 'b', 'b']);
+  });
+
+  it('returns to the preferred zone if all are full', async () => {
+    expect(await claimedZones(null)).toEqual(['a', 'b', 'a']);
+  });
+
+  it('keeps the zone in which an earlier request has created the machine meanwhile', async () => {
+    expect(await claimedZones('b', true)).toEqual(['a', 'a', 'a']);
+  });
 });
