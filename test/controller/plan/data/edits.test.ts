@@ -523,6 +523,22 @@ describe('a backed-up database that was removed', () => {
     expect(await cluster.commit(shop({ web, db }))).toMatchObject(HEALTHY);
     expect(cluster.nodeOf('shop_db')).toBe(node);
   });
+
+  it('awaits a restore if one of its backed-up volumes was deleted meanwhile', async () => {
+    const web = { image: 'app:1' };
+    const db = postgres('', { volumes: [mount('data', PGDATA), mount('logs', '/var/log/postgresql')] });
+    const cluster = await aDataCluster(shop({ web, db }), BACKUPS);
+    await cluster.reconcile(80);
+    await cluster.commit(shop({ web }));
+    await cluster.sim.worlds.change(cluster.sim.cluster, null, AbortSignal.any([]), ({ world }) => {
+      for (const machine of world?.machines ?? [])
+        machine.things = (machine.things ?? []).filter(({ name }) => name !== 'shop_data');
+    });
+    await cluster.reconcile();
+    await cluster.commit(shop({ web, db }));
+    expect(cluster.status().backups).toMatchObject([{ service: 'shop_db', state: 'AwaitingRestore' }]);
+    expect(cluster.nodeOf('shop_db')).toBeUndefined();
+  });
 });
 
 describe('a database whose data may now be discarded', () => {

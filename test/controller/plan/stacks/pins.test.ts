@@ -136,6 +136,15 @@ describe('the deployment of a service with a local volume', () => {
     });
   });
 
+  it('returns to the node on which it last ran, if the file names the node that this hold suggests', () => {
+    const service = { labels: { 'skep.data': 'home', 'skep.home': W1 } };
+    const strayed = { service, runsOn: [], disks: [W1, W2], remembered: [W2] };
+    const [constraint = ''] = /node\.hostname==\S+/.exec(plan({ ...strayed, data: { hasHome: true } }).because) ?? [];
+    expect(constraint).toBe(`node.hostname==${W2}`);
+    const edited: Case = { ...strayed, data: { hasHome: true, constraints: [constraint] } };
+    expect(plan(edited).kept).toMatchObject({ labels: { 'skep.home': W2 } });
+  });
+
   it('unpins the service when the label skep.data: home is removed from the file', () => {
     const service = withPinnedNode({ constraints: [], labels: { 'skep.data': 'home' } }, W1);
     expect(plan({ service }).kept).toEqual(pinTo(W1));
