@@ -21,6 +21,7 @@ describe('a drain on real engines that emulate the Docker 29 API', () => {
   const running = async (name: string): Promise<readonly string[]> =>
     runningTasks(c.engine, await c.node('managers'), name);
   const inspect = (name: string, format: string): Promise<string> => c.swarm('service', 'inspect', '-f', format, name);
+  const read = async (name: string) => api.get<ApiService>(await c.node('managers'), `/services/${name}`, 30_000);
   const held = (why: RegExp) => c.until(`${why}`, (f) => f.status.holds.some((hold) => why.test(hold.why)));
 
   beforeAll(async () => {
@@ -40,14 +41,14 @@ describe('a drain on real engines that emulate the Docker 29 API', () => {
     const memory = ['--reserve-memory', '8M', '--limit-memory', '64M'];
     const how = ['--label', 'skep.drain=surge', ...memory, ...slowly];
     await service('moved', 3, ...how, SERVICE_IMAGE, 'sh', '-c', script);
-    const { ID, Version, Spec } = await api.ask<ApiService>('/services/moved');
+    const { ID, Version, Spec } = await read('moved');
     const swap = { SwapBytes: 1e9, MemorySwappiness: 10 };
     const task = { ...Spec.TaskTemplate, Resources: { ...Spec.TaskTemplate?.Resources, ...swap } };
     const update = `/services/${ID}/update?version=${Version.Index}`;
     await api.post(await c.node('managers'), update, { ...Spec, TaskTemplate: task });
     const least = countLeast(api, 'moved');
     await c.commit(overrides(2));
-    const specOf = async (name: string) => (await api.ask<ApiService>(`/services/${name}`)).Spec;
+    const specOf = async (name: string) => (await read(name)).Spec;
     const isKeptOff = async () => JSON.stringify(await specOf('moved')).includes('node.id!=');
     await eventually('it is kept off a node', 60_000, isKeptOff);
     await c.commit(overrides(3)); // before the new task is up
