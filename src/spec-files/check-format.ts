@@ -5,8 +5,8 @@ import { diskEntries } from '../compose/project/entries.ts';
 import { readProject } from '../compose/read-project.ts';
 import type { StackDeclaration } from '../model/cluster-spec/stacks-schema.ts';
 import { SKEP } from '../model/commands.ts';
-import { defaultFilesIn } from './deploy/default-files.ts';
-import { ignoredByGit } from './deploy/ignored-files.ts';
+import { defaultFilesIn } from './default-files.ts';
+import { ignoredByGit } from './ignored-files.ts';
 
 export interface FormatFindings {
   readonly errors: readonly string[];

@@ -71,7 +71,7 @@ export const addDeploy: AddCommand = ({ program, context, action }) => {
     .addOption(timeoutFlag('maximum time to wait for the stack'));
   // The cluster decides which controller the command talks to, so it must be known before the action is routed.
   command.hook('preAction', async () => {
-    const { onlyCluster } = await import('../../spec-files/deploy/only-cluster.ts');
+    const { onlyCluster } = await import('../../operations/deploy/only-cluster.ts');
     command.processedArgs[0] ??= await onlyCluster(pathsOf(command.opts(), context).specs);
   });
   withPaths(command, 'specs', 'status', 'state').action(

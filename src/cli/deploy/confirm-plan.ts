@@ -1,6 +1,6 @@
 import { CliError } from '../../base/exit.ts';
-import type { DeployPlan } from '../../spec-files/deploy/deploy-plan.ts';
-import { portsOpenedByPrompt } from '../../spec-files/deploy/open-ports.ts';
+import type { DeployPlan } from '../../operations/deploy/deploy-plan.ts';
+import { portsOpenedByPrompt } from '../../operations/deploy/open-ports.ts';
 import type { CliContext } from '../context.ts';
 
 /** Throws unless the operator agrees. @param yes do not ask */

@@ -1,9 +1,9 @@
 import { EXIT } from '../../base/exit.ts';
 import { runsOnInstance } from '../../model/aws-controller.ts';
 import { runsOnManagers } from '../../model/installed/layout.ts';
+import type { DeployPlan } from '../../operations/deploy/deploy-plan.ts';
 import { startControllerAdvice } from '../../report/start-controller.ts';
 import { isAlive, readController } from '../../report/status-files.ts';
-import type { DeployPlan } from '../../spec-files/deploy/deploy-plan.ts';
 import { printStderr } from '../command.ts';
 import { pushCluster } from '../commands/push.ts';
 import type { CliContext } from '../context.ts';

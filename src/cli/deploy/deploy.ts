@@ -1,12 +1,12 @@
 import { relative } from 'node:path';
 import { EXIT } from '../../base/exit.ts';
 import type { Paths } from '../../model/paths.ts';
+import type { DeployRequest } from '../../operations/deploy/deploy-plan.ts';
+import { draftDeployment } from '../../operations/deploy/draft-deployment.ts';
+import { gitAddOf } from '../../operations/deploy/git-add.ts';
+import { planDeployment } from '../../operations/deploy/plan-deployment.ts';
+import { writeDeployment } from '../../operations/deploy/write-deployment.ts';
 import { printable } from '../../report/printable.ts';
-import type { DeployRequest } from '../../spec-files/deploy/deploy-plan.ts';
-import { draftDeployment } from '../../spec-files/deploy/draft-deployment.ts';
-import { gitAddOf } from '../../spec-files/deploy/git-add.ts';
-import { planDeployment } from '../../spec-files/deploy/plan-deployment.ts';
-import { writeDeployment } from '../../spec-files/deploy/write-deployment.ts';
 import { print } from '../command.ts';
 import type { CliContext } from '../context.ts';
 import { awaitStack } from './await-stack.ts';

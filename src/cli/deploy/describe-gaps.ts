@@ -1,5 +1,5 @@
 import { describeReleases } from '../../compose/update-gaps.ts';
-import type { DeployPlan } from '../../spec-files/deploy/deploy-plan.ts';
+import type { DeployPlan } from '../../operations/deploy/deploy-plan.ts';
 
 /** The last section of the plan: for each service, whether its releases have a gap. Pure. */
 export function describeGaps({ stack, rendered }: DeployPlan): readonly string[] {

@@ -3,10 +3,10 @@ import { buildIn } from '../../compose/built-images.ts';
 import { SKEP } from '../../model/commands.ts';
 import { specHashOf } from '../../model/desired.ts';
 import { routeUrlOf } from '../../model/sites/route.ts';
+import type { DeployPlan } from '../../operations/deploy/deploy-plan.ts';
+import { changesOf } from '../../operations/deploy/stack-changes.ts';
 import { readStatus } from '../../report/status-files.ts';
 import { nameList } from '../../report/words.ts';
-import type { DeployPlan } from '../../spec-files/deploy/deploy-plan.ts';
-import { changesOf } from '../../spec-files/deploy/stack-changes.ts';
 import { describeRenewal } from './describe-routes.ts';
 
 /** The last lines of a successful `skep deploy`. */

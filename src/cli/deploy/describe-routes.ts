@@ -6,7 +6,7 @@ import { runsOnManagers } from '../../model/installed/layout.ts';
 import { formatUtcTime, fromIsoTime } from '../../model/iso-time.ts';
 import { PROXY_SERVICE, routesOf, routeUrlOf } from '../../model/sites/route.ts';
 import type { ClusterStatus } from '../../model/status/status.ts';
-import type { DeployPlan } from '../../spec-files/deploy/deploy-plan.ts';
+import type { DeployPlan } from '../../operations/deploy/deploy-plan.ts';
 
 /** What `skep deploy` says about routes and their certificates. Pure. */
 

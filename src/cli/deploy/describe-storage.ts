@@ -2,8 +2,8 @@ import type { RenderedStack } from '../../compose/rendered-stack.ts';
 import { isSystemPath } from '../../model/data/admission.ts';
 import { colocatedUsers, isFreelyPlaced } from '../../model/data/colocation.ts';
 import { declaredUserOf } from '../../model/data/data-users.ts';
+import type { DeployPlan } from '../../operations/deploy/deploy-plan.ts';
 import { nameList } from '../../report/words.ts';
-import type { DeployPlan } from '../../spec-files/deploy/deploy-plan.ts';
 
 /** What the plan of `skep deploy` says about the nodes' disks. Pure. */
 export function describeStorage({ project, stack, rendered, previous }: DeployPlan): readonly string[] {

@@ -1,9 +1,9 @@
 import { isSimulated } from '../../model/provider-traits.ts';
-import { pushImage } from '../../operations/build/buildx.ts';
+import { pushImage } from '../../operations/deploy/build/buildx.ts';
+import type { DeployPlan } from '../../operations/deploy/deploy-plan.ts';
+import { withBuilt } from '../../operations/deploy/plan-deployment.ts';
+import { assertWritable } from '../../operations/deploy/write-deployment.ts';
 import { printable } from '../../report/printable.ts';
-import type { DeployPlan } from '../../spec-files/deploy/deploy-plan.ts';
-import { withBuilt } from '../../spec-files/deploy/plan-deployment.ts';
-import { assertWritable } from '../../spec-files/deploy/write-deployment.ts';
 import { print } from '../command.ts';
 import type { CliContext } from '../context.ts';
 import type { BuiltImage } from './build-images.ts';

@@ -1,7 +1,7 @@
+import type { DeployPlan } from '../../operations/deploy/deploy-plan.ts';
 import { readStartingOutput } from '../../operations/services/logs.ts';
 import { printable } from '../../report/printable.ts';
 import { readStatus } from '../../report/status-files.ts';
-import type { DeployPlan } from '../../spec-files/deploy/deploy-plan.ts';
 import { printStderr } from '../command.ts';
 import type { CliContext } from '../context.ts';
 import { withService } from '../services/with-service.ts';

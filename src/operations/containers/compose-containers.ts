@@ -4,7 +4,7 @@ import { tryEngineCall } from '../../docker/problems.ts';
 import type { ClusterName, MachineId } from '../../model/ids.ts';
 import type { AsyncResult } from '../../model/problem.ts';
 import type { NodeConnector } from '../../providers/provider.ts';
-import type { ComposeContainer } from '../../spec-files/deploy/takeover-override.ts';
+import type { ComposeContainer } from '../deploy/takeover-override.ts';
 import { engineOf } from './task-containers.ts';
 
 const LABEL = 'com.docker.compose';

@@ -7,12 +7,12 @@ import { describeResult } from '../../../src/cli/deploy/describe-result.ts';
 import { pathsOf } from '../../../src/cli/files/paths.ts';
 import type { MachineId } from '../../../src/model/ids.ts';
 import { shippedImageName } from '../../../src/model/shipped-images.ts';
-import { bakeFileOf } from '../../../src/operations/build/bake-file.ts';
-import { checkContexts } from '../../../src/operations/build/check-contexts.ts';
-import { archFor } from '../../../src/operations/build/target-nodes.ts';
-import type { BuildMode } from '../../../src/spec-files/deploy/choose-builds.ts';
-import { draftDeployment } from '../../../src/spec-files/deploy/draft-deployment.ts';
-import { planDeployment } from '../../../src/spec-files/deploy/plan-deployment.ts';
+import { bakeFileOf } from '../../../src/operations/deploy/build/bake-file.ts';
+import { checkContexts } from '../../../src/operations/deploy/build/check-contexts.ts';
+import { archFor } from '../../../src/operations/deploy/build/target-nodes.ts';
+import type { BuildMode } from '../../../src/operations/deploy/choose-builds.ts';
+import { draftDeployment } from '../../../src/operations/deploy/draft-deployment.ts';
+import { planDeployment } from '../../../src/operations/deploy/plan-deployment.ts';
 import { aProject, specOf } from '../support/compose-project.ts';
 import { aController, put } from '../support/status-builder.ts';
 

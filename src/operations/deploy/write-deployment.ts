@@ -5,10 +5,10 @@ import { badInput, CliError } from '../../base/exit.ts';
 import { groupedBy } from '../../base/grouped-by.ts';
 import { replaceFile } from '../../base/replace-file.ts';
 import { diskEntries, isWithin } from '../../compose/project/entries.ts';
-import { assertSpecUnchanged, saveSpec } from '../save-spec.ts';
-import { realPathOf, repositoryOf } from './ask-git.ts';
+import { realPathOf, repositoryOf } from '../../spec-files/ask-git.ts';
+import { ignoredByGit, updateGitignore } from '../../spec-files/ignored-files.ts';
+import { assertSpecUnchanged, saveSpec } from '../../spec-files/save-spec.ts';
 import type { DeployPlan } from './deploy-plan.ts';
-import { ignoredByGit, updateGitignore } from './ignored-files.ts';
 import { listedFilesOf, sourcePathOf } from './locate-project.ts';
 import { MANIFEST, PRIVATE_MANIFEST, writeCopy } from './project-copy.ts';
 

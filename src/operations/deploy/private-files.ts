@@ -7,9 +7,9 @@ import type { UsedFile } from '../../compose/project/reader.ts';
 import { isSopsEncrypted } from '../../compose/sops.ts';
 import { hasPrivateKey, isEnvFileName } from '../../compose/translate/content.ts';
 import { ON_CONTROLLER_HOST } from '../../model/commands.ts';
-import { gitStatesOf, realPathOf, repositoryOf, stageableIn } from './ask-git.ts';
+import { gitStatesOf, realPathOf, repositoryOf, stageableIn } from '../../spec-files/ask-git.ts';
+import { ignoredByGit, ignoredInProject, readIgnoreList } from '../../spec-files/ignored-files.ts';
 import type { DeployDraft, GitPlan } from './deploy-plan.ts';
-import { ignoredByGit, ignoredInProject, readIgnoreList } from './ignored-files.ts';
 import { isFromSource, type LocatedProject, sourcePathOf } from './locate-project.ts';
 import { type CopiedFile, MANIFEST } from './project-copy.ts';
 

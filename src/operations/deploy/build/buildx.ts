@@ -4,10 +4,10 @@ import { mkdtemp, readFile, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
-import type { Caller } from '../../base/caller.ts';
-import { CliError } from '../../base/exit.ts';
-import { lastLine, tailOf } from '../../base/tail.ts';
-import { type ImageArchive, storeArchive } from '../../docker/image-archive.ts';
+import type { Caller } from '../../../base/caller.ts';
+import { CliError } from '../../../base/exit.ts';
+import { lastLine, tailOf } from '../../../base/tail.ts';
+import { type ImageArchive, storeArchive } from '../../../docker/image-archive.ts';
 
 /** Runs the operator's own docker client, with their context, builder and registry logins. */
 

@@ -1,10 +1,10 @@
-import { badInput } from '../../base/exit.ts';
-import { buildIn } from '../../compose/built-images.ts';
-import { type Build, isLocalContext } from '../../compose/project/build.ts';
-import { isWithin } from '../../compose/project/entries.ts';
-import { isFields } from '../../compose/project/field-types.ts';
-import type { DeployDraft } from '../../spec-files/deploy/deploy-plan.ts';
-import { sourcePathOf } from '../../spec-files/deploy/locate-project.ts';
+import { badInput } from '../../../base/exit.ts';
+import { buildIn } from '../../../compose/built-images.ts';
+import { type Build, isLocalContext } from '../../../compose/project/build.ts';
+import { isWithin } from '../../../compose/project/entries.ts';
+import { isFields } from '../../../compose/project/field-types.ts';
+import type { DeployDraft } from '../deploy-plan.ts';
+import { sourcePathOf } from '../locate-project.ts';
 
 /**
  * The input of `docker buildx bake`: a Compose file with only the `build` sections. Given the project's own files, bake

@@ -1,13 +1,13 @@
 import { existsSync, lstatSync, realpathSync } from 'node:fs';
 import { readFile } from 'node:fs/promises';
 import { join, relative, resolve, sep } from 'node:path';
-import type { Caller } from '../../base/caller.ts';
-import { CliError } from '../../base/exit.ts';
-import { isInRepository, runGit } from '../../base/git.ts';
-import { replaceFile } from '../../base/replace-file.ts';
-import { isWithin } from '../../compose/project/entries.ts';
+import type { Caller } from '../base/caller.ts';
+import { CliError } from '../base/exit.ts';
+import { isInRepository, runGit } from '../base/git.ts';
+import { replaceFile } from '../base/replace-file.ts';
+import { isWithin } from '../compose/project/entries.ts';
+import { type LocatedProject, relativePath, sourcePathOf } from '../operations/deploy/locate-project.ts';
 import { runInEmptyRepository } from './ask-git.ts';
-import { type LocatedProject, relativePath, sourcePathOf } from './locate-project.ts';
 
 /**
  * Those of `paths` under `directory` that git ignores. Empty outside a repository, unless `isStrict`.

@@ -1,7 +1,7 @@
 import { relative } from 'node:path';
 import type { Caller } from '../../base/caller.ts';
 import { sha256 } from '../../model/hash.ts';
-import { askGit, realPathOf, repositoryOf } from './ask-git.ts';
+import { askGit, realPathOf, repositoryOf } from '../../spec-files/ask-git.ts';
 
 /** Identifies the project from which a copy was made. It is committed, so it has digests instead of addresses. */
 export interface Origin {

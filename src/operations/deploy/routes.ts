@@ -3,7 +3,7 @@ import type { StackFile } from '../../compose/stack-file.ts';
 import type { ClusterSpec } from '../../model/cluster-spec/schema.ts';
 import type { StackDeclaration } from '../../model/cluster-spec/stacks-schema.ts';
 import { PROXY_PORTS } from '../../model/sites/route.ts';
-import { changeText } from '../change-spec.ts';
+import { changeText } from '../../spec-files/change-spec.ts';
 import type { DeployRequest } from './deploy-plan.ts';
 
 /** The options `--route`, `--remove-route` and `--acme-email` of `skep deploy`. */

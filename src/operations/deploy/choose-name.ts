@@ -2,7 +2,7 @@ import { basename, dirname } from 'node:path';
 import { badInput } from '../../base/exit.ts';
 import type { ReadEntry } from '../../compose/project/entries.ts';
 import { readProject } from '../../compose/read-project.ts';
-import { defaultEnvOf, type FileChoice } from './default-files.ts';
+import { defaultEnvOf, type FileChoice } from '../../spec-files/default-files.ts';
 import { isSameProject, type Origin } from './project-origin.ts';
 
 /** Decides which stack a run without `--name` is about. Pure. */

@@ -4,8 +4,6 @@ import type { Caller } from '../../base/caller.ts';
 import { badInput } from '../../base/exit.ts';
 import { diskEntries, isWithin, type ReadEntry } from '../../compose/project/entries.ts';
 import { type StackDeclaration, stacksSchema } from '../../model/cluster-spec/stacks-schema.ts';
-import type { LocatedSpec } from '../spec-files.ts';
-import { type CopiedStack, chooseName, declaredNameOf, onlyNameOf, projectNameOf } from './choose-name.ts';
 import {
   defaultEnvOf,
   type FileChoice,
@@ -15,7 +13,9 @@ import {
   renamedFileOf,
   SWARM_OVERRIDE_FILE,
   takeoverFileOf,
-} from './default-files.ts';
+} from '../../spec-files/default-files.ts';
+import type { LocatedSpec } from '../../spec-files/spec-files.ts';
+import { type CopiedStack, chooseName, declaredNameOf, onlyNameOf, projectNameOf } from './choose-name.ts';
 import { entriesAfterCopy, MANIFEST, type Manifest, readManifest } from './project-copy.ts';
 import { isSameProject, type Origin, originOf } from './project-origin.ts';
 

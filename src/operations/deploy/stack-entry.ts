@@ -1,7 +1,7 @@
 import { dirname } from 'node:path';
 import { isDeepStrictEqual } from 'node:util';
 import { badInput } from '../../base/exit.ts';
-import { appendTo, changeText } from '../change-spec.ts';
+import { appendTo, changeText } from '../../spec-files/change-spec.ts';
 import type { DeployDraft, EntryFields } from './deploy-plan.ts';
 import { pathsFrom } from './locate-project.ts';
 import { routesWith, withAcmeAccount } from './routes.ts';

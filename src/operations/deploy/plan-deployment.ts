@@ -7,7 +7,7 @@ import { readDecryptedProject } from '../../compose/read-project.ts';
 import { renderProject } from '../../compose/render-project.ts';
 import type { RenderedStack } from '../../compose/rendered-stack.ts';
 import { createSopsDecryptor } from '../../compose/sops.ts';
-import { checkSpec } from '../save-spec.ts';
+import { checkSpec } from '../../spec-files/save-spec.ts';
 import { checkPlan } from './check-plan.ts';
 import type { DeployDraft, DeployPlan } from './deploy-plan.ts';
 import { publishedPortsOf } from './exposure.ts';

@@ -2,9 +2,9 @@ import { existsSync, realpathSync } from 'node:fs';
 import { mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { basename, dirname, join, relative, resolve } from 'node:path';
-import type { Caller } from '../../base/caller.ts';
-import { CliError } from '../../base/exit.ts';
-import { type GitOptions, type GitResult, runGit } from '../../base/git.ts';
+import type { Caller } from '../base/caller.ts';
+import { CliError } from '../base/exit.ts';
+import { type GitOptions, type GitResult, runGit } from '../base/git.ts';
 
 /** Questions to git on whose answers secrets depend, so a git that fails is never taken for a "no". */
 

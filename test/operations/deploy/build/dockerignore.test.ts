@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import { isExcluded } from '../../../src/operations/build/dockerignore.ts';
+import { isExcluded } from '../../../../src/operations/deploy/build/dockerignore.ts';
 
 it.each([
   ['ops/clusters', true],

@@ -5,7 +5,7 @@ import { withoutRouteConflicts } from '../../controller/sites/route-conflicts.ts
 import type { ClusterName } from '../../model/ids.ts';
 import { routesOf } from '../../model/sites/route.ts';
 import { type ObservedStack, STACK_LABEL } from '../../model/stack.ts';
-import { readDeclaredStacks } from '../../operations/preview/observe-cluster.ts';
+import { readDeclaredStacks } from '../preview/observe-cluster.ts';
 import type { DeployPlan } from './deploy-plan.ts';
 import { observedServices } from './observed-stack.ts';
 

@@ -1,6 +1,6 @@
 import { isDeepStrictEqual } from 'node:util';
 import { badInput } from '../../base/exit.ts';
-import { appendTo } from '../change-spec.ts';
+import { appendTo } from '../../spec-files/change-spec.ts';
 import type { DeployDraft } from './deploy-plan.ts';
 import { type PublishedPort, proxyPortsOf } from './exposure.ts';
 

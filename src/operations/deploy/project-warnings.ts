@@ -2,7 +2,7 @@ import { join, relative } from 'node:path';
 import type { Caller } from '../../base/caller.ts';
 import { isWithin } from '../../compose/project/entries.ts';
 import { nameList } from '../../report/words.ts';
-import { isDefaultOverride } from './default-files.ts';
+import { isDefaultOverride } from '../../spec-files/default-files.ts';
 import type { DeployDraft } from './deploy-plan.ts';
 import type { CopiedFile, CopyPlan } from './project-copy.ts';
 

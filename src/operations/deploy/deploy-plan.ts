@@ -4,7 +4,7 @@ import type { ClusterSpec } from '../../model/cluster-spec/schema.ts';
 import type { StackDeclaration } from '../../model/cluster-spec/stacks-schema.ts';
 import type { Paths } from '../../model/paths.ts';
 import type { StatusFile } from '../../model/status/status.ts';
-import type { LocatedSpec } from '../spec-files.ts';
+import type { LocatedSpec } from '../../spec-files/spec-files.ts';
 import type { BuildMode, BuildPlan } from './choose-builds.ts';
 import type { DataPlan } from './data-directories.ts';
 import type { PublishedPort } from './exposure.ts';

@@ -4,7 +4,7 @@ import { isWithin, type ReadEntry } from '../../compose/project/entries.ts';
 import type { Project } from '../../compose/project/load-project.ts';
 import { filesUnder, projectPathOf } from '../../compose/translate/content.ts';
 import { nameList } from '../../report/words.ts';
-import { ignoredInProject } from './ignored-files.ts';
+import { ignoredInProject } from '../../spec-files/ignored-files.ts';
 import type { LocatedProject } from './locate-project.ts';
 
 /** Tells the directories in which a project stores data from those that hold its configuration. */

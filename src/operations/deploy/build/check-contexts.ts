@@ -1,13 +1,13 @@
 import { existsSync, readFileSync } from 'node:fs';
 import { dirname, join, relative, resolve, sep } from 'node:path';
-import { badInput } from '../../base/exit.ts';
-import { isLocalContext } from '../../compose/project/build.ts';
-import { diskEntries, isWithin } from '../../compose/project/entries.ts';
-import { realPathOf } from '../../spec-files/deploy/ask-git.ts';
-import type { DeployPlan } from '../../spec-files/deploy/deploy-plan.ts';
-import { sourcePathOf } from '../../spec-files/deploy/locate-project.ts';
-import { MANIFEST } from '../../spec-files/deploy/project-copy.ts';
-import { secretFilesOf } from '../../spec-files/secret-files.ts';
+import { badInput } from '../../../base/exit.ts';
+import { isLocalContext } from '../../../compose/project/build.ts';
+import { diskEntries, isWithin } from '../../../compose/project/entries.ts';
+import { realPathOf } from '../../../spec-files/ask-git.ts';
+import { secretFilesOf } from '../../../spec-files/secret-files.ts';
+import type { DeployPlan } from '../deploy-plan.ts';
+import { sourcePathOf } from '../locate-project.ts';
+import { MANIFEST } from '../project-copy.ts';
 import { buildsOf } from './bake-file.ts';
 import { isExcluded } from './dockerignore.ts';
 

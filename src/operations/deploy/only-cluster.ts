@@ -1,6 +1,11 @@
 import { badInput } from '../../base/exit.ts';
 import { SKEP } from '../../model/commands.ts';
-import { allLocatedSpecs, formatValidationErrors, readSpecArgument, validationErrorsIn } from '../spec-files.ts';
+import {
+  allLocatedSpecs,
+  formatValidationErrors,
+  readSpecArgument,
+  validationErrorsIn,
+} from '../../spec-files/spec-files.ts';
 
 /** The name of the one cluster that the specs directory declares. Throws unless there is exactly one. */
 export async function onlyCluster(specs: string): Promise<string> {

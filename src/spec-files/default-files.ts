@@ -1,6 +1,6 @@
 import { basename, delimiter, dirname, join, resolve } from 'node:path';
-import type { ReadEntry } from '../../compose/project/entries.ts';
-import { createReader } from '../../compose/project/reader.ts';
+import type { ReadEntry } from '../compose/project/entries.ts';
+import { createReader } from '../compose/project/reader.ts';
 
 /** In the order in which Compose prefers them. */
 export const MAIN_FILES = ['compose.yaml', 'compose.yml', 'docker-compose.yml', 'docker-compose.yaml'];

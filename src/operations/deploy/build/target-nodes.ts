@@ -1,13 +1,13 @@
-import type { TimedCaller } from '../../base/caller.ts';
-import { mapLimit } from '../../base/concurrency.ts';
-import { badInput, CliError } from '../../base/exit.ts';
-import { SKEP } from '../../model/commands.ts';
-import type { ClusterName, MachineId } from '../../model/ids.ts';
-import { shippedArchOf } from '../../model/shipped-images.ts';
-import type { NodeStatus } from '../../model/status/node-status.ts';
-import type { DeployDraft } from '../../spec-files/deploy/deploy-plan.ts';
-import type { OpenCluster } from '../containers/open-cluster.ts';
-import { engineOf } from '../containers/task-containers.ts';
+import type { TimedCaller } from '../../../base/caller.ts';
+import { mapLimit } from '../../../base/concurrency.ts';
+import { badInput, CliError } from '../../../base/exit.ts';
+import { SKEP } from '../../../model/commands.ts';
+import type { ClusterName, MachineId } from '../../../model/ids.ts';
+import { shippedArchOf } from '../../../model/shipped-images.ts';
+import type { NodeStatus } from '../../../model/status/node-status.ts';
+import type { OpenCluster } from '../../containers/open-cluster.ts';
+import { engineOf } from '../../containers/task-containers.ts';
+import type { DeployDraft } from '../deploy-plan.ts';
 
 /** The nodes to which `skep deploy` sends images, and the architecture for which it builds. */
 
