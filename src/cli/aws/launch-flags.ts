@@ -25,7 +25,7 @@ export const withLaunchOptions = (command: Command): Command =>
     .option('--load-balancer', 'on aws: forward every published port from a public Network Load Balancer')
     .option(
       '--archive <file>',
-      'on aws: install this release, such as skep-0.9.0-linux-x64.tgz, instead of the running skep',
+      'on aws: install this release, such as skep-0.10.0-linux-x64.tgz, instead of the running skep',
       (file: string) => [file],
     )
     .option('--yes-i-know <name>', 'on aws: skip the prompt by repeating the cluster name');
