@@ -11,7 +11,7 @@ import { labelWarnings } from './label-warnings.ts';
 import { ecrWarnings } from './notices.ts';
 import type { ReadEntry } from './project/entries.ts';
 import { plainValueOf } from './project/source.ts';
-import { readDecryptedProject } from './read-project.ts';
+import { loadDecryptedProject, type TranslateProject } from './read-project.ts';
 import { dependencyErrors } from './refusals/dependency-rules.ts';
 import { validateStack } from './refusals/refusals.ts';
 import type { RenderedStack } from './rendered-stack.ts';
@@ -28,6 +28,8 @@ export interface ProjectAccess {
   readonly read: ReadEntry;
   readonly run: RunProgram;
   readonly decrypt: DecryptFile;
+  /** Of the project, if the caller has loaded it already. */
+  readonly translate?: TranslateProject;
 }
 
 /** The errors go into the status, whose size is limited. */
@@ -36,12 +38,13 @@ const MAX_LISTED_ERRORS = 50;
 /** Renders a stack with `format: Compose`. Its hash depends on neither the docker client nor the location of its files. */
 export async function renderProject(
   stack: StackDeclaration,
-  { directory, read, run, decrypt }: ProjectAccess,
+  { directory, read, run, decrypt, translate }: ProjectAccess,
   signal: AbortSignal,
 ): Promise<StackFilesResult<RenderedStack>> {
-  const { project, generated, files, ...loaded } = await readDecryptedProject(stack, directory, read, (path) =>
-    decrypt(path, signal),
-  );
+  const source = translate
+    ? { translate }
+    : await loadDecryptedProject(stack, directory, read, (path) => decrypt(path, signal));
+  const { project, generated, files, ...loaded } = source.translate(stack);
   const missingFiles = [...files.keys()].filter((path) => !files.get(path)?.bytes && read(path).kind === 'missing');
   const envPath = stack.env === null ? null : resolve(directory, stack.env);
   if (envPath !== null && missingFiles.includes(envPath))

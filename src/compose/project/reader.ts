@@ -25,11 +25,20 @@ export interface ReaderOptions {
 
 export type Reader = ReturnType<typeof createReader>;
 
-export function createReader({ directory, read, decrypted }: ReaderOptions) {
-  const entries = new Map<string, Entry>();
-  const files = new Map<string, UsedFile>();
-  const errors = new Set<string>();
-  const warnings = new Set<string>();
+/** What a reader has collected. */
+interface ReaderState {
+  readonly entries: ReadonlyMap<string, Entry>;
+  readonly files: ReadonlyMap<string, UsedFile>;
+  readonly errors: ReadonlySet<string>;
+  readonly warnings: ReadonlySet<string>;
+}
+
+/** @param start a reader whose results this one starts with, and which it leaves unchanged */
+export function createReader({ directory, read, decrypted }: ReaderOptions, start?: ReaderState) {
+  const entries = new Map(start?.entries);
+  const files = new Map(start?.files);
+  const errors = new Set(start?.errors);
+  const warnings = new Set(start?.warnings);
   /** Encrypted env files that are not in `decrypted`. Each was read as if it were empty. */
   const encrypted = new Set<string>();
   const show = (path: string): string => relative(directory, path) || '.';
@@ -87,7 +96,7 @@ export function createReader({ directory, read, decrypted }: ReaderOptions) {
     }
   }
 
-  return { entry, file, text, env, show, refuse, files, errors, warnings, encrypted };
+  return { entry, file, text, env, show, refuse, entries, files, errors, warnings, encrypted };
 }
 
 /** With `format: raw`, a value is the rest of its line, with any quotes and `$`. */

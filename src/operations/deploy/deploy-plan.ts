@@ -1,4 +1,5 @@
 import type { Project } from '../../compose/project/load-project.ts';
+import type { TranslateProject } from '../../compose/read-project.ts';
 import type { RenderedStack } from '../../compose/rendered-stack.ts';
 import type { ClusterSpec } from '../../model/cluster-spec/schema.ts';
 import type { StackDeclaration } from '../../model/cluster-spec/stacks-schema.ts';
@@ -52,6 +53,8 @@ export interface DeployDraft {
   readonly project: LocatedProject;
   /** Its paths are under `project.home`: see `sourcePathOf`. Incomplete if the files have errors, which the plan reports. */
   readonly loaded: Project;
+  /** Translates `loaded` for an entry whose paths are relative to `project.home`. Nothing loads the project again. */
+  readonly translate: TranslateProject;
   readonly builds: BuildPlan;
   readonly data: DataPlan;
   /** The fields of the stack's entry that this command sets. */

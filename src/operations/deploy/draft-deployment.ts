@@ -3,7 +3,7 @@ import type { Caller } from '../../base/caller.ts';
 import { badInput } from '../../base/exit.ts';
 import { runProgram } from '../../base/run-program.ts';
 import { withBuiltImages } from '../../compose/built-images.ts';
-import { readDecryptedProject } from '../../compose/read-project.ts';
+import { loadDecryptedProject } from '../../compose/read-project.ts';
 import { describeStackError } from '../../compose/render.ts';
 import { createSopsDecryptor } from '../../compose/sops.ts';
 import { SKEP } from '../../model/commands.ts';
@@ -40,7 +40,7 @@ export async function draftDeployment(request: DeployRequest, paths: Paths, call
   const absent = absentPrivateFiles(project, specDirectory, request);
   const profiles = request.profiles.length > 0 ? [...request.profiles] : existing?.profiles;
   const declaration = { name, ...pathsFrom(home, project), ...(profiles && { profiles }) };
-  const loaded = (await readDecryptedProject(declaration, home, read, decrypt)).project;
+  const { project: loaded, translate } = await loadDecryptedProject(declaration, home, read, decrypt);
   const builds = chooseBuilds(loaded, project, request.buildMode);
   // The bind of a build context is source code, however much it looks like data.
   const deployed = withBuiltImages(loaded, {
@@ -61,6 +61,7 @@ export async function draftDeployment(request: DeployRequest, paths: Paths, call
     olderController,
     project,
     loaded,
+    translate,
     builds,
     data,
     decrypt,

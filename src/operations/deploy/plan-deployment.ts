@@ -3,7 +3,6 @@ import type { Caller } from '../../base/caller.ts';
 import { badInput } from '../../base/exit.ts';
 import { runProgram } from '../../base/run-program.ts';
 import { diskEntries } from '../../compose/project/entries.ts';
-import { readDecryptedProject } from '../../compose/read-project.ts';
 import { renderProject } from '../../compose/render-project.ts';
 import type { RenderedStack } from '../../compose/rendered-stack.ts';
 import { createSopsDecryptor } from '../../compose/sops.ts';
@@ -20,7 +19,7 @@ import { specTextWith } from './stack-entry.ts';
 
 /** Renders and checks a draft, and works out what to write. Writes nothing, so it can run again with another `entry`. */
 export async function planDeployment(draft: DeployDraft, caller: Caller): Promise<DeployPlan> {
-  const { located, project, data, decrypt } = draft;
+  const { located, project, data, decrypt, translate } = draft;
   const { home, existing, read } = project;
   const specDirectory = dirname(located.file.path);
   const local = {
@@ -28,7 +27,11 @@ export async function planDeployment(draft: DeployDraft, caller: Caller): Promis
     ...pathsFrom(home, project),
     privateFiles: [],
   };
-  const result = await renderProject(local, { directory: home, read, run: runProgram, decrypt }, caller.signal);
+  const result = await renderProject(
+    local,
+    { directory: home, read, run: runProgram, decrypt, translate },
+    caller.signal,
+  );
   if (!result.ok) {
     const problem =
       result.isEnvMissing && project.env ? `${sourcePathOf(project, project.env)} does not exist` : result.problem;
@@ -37,7 +40,7 @@ export async function planDeployment(draft: DeployDraft, caller: Caller): Promis
   if (data.errors.length > 0) throw badInput([...data.errors, 'Nothing was written.'].join('\n'));
   const rendered = result.value;
 
-  const git = await planGit(draft, (await readDecryptedProject(local, home, read, decrypt)).files, caller);
+  const git = await planGit(draft, translate(local).files, caller);
   const copied = git.files.filter(({ path }) => isFromSource(project, path));
   const copy = project.source === home ? null : await planCopy(copied, project.manifest, project.origin);
   const privateFiles = git.unversioned

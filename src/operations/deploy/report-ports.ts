@@ -5,15 +5,12 @@ import { isOneShot } from '../../model/jobs/one-shot.ts';
 import { isScheduled } from '../../model/jobs/schedule.ts';
 import { isSimulated } from '../../model/provider-traits.ts';
 import { routeUrlOf } from '../../model/sites/route.ts';
-import { type ExpectedPort, findMissedPorts, type MissedPort } from '../../operations/containers/check-listeners.ts';
-import { findTask } from '../../operations/containers/find-task.ts';
-import { engineOf } from '../../operations/containers/task-containers.ts';
-import type { DeployPlan } from '../../operations/deploy/deploy-plan.ts';
-import { printable } from '../../report/printable.ts';
 import { readStatus } from '../../report/status-files.ts';
-import { printStderr } from '../command.ts';
-import type { CliContext } from '../context.ts';
-import { openNodes } from '../swarm/open-cluster.ts';
+import { type ExpectedPort, findMissedPorts, type MissedPort } from '../containers/check-listeners.ts';
+import { findTask } from '../containers/find-task.ts';
+import { engineOf } from '../containers/task-containers.ts';
+import type { DeployContext } from './deploy-context.ts';
+import type { DeployPlan } from './deploy-plan.ts';
 
 const MAX_PARALLEL_SERVICES = 8;
 
@@ -24,7 +21,7 @@ const MAX_PARALLEL_SERVICES = 8;
 export async function reportPorts(
   { request, paths, spec, stack, rendered }: DeployPlan,
   isDeployed: boolean,
-  context: CliContext,
+  context: DeployContext,
 ): Promise<void> {
   const { httpChecks = [] } = (await readStatus(paths.status, request.cluster))?.status ?? {};
   const isFailing = (host: string): boolean =>
@@ -40,9 +37,8 @@ export async function reportPorts(
     return runs && expected.length > 0 ? { name: `${stack.name}_${key}`, expected } : [];
   });
   if (services.length === 0 || context.signal.aborted || isSimulated(spec.spec.provider)) return;
-  const opened = openNodes(request.cluster, paths, context);
   async function check(name: string, expected: readonly ExpectedPort[]): Promise<readonly string[]> {
-    const cluster = await opened;
+    const cluster = await context.nodes();
     const { machine, container } = await findTask({ task: name }, cluster, context);
     const engine = engineOf(cluster.provider, request.cluster as ClusterName, machine, context.clock);
     const missed = await findMissedPorts(engine, container, expected, context).finally(engine.close);
@@ -54,8 +50,7 @@ export async function reportPorts(
       `Whether ${name} listens on its ports is unknown: ${lastLine(error.message)}`,
     ]),
   );
-  await (await opened.catch(() => undefined))?.provider.close();
-  if (!context.signal.aborted) for (const line of reports.flat()) printStderr(context, printable(line));
+  if (!context.signal.aborted) context.warn(reports.flat());
 }
 
 function describeMissedPort(service: string, { port, isRouted, addresses }: MissedPort): string {

@@ -4,21 +4,18 @@ import { CliError } from '../../base/exit.ts';
 import type { ClusterName, MachineId } from '../../model/ids.ts';
 import { describeProblem } from '../../model/problem.ts';
 import { isSimulated } from '../../model/provider-traits.ts';
-import { listComposeContainers } from '../../operations/containers/compose-containers.ts';
-import type { DeployDraft } from '../../operations/deploy/deploy-plan.ts';
-import { draftDeployment } from '../../operations/deploy/draft-deployment.ts';
-import { sourcePathOf } from '../../operations/deploy/locate-project.ts';
-import { type ComposeContainer, planTakeover, withTakeover } from '../../operations/deploy/takeover-override.ts';
-import { printable } from '../../report/printable.ts';
-import { print, printStderr } from '../command.ts';
-import type { CliContext } from '../context.ts';
-import { openNodes } from '../swarm/open-cluster.ts';
+import { listComposeContainers } from '../containers/compose-containers.ts';
+import type { DeployContext } from './deploy-context.ts';
+import type { DeployDraft } from './deploy-plan.ts';
+import { draftDeployment } from './draft-deployment.ts';
+import { sourcePathOf } from './locate-project.ts';
+import { type ComposeContainer, planTakeover, withTakeover } from './takeover-override.ts';
 
 /**
  * Before a stack's first deployment, offers the override that keeps the data of the same project under Compose. Returns
  * the draft with that override, which is written with the deployment. Without it, the controller holds the stack.
  */
-export async function keepComposeData(draft: DeployDraft, yes: boolean, context: CliContext): Promise<DeployDraft> {
+export async function keepComposeData(draft: DeployDraft, yes: boolean, context: DeployContext): Promise<DeployDraft> {
   const { request, paths, project, status, current } = draft;
   const { provider } = current.spec;
   const isDeployed = status?.status.services?.some(({ stack }) => stack === project.name);
@@ -28,8 +25,7 @@ export async function keepComposeData(draft: DeployDraft, yes: boolean, context:
   // A project with another name may be another environment of the application, which only the operator can tell.
   if (takeover === null || (yes && takeover.project !== project.name)) return draft;
   const { services, volumes, keptPaths, replacedPaths, imagePaths } = takeover;
-  const say = (lines: readonly string[]): void => print(context, lines.map(printable));
-  say([
+  context.print([
     `${takeover.node} has the Compose project ${takeover.project}. Leave it running until skep asks you to stop it.`,
     ...(replacedPaths.length > 0
       ? [`The stack gets your local ${replacedPaths.join(', ')}. If one holds data on the node, pass --data PATH.`]
@@ -46,7 +42,10 @@ export async function keepComposeData(draft: DeployDraft, yes: boolean, context:
   const shown = relative(context.cwd, path);
   const before = await readFile(path).catch(() => null);
   const text = withTakeover(before?.toString() ?? '', takeover);
-  say([`This ${shown} keeps its data and versions in place:`, ...text.split('\n').map((line) => line && `  ${line}`)]);
+  context.print([
+    `This ${shown} keeps its data and versions in place:`,
+    ...text.split('\n').map((line) => line && `  ${line}`),
+  ]);
   const answer = yes ? 'yes' : await context.ask(`Write ${shown} with this deployment? [y/N] `);
   if (answer === null) throw new CliError('Nothing was written. In a script, pass --yes.');
   if (!/^y(es)?$/i.test(answer.trim())) return draft;
@@ -56,18 +55,18 @@ export async function keepComposeData(draft: DeployDraft, yes: boolean, context:
 }
 
 async function findContainers(
-  { request: { cluster }, paths, status }: DeployDraft,
-  context: CliContext,
+  { request: { cluster }, status }: DeployDraft,
+  context: DeployContext,
 ): Promise<readonly ComposeContainer[]> {
   const nodes = (status?.status.nodes ?? []).filter(({ state }) => state === 'ready' || state === 'leader');
   if (nodes.length === 0) return [];
-  const { provider } = await openNodes(cluster, paths, context);
+  const { provider } = await context.nodes();
   const results = await Promise.all(
     nodes.map(({ name }) => listComposeContainers(provider, cluster as ClusterName, name as MachineId, context)),
-  ).finally(() => provider.close());
+  );
   return results.flatMap((result) => {
     if (result.ok) return result.value;
-    printStderr(context, printable(`Cannot check for a project under Compose: ${describeProblem(result.problem)}`));
+    context.warn(`Cannot check for a project under Compose: ${describeProblem(result.problem)}`);
     return [];
   });
 }

@@ -1,21 +1,18 @@
-import { CliError } from '../../base/exit.ts';
-import { buildIn } from '../../compose/built-images.ts';
-import { runsOnInstance } from '../../model/aws-controller.ts';
-import { canonicalJson, sha256 } from '../../model/hash.ts';
-import { isSimulated } from '../../model/provider-traits.ts';
-import { shippedImageName } from '../../model/shipped-images.ts';
-import { bakeFileOf } from '../../operations/deploy/build/bake-file.ts';
-import { assertBuildx, bake, imageIdOf, saveImage } from '../../operations/deploy/build/buildx.ts';
-import { checkContexts } from '../../operations/deploy/build/check-contexts.ts';
-import { archFor, candidateNodes, queryNodes, type TargetNode } from '../../operations/deploy/build/target-nodes.ts';
-import { type BuildTarget, UNKNOWN_DIGEST } from '../../operations/deploy/choose-builds.ts';
-import type { DeployDraft } from '../../operations/deploy/deploy-plan.ts';
-import { planDeployment } from '../../operations/deploy/plan-deployment.ts';
-import { printable } from '../../report/printable.ts';
-import { nameList } from '../../report/words.ts';
-import { print, printStderr } from '../command.ts';
-import type { CliContext } from '../context.ts';
-import { openNodes } from '../swarm/open-cluster.ts';
+import { CliError } from '../../../base/exit.ts';
+import { buildIn } from '../../../compose/built-images.ts';
+import { runsOnInstance } from '../../../model/aws-controller.ts';
+import { canonicalJson, sha256 } from '../../../model/hash.ts';
+import { isSimulated } from '../../../model/provider-traits.ts';
+import { shippedImageName } from '../../../model/shipped-images.ts';
+import { nameList } from '../../../report/words.ts';
+import { type BuildTarget, UNKNOWN_DIGEST } from '../choose-builds.ts';
+import type { DeployContext } from '../deploy-context.ts';
+import type { DeployDraft } from '../deploy-plan.ts';
+import { planDeployment } from '../plan-deployment.ts';
+import { bakeFileOf } from './bake-file.ts';
+import { assertBuildx, bake, imageIdOf, saveImage } from './buildx.ts';
+import { checkContexts } from './check-contexts.ts';
+import { archFor, candidateNodes, queryNodes, type TargetNode } from './target-nodes.ts';
 
 /** The build step of `skep deploy`. It changes neither the specs directory, the cluster nor a registry. */
 
@@ -40,7 +37,7 @@ const NODES_OF_INSTANCE_CONTROLLER = 2;
 /** Returns the draft with the names of the new images in its entry. */
 export async function buildImages(
   draft: DeployDraft,
-  context: CliContext,
+  context: DeployContext,
 ): Promise<{ readonly draft: DeployDraft; readonly images: readonly BuiltImage[] }> {
   const { builds, olderController, current, request } = draft;
   if (builds.targets.length === 0) return { draft, images: [] };
@@ -50,19 +47,19 @@ export async function buildImages(
       `The controller of ${request.cluster} is skep ${olderController}, which cannot run the images that skep builds (${nameList(keys)}). Upgrade it first. Nothing was written.`,
     );
   // A mistake in the files should not cost a build.
-  for (const line of checkContexts(await planDeployment(draft, context), keys)) printStderr(context, printable(line));
+  for (const line of checkContexts(await planDeployment(draft, context), keys)) context.warn(line);
   const images = await (isSimulated(current.spec.provider) ? simulateBuilds : runBuilds)(draft, context);
   const built = images.flatMap(({ name, services }) => services.map((key) => [key, name]));
   return { draft: { ...draft, entry: { ...draft.entry, built: Object.fromEntries(built) } }, images };
 }
 
-async function simulateBuilds(draft: DeployDraft, context: CliContext): Promise<readonly BuiltImage[]> {
+async function simulateBuilds(draft: DeployDraft, context: DeployContext): Promise<readonly BuiltImage[]> {
   const { builds, loaded, project, request } = draft;
   const nodes = candidateNodes(draft).map(
     ({ name }) => ({ machine: name, arch: 'amd64', isRequired: true }) as TargetNode,
   );
   const keys = builds.targets.map(({ key }) => key);
-  print(context, `Not built, because ${request.cluster} is simulated: ${nameList(keys)}.`);
+  context.print(`Not built, because ${request.cluster} is simulated: ${nameList(keys)}.`);
   return builds.targets.map(({ key, services, pushTo }) => {
     const id = `sha256:${sha256(canonicalJson({ ...buildIn(loaded, key) }))}`;
     return pushTo === undefined
@@ -71,7 +68,7 @@ async function simulateBuilds(draft: DeployDraft, context: CliContext): Promise<
   });
 }
 
-async function runBuilds(draft: DeployDraft, context: CliContext): Promise<readonly BuiltImage[]> {
+async function runBuilds(draft: DeployDraft, context: DeployContext): Promise<readonly BuiltImage[]> {
   const { builds, project, paths, request, current } = draft;
   const limit = runsOnInstance(current) ? NODES_OF_INSTANCE_CONTROLLER : Number.POSITIVE_INFINITY;
   const [nodes] = await Promise.all([findNodes(draft, limit, context), assertBuildx(context)]);
@@ -81,7 +78,7 @@ async function runBuilds(draft: DeployDraft, context: CliContext): Promise<reado
     tag: `${localRepository}:${target.key.replace(/^\W/, '_')}`,
     arch: archFor(target.key, nodes, draft),
   }));
-  print(context, describeBuild(targets).map(printable));
+  context.print(describeBuild(targets));
   const file = bakeFileOf(draft, targets, context.env);
   const results = await bake({ file, targets: targets.map(({ key }) => key), directory: project.source }, context);
   const images = new Map<string, BuiltImage>();
@@ -101,16 +98,12 @@ async function runBuilds(draft: DeployDraft, context: CliContext): Promise<reado
 }
 
 /** @param limit the number of nodes of each pool, whose machines are all alike */
-async function findNodes(draft: DeployDraft, limit: number, context: CliContext): Promise<readonly TargetNode[]> {
+async function findNodes(draft: DeployDraft, limit: number, context: DeployContext): Promise<readonly TargetNode[]> {
   const candidates = candidateNodes(draft).filter(
     (node, _, all) => all.filter(({ pool }) => pool === node.pool).indexOf(node) < limit,
   );
-  const cluster = await openNodes(draft.request.cluster, draft.paths, context);
-  const { targets, unreachable } = await queryNodes(candidates, cluster, context).finally(() =>
-    cluster.provider.close(),
-  );
-  for (const line of unreachable)
-    printStderr(context, printable(`${line}. The controller will copy the images to it.`));
+  const { targets, unreachable } = await queryNodes(candidates, await context.nodes(), context);
+  for (const line of unreachable) context.warn(`${line}. The controller will copy the images to it.`);
   return targets;
 }
 
@@ -122,7 +115,7 @@ function describeBuild(targets: readonly (BuildTarget & { readonly arch: string 
 }
 
 /** With the containerd image store, some versions of buildx do not report it. */
-async function readConfigDigest(id: string, scratch: string, context: CliContext): Promise<string> {
+async function readConfigDigest(id: string, scratch: string, context: DeployContext): Promise<string> {
   const archive = await saveImage(id, scratch, context);
   await archive.close();
   return archive.configDigest;

@@ -1,10 +1,10 @@
 import { CliError } from '../../base/exit.ts';
-import type { DeployPlan } from '../../operations/deploy/deploy-plan.ts';
-import { portsOpenedByPrompt } from '../../operations/deploy/open-ports.ts';
-import type { CliContext } from '../context.ts';
+import type { DeployContext } from './deploy-context.ts';
+import type { DeployPlan } from './deploy-plan.ts';
+import { portsOpenedByPrompt } from './open-ports.ts';
 
 /** Throws unless the operator agrees. @param yes do not ask */
-export async function confirmPlan(plan: DeployPlan, yes: boolean, context: CliContext): Promise<void> {
+export async function confirmPlan(plan: DeployPlan, yes: boolean, context: DeployContext): Promise<void> {
   const { request, project, copy } = plan;
   const needsForce = (copy?.edited.length ?? 0) > 0 && !request.isForced;
   if (yes && !needsForce) return;

@@ -4,7 +4,6 @@ import { runProgram } from '../../base/run-program.ts';
 import { lastLine } from '../../base/tail.ts';
 import { isWithin } from '../../compose/project/entries.ts';
 import type { Project } from '../../compose/project/load-project.ts';
-import { readDecryptedProject } from '../../compose/read-project.ts';
 import type { ComposeService } from '../../compose/stack-file.ts';
 import { authFor, createLogins } from '../../controller/stacks/registry/registry-logins.ts';
 import type { ClusterName, MachineId } from '../../model/ids.ts';
@@ -13,17 +12,14 @@ import { isScheduled } from '../../model/jobs/schedule.ts';
 import { isSimulated } from '../../model/provider-traits.ts';
 import { LABEL } from '../../model/swarm/labels.ts';
 import { isDiscarded } from '../../model/swarm/local-data-item.ts';
-import { readImageVolumes, volumePathsOf } from '../../operations/containers/image-volumes.ts';
-import { likelyNodes } from '../../operations/containers/likely-nodes.ts';
-import { engineOf } from '../../operations/containers/task-containers.ts';
-import { inspectImage } from '../../operations/deploy/build/buildx.ts';
-import type { DeployDraft } from '../../operations/deploy/deploy-plan.ts';
-import { pathsFrom } from '../../operations/deploy/locate-project.ts';
-import { printable } from '../../report/printable.ts';
-import { print, printStderr } from '../command.ts';
-import type { CliContext } from '../context.ts';
-import { openNodes } from '../swarm/open-cluster.ts';
-import type { BuiltImage } from './build-images.ts';
+import { readImageVolumes, volumePathsOf } from '../containers/image-volumes.ts';
+import { likelyNodes } from '../containers/likely-nodes.ts';
+import { engineOf } from '../containers/task-containers.ts';
+import type { BuiltImage } from './build/build-images.ts';
+import { inspectImage } from './build/buildx.ts';
+import type { DeployContext } from './deploy-context.ts';
+import type { DeployDraft } from './deploy-plan.ts';
+import { pathsFrom } from './locate-project.ts';
 
 /** Compose keeps an image's `VOLUME`, but Swarm deletes it with each task. The entry lists those that need a named volume. */
 
@@ -40,31 +36,25 @@ const keepsState = ({ deploy = {} }: ComposeService): boolean =>
 export async function recordImageVolumes(
   draft: DeployDraft,
   built: readonly BuiltImage[],
-  context: CliContext,
+  context: DeployContext,
 ): Promise<DeployDraft> {
-  const { project, current, decrypt } = draft;
+  const { project, current } = draft;
   const { imageVolumes: before, ...entry } = { ...project.existing, ...draft.entry };
   if ((entry.edition ?? 1) < 2 || isSimulated(current.spec.provider)) return draft;
   const declaration = { ...entry, name: project.name, ...pathsFrom(project.home, project), privateFiles: [] };
-  const {
-    file,
-    errors,
-    project: deployed,
-  } = await readDecryptedProject(declaration, project.home, project.read, decrypt);
+  const { file, errors, project: deployed } = draft.translate(declaration);
   if (errors.size > 0) return draft; // the plan reports them
 
-  let cluster: ReturnType<typeof openNodes> | undefined;
   async function readVolumes(key: string, image: string): Promise<readonly string[]> {
     const unsent = built.find(({ services }) => services.includes(key));
     if (unsent) return volumePathsOf(await inspectImage(unsent.id, context));
-    cluster ??= openNodes(draft.request.cluster, draft.paths, context);
-    const { provider, file: status } = await cluster;
+    const { provider, file: status } = await context.nodes();
     const service = `${project.name}_${key}`;
     const ready = status.status.nodes.filter(({ state }) => state === 'ready' || state === 'leader');
     const [node] = [...likelyNodes(ready, service), ...ready.filter(({ role }) => role === 'worker'), ...ready];
     if (!node) throw new Error('no node is ready');
     async function beforePull() {
-      print(context, printable(`Pulling the image of ${key} on ${node?.name}, to read its volumes.`));
+      context.print(`Pulling the image of ${key} on ${node?.name}, to read its volumes.`);
       return entry.registryAuth
         ? authFor(image, await createLogins(runProgram, context.env)([image], context.signal))
         : {};
@@ -77,17 +67,13 @@ export async function recordImageVolumes(
   const lists = await mapLimit(services, MAX_PARALLEL_IMAGES, async ([key, { image = '', volumes = [] }]) => {
     const paths = await readVolumes(key, image).catch((error: Error) => {
       if (!context.signal.aborted)
-        printStderr(
-          context,
-          printable(
-            `Warning: cannot read the image of ${key}, so any VOLUME of it that imageVolumes does not list is deleted with each task: ${lastLine(error.message)}`,
-          ),
+        context.warn(
+          `Warning: cannot read the image of ${key}, so any VOLUME of it that imageVolumes does not list is deleted with each task: ${lastLine(error.message)}`,
         );
       return before?.[key] ?? [];
     });
     return [key, paths.filter((path) => !volumes.some(({ target }) => target === path))] as const;
   });
-  await (await cluster?.catch(() => undefined))?.provider.close();
   context.signal.throwIfAborted();
   for (const [key, paths] of lists) assertNoSourceVolume(key, paths, draft.loaded, deployed);
   const imageVolumes = Object.fromEntries(lists.filter(([, paths]) => paths.length > 0));
