@@ -1,10 +1,16 @@
+import { mkdtemp, rm, writeFile } from 'node:fs/promises';
+import { tmpdir } from 'node:os';
+import { basename, join } from 'node:path';
 import type { RunProgram } from '../base/run-program.ts';
 import { filterEnv } from '../docker/client-env.ts';
 
 /** Decrypts sops-encrypted files by running the sops binary, with the keys available where skep runs. */
 
-/** Returns the decrypted content of a file. Rejects with a user-facing message. */
-export type DecryptFile = (path: string, signal: AbortSignal) => Promise<Buffer>;
+/**
+ * Returns the decrypted content of a file. Rejects with a user-facing message.
+ * @param bytes the encrypted content, if the file is not on disk
+ */
+export type DecryptFile = (path: string, signal: AbortSignal, bytes?: Buffer) => Promise<Buffer>;
 
 const SOPS_TIMEOUT_MS = 30_000;
 
@@ -14,10 +20,10 @@ export function isSopsEncrypted(bytes: Buffer): boolean {
 }
 
 export function createSopsDecryptor(run: RunProgram, env: Readonly<Record<string, string | undefined>>): DecryptFile {
-  return async (path, signal) => {
+  async function decrypt(file: string, path: string, signal: AbortSignal): Promise<Buffer> {
     const result = await run(
       'sops',
-      ['--decrypt', path],
+      ['--decrypt', file],
       { env: filterEnv(env, () => true), limitMs: SOPS_TIMEOUT_MS },
       signal,
     ).catch((error: NodeJS.ErrnoException) => {
@@ -26,5 +32,17 @@ export function createSopsDecryptor(run: RunProgram, env: Readonly<Record<string
     });
     if (result.code !== 0) throw new Error(`sops cannot decrypt ${path}: ${result.stderrSummary || 'timed out'}`);
     return result.stdout;
+  }
+  return async (path, signal, bytes) => {
+    if (!bytes) return decrypt(path, path, signal);
+    // sops takes the format from the file's name. The temporary file has only ciphertext.
+    const directory = await mkdtemp(join(tmpdir(), 'skep-sops-'));
+    try {
+      const file = join(directory, basename(path));
+      await writeFile(file, bytes);
+      return await decrypt(file, path, signal);
+    } finally {
+      await rm(directory, { recursive: true, force: true });
+    }
   };
 }

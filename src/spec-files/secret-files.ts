@@ -5,6 +5,7 @@ import type { ReadEntry } from '../compose/project/entries.ts';
 import { readProject } from '../compose/read-project.ts';
 import { lookupIn, substitute } from '../compose/variables.ts';
 import type { StackDeclaration } from '../model/cluster-spec/stacks-schema.ts';
+import { isReleased } from '../model/stack-source.ts';
 import type { LocatedSpec } from './spec-files.ts';
 
 export interface SecretFile {
@@ -32,7 +33,7 @@ export function secretFilesOf(
   const { stacks = [], backups } = document.spec?.spec ?? {};
   const directory = dirname(file.path);
   const files = [
-    ...stacks.flatMap((stack) =>
+    ...withFiles(stacks).flatMap((stack) =>
       stack.format === 'Compose'
         ? secretFilesOfProject(stack, directory, entries)
         : filesOfStack(stack, directory, read),
@@ -51,7 +52,7 @@ export function referencedFilesOf(
 ): readonly string[] {
   const { stacks = [], backups } = document.spec?.spec ?? {};
   const directory = dirname(file.path);
-  const paths = stacks.flatMap((stack) =>
+  const paths = withFiles(stacks).flatMap((stack) =>
     stack.format === 'Compose'
       ? [...readProject(stack, directory, entries).files.keys()]
       : [
@@ -66,7 +67,7 @@ export function referencedFilesOf(
 /** The absolute paths of a cluster's compose files, with those that they include or extend. */
 export function composeFilesOf({ file, document }: LocatedSpec, entries: ReadEntry): readonly string[] {
   const directory = dirname(file.path);
-  const paths = (document.spec?.spec.stacks ?? []).flatMap((stack) =>
+  const paths = withFiles(document.spec?.spec.stacks ?? []).flatMap((stack) =>
     stack.format === 'Compose'
       ? [...readProject(stack, directory, entries).files].flatMap(([path, { role }]) =>
           role === 'compose' ? path : [],
@@ -75,6 +76,9 @@ export function composeFilesOf({ file, document }: LocatedSpec, entries: ReadEnt
   );
   return [...new Set(paths)];
 }
+
+/** The files of a released stack are in its release, and not in the specs directory. */
+const withFiles = (stacks: readonly StackDeclaration[]) => stacks.filter((stack) => !isReleased(stack));
 
 const secretFilesOfProject = (stack: StackDeclaration, directory: string, entries: ReadEntry): readonly SecretFile[] =>
   [...readProject(stack, directory, entries).files].flatMap(([path, { role }]) =>

@@ -42,7 +42,7 @@ export async function syncInstance(
   return EXIT.success;
 }
 
-function withBucket<T>(
+export function withBucket<T>(
   located: LocatedSpec,
   paths: Paths,
   context: CliContext,

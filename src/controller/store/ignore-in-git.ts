@@ -13,6 +13,7 @@ const STATE_ENTRIES = [
   'orders',
   'owner',
   'region',
+  'releases',
   'skep.log',
   'web-token',
   'worlds',

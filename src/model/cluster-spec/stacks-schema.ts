@@ -29,6 +29,12 @@ export const stacksSchema = z.array(
       .describe(
         'With `format: Compose`: the set of translation rules and defaults. 1 (the default): those of skep 0.8. 2: the current ones, which `skep deploy` gives a new stack',
       ),
+    released: z
+      .boolean()
+      .optional()
+      .describe(
+        "With `format: Compose`: the controller keeps the stack's files, secrets and images, and `skep deploy` replaces them from any clone. The files that this entry names need not exist",
+      ),
     compose: z
       .array(file())
       .min(1)

@@ -30,6 +30,8 @@ export type InstalledConfig = Readonly<z.infer<typeof installedConfigSchema>>;
 export const FILE_SET_PATHS = {
   /** The directory with the cluster spec and the files that it refers to. */
   project: 'project',
+  /** The directory with `STACK.json` for each stack with `released: true`. */
+  releases: 'releases',
   notify: 'notify',
   sopsKey: 'sops-age-key',
   /** The directory with the Docker client's `config.json`, for registry logins. */

@@ -72,28 +72,32 @@ export function collectClusterFiles(located: LocatedSpec, specs: string, fallbac
 }
 
 /** The project files of a file set, as if they were in the directory `root`. */
-function entriesIn(files: Files, root: string): ReadEntry {
+export function entriesIn(files: Files, root: string): ReadEntry {
   const project = Object.entries(filterFiles(files, isProjectPath));
   return memoryEntries(
     new Map(project.map(([path, content]) => [join(root, specsPath(path)), Buffer.from(content, 'base64')])),
   );
 }
 
+/** The cluster's spec in a file set, as if the project files were in the directory `root`. Null if there is none. */
+export function specIn(files: Files, cluster: string, root: string): LocatedSpec | null {
+  for (const [name, content] of Object.entries(filterFiles(files, isProjectPath))) {
+    const shown = specsPath(name);
+    const text = /\.ya?ml$/i.test(name) ? decodeText(Buffer.from(content, 'base64')) : '';
+    if (!text.includes('ClusterSpec')) continue;
+    const file = { path: join(root, shown), shown, text, ...parseFile(shown, text) };
+    const document = file.documents.find((each) => each.name === cluster);
+    if (document) return { file, document };
+  }
+  return null;
+}
+
 /** The paths that the cluster's spec in a file set refers to. */
 export function referencedPathsIn(files: Files, cluster: string): readonly string[] {
   const root = `${sep}specs`;
   const read = (path: string): string => decodeText(Buffer.from(files[projectPath(root, path)] ?? '', 'base64'));
-  return Object.keys(filterFiles(files, isProjectPath)).flatMap((name) => {
-    const [path, shown] = [join(root, specsPath(name)), specsPath(name)];
-    const text = read(path);
-    if (!text.includes('ClusterSpec')) return [];
-    const file = { path, shown, text, ...parseFile(shown, text) };
-    return file.documents
-      .filter((document) => document.name === cluster)
-      .flatMap((document) =>
-        referencedFilesOf({ file, document }, read, entriesIn(files, root)).map((each) => projectPath(root, each)),
-      );
-  });
+  const located = specIn(files, cluster, root);
+  return located ? referencedFilesOf(located, read, entriesIn(files, root)).map((each) => projectPath(root, each)) : [];
 }
 
 /** Replaces the other documents of the file with empty lines, so that line numbers in messages stay correct. */

@@ -8,32 +8,49 @@ import { dayAndTime } from '../../report/time.ts';
 import { describeChanges, filterFiles, isProjectPath, specsPath } from './cluster-files.ts';
 import { filesAt, ignoredPaths } from './git/work-tree.ts';
 import { digestOf, readLastPush } from './last-push.ts';
+import { specOriginOf } from './spec-origin.ts';
 
 /** How many commits are searched for the files of a push that had uncommitted changes. */
 const MAX_COMMITS = 20;
 
-/** Refuses to replace or remove a pushed file that this directory has neither pushed itself nor has in its history. */
-export async function assertNoUnseenPush(
+/** The pushed files that `project` replaces or removes, and that this directory has neither pushed nor has in its history. */
+export async function unseenPaths(
   cluster: string,
   { pushed, git }: FileSet,
   project: Files,
   paths: Paths,
   caller: Caller,
-): Promise<void> {
-  if (pushed === null) return;
+): Promise<readonly string[]> {
+  if (pushed === null) return [];
   const last = await readLastPush(cluster, paths, pushed.files);
   const unknown = Object.entries(pushed.files).flatMap(([path, content]) => {
     if (!isProjectPath(path) || project[path] === content || git?.files[path] !== undefined) return [];
     const known = last?.own[path] ?? (path in project ? undefined : last?.retained[path]);
     return known === digestOf(content) ? [] : path;
   });
-  if (unknown.length === 0) return;
+  if (unknown.length === 0) return [];
   // Outside of a work tree, or without git, there is no history.
-  const seen = await seenInHistory(pushed, unknown, paths.specs, caller).catch((): readonly string[] => []);
-  const isUnseen = (path: string): boolean => unknown.includes(path) && !seen.includes(path);
+  const sent = { ...pushed, ...specOriginOf(pushed) };
+  const seen = await seenInHistory(sent, unknown, paths.specs, caller).catch((): readonly string[] => []);
+  return unknown.filter((path) => !seen.includes(path));
+}
+
+/** Refuses to replace or remove the files of `unseenPaths`. */
+export async function assertNoUnseenPush(
+  cluster: string,
+  current: FileSet,
+  project: Files,
+  paths: Paths,
+  caller: Caller,
+): Promise<void> {
+  const { pushed } = current;
+  if (pushed === null) return;
+  const { by, at } = specOriginOf(pushed);
+  const unseen = await unseenPaths(cluster, current, project, paths, caller);
+  const isUnseen = (path: string): boolean => unseen.includes(path);
   const changes = describeChanges(filterFiles(pushed.files, isUnseen), filterFiles(project, isUnseen));
   if (changes.length === 0) return;
-  const ignored = await ignoredPaths(paths.specs, unknown.filter(isUnseen), caller).catch((): readonly string[] => []);
+  const ignored = await ignoredPaths(paths.specs, unseen, caller).catch((): readonly string[] => []);
   const remedies = [
     ...(ignored.length < changes.length ? ['Pull or merge those changes first.'] : []),
     ...ignored.map(
@@ -43,7 +60,7 @@ export async function assertNoUnseenPush(
   ];
   throw new CliError(
     [
-      `The controller has files that did not come from this directory or its git history (last push: ${pushed.by}, ${dayAndTime(pushed.at)}). Your push would have:`,
+      `The controller has files that did not come from this directory or its git history (last push: ${by}, ${dayAndTime(at)}). Your push would have:`,
       ...changes.map((line) => `  ${line}`),
       `Nothing was sent. ${remedies.join(' ')} To replace the controller's files anyway: ${SKEP.push(cluster, { force: true })}`,
     ].join('\n'),

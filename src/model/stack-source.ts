@@ -1,0 +1,96 @@
+import { resolve } from 'node:path';
+import { z } from 'zod';
+import type { StackDeclaration } from './cluster-spec/stacks-schema.ts';
+import { isShippedImage } from './shipped-images.ts';
+
+/**
+ * The current release of a stack with `released: true`: everything that the controller renders the stack from. It
+ * contains secrets. The code's `Release` is something else, a rollback target.
+ */
+
+export const sourceCommitSchema = z.object({
+  /** The full hash. */
+  commit: z.string(),
+  subject: z.string(),
+  author: z.string(),
+  /** The work tree had uncommitted changes. */
+  isDirty: z.boolean(),
+  /** The commit date, in ms since the epoch. */
+  committedAt: z.number().optional(),
+  /** The hash of the commit's tree, which identifies it after a squash. */
+  tree: z.string().optional(),
+});
+export type SourceCommit = Readonly<z.infer<typeof sourceCommitSchema>>;
+
+const imagesSchema = z.record(z.string(), z.string());
+
+/** These replace the fields of the stack's entry. Paths are relative to the spec file, as they are there. */
+const releasedFieldsSchema = z.object({
+  compose: z.array(z.string()).min(1),
+  env: z.string().nullable(),
+  profiles: z.array(z.string()).optional(),
+  data: z.array(z.string()).optional(),
+  built: imagesSchema.optional(),
+  imageVolumes: z.record(z.string(), z.array(z.string())).optional(),
+  privateFiles: z.array(z.string()).optional(),
+});
+export type ReleasedFields = z.infer<typeof releasedFieldsSchema>;
+
+/** `releases/STACK.json`. Unknown keys are ignored, so that a downgraded controller can read it. */
+export const stackSourceSchema = z.object({
+  format: z.literal(1),
+  entry: releasedFieldsSchema,
+  /** Path relative to the spec file, with `/` → content in base64. */
+  files: z.record(z.string(), z.base64()),
+  /** The project's identity: see `Origin`. */
+  origin: z.object({
+    repository: z.string().optional(),
+    directory: z.string().optional(),
+    name: z.string().optional(),
+  }),
+  /** Null if the project was not in git, or the release was converted from a copy. */
+  commit: sourceCommitSchema.nullable(),
+  /** By Compose service: the commit from which its image in `entry.built` was built. */
+  imageCommits: z.record(z.string(), sourceCommitSchema),
+  releasedBy: z.string(),
+  /** In ms since the epoch. */
+  releasedAt: z.number(),
+  /** Identifies the state directory of the command that published it. */
+  releasedFrom: z.string().optional(),
+  /** The entry's own `built` when this was published. The store sets it: see `withEntryImages`. */
+  supersedes: imagesSchema.optional(),
+});
+export type StackSource = Readonly<z.infer<typeof stackSourceSchema>>;
+
+export const isReleased = (entry: Pick<StackDeclaration, 'released'> | null | undefined): boolean =>
+  entry?.released === true;
+
+/** The fields of an entry that a release stores. */
+export const releasedFieldsOf = (entry: StackDeclaration): ReleasedFields => releasedFieldsSchema.parse(entry);
+
+/**
+ * Applies the images that `skep set-image` has written to the entry's `built` since the release. Any other value there
+ * is a leftover from before the release, and so is every shipped image.
+ */
+export function withEntryImages(source: StackSource, entry: Pick<StackDeclaration, 'built'>): StackSource {
+  const newer = Object.entries(entry.built ?? {}).filter(
+    ([key, image]) => image !== source.supersedes?.[key] && !isShippedImage(image),
+  );
+  if (newer.length === 0) return source;
+  const images = Object.fromEntries(newer);
+  return {
+    ...source,
+    entry: { ...source.entry, built: { ...source.entry.built, ...images } },
+    imageCommits: Object.fromEntries(Object.entries(source.imageCommits).filter(([key]) => !(key in images))),
+  };
+}
+
+/** The entry that is rendered: the spec's choices, with the release's files and images. */
+export function entryWithRelease(entry: StackDeclaration, source: StackSource): StackDeclaration {
+  const { compose, env, profiles, data, built, imageVolumes, privateFiles, ...choices } = entry;
+  return { ...choices, ...source.entry };
+}
+
+/** @param directory the directory of the spec file. Returns the files by absolute path, for `memoryEntries`. */
+export const releaseFilesIn = (directory: string, { files }: Pick<StackSource, 'files'>): Map<string, Buffer> =>
+  new Map(Object.entries(files).map(([path, content]) => [resolve(directory, path), Buffer.from(content, 'base64')]));

@@ -1,0 +1,94 @@
+import { randomUUID } from 'node:crypto';
+import { readdirSync, readFileSync, renameSync } from 'node:fs';
+import { mkdir, rm } from 'node:fs/promises';
+import { join } from 'node:path';
+import Database from 'better-sqlite3';
+import { writeAtomic } from '../../base/write-atomic.ts';
+import { diskEntries } from '../../compose/project/entries.ts';
+import { syncDirectory } from '../../controller/store/file-sets.ts';
+import { ignoreState } from '../../controller/store/ignore-in-git.ts';
+import { releaseDirectoryOf } from '../../controller/store/release-files.ts';
+import type { Paths } from '../../model/paths.ts';
+import type { StackSource } from '../../model/stack-source.ts';
+import { readSpecDirectory, specsNamed } from '../spec-files.ts';
+import type { ControllerFiles, ReleaseStore } from './release-store.ts';
+import { entryIn, parseRelease, releaseFromCopy, releaseText } from './releases.ts';
+
+/** A holder needs the lock for one comparison and one rename. */
+const LOCK_TIMEOUT_MS = 5_000;
+
+/** The text of each release of a local controller, by stack. */
+export function readLocalReleases(paths: Paths, cluster: string): ReadonlyMap<string, string> {
+  const directory = releaseDirectoryOf(paths, cluster);
+  const orNone = <T>(read: () => readonly T[]): readonly T[] => {
+    try {
+      return read();
+    } catch (error) {
+      if ((error as NodeJS.ErrnoException).code === 'ENOENT') return [];
+      throw error;
+    }
+  };
+  const stacks = orNone(() => readdirSync(directory)).flatMap((name) => /^([^.].*)\.json$/.exec(name)?.[1] ?? []);
+  return new Map(
+    stacks.flatMap((stack) => orNone(() => [[stack, readFileSync(join(directory, `${stack}.json`), 'utf8')] as const])),
+  );
+}
+
+/**
+ * Replaces a release, if `isExpected` accepts the stored one. The lock is SQLite's, because the kernel releases it when
+ * its holder is killed.
+ */
+export async function writeLocalRelease(
+  paths: Paths,
+  { cluster, stack, text }: { readonly cluster: string; readonly stack: string; readonly text: string },
+  isExpected: (stored: string | undefined) => boolean = () => true,
+): Promise<boolean> {
+  const directory = releaseDirectoryOf(paths, cluster);
+  await mkdir(directory, { recursive: true, mode: 0o700 });
+  ignoreState(paths);
+  // The state directory may have a .gitignore from before there were releases.
+  await writeAtomic(join(directory, '.gitignore'), '*\n');
+  const staged = join(directory, `.${stack}.${randomUUID()}.tmp`);
+  await writeAtomic(staged, text, 0o600);
+  const lock = new Database(join(directory, '.lock'), { timeout: LOCK_TIMEOUT_MS });
+  try {
+    lock.exec('PRAGMA journal_mode = OFF; BEGIN EXCLUSIVE');
+    if (!isExpected(readLocalReleases(paths, cluster).get(stack))) return false;
+    renameSync(staged, join(directory, `${stack}.json`));
+  } finally {
+    lock.close();
+    await rm(staged, { force: true });
+  }
+  await syncDirectory(directory);
+  return true;
+}
+
+/** The store of `skep run` on this computer. Its spec is the specs directory, so a publication never has one. */
+export function localReleaseStore(cluster: string, paths: Paths): ReleaseStore {
+  const versions = new WeakMap<ControllerFiles, ReadonlyMap<string, string>>();
+  const findSpec = async () => specsNamed(await readSpecDirectory(paths.specs), cluster)[0] ?? null;
+  return {
+    name: releaseDirectoryOf(paths, cluster),
+    async read() {
+      const texts = readLocalReleases(paths, cluster);
+      const located = await findSpec();
+      const read = diskEntries(paths.specs);
+      function releaseOf(stack: string): StackSource | null {
+        const entry = entryIn(located, stack);
+        const text = texts.get(stack);
+        if (text !== undefined && (!entry || entry.released)) return parseRelease(stack, text, entry);
+        // An operator adds the field in this very directory, so the entry may have it while only the copy exists.
+        return located && entry ? releaseFromCopy(located, entry, read, { by: 'an earlier run', at: 0 }) : null;
+      }
+      const files = { located, read, git: null, specOrigin: null, set: null, releaseOf };
+      versions.set(files, texts);
+      return files;
+    },
+    async publish(base, { stack, source }) {
+      const expected = versions.get(base)?.get(stack);
+      const text = releaseText(source, entryIn(base.located, stack));
+      const isStored = await writeLocalRelease(paths, { cluster, stack, text }, (stored) => stored === expected);
+      return isStored ? 'published' : 'conflict';
+    },
+  };
+}

@@ -1,0 +1,179 @@
+import { existsSync, readFileSync } from 'node:fs';
+import { join } from 'node:path';
+import type { Caller } from '../../base/caller.ts';
+import { CliError } from '../../base/exit.ts';
+import type { ReadEntry } from '../../compose/project/entries.ts';
+import { SKEP } from '../../model/commands.ts';
+import { type FileSet, type Files, filesOf } from '../../model/installed/file-set.ts';
+import type { GitSource } from '../../model/installed/routes.ts';
+import type { Paths } from '../../model/paths.ts';
+import { isReleased, type StackSource } from '../../model/stack-source.ts';
+import type { LocatedSpec } from '../spec-files.ts';
+import {
+  decodeFile,
+  encodeFile,
+  entriesIn,
+  filterFiles,
+  isProjectPath,
+  projectPath,
+  referencedPathsIn,
+  specIn,
+  specsPath,
+} from './cluster-files.ts';
+import { ConcurrentPush, type FileDestination, publishLayer } from './destination.ts';
+import { gitSourceIn } from './git/source.ts';
+import { cleanCommitOf, ignoredPaths } from './git/work-tree.ts';
+import { rememberPush } from './last-push.ts';
+import { unseenPaths } from './overwrite-check.ts';
+import { assertSopsKey, projectFilesToPush } from './push.ts';
+import { convertedReleases, entryIn, parseRelease, releaseFromCopy, releasePath, releaseText } from './releases.ts';
+import { type SpecOrigin, specOriginFile, specOriginOf } from './spec-origin.ts';
+
+/** One version of what a controller renders. Paths are those that the files would have in the local specs directory. */
+export interface ControllerFiles {
+  /** Null if the controller has no spec of the cluster. */
+  readonly located: LocatedSpec | null;
+  /** Reads the spec's other files. */
+  readonly read: ReadEntry;
+  /** The branch that supplies the spec. Null unless the controller follows git. */
+  readonly git: GitSource | null;
+  /** Null unless the spec is pushed. */
+  readonly specOrigin: SpecOrigin | null;
+  /** Null for a local controller. */
+  readonly set: FileSet | null;
+  /**
+   * The files and images that a stack runs with: its release or, while its entry lacks `released: true`, its copy in the
+   * form of a release. Null if it has neither.
+   */
+  releaseOf(stack: string): StackSource | null;
+}
+
+export interface ReleasePublication {
+  readonly stack: string;
+  readonly source: StackSource;
+  /** From `filesToSend`. If omitted, the controller keeps its spec. */
+  readonly project?: Files | undefined;
+}
+
+/** Where a controller keeps the releases of one cluster. */
+export interface ReleaseStore {
+  /** For messages, e.g. the name of a manager. */
+  readonly name: string;
+  read(): Promise<ControllerFiles>;
+  /**
+   * Stores the release and the spec together. Resolves to `conflict`, with nothing changed, if another publication has
+   * replaced `base`, which must be the result of `read`.
+   */
+  publish(base: ControllerFiles, publication: ReleasePublication): Promise<'published' | 'conflict'>;
+}
+
+export interface FileSetStoreOptions {
+  readonly cluster: string;
+  readonly destination: FileDestination;
+  readonly paths: Paths;
+  /** Returns more files outside of the project, given the pushed layer. Called only if the spec is sent. */
+  readonly extra?: (before: Files) => Promise<Files>;
+}
+
+/** The store of a controller on the managers, or on its own instance. */
+export function fileSetReleaseStore(options: FileSetStoreOptions, caller: Caller): ReleaseStore {
+  const { cluster, destination, paths, extra } = options;
+
+  async function read(): Promise<ControllerFiles> {
+    const set = await destination.read();
+    if (!set?.pushed)
+      throw new CliError(
+        `The installation is incomplete, or its files were deleted. To repair it: ${SKEP.install(cluster)}`,
+      );
+    const { pushed } = set;
+    const files = filesOf(set);
+    const located = specIn(files, cluster, paths.specs);
+    const entries = entriesIn(files, paths.specs);
+    const git = gitSourceIn(pushed.files);
+    const origin = specOriginOf(pushed);
+    function releaseOf(stack: string): StackSource | null {
+      const entry = entryIn(located, stack);
+      if (located && entry && !isReleased(entry)) return releaseFromCopy(located, entry, entries, origin);
+      const stored = files[releasePath(stack)];
+      return stored === undefined ? null : parseRelease(stack, decodeFile(stored), entry);
+    }
+    return { located, read: entries, git, specOrigin: git ? null : origin, set, releaseOf };
+  }
+
+  async function publish(base: ControllerFiles, { stack, source, project }: ReleasePublication) {
+    const { set } = base;
+    if (!set?.pushed) throw new Error('the base was not read from this store');
+    if (project && base.git) throw new Error('the spec of a controller that follows git is never sent');
+    const before = set.pushed.files;
+    const next = project ? specIn(project, cluster, paths.specs) : base.located;
+    const others = filterFiles(before, (path) => !project || !isProjectPath(path));
+    const layer = {
+      ...others,
+      ...(project && (await extra?.(before))),
+      ...project,
+      ...(project && next && convertedReleases(set, next)),
+      [releasePath(stack)]: encodeFile(releaseText(source, entryIn(next, stack))),
+    };
+    assertSopsKey({ ...layer, ...source.files });
+    const by = source.releasedBy;
+    const sent = { files: layer, by, at: source.releasedAt };
+    const files = { ...layer, ...specOriginFile(set.pushed, sent, base.located?.document.spec ?? null) };
+    // The layer's commit stays that of the spec, against which the next push is checked.
+    const commit = project ? await cleanCommitOf(paths.specs, caller) : set.pushed.commit;
+    try {
+      const head = await publishLayer(destination, cluster, {
+        layer: 'pushed',
+        files,
+        commit,
+        by,
+        base: set.pushed.digest,
+      });
+      if (project) await rememberPush(cluster, { files, own: ownFilesOf(project, paths), head }, paths);
+      return 'published';
+    } catch (error) {
+      if (error instanceof ConcurrentPush) return 'conflict';
+      throw error;
+    }
+  }
+
+  return { name: destination.name, read, publish };
+}
+
+/** Those of the sent files that came from this directory. */
+function ownFilesOf(project: Files, { specs }: Paths): Files {
+  const pathOf = (path: string): string => join(specs, specsPath(path));
+  return filterFiles(
+    project,
+    (path) =>
+      existsSync(pathOf(path)) &&
+      (decodeFile(project[path]).includes('ClusterSpec') || encodeFile(readFileSync(pathOf(path))) === project[path]),
+  );
+}
+
+/**
+ * The project files that go with a spec. The controller keeps its version of a file that git ignores, and of one that
+ * has changes which this directory has not seen: `skep push` replaces those. The caller checks the spec itself.
+ * @param located the spec to send, which need not be saved yet
+ */
+export async function filesToSend(
+  located: LocatedSpec,
+  { set }: ControllerFiles,
+  paths: Paths,
+  caller: Caller,
+): Promise<Files> {
+  const before = set?.pushed?.files ?? {};
+  const local = await projectFilesToPush(located, before, false, paths, caller);
+  const specFile = projectPath(paths.specs, located.file.path);
+  const changed = Object.keys(local).filter(
+    (path) => path !== specFile && path in before && before[path] !== local[path],
+  );
+  if (!set || changed.length === 0) return local;
+  // Outside of a work tree, nothing is ignored.
+  const ignored = await ignoredPaths(paths.specs, changed, caller).catch((): readonly string[] => []);
+  const unseen = await unseenPaths(located.document.name ?? '', set, local, paths, caller);
+  const isKept = (path: string): boolean => changed.includes(path) && (ignored.includes(path) || unseen.includes(path));
+  const files = { ...local, ...filterFiles(before, isKept) };
+  // A Compose file that is kept may refer to other files than the local version does.
+  const needed = referencedPathsIn({ ...before, ...files }, located.document.name ?? '');
+  return { ...filterFiles(before, (path) => needed.includes(path)), ...files };
+}

@@ -1,0 +1,82 @@
+import { dirname, join, relative, sep } from 'node:path';
+import { CliError } from '../../base/exit.ts';
+import { parseJson } from '../../base/parse-json.ts';
+import type { ReadEntry } from '../../compose/project/entries.ts';
+import { readProject } from '../../compose/read-project.ts';
+import type { StackDeclaration } from '../../model/cluster-spec/stacks-schema.ts';
+import { type FileSet, type Files, filesOf } from '../../model/installed/file-set.ts';
+import { FILE_SET_PATHS } from '../../model/installed/layout.ts';
+import {
+  isReleased,
+  releasedFieldsOf,
+  type StackSource,
+  stackSourceSchema,
+  withEntryImages,
+} from '../../model/stack-source.ts';
+import type { LocatedSpec } from '../spec-files.ts';
+import { decodeFile, encodeFile, entriesIn, specIn } from './cluster-files.ts';
+
+/** The releases in a file set. They are outside of `project/`, so every push keeps them. */
+
+export const releasePath = (stack: string): string => `${FILE_SET_PATHS.releases}/${stack}.json`;
+export const isReleasePath = (path: string): boolean => path.startsWith(`${FILE_SET_PATHS.releases}/`);
+
+export const entryIn = (located: LocatedSpec | null, stack: string): StackDeclaration | undefined =>
+  located?.document.spec?.spec.stacks?.find(({ name }) => name === stack);
+
+/** @param entry the stack's entry in the spec that the controller has once the release is published */
+export const releaseText = (source: StackSource, entry: StackDeclaration | undefined): string =>
+  `${JSON.stringify({ ...source, supersedes: entry?.built } satisfies StackSource)}\n`;
+
+/** Never quotes the text, which has secrets. */
+export function parseRelease(stack: string, text: string, entry: StackDeclaration | undefined): StackSource {
+  const source = parseJson(stackSourceSchema, text);
+  if (source === null)
+    throw new CliError(`The release of stack ${stack} is damaged, or was written by a newer version of skep.`);
+  return entry ? withEntryImages(source, entry) : source;
+}
+
+/**
+ * The release that renders to the same stack as an entry and its copy do. Null unless the copy is complete.
+ * @param located the spec that has the entry
+ */
+export function releaseFromCopy(
+  located: LocatedSpec,
+  entry: StackDeclaration,
+  read: ReadEntry,
+  sender: { readonly by: string; readonly at: number },
+): StackSource | null {
+  if (entry.format !== 'Compose') return null;
+  const directory = dirname(located.file.path);
+  const files: Record<string, string> = {};
+  for (const [path, { bytes }] of readProject(entry, directory, read).files) {
+    if (!bytes) return null;
+    files[relative(directory, path).split(sep).join('/')] = encodeFile(bytes);
+  }
+  const known = { format: 1, entry: releasedFieldsOf(entry), files } as const;
+  return { ...known, origin: {}, commit: null, imageCommits: {}, releasedBy: sender.by, releasedAt: sender.at };
+}
+
+/**
+ * The releases for the entries that gain `released: true` in `next`. They have the images and secrets that the
+ * controller uses now, which the new files no longer include.
+ */
+export function convertedReleases(current: FileSet, next: LocatedSpec): Files {
+  const released = (next.document.spec?.spec.stacks ?? []).filter(isReleased);
+  const origin = current.git ?? current.pushed;
+  if (released.length === 0 || origin === null) return {};
+  const root = join(sep, 'specs');
+  const files = filesOf(current);
+  const before = specIn(files, next.document.name ?? '', root);
+  const converted: Record<string, string> = {};
+  for (const entry of released) {
+    const old = entryIn(before, entry.name);
+    if (!before || !old || isReleased(old)) continue;
+    // With git, a job may have published the first release before the controller fetched the field.
+    const stored = parseJson(stackSourceSchema, decodeFile(files[releasePath(entry.name)]));
+    if (current.git && stored && stored.releasedAt >= current.git.at) continue;
+    const source = releaseFromCopy(before, old, entriesIn(files, root), origin);
+    if (source) converted[releasePath(entry.name)] = encodeFile(releaseText(source, entry));
+  }
+  return converted;
+}
