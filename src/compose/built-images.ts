@@ -1,5 +1,6 @@
-import { relative, resolve } from 'node:path';
+import { resolve } from 'node:path';
 import type { StackDeclaration } from '../model/cluster-spec/stacks-schema.ts';
+import { masksSource } from '../model/data/source-mask.ts';
 import { isShippedImage, shippedArchOf } from '../model/shipped-images.ts';
 import { LABEL } from '../model/swarm/labels.ts';
 import { type Build, buildOf } from './project/build.ts';
@@ -9,10 +10,6 @@ import type { Reader } from './project/reader.ts';
 import type { Mount, Service } from './project/schema.ts';
 
 /** Applies the `built` of a stack's entry to its project. Pure. */
-
-/** Directories that a build fills with dependencies or its output. */
-const BUILD_OUTPUT =
-  /(^|\/)(node_modules|bower_components|vendor|\.?venv|\.bundle|\.gradle|deps|_?build|dist|target|bin|obj|\.next|\.nuxt|\.output|\.svelte-kit|\.angular|__pycache__|[^/]+\.egg-info)(\/|$)/;
 
 const withTag = (image: string): string => (/[:@][^/]*$/.test(image) ? image : `${image}:latest`);
 
@@ -64,10 +61,9 @@ export function withBuiltImages(
         `skep recognizes a database by the name of its image, which a built one lacks: to back it up, set ${LABEL.backup} to postgres or mysql under deploy.labels`,
         dataDirectory,
       );
-    const isMask = ({ type, source, target }: Mount): boolean => type === 'volume' && !source && isBuildOutput(target);
-    const isBuildOutput = (target: string): boolean =>
-      sourceBinds.some((bind) => isWithin(bind.target, target) && BUILD_OUTPUT.test(relative(bind.target, target)));
-    // A volume over build output only hides it from the bind. On its own, it would retain the files of the first release.
+    const dropped = sourceBinds.map(({ target }) => target);
+    const isMask = ({ type, source, target }: Mount): boolean =>
+      type === 'volume' && !source && masksSource(target, dropped);
     const kept = volumes.filter((mount) => !sourceBinds.includes(mount) && !isMask(mount));
     for (const { type, source, target } of kept) {
       const covered = sourceBinds.find((bind) => isWithin(target, bind.target));
@@ -79,7 +75,7 @@ export function withBuiltImages(
           key,
           `the mount at ${target} would hide the code that each new image has at ${covered.target}: list its volumes under "volumes: !override" in compose.skep.yaml, with only the directories that have data`,
         );
-      else if (isBelow && (!source || isBuildOutput(target)))
+      else if (isBelow && (!source || masksSource(target, dropped)))
         warn(
           'volumes',
           `the volume at ${target} keeps its files when the image changes: if it has code or dependencies, leave it out with "volumes: !override" in compose.skep.yaml`,
