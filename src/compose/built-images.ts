@@ -1,5 +1,6 @@
 import { resolve } from 'node:path';
-import type { StackDeclaration } from '../model/cluster-spec/stacks-schema.ts';
+import { durationMs } from '../model/cluster-spec/duration.ts';
+import type { ImageCheck, StackDeclaration } from '../model/cluster-spec/stacks-schema.ts';
 import { masksSource } from '../model/data/source-mask.ts';
 import { isShippedImage, shippedArchOf } from '../model/shipped-images.ts';
 import { LABEL } from '../model/swarm/labels.ts';
@@ -9,7 +10,7 @@ import type { Project } from './project/load-project.ts';
 import type { Reader } from './project/reader.ts';
 import type { Mount, Service } from './project/schema.ts';
 
-/** Applies the `built` of a stack's entry to its project. Pure. */
+/** Applies the `built` and `imageChecks` of a stack's entry to its project. Pure. */
 
 const withTag = (image: string): string => (/[:@][^/]*$/.test(image) ? image : `${image}:latest`);
 
@@ -25,10 +26,22 @@ export function builderOf(project: Project, stack: string, key: string): string 
   })?.[0];
 }
 
+/** Whether the service's file replaces its image's `HEALTHCHECK`, or turns it off. */
+export const overridesImageCheck = ({ healthcheck }: Service): boolean =>
+  healthcheck?.test !== undefined || healthcheck?.disable === true;
+
+const healthcheckOf = ({ test, interval, timeout, startPeriod, retries }: ImageCheck): Service['healthcheck'] => ({
+  test,
+  ...(interval && { interval: durationMs(interval) }),
+  ...(timeout && { timeout: durationMs(timeout) }),
+  ...(startPeriod && { start_period: durationMs(startPeriod) }),
+  ...(retries && { retries }),
+});
+
 /** Returns the project as if its files named the built images. Other services stay as they are. */
 export function withBuiltImages(
   project: Project,
-  { name, built = {}, data = [] }: Pick<StackDeclaration, 'name' | 'built' | 'data'>,
+  { name, built = {}, data = [], imageChecks = {} }: Pick<StackDeclaration, 'name' | 'built' | 'data' | 'imageChecks'>,
   reader?: Pick<Reader, 'warnings' | 'refuse'>,
 ): Project {
   const services = [...project.services].map(([key, item]) => {
@@ -82,8 +95,12 @@ export function withBuiltImages(
           target,
         );
     }
+    const check = Object.hasOwn(imageChecks, key) ? imageChecks[key] : undefined;
     const value: Service = {
-      ...{ ...rest, image, volumes: kept },
+      ...rest,
+      image,
+      volumes: kept,
+      ...(check && !overridesImageCheck(rest) && { healthcheck: { ...healthcheckOf(check), ...rest.healthcheck } }),
       // Swarm learns an image's platforms only from a registry.
       ...(isShippedImage(image) && { platform: `linux/${shippedArchOf(image)}` }),
     };

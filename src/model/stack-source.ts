@@ -1,6 +1,6 @@
 import { resolve } from 'node:path';
 import { z } from 'zod';
-import type { StackDeclaration } from './cluster-spec/stacks-schema.ts';
+import { imageCheckSchema, type StackDeclaration } from './cluster-spec/stacks-schema.ts';
 import { isShippedImage } from './shipped-images.ts';
 
 /**
@@ -32,6 +32,7 @@ const releasedFieldsSchema = z.object({
   data: z.array(z.string()).optional(),
   built: imagesSchema.optional(),
   imageVolumes: z.record(z.string(), z.array(z.string())).optional(),
+  imageChecks: z.record(z.string(), z.object(imageCheckSchema.shape)).optional(),
   privateFiles: z.array(z.string()).optional(),
 });
 export type ReleasedFields = z.infer<typeof releasedFieldsSchema>;
@@ -87,7 +88,7 @@ export function withEntryImages(source: StackSource, entry: Pick<StackDeclaratio
 
 /** The entry that is rendered: the spec's choices, with the release's files and images. */
 export function entryWithRelease(entry: StackDeclaration, source: StackSource): StackDeclaration {
-  const { compose, env, profiles, data, built, imageVolumes, privateFiles, ...choices } = entry;
+  const { compose, env, profiles, data, built, imageVolumes, imageChecks, privateFiles, ...choices } = entry;
   return { ...choices, ...source.entry };
 }
 

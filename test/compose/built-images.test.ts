@@ -117,3 +117,29 @@ describe('the build section', () => {
     expect(translated({ web: { image: 'web', build } }, {}).errors).toEqual([]);
   });
 });
+
+describe("the recorded health check of a service's image", () => {
+  const check = { test: ['CMD-SHELL', 'curl localhost:$PORT'], interval: '5s', startPeriod: '1m', retries: 2 };
+  const webWith = (keys: object, built: Record<string, string> = { web: IMAGE }) =>
+    projectOf(
+      { 'compose.yaml': { services: { web: { build: '.', image: 'web', ...keys } } } },
+      { edition: 2, built, imageChecks: { web: check } },
+    ).file.services.web;
+
+  it("is translated like a check in the file, with a slow start's patience", () => {
+    const healthcheck = { test: 'curl localhost:$$PORT', interval: '5s', start_period: '1m', retries: 2 };
+    expect(webWith({})).toEqual(webWith({ healthcheck }));
+    expect(webWith({})?.healthcheck).toEqual({ test: check.test, interval: '5s', start_period: '60s', retries: 120 });
+  });
+
+  it("takes the file's timing, and yields to the file's own test or disable", () => {
+    expect(webWith({ healthcheck: { interval: '10s' } })?.healthcheck).toMatchObject({
+      test: check.test,
+      interval: '10s',
+    });
+    expect(webWith({ healthcheck: { test: 'own' } })?.healthcheck).toEqual({ test: ['CMD-SHELL', 'own'], retries: 20 });
+    expect(webWith({ healthcheck: { disable: true } })?.healthcheck).toEqual({ disable: true });
+  });
+
+  it('does not apply to a pulled image', () => expect(webWith({}, {})?.healthcheck).toEqual({ disable: true }));
+});

@@ -10,7 +10,17 @@ import { locateIn } from './source.ts';
 
 export type ProjectDeclaration = Pick<
   StackDeclaration,
-  'name' | 'edition' | 'compose' | 'env' | 'profiles' | 'data' | 'privateFiles' | 'built' | 'routes'
+  | 'name'
+  | 'edition'
+  | 'compose'
+  | 'env'
+  | 'profiles'
+  | 'data'
+  | 'privateFiles'
+  | 'built'
+  | 'routes'
+  | 'imageChecks'
+  | 'plainFiles'
 >;
 
 /** The translation compares each service and mount with all others. */

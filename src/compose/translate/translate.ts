@@ -14,6 +14,7 @@ import { SERVICE_KEYS } from './keys.ts';
 import { lifecycleOf } from './lifecycle.ts';
 import { mountsOf } from './mounts.ts';
 import { networksOf } from './networks.ts';
+import { withPlainFiles } from './plain-files.ts';
 import { portsOf } from './ports.ts';
 import {
   applyRules,
@@ -48,13 +49,21 @@ export function translate(
     data = [],
     routes = [],
     imageVolumes = {},
+    plainFiles = {},
   }: ProjectDeclaration & Pick<StackDeclaration, 'imageVolumes'>,
   reader: Reader,
 ): TranslatedProject {
   const translation: Translation = {
-    ...{ stack, edition, project, reader, routes, dataPaths: data.map((path) => resolve(project.directory, path)) },
+    stack,
+    edition,
+    project,
+    reader,
+    routes,
+    dataPaths: data.map((path) => resolve(project.directory, path)),
     sections: { networks: new Map(), volumes: new Map(), configs: new Map(), secrets: new Map() },
-    ...{ generated: new Map(), warnings: new Map(), imageVolumes: new Map(Object.entries(imageVolumes)) },
+    generated: new Map(),
+    warnings: new Map(),
+    imageVolumes: new Map(Object.entries(imageVolumes)),
   };
   const translated = [...project.services].map(([key, { value: service }]) => {
     const context = { ...subjectOf(translation, 'services', key), translation, key, service };
@@ -62,7 +71,7 @@ export function translate(
   });
   const sections = Object.entries(translation.sections).map(([name, items]) => [name, Object.fromEntries(items)]);
   const resources = Object.fromEntries(sections) as Omit<StackFile, 'services'>;
-  const services = translated.map(([key, service]) => [key, withPin(stack, service, resources)]);
+  const services = Object.fromEntries(translated.map(([key, service]) => [key, withPin(stack, service, resources)]));
   const binds = [...project.services.values()].flatMap(({ value }) => value.volumes ?? []);
   for (const path of translation.dataPaths)
     if (!binds.some(({ isRelative, source = '' }) => isRelative && isWithin(path, source)))
@@ -71,7 +80,7 @@ export function translate(
       );
   for (const [text, { location, subjects }] of translation.warnings)
     reader.warnings.add(`${location}: ${[...subjects].join(', ')}: ${text}`);
-  return { file: { services: Object.fromEntries(services), ...resources }, generated: translation.generated };
+  return { file: withPlainFiles({ services, ...resources }, plainFiles), generated: translation.generated };
 }
 
 /** A virtual IP forgets a connection that is idle for 15 minutes. */
@@ -92,14 +101,21 @@ function serviceOf(context: ServiceContext): ComposeService {
   return compact({
     ...Object.fromEntries(passed),
     ...(service.extra_hosts && { extra_hosts: extraHostsOf(context) }),
-    ...{ entrypoint: entrypointOf(context), hostname: hostnameOf(context, lifecycle.ownName) },
+    entrypoint: entrypointOf(context),
+    hostname: hostnameOf(context, lifecycle.ownName),
     environment: Object.fromEntries(
       variables.flatMap(([name, value]) => (value === null ? [] : [[name, withoutTemplates(value)]])),
     ),
-    ...{ labels: labelsOf(service.labels), stop_grace_period: durationOf(service.stop_grace_period) },
+    labels: labelsOf(service.labels),
+    stop_grace_period: durationOf(service.stop_grace_period),
     sysctls: { ...(service.network_mode !== 'host' && KEEPALIVE), ...labelsOf(service.sysctls) },
-    ...{ networks: networksOf(context), ports: portsOf(context), volumes, ...files },
-    ...{ depends_on: lifecycle.dependsOn, healthcheck: lifecycle.healthcheck, deploy: deployOf(context, lifecycle) },
+    networks: networksOf(context),
+    ports: portsOf(context),
+    volumes,
+    ...files,
+    depends_on: lifecycle.dependsOn,
+    healthcheck: lifecycle.healthcheck,
+    deploy: deployOf(context, lifecycle),
   });
 }
 

@@ -71,10 +71,23 @@ function validateStackOrder(root: Located, reportAt: ReportErrorAt): void {
   }
 }
 
+const COMPOSE_FIELDS = [
+  'edition',
+  'released',
+  'profiles',
+  'data',
+  'privateFiles',
+  'built',
+  'pushTo',
+  'imageVolumes',
+  'imageChecks',
+  'plainFiles',
+];
+
 function validateStackFormat(root: Located, reportAt: ReportErrorAt): void {
   for (const path of pathsAt(root, ['spec', 'stacks'])) {
     if (textsAt(root, [...path, 'format']).some(({ text }) => text === 'Compose')) continue;
-    for (const field of ['edition', 'released', 'profiles', 'data', 'privateFiles', 'built', 'pushTo', 'imageVolumes'])
+    for (const field of COMPOSE_FIELDS)
       if (pathsAt(root, [...path, field]).length > 0) reportAt([...path, field], 'requires format: Compose');
   }
 }

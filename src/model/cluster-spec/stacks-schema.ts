@@ -9,6 +9,20 @@ const file = () => z.string().min(1);
 /** Docker prefixes service names with the stack name, and service names are limited to 63 characters. */
 const STACK_NAME = /^[a-zA-Z0-9]([a-zA-Z0-9_-]{0,38}[a-zA-Z0-9])?$/;
 
+export const imageCheckSchema = z.strictObject({
+  test: z
+    .array(z.string())
+    .min(2)
+    .refine(([kind]) => kind === 'CMD' || kind === 'CMD-SHELL', 'must start with CMD or CMD-SHELL')
+    .describe('The command, after CMD or CMD-SHELL'),
+  interval: duration().optional().describe('Time between two checks'),
+  timeout: duration().optional().describe('Time limit of one check'),
+  startPeriod: duration().optional().describe('Time after a start in which failures do not count'),
+  retries: z.int().min(1).optional().describe('Consecutive failures that make a task unhealthy'),
+});
+
+export type ImageCheck = z.output<typeof imageCheckSchema>;
+
 export const stacksSchema = z.array(
   z.strictObject({
     name: z
@@ -78,6 +92,20 @@ export const stacksSchema = z.array(
       .meta({ examples: [{ db: ['/var/lib/postgresql/data'] }] })
       .describe(
         "With `format: Compose`: the `VOLUME` paths of each service's image that no mount covers. Each becomes a named volume. `skep deploy` writes it",
+      ),
+    imageChecks: z
+      .record(z.string(), imageCheckSchema)
+      .optional()
+      .meta({ examples: [{ web: { test: ['CMD', 'bin/check'], interval: '5s' } }] })
+      .describe(
+        "With `format: Compose`: the `HEALTHCHECK` of each built image that counts as its service's `healthcheck`. `skep deploy` writes it",
+      ),
+    plainFiles: z
+      .record(z.string(), z.boolean())
+      .optional()
+      .meta({ examples: [{ uploads: true, data: false }] })
+      .describe(
+        'With `format: Compose`: whether each volume or host directory holds only plain files, and no SQLite or other database. `skep deploy` asks',
       ),
     after: z
       .array(z.string().min(1))

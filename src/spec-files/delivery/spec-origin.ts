@@ -29,7 +29,9 @@ const projectDigestOf = (files: Files): string => layerDigest(filterFiles(files,
 
 /** Ignores comments, formatting, and the fields that an earlier `skep deploy` wrote as its result. */
 export function specDigestOf(spec: ClusterSpec): string {
-  const stacks = spec.spec.stacks?.map(({ built, imageVolumes, privateFiles, released, ...choices }) => choices);
+  const stacks = spec.spec.stacks?.map(
+    ({ built, imageVolumes, imageChecks, privateFiles, released, ...choices }) => choices,
+  );
   return sha256(canonicalJson({ ...spec, spec: { ...spec.spec, stacks: stacks ?? [] } })).slice(0, 32);
 }
 
