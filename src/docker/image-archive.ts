@@ -1,7 +1,7 @@
 import { createHash, randomUUID } from 'node:crypto';
 import { type FileHandle, mkdir, open, unlink } from 'node:fs/promises';
 import { join, posix } from 'node:path';
-import { END_OF_TAR } from './tar.ts';
+import { BLOCK, END_OF_TAR, readTarHeader } from './tar.ts';
 
 /** The output of `docker save` for one image, in a temporary file. Its manifest comes last, so a stream would not do. */
 export interface ImageArchive {
@@ -19,16 +19,15 @@ interface TarEntry {
   /** The offset of the header. */
   readonly start: number;
   readonly size: number;
+  /** With the header and the padding. */
+  readonly length: number;
   /** The path to which a symbolic link leads. */
   readonly target?: string;
 }
 
-const BLOCK = 512;
 const CHUNK_BYTES = 1024 * 1024;
 /** Limits the memory for a manifest or config, which have a few kilobytes. */
 const MAX_JSON_BYTES = 16 * 1024 * 1024;
-
-const lengthOf = ({ size }: TarEntry): number => BLOCK + Math.ceil(size / BLOCK) * BLOCK;
 
 /**
  * Stores an archive in a file that has no name, so that not even a crash leaves it behind. Rejects if a part of the image
@@ -71,11 +70,11 @@ async function indexArchive(file: FileHandle): Promise<ImageArchive> {
       );
       async function* chunks(): AsyncGenerator<Buffer> {
         for (const entry of included)
-          for (let offset = 0; offset < lengthOf(entry); offset += CHUNK_BYTES)
-            yield await readAt(file, entry.start + offset, Math.min(CHUNK_BYTES, lengthOf(entry) - offset));
+          for (let offset = 0; offset < entry.length; offset += CHUNK_BYTES)
+            yield await readAt(file, entry.start + offset, Math.min(CHUNK_BYTES, entry.length - offset));
         yield END_OF_TAR;
       }
-      return { bytes: included.reduce((sum, entry) => sum + lengthOf(entry), END_OF_TAR.length), chunks: chunks() };
+      return { bytes: included.reduce((sum, entry) => sum + entry.length, END_OF_TAR.length), chunks: chunks() };
     },
     close: () => file.close(),
   };
@@ -85,18 +84,15 @@ async function indexArchive(file: FileHandle): Promise<ImageArchive> {
 async function entriesOf(file: FileHandle): Promise<readonly TarEntry[]> {
   const entries: TarEntry[] = [];
   for (let start = 0; ; ) {
-    const header = await readAt(file, start, BLOCK);
-    if (header[0] === 0) return entries;
-    const field = (offset: number, length: number) =>
-      header.toString('utf8', offset, offset + length).split('\0')[0] ?? '';
-    // From 8 GiB on, the size is binary.
-    const size = header[124] === 0x80 ? header.readUIntBE(130, 6) : Number.parseInt(field(124, 12), 8);
-    if (!(size >= 0)) throw new Error('the exported image is not a tar file');
-    const name = posix.normalize(field(0, 100));
-    const link = field(156, 1) === '2' && { target: posix.join(posix.dirname(name), field(157, 100)) };
-    const entry = { name, start, size, ...link };
-    entries.push(entry);
-    start += lengthOf(entry);
+    const block = await readAt(file, start, BLOCK);
+    if (block[0] === 0) return entries;
+    const header = readTarHeader(block);
+    if (!header) throw new Error('the exported image is not a tar file');
+    const { path, size, paddedSize, linkTarget } = header;
+    const name = posix.normalize(path);
+    const link = linkTarget !== undefined && { target: posix.join(posix.dirname(name), linkTarget) };
+    entries.push({ name, start, size, length: BLOCK + paddedSize, ...link });
+    start += BLOCK + paddedSize;
   }
 }
 

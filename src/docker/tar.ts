@@ -1,5 +1,5 @@
 /** The tar block size in bytes (POSIX ustar). */
-const BLOCK = 512;
+export const BLOCK = 512;
 
 /**
  * Creates a tar archive of small text files for the engine's archive API. The files are
@@ -53,11 +53,40 @@ function header(path: string, type: string, size: number, mode: number, linkTarg
   return block;
 }
 
-/** The text of a tar that holds one small file. */
-export function onlyFileOf(tar: Buffer): string {
-  const size = Number.parseInt(tar.toString('latin1', 124, 136), 8);
-  return tar.toString('utf8', BLOCK, BLOCK + size);
+export interface TarHeader {
+  readonly path: string;
+  readonly isFile: boolean;
+  /** The bytes of content that follow the header. */
+  readonly size: number;
+  /** `size`, rounded up to whole blocks. */
+  readonly paddedSize: number;
+  /** Set for a symbolic link. */
+  readonly linkTarget?: string;
 }
+
+/** Parses the first block. Returns undefined if it is not a header: it is short, corrupt, or the end of the archive. */
+export function readTarHeader(bytes: Buffer): TarHeader | undefined {
+  if (bytes.length < BLOCK) return undefined;
+  const block = bytes.subarray(0, BLOCK);
+  const textAt = (offset: number, length: number): string =>
+    block.toString('utf8', offset, offset + length).replace(/\0.*$/s, '');
+  // The checksum counts its own field as spaces.
+  const sum = block.reduce((total, byte, i) => total + (i >= 148 && i < 156 ? 0x20 : byte), 0);
+  if (Number.parseInt(textAt(148, 8), 8) !== sum) return undefined;
+  // From 8 GiB on, the size is binary.
+  const size = block[124] === 0x80 ? block.readUIntBE(130, 6) : Number.parseInt(textAt(124, 12), 8) || 0;
+  const type = textAt(156, 1);
+  return {
+    path: [textAt(345, 155), textAt(0, MAX_PATH_BYTES)].filter(Boolean).join('/'),
+    isFile: type === TYPE.file,
+    size,
+    paddedSize: Math.ceil(size / BLOCK) * BLOCK,
+    ...(type === TYPE.symlink && { linkTarget: textAt(157, MAX_PATH_BYTES) }),
+  };
+}
+
+/** The text of a tar that holds one small file. Empty if the tar has no entry. */
+export const onlyFileOf = (tar: Buffer): string => tar.toString('utf8', BLOCK, BLOCK + (readTarHeader(tar)?.size ?? 0));
 
 /** Streams the content of the first regular file in a tar. Throws if the tar is truncated or the file is too large. */
 export async function* firstFileOf(tar: AsyncIterable<Buffer>, maxBytes: number): AsyncGenerator<Buffer> {
@@ -69,12 +98,12 @@ export async function* firstFileOf(tar: AsyncIterable<Buffer>, maxBytes: number)
   for await (const chunk of tar) {
     pending = pending.length === 0 ? chunk : Buffer.concat([pending, chunk]);
     while (remaining === null && pending.length >= skip + BLOCK) {
-      const size = Number.parseInt(pending.toString('latin1', skip + 124, skip + 136), 8);
-      const isFile = pending.toString('latin1', skip + 156, skip + 157) === '0';
-      if (!(size <= (isFile ? maxBytes : 1_000_000))) throw new Error('the archive does not contain the expected file');
+      const entry = readTarHeader(pending.subarray(skip));
+      if (!entry || entry.size > (entry.isFile ? maxBytes : 1_000_000))
+        throw new Error('the archive does not contain the expected file');
       pending = pending.subarray(skip + BLOCK);
-      if (isFile) remaining = size;
-      else skip = Math.ceil(size / BLOCK) * BLOCK;
+      if (entry.isFile) remaining = entry.size;
+      else skip = entry.paddedSize;
     }
     if (remaining === null) continue;
     const content: Buffer = pending.subarray(0, remaining);

@@ -1,7 +1,5 @@
 import type { Readable } from 'node:stream';
-
-/** The tar block size in bytes (POSIX ustar). */
-const BLOCK = 512;
+import { BLOCK, readTarHeader } from '../../docker/tar.ts';
 
 /** The files that an engine needs to restore the swarm (moby: daemon/cluster; swarmkit: node, manager/state/raft). */
 const REQUIRED_FILES: readonly (readonly [what: string, path: RegExp])[] = [
@@ -35,26 +33,15 @@ async function* filesIn(tar: Readable): AsyncGenerator<string | null> {
       bytesToSkip -= consumed;
       buffer = buffer.subarray(consumed);
       if (buffer.length < BLOCK) break;
-      const header = buffer.subarray(0, BLOCK);
+      const block = buffer.subarray(0, BLOCK);
       buffer = buffer.subarray(BLOCK);
-      isAtEnd = header.every((byte) => byte === 0);
+      isAtEnd = block.every((byte) => byte === 0);
       if (isAtEnd) break;
-      if (!isHeader(header)) return yield null;
-      const size = numberAt(header, 124);
-      if (size > 0) yield `${textAt(header, 345, 155)}/${textAt(header, 0, 100)}`.replace(/^\/?(\.\/)?/, '');
-      bytesToSkip = Math.ceil(size / BLOCK) * BLOCK;
+      const header = readTarHeader(block);
+      if (!header) return yield null;
+      if (header.size > 0) yield header.path.replace(/^\/?(\.\/)?/, '');
+      bytesToSkip = header.paddedSize;
     }
   }
   if (!isAtEnd) yield null;
-}
-
-const textAt = (header: Buffer, offset: number, length: number): string =>
-  header.toString('latin1', offset, offset + length).replace(/\0.*$/s, '');
-
-const numberAt = (header: Buffer, offset: number): number => Number.parseInt(textAt(header, offset, 12), 8) || 0;
-
-/** Verifies the header checksum: the sum of all bytes, with the checksum field counted as spaces. */
-function isHeader(header: Buffer): boolean {
-  const sum = header.reduce((total, byte, i) => total + (i >= 148 && i < 156 ? 0x20 : byte), 0);
-  return Number.parseInt(header.toString('latin1', 148, 156), 8) === sum;
 }
