@@ -3,7 +3,7 @@ import http, { type IncomingMessage } from 'node:http';
 import { addAbortSignal, type Duplex } from 'node:stream';
 import { finished } from 'node:stream/promises';
 import { inspect } from 'node:util';
-import Docker from 'dockerode';
+import type Docker from 'dockerode';
 import type { Clock } from '../base/clock.ts';
 import { withTimeout } from '../base/limit.ts';
 import { EngineError } from './engine-error.ts';
@@ -59,11 +59,9 @@ export interface EngineOptions {
 export function createEngine({ clock, connect, poolSize, limitMs = DEFAULT_TIMEOUT_MS }: EngineOptions): Engine {
   const closed = new AbortController();
   setMaxListeners(0, closed.signal); // one listener for each connection
-  const agents = [
-    createAgent({ keepAlive: true, maxSockets: poolSize, scheduling: 'lifo' }),
-    createAgent({ keepAlive: false }), // the callers bound how many streams there are
-  ] as const;
-  const [pooledClient, dedicatedClient] = [createDocker(agents[0]), createDocker(agents[1])];
+  const pooled = createAgent({ keepAlive: true, maxSockets: poolSize, scheduling: 'lifo' });
+  const dedicated = createAgent({ keepAlive: false }); // the callers bound how many streams there are
+  const clients = new Map<http.Agent, Docker>();
   let version: Promise<string> | null = null;
 
   /** Pooled connections close when the engine is replaced, and the new engine may support a different API version. */
@@ -83,10 +81,20 @@ export function createEngine({ clock, connect, poolSize, limitMs = DEFAULT_TIMEO
     return Object.assign(new http.Agent(options), { createConnection, [inspect.custom]: () => 'agent' });
   }
 
+  /** The host name is never resolved, since the agent opens every connection (the typings lack this option). */
+  function clientOf(Client: typeof Docker, agent: http.Agent): Docker {
+    const options = { host: 'http://engine', port: 80, agent };
+    const client = clients.get(agent) ?? new Client(options);
+    clients.set(agent, client);
+    return client;
+  }
+
   /** All callers share one negotiation, so it must not be cancelled with the first caller. */
-  function negotiatedVersion(): Promise<string> {
+  function negotiatedVersion(Client: typeof Docker): Promise<string> {
     if (version === null) {
-      const negotiation = withTimeout(clock, limitMs, closed.signal, (signal) => ping(pooledClient, signal));
+      const negotiation = withTimeout(clock, limitMs, closed.signal, (signal) =>
+        ping(clientOf(Client, pooled), signal),
+      );
       version = negotiation;
       negotiation.catch(() => {
         if (version === negotiation) version = null;
@@ -95,10 +103,11 @@ export function createEngine({ clock, connect, poolSize, limitMs = DEFAULT_TIMEO
     return version;
   }
 
-  async function send<T>(docker: Docker, call: EngineCall, flags: DialFlags, signal: AbortSignal): Promise<T> {
+  async function send<T>(agent: http.Agent, call: EngineCall, flags: DialFlags, signal: AbortSignal): Promise<T> {
+    const Client = loadedClient ?? (await loadClient());
     const attempt = (): Promise<T> =>
       withTimeout(clock, call.limitMs ?? limitMs, signal, async (attemptSignal) =>
-        dial<T>(docker, call, flags, `/v${await negotiatedVersion()}`, attemptSignal),
+        dial<T>(clientOf(Client, agent), call, flags, `/v${await negotiatedVersion(Client)}`, attemptSignal),
       );
     try {
       return await attempt();
@@ -110,24 +119,27 @@ export function createEngine({ clock, connect, poolSize, limitMs = DEFAULT_TIMEO
   }
 
   return {
-    call: (call, signal) => send(pooledClient, call, {}, signal),
+    call: (call, signal) => send(pooled, call, {}, signal),
     async stream(call, signal) {
-      const response = await send<IncomingMessage>(dedicatedClient, call, { isStream: true }, signal);
+      const response = await send<IncomingMessage>(dedicated, call, { isStream: true }, signal);
       addAbortSignal(signal, response);
       return response;
     },
-    hijack: (call, signal) => send(dedicatedClient, call, { isStream: true, hijack: true, openStdin: true }, signal),
+    hijack: (call, signal) => send(dedicated, call, { isStream: true, hijack: true, openStdin: true }, signal),
     close() {
       closed.abort(new Error('closed'));
-      for (const agent of agents) agent.destroy();
+      pooled.destroy();
+      dedicated.destroy();
     },
   };
 }
 
-/** The host name is never resolved, since the agent opens every connection (the typings lack this option). */
-function createDocker(agent: http.Agent): Docker {
-  const options = { host: 'http://engine', port: 80, agent };
-  return new Docker(options);
+let loadedClient: typeof Docker | undefined;
+
+/** dockerode loads gRPC and an SSH library, which would delay every command that may never call an engine. */
+async function loadClient(): Promise<typeof Docker> {
+  loadedClient = (await import('dockerode')).default;
+  return loadedClient;
 }
 
 type DialOptions = Parameters<Docker['modem']['dial']>[0];
@@ -190,7 +202,7 @@ function toEngineError(error: unknown): unknown {
 export const isVersionRefused = (error: unknown): boolean =>
   error instanceof EngineError && error.status === 400 && /client version \S+ is too (old|new)/.test(error.message);
 
-const isConnectionLost = (error: unknown): boolean =>
+export const isConnectionLost = (error: unknown): boolean =>
   ['ECONNRESET', 'EPIPE'].includes(String((error as { code?: unknown } | null)?.code));
 
 /** Escapes an external name for use in an Engine API path. */
