@@ -1,6 +1,16 @@
 import type { IncomingMessage } from 'node:http';
 import type { Engine, EngineCall } from './engine.ts';
 
+/** The containerd image store has stored an image, but cannot run it. */
+export class UnpackError extends Error {
+  /** Its name, or the ID of an unnamed one. */
+  readonly image: string;
+  constructor(image: string, reason: string) {
+    super(`the engine could not unpack the image: ${reason}`);
+    this.image = image;
+  }
+}
+
 /**
  * Consumes the progress stream of a pull or load. Returns the names of the loaded images, or the IDs of unnamed ones.
  * Docker reports errors in the stream after a 200 status, and this throws them.
@@ -22,9 +32,18 @@ export async function readProgress(stream: IncomingMessage): Promise<readonly st
   return loaded;
 }
 
+interface ProgressMessage {
+  readonly stream?: string;
+  readonly error?: string;
+  readonly errorDetail?: { readonly message?: string };
+}
+
 function throwIfError(line: string): void {
-  if (!line.includes('"error')) return;
-  const { error, errorDetail } = JSON.parse(line) as { error?: string; errorDetail?: { message?: string } };
+  if (!/"error|Error unpacking/.test(line)) return;
+  const { error, errorDetail, stream = '' } = JSON.parse(line) as ProgressMessage;
+  // Docker reports this as ordinary output, after "Loaded image" (moby, daemon/containerd/image_exporter.go).
+  const [, image, reason = ''] = /^Error unpacking image (\S+): (.*)/.exec(stream) ?? [];
+  if (image !== undefined) throw new UnpackError(image, reason);
   const message = errorDetail?.message ?? error; // engines older than API 1.48 send only the second
   if (message !== undefined) throw new Error(message);
 }

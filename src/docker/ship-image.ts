@@ -2,9 +2,10 @@ import { Readable } from 'node:stream';
 import { constants, createGzip } from 'node:zlib';
 import type { TimedCaller } from '../base/caller.ts';
 import { ignoreStatus } from './containers.ts';
-import { type Engine, segment } from './engine.ts';
+import { type Engine, isConnectionLost, segment } from './engine.ts';
 import { type ImageArchive, storeArchive } from './image-archive.ts';
-import { readProgress } from './pull.ts';
+import { NotReached } from './not-reached.ts';
+import { readProgress, UnpackError } from './pull.ts';
 
 /** Copies images between engines without a registry. A name is set last, so it proves that the image is complete. */
 
@@ -12,14 +13,19 @@ import { readProgress } from './pull.ts';
 const TRANSFER_TIMEOUT_MS = 6 * 60 * 60_000;
 /** Without a byte in either direction. An engine is silent while it prepares an export, and while it unpacks layers. */
 const STALL_TIMEOUT_MS = 10 * 60_000;
-/** The newest images of a node are those most likely to share layers with the next. */
-const MAX_COMPARED_IMAGES = 10;
+/** The pauses before a transfer is repeated after its connection has dropped. */
+const RECONNECT_DELAYS_MS = [1_000, 3_000, 10_000];
+/** How many of the target's images are inspected at once, in the search for layers that it has. */
+const COMPARISON_BATCH = 8;
+/** Sending this much takes less time than a search for more layers. */
+const NEGLIGIBLE_BYTES = 256 * 1024;
 
 /** Each transfer compresses on its own, and they share one uplink. */
 export const MAX_PARALLEL_SHIPMENTS = 4;
 
 interface ApiImage {
   readonly Id: string;
+  readonly RepoTags?: readonly string[] | null;
   /** Empty in the containerd store if the image is incomplete. */
   readonly RootFS?: { readonly Layers?: readonly string[] | null };
   readonly Metadata?: { readonly LastTagTime?: string };
@@ -40,6 +46,9 @@ export async function listImages(engine: Engine, host: string, signal: AbortSign
     .filter((name) => name.startsWith(`${host}/`));
 }
 
+const layersOf = (image: ApiImage | undefined): readonly string[] => image?.RootFS?.Layers ?? [];
+const isNamed = (image: ApiImage | undefined): boolean => (image?.RepoTags ?? []).length > 0;
+
 /** Exports by ID, so that the archive has no name which a failed load could leave on the target. */
 export async function exportImage(
   engine: Engine,
@@ -49,10 +58,12 @@ export async function exportImage(
 ): Promise<ImageArchive> {
   const { Id: id } = (await inspectImage(engine, image, caller.signal)) ?? {};
   if (id === undefined) throw new Error('the image is gone');
-  return untilStalled(caller, async (watched, signal) => {
-    const call = { method: 'GET', path: `/images/${id}/get`, limitMs: TRANSFER_TIMEOUT_MS } as const;
-    return storeArchive(watched(await engine.stream(call, signal)), directory);
-  });
+  const call = { method: 'GET', path: `/images/${id}/get`, limitMs: TRANSFER_TIMEOUT_MS } as const;
+  return withReconnects(caller, () =>
+    untilStalled(caller, async (watched, signal) =>
+      storeArchive(watched(await engine.stream(call, signal)), directory),
+    ),
+  );
 }
 
 export interface Shipment {
@@ -62,54 +73,127 @@ export interface Shipment {
   readonly id?: string | undefined;
   /** Called only if the target lacks the image. */
   readonly archive: () => Promise<ImageArchive>;
+  /** Starts again at 0 if the transfer is repeated. Once all bytes are sent, the engine unpacks them. */
   readonly onProgress?: (sentBytes: number, totalBytes: number) => void;
 }
 
-/** Gives the engine the image under its name. Returns the number of bytes that were sent, before compression. */
+/**
+ * Gives the engine the image under its name. An image that it cannot unpack is removed again. Returns the size of the
+ * archive that the engine accepted, before compression, or 0 if it had the image.
+ */
 export async function shipImage(engine: Engine, shipment: Shipment, caller: TimedCaller): Promise<number> {
   const { name, id } = shipment;
   const { signal } = caller;
-  const [, host = '', path, tag] = /^([^/]+)(.+):(.+)$/.exec(name) ?? [];
-  const layersOf = async (image: string) => (await inspectImage(engine, image, signal))?.RootFS?.Layers ?? [];
+  const [, repo = '', tag] = /^(.+):(.+)$/.exec(name) ?? [];
   const setName = (image: string) =>
-    engine.call({ method: 'POST', path: `/images/${segment(image)}/tag`, query: { repo: host + path, tag } }, signal);
-  for (const existing of id === undefined ? [name] : [name, id])
-    if ((await layersOf(existing)).length > 0) return setName(existing).then(() => 0);
+    withReconnects(caller, () =>
+      engine.call({ method: 'POST', path: `/images/${segment(image)}/tag`, query: { repo, tag } }, signal),
+    );
+  for (const reference of id === undefined ? [name] : [name, id]) {
+    const existing = await inspectImage(engine, reference, signal);
+    // An unnamed image may be left from a load that was interrupted before the engine had unpacked it.
+    if (isNamed(existing) && layersOf(existing).length > 0) return setName(reference).then(() => 0);
+  }
 
   const archive = await shipment.archive();
-  const others = (await listImages(engine, host, signal)).slice(0, MAX_COMPARED_IMAGES);
-  const sharedWith = (layers: readonly string[]): number =>
-    [...archive.layers, null].findIndex((layer, i) => layer !== layers[i]);
-  const shared = Math.max(0, ...(await Promise.all(others.map(layersOf))).map(sharedWith));
-  let sent = 0;
-  async function load(omitted: number): Promise<string> {
-    const { bytes, chunks } = archive.read(omitted);
-    const total = sent + bytes;
-    const [loaded] = await untilStalled(caller, async (watched, inner) => {
+  async function send(omitted: number): Promise<number> {
+    await setName(await withReconnects(caller, () => load(engine, archive, omitted, shipment, caller)));
+    return archive.read(omitted).bytes;
+  }
+  const shared = await countSharedLayers(engine, archive, repo, signal);
+  return send(shared).catch((error: Error) => {
+    // A layer may have been pruned meanwhile, or be stored with another compression.
+    const mayLackLayers = shared > 0 && !signal.aborted && !isDisconnected(error) && !isDiskFull(error);
+    return mayLackLayers ? send(0) : Promise.reject(error);
+  });
+}
+
+const isDiskFull = ({ message }: Error): boolean => /no space left on device|disk quota exceeded/.test(message);
+const isDisconnected = (error: unknown): boolean => isConnectionLost(error) || error instanceof NotReached;
+
+/** How many of the archive's first layers the engine has. The newest images of the same repository are the likeliest. */
+async function countSharedLayers(
+  engine: Engine,
+  archive: ImageArchive,
+  repository: string,
+  signal: AbortSignal,
+): Promise<number> {
+  const isRelated = (name: string): number => Number(name.startsWith(`${repository}:`));
+  const names = await listImages(engine, repository.slice(0, repository.indexOf('/')), signal);
+  const candidates = names.toSorted((a, b) => isRelated(b) - isRelated(a));
+  async function sharedWith(name: string): Promise<number> {
+    const layers = layersOf(await inspectImage(engine, name, signal));
+    return [...archive.layers, null].findIndex((layer, i) => layer !== layers[i]);
+  }
+  let shared = 0;
+  for (let start = 0; start < candidates.length; start += COMPARISON_BATCH) {
+    const batch = candidates.slice(start, start + COMPARISON_BATCH);
+    shared = Math.max(shared, ...(await Promise.all(batch.map(sharedWith))));
+    if (archive.read(shared).bytes <= NEGLIGIBLE_BYTES) break;
+  }
+  return shared;
+}
+
+/** Sends the archive without its first `omitted` layers. Returns the ID of an image that the engine can run. */
+async function load(
+  engine: Engine,
+  archive: ImageArchive,
+  omitted: number,
+  { onProgress }: Shipment,
+  caller: TimedCaller,
+): Promise<string> {
+  const { bytes, chunks } = archive.read(omitted);
+  try {
+    const [loaded] = await untilStalled(caller, async (watched, signal) => {
       async function* counted(): AsyncGenerator<Buffer> {
+        let sent = 0;
         for await (const chunk of watched(chunks)) {
           yield chunk;
           sent += chunk.length;
-          shipment.onProgress?.(sent, total);
+          onProgress?.(sent, bytes);
         }
       }
       const body = Readable.from(counted(), { objectMode: false }).compose(
         createGzip({ level: constants.Z_BEST_SPEED }),
       );
       const call = { method: 'POST', path: '/images/load', query: { quiet: true }, body } as const;
-      return readProgress(await engine.stream({ ...call, limitMs: TRANSFER_TIMEOUT_MS }, inner)).finally(() =>
-        body.destroy(),
-      );
+      try {
+        return await readProgress(await engine.stream({ ...call, limitMs: TRANSFER_TIMEOUT_MS }, signal));
+      } finally {
+        body.destroy();
+      }
     });
-    // The containerd store reports success for an image that it could not unpack.
-    if (loaded === undefined || (await layersOf(loaded)).join() !== archive.layers.join())
-      throw new Error('the engine could not unpack the image: check its free disk space');
+    if (loaded === undefined) throw new Error('the engine reported no loaded image');
+    if (layersOf(await inspectImage(engine, loaded, caller.signal)).join() !== archive.layers.join())
+      throw new UnpackError(loaded, 'it lacks a layer');
     return loaded;
+  } catch (error) {
+    if (error instanceof UnpackError) await discard(engine, error, caller.signal);
+    throw error;
   }
-  // A layer may have been pruned meanwhile, or be stored with another compression.
-  const loaded = await load(shared).catch((error) => (shared > 0 && !signal.aborted ? load(0) : Promise.reject(error)));
-  await setName(loaded);
-  return sent;
+}
+
+/** Frees the disk space of a failed load. An image with a name was there before, and a service may use it. */
+async function discard(engine: Engine, failure: UnpackError, signal: AbortSignal): Promise<void> {
+  try {
+    if (isNamed(await inspectImage(engine, failure.image, signal))) return;
+    const call = { method: 'DELETE', path: `/images/${segment(failure.image)}`, limitMs: STALL_TIMEOUT_MS } as const;
+    await engine.call(call, signal).catch(ignoreStatus(404));
+  } catch (error) {
+    failure.message += `; its remains could not be removed: ${(error as Error).message}`;
+  }
+}
+
+/** Repeats an idempotent request whose connection has dropped. */
+async function withReconnects<T>({ clock, signal }: TimedCaller, request: () => Promise<T>): Promise<T> {
+  for (const delayMs of RECONNECT_DELAYS_MS)
+    try {
+      return await request();
+    } catch (error) {
+      if (signal.aborted || !isDisconnected(error)) throw error;
+      await clock.sleep(delayMs, signal);
+    }
+  return request();
 }
 
 /** Runs a transfer, and aborts it once the stream that it passes through `watched` has stalled. */

@@ -6,6 +6,7 @@ import { Readable } from 'node:stream';
 import { buffer } from 'node:stream/consumers';
 import { gunzipSync } from 'node:zlib';
 import { describe, expect, it, onTestFinished } from 'vitest';
+import { ConnectionLost } from '../../../src/docker/connection-lost.ts';
 import type { Engine, EngineCall } from '../../../src/docker/engine.ts';
 import { EngineError } from '../../../src/docker/engine-error.ts';
 import { storeArchive } from '../../../src/docker/image-archive.ts';
@@ -15,13 +16,18 @@ import { createFakeClock } from '../../support/fake-clock.ts';
 import { removeFolder } from '../../support/remove-folder.ts';
 
 const [NAME, OLD] = ['127.0.0.1:0/shop/amd64:new', '127.0.0.1:0/shop/amd64:old'];
+const LOADED = 'sha256:1';
+/** A layer that is worth a search. */
+const LARGE = 'L';
 const fileOf = (path: string, content: string) => tarEntry(path, Buffer.from(content), 0o644);
 
 /** As Docker 20.10 exports an image: a repeated layer is a link to the first. */
 function tarOf(layers: readonly string[], exported = layers): Buffer {
   const files = layers.flatMap((layer, i) => {
     if (layers.indexOf(layer) < i) return symlinkEntry(`${i}/layer.tar`, `../${layers.indexOf(layer)}/layer.tar`);
-    return exported.includes(layer) ? fileOf(`${i}/layer.tar`, `<layer ${layer}>`) : [];
+    return exported.includes(layer)
+      ? fileOf(`${i}/layer.tar`, `<layer ${layer}>`.padEnd(layer === LARGE ? 300_000 : 0))
+      : [];
   });
   const manifest = [{ Config: 'config.json', Layers: layers.map((_, i) => `${i}/layer.tar`) }];
   const config = fileOf('config.json', JSON.stringify({ rootfs: { diff_ids: layers } }));
@@ -37,28 +43,47 @@ async function store(tar: Buffer) {
   return archive;
 }
 
-/** @param unpacks whether the engine can unpack an archive with these layers. It reports success in any case. */
-async function ship(layers: readonly string[], has: readonly string[], unpacks = (_: readonly string[]) => true) {
-  const images = new Map([[OLD, has]]);
+/** How the engine answers a load of these layers: null for success. */
+type Outcome = (sent: readonly string[], attempt: number) => 'incomplete' | 'disk full' | 'dropped' | null;
+
+/**
+ * Ships to an engine with the containerd image store.
+ * @param others the engine's newer images
+ */
+async function ship(
+  layers: readonly string[],
+  has: readonly string[],
+  outcomeOf: Outcome = () => null,
+  others: Readonly<Record<string, readonly string[]>> = {},
+) {
+  const images = new Map([...Object.entries(others), [OLD, has]]);
   const loads: string[][] = [];
   const engine = {
-    async call({ path, query }: EngineCall) {
-      if (path === '/images/json') return [{ RepoTags: [OLD], Created: 0 }];
-      const [, image = '', action] = /^\/images\/(.+)\/(json|tag)$/.exec(decodeURIComponent(path)) ?? [];
+    async call({ method, path, query }: EngineCall) {
+      if (path === '/images/json') return [...images.keys()].map((name, i) => ({ RepoTags: [name], Created: -i }));
+      const [, image = '', action] = /^\/images\/(.+?)(?:\/(json|tag))?$/.exec(decodeURIComponent(path)) ?? [];
       if (!images.has(image)) throw new EngineError(404, 'No such image');
+      if (method === 'DELETE') images.delete(image);
       if (action === 'tag') images.set(`${query?.repo}:${query?.tag}`, images.get(image) ?? []);
-      return { RootFS: { Layers: images.get(image) } };
+      return { RootFS: { Layers: images.get(image) }, RepoTags: image === LOADED ? [] : [image] };
     },
     async stream({ body }: EngineCall) {
       const text = gunzipSync(await buffer(body as Readable)).toString();
       loads.push([...text.matchAll(/<layer (\w)>/g)].map(([, layer]) => layer as string));
-      images.set('sha256:1', unpacks(loads.at(-1) ?? []) ? layers : []);
-      return Readable.from(['{"stream":"Loaded image ID: sha256:1\\n"}\n']);
+      const outcome = outcomeOf(loads.at(-1) ?? [], loads.length);
+      if (outcome === 'dropped') throw new ConnectionLost('socket hang up');
+      images.set(LOADED, outcome === 'incomplete' ? [] : layers);
+      const failure = `Error unpacking image ${LOADED}: write /var/lib/docker/a: no space left on device\n`;
+      const lines = [`Loaded image ID: ${LOADED}\n`, ...(outcome === 'disk full' ? [failure] : [])];
+      return Readable.from(lines.map((stream) => `${JSON.stringify({ stream })}\n`));
     },
   } as unknown as Engine;
-  const caller = { clock: createFakeClock(), signal: new AbortController().signal };
+  const fake = createFakeClock();
+  // The pauses before a repeated transfer pass at once. The watch for a stalled one stays.
+  const sleep = (ms: number, signal?: AbortSignal) => (ms <= 10_000 ? Promise.resolve() : fake.sleep(ms, signal));
+  const caller = { clock: { ...fake, sleep }, signal: new AbortController().signal };
   const archive = await store(tarOf(layers));
-  const run = () => shipImage(engine, { name: NAME, archive: async () => archive }, caller);
+  const run = () => shipImage(engine, { name: NAME, id: LOADED, archive: async () => archive }, caller);
   return { loads, images, run, result: await run().catch((error: Error) => error.message) };
 }
 
@@ -76,13 +101,41 @@ describe('shipping an image', () => {
   });
 
   it('sends all layers if the engine could not use its own', async () => {
-    const { loads, images } = await ship([...'abc'], [...'ab'], (sent) => sent.length === 3);
+    const { loads, images } = await ship([...'abc'], [...'ab'], (sent) => (sent.length < 3 ? 'incomplete' : null));
     expect([loads, images.get(NAME)]).toEqual([[['c'], [...'abc']], [...'abc']]);
   });
 
-  it('does not name an image that the engine could not unpack', async () => {
-    const { result, images } = await ship([...'abc'], [], () => false);
-    expect([result, images.has(NAME)]).toEqual([expect.stringContaining('could not unpack'), false]);
+  it.each(['shop', 'blog'])('finds the layers behind 30 newer images of the stack %s', async (stack) => {
+    const others = Array.from({ length: 30 }, (_, i) => [`127.0.0.1:0/${stack}/amd64:${i}`, [...'ax']]);
+    const { loads } = await ship([...'aLc'], [...'aLx'], undefined, Object.fromEntries(others));
+    expect(loads).toEqual([['c']]);
+  });
+
+  it.each([
+    ['incomplete', ['c', 'abc']],
+    ['disk full', ['c']],
+  ] as const)('removes an image that the engine could not unpack: %s', async (outcome, sent) => {
+    const { result, images, loads } = await ship([...'abc'], [...'ab'], () => outcome);
+    expect([result, [...images.keys()]]).toEqual([expect.stringContaining('could not unpack'), [OLD]]);
+    expect(loads.map((layers) => layers.join(''))).toEqual(sent);
+  });
+
+  it('does not trust the unnamed image that an interrupted load has left', async () => {
+    const { result, images } = await ship([...'abc'], [], () => 'disk full', { [LOADED]: [...'abc'] });
+    expect([result, images.has(NAME)]).toEqual([expect.stringContaining('no space left'), false]);
+  });
+
+  it.each([
+    ['', 'abc'],
+    ['ab', 'c'],
+  ])('repeats an interrupted transfer to a node that has %j', async (has, sent) => {
+    const { loads, images } = await ship([...'abc'], [...has], (_, attempt) => (attempt < 3 ? 'dropped' : null));
+    expect([loads.map((layers) => layers.join('')), images.has(NAME)]).toEqual([[sent, sent, sent], true]);
+  });
+
+  it('gives up if the connection keeps dropping, and never sends more than the difference', async () => {
+    const { loads, result } = await ship([...'abc'], [...'ab'], () => 'dropped');
+    expect([result, loads]).toEqual(['socket hang up', [['c'], ['c'], ['c'], ['c']]]);
   });
 });
 
