@@ -10,12 +10,16 @@ export const SHIPPED_IMAGE_HOST = '127.0.0.1:0';
 
 const SHIPPED_IMAGE = /^127\.0\.0\.1:0\/[a-z\d-]+\/([a-z\d]+):[0-9a-f]{16}$/;
 
+/** How the names of a stack's images start. */
+export const shippedPrefixOf = (stack: string): string =>
+  `${SHIPPED_IMAGE_HOST}/${stack.toLowerCase().replace(/[^a-z\d]+/g, '-')}/`;
+
 /**
  * @param arch in registry notation, e.g. `amd64`
  * @param digest of the image's config, which is the same on every engine, unlike the image's ID
  */
 export const shippedImageName = (stack: string, arch: string, digest: string): string =>
-  `${SHIPPED_IMAGE_HOST}/${stack.toLowerCase().replace(/[^a-z\d]+/g, '-')}/${arch}:${digest.replace('sha256:', '').slice(0, 16)}`;
+  `${shippedPrefixOf(stack)}${arch}:${digest.replace('sha256:', '').slice(0, 16)}`;
 
 /** Undefined for any other image. */
 export const shippedArchOf = (image = ''): string | undefined => SHIPPED_IMAGE.exec(image)?.[1];
@@ -39,6 +43,11 @@ export interface NodeImages {
 export interface ObservedImages {
   /** By machine. */
   readonly nodes: Readonly<Record<string, NodeImages>>;
+  /**
+   * Image → when its last release was superseded, in ms since the epoch. It outlasts that release's place in the record,
+   * but not a restart of the controller.
+   */
+  readonly supersededAt?: Readonly<Record<string, number>>;
   /** True while a `supply-images` step runs. */
   readonly isSupplying: boolean;
 }

@@ -70,7 +70,7 @@ export function chooseServices(
   });
 }
 
-/** Throws if the rollback would start a database on the files of another major version. */
+/** Throws if the rollback would start a database on the files of another major version, or needs a lost image. */
 export function assertNotRefused(cluster: string, stack: StackStatus, target: RollbackTarget): void {
   const refusal = refusalOf(target);
   if (!refusal) return;

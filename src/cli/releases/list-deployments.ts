@@ -2,6 +2,7 @@ import { badInput, EXIT } from '../../base/exit.ts';
 import { SKEP } from '../../model/commands.ts';
 import type { Paths } from '../../model/paths.ts';
 import { refusalOf, risksOf } from '../../model/rollback-risks.ts';
+import { isShippedImage } from '../../model/shipped-images.ts';
 import { legacyDeploymentCause } from '../../model/status/legacy-text.ts';
 import type { RollbackTarget } from '../../model/status/rollback-status.ts';
 import { tableWidthOf } from '../../report/paint.ts';
@@ -83,13 +84,20 @@ function targetsTable(targets: readonly RollbackTarget[], { clock, stdout, env }
     target.commit?.slice(0, 8) ?? '-',
     [...new Set(target.steps.flatMap(({ from, to }) => (to !== undefined && to !== from ? to : [])))].join(', ') ||
       'as now',
-    refusalOf(target) ? 'refused: another major version of a database' : risksOf(target).join('; ') || '-',
+    describeRefusal(target) ?? (risksOf(target).join('; ') || '-'),
   ]);
   return drawTable(
     ['TARGET (--to)', 'HEALTHY', 'COMMIT', 'IMAGES', 'RISKS OF A ROLLBACK'],
     rows,
     tableWidthOf(stdout, env),
   );
+}
+
+/** The controller refuses a step to a built image only if no node has it: skep cannot tell the version of a built database. */
+function describeRefusal({ steps }: RollbackTarget): string | undefined {
+  const refused = steps.find(({ refusal }) => refusal !== undefined);
+  if (!refused) return undefined;
+  return `refused: ${isShippedImage(refused.to) ? 'no node has its image' : 'another major version of a database'}`;
 }
 
 /** The old version may not work with what a migration has done since. */

@@ -7,6 +7,7 @@ import { isShippedImage, type NodeImages, type ObservedImages } from '../../mode
 import { shorten } from '../../model/shorten.ts';
 import type { Step } from '../../model/step.ts';
 import type { Provider } from '../../providers/provider.ts';
+import { releasesOf } from '../plan/stacks/release-list.ts';
 import { type ImageStore, simulatedImageStore } from './image-store.ts';
 
 /**
@@ -52,6 +53,7 @@ function setProblem(node: NodeState, scope: string, text: string, now: number): 
 /** @param scratch the directory for an image on its way between two nodes */
 export function createImageSupply(onChange: (cluster: ClusterName) => void, scratch = tmpdir()): ImageSupply {
   const clusters = new Map<ClusterName, Map<MachineId, NodeState>>();
+  const superseded = new Map<ClusterName, Readonly<Record<string, number>>>();
   const running = new Map<ClusterName, Promise<void>>();
   const closed = new AbortController();
   // Loaded lazily, because only clusters with such images need the Docker client.
@@ -81,8 +83,10 @@ export function createImageSupply(onChange: (cluster: ClusterName) => void, scra
       const wanted = imagesNamedIn(observed);
       const before = clusters.get(cluster) ?? new Map<MachineId, NodeState>();
       // The images of a removed stack still have to be removed.
-      if (wanted.length === 0 && [...before.values()].every(({ images }) => Object.keys(images).length === 0))
+      if (wanted.length === 0 && [...before.values()].every(({ images }) => Object.keys(images).length === 0)) {
+        superseded.delete(cluster);
         return void clusters.delete(cluster);
+      }
       const machines = infrastructure.ok ? infrastructure.value.machines : [];
       const nodes = new Map(machines.map(({ id }) => [id, before.get(id) ?? { images: {}, since: now, changes: 0 }]));
       if (infrastructure.ok) clusters.set(cluster, nodes);
@@ -121,7 +125,11 @@ export function createImageSupply(onChange: (cluster: ClusterName) => void, scra
           },
         ];
       });
-      return { nodes: Object.fromEntries(views), isSupplying: running.has(cluster) };
+      const isStored = ([image]: readonly [string, number]) => views.some(([, { images }]) => image in images);
+      const earlier = Object.entries(superseded.get(cluster) ?? {}).filter(isStored);
+      const supersededAt = Object.fromEntries([...earlier, ...supersededImagesIn(observed)]);
+      superseded.set(cluster, supersededAt);
+      return { nodes: Object.fromEntries(views), supersededAt, isSupplying: running.has(cluster) };
     },
 
     start(cluster, { copies, removals }, access) {
@@ -147,8 +155,10 @@ export function createImageSupply(onChange: (cluster: ClusterName) => void, scra
         for (const { machine, image } of removals) {
           const node = clusters.get(cluster)?.get(machine);
           if (!node) continue;
+          // Each `skep deploy` of an unchanged image renews its time on the node, which the listing does not read again.
+          const receivedBy = Math.max(node.images[image] ?? 0, superseded.get(cluster)?.[image] ?? 0);
           // Docker refuses while a stopped container has the image. The new time postpones the next attempt.
-          await store.remove(machine, image, node.images[image] ?? 0, signal).catch(() => {});
+          await store.remove(machine, image, receivedBy, signal).catch(() => {});
           node.images = { ...node.images, [image]: access.clock.now() };
           node.changes += 1;
         }
@@ -172,4 +182,17 @@ function imagesNamedIn({ stacks = [], swarm }: Observed): readonly string[] {
   const declared = stacks.flatMap(({ desired }) => (desired?.ok ? desired.value.services : []));
   const live = (swarm.ok && swarm.value?.services) || [];
   return [...declared, ...live].map(({ image }) => image).filter(isShippedImage);
+}
+
+/** The shipped images of the saved releases that a newer one has followed, each with the time of that one. Oldest first. */
+function supersededImagesIn({ record }: Observed): readonly (readonly [string, number])[] {
+  const stacks = Object.values((record.ok && record.value?.deployments) || {});
+  const entries = stacks.map(releasesOf).flatMap((releases) =>
+    releases.flatMap(({ images = {} }, i) => {
+      const newer = releases[i - 1];
+      const shipped = Object.values(images).filter(isShippedImage);
+      return newer ? shipped.map((image) => [image, newer.at] as const) : [];
+    }),
+  );
+  return entries.sort(([, a], [, b]) => a - b);
 }

@@ -1,6 +1,12 @@
 import type { MachineId } from '../../model/ids.ts';
 import type { Wait } from '../../model/plan.ts';
-import { type ImageCopy, isShippedImage, type NodeImages, shippedArchOf } from '../../model/shipped-images.ts';
+import {
+  type ImageCopy,
+  isShippedImage,
+  type NodeImages,
+  shippedArchOf,
+  shippedPrefixOf,
+} from '../../model/shipped-images.ts';
 import type { Step } from '../../model/step.ts';
 import { isJoining, isLeaving, type Node } from './nodes.ts';
 import { registryArch } from './pools/pending-tasks.ts';
@@ -10,7 +16,7 @@ import { targetsOf } from './stacks/releases.ts';
 
 /** Copies the images that `skep deploy` has shipped to the nodes that lack them, and removes those that are unused. */
 
-/** The time between shipping an image and deploying the commit that names it, for a controller that follows git. */
+/** How long an image waits for its release. A controller that follows git deploys it only once its commit arrives. */
 const UNUSED_GRACE_MS = 24 * 3_600_000;
 /** A new node takes tasks after this time even without its images, because other services need it too. */
 const MAX_ADMISSION_WAIT_MS = 5 * 60_000;
@@ -34,12 +40,43 @@ const imagesInUse = ({ swarm, stacks }: LiveSituation): readonly string[] =>
     ),
   ]);
 
-/** Also those of each stack's newest rollback target. A release lists only the images that it no longer runs. */
+/**
+ * Also those of each stack's newest rollback target, and those to which its deployment can be withdrawn. A release lists
+ * only the images that it no longer runs.
+ */
 function imagesToSupply(situation: LiveSituation): readonly string[] {
-  const targets = Object.values(situation.record.deployments ?? {}).flatMap((record) =>
-    targetsOf(record, record.rollback?.from ?? record.hash).slice(0, 1),
+  const records = Object.values(situation.record.deployments ?? {});
+  const targets = records.flatMap((record) => targetsOf(record, record.rollback?.from ?? record.hash).slice(0, 1));
+  const changes = records.flatMap(({ deployment }) =>
+    deployment && deployment.result !== 'Succeeded' ? Object.values(deployment.services) : [],
   );
-  return shippedAmong([...imagesInUse(situation), ...targets.flatMap(({ images = {} }) => Object.values(images))]);
+  return shippedAmong([
+    ...imagesInUse(situation),
+    ...targets.flatMap(({ images = {} }) => Object.values(images)),
+    ...changes.map(({ image }) => image?.from),
+  ]);
+}
+
+/** Returns a test of whether a node may lose an image that it received at that time. */
+function removableIn(situation: LiveSituation): (image: string, receivedAt: number) => boolean {
+  const { record, desired, now } = situation;
+  const stacks = Object.entries(record.deployments ?? {});
+  const retained = new Set([
+    ...imagesToSupply(situation),
+    // The entry has the names even while the stack's files are invalid.
+    ...(desired.spec.spec.stacks ?? []).flatMap(({ built = {} }) => Object.values(built)),
+    ...stacks.flatMap(([, stack]) => releasesOf(stack)).flatMap(({ images = {} }) => Object.values(images)),
+  ]);
+  // The version that was serving may belong to no release, and have no task left.
+  const changing = stacks.flatMap(([name, { deployment: { phase, result } = {} }]) =>
+    (phase === 'submit' || phase === 'settle') && result === undefined ? shippedPrefixOf(name) : [],
+  );
+  return (image, receivedAt) => {
+    if (retained.has(image) || changing.some((prefix) => image.startsWith(prefix))) return false;
+    // An image that has arrived again since its release waits for a new one.
+    const isReleaseGone = receivedAt <= (situation.images?.supersededAt?.[image] ?? Number.NEGATIVE_INFINITY);
+    return isReleaseGone || now - receivedAt > UNUSED_GRACE_MS;
+  };
 }
 
 export const imagesOn = ({ images }: Situation, machine: MachineId): NodeImages | undefined => images?.nodes[machine];
@@ -72,30 +109,22 @@ const retryAtOf = ({ failure }: NodeImages): number =>
 
 export function planImageSupply(situation: Situation): readonly Step[] {
   if (!isLive(situation) || !situation.images || situation.images.isSupplying) return [];
-  const { nodes, record, desired, now } = situation;
+  const { nodes, now } = situation;
   const listed = nodes.flatMap((node) => {
     const listing = imagesOn(situation, node.machine.id);
     return listing?.isCurrent && listing.problem === undefined ? { node, machine: node.machine.id, listing } : [];
   });
-  const supplied = imagesToSupply(situation);
-  const copies = supplied.flatMap((image): readonly ImageCopy[] => {
+  const copies = imagesToSupply(situation).flatMap((image): readonly ImageCopy[] => {
     const from = holdersOf(image, situation).map(({ machine }) => machine.id);
     const to = listed.flatMap(({ node, machine, listing }) =>
       shouldHave(image, node) && !(image in listing.images) && retryAtOf(listing) <= now ? machine : [],
     );
     return from.length > 0 && to.length > 0 ? [{ image, from, to }] : [];
   });
-  const retained = new Set([
-    ...supplied,
-    // The entry has the names even while the stack's files are invalid.
-    ...(desired.spec.spec.stacks ?? []).flatMap(({ built = {} }) => Object.values(built)),
-    ...Object.values(record.deployments ?? {})
-      .flatMap(releasesOf)
-      .flatMap(({ images = {} }) => Object.values(images)),
-  ]);
+  const isRemovable = removableIn(situation);
   const removals = listed.flatMap(({ machine, listing }) =>
     Object.entries(listing.images).flatMap(([image, receivedAt]) =>
-      !retained.has(image) && now - receivedAt > UNUSED_GRACE_MS ? { machine, image } : [],
+      isRemovable(image, receivedAt) ? { machine, image } : [],
     ),
   );
   if (copies.length + removals.length === 0) return [];

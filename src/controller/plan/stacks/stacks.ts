@@ -16,7 +16,7 @@ import { advanceDeployment } from './deployment.ts';
 import { deploymentStatusOf } from './deployment-record.ts';
 import { servicesOf } from './differences.ts';
 import { taskCountsOf } from './health.ts';
-import { imageNoticesOf } from './image-gate.ts';
+import { imageNoticesOf, withLostImages } from './image-gate.ts';
 import { withRecordedResult } from './one-shot.ts';
 import { withEventsSince } from './releases.ts';
 import { evaluateRemovedStack } from './removed.ts';
@@ -74,7 +74,7 @@ export function planStacks(situation: Situation, hasBeenReady: boolean, dataStep
       ...(records[observed.name]?.attempt?.warnings ?? records[observed.name]?.notices ?? []),
       ...(plan.notices ?? []),
       ...(isLive(situation) ? stateNodeNotices(observed, situation) : []),
-      ...imageNoticesOf(observed, situation),
+      ...imageNoticesOf(observed, plan, situation),
     ];
     const rolledBack = isLive(situation)
       ? rolledBackIn(servicesOf(observed.name, situation.swarm), records[observed.name])
@@ -92,7 +92,7 @@ export function planStacks(situation: Situation, hasBeenReady: boolean, dataStep
       ...(isUnseen && { isUnseen }),
       ...(lastHealthy && { lastHealthy }),
       ...(rollback && { rollback }),
-      ...(plan.rollbackTargets && { rollbackTargets: plan.rollbackTargets }),
+      ...(plan.rollbackTargets && { rollbackTargets: withLostImages(plan.rollbackTargets, situation) }),
       ...(rollbackRequest && { rollbackRequest }),
       ...(lateFailure && { lateFailure }),
       ...(notices.length > 0 && { notices }),

@@ -177,6 +177,26 @@ describe('a rollback to a built image', () => {
     });
     expect(await cluster.versions()).toEqual(before);
   });
+
+  it('is reported as impossible before anyone asks for it, and refused before its question', async () => {
+    const cluster = await aBuiltCluster();
+    await cluster.release(V2);
+    const all = await namesOf(cluster.sim);
+    await cluster.setOn(all, V1, false);
+    await cluster.reconcileFor(30_000);
+    expect(cluster.stack()?.notices).toEqual([
+      expect.stringMatching(/cannot be rolled back.*shop_web.*skep deploy demo/),
+    ]);
+    cluster.terminal.answer = 'y';
+    const { code, stderr, queued } = await cluster.operate('rollback', 'demo');
+    expect([code, queued, cluster.terminal.questions]).toEqual([1, [], 0]);
+    expect(stderr).toMatch(/no reachable node has the built image of shop_web.*skep deploy demo/);
+
+    await cluster.setOn(all.slice(0, 1), V1, true);
+    await cluster.reconcileFor(30_000);
+    expect(cluster.stack()?.notices).toBeUndefined();
+    expect(cluster.stack()?.rollbackTargets?.[0]?.steps[0]?.refusal).toBeUndefined();
+  });
 });
 
 describe('the built images on the nodes', () => {
@@ -231,6 +251,39 @@ describe('the built images on the nodes', () => {
     expect(cluster.holders(V3)).toEqual(all);
     await cluster.reconcileFor(3 * 3_600_000, 3_600_000);
     expect([V1, V2, V3].map(cluster.holders)).toEqual([all, all, []]);
+  });
+
+  it('are removed as soon as their release leaves the list, unless they were sent again', async () => {
+    const cluster = await aBuiltCluster();
+    const all = await namesOf(cluster.sim);
+    for (const version of [2, 3, 4, 5, 6]) await cluster.release(imageOf(version));
+    expect(cluster.holders(V1)).toEqual(all);
+    await cluster.setOn(all, V2, true);
+    cluster.restartController();
+    await cluster.release(imageOf(7));
+    expect([V1, V2].map(cluster.holders)).toEqual([[], all]);
+    await cluster.release(imageOf(8));
+    await cluster.release(imageOf(9));
+    expect([V2, V3, imageOf(4)].map(cluster.holders)).toEqual([all, [], all]);
+  });
+
+  it('stay while a failed deployment can be withdrawn to them, although they belong to no release', async () => {
+    const cluster = await aBuiltCluster({ timeout: '20s' });
+    const all = await namesOf(cluster.sim);
+    const worker = { image: 'worker', deploy: { labels: { 'skep.simulated': 'fails' } } };
+    for (const image of [V2, V3]) {
+      await cluster.setOn(all, image, true);
+      await cluster.deploy({ web: { image }, worker }, 60_000);
+    }
+    await cluster.reconcileFor(DAY_MS + 2 * 3_600_000, 3_600_000);
+    expect([await cluster.images(), cluster.holders(V2)]).toEqual([expect.arrayContaining([V3]), all]);
+  });
+
+  it('are reported if a service has one that no node has', async () => {
+    const cluster = await aBuiltCluster();
+    await cluster.setOn(await namesOf(cluster.sim), V1, false);
+    await cluster.reconcileFor(30_000);
+    expect(cluster.stack()?.notices).toEqual([expect.stringMatching(/image of shop_web, so no new task can start/)]);
   });
 
   it('are reported as missing from the backups', async () => {
