@@ -1,4 +1,5 @@
-import { isNewerMinor } from '../model/installed/writer-version.ts';
+import { isNewerMinor, VERSION_PROBATION_MS } from '../model/installed/writer-version.ts';
+import { formatUtcTime, fromIsoTime } from '../model/iso-time.ts';
 import { readController, readStatus } from './status-files.ts';
 
 /**
@@ -10,6 +11,24 @@ export async function controllerOlderThan(minor: string, cluster: string, status
   // On the managers, an older copy can take over for as long as the record is written for it.
   const versions = [heartbeat?.version, file?.status.controller?.writer];
   return versions.find((version) => version !== undefined && isNewerMinor(minor, version)) ?? null;
+}
+
+/**
+ * Says why the cluster does not accept what `minor` added, and what to do, in whole sentences. Null if it does. After an
+ * upgrade on the managers, the remedy is to wait.
+ */
+export async function explainOlderController(
+  minor: string,
+  cluster: string,
+  statusDir: string,
+): Promise<string | null> {
+  const older = await controllerOlderThan(minor, cluster, statusDir);
+  if (older === null) return null;
+  const leader = await readController(statusDir);
+  if (leader === null || isNewerMinor(minor, leader.version)) return `${olderControllerHint(cluster, older)}.`;
+  const earliest = fromIsoTime(leader.startedAt) + VERSION_PROBATION_MS;
+  const time = earliest > fromIsoTime(leader.beatAt) ? `, at ${formatUtcTime(earliest)} at the earliest` : '';
+  return `The controller of ${cluster} is upgraded to skep ${leader.version}, but stays compatible with ${older} until every manager has run the new version for ${VERSION_PROBATION_MS / 60_000} minutes, so that the upgrade can be rolled back. Try again then${time}.`;
 }
 
 export const olderControllerHint = (cluster: string, version: string): string =>

@@ -23,4 +23,17 @@ describe('a command that the controller lacks', () => {
     expect(await run('volumes', 'prod')).toBe(1);
     expect([stdout.text(), stderr.text()]).toEqual(['', expect.stringContaining('runs skep 0.7.0')]);
   });
+
+  it('says from when it works if the controller is upgraded, and the upgrade can still be rolled back', async () => {
+    const { run, dir, stderr } = await createCliHarness();
+    const file = aStatus('prod');
+    await putStatus(dir, {
+      ...file,
+      status: { ...file.status, controller: { owner: 'owner', id: 'c1', term: 3, writer: '0.7' } },
+    });
+    await putController(dir, { version: '0.10.0', startedAt: '2026-12-01T10:00:00Z', beatAt: '2026-12-01T10:02:00Z' });
+    expect(await run('volumes', 'prod')).toBe(1);
+    expect(stderr.text()).toContain('at 2026-12-01 10:10:00 UTC at the earliest');
+    expect(stderr.text()).not.toContain('To upgrade it');
+  });
 });

@@ -17,11 +17,11 @@ export const addVolumes: AddCommand = ({ program, context, action }) => {
     action(async (cluster: string, flags: PathFlags & { readonly output: string }) => {
       const { expectStatus } = await import('../swarm/open-cluster.ts');
       const { drawTable } = await import('../render/table.ts');
-      const { controllerOlderThan, olderControllerHint } = await import('../../report/older-controller.ts');
+      const { explainOlderController } = await import('../../report/older-controller.ts');
       const paths = pathsOf(flags, context);
       const { volumes = [] } = (await expectStatus(cluster, paths)).status;
-      const older = volumes.length === 0 && (await controllerOlderThan('0.8', cluster, paths.status));
-      if (older) throw new CliError(olderControllerHint(cluster, older));
+      const older = volumes.length === 0 && (await explainOlderController('0.8', cluster, paths.status));
+      if (older) throw new CliError(older);
       const rows = printableDeep(volumes).map((volume) => [
         volume.name,
         volume.node ?? '(network)',

@@ -9,7 +9,7 @@ import type { JobRunStatus } from '../../model/jobs/job-runs.ts';
 import type { Paths } from '../../model/paths.ts';
 import { rerunSubjectOf } from '../../model/retry.ts';
 import type { ClusterStatus } from '../../model/status/status.ts';
-import { controllerOlderThan } from '../../report/older-controller.ts';
+import { explainOlderController } from '../../report/older-controller.ts';
 import { printable } from '../../report/printable.ts';
 import type { StackStatus } from '../../report/releases.ts';
 import { activeRestoreOf } from '../../report/service-backup.ts';
@@ -39,11 +39,8 @@ export async function rerunJob(
   paths: Paths,
   context: CliContext,
 ): Promise<number> {
-  const older = await controllerOlderThan('0.9', cluster, paths.status);
-  if (older !== null)
-    throw new CliError(
-      `Running a completed job again needs skep 0.9 on every controller of ${cluster}, and one has ${older}. Nothing was done.`,
-    );
+  const older = await explainOlderController('0.9', cluster, paths.status);
+  if (older !== null) throw new CliError(`Running a completed job again needs skep 0.9. ${older} Nothing was done.`);
   const service = status.services?.find(({ name }) => name === job);
   const stack = status.stacks?.find(({ name }) => name === service?.stack);
   const run = stack?.jobs?.find(({ name }) => name === job);
