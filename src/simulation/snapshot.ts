@@ -1,4 +1,4 @@
-import { engineVersionMismatch } from '../model/hosts/stale-engine.ts';
+import { staleEngine } from '../model/hosts/stale-engine.ts';
 import type { Machine } from '../model/observed.ts';
 import { usesExistingMachines } from '../model/provider-traits.ts';
 import type { ClusterRecord } from '../model/record.ts';
@@ -44,12 +44,13 @@ export function snapshotsOf({ reconcile, before }: Change): readonly Snapshot[] 
 }
 
 /**
- * Whether an existing host's engine version differs from the spec. skep upgrades it in place, so its node is
+ * Whether an existing host's engine is older than the spec declares. skep upgrades it in place, so its node is
  * temporarily down.
  */
 export function isStale({ record }: Snapshot, { engine }: Machine): boolean {
   if (!record || engine === null || !usesExistingMachines(record.spec.spec.provider)) return false;
-  return engineVersionMismatch(engine, record.spec.spec.engine.version) !== null;
+  const { version } = record.spec.spec.engine;
+  return version !== null && staleEngine(engine, null, version) !== null;
 }
 
 /** Whether skep is rebooting this host, so that its node is temporarily down. */

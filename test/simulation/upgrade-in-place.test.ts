@@ -61,3 +61,16 @@ it('a host that reboots during its upgrade is finished after the maintenance win
   const outage = { kind: 'outage', role: 'manager', roll: 0.5, ms: 20_000 } as const;
   expect(await upgraded(115_000, [[118_000, outage]])).toEqual({ ...REST, done: ['m2'] });
 });
+
+it('an engine that is newer than the declared one holds nothing, and is not drained', async () => {
+  const { broken, trace } = await checkScenario({
+    seed: 1,
+    files: { 'alpha.yaml': documentWith('28.5.2') },
+    hosts: HOSTS.map((name) => ({ name, zone: 'a', engineVersion: '28.5.3' })),
+    events: [],
+    quietAt: 200_000,
+  });
+  expect(broken).toEqual([]);
+  expect(trace.end?.worlds[0]?.machines.map(({ engineVersion }) => engineVersion)).toEqual(HOSTS.map(() => '28.5.3'));
+  expect([...(trace.end?.statuses.values() ?? [])].map(({ status }) => status.holds)).toEqual([[]]);
+});

@@ -1,4 +1,5 @@
 import type { EngineView } from '../observed.ts';
+import { compareVersions } from '../swarm/engine-bugs.ts';
 import { LABEL } from '../swarm/labels.ts';
 import type { ListedMember } from './observed-host.ts';
 
@@ -12,12 +13,17 @@ export function engineVersionMismatch({ version }: Pick<EngineView, 'version'>, 
   return `its engine is ${running}, declared ${desired}`;
 }
 
+/** Docker cannot be downgraded, so skep leaves such an engine on a host as it is. */
+export const isNewerThanDeclared = (version: string, desired: string): boolean =>
+  engineVersionMismatch({ version }, desired) !== null && compareVersions(version, desired) > 0;
+
 /** Whether skep drained the member to change its engine. skep must finish that, even after a restart. */
 export const isDrainedForUpgrade = (member: ListedMember | null): boolean =>
   member?.labels[LABEL.intent]?.startsWith('replace') ?? false;
 
-/** How a host's engine differs from the declared version. Null if it matches or cannot be determined. */
+/** Why a host's engine needs an upgrade. Null if it has the declared version or a newer one, or if that is unknown. */
 export function staleEngine(engine: EngineView | null, member: ListedMember | null, desired: string): string | null {
-  if (engine !== null) return engineVersionMismatch(engine, desired);
+  if (engine !== null)
+    return isNewerThanDeclared(engine.version, desired) ? null : engineVersionMismatch(engine, desired);
   return isDrainedForUpgrade(member) ? `its engine is unreachable, declared ${desired}` : null;
 }

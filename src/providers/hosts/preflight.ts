@@ -2,7 +2,7 @@ import { tryEngineCall } from '../../docker/problems.ts';
 import type { ClusterSpec } from '../../model/cluster-spec/schema.ts';
 import { DISABLE_LIVE_RESTORE, manualJoinHint, ON_CONTROLLER_HOST, SKEP } from '../../model/commands.ts';
 import type { SshMachine, SshMachines } from '../../model/hosts/ssh-machines.ts';
-import { engineVersionMismatch } from '../../model/hosts/stale-engine.ts';
+import { engineVersionMismatch, isNewerThanDeclared } from '../../model/hosts/stale-engine.ts';
 import type { MachinePreflight } from '../../model/hosts/survey.ts';
 import type { ClusterName, MachineId } from '../../model/ids.ts';
 import { detailOf } from '../../model/problem.ts';
@@ -72,7 +72,8 @@ export function createPreflight({ declare, sshMachines, connections, tunnels, bl
     const { Name, ServerVersion, Swarm, ContainersRunning = 0, LiveRestoreEnabled } = info.value;
     if (Name !== name)
       return { level: 'trouble', saw: `its host name is ${Name}`, cure: `set name: ${Name} in the host's entry` };
-    const isCurrent = engineVersionMismatch({ version: ServerVersion }, desiredVersion) === null;
+    const isNewer = desiredVersion !== null && isNewerThanDeclared(ServerVersion, desiredVersion);
+    const isCurrent = isNewer || engineVersionMismatch({ version: ServerVersion }, desiredVersion) === null;
     const upgradeCheck =
       desiredVersion === null || isCurrent
         ? null
@@ -96,6 +97,12 @@ export function createPreflight({ declare, sshMachines, connections, tunnels, bl
         level: 'warning',
         saw: `the host is not in a swarm and runs ${ContainersRunning} containers: skep will not claim it`,
         cure: `stop them, or ${manualJoinHint(name, metadata.name)}`,
+      };
+    if (isNewer)
+      return {
+        level: 'warning',
+        saw: `Docker ${ServerVersion} is newer than the declared ${desiredVersion}, and skep never downgrades it`,
+        cure: 'raise spec.engine.version, or omit it',
       };
     const membership = Swarm.NodeID === '' ? 'not in a swarm' : Swarm.ControlAvailable ? 'a manager' : 'in a swarm';
     return { level: 'ok', saw: `Docker ${ServerVersion}, ${membership}`, cure: null };

@@ -21,11 +21,13 @@ it('the doctor does not match 28.5.10 to the declared 28.5.1, although they shar
       awaitFirstAttempt: async () => {},
     },
     tunnels: { engineProblem: async () => null },
-    blockers: { of: async () => ({ reason: 'a newer version runs already', isReachable: true }) },
+    blockers: { of: async () => ({ reason: 'the disk is full', isReachable: true }) },
   } as unknown as PreflightOptions);
   const { signal } = new AbortController();
   const [exam] = await preflight(declaring('28.5.1'), signal);
-  expect(exam).toMatchObject({ level: 'trouble', saw: expect.stringContaining('a newer version runs already') });
+  expect(exam).toMatchObject({ level: 'warning', saw: expect.stringContaining('newer than the declared 28.5.1') });
+  const [older] = await preflight(declaring('28.5.11'), signal);
+  expect(older).toMatchObject({ level: 'trouble', saw: expect.stringContaining('the disk is full') });
   const [same] = await preflight(declaring('28.5.10'), signal);
   expect(same).toMatchObject({ level: 'ok' });
 });
