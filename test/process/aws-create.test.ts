@@ -42,7 +42,7 @@ describe('skep create --provider aws', () => {
         2. create the stack skep-prod-Controller: a VPC in eu-west-3a, eu-west-3b, eu-west-3c, a private bucket and an SSH key
         3. write the spec to prod.yaml
         4. launch the controller, skep 0.7.0, on 1 × t3.small
-        5. launch the nodes, 5 × t3.medium, with Debian 13 and Docker 28.5
+        5. launch the nodes, 5 × t3.medium, with Debian 13 and Docker 29.8
       About $198 a month at the us-east-1 list prices of December 2026, without traffic. Sustained load on a burstable type adds up to $0.05 per vCPU-hour. Needs an EC2 quota of 14 vCPUs, including one instance that is being replaced.
       You did not answer yes. Nothing was done. In a script, pass --yes-i-know prod.
       "
@@ -80,7 +80,7 @@ describe('skep create --provider aws', () => {
             machine:
               instanceType: m7g.large
         engine:
-          version: "28.5"
+          version: "29.8"
           config:
             log-opts:
               max-size: 20m
@@ -152,6 +152,15 @@ describe('skep create --provider aws', () => {
     expect(await aws.create('prod', '--size 5')).toMatchObject({ code: 2, text: expect.stringContaining('declared') });
     expect((await aws.create('prod', '--specs other', { failpoint })).text).toContain('already exists in account');
     expect(failpoint).not.toHaveBeenCalled();
+  });
+
+  it('keeps the Docker version that an earlier default gave the cluster when it is repeated', async () => {
+    const aws = await openEmptyAccount();
+    await aws.create('prod', '--set spec.engine.version="28.5"');
+    const failpoint = vi.fn();
+    expect(await aws.run('create prod --provider aws', { failpoint })).toMatchObject({ code: 0 });
+    expect(failpoint).not.toHaveBeenCalled();
+    expect(await aws.create('prod', '--set spec.engine.version="29.8"')).toMatchObject({ code: 2 });
   });
 
   it.each([

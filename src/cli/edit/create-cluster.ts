@@ -1,7 +1,13 @@
 import { existsSync } from 'node:fs';
 import { relative } from 'node:path';
 import { badInput, CliError } from '../../base/exit.ts';
-import { assertValidTags, isDraftForAws, lacksAgent, previewDraft } from '../../install/aws/launch-spec.ts';
+import {
+  assertValidTags,
+  isDraftForAws,
+  lacksAgent,
+  namesEngineVersion,
+  previewDraft,
+} from '../../install/aws/launch-spec.ts';
 import { runsOnInstance } from '../../model/aws-controller.ts';
 import { minCountOf } from '../../model/cluster-spec/pool-count.ts';
 import { SKEP } from '../../model/commands.ts';
@@ -81,10 +87,12 @@ export async function createCluster(
 function isRepeated(draft: Draft, { document: { spec } }: LocatedSpec, flags: LaunchFlags): boolean {
   if (!spec?.spec.aws || !runsOnInstance(spec) || !hasAwsSettings(spec, flags)) return false;
   const wanted = checkSpec(draft.shown, previewDraft(draft, spec.spec.aws.region), draft.name);
+  // An earlier skep wrote another default.
+  const { version } = (namesEngineVersion(draft.text) ? wanted : spec).spec.engine;
   // skep 0.8 did not write the log rotation.
   const { 'log-opts': _, ...olderConfig } = wanted.spec.engine.config;
   return [wanted.spec.engine.config, olderConfig].some((config) =>
-    isSameJson({ ...wanted.spec, engine: { ...wanted.spec.engine, config }, aws: null }, { ...spec.spec, aws: null }),
+    isSameJson({ ...wanted.spec, engine: { version, config }, aws: null }, { ...spec.spec, aws: null }),
   );
 }
 

@@ -4,13 +4,12 @@ import { type ControllerOutputs, INSTANCE_USER } from '../../model/aws-controlle
 import { METADATA_KEY, TAG_KEY, TAG_VALUE, VALUE_ALLOWED } from '../../model/cluster-spec/aws-tags.ts';
 import type { ClusterSpec } from '../../model/cluster-spec/schema.ts';
 import { isArm } from '../../model/cluster-spec/warnings.ts';
+import { DEFAULT_DOCKER_VERSION } from '../../model/swarm/engine-releases.ts';
 import { changeText } from '../../spec-files/change-spec.ts';
 import type { Draft } from '../../spec-files/new-spec.ts';
 import { checkSpec } from '../../spec-files/save-spec.ts';
 import { nodesOf } from './estimate.ts';
 
-/** The Docker version of new clusters. skep's tests run it on their nodes. */
-const ENGINE_VERSION = '28.5';
 /** Docker's default log driver never rotates, and a node has one disk for its logs and its data. */
 const LOG_ROTATION = { 'max-size': '20m', 'max-file': '5' };
 export const DEFAULT_TABLE = 'skep';
@@ -51,6 +50,9 @@ export function lacksAgent(text: string): boolean {
   const { provider, aws } = specIn(text);
   return provider === 'aws' && !aws?.agent && !aws?.template;
 }
+
+/** Whether the operator chose the Docker version, as opposed to skep's default. */
+export const namesEngineVersion = (text: string): boolean => Boolean(specIn(text).engine?.version);
 
 const specIn = (
   text: string,
@@ -99,7 +101,7 @@ export function completeDraft(
   };
   const hasLogSettings = ['log-driver', 'log-opts'].some((key) => key in Object(specIn(text).engine?.config));
   return changeText(text, name, [
-    ...(specIn(text).engine?.version ? [] : [{ path: 'spec.engine.version', value: ENGINE_VERSION }]),
+    ...(namesEngineVersion(text) ? [] : [{ path: 'spec.engine.version', value: DEFAULT_DOCKER_VERSION }]),
     ...(hasLogSettings ? [] : [{ path: 'spec.engine.config.log-opts', value: LOG_ROTATION }]),
     { path: 'spec.controller.runsOn', value: 'Instance' },
     { path: 'spec.aws', value: aws },
