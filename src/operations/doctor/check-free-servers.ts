@@ -3,6 +3,7 @@ import { DISABLE_LIVE_RESTORE, ON_CONTROLLER_HOST, ON_SERVER, SKEP } from '../..
 import type { Finding } from '../../model/finding.ts';
 import type { FreeEngine, FreeServer } from '../../model/hosts/free-server.ts';
 import { formatList } from '../../model/network/detect-faults.ts';
+import { describeUnmaintainedEngines, UPGRADE_UNMAINTAINED_ENGINE } from './check-maintenance.ts';
 import { errorFinding, ok, warning } from './local-cluster.ts';
 
 /** Tolerated clock skew. The measurement includes the response time, and certificates tolerate more. */
@@ -28,6 +29,7 @@ export function checkFreeServers(servers: readonly FreeServer[]): readonly Findi
     ...engines.flatMap(checkLiveRestore),
     ...checkExistingMembership(reachable),
     ...checkConsistency(engines),
+    ...describeUnmaintainedEngines(engines).map((saw) => warning('engine', saw, UPGRADE_UNMAINTAINED_ENGINE)),
     ...checkSwarmPorts(engines),
     ...(first && reachable.length > 1
       ? [warning('network', UDP_UNCHECKED, `after creating the swarm, run: ${SKEP.doctor(first.ssh)}`)]

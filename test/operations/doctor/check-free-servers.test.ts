@@ -4,7 +4,7 @@ import { checkFreeServers } from '../../../src/operations/doctor/check-free-serv
 
 function aServer(hostname: string, last: number, engine: Partial<FreeEngine> = {}): FreeServer {
   const address = `192.0.2.${last}`;
-  const facts = { version: '28.5.2', isInSwarm: false, isLiveRestoring: false, aheadMs: 0, unreachablePorts: [] };
+  const facts = { version: '29.8.1', isInSwarm: false, isLiveRestoring: false, aheadMs: 0, unreachablePorts: [] };
   return { ssh: `root@${address}`, error: null, engine: { hostname, address, ...facts, ...engine } };
 }
 
@@ -14,7 +14,7 @@ const said = (...servers: readonly FreeServer[]) =>
 describe('the check of servers that will form a swarm', () => {
   it("passes when they reach each other's ports, and lists what can be checked only in a swarm", () => {
     expect(said(aServer('a', 1), aServer('b', 2))).toEqual([
-      'ok: Docker 28.5.2 on a and b',
+      'ok: Docker 29.8.1 on a and b',
       'ok: TCP 2377 and 7946 are open between all servers',
       'warning: UDP 7946 and 4789 were not checked: they respond only in a swarm → after creating the swarm, run: skep doctor root@192.0.2.1',
     ]);
@@ -45,12 +45,17 @@ describe('the check of servers that will form a swarm', () => {
     ],
     ['that is in a swarm', aServer('b', 2, { isInSwarm: true }), 'warning: already in a swarm: b → '],
     ['with live-restore', aServer('b', 2, { isLiveRestoring: true }), 'trouble: b cannot be in a swarm: live-restore'],
+    [
+      'with an unmaintained Docker',
+      aServer('b', 2, { version: '28.5.2' }),
+      'warning: Docker 28 on b is no longer maintained',
+    ],
     ['with a duplicate hostname', aServer('a', 2), 'warning: several servers have the hostname a'],
     ['whose clock is wrong', aServer('b', 2, { aheadMs: -60_000 }), 'warning: the clock of a is 60 s ahead of b'],
     [
       'with a different Docker version',
       aServer('b', 2, { version: '26.1.5' }),
-      'warning: Docker versions differ: 28.5.2 on a, 26.1.5 on b',
+      'warning: Docker versions differ: 29.8.1 on a, 26.1.5 on b',
     ],
   ])('reports a server %s', (_, other, line) => {
     expect(said(aServer('a', 1), other)).toContainEqual(expect.stringContaining(line));

@@ -33,7 +33,7 @@ describe('the swarm checks of skep doctor', () => {
       'ok connectivity verified on 10 paths between servers',
       'ok 1 service resolved by DNS',
       'ok the quorum tolerates the loss of 1 of 3 managers, 3 are reachable',
-      'ok Docker 28.5.2 on all servers',
+      'ok Docker 29.8.1 on all servers',
       'ok disks, memory, clocks, certificates and updates',
     ]);
   });
@@ -239,7 +239,8 @@ describe('the swarm checks of skep doctor', () => {
     const seen = withMembers(({ hostname }) => (hostname === 'w2' ? { engineVersion: '28.2.2' } : {}));
     expect(wrongIn(seen).map(({ saw }) => saw)).toEqual([
       'Docker 28.2.2 on w2 loses DNS records and routes on overlay networks',
-      'Docker versions differ: 28.5.2 on m1, m2, m3 and w1, 28.2.2 on w2',
+      'Docker 28 on w2 is no longer maintained by the Docker project',
+      'Docker versions differ: 29.8.1 on m1, m2, m3 and w1, 28.2.2 on w2',
     ]);
   });
 

@@ -10,7 +10,11 @@ export function aSwarmInspection(over: Partial<SwarmInspection> = {}): SwarmInsp
   return {
     swarm: aSwarm({
       members: names.map((name, i) => {
-        return aMember(name, { id: idOf(name), ...(name.startsWith('m') && asManager(i === 0)) });
+        return aMember(name, {
+          engineVersion: '29.8.1',
+          id: idOf(name),
+          ...(name.startsWith('m') && asManager(i === 0)),
+        });
       }),
       services: [aService('api', { id: 'api0', replicas: 2 })],
       tasks: ['w1', 'w2'].map((name) => aTask('api', idOf(name), { serviceId: 'api0' })),

@@ -5,6 +5,7 @@ import { engineBugOf } from '../../../model/swarm/engine-bugs.ts';
 import { raftOf } from '../../../model/swarm/quorum.ts';
 import type { Member, SwarmView } from '../../../model/swarm/swarm-view.ts';
 import { plural } from '../../../report/words.ts';
+import { describeUnmaintainedEngines, UPGRADE_UNMAINTAINED_ENGINE } from '../check-maintenance.ts';
 import type { SwarmFinding } from './finding.ts';
 
 /** Checks node availability, manager fault tolerance and engine versions. */
@@ -134,8 +135,17 @@ function checkEngineVersions({ members }: SwarmView): readonly SwarmFinding[] {
     ];
   });
   const versions = [...hostsByVersion].map(([version, hostnames]) => `${version} on ${formatList(hostnames)}`);
+  const engines = members.map(({ hostname, engineVersion }) => ({ hostname, version: engineVersion }));
   return [
     ...bugFindings,
+    ...describeUnmaintainedEngines(engines).map(
+      (saw): SwarmFinding => ({
+        check: 'engine',
+        level: 'warning',
+        saw,
+        cures: [{ description: UPGRADE_UNMAINTAINED_ENGINE }],
+      }),
+    ),
     hostsByVersion.size > 1
       ? {
           check: 'engine',
