@@ -1,3 +1,5 @@
+import { readFile, writeFile } from 'node:fs/promises';
+import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { SKEP } from '../../src/model/commands.ts';
 import type { StatusFile } from '../../src/model/status/status.ts';
@@ -9,11 +11,13 @@ const stateOf = ({ stacks }: StatusFile['status'], stack: string) => stacks?.fin
 const isDeployed = ({ status }: StatusFile): boolean =>
   status.phase === 'Ready' && stateOf(status, 'shop') === 'Healthy';
 const namesOf = (file: StatusFile | null): string[] => file?.status.nodes.map(({ name }) => name) ?? [];
+const suggestionsIn = (output: string): string[] => /second terminal:\n(.*?)\n\n/s.exec(output)?.[1]?.split('\n') ?? [];
 
 describe('the suggestions of the simulated demo', () => {
   let workspace: Workspace;
   let type: Terminal;
   let demo: RunningCommand;
+  let typedCount = 0;
   beforeAll(async () => {
     workspace = await createWorkspace();
     type = await openTerminal(workspace, 'unix:///nonexistent.sock');
@@ -25,39 +29,24 @@ describe('the suggestions of the simulated demo', () => {
     await workspace?.remove();
   });
 
+  /** Types the next suggestion, which must be `command`. */
+  function follow(command: string): Promise<string> {
+    const next = suggestionsIn(demo.said())[typedCount++] ?? '';
+    return runAdvice(next, command, type);
+  }
+
   it('start with a healthy cluster, and say so last', async () => {
     await expect.poll(() => demo.said().trim().split('\n').at(-1)).toMatch(/ Ready +3 of 3 nodes ready/);
-    expect(await runAdvice(demo.said(), SKEP.ps('demo'), type)).toContain('shop_web');
-  });
-
-  it('ship a version, break it, diagnose it and go back', async () => {
-    await runAdvice(demo.said(), SKEP.setImage('demo', 'shop_web', 'nginx:stable-alpine'), type);
-    await type('skep wait demo --for Deployed');
-    await runAdvice(demo.said(), SKEP.setImage('demo', 'shop_web', 'nginx:fails'), type);
-    await workspace.until('demo', 'failed', ({ status }) => stateOf(status, 'shop') === 'Failed');
-    expect(await runAdvice(demo.said(), SKEP.explain('demo', 'shop_web'), type)).toContain('password');
-    expect(await runAdvice(demo.said(), SKEP.rollback('demo'), type)).toContain(
-      'shop runs its last healthy deployment',
-    );
-    expect(await type('skep ps demo')).toMatch(/shop_web +Healthy +4\/4 +nginx:stable-alpine/);
-    expect(await type('skep deployments demo')).toMatch(/shop +RolledBack/);
-    await type('skep set-image demo shop_web nginx:stable-alpine && skep wait demo --for Deployed');
-  });
-
-  it('back up the database', async () => {
-    await runAdvice(demo.said(), SKEP.backUp('demo', 'shop_db'), type);
-    await workspace.until('demo', 'backed up', ({ status }) => status.backupHistory?.[0]?.service === 'shop_db');
-    expect(await type('skep events demo')).toContain('backup of shop_db by ');
   });
 
   it('scale a pool', async () => {
-    await runAdvice(demo.said(), SKEP.scale('demo', 'web', 3), type);
+    await follow(SKEP.scale('demo', 'web', 3));
     await workspace.until('demo', 'Ready with 4 nodes', (file) => isDeployed(file) && file.status.nodes.length === 4);
   });
 
   it('destroy a worker, which skep replaces', async () => {
     const before = namesOf(await workspace.statusOf('demo'));
-    const lost = /Destroyed (\S+)\./.exec(await runAdvice(demo.said(), SKEP.crash('demo'), type))?.[1] ?? '';
+    const lost = /Destroyed (\S+)\./.exec(await follow(SKEP.crash('demo')))?.[1] ?? '';
     expect(before).toContain(lost);
     await workspace.until(
       'demo',
@@ -68,10 +57,46 @@ describe('the suggestions of the simulated demo', () => {
   });
 
   it('upgrade every node, without a hold or an outage on the way', async () => {
-    await runAdvice(demo.said(), SKEP.update('demo', 'engine.version', '29.7.2'), type);
+    await follow(SKEP.update('demo', 'engine.version', '29.7.2'));
     await type('skep wait demo');
     const { status } = (await workspace.statusOf('demo')) as StatusFile;
     expect(status.nodes.map(({ engine }) => engine)).toEqual(Array(4).fill('29.7.2'));
     expect(demo.said()).not.toMatch(/Held|shop_web is down/);
+  });
+
+  it('ship a version, break it, diagnose it and go back', async () => {
+    expect(await follow(SKEP.ps('demo'))).toContain('shop_web');
+    await follow(SKEP.setImage('demo', 'shop_web', 'nginx:stable-alpine'));
+    await type('skep wait demo --for Deployed');
+    await follow(SKEP.setImage('demo', 'shop_web', 'nginx:fails'));
+    await workspace.until('demo', 'failed', ({ status }) => stateOf(status, 'shop') === 'Failed');
+    expect(await follow(SKEP.explain('demo', 'shop_web'))).toContain('password');
+    expect(await follow(SKEP.rollback('demo'))).toContain('shop runs its last healthy deployment');
+    expect(await type('skep ps demo')).toMatch(/shop_web +Healthy +4\/4 +nginx:stable-alpine/);
+    expect(await type('skep deployments demo')).toMatch(/shop +RolledBack/);
+    await follow(SKEP.setImage('demo', 'shop_web', 'nginx:stable-alpine'));
+    await type('skep wait demo --for Deployed');
+  });
+
+  it('leave the cluster healthy when all of them have been typed in order', async () => {
+    expect(suggestionsIn(demo.said())).toHaveLength(typedCount);
+    await workspace.until('demo', 'Healthy', ({ status }) =>
+      status.conditions.some((condition) => condition.type === 'Healthy' && condition.status === 'True'),
+    );
+    expect(await type('skep status demo')).toMatch(/^\S demo +Ready +4 of 4 nodes ready/m);
+  });
+
+  it("pass the manual's jq check, which fails once the controller is dead", async () => {
+    const manual = await readFile(new URL('../../docs/reference/status.md', import.meta.url), 'utf8');
+    const recipe = /```sh\n(jq .*?)```/s.exec(manual)?.[1]?.replaceAll('status/', `${workspace.status}/`) ?? 'false';
+    const isHealthy = async () => (await type.said(`${recipe}echo "exit $?"`)).includes('exit 0');
+    expect(await isHealthy()).toBe(true);
+    const heartbeatFile = join(workspace.status, '_controller.json');
+    const heartbeat = JSON.parse(await readFile(heartbeatFile, 'utf8'));
+    await demo.end();
+    expect(await isHealthy()).toBe(false);
+    // A killed controller leaves its last heartbeat behind.
+    await writeFile(heartbeatFile, JSON.stringify({ ...heartbeat, beatAt: new Date(Date.now() - 20_000) }));
+    expect(await isHealthy()).toBe(false);
   });
 });

@@ -64,18 +64,6 @@ describe('npm start where a Docker engine can run nodes', () => {
     await workspace.until('demo', 'running its stack', isDeployed);
   });
 
-  it.runIf(process.env.SKEP_TEST_LONG)('ships a version, breaks it, diagnoses it and goes back', async () => {
-    const ship = (image: string) => runAdvice(started.log(), SKEP.setImage('demo', 'shop_web', image), type);
-    await ship('nginx:stable-alpine');
-    expect(await type('skep wait demo --for Deployed')).toContain('is Deployed');
-    await ship('alpine:3');
-    expect(await type.said('skep wait demo --for Deployed || echo "exit $?"')).toMatch(/skep rollback demo.*exit 1/s);
-    expect(await runAdvice(started.log(), SKEP.explain('demo', 'shop_web'), type.said)).toMatch(/Cause .*exits/);
-    expect(await runAdvice(started.log(), SKEP.rollback('demo'), type)).toContain('runs its last healthy deployment');
-    expect(await type('skep ps demo')).toMatch(/shop_web +Healthy +4\/4 +nginx:stable-alpine/);
-    await type('skep set-image demo shop_web nginx:stable-alpine && skep wait demo --for Deployed');
-  });
-
   it('suggests a command that scales a pool', async () => {
     await runAdvice(started.log(), SKEP.scale('demo', 'web', 3), type);
     await workspace.until('demo', 'Ready with 4 nodes', (f) => isDeployed(f) && f.status.nodes.length === 4);
@@ -104,6 +92,26 @@ describe('npm start where a Docker engine can run nodes', () => {
     await type('skep wait demo --for Deployed');
     const after = await containersOf(engine, 'demo');
     expect([after.length, after.filter((name) => before.includes(name))]).toEqual([4, []]);
+  });
+
+  it.runIf(process.env.SKEP_TEST_LONG)('ships a version, breaks it, diagnoses it and goes back', async () => {
+    const ship = (image: string) => runAdvice(started.log(), SKEP.setImage('demo', 'shop_web', image), type);
+    await ship('nginx:stable-alpine');
+    expect(await type('skep wait demo --for Deployed')).toContain('is Deployed');
+    await ship('alpine:3');
+    expect(await type.said('skep wait demo --for Deployed || echo "exit $?"')).toMatch(/skep rollback demo.*exit 1/s);
+    expect(await runAdvice(started.log(), SKEP.explain('demo', 'shop_web'), type.said)).toMatch(/Cause .*exits/);
+    expect(await runAdvice(started.log(), SKEP.rollback('demo'), type)).toContain('runs its last healthy deployment');
+    expect(await type('skep ps demo')).toMatch(/shop_web +Healthy +4\/4 +nginx:stable-alpine/);
+    await ship('nginx:stable-alpine');
+    await type('skep wait demo --for Deployed');
+  });
+
+  it('is healthy after its suggestions', async () => {
+    await workspace.until('demo', 'Healthy', ({ status }) =>
+      status.conditions.some((condition) => condition.type === 'Healthy' && condition.status === 'True'),
+    );
+    expect(await type('skep status demo')).toMatch(/^\S demo +Ready +4 of 4 nodes ready/m);
   });
 
   it('goes with the file', async () => {

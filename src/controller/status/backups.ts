@@ -9,7 +9,8 @@ import type { Observed } from '../../model/observed.ts';
 import { serviceSubject } from '../../model/problems/subject.ts';
 import type { ClusterStatus } from '../../model/status/status.ts';
 import { LABEL } from '../../model/swarm/labels.ts';
-import type { Member } from '../../model/swarm/swarm-view.ts';
+import { isDiscarded } from '../../model/swarm/local-data-item.ts';
+import type { SwarmView } from '../../model/swarm/swarm-view.ts';
 import { lacksRepository, servicesNeedingBackup } from '../plan/backups/method.ts';
 import type { Notice } from './notices.ts';
 import type { StatusInput } from './status-input.ts';
@@ -125,7 +126,7 @@ const serviceNotices = (
 ): Notice[] =>
   backups.flatMap((backup) => [
     ...(isCoveredByOthers(backup, backups, swarm) ? [] : stateNotice(cluster, backup)),
-    ...(swarm.ok && swarm.value ? lostNodeNotice(cluster, backup, swarm.value.members, keptDisks) : []),
+    ...(swarm.ok && swarm.value ? lostNodeNotice(cluster, backup, swarm.value, keptDisks) : []),
     ...(backup.warnings ?? [])
       .filter(({ reason }) => reason !== 'RepositoryFull')
       .map(
@@ -194,7 +195,7 @@ function stateNotice(cluster: string, { service, state, because }: Backups[numbe
 function lostNodeNotice(
   cluster: string,
   backup: Backups[number],
-  members: readonly Member[],
+  { members, services }: SwarmView,
   keptDisks?: readonly KeptDisk[],
 ): Notice[] {
   const { service, state, node, snapshot, restoreTo } = backup;
@@ -202,6 +203,8 @@ function lostNodeNotice(
   const isUp = members.some(({ hostname, state }) => hostname === node && state !== 'down');
   if (node === undefined || isUp || !snapshot || restoreTo === undefined || restoreTo === node) return [];
   if (state === 'AwaitingRestore' || state === 'Running') return [];
+  // skep itself removes nodes with such data.
+  if (services.some(({ name, labels }) => name === service && isDiscarded(labels))) return [];
   return [
     {
       kind: 'DataNodeLost',

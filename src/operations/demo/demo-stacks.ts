@@ -20,10 +20,9 @@ const SHOP: DemoStack = { name: 'shop', path: 'stacks/shop/compose.yaml', compos
 
 export const LOCAL_STACKS: readonly DemoStack[] = [SHOP];
 
-export const DATABASE_SERVICE = 'shop_db';
 export const WEB_SERVICE = 'shop_web';
 
-/** Simulated nodes pull no images and need no backup repository, so this demo can show more. */
+/** A simulated cluster can publish a port without opening one on this computer. */
 export const SIMULATED_STACKS: readonly DemoStack[] = [
   {
     ...SHOP,
@@ -34,16 +33,6 @@ export const SIMULATED_STACKS: readonly DemoStack[] = [
     ports: ["80:80"]
     deploy:
       replicas: 4 # change this number, save, and watch
-  db:
-    image: postgres:17
-    restart: always
-    volumes: [db:/var/lib/postgresql/data]
-    deploy:
-      labels:
-        skep.backup.every: 5m
-        skep.data: discard # lets the demo replace this node. For real data, use home
-volumes:
-  db:
 `,
   },
 ];

@@ -4,7 +4,7 @@ import { ON_SERVER, SKEP } from '../../model/commands.ts';
 import { printable } from '../../report/printable.ts';
 import { nameList } from '../../report/words.ts';
 import { readSpecDirectory } from '../../spec-files/spec-files.ts';
-import { DATABASE_SERVICE, type DemoStack, LOCAL_STACKS, SIMULATED_STACKS, WEB_SERVICE } from './demo-stacks.ts';
+import { type DemoStack, LOCAL_STACKS, SIMULATED_STACKS, WEB_SERVICE } from './demo-stacks.ts';
 import type { ExistingClusters } from './existing-clusters.ts';
 
 export type DemoEnvironment =
@@ -34,8 +34,6 @@ export interface DemoOptions {
 }
 
 const DOCKER_VERSIONS = { before: '28.5.2', after: '29.7.2' };
-/** A simulated cluster contacts no repository and reads no credentials. */
-const BACKUPS = { to: 's3:https://s3.example.com/demo', env: 'backup.env' };
 const UPGRADED_IMAGE = 'docker:29-dind';
 /** Alpine's shell exits at once. In a simulated swarm, the tag `fails` makes an image crash. */
 const WEB_IMAGES = { next: 'nginx:stable-alpine', crash: 'alpine:3', simulatedCrash: 'nginx:fails' };
@@ -84,22 +82,22 @@ export async function writeDemo(options: DemoOptions): Promise<readonly string[]
   ];
 }
 
+/** Typed in this order, they leave the cluster healthy. A rolled-back stack is not healthy until its file is fixed. */
 function suggestions(environment: DemoEnvironment): readonly (readonly [title: string, command: string])[] {
-  const [crash, upgrade] =
-    'reason' in environment
-      ? [SKEP.crash('demo'), SKEP.update('demo', 'engine.version', DOCKER_VERSIONS.after)]
-      : [ON_SERVER.crashLocalNode('demo', 'web'), SKEP.update('demo', 'local.image', UPGRADED_IMAGE)];
   const isSimulated = 'reason' in environment;
+  const upgrade = isSimulated
+    ? SKEP.update('demo', 'engine.version', DOCKER_VERSIONS.after)
+    : SKEP.update('demo', 'local.image', UPGRADED_IMAGE);
   return [
+    ['Scale a pool', SKEP.scale('demo', 'web', 3)],
+    ['Lose a node', isSimulated ? SKEP.crash('demo') : ON_SERVER.crashLocalNode('demo', 'web')],
+    ['Roll out an upgrade', upgrade],
     ['List the services', SKEP.ps('demo')],
     ['Ship a version', SKEP.setImage('demo', WEB_SERVICE, WEB_IMAGES.next)],
     ['Ship a broken one', SKEP.setImage('demo', WEB_SERVICE, WEB_IMAGES[isSimulated ? 'simulatedCrash' : 'crash'])],
     ['Diagnose it', SKEP.explain('demo', WEB_SERVICE)],
     ['Go back', SKEP.rollback('demo')],
-    ...(isSimulated ? [['Back up a database', SKEP.backUp('demo', DATABASE_SERVICE)] as const] : []),
-    ['Scale a pool', SKEP.scale('demo', 'web', 3)],
-    ['Lose a node', crash],
-    ['Roll out an upgrade', upgrade],
+    ['Fix the file', SKEP.setImage('demo', WEB_SERVICE, WEB_IMAGES.next)],
   ];
 }
 
@@ -133,7 +131,7 @@ async function demoText(environment: DemoEnvironment, stacks: readonly DemoStack
       : 'local # containers on the local Docker engine';
   const fields =
     'reason' in environment
-      ? { backups: BACKUPS, engine: { version: DOCKER_VERSIONS.before } }
+      ? { engine: { version: DOCKER_VERSIONS.before } }
       : { local: { image: environment.image, ...environment.local } };
   const extraYaml = stringify(fields, { lineWidth: 0 }).replace(/^(?=.)/gm, '  ');
   const stackYaml = ({ name, path }: DemoStack): string =>

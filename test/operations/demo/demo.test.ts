@@ -51,14 +51,15 @@ describe('the demo', () => {
       'Wrote clusters/demo.yaml: 1 manager, 2 workers and the stack shop.',
       '',
       'When the nodes are ready, try these in a second terminal:',
+      expect.stringMatching(/^ {2}Scale a pool +skep scale /),
+      expect.stringMatching(/^ {2}Lose a node +docker rm /),
+      expect.stringMatching(/^ {2}Roll out an upgrade +skep update /),
       expect.stringMatching(/^ {2}List the services +skep ps /),
       expect.stringMatching(/^ {2}Ship a version +skep set-image /),
       expect.stringMatching(/^ {2}Ship a broken one +skep set-image demo shop_web alpine:3$/),
       expect.stringMatching(/^ {2}Diagnose it +skep explain /),
       expect.stringMatching(/^ {2}Go back +skep rollback demo$/),
-      expect.stringMatching(/^ {2}Scale a pool +skep scale /),
-      expect.stringMatching(/^ {2}Lose a node +docker rm /),
-      expect.stringMatching(/^ {2}Roll out an upgrade +skep update /),
+      expect.stringMatching(/^ {2}Fix the file +skep set-image demo shop_web nginx:stable-alpine$/),
       '',
     ]);
     expect(documents).toMatchObject([
