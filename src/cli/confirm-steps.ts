@@ -1,6 +1,7 @@
 import { CliError, EXIT } from '../base/exit.ts';
 import { printable } from '../report/printable.ts';
 import { print } from './command.ts';
+import { confirm } from './confirm.ts';
 import type { CliContext } from './context.ts';
 
 export interface ConfirmationRequest {
@@ -30,8 +31,8 @@ export async function confirmSteps(
     if (confirmation === name) return;
     throw new CliError(`--yes-i-know ${confirmation} does not match ${name}. Nothing was done.`, EXIT.badInput);
   }
-  const answer = await context.ask(`Apply these steps to ${name}? Type yes to continue: `);
-  if (answer?.trim() === 'yes') return;
-  const hint = answer === null ? ` In a script, pass --yes-i-know ${name}.` : '';
+  const answer = await confirm(context, `Apply these steps to ${name}? Type yes to continue`, 'yes');
+  if (answer === 'confirmed') return;
+  const hint = answer === 'no-terminal' ? ` In a script, pass --yes-i-know ${name}.` : '';
   throw new CliError(`You did not answer yes. Nothing was done.${hint}`);
 }

@@ -2,6 +2,7 @@ import { isIntentPending } from '../controller/store/inbox.ts';
 import type { Paths } from '../model/paths.ts';
 import type { DialogDeps } from '../operations/dialog.ts';
 import { print, printStderr } from './command.ts';
+import { confirm } from './confirm.ts';
 import { confirmSteps } from './confirm-steps.ts';
 import type { CliContext } from './context.ts';
 import { queueIntent } from './intents/submit-intent.ts';
@@ -13,6 +14,7 @@ export const dialogOf = (paths: Paths, context: CliContext): CliContext & Dialog
   ...context,
   print: (lines) => print(context, lines),
   printStderr: (lines) => printStderr(context, lines),
+  confirm: (question, word) => confirm(context, question, word),
   confirmSteps: (request) => confirmSteps(request, context),
   queueIntent: (name, request) => queueIntent(name, request, paths, context),
   isIntentQueued: (name, id) =>

@@ -43,7 +43,7 @@ export const GROUPS: Readonly<Record<string, Readonly<Record<string, string>>>> 
     web: 'open the web UI of an installed controller',
   },
   Maintain: {
-    confirm: 'approve a held change',
+    confirm: 'approve a held change, or delete a cluster whose spec is gone',
     pause: 'temporarily stop changes to a cluster',
     resume: 'unpause a cluster',
     retry: 'retry a failed stack, job or rollout',

@@ -10,8 +10,8 @@ export interface DialogDeps extends PreviewDeps {
   print(lines: readonly string[] | string): void;
   /** Prints progress and warnings. */
   printStderr(lines: readonly string[] | string): void;
-  /** Returns the line that the operator types, or null without a terminal. */
-  ask(question: string): Promise<string | null>;
+  /** Asks a y/N question, or for `word` to be typed. */
+  confirm(question: string, word?: string): Promise<'confirmed' | 'declined' | 'no-terminal'>;
   /** Lists the steps, and rejects unless the operator confirms them. `confirmation` is the value of `--yes-i-know`. */
   confirmSteps(request: {
     readonly name: string;

@@ -112,7 +112,7 @@ it('the printed commands stop a deletion, end a pause, and confirm an intended d
   await workspace.untilPhase(DEMO, 'Ready');
   await type('skep update demo --set spec.deletionPolicy=Confirm --sync');
   await workspace.uncommit('demo.yaml');
-  await runAdvice(await told('skep explain demo', SKEP.confirm(DEMO)), SKEP.confirm(DEMO), type);
+  await runAdvice(await told('skep explain demo', SKEP.confirm(DEMO)), SKEP.confirm(DEMO), (line) => type(line, DEMO));
   await workspace.untilPhase(DEMO, 'Deleted');
 });
 

@@ -17,6 +17,7 @@ import { describeDeletionImpact } from '../../report/deletion-impact.ts';
 import { printable } from '../../report/printable.ts';
 import type { LocatedSpec } from '../../spec-files/spec-files.ts';
 import { print } from '../command.ts';
+import { confirm } from '../confirm.ts';
 import type { CliContext } from '../context.ts';
 import { withBillingNote, withLauncher } from './with-launcher.ts';
 
@@ -42,7 +43,7 @@ export function removeCluster(
   return withLauncher({ cluster, region, spec: located?.document.spec }, paths, context, async (launcher) => {
     const removal = await planRemoval(located, launcher);
     const where = `${await launcher.account.describe()}, region ${region}`;
-    if (removal.hasStack && flags.yesIKnow === undefined) await confirm(removal, where, cluster, context);
+    if (removal.hasStack && flags.yesIKnow === undefined) await confirmRemoval(removal, where, cluster, context);
     const repeated = (flags.deleteAccountStack ? SKEP.rmAccountStack : SKEP.rmInRegion)(cluster, region);
     const advice = `To continue the deletion: ${repeated}`;
     const retained = await withBillingNote(launcher, advice, context, () => remove(removal, flags.timeout, launcher));
@@ -62,7 +63,7 @@ export function removeCluster(
   });
 }
 
-async function confirm(
+async function confirmRemoval(
   { status, isAbandoned, keptDisks }: Removal,
   where: string,
   cluster: string,
@@ -76,9 +77,13 @@ async function confirm(
     ),
     `In ${where}, skep deletes the nodes of ${cluster} with their disks, and then the stack ${controllerStack(cluster)}: the controller, the VPC, the SSH key, and the bucket with the pushed files. This cannot be undone.`,
   ];
-  const answer = await context.ask(`${effects.map(printable).join('\n')}\nTo delete ${cluster}, type its name: `);
-  if (answer?.trim() === cluster) return;
-  const hint = answer === null ? ` In a script, pass --yes-i-know ${cluster}.` : '';
+  const answer = await confirm(
+    context,
+    `${effects.map(printable).join('\n')}\nTo delete ${cluster}, type its name`,
+    cluster,
+  );
+  if (answer === 'confirmed') return;
+  const hint = answer === 'no-terminal' ? ` In a script, pass --yes-i-know ${cluster}.` : '';
   throw new CliError(`You did not type ${cluster}. Nothing was done.${hint}`);
 }
 
@@ -87,9 +92,10 @@ async function offerAccountStack(table: string, flags: RemoveFlags, launcher: La
   const shared = `stack ${ACCOUNT_STACK} and the table ${table}`;
   if (users === null || (users.length > 0 && !flags.deleteAccountStack)) return;
   if (users.length > 0) return print(context, printable(`The ${shared} are still used by ${users.join(', ')}.`));
-  const question = `No other cluster uses the ${shared}. Delete them too? [y/N] `;
-  const answer = flags.deleteAccountStack ? 'yes' : flags.yesIKnow === undefined && (await context.ask(question));
-  if (!/^y(es)?$/i.test(String(answer).trim())) {
+  const question = `No other cluster uses the ${shared}. Delete them too?`;
+  const isConfirmed =
+    flags.deleteAccountStack || (flags.yesIKnow === undefined && (await confirm(context, question)) === 'confirmed');
+  if (!isConfirmed) {
     const command = SKEP.rmAccountStack(launcher.cluster, launcher.account.region);
     return print(context, `The ${shared} remain, and cost nothing while unused. To delete them: ${command}`);
   }

@@ -19,6 +19,7 @@ import type { LocatedSpec } from '../../spec-files/spec-files.ts';
 import { print, printStderr } from '../command.ts';
 import { pushCluster } from '../commands/push.ts';
 import { nameTarget } from '../commands/wait.ts';
+import { confirm } from '../confirm.ts';
 import type { CliContext } from '../context.ts';
 import { withCluster } from '../intents/with-cluster.ts';
 import { forwardCommand } from '../remote/forward-command.ts';
@@ -126,13 +127,15 @@ async function declareRepository(
     print(context, `Wrote ${names.join(', ')} to ${shown}. Only you can read that file, and git ignores it.`);
   }
   const answer = isPasswordSaved
-    ? 'yes'
-    : await context.ask(
-        `Nobody can read the backups without RESTIC_PASSWORD. Copy ${shown} to a place that outlasts this computer and the servers, such as a password manager. Type yes once it is there: `,
+    ? 'confirmed'
+    : await confirm(
+        context,
+        `Nobody can read the backups without RESTIC_PASSWORD. Copy ${shown} to a place that outlasts this computer and the servers, such as a password manager. Type yes once it is there`,
+        'yes',
       );
-  if (answer?.trim() !== 'yes')
+  if (answer !== 'confirmed')
     throw new CliError(
-      `Backups are not set up yet. Store a copy of ${shown} elsewhere, and run this again${answer === null ? ' with --backup-password-saved' : ''}.`,
+      `Backups are not set up yet. Store a copy of ${shown} elsewhere, and run this again${answer === 'no-terminal' ? ' with --backup-password-saved' : ''}.`,
     );
   const { lines } = await changeSpec(located, [{ path: 'spec.backups', value: { to, env: basename(path) } }]);
   print(context, lines.map(printable));

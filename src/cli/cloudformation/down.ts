@@ -5,6 +5,7 @@ import { SKEP } from '../../model/commands.ts';
 import { printable } from '../../report/printable.ts';
 import { nameList } from '../../report/words.ts';
 import { printStderr } from '../command.ts';
+import { confirm } from '../confirm.ts';
 import type { CliContext } from '../context.ts';
 import { holdsData } from './changes.ts';
 import { followStack } from './events.ts';
@@ -55,6 +56,6 @@ async function confirmStackDeletion(name: string, region: Region, context: CliCo
     context,
     printable(`${name} contains ${names}. Their data will be lost, unless the template retains them.`),
   );
-  const answer = await context.ask(`Delete ${name}? Type yes to continue: `);
-  if (answer !== null && answer.trim() !== 'yes') throw new CliError('You did not answer yes. Nothing was done.');
+  const answer = await confirm(context, `Delete ${name}? Type yes to continue`, 'yes');
+  if (answer === 'declined') throw new CliError('You did not answer yes. Nothing was done.');
 }

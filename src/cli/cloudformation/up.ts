@@ -6,6 +6,7 @@ import type { Region, Stack } from '../../local-aws/client/region.ts';
 import { imageTag } from '../../local-aws/template/image-tags.ts';
 import { printable } from '../../report/printable.ts';
 import { printStderr } from '../command.ts';
+import { confirm } from '../confirm.ts';
 import type { CliContext } from '../context.ts';
 import { changeLine, losesData } from './changes.ts';
 import { retainResourcesHint } from './down.ts';
@@ -108,9 +109,11 @@ async function deleteFailedStack(
 /** Rejects unless the operator confirms at the terminal or with `--yes`. */
 async function confirmStackChange({ name, isConfirmed }: UpOptions, context: CliContext): Promise<void> {
   if (isConfirmed) return;
-  const answer = await context.ask(`Apply these changes to ${name}? Type yes to continue: `);
-  if (answer?.trim() === 'yes') return;
-  throw new CliError(`You did not answer yes. Nothing was done.${answer === null ? ' In a script, pass --yes.' : ''}`);
+  const answer = await confirm(context, `Apply these changes to ${name}? Type yes to continue`, 'yes');
+  if (answer === 'confirmed') return;
+  throw new CliError(
+    `You did not answer yes. Nothing was done.${answer === 'no-terminal' ? ' In a script, pass --yes.' : ''}`,
+  );
 }
 
 /** Adds file positions to template validation errors. */

@@ -31,7 +31,12 @@ interface IntentCommand {
   /** Replaces the action for some options. Returns its exit code, or null for the usual action. */
   readonly runInstead?: (name: string, flags: Flags, paths: Paths, context: CliContext) => Promise<number | null>;
   /** Validates the options and returns the intent fields that they set. */
-  readonly extraFields?: (name: string, flags: Flags, paths: Paths) => Promise<Partial<IntentRequest>>;
+  readonly extraFields?: (
+    name: string,
+    flags: Flags,
+    paths: Paths,
+    context: CliContext,
+  ) => Promise<Partial<IntentRequest>>;
   readonly successMessage: (name: string, intent: IntentRequest) => string;
   /** Prints additional warnings. */
   readonly printWarnings?: (name: string, paths: Paths, context: CliContext) => Promise<void>;
@@ -59,17 +64,19 @@ const INTENT_COMMANDS: readonly IntentCommand[] = [
             'deploy the held major version of a database without converting its data',
           ).conflicts('change'),
         )
-        .option('--yes-i-know <name>', 'with --as-is: skip the prompt by repeating the cluster name'),
+        .option('--yes-i-know <name>', 'for a deletion or --as-is: skip the prompt by repeating the cluster name'),
     async runInstead(name, { change, upgrade, asIs, yesIKnow }, paths, context) {
       const { confirmAsIs, confirmAsIsByChange, confirmUpgrade } = await import('../intents/confirm-upgrade.ts');
       if (change !== undefined) return confirmAsIsByChange(name, change, yesIKnow, paths, context);
       if (asIs !== undefined) return confirmAsIs(name, asIs, yesIKnow, paths, context);
       return upgrade === undefined ? null : confirmUpgrade(name, upgrade, paths, context);
     },
-    async extraFields(name, { change }, paths) {
+    async extraFields(name, { change, yesIKnow }, paths, context) {
       if (change === undefined) {
         const { assertDeletionPending } = await import('../intents/expect-deletion.ts');
+        const { confirmDeletion } = await import('../intents/confirm-deletion.ts');
         await assertDeletionPending(name, paths);
+        await confirmDeletion(name, yesIKnow, paths, context);
         return {};
       }
       const { assertChangeHeld } = await import('../intents/submit-intent.ts');
@@ -160,7 +167,7 @@ export const addRequests: AddCommand = ({ program, context, action }) => {
           reason: flags.reason ?? null,
           until: flags.for === undefined ? null : context.clock.now() + flags.for,
           ...(isTiedToSpec && { specHash: await currentSpecHash(name, paths) }),
-          ...(await extraFields?.(name, flags, paths)),
+          ...(await extraFields?.(name, flags, paths, context)),
         };
         await submitIntent(name, intent, paths, context);
         print(context, `${name}: ${successMessage(name, intent)}`);

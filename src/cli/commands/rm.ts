@@ -1,12 +1,9 @@
 import { CliError, EXIT } from '../../base/exit.ts';
 import { runsOnInstance } from '../../model/aws-controller.ts';
-import { describeDuration } from '../../model/cluster-spec/duration.ts';
 import { SKEP } from '../../model/commands.ts';
 import type { Paths } from '../../model/paths.ts';
 import { usesExistingMachines } from '../../model/provider-traits.ts';
 import { printable } from '../../report/printable.ts';
-import { isAlive, readController, readStatus } from '../../report/status-files.ts';
-import { dayAndTime } from '../../report/time.ts';
 import { type LocatedSpec, readSpecDirectory, specsNamed } from '../../spec-files/spec-files.ts';
 import { AWS_TIMEOUT_NOTE, awsTimeoutOf } from '../aws/launch-flags.ts';
 import { type AddCommand, print } from '../command.ts';
@@ -41,6 +38,7 @@ export const addRm: AddCommand = ({ program, context, action }) => {
       }
       const { assertClusterKnown, submitIntent } = await import('../intents/submit-intent.ts');
       const { remainingSpecOf } = await import('../intents/expect-deletion.ts');
+      const { confirmDeletion } = await import('../intents/confirm-deletion.ts');
       await assertClusterKnown(name, paths);
       await assertInboxExists(paths, context); // before the spec is removed
       const located = await findSpecIfDeclared(name, paths);
@@ -82,39 +80,6 @@ async function findOnAws(cluster: string, flags: Flags, paths: Paths) {
       EXIT.badInput,
     );
   return region ? { cluster, region, located } : null;
-}
-
-/**
- * Shows what will be lost and how long the deletion can still be cancelled. Rejects unless the operator types the
- * cluster name. Does not prompt when stdin is not a terminal.
- */
-async function confirmDeletion(
-  name: string,
-  confirmation: string | undefined,
-  paths: Paths,
-  context: CliContext,
-): Promise<void> {
-  if (confirmation !== undefined && confirmation !== name)
-    throw new CliError(`--yes-i-know ${confirmation} does not match ${name}. Nothing was done.`, EXIT.badInput);
-  const file = await readStatus(paths.status, name);
-  if (confirmation !== undefined || !file || file.status.nodes.length === 0) return;
-  const { describeDeletionImpact } = await import('../../report/deletion-impact.ts');
-  const controller = await readController(paths.status);
-  const graceMs = isAlive(controller, context.clock.now()) ? controller?.deletionGraceMs : undefined;
-  const startText = graceMs === undefined ? 'Deletion starts soon' : `Deletion starts in ${describeDuration(graceMs)}`;
-  const asOf =
-    isAlive(controller, context.clock.now()) || !controller
-      ? ''
-      : `As of ${dayAndTime(Date.parse(controller.beatAt))}: `;
-  const effects = [
-    `${asOf}${describeDeletionImpact(file)}`,
-    `${startText}, and cannot be stopped once started. To retain ${name}, restore its spec before then or run: ${SKEP.pause(name)}`,
-    ...(usesExistingMachines(file.status.provider)
-      ? [`To stop managing the swarm without deleting it, run instead: ${SKEP.release(name)}`]
-      : []),
-  ];
-  const answer = await context.ask(`${effects.map(printable).join('\n')}\nTo delete ${name}, type its name: `);
-  if (answer !== null && answer.trim() !== name) throw new CliError(`You did not type ${name}. Nothing was done.`);
 }
 
 const retainedMessage = (name: string, located: LocatedSpec | null): string => {

@@ -4,6 +4,7 @@ import type { Paths } from '../../model/paths.ts';
 import type { FileDestination } from '../../spec-files/delivery/destination.ts';
 import { gitSourceIn } from '../../spec-files/delivery/git/source.ts';
 import { printStderr } from '../command.ts';
+import { confirm } from '../confirm.ts';
 import type { CliContext } from '../context.ts';
 import { waitForCopy } from '../remote/find-leader.ts';
 import { withServers } from './open-servers.ts';
@@ -35,8 +36,10 @@ export async function offerPush(
   return connect(async (destination, pushAll) => {
     const git = gitSourceIn((await destination.read())?.pushed?.files ?? {});
     if (git) return printStderr(context, `To apply this change, commit it and push it to the branch ${git.branch}.`);
-    const answer = isAwaited ? 'yes' : await context.ask(`Push all files of ${name} to its ${receiver} now? [y/N] `);
-    if (!/^y(es)?$/i.test(answer?.trim() ?? '')) return printStderr(context, `To send it later: ${SKEP.push(name)}`);
+    const answer = isAwaited
+      ? 'confirmed'
+      : await confirm(context, `Push all files of ${name} to its ${receiver} now?`);
+    if (answer !== 'confirmed') return printStderr(context, `To send it later: ${SKEP.push(name)}`);
     await pushAll({ settings: { files: {}, descriptions: [] }, force: false });
   });
 }

@@ -23,6 +23,7 @@ import { hostKeyStep } from '../../spec-files/delivery/git/source.ts';
 import { publishPlannedFiles } from '../../spec-files/delivery/plan-files.ts';
 import { saveSpec } from '../../spec-files/save-spec.ts';
 import { print, printStderr } from '../command.ts';
+import { confirm } from '../confirm.ts';
 import { confirmSteps } from '../confirm-steps.ts';
 import type { CliContext } from '../context.ts';
 import { operatorOf } from '../operator.ts';
@@ -92,11 +93,13 @@ export const withResumeHint = (error: unknown): unknown =>
     : error;
 
 async function confirmBackupPassword(context: CliContext): Promise<void> {
-  const answer = await context.ask(
-    'If the managers are lost, the backups open only with RESTIC_PASSWORD. Is it stored somewhere else too, such as in a password manager? Type yes if so: ',
+  const answer = await confirm(
+    context,
+    'If the managers are lost, the backups open only with RESTIC_PASSWORD. Is it stored somewhere else too, such as in a password manager? Type yes if so',
+    'yes',
   );
-  if (answer?.trim() === 'yes') return;
-  const how = answer === null ? ' Then pass --backup-password-saved.' : '';
+  if (answer === 'confirmed') return;
+  const how = answer === 'no-terminal' ? ' Then pass --backup-password-saved.' : '';
   throw new CliError(
     `Store the backup password (RESTIC_PASSWORD) somewhere other than the managers first.${how} Nothing was changed.`,
   );

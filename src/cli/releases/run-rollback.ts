@@ -15,6 +15,7 @@ import { describeChanges, describeJobsSince, describeRisks } from '../../report/
 import { timeOfDay } from '../../report/time.ts';
 import { commitsToRevert } from '../../spec-files/stack-commits.ts';
 import { print, printStderr } from '../command.ts';
+import { confirm } from '../confirm.ts';
 import type { CliContext } from '../context.ts';
 import { submitIntent } from '../intents/submit-intent.ts';
 import { expectStatus } from '../swarm/open-cluster.ts';
@@ -142,7 +143,7 @@ async function askAboutRisks(
   if (risks.length === 0) return false;
   printStderr(context, risks.map(printable));
   if (confirmation !== undefined || !context.isStdinTTY) return confirmation !== undefined;
-  if ((await context.ask('Type yes to continue: '))?.trim() === 'yes') return true;
+  if ((await confirm(context, 'Type yes to continue', 'yes')) === 'confirmed') return true;
   throw new CliError('You did not answer yes. Nothing was done.');
 }
 

@@ -16,10 +16,11 @@ export async function confirmLost(
   for (const { machine, reason } of doubtfulLosses) {
     context.printStderr(printable(`${reason}. A server is therefore still running at that address.`));
     if (confirmation !== undefined) continue;
-    const answer = await context.ask(
-      `Declare ${machine} lost only if it was reinstalled, or if its address now belongs to another server. To confirm, type its name: `,
+    const answer = await context.confirm(
+      `Declare ${machine} lost only if it was reinstalled, or if its address now belongs to another server. To confirm, type its name`,
+      machine,
     );
-    if (answer?.trim() !== machine)
+    if (answer !== 'confirmed')
       throw new CliError(`You did not type ${machine}, so skep did not declare it lost. Nothing was done.`);
   }
 }

@@ -1,6 +1,6 @@
 import { existsSync } from 'node:fs';
 import { join } from 'node:path';
-import { describe, expect, it } from 'vitest';
+import { describe, expect, it, vi } from 'vitest';
 import { SKEP } from '../../../src/model/commands.ts';
 import type { ClusterStatus } from '../../../src/model/status/status.ts';
 import { runAdvice } from '../../support/run-advice.ts';
@@ -57,6 +57,24 @@ describe('skep confirm without --change', () => {
   ])('confirms when %s', async (_, spec, status) => {
     const { run, isConfirmed } = await cluster(spec, status);
     expect([await run('confirm', 'demo'), isConfirmed()]).toEqual([0, true]);
+  });
+
+  it.each<[string, string | null, readonly string[], number, number]>([
+    ['the name is typed', 'demo', [], 0, 1],
+    ['yes is typed', 'yes', [], 1, 1],
+    ['the prompt is interrupted', '', [], 1, 1],
+    ['there is no terminal', null, [], 0, 1],
+    ['--yes-i-know repeats the name', '', ['--yes-i-know', 'demo'], 0, 0],
+    ['--yes-i-know has another name', 'demo', ['--yes-i-know', 'prod'], 2, 0],
+  ])('asks as skep rm does: %s', async (_, answer, flags, code, prompts) => {
+    const ask = vi.fn(async (_question: string) => answer);
+    const { dir, run } = await createCliHarness({ ask });
+    await putStatus(dir, aStatus('demo', { phase: 'Held', holds: [DELETION] }));
+    expect(await run('confirm', 'demo', ...flags)).toBe(code);
+    expect(existsSync(join(dir, '.skep/intents'))).toBe(code === 0);
+    expect(ask.mock.calls.flat()).toEqual(
+      Array(prompts).fill(expect.stringMatching(/cannot be undone.*To delete demo, type its name: $/s)),
+    );
   });
 });
 
