@@ -166,7 +166,7 @@ it('a running project keeps its data, and its processes see the same under skep'
   await put({ 'app.conf': 'two' });
   expect(await deploy()).toMatchObject({
     code: 0,
-    output: expect.stringMatching(/Changes:\n +restart web: .*app\.conf\n\n/),
+    output: expect.stringMatching(/Changes:\n +restart web: .*app\.conf\n/),
   });
   expect(await seenBy('shop_web')).toBe(underCompose.replace('/app.conf: one', '/app.conf: two'));
   expect(await inContainer('shop_web', 'cat /uploads/runs'), 'once under Compose, once under skep').toBe('run\nrun');

@@ -11,6 +11,7 @@ import { draftDeployment } from '../../operations/deploy/draft-deployment.ts';
 import { gitAddOf } from '../../operations/deploy/git-add.ts';
 import { keepComposeData } from '../../operations/deploy/keep-compose-data.ts';
 import { planDeployment } from '../../operations/deploy/plan-deployment.ts';
+import { previewStack } from '../../operations/deploy/preview.ts';
 import { recordImageVolumes } from '../../operations/deploy/record-volumes.ts';
 import { reportPorts } from '../../operations/deploy/report-ports.ts';
 import { writeDeployment } from '../../operations/deploy/write-deployment.ts';
@@ -18,7 +19,6 @@ import type { CliContext } from '../context.ts';
 import { awaitStack } from './await-stack.ts';
 import { deliverFiles } from './deliver-files.ts';
 import { withDeployContext } from './deploy-context.ts';
-import { describeGaps } from './describe-gaps.ts';
 import { describePlan } from './describe-plan.ts';
 import { describeResult } from './describe-result.ts';
 
@@ -43,8 +43,9 @@ async function runSteps(
   const drafted = await keepComposeData(await draftDeployment(request, paths, context), options.yes, context);
   const { draft, images } = await buildImages(drafted, context);
   const proposal = await planDeployment(await recordImageVolumes(draft, images, context), context);
-  context.print([...describePlan(proposal, show), ...describeGaps(proposal)]);
-  await confirmPlan(proposal, options.yes, context);
+  const preview = await previewStack(proposal, context);
+  context.print(describePlan(proposal, preview, show));
+  await confirmPlan(proposal, preview, options.yes, context);
   await sendImages(images, proposal, context);
   const plan = await pushImages(images, proposal, context);
 

@@ -6,20 +6,30 @@ import { SKEP } from '../../model/commands.ts';
 import { UNKNOWN_DIGEST } from '../../operations/deploy/choose-builds.ts';
 import { describeDataLocation } from '../../operations/deploy/data-location.ts';
 import type { DeployPlan } from '../../operations/deploy/deploy-plan.ts';
-import { describeExposure, describeRouteExposure, publishedPortsOf } from '../../operations/deploy/exposure.ts';
-import { changesOf, type ServiceChange } from '../../operations/deploy/stack-changes.ts';
+import {
+  describeExposure,
+  describeRouteExposure,
+  isOpenDatabase,
+  publishedPortsOf,
+} from '../../operations/deploy/exposure.ts';
+import type { StackPreview } from '../../operations/deploy/preview.ts';
+import type { ServiceChange } from '../../operations/deploy/service-changes.ts';
 import { CURRENT_EDITION } from '../../operations/deploy/stack-entry.ts';
 import { nameList, plural } from '../../report/words.ts';
+import { describeGaps } from './describe-gaps.ts';
 import { describeRouteChanges } from './describe-routes.ts';
 import { describeStorage } from './describe-storage.ts';
 
 /** What `skep deploy` prints before its question. Pure. @param show how the operator would write a path */
-export function describePlan(plan: DeployPlan, show: (path: string) => string): readonly string[] {
+export function describePlan(
+  plan: DeployPlan,
+  preview: StackPreview | null,
+  show: (path: string) => string,
+): readonly string[] {
   const { located, project, data } = plan;
-  const isComparable = plan.previous !== null;
   const isAboutPorts = plan.request.open.length > 0 || (plan.request.routes ?? []).length > 0;
-  return [
-    ...describeServices(plan),
+  const lines = [
+    ...describeServices(plan, preview),
     ...section(
       `${project.existing ? 'Changes to its' : 'Its'} entry in ${show(located.file.path)}:`,
       describeEntry(plan),
@@ -35,13 +45,18 @@ export function describePlan(plan: DeployPlan, show: (path: string) => string): 
     ),
     ...section('Storage:', [...describeStorage(plan), ...(project.existing ? [] : describeDataLocation(plan))]),
     ...section('Warnings:', describeWarnings(plan, show)),
-    ...section(isComparable ? 'New ports:' : 'Ports:', describePorts(plan)),
+    ...section('Ports:', describePorts(plan)),
     ...section('Routes:', describeRouteChanges(plan)),
     ...section('Ports of the routes:', isAboutPorts ? describeRouteExposure(plan.stack.routes, plan.spec) : []),
     ...section('On a swarm:', project.existing ? [] : swarmNotes(plan)),
     ...editionAdvice(plan),
     '',
+    ...describeGaps(plan),
+    ...section('The controller will hold this deployment:', preview?.holds ?? []),
+    '',
   ].map((line) => line.replaceAll(UNKNOWN_DIGEST, 'NEW_DIGEST'));
+  // Empty lines separate the many sections of a first deployment.
+  return lines.filter((line, index) => line !== '' || (!project.existing && lines[index - 1] !== ''));
 }
 
 const section = (title: string, lines: readonly string[]): readonly string[] =>
@@ -55,26 +70,32 @@ const ACTIONS: Readonly<Record<ServiceChange['action'], (service: string) => str
   remove: (service) => `remove ${service}`,
 };
 
-function describeServices(plan: DeployPlan): readonly string[] {
-  const { project, services } = plan;
-  const changes = changesOf(plan)?.services;
+function describeServices({ project, services }: DeployPlan, preview: StackPreview | null): readonly string[] {
   const summary = `Stack ${project.name} has ${plural(services.length, 'service')}: ${nameList(services)}.`;
-  if (!changes) return [project.existing ? `${summary} skep cannot tell here which of them change.` : summary];
+  if (!preview)
+    return [
+      project.existing ? `${summary} Which of them change is unknown, because the status has no observation.` : summary,
+    ];
+  // The summary of a new stack names all that is created.
+  const changes = preview.changes.filter(({ action, reason }) => project.existing || action !== 'create' || reason);
+  if (changes.length === 0) return [project.existing ? `${summary} None of them changes.` : summary];
   const lines = changes.map(({ service, action, reason }) => `${ACTIONS[action](service)}${reason && `: ${reason}`}`);
-  return [lines.length === 0 ? `${summary} None of them changes.` : summary, ...section('Changes:', lines)];
+  return [...(project.existing ? [] : [summary]), ...section('Changes:', lines)];
 }
 
 function describeEntry({ entry, project: { existing } }: DeployPlan): readonly string[] {
-  const changed = Object.entries(entry).filter(
+  // The changes of the services name the images.
+  const { built: _, ...choices } = entry;
+  const changed = Object.entries(choices).filter(
     ([field, value]) => !isDeepStrictEqual(Reflect.get(existing ?? {}, field), value),
   );
   if (changed.length === 0) return [];
-  return stringify(existing ? Object.fromEntries(changed) : [entry], { lineWidth: 0 })
+  return stringify(existing ? Object.fromEntries(changed) : [choices], { lineWidth: 0 })
     .trimEnd()
     .split('\n');
 }
 
-function describeFiles({ project, git, copy }: DeployPlan): readonly string[] {
+function describeFiles({ project, entry, git, copy }: DeployPlan): readonly string[] {
   const nameOf = (path: string): string => relative(project.home, path);
   const listed = (label: string, names: readonly string[] = [], limit = Number.POSITIVE_INFINITY) =>
     names.length === 0 ? [] : [`${label}: ${nameList(names, limit)}`];
@@ -82,7 +103,8 @@ function describeFiles({ project, git, copy }: DeployPlan): readonly string[] {
   const ignored = [...git.ignored].filter(
     ([path]) => !project.existing || isWritten(path) || !project.manifest.has(path),
   );
-  const unused = project.found.compose.filter((path) => !project.compose.includes(path));
+  const isChosenNow = !isDeepStrictEqual(project.existing?.compose, entry.compose);
+  const unused = project.found.compose.filter((path) => isChosenNow && !project.compose.includes(path));
   const isEncrypted = copy?.edited.some((path) => isSopsEncrypted(copy.seen.get(path) ?? Buffer.alloc(0)));
   return [
     ...listed(
@@ -115,13 +137,13 @@ function describeWarnings(
   return count === 0 ? fresh : [...fresh, earlier];
 }
 
-/** A port is new too if other clients can reach it now. */
+/** A port is new too if other clients can reach it now. A database that others can reach is listed in every run. */
 function describePorts({ ports, previous, current, spec }: DeployPlan): readonly string[] {
   const known = (previous ? publishedPortsOf(previous.file) : []).map((port) =>
     describeExposure([port], current).join(),
   );
   return describeExposure(
-    ports.filter((port) => !known.includes(describeExposure([port], spec).join())),
+    ports.filter((port) => isOpenDatabase(port, spec) || !known.includes(describeExposure([port], spec).join())),
     spec,
   );
 }

@@ -4,7 +4,6 @@ import { SKEP } from '../../model/commands.ts';
 import { specHashOf } from '../../model/desired.ts';
 import { routeUrlOf } from '../../model/sites/route.ts';
 import type { DeployPlan } from '../../operations/deploy/deploy-plan.ts';
-import { changesOf } from '../../operations/deploy/stack-changes.ts';
 import { readStatus } from '../../report/status-files.ts';
 import { nameList } from '../../report/words.ts';
 import { describeRenewal } from './describe-routes.ts';
@@ -33,7 +32,7 @@ export async function describeResult(plan: DeployPlan): Promise<readonly string[
     `${isUnchanged ? 'Nothing changed. ' : ''}Stack ${project.name} is running on ${request.cluster}.`,
     ...[...sites, ...own].map((endpoint) => `  ${endpoint}`),
     ...describeRenewal(plan, status),
-    ...describeKeptTags(plan),
+    ...(isUnchanged ? describeKeptTags(plan) : []),
     ...describeUnbuilt(plan),
   ];
 }
@@ -47,11 +46,12 @@ function describeUnbuilt({ loaded, stack }: DeployPlan): readonly string[] {
   ];
 }
 
-function describeKeptTags(plan: DeployPlan): readonly string[] {
-  const { request, spec, stack } = plan;
-  const tags = changesOf(plan)?.keptTags ?? [];
+/** For a run that changed nothing, whose operator may have expected newer images. */
+function describeKeptTags({ request, spec, stack, rendered }: DeployPlan): readonly string[] {
+  const images = new Set(rendered.desired.services.flatMap(({ image }) => image ?? []));
+  const tags = [...images].filter((image) => !image.includes('@') && !Object.values(stack.built ?? {}).includes(image));
   if (tags.length === 0) return [];
-  const field = `spec.stacks[${spec.spec.stacks?.indexOf(stack)}].images`;
+  const field = `spec.stacks[${spec.spec.stacks?.findIndex(({ name }) => name === stack.name)}].images`;
   const advice =
     stack.images === 'Follow'
       ? `The controller resolves them every few minutes. To do that now: ${SKEP.retry(request.cluster, `stack/${stack.name}`)}`

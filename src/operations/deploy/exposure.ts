@@ -52,6 +52,9 @@ export function describeRouteExposure(routes: readonly unknown[] | undefined, cl
   ];
 }
 
+export const isOpenDatabase = (port: PublishedPort, { spec }: ClusterSpec): boolean =>
+  port.isDatabase && reachOf(port, spec).isOpen;
+
 /** One line for each port, and a warning for each database that other networks can reach. */
 export function describeExposure(ports: readonly PublishedPort[], { spec }: ClusterSpec): readonly string[] {
   return ports.flatMap((published) => {

@@ -79,14 +79,6 @@ it('skep deploy shows every warning once for a copy that skep 0.8 wrote', async 
   expect(output().match(/cpu_shares|earlier warning/g)).toEqual(['cpu_shares', 'cpu_shares', 'earlier warning']);
 });
 
-it('skep deploy plans a restart for another endpoint mode', async () => {
-  const { deploy, put, output } = await aWorkspace({ 'shop/compose.yaml': web() });
-  await deploy('shop');
-  await put('shop', { 'compose.yaml': web(', deploy: {endpoint_mode: dnsrr}') });
-  await deploy('shop');
-  expect(output()).toContain('restart web: endpoint_mode');
-});
-
 describe('a .env that sets COMPOSE_FILE', () => {
   const FILES = {
     'shop/.env': 'COMPOSE_FILE=deploy/compose.yaml\nCOMPOSE_PROJECT_NAME=store\nTAG=7',

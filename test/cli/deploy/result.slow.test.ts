@@ -22,6 +22,7 @@ describe('the result of skep deploy', () => {
       run(...line.replaceAll("'", '').split(' ').slice(1)),
     );
     expect(spec().stacks[0].images).toBe('Follow');
+    await deploy();
     expect((await deploy()).output).toContain(SKEP.retry('demo', 'stack/myshop'));
   });
 
@@ -34,17 +35,37 @@ describe('the result of skep deploy', () => {
     expect((await deploy()).output).toMatch(/loopback.*90\/tcp/s);
     await put('My.Shop', { '.env': 'TAG=1\nKEY=swordfish' });
     const second = (await deploy()).output;
-    expect(second).toMatch(/Changes:\n {2}restart web: variable KEY\n\n/);
+    expect(second).toMatch(/Changes:\n {2}restart web: variable KEY\n/);
     expect(second).toContain('1 earlier warning');
     expect(second).not.toMatch(/swordfish|loopback|90\/tcp|Nothing changed/);
     await put('My.Shop', {
       'compose.yaml': compose(', deploy: {replicas: 2}', '  api: {image: api, ports: ["91:91"]}'),
     });
     expect((await deploy()).output).toMatch(
-      /create api.*update web without a restart: replicas 3 → 2.*remove db.*New ports:\n {2}91/s,
+      /create api.*update web without a restart: replicas 3 → 2.*remove db.*Ports:\n {2}91/s,
     );
-    await put('My.Shop', { '.env': 'TAG=2\nKEY=swordfish' });
-    expect((await deploy()).output).toMatch(/restart web: image web:1 → web:2.*keep their images: api, memcached\./s);
+    await put('My.Shop', { '.env': 'TAG=2\nKEY=other' });
+    const fourth = (await deploy()).output;
+    expect(fourth).toContain('restart web: image web:1 → web:2, variable KEY\n');
+    expect(fourth).not.toContain('not resolved');
+    await put('My.Shop', { 'compose.yaml': compose(', deploy: {replicas: 2, endpoint_mode: dnsrr}') });
+    expect((await deploy()).output).toContain('restart web: endpoint_mode');
+  });
+
+  it("is the hold that the plan showed, in the controller's words, and that the question named", async () => {
+    const withVolume = (name: string) => compose(`, volumes: ["${name}:/data"]`, `volumes: {${name}: {}}`);
+    const project = await aProjectWithController({ ...FILES, 'compose.yaml': withVolume('old') });
+    const { deploy, run, put, reconcile, stack, harness } = project;
+    await deploy();
+    await reconcile(5);
+    await put('My.Shop', { 'compose.yaml': withVolume('new') });
+    const questions: string[] = [];
+    Object.assign(harness.context, { ask: async (question: string) => `${questions.push(question) && 'y'}` });
+    const { code, output } = await run('deploy', 'demo', 'My.Shop');
+    const [, hold = ''] = /will hold this deployment:\n {2}([^;]+)/.exec(output) ?? [];
+    expect([code, stack()?.state, questions], output).toEqual([1, 'Held', [expect.stringContaining('will hold it')]]);
+    expect(hold).toContain('myshop_old');
+    expect(stack()?.because).toContain(hold);
   });
 
   it('is that of its own stack, while another one fails', async () => {

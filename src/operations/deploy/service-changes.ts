@@ -1,0 +1,76 @@
+import { isDeepStrictEqual } from 'node:util';
+import type { RenderedStack } from '../../compose/rendered-stack.ts';
+import { desiredFrom } from '../../compose/stack-file.ts';
+import { ONLY_VALUES_CHANGED } from '../../controller/plan/stacks/changed-fields.ts';
+import type { Difference } from '../../model/plan.ts';
+import { STACK_LABEL } from '../../model/stack.ts';
+import { LABEL } from '../../model/swarm/labels.ts';
+import type { ServiceView } from '../../model/swarm/swarm-view.ts';
+import type { DeployPlan } from './deploy-plan.ts';
+
+/**
+ * The planner's differences for one stack. The planner never compares the values of variables, so the names of those
+ * that change are added from the stack's previous files. Pure.
+ */
+
+export interface ServiceChange {
+  /** As in the Compose file. */
+  readonly service: string;
+  /** `update` restarts no task. `run` is a job that runs again. */
+  readonly action: 'create' | 'restart' | 'update' | 'run' | 'remove';
+  /** Never a variable's value. May be empty. */
+  readonly reason: string;
+}
+
+export function serviceChangesOf(
+  plan: DeployPlan,
+  differences: readonly Difference[],
+  live: readonly ServiceView[],
+): readonly ServiceChange[] {
+  const { stack, rendered, previous } = plan;
+  return differences.flatMap(({ sign, subject, change }): ServiceChange | [] => {
+    const desired = rendered.desired.services.find(({ name }) => subject === `service ${name}`);
+    const running = live.find(
+      ({ name, labels }) => subject === `service ${name}` && labels[STACK_LABEL] === stack.name,
+    );
+    const service = (desired ?? running)?.name.slice(stack.name.length + 1);
+    if (service === undefined) return [];
+    if (!desired) return { service, action: 'remove', reason: '' };
+    // The planner's text starts with what the action says already, and then has its remarks.
+    if (sign === '+') return { service, action: 'create', reason: change.split('; ').slice(1).join('; ') };
+    const isPreviousLive = previous?.desired.services.some(({ hash }) => hash === running?.labels[LABEL.deployed]);
+    const keepsTasks =
+      desired.job || (previous && isPreviousLive && taskHashOf(previous, service) === taskHashOf(rendered, service));
+    const action = desired.isOneShot ? 'run' : keepsTasks ? 'update' : 'restart';
+    return { service, action, reason: withValueChanges(change.split('; ')[0] ?? '', service, plan) };
+  });
+}
+
+/** Leaves out the settings that Docker changes without replacing a task. */
+function taskHashOf({ file }: RenderedStack, key: string): string {
+  const { deploy: { placement, resources, restart_policy: policy, endpoint_mode: mode } = {}, ...service } =
+    file.services[key] ?? {};
+  const task = { ...service, depends_on: undefined, policies: [placement, resources, policy, mode ?? 'vip'] };
+  return desiredFrom('', { ...file, services: { [key]: task } }).hash;
+}
+
+const changedKeys = (a: object = {}, b: object = {}): readonly string[] =>
+  Object.keys({ ...a, ...b }).filter((key) => !isDeepStrictEqual(Reflect.get(a, key), Reflect.get(b, key)));
+
+/** @param written the planner's description of what has changed in the text of the Compose files */
+function withValueChanges(written: string, service: string, { previous, rendered }: DeployPlan): string {
+  const from = previous?.file.services[service];
+  const to = rendered.file.services[service];
+  if (!from || !to) return written;
+  // If the text is the same, a variable, a route or the edition has changed the translation.
+  const fields =
+    written === ONLY_VALUES_CHANGED
+      ? [...changedKeys(from, to), ...changedKeys(from.deploy, to.deploy)].filter(
+          (key) => key !== 'environment' && key !== 'deploy',
+        )
+      : [written];
+  const named = fields.flatMap((text) => /variables? (.*)/.exec(text)?.[1]?.split(/,? /) ?? []);
+  const variables = changedKeys(from.environment, to.environment).filter((name) => !named.includes(name));
+  const noun = named.length > 0 ? '' : variables.length > 1 ? 'variables ' : 'variable ';
+  return [...fields, ...(variables.length > 0 ? [noun + variables.join(', ')] : [])].join(', ') || written;
+}
