@@ -1,4 +1,5 @@
-import { PROXY_KIND, PROXY_PORTS, PROXY_SERVICE, type Route } from '../../model/sites/route.ts';
+import { proxyPortConflictOf } from '../../model/sites/proxy-ports.ts';
+import { PROXY_KIND, PROXY_SERVICE, type Route } from '../../model/sites/route.ts';
 import { STACK_LABEL } from '../../model/stack.ts';
 import { LABEL } from '../../model/swarm/labels.ts';
 import { readCaddyConfig, type ServedRoute } from './caddy-config.ts';
@@ -30,17 +31,16 @@ export function conflictOf(
   state: ProxyState,
 ): { readonly because: string; readonly stack?: string | undefined } | null {
   if (proxyOf(state)) return null;
-  for (const { Spec } of state.services) {
-    if (Spec.Name === PROXY_SERVICE) return { because: `a service that skep did not create is named ${PROXY_SERVICE}` };
-    const ports = (Spec.EndpointSpec?.Ports ?? []).map((port) => `${port.PublishedPort}/${port.Protocol ?? 'tcp'}`);
-    const port = PROXY_PORTS.find((candidate) => ports.includes(candidate));
-    if (port)
-      return {
-        because: `service ${Spec.Name} publishes port ${port}, which routes need`,
-        stack: Spec.Labels?.[STACK_LABEL],
-      };
-  }
-  return null;
+  if (state.services.some(({ Spec }) => Spec.Name === PROXY_SERVICE))
+    return { because: `a service that skep did not create is named ${PROXY_SERVICE}` };
+  const conflict = proxyPortConflictOf(
+    state.services.map(({ Spec }) => ({
+      name: Spec.Name,
+      ports: Spec.EndpointSpec?.Ports?.map((port) => `${port.PublishedPort}/${port.Protocol ?? 'tcp'}`),
+      stack: Spec.Labels?.[STACK_LABEL],
+    })),
+  );
+  return conflict && { because: `service ${conflict.because}`, stack: conflict.publisher.stack };
 }
 
 /** Docker resets the update status when it accepts an update, and sets it a moment later. */

@@ -8,6 +8,7 @@ import type { ClusterName } from '../../model/ids.ts';
 import { type Maintenance, windowAt } from '../../model/policy/maintenance.ts';
 import type { RetryIntent } from '../../model/retry.ts';
 import { diagnose } from '../../model/service/diagnosis.ts';
+import { proxyPortConflictOf } from '../../model/sites/proxy-ports.ts';
 import {
   PROXY_KIND,
   PROXY_PORTS,
@@ -105,10 +106,7 @@ export function proxyFailureOf({ services, members }: SwarmView): string | undef
   if (!failure || updating) return undefined;
   const { reason, message } = diagnose(failure, members);
   // The tasks of a removed service, such as the user's former proxy, keep their ports until they have stopped.
-  const hasRival = services.some(
-    ({ name, ports = [] }) => name !== PROXY_SERVICE && ports.some((port) => PROXY_PORTS.includes(port)),
-  );
-  return reason === 'PortInUse' && !hasRival ? undefined : message;
+  return reason === 'PortInUse' && !proxyPortConflictOf(services) ? undefined : message;
 }
 
 const settingsOf = ({ spec }: RoutesRef['spec']): string => canonicalJson(spec.https ?? null);

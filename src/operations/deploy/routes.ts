@@ -2,7 +2,7 @@ import { badInput } from '../../base/exit.ts';
 import type { StackFile } from '../../compose/stack-file.ts';
 import type { ClusterSpec } from '../../model/cluster-spec/schema.ts';
 import type { StackDeclaration } from '../../model/cluster-spec/stacks-schema.ts';
-import { PROXY_PORTS } from '../../model/sites/route.ts';
+import { proxyPortConflictOf } from '../../model/sites/proxy-ports.ts';
 import { changeText } from '../../spec-files/change-spec.ts';
 import type { DeployRequest } from './deploy-plan.ts';
 
@@ -52,8 +52,12 @@ export function assertRoutable(routes: Routes, { services }: StackFile): void {
     throw badInput(
       `The route ${missing.host} leads to ${missing.service}, which is not a service of the project (services: ${Object.keys(services).join(', ')}). Correct it with --route, or add --remove-route ${missing.host}. Nothing was written.`,
     );
-  for (const [name, { ports = [] }] of routes.length > 0 ? Object.entries(services) : []) {
-    const taken = ports.find(({ published, protocol = 'tcp' }) => PROXY_PORTS.includes(`${published}/${protocol}`));
-    if (taken) throw badInput(`${name} publishes port ${taken.published}, which routes need. Nothing was written.`);
-  }
+  if (routes.length === 0) return;
+  const conflict = proxyPortConflictOf(
+    Object.entries(services).map(([name, { ports = [] }]) => ({
+      name,
+      ports: ports.map(({ published, protocol = 'tcp' }) => `${published}/${protocol}`),
+    })),
+  );
+  if (conflict) throw badInput(`${conflict.because}. Nothing was written.`);
 }

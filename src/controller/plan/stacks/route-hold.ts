@@ -1,5 +1,6 @@
 import { SKEP } from '../../../model/commands.ts';
-import { PROXY_PORTS, PROXY_SERVICE } from '../../../model/sites/route.ts';
+import { proxyPortConflictOf } from '../../../model/sites/proxy-ports.ts';
+import { PROXY_SERVICE } from '../../../model/sites/route.ts';
 import { requiredPortsOf } from '../../../model/stack.ts';
 import type { ServiceView } from '../../../model/swarm/swarm-view.ts';
 import { servicesOf } from './differences.ts';
@@ -8,7 +9,6 @@ import { STACK_RECHECK_MS, type StackPlan, type StackSituation } from './verdict
 /** Holds a deployment that would take a site down, because the proxy and a service cannot both have a port. */
 
 const portsOf = ({ ports = [], hostPorts }: ServiceView): readonly string[] => [...ports, ...hostPorts];
-const proxyPortIn = (ports: readonly string[]): string | undefined => PROXY_PORTS.find((port) => ports.includes(port));
 const held = (because: string): StackPlan => ({ state: 'Held', because, recheckMs: STACK_RECHECK_MS });
 
 /** Null if the deployment may continue. */
@@ -16,10 +16,10 @@ export function routeHold({ observed, declared, desired, liveServices, situation
   const { swarm, stacks } = situation;
   const desiredPorts = desired.services.flatMap(requiredPortsOf);
   if (swarm.services.some(({ name }) => name === PROXY_SERVICE)) {
-    const port = observed.rollback && proxyPortIn(desiredPorts);
-    if (!port) return null;
+    const conflict = observed.rollback && proxyPortConflictOf([{ name: 'the saved release', ports: desiredPorts }]);
+    if (!conflict) return null;
     const cancel = SKEP.rollback('NAME', observed.name, { cancel: true });
-    return held(`the saved release publishes port ${port}, which routes need: remove the routes, or run ${cancel}`);
+    return held(`${conflict.because}: remove the routes, or run ${cancel}`);
   }
   const closesPort = liveServices.flatMap(portsOf).some((port) => !desiredPorts.includes(port));
   if (!declared.routes?.length || !closesPort) return null;
@@ -27,10 +27,9 @@ export function routeHold({ observed, declared, desired, liveServices, situation
   const yielding = stacks.flatMap(({ name, desired: files, rollback }) =>
     files?.ok && !rollback ? servicesOf(name, swarm) : [],
   );
-  for (const service of swarm.services) {
-    const port = proxyPortIn(portsOf(service));
-    if (port && ![...liveServices, ...yielding].some(({ id }) => id === service.id))
-      return held(`service ${service.name} publishes port ${port}, which routes need: change it, or remove the routes`);
-  }
-  return null;
+  const others = swarm.services.filter(
+    (service) => ![...liveServices, ...yielding].some(({ id }) => id === service.id),
+  );
+  const conflict = proxyPortConflictOf(others.map((service) => ({ name: service.name, ports: portsOf(service) })));
+  return conflict && held(`service ${conflict.because}: change it, or remove the routes`);
 }

@@ -23,7 +23,10 @@ describe('a stack with a route', () => {
   const blog = serviceOf('blog', '80/tcp');
 
   it('keeps its port while another service prevents the proxy from starting', () => {
-    expect(plan([blog])).toMatchObject({ state: 'Held', because: expect.stringContaining('blog_web') });
+    expect(plan([blog])).toMatchObject({
+      state: 'Held',
+      because: 'service blog_web publishes port 80/tcp, which routes need: change it, or remove the routes',
+    });
     expect(plan([])).toBeNull();
   });
 
