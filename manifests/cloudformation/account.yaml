@@ -375,8 +375,9 @@ Resources:
                   - ec2:CreateTags
                   - ec2:DeleteTags
                   - ec2:Describe*
-                  # CreateLoadBalancer calls this with the caller's permissions.
+                  # CreateLoadBalancer calls these two with the caller's permissions.
                   - ec2:GetSecurityGroupsForVpc
+                  - ec2:ValidateSecurityGroupQuotasForInterface
                   - ec2:RunInstances
                 Resource: "*"
                 Condition:
@@ -574,7 +575,7 @@ Resources:
 Outputs:
   # skep upgrades a stack with a lower version. Raise it, and ACCOUNT_VERSION in src/install/aws/stacks.ts, whenever a resource changes.
   Version:
-    Value: "3"
+    Value: "4"
   TableName:
     Value: !Ref TableName
   StackRole:

@@ -1,4 +1,6 @@
 import { describe, expect, it } from 'vitest';
+import { oldAccountRemediation } from '../../../src/providers/aws/cloudformation/failure.ts';
+import { readTemplate } from '../../support/aws/cloudformation-template.ts';
 import { isAllowed, type Request } from './policies.ts';
 
 const ROLE = 'arn:aws:iam::123456789012:role';
@@ -34,6 +36,17 @@ describe('the CloudFormation stack role', () => {
     const arn = 'arn:aws:ec2:eu-west-3:123456789012';
     expect(await may('ec2:GetSecurityGroupsForVpc', `${arn}:vpc/vpc-0a1b2c3d`)).toBe(true);
     expect(await may('ec2:GetPasswordData', `${arn}:instance/i-0a1b2c3d`)).toBe(false);
+  });
+
+  it('may validate the quotas of security groups, and an older account stack that may not gets a remedy', () => {
+    const action = 'ec2:ValidateSecurityGroupQuotasForInterface';
+    const statements = JSON.stringify(readTemplate('account').Resources.StackRole?.Properties.Policies);
+    expect(statements).toContain(`"${action}"`);
+    const denial = `Balancer: User: ${ROLE}/skep-stacks-eu-west-3 is not authorized to perform:`;
+    expect([action, 'ec2:GetPasswordData'].map((denied) => oldAccountRemediation(`${denial} ${denied}`))).toEqual([
+      expect.stringContaining('skep install'),
+      null,
+    ]);
   });
 
   it('cannot remove or change a permissions boundary', async () => {

@@ -76,7 +76,7 @@ export const describeFailed = ({ status }: Stack, failure: Failure | null): stri
 
 /** Null unless the stack role was denied a read that the current account template allows. */
 export const oldAccountRemediation = (cause: string): string | null =>
-  /iam:Get(Role|InstanceProfile)\b|ec2:GetSecurityGroupsForVpc/.test(cause)
+  /iam:Get(Role|InstanceProfile)\b|ec2:(GetSecurityGroupsForVpc|ValidateSecurityGroupQuotasForInterface)/.test(cause)
     ? `the stack ${ACCOUNT_STACK} is outdated: ${SKEP.install('NAME')} updates it, or, for a controller that you run yourself, deploy it again as in docs/guides/aws-manual.md`
     : null;
 
