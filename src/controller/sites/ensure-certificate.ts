@@ -20,7 +20,7 @@ export interface OrderDeps {
   readonly intents: readonly RetryIntent[];
   readonly clock: Clock;
   readonly sink: EventSink;
-  /** True: the certificate expires so soon that an order starts although one of the host's addresses is dead. */
+  /** True: the certificate expires so soon that an order starts even if skep's own check fails. */
   readonly isUrgent: boolean;
   /** Null if the spec turns the check off. */
   readonly selfCheck: ((host: string) => Promise<Obstacle | null>) | null;
@@ -59,7 +59,8 @@ export async function ensureCertificate(
   if (clock.now() < nextOrderTime(orders, clock.now(), retriedAt(deps.intents, `stack/${stack}`)))
     return pauseAfter(orders, stack, deps);
   const obstacle = await deps.selfCheck?.(host);
-  if (obstacle && !(obstacle.isPartial && deps.isUrgent))
+  // The authority may reach the proxy although the controller cannot, and the schedule keeps the rate limits.
+  if (obstacle && !deps.isUrgent)
     return {
       message: obstacle.message,
       fault: obstacle.isDns ? 'dns' : 'other',
@@ -94,7 +95,8 @@ export async function ensureCertificate(
   sink.emit('SKP333', { host, what: `${host}: ${error}` });
   const failed = { ...order, error, notBefore: notBeforeOf(failure.retryAfter, clock.now()) };
   await store.updateOrder(failed);
-  return { ...pauseAfter([failed, ...orders], stack, deps), mayBeRedirected: deps.selfCheck === null };
+  const mayBeRedirected = deps.selfCheck === null || obstacle?.isRedirected;
+  return { ...pauseAfter([failed, ...orders], stack, deps), mayBeRedirected };
 }
 
 /** @param orders newest first */

@@ -25,7 +25,7 @@ const REMAINING = {
   early: 1 / 2,
   /** The rest is left to notice and repair a renewal that fails. */
   due: 1 / 3,
-  /** Neither a maintenance window nor a dead address delays it any longer. */
+  /** Neither a maintenance window nor a failing check before the order delays it any longer. */
   urgent: 1 / 6,
 } as const;
 

@@ -5,17 +5,15 @@ import { type ClientRequest, get, type IncomingMessage } from 'node:http';
 import { get as getOverTls } from 'node:https';
 import { isIPv6 } from 'node:net';
 import type { Clock } from '../../base/clock.ts';
-import { withTimeout } from '../../base/limit.ts';
+import { RequestTimeoutError, withTimeout } from '../../base/limit.ts';
 import { CHALLENGE_PATH } from './caddy-config.ts';
-import { describeRequestError, startOfBody } from './probe.ts';
+import { CHECK_USER_AGENT, describeRequestError, startOfBody } from './probe.ts';
 
 /** Does what the authority will do, because its failed validations count against a rate limit and skep's do not. */
 
 export interface Obstacle {
   /** True: the name has no record, or leads to another server. */
   readonly isDns: boolean;
-  /** True: another address of the host leads to the proxy, so an order may succeed. */
-  readonly isPartial?: true;
   /** True: the wrong answer came after a redirect to HTTPS. */
   readonly isRedirected?: boolean;
   readonly message: string;
@@ -33,7 +31,11 @@ const NO_IPV6 = ['ENETUNREACH', 'EADDRNOTAVAIL', 'EAFNOSUPPORT'];
 const REDIRECTS = [301, 302, 307, 308];
 const NO_RECORD = ['ENOTFOUND', 'ENODATA'];
 
-/** Null if the order can start. The authority tries only one of the addresses, so all must answer. */
+/** After a timeout over IPv6, Let's Encrypt tries IPv4 (https://letsencrypt.org/docs/ipv6-support/). */
+const isInconclusiveOverIpv6 = (error: NodeJS.ErrnoException): boolean =>
+  error instanceof RequestTimeoutError || NO_IPV6.includes(error.code ?? '');
+
+/** Null if the order can start. The authority may try any one of the addresses, so all must answer. */
 export async function selfCheck(
   host: string,
   options: SelfCheckOptions,
@@ -49,14 +51,14 @@ export async function selfCheck(
       .find((one) => !NO_RECORD.includes(one));
     const message = code
       ? `the DNS lookup of ${host} failed (${code})`
-      : `${host} has no DNS record: create an A record with the address of a node or of your load balancer`;
+      : `${host} has no DNS record: create an A record with the address of a node or of your load balancer. Resolvers may take up to an hour to see it`;
     return { isDns: true, message };
   }
   const ask = (address: string) =>
     withTimeout(options.clock, TIMEOUT_MS, signal, (inner) => answerOf(address, host, options.thumbprint, inner)).catch(
       (error): Answer => ({
         address,
-        kind: isIPv6(address) && NO_IPV6.includes(error.code) ? 'unknown' : 'dead',
+        kind: isIPv6(address) && isInconclusiveOverIpv6(error) ? 'unknown' : 'dead',
         detail: describeRequestError(error),
       }),
     );
@@ -75,14 +77,15 @@ function obstacleOf(host: string, answers: readonly Answer[]): Obstacle | null {
   const ofKind = (wanted: Answer['kind']) => answers.filter(({ kind }) => kind === wanted);
   const list = (some: readonly Answer[]): string =>
     some.map(({ address, detail }) => `${address} (${detail})`).join(', ');
-  const [foreign, dead] = [ofKind('foreign'), ofKind('dead')];
+  const foreign = ofKind('foreign');
+  const dead = ofKind('dead');
+  const optOut = 'If only the controller cannot reach it, set spec.https.acme.selfCheck: false';
   if (foreign.length > 0)
     return {
       isDns: true,
       isRedirected: foreign.some(({ isRedirected }) => isRedirected),
-      message: `${host} leads to ${list(foreign)}, where another server than this cluster's proxy answers: correct the DNS record, or let your CDN or load balancer pass ${CHALLENGE_PATH} on to the nodes`,
+      message: `${host} leads to ${list(foreign)}, where another server than this cluster's proxy answers: correct the DNS record, or let your CDN or load balancer pass ${CHALLENGE_PATH} on to the nodes. If your CDN refuses only the controller, set spec.https.acme.selfCheck: false`,
     };
-  const optOut = 'If only the controller cannot reach it, set spec.https.acme.selfCheck: false';
   if (ofKind('proxy').length === 0)
     return {
       isDns: false,
@@ -91,7 +94,6 @@ function obstacleOf(host: string, answers: readonly Answer[]): Obstacle | null {
   if (dead.length === 0) return null;
   return {
     isDns: true,
-    isPartial: true,
     message: `${host} also leads to ${list(dead)}, and the authority may try only that address: repair that server, or remove its DNS record. ${optOut}`,
   };
 }
@@ -99,8 +101,11 @@ function obstacleOf(host: string, answers: readonly Answer[]): Obstacle | null {
 /** Follows the redirect of a CDN to HTTPS, and no other, so a response cannot send the controller anywhere else. */
 async function answerOf(address: string, host: string, thumbprint: string, signal: AbortSignal): Promise<Answer> {
   const token = randomBytes(16).toString('hex');
-  const [path, expected] = [CHALLENGE_PATH + token, `${token}.${thumbprint}`];
-  const options = { host: address, path, headers: { host }, agent: false, signal };
+  const path = CHALLENGE_PATH + token;
+  const expected = `${token}.${thumbprint}`;
+  // CDNs challenge a request that has no User-Agent.
+  const headers = { host, 'user-agent': CHECK_USER_AGENT };
+  const options = { host: address, path, headers, agent: false, signal };
   const plain = await responseTo(get(options));
   const { location = '' } = plain.headers;
   const isRedirected =
