@@ -1,6 +1,5 @@
 import { durationMs } from './cluster-spec/duration.ts';
 import { type Range, rangeOf } from './cluster-spec/pool-count.ts';
-import { FORMER_PROXY_IMAGE } from './cluster-spec/routes-schema.ts';
 import type { ClusterSpec } from './cluster-spec/schema.ts';
 import { warningsOf } from './cluster-spec/warnings.ts';
 import { canonicalJson, sha256 } from './hash.ts';
@@ -12,6 +11,7 @@ import type { PoolSizes } from './policy/pool-size.ts';
 import { MANAGER_ROLLOUT_OVERRIDES, type RolloutPolicy, rolloutPolicy } from './policy/rollout-policy.ts';
 import { type ListedMachine, type ProviderTraits, traitsOf } from './provider-traits.ts';
 import type { Source } from './record.ts';
+import { PROXY_IMAGE_OF_0_8 } from './sites/proxy-image.ts';
 import type { LiveSwarmOptions, Role, SwarmInitOptions } from './swarm/swarm-view.ts';
 
 /** A cluster spec, expanded for the planner. */
@@ -57,7 +57,7 @@ export interface DesiredPool {
 export function specHashOf(spec: ClusterSpec): string {
   // skep 0.8 filled in the proxy's image, and commands compare their hash with that of the controller.
   const { https } = spec.spec;
-  const withImage = https && { https: { ...https, image: https.image ?? FORMER_PROXY_IMAGE } };
+  const withImage = https && { https: { ...https, image: https.image ?? PROXY_IMAGE_OF_0_8 } };
   return sha256(canonicalJson({ ...spec, spec: { ...spec.spec, ...withImage } }));
 }
 

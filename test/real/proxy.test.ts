@@ -1,15 +1,17 @@
 import { type ChildProcess, execFileSync, spawn } from 'node:child_process';
 import { randomInt } from 'node:crypto';
+import { Resolver } from 'node:dns/promises';
 import { once } from 'node:events';
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { createServer, type IncomingMessage, type RequestListener, request, type Server } from 'node:http';
+import { connect as connectHttp2 } from 'node:http2';
 import { type RequestOptions, request as requestOverTls } from 'node:https';
 import { connect } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { text } from 'node:stream/consumers';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { afterAll, afterEach, beforeAll, describe, expect, it } from 'vitest';
+import { afterAll, afterEach, beforeAll, describe, expect, it, onTestFinished, vi } from 'vitest';
 import { systemClock } from '../../src/base/clock.ts';
 import { caddyConfigOf } from '../../src/controller/sites/caddy-config.ts';
 import { generatePlaceholder } from '../../src/controller/sites/certificates.ts';
@@ -29,7 +31,7 @@ const { signal } = new AbortController();
 
 const servers: Server[] = [];
 async function serve(listener: RequestListener, address = SERVICE, port = 8080): Promise<Server> {
-  const server = createServer(listener).listen(port, address);
+  const server = createServer({ maxHeaderSize: 1 << 20 }, listener).listen(port, address);
   servers.push(server);
   await once(server, 'listening');
   return server;
@@ -108,11 +110,56 @@ describe.each([
     expect(await held).toEqual([0, body.length].map((length) => ({ status: 200, body: `${length}` })));
   });
 
-  it.each(['GET', 'POST'])('does not repeat a %s request that the service has received', async (method) => {
+  it.each(['POST', 'PUT', 'DELETE'])('does not repeat a %s request that the service has received', async (method) => {
     let received = 0;
     await serve(({ url, socket }, response) => (url === '/' ? response.end() : ++received && socket.destroy()));
+    await Promise.all([send(), send({ method })]);
+    // Go's HTTP client repeats any request with this header on a connection that it has reused.
+    const { status } = await send({ method, path: '/crash', headers: { 'idempotency-key': '1' } });
+    expect([status, received]).toEqual([502, 1]);
+  });
+
+  it('repeats a GET request whose reused connection breaks, but not one that breaks a new connection', async () => {
+    let received = 0;
+    await serve(({ url, socket }, response) =>
+      url === '/' || (++received === 2 && url === '/once') ? response.end() : socket.destroy(),
+    );
     await send();
-    expect([(await send({ method, path: '/crash' })).status, received]).toEqual([502, 1]);
+    expect([(await send({ path: '/once' })).status, received]).toEqual([200, 2]);
+    expect([(await send({ path: '/always' })).status, received]).toEqual([502, 4]);
+  });
+
+  it('reuses its connection to the service only for GET and HEAD requests without a body', async () => {
+    const server = await serve((incoming, response) => incoming.resume().on('end', () => response.end()));
+    let connections = 0;
+    server.on('connection', () => ++connections);
+    const opened: number[] = [];
+    const withBody = () => send({ headers: { 'content-length': 1 } }, 'x');
+    const requests = [
+      send,
+      send,
+      () => send({ method: 'HEAD' }),
+      () => send({ method: 'POST' }),
+      withBody,
+      probe,
+      send,
+    ];
+    for (const sendOne of requests) opened.push(await sendOne().then(() => connections));
+    expect(opened).toEqual([1, 1, 1, 2, 3, 4, 4]);
+  });
+
+  it('passes 60 KiB of cookies over HTTP/1.1 and HTTP/2', async () => {
+    await serve(({ headers }, response) => response.end(`${headers.cookie?.length}`));
+    const cookie = Array.from({ length: 20 }, (__, index) => `c${index}=${'x'.repeat(3_000)}`).join('; ');
+    const session = connectHttp2(`https://${PROXY}`, { servername: 'shop.test', rejectUnauthorized: false });
+    const overHttp2 = await text(session.request({ ':authority': 'shop.test', cookie })).finally(() => session.close());
+    expect([(await send({ headers: { cookie } })).body, overHttp2]).toEqual(Array(2).fill(`${cookie.length}`));
+  });
+
+  it('drops headers with an underscore or a dot in their names, in the default version only', async () => {
+    const headers = { api_key: '1', 'x.y': '1', 'api-token': '1' };
+    await serve((incoming, response) => response.end(`${Object.keys(headers).filter((key) => incoming.headers[key])}`));
+    expect((await send({ headers })).body).toBe(binary === 'bin/caddy' ? 'api-token' : 'api_key,x.y,api-token');
   });
 
   const FORGED = {
@@ -164,7 +211,6 @@ describe.each([
 
   it('is ready for an order only if no other address is dead', async () => {
     expect(await obstacleOf(PROXY, DEAD)).toMatchObject({
-      isPartial: true,
       message: expect.stringContaining(`to ${DEAD} (`),
     });
   });
@@ -193,4 +239,30 @@ it.each([
   await serve(redirect, OTHER, 80);
   const { message = '' } = (await obstacleOf(OTHER)) ?? {};
   expect([message.includes('status 302 on port 80'), message.includes('private'), requests]).toEqual([true, false, 1]);
+});
+
+it('the check before an order names itself, and a refusal names the setting that turns the check off', async () => {
+  const agents: unknown[] = [];
+  await serve(
+    ({ headers }, response) => agents.push(headers['user-agent']) && response.writeHead(403).end(),
+    OTHER,
+    80,
+  );
+  expect([(await obstacleOf(OTHER))?.message, agents]).toEqual([
+    expect.stringContaining('selfCheck: false'),
+    ['skep-check'],
+  ]);
+});
+
+it('an IPv6 address that times out delays an order only if IPv4 does not answer either', async () => {
+  await serve(({ url = '' }, response) => response.end(`${url.split('/').at(-1)}.thumb`), OTHER, 80);
+  await serve(() => {}, SERVICE, 80);
+  // IPv6 has only one loopback address, so an IPv4-mapped address stands in for it.
+  const lookup = vi.spyOn(Resolver.prototype, 'resolve6').mockResolvedValue([`::ffff:${SERVICE}`] as never);
+  onTestFinished(() => lookup.mockRestore());
+  expect(await Promise.all([obstacleOf(OTHER), obstacleOf(DEAD), obstacleOf(OTHER, SERVICE)])).toMatchObject([
+    null,
+    { message: expect.stringContaining('cannot reach port 80') },
+    { message: expect.stringContaining(`also leads to ${SERVICE} (`) },
+  ]);
 });

@@ -1,4 +1,4 @@
-import { routeDifferences } from '../../controller/plan/stacks/route-differences.ts';
+import { PROXY_RESTART, routeDifferences } from '../../controller/plan/stacks/route-differences.ts';
 import { renewalTimeOf } from '../../controller/sites/order-schedule.ts';
 import { runsOnInstance } from '../../model/aws-controller.ts';
 import type { ClusterSpec } from '../../model/cluster-spec/schema.ts';
@@ -7,6 +7,7 @@ import { formatUtcTime, fromIsoTime } from '../../model/iso-time.ts';
 import { PROXY_SERVICE, routesOf, routeUrlOf } from '../../model/sites/route.ts';
 import type { ClusterStatus } from '../../model/status/status.ts';
 import type { DeployPlan } from '../../operations/deploy/deploy-plan.ts';
+import { observedServices } from '../../operations/deploy/observed-stack.ts';
 
 /** What `skep deploy` says about routes and their certificates. Pure. */
 
@@ -44,10 +45,10 @@ const describeClosedPorts = ({ stack, previous }: DeployPlan): readonly string[]
 
 /** For the plan. */
 export function describeRouteChanges(plan: DeployPlan): readonly string[] {
-  const { request, spec, current } = plan;
-  const lines = routeDifferences(spec, current).map(({ sign, subject, change }) =>
+  const { request, spec, current, status } = plan;
+  const lines = routeDifferences(spec, current, observedServices(status)).map(({ sign, subject, change }) =>
     sign === '~' && subject === `service ${PROXY_SERVICE}`
-      ? `The proxy ${PROXY_SERVICE} restarts. ${RESTART_EFFECT}`
+      ? `The proxy ${PROXY_SERVICE} restarts${change === PROXY_RESTART ? '' : ` (${change})`}. ${RESTART_EFFECT}`
       : `${sign} ${subject}: ${change}`,
   );
   if (lines.length === 0 && leavesNetwork(plan))

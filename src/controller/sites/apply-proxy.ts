@@ -1,11 +1,10 @@
 import type { Clock } from '../../base/clock.ts';
 import type { EventSink } from '../../base/events.ts';
-import { DEFAULT_PROXY_IMAGE, isProxyImage } from '../../model/cluster-spec/routes-schema.ts';
 import { caddyConfigOf, type ServedCertificate } from './caddy-config.ts';
 import { generatePlaceholder, parseCertificate } from './certificates.ts';
+import { pullChangedImage, unchangedImageOf } from './next-image.ts';
 import {
   closesPorts,
-  imageNameOf,
   isPaused,
   isUpdating,
   mayResume,
@@ -33,7 +32,10 @@ export interface ApplyDeps extends ProxySettings {
 /** A reserved domain, which no route can use on the internet. */
 const PLACEHOLDER_HOST = 'skep-edge.invalid';
 
-/** An update in progress finishes first, so only one node is ever down. */
+/**
+ * An update in progress finishes first, so only one node is ever down. Rejects if the spec names an image that the manager
+ * neither has nor can pull, but only after the proxy has its other changes, such as a renewed certificate.
+ */
 export async function applyProxy(
   state: ProxyState,
   routes: readonly RouteWork[],
@@ -45,15 +47,25 @@ export async function applyProxy(
   if (proxy && isUpdating(proxy, clock.now())) return 'updating';
   const plan = planProxy(state, routes);
   const mayBeRedirected = routes.some(({ delay }) => delay?.mayBeRedirected);
+  const changes = restartReasonsOf(state, plan, { ...deps, thumbprint, mayBeRedirected }, clock.now());
+  const changedImage = await pullChangedImage(
+    state,
+    changes.some(({ isEdit }) => isEdit),
+    deps,
+  );
+  const newImage = changedImage instanceof Error ? null : changedImage;
   const reasons = [
-    ...restartReasonsOf(state, plan, { ...deps, thumbprint, mayBeRedirected }, clock.now()),
+    ...changes.map(({ text }) => text),
+    ...(newImage ? [`its image changed to ${newImage.name}`] : []),
     ...(proxy && mayResume(proxy, deps.runsEverywhere, clock.now()) ? ['its paused update continues'] : []),
   ];
   if (!proxy || reasons.length > 0) {
-    await store.submitProxy(await prepareProxy(state, plan, thumbprint, deps), proxy);
+    const image = newImage ?? (await unchangedImageOf(state, deps));
+    await store.submitProxy(await prepareProxy(state, plan, image, thumbprint, deps), proxy);
     if (proxy) sink.emit('SKP334', { what: reasons.join('; ') });
     return 'updating';
   }
+  if (changedImage instanceof Error) throw changedImage;
   if (isPaused(proxy)) return 'paused';
   // The first route reaches all nodes at once, which a later `skep restart` must not. This update replaces no task.
   if (proxy.Spec.UpdateConfig?.Parallelism === 0 && deps.topology !== 'oneNode') {
@@ -82,9 +94,14 @@ async function removeUnused(state: ProxyState, needed: readonly string[], { stor
 }
 
 /** Creates everything that the service refers to, and returns its spec. */
-async function prepareProxy(state: ProxyState, plan: ProxyPlan, thumbprint: string | null, deps: ApplyDeps) {
+async function prepareProxy(
+  state: ProxyState,
+  plan: ProxyPlan,
+  image: ProxyImage,
+  thumbprint: string | null,
+  deps: ApplyDeps,
+) {
   const { store, topology, trustedProxies } = deps;
-  const image = await nextImageOf(state, deps);
   const acme = thumbprint === null ? null : { thumbprint, placeholder: await placeholderOf(state, deps) };
   const text = caddyConfigOf({ routes: plan.routes, acme, trustedProxies, shutdown: RESTART_TIMING[topology] });
   const config =
@@ -94,22 +111,6 @@ async function prepareProxy(state: ProxyState, plan: ProxyPlan, thumbprint: stri
   if (first && closesPorts(plan.networks)) networks.push(ownNetworkOf(state)?.Id ?? (await store.createNetwork(first)));
   const certificates = [...plan.routes, ...(acme ? [acme.placeholder] : [])];
   return proxyServiceOf({ image, config, certificates, networks, isIdle: plan.isIdle, topology });
-}
-
-/** Rejects if the image changes to one that the manager neither has nor can pull, because a node would lose its proxy. */
-async function nextImageOf(state: ProxyState, { store, topology, image }: ApplyDeps): Promise<ProxyImage> {
-  const declared = image ?? DEFAULT_PROXY_IMAGE;
-  const current = imageNameOf(state);
-  const isOneNode = topology === 'oneNode';
-  if (current === undefined || (!isOneNode && isProxyImage(current, declared))) return { name: declared };
-  const failure = await store.pullImage(declared);
-  // Without a registry, the proxy keeps an image that satisfies the spec, such as the former default.
-  const name = failure && isProxyImage(current, image) ? current : declared;
-  const pinned = await store.pinnedNameOf(name);
-  if (failure && pinned === null && name !== current)
-    throw new Error(`the image ${name} cannot be pulled: ${failure.message}`);
-  // The new task can only be prepared once the old one has released the ports, so its pull would be downtime.
-  return isOneNode && pinned !== null ? { name, pinned } : { name };
 }
 
 async function placeholderOf(state: ProxyState, { store, clock }: ApplyDeps): Promise<ServedCertificate> {

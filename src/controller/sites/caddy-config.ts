@@ -34,6 +34,20 @@ export const PORTS = { http: 80, https: 443 } as const;
 /** How long a request waits for a service that accepts no connection. A check must get its 502 before it times out. */
 const HOLD = { client: '30s', check: '5s' } as const;
 
+/** Go's default, which Caddy 2.11.2 has too. Caddy 2.11.9 allows only 16 KiB, which a browser's cookies can exceed. */
+const MAX_HEADER_BYTES = 1 << 20;
+
+/**
+ * A task that stops closes its idle connections, and a request that has just been sent on one is lost. Caddy's HTTP client
+ * sends it again if it is a GET or HEAD request without a body, so only those share connections.
+ */
+const REPEATABLE = { method: ['GET', 'HEAD'], header: { 'Content-Length': null } };
+const KEEP_ALIVE = {
+  /** A node that dies closes no connection, and a request on one would hang, so idle connections are dropped early. */
+  reused: { idle_timeout: '4s' },
+  never: { enabled: false },
+} as const;
+
 const respond = (status: number, fields: object = {}) => [
   { handler: 'static_response', status_code: status, ...fields },
 ];
@@ -55,14 +69,16 @@ export function caddyConfigOf({ routes, acme, trustedProxies, shutdown }: CaddyI
   };
   const clientHeaders = clientHeaderRoutes(trustedProxies);
   const sites = routes.flatMap((route) => [
-    proxyRoute(route, trustedProxies, HOLD.check, { header: { 'User-Agent': [CHECK_USER_AGENT] } }),
-    proxyRoute(route, trustedProxies, HOLD.client),
+    // A check on an open connection could reach a task that is being replaced.
+    proxyRoute(route, trustedProxies, HOLD.check, KEEP_ALIVE.never, { header: { 'User-Agent': [CHECK_USER_AGENT] } }),
+    proxyRoute(route, trustedProxies, HOLD.client, KEEP_ALIVE.reused, REPEATABLE),
+    proxyRoute(route, trustedProxies, HOLD.client, KEEP_ALIVE.never),
   ]);
   const terminatedInFront = {
     match: [{ remote_ip: { ranges: trustedProxies }, header: { 'X-Forwarded-Proto': ['https'] } }],
     handle: subroute([...clientHeaders, ...sites]),
   };
-  const common = { automatic_https: { disable: true }, read_header_timeout: '30s' };
+  const common = { automatic_https: { disable: true }, read_header_timeout: '30s', max_header_bytes: MAX_HEADER_BYTES };
   const http = {
     ...common,
     listen: [`:${PORTS.http}`],
@@ -121,18 +137,23 @@ function clientHeaderRoutes(trustedProxies: readonly string[]) {
   return [{ handle: setClient('{http.request.remote.host}') }, ...(trustedProxies.length > 0 ? [trusted] : [])];
 }
 
-/** Only a failed connection attempt is repeated, because the service may have received anything else. */
-const proxyRoute = ({ host, upstream }: ServedRoute, trusted: readonly string[], hold: string, match = {}) => ({
+/** A request is held only while connection attempts fail, because the service may have received anything else. */
+const proxyRoute = (
+  { host, upstream }: ServedRoute,
+  trusted: readonly string[],
+  hold: string,
+  keepAlive: object,
+  match = {},
+) => ({
   match: [{ host: [host], ...match }],
   handle: [
     {
       handler: 'reverse_proxy',
       upstreams: [{ dial: upstream }],
       trusted_proxies: trusted,
-      // Matches no request. By default, Caddy repeats a GET request whose connection broke.
+      // Matches no request. By default, Caddy repeats a GET request that crashes the service for the whole duration.
       load_balancing: { try_duration: hold, retry_match: [{ not: [{ path: ['*'] }] }] },
-      // A task that stops closes its idle connections, and a request that has just been sent on one would be lost.
-      transport: { protocol: 'http', dial_timeout: '2s', keep_alive: { enabled: false } },
+      transport: { protocol: 'http', dial_timeout: '2s', keep_alive: keepAlive },
     },
   ],
 });

@@ -159,7 +159,9 @@ export function createProxyStore(engine: Engine, mayWrite: () => boolean, signal
     async createNetwork(like: ApiNetwork): Promise<string> {
       const options = Object.entries(like.Options ?? {}).filter(([key]) => NETWORK_OPTIONS.includes(key));
       const body = {
-        ...{ Name: `${PROXY_SERVICE}-ports`, Driver: 'overlay', CheckDuplicate: true },
+        Name: `${PROXY_SERVICE}-ports`,
+        Driver: 'overlay',
+        CheckDuplicate: true,
         Labels: { [LABEL.kind]: PROXY_KIND.object },
         Options: Object.fromEntries(options),
       };
@@ -176,14 +178,20 @@ export function createProxyStore(engine: Engine, mayWrite: () => boolean, signal
     /**
      * A name of the manager's image for which Docker contacts no registry when a task starts: one with a digest, or the ID
      * of an image that was loaded. Null if the manager does not have the image.
+     * @param id the image that had this name, if the tag may have moved since
      */
-    async pinnedNameOf(image: string): Promise<string | null> {
-      const local = await get<ApiImage>(`/images/${image}/json`).catch(ignoreStatus(404));
+    async pinnedNameOf(image: string, id = image): Promise<string | null> {
+      const local = await get<ApiImage>(`/images/${id}/json`).catch(ignoreStatus(404));
       if (!local) return null;
       if (image.includes('@')) return image;
       const repository = image.replace(/^docker\.io\/(library\/)?/, '').replace(/:[^/]*$/, '');
       const digest = local.RepoDigests?.find((name) => name.startsWith(`${repository}@`))?.split('@')[1];
       return digest ? `${image}@${digest}` : local.Id;
+    },
+    /** The ID of the image of the proxy's container on the manager. Undefined if none runs there. */
+    async runningImageId(): Promise<string | undefined> {
+      const label = [`com.docker.swarm.service.name=${PROXY_SERVICE}`];
+      return (await get<readonly { readonly ImageID: string }[]>('/containers/json', { label }))[0]?.ImageID;
     },
     /** Docker rejects the update if the service has changed since it was read. */
     submitProxy: (body: Readonly<Record<string, unknown>>, existing: ApiService | undefined): Promise<unknown> =>

@@ -1,11 +1,9 @@
-import { isProxyImage } from '../../model/cluster-spec/routes-schema.ts';
 import { PROXY_SERVICE } from '../../model/sites/route.ts';
 import { readCaddyConfig } from './caddy-config.ts';
 import { renewalTimeOf } from './order-schedule.ts';
 import {
   closesPorts,
   currentConfigOf,
-  imageNameOf,
   networksOf,
   ownNetworkOf,
   type ProxyPlan,
@@ -35,17 +33,24 @@ interface RestartInputs extends ProxySettings {
   readonly mayBeRedirected: boolean;
 }
 
-/** Empty if the proxy stays as it is. */
+export interface RestartReason {
+  readonly text: string;
+  /** True: a person has changed the routes or the trusted proxies, and has seen the restart in the plan. */
+  readonly isEdit?: true;
+}
+
+const edit = (text: string): RestartReason => ({ text, isEdit: true });
+
+/** Empty if the proxy stays as it is, apart from a change of its image. */
 export function restartReasonsOf(
   state: ProxyState,
   plan: ProxyPlan,
   inputs: RestartInputs,
   now: number,
-): readonly string[] {
+): readonly RestartReason[] {
   const text = currentConfigOf(state)?.data;
-  if (text === undefined) return ['its configuration is missing'];
+  if (text === undefined) return [{ text: 'its configuration is missing' }];
   const config = readCaddyConfig(text);
-  const image = imageNameOf(state) ?? '';
   const attached = networksOf(state, PROXY_SERVICE) ?? [];
   const reachable = plan.routes.map((route) => upstreamNetworksOf(state, route)).filter(({ length }) => length > 0);
   const routeReasons = plan.routes.map((route) => {
@@ -53,8 +58,8 @@ export function restartReasonsOf(
     const served = servedCertificateOf(state, host);
     // The network of a service that does not exist yet would interrupt the other sites a second time.
     const awaitsService = config.upstreams.size > 0 && upstreamNetworksOf(state, route).length === 0;
-    if (!served || !config.upstreams.has(host)) return !awaitsService && `${host} was added`;
-    if (config.upstreams.get(host) !== upstream) return `${host} now leads to ${upstream}`;
+    if (!served || !config.upstreams.has(host)) return !awaitsService && edit(`${host} was added`);
+    if (config.upstreams.get(host) !== upstream) return edit(`${host} now leads to ${upstream}`);
     const next = objectsOf(state, 'certificate').find(({ id }) => id === secret.id);
     const isRenewal = served.issuer !== null && served.issuer === next?.issuer;
     const canWait = isRenewal && !inputs.isWindowOpen && now < renewalTimeOf(served, 'urgent');
@@ -63,19 +68,18 @@ export function restartReasonsOf(
   const removed = [...config.upstreams.keys()].filter((host) => !plan.routes.some((route) => route.host === host));
   const reasons = [
     ...routeReasons,
-    ...removed.map((host) => `${host} was removed`),
-    !isProxyImage(image, inputs.image) && 'its image changed',
+    ...removed.map((host) => edit(`${host} was removed`)),
     inputs.thumbprint !== null && !text.includes(inputs.thumbprint) && 'the ACME account is new',
     plan.routes.length > 0 &&
       String(config.trustedProxies) !== String(inputs.trustedProxies) &&
-      'the trusted proxies changed',
+      edit('the trusted proxies changed'),
     closesPorts(attached) && 'it has only internal networks, so its ports are closed',
     !config.drains && inputs.topology !== 'oneNode' && 'the cluster now has several nodes',
     inputs.mayBeRedirected && !config.answersChallengesOverTls && 'it must answer challenges on port 443',
-  ].filter((reason) => reason !== false);
+  ].flatMap((reason) => (typeof reason === 'string' ? { text: reason } : reason || []));
   // A network that the proxy no longer needs cannot be removed with its stack.
   const hasOtherNetworks =
     reachable.some((networks) => !networks.some((network) => attached.includes(network))) ||
     attached.some((network) => network !== ownNetworkOf(state) && !reachable.flat().includes(network));
-  return reasons.length === 0 && hasOtherNetworks ? ['the networks of a routed service changed'] : reasons;
+  return reasons.length === 0 && hasOtherNetworks ? [{ text: 'the networks of a routed service changed' }] : reasons;
 }

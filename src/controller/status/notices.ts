@@ -20,6 +20,7 @@ import { diskRetentionReason, unusedDisks } from '../plan/drains/local-data.ts';
 import { balancerNotices } from './balancer-notices.ts';
 import { instanceNotices } from './instance-notices.ts';
 import { networkNotices } from './network-notices.ts';
+import { proxyNotices } from './proxy-notices.ts';
 import { recordSizeNotices } from './record-size-notice.ts';
 import { serverNotices } from './server-notices.ts';
 import { sharedVolumeNotices } from './shared-volumes.ts';
@@ -45,6 +46,7 @@ export function noticesOf(observed: Observed, desired: Desired | null, record: C
     ...rootCertificateNotices(observed),
     ...autolockNotices(observed),
     ...newerImageNotices(observed, record),
+    ...proxyNotices(observed, desired),
     ...engineVersionNotices(observed, desired),
     ...engineBugNotices(observed, desired),
     ...disconnectedNodeNotices(observed, desired),

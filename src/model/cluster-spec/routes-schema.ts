@@ -1,19 +1,10 @@
 import { z } from 'zod';
+import { DEFAULT_PROXY_IMAGE } from '../sites/proxy-image.ts';
 
 /** Lower case, at least two labels, and no IP address. A host becomes part of the proxy's configuration. */
 const HOST = /^(?=.{4,253}$)([a-z0-9]([a-z0-9-]{0,61}[a-z0-9])?\.)+[a-z]([a-z0-9-]{0,61}[a-z0-9])$/;
 
 export const LETS_ENCRYPT = 'https://acme-v02.api.letsencrypt.org/directory';
-/** Before 2.11.2, Caddy loses the body of a request that it holds while a service restarts. */
-export const DEFAULT_PROXY_IMAGE = 'caddy:2.11';
-/** The default of skep 0.8, which stored it in the spec. A proxy keeps it until it restarts for another reason. */
-export const FORMER_PROXY_IMAGE = 'caddy:2.10';
-
-/** Whether a proxy with this image, which may have a digest, satisfies `spec.https.image`. */
-export const isProxyImage = (image: string, declared: string | undefined): boolean =>
-  (declared ? [declared] : [DEFAULT_PROXY_IMAGE, FORMER_PROXY_IMAGE]).some(
-    (name) => image === name || image.startsWith(`${name}@`),
-  );
 
 export const routeSchema = z.strictObject({
   host: z

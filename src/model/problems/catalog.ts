@@ -114,6 +114,7 @@ const NOTICE_ROWS = {
   RootCertificate: { ...WARNING, title: 'Root certificate expires' },
   Autolock: { ...ADVICE, title: 'Autolock is enabled' },
   NewerImage: { ...ADVICE, title: 'A newer node image is available' },
+  ProxyOutdated: { ...ADVICE, title: 'The proxy runs a former default image' },
   InstanceInStandby: { ...ADVICE, title: 'An instance is in Standby' },
   InstanceEvent: { ...WARNING, title: 'Scheduled EC2 event' },
   InstanceUnprotected: { ...QUIET_WARNING, title: 'No termination protection' },

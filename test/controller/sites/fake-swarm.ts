@@ -42,11 +42,22 @@ export function aSwarm(...hosts: string[]) {
   const world = { now: Date.UTC(2026, 0, 1), orders: [] as { host: string; at: number }[], writes: 0, diesAtWrite: -1 };
   const networks: ApiNetwork[] = [{ Id: 'net' }];
   const events: string[] = [];
-  /** `digest` is what a pull gives; without one, the pull fails. `pulled` is the manager's digest, which a loaded image lacks. */
-  const image: { digest?: string | undefined; pulled?: string | undefined; isPresent: boolean } = { isPresent: true };
-  async function stream() {
-    image.pulled = image.digest ?? image.pulled;
+  /**
+   * `digest` is what a pull of a tag gives; without one, every pull fails. `pulled` is the digest of the manager's tag, which
+   * a loaded image lacks. `running` is that of the manager's container.
+   */
+  const image: Partial<Record<'digest' | 'pulled' | 'running', string | undefined>> & { isPresent: boolean } = {
+    isPresent: true,
+  };
+  async function stream({ query }: EngineCall) {
+    if (image.digest && !String(query?.fromImage).includes('@'))
+      Object.assign(image, { pulled: image.digest, isPresent: true });
     return Readable.from([image.digest ? '{}' : '{"error": "no such host"}']);
+  }
+  function inspectImage(name = '') {
+    if (!image.isPresent) throw new EngineError(404, 'no such image');
+    const digest = name === 'sha256:running' ? image.running : image.pulled;
+    return { Id: 'sha256:id', RepoDigests: ['mirror.test/caddy@sha256:other', ...(digest ? [`caddy@${digest}`] : [])] };
   }
   function callNetworks({ method, path, body }: EngineCall) {
     if (method === 'GET') return [...networks];
@@ -61,12 +72,8 @@ export function aSwarm(...hosts: string[]) {
   async function call({ method, path, body }: EngineCall) {
     const [, kind = '', id] = path.split('/');
     if (kind === 'networks') return callNetworks({ method, path, body } as EngineCall);
-    if (kind === 'images' && !image.isPresent) throw new EngineError(404, 'no such image');
-    if (kind === 'images')
-      return {
-        Id: 'sha256:id',
-        RepoDigests: ['mirror.test/caddy@sha256:other', `caddy@${image.pulled}`].slice(0, image.pulled ? 2 : 1),
-      };
+    if (kind === 'images') return inspectImage(id);
+    if (kind === 'containers') return image.running ? [{ ImageID: 'sha256:running' }] : [];
     const list = lists[kind] ?? [];
     const found = list.find(({ ID }) => ID === id);
     const shown = (one: Resource) => ({ ...structuredClone(one), Version: { Index: 1 }, CreatedAt: '2026-01-01' });

@@ -30,22 +30,11 @@ describe('the proxy of skep 0.8', () => {
     expect(world.writes).toBe(100);
     await run(61 * DAY, DAY, { topology });
     expect(restarts()).toEqual(['proxy restarts: shop.test has a new certificate']);
-    // The new default image cannot be pulled.
     expect(proxy().Labels['skep.image']).toBe('caddy:2.10');
   });
 
   it.each([
-    ['oneNode', 'caddy:2.11@sha256:1'],
-    ['severalNodes', 'caddy:2.11'],
-  ] as const)('gets the new default image with its renewal if that can be pulled, with %s', async (topology, name) => {
-    const { run, image, restarts, proxy } = anOldSwarm();
-    image.digest = 'sha256:1';
-    await run(61 * DAY, DAY, { topology });
-    expect([restarts().length, proxy().TaskTemplate.ContainerSpec.Image]).toEqual([1, name]);
-  });
-
-  it.each([
-    [{ image: 'caddy:2.11' }, 'its image changed'],
+    [{ image: 'caddy:2.11' }, 'its image changed to caddy:2.11'],
     [{ trustedProxies: ['10.0.0.0/8'] }, 'the trusted proxies changed'],
   ])('restarts once for %j', async (settings, reason) => {
     const { run, restarts } = anOldSwarm();
@@ -188,14 +177,19 @@ describe('a renewal', () => {
     expect(restarts()).toHaveLength(1);
   });
 
-  it('names a dead address, and waits for it only until a sixth of the lifetime remains', async () => {
-    const { run, world } = await aServingSwarm('shop.test');
-    const selfCheck = async () => ({ isDns: true, isPartial: true, message: '192.0.2.1 is dead' }) as const;
-    const named = { problem: 'CertificateRenewalFailed', because: expect.stringContaining('192.0.2.1 is dead') };
-    expect([await run(74 * DAY, DAY, { selfCheck }), world.orders.length]).toMatchObject([[named], 1]);
-    const order = async () => fail({ message: 'timeout' });
-    expect([await run(DAY, DAY, { selfCheck, order }), world.orders.length]).toMatchObject([[named], 2]);
-  });
+  it.each(['192.0.2.1 is dead', 'status 403'])(
+    'names the obstacle "%s", and waits for it only until a sixth of the lifetime remains',
+    async (message) => {
+      const { run, world, restarts } = await aServingSwarm('shop.test');
+      const selfCheck = async () => ({ isDns: true, message });
+      const named = { problem: 'CertificateRenewalFailed', because: expect.stringContaining(message) };
+      expect([await run(74 * DAY, DAY, { selfCheck }), world.orders.length]).toMatchObject([[named], 1]);
+      const order = async () => fail({ message: 'timeout' });
+      expect([await run(DAY, DAY, { selfCheck, order }), world.orders.length]).toMatchObject([[named], 2]);
+      await run(HOUR, MINUTE, { selfCheck });
+      expect([world.orders.length, restarts()]).toEqual([3, ['proxy restarts: shop.test has a new certificate']]);
+    },
+  );
 });
 
 describe('on one node, the proxy', () => {
@@ -204,16 +198,16 @@ describe('on one node, the proxy', () => {
 
   it('restarts with an image that is already pulled, and keeps it while the registry is down', async () => {
     const swarm = aSwarm('shop.test');
-    swarm.image.digest = 'sha256:1';
+    Object.assign(swarm.image, { digest: 'sha256:1', running: 'sha256:1' });
     await swarm.run(5 * MINUTE, MINUTE, oneNode);
-    expect([imageOf(swarm), swarm.restarts().length]).toEqual(['caddy:2.11@sha256:1', 1]);
+    expect([imageOf(swarm), swarm.restarts().length]).toEqual(['caddy:2.11.9@sha256:1', 1]);
     swarm.image.digest = undefined;
     await swarm.run(61 * DAY, DAY, oneNode);
-    expect([imageOf(swarm), swarm.restarts().length]).toEqual(['caddy:2.11@sha256:1', 2]);
+    expect([imageOf(swarm), swarm.restarts().length]).toEqual(['caddy:2.11.9@sha256:1', 2]);
   });
 
   it.each([
-    ['that Docker pulled', 'sha256:1', 'caddy:2.11@sha256:1'],
+    ['that Docker pulled', 'sha256:1', 'caddy:2.11.9@sha256:1'],
     ['that was loaded', undefined, 'sha256:id'],
   ])('names an image %s so that Docker asks no registry, and only until the cluster grows', async (_, pulled, name) => {
     const swarm = aSwarm('shop.test');
@@ -221,7 +215,7 @@ describe('on one node, the proxy', () => {
     await swarm.run(62 * DAY, DAY, oneNode);
     expect([imageOf(swarm), swarm.restarts().length]).toEqual([name, 2]);
     await swarm.pass();
-    expect(imageOf(swarm)).toBe('caddy:2.11');
+    expect(imageOf(swarm)).toBe('caddy:2.11.9');
   });
 
   it('gets its drain back when the cluster grows', async () => {
@@ -231,16 +225,6 @@ describe('on one node, the proxy', () => {
     expect(swarm.restarts().slice(1)).toEqual(['proxy restarts: the cluster now has several nodes']);
   });
 });
-
-it.each(['oneNode', 'severalNodes'] as const)(
-  'no proxy stops for an image that cannot be pulled, with %s',
-  async (topology) => {
-    const { image, pass, restarts } = await aServingSwarm('shop.test');
-    image.isPresent = false;
-    await expect(pass({ topology, image: 'cady:2' })).rejects.toThrow('cady:2 cannot be pulled: no such host');
-    expect(restarts()).toEqual([]);
-  },
-);
 
 describe('a proxy that runs nowhere', () => {
   const broken = { isProxyUp: false, runsEverywhere: false, proxyFailure: 'port 80 is in use' };

@@ -175,7 +175,8 @@ export function differencesOf(
   if (situation && isLive(situation)) differences.push(...liveDifferences(situation));
   // No services exist before the cluster is first Ready. After that, an unreachable swarm leaves their state unknown.
   else if (!record?.firstReadyAt) differences.push(...serviceDifferences(stacks, null));
-  return [...differences, ...routeDifferences(desired.spec, record?.spec), ...immutableDifferences(desired, record)];
+  const routes = routeDifferences(desired.spec, record?.spec, situation?.swarm?.services);
+  return [...differences, ...routes, ...immutableDifferences(desired, record)];
 }
 
 /** Differences that are corrected in place, without creating or removing anything. */

@@ -1,0 +1,63 @@
+import { DEFAULT_PROXY_IMAGE, isProxyImage, proxyImageChange } from '../../model/sites/proxy-image.ts';
+import { readCaddyConfig } from './caddy-config.ts';
+import { currentConfigOf, imageNameOf, proxyOf } from './plan-proxy.ts';
+import type { ProxyImage } from './proxy-service.ts';
+import type { ProxyState, ProxyStore } from './proxy-store.ts';
+import type { ProxySettings } from './restart-reasons.ts';
+
+/**
+ * The image with which the proxy restarts. Docker pulls a tag again for each new task, so the service names a digest. That
+ * also shortens the restart: the new task is only prepared once the old one has released the ports.
+ */
+
+interface ImageDeps extends Pick<ProxySettings, 'image' | 'topology'> {
+  readonly store: ProxyStore;
+}
+
+/**
+ * Pulls the image to which the proxy should move. Null if it keeps its image, and an error if it must keep an image that
+ * does not satisfy the spec.
+ * @param isEdited see `proxyImageChange`
+ */
+export async function pullChangedImage(
+  state: ProxyState,
+  isEdited: boolean,
+  { store, topology, image: declared }: ImageDeps,
+): Promise<ProxyImage | Error | null> {
+  const running = imageNameOf(state);
+  const name = running && proxyImageChange(running, declared, isEdited);
+  if (!running || !name) return null;
+  const failure = await store.pullImage(name);
+  if (failure && isProxyImage(running, declared)) return null;
+  const pinned = await store.pinnedNameOf(name);
+  if (pinned === null) return new Error(`the image ${name} cannot be pulled: ${failure?.message ?? 'it is missing'}`);
+  // An image that was loaded may have another ID and digest on each node.
+  return topology === 'oneNode' || (!failure && pinned.includes('@')) ? { name, pinned } : { name };
+}
+
+/** The image that the proxy runs, whatever its tag refers to now. For a new proxy, the image that the spec names. */
+export async function unchangedImageOf(state: ProxyState, deps: ImageDeps): Promise<ProxyImage> {
+  const { store, topology } = deps;
+  const reference = proxyOf(state)?.Spec.TaskTemplate.ContainerSpec?.Image;
+  if (reference === undefined) return { name: deps.image ?? DEFAULT_PROXY_IMAGE };
+  const name = nameOf(imageNameOf(state) ?? reference, deps.image);
+  const isPinned = reference.includes('sha256:');
+  const wasOneNode = !readCaddyConfig(currentConfigOf(state)?.data).drains;
+  if (isPinned && (topology === 'oneNode' || !wasOneNode)) return { name, pinned: reference };
+  const pinned = isPinned ? reference : await pinRunningImage(name, store);
+  if (pinned === null) return { name };
+  if (topology === 'oneNode') return { name, pinned };
+  // The other nodes can only get an image that a registry has.
+  return pinned.includes('@') && !(await store.pullImage(pinned)) ? { name, pinned } : { name };
+}
+
+/** Without the digest, unless the spec names it. */
+const nameOf = (image: string, declared: string | undefined): string =>
+  image === declared ? image : image.replace(/@.*/, '');
+
+/** A drained manager has never had the image, and can only ask the registry. */
+async function pinRunningImage(name: string, store: ProxyStore): Promise<string | null> {
+  const local = await store.pinnedNameOf(name, await store.runningImageId());
+  if (local !== null) return local;
+  return (await store.pullImage(name)) ? null : store.pinnedNameOf(name);
+}

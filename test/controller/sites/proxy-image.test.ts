@@ -1,0 +1,119 @@
+import { readFileSync } from 'node:fs';
+import { describe, expect, it } from 'vitest';
+import { routeDifferences } from '../../../src/controller/plan/stacks/route-differences.ts';
+import { proxyNotices } from '../../../src/controller/status/proxy-notices.ts';
+import { SKEP } from '../../../src/model/commands.ts';
+import { expand } from '../../../src/model/desired.ts';
+import { DEFAULT_PROXY_IMAGE } from '../../../src/model/sites/proxy-image.ts';
+import { aDesired, anObserved, aService, aSpec, aSwarm as aSwarmView } from '../../support/planner/builders.ts';
+import { aSwarm, DAY, MINUTE } from './fake-swarm.ts';
+
+it('the default image is the release of Caddy that the real tests run', () => {
+  const script = readFileSync(new URL('../../env/https-tools.sh', import.meta.url), 'utf8');
+  expect(`caddy:${/^version=(.*)$/m.exec(script)?.[1]}`).toBe(DEFAULT_PROXY_IMAGE);
+});
+
+describe.each(['oneNode', 'severalNodes'] as const)('with %s, a proxy that skep 0.9 created', (topology) => {
+  /** Its service names only the tag. That has moved since, in the registry and on the manager. */
+  async function aProxy() {
+    const swarm = aSwarm('shop.test');
+    await swarm.run(5 * MINUTE, MINUTE, { topology, image: 'caddy:2.11' });
+    swarm.proxy().TaskTemplate.ContainerSpec.Image = 'caddy:2.11';
+    Object.assign(swarm.image, { running: 'sha256:old', pulled: 'sha256:newer', digest: 'sha256:new' });
+    swarm.events.length = 0;
+    const run = (ms: number, more = {}) => swarm.run(ms, Math.min(ms / 5, DAY), { topology, ...more });
+    const routes = swarm.deps.routes.map((route) => ({ ...route, port: 3000 }));
+    return { ...swarm, run, routes, imageOf: () => swarm.proxy().TaskTemplate.ContainerSpec.Image };
+  }
+
+  it.each([undefined, 'caddy:2.11'])(
+    'keeps the image that runs through renewals, if the spec names %s',
+    async (image) => {
+      const { run, restarts, imageOf, image: registry } = await aProxy();
+      await run(61 * DAY, { image });
+      expect([restarts().length, imageOf()]).toEqual([1, 'caddy:2.11@sha256:old']);
+      registry.digest = undefined;
+      await run(61 * DAY, { image });
+      expect([restarts().length, imageOf()]).toEqual([2, 'caddy:2.11@sha256:old']);
+    },
+  );
+
+  it('moves to the default image when a person changes a route, in the same restart', async () => {
+    const { run, restarts, imageOf, routes } = await aProxy();
+    await run(5 * MINUTE, { routes });
+    expect([restarts(), imageOf()]).toEqual([
+      ['proxy restarts: shop.test now leads to shop_web:3000; its image changed to caddy:2.11.9'],
+      'caddy:2.11.9@sha256:new',
+    ]);
+  });
+
+  it('moves when the spec names the image, as the notice advises', async () => {
+    const { run, restarts, imageOf } = await aProxy();
+    await run(5 * MINUTE, { image: DEFAULT_PROXY_IMAGE });
+    expect([restarts().length, imageOf()]).toEqual([1, 'caddy:2.11.9@sha256:new']);
+  });
+
+  it('gets a changed route with its old image if the pull fails', async () => {
+    const { run, restarts, proxy, image, routes } = await aProxy();
+    image.digest = undefined;
+    expect(await run(5 * MINUTE, { routes })).toMatchObject([{ state: 'Configured' }]);
+    expect([restarts().length, proxy().Labels['skep.image']]).toEqual([1, 'caddy:2.11']);
+  });
+
+  it('reports a declared image that cannot be pulled, and still gets its renewed certificate', async () => {
+    const { pass, restarts, image, world, proxy } = await aProxy();
+    Object.assign(image, { digest: undefined, isPresent: false });
+    await expect(pass({ topology, image: 'cady:2' })).rejects.toThrow('cady:2 cannot be pulled: no such host');
+    expect(restarts()).toEqual([]);
+    world.now += 61 * DAY;
+    await pass({ topology, image: 'cady:2' });
+    expect([restarts(), proxy().Labels['skep.image']]).toEqual([
+      ['proxy restarts: shop.test has a new certificate'],
+      'caddy:2.11',
+    ]);
+  });
+});
+
+it('several nodes get no digest that the registry does not confirm, because each may have loaded the image', async () => {
+  const { run, image, proxy } = aSwarm('shop.test');
+  image.running = 'sha256:loaded';
+  await run(62 * DAY, DAY);
+  expect(proxy().TaskTemplate.ContainerSpec.Image).toBe(DEFAULT_PROXY_IMAGE);
+});
+
+describe('a former default image', () => {
+  const ROUTE = { host: 'shop.test', service: 'web', port: 80 };
+  const specOf = (route: object, settings = {}) => {
+    const https = { acme: { email: 'ops@shop.test', directory: 'https://127.0.0.1/dir' }, ...settings };
+    return aSpec({
+      spec: { provider: 'local', https, stacks: [{ name: 'shop', compose: ['a.yaml'], routes: [route] }] },
+    });
+  };
+  const servicesWith = (image: string) => [
+    aService('skep-edge', { image, labels: { 'skep.kind': 'proxy', 'skep.image': 'caddy:2.11' } }),
+  ];
+
+  it.each([
+    ['no change', specOf(ROUTE), false],
+    ['a certificate file', specOf({ ...ROUTE, certificate: 'own.pem' }), false],
+    ['another port', specOf({ ...ROUTE, port: 3000 }), true],
+    ['trusted proxies', specOf(ROUTE, { trustedProxies: ['10.0.0.1'] }), true],
+    ['the advised image', specOf(ROUTE, { image: DEFAULT_PROXY_IMAGE }), true],
+  ])('is in the plan exactly if the proxy leaves it: %s', (_, next, isListed) => {
+    const changes = routeDifferences(next, specOf(ROUTE), servicesWith('caddy:2.11')).map(({ change }) => change);
+    expect(changes.join().includes('image: caddy:2.11 → caddy:2.11.9')).toBe(isListed);
+  });
+
+  it.each([
+    ['caddy:2.11', undefined, true],
+    ['sha256:id', undefined, true],
+    ['caddy:2.11', DEFAULT_PROXY_IMAGE, false],
+    ['caddy:2.11.2', 'caddy:2.11.2', false],
+    [DEFAULT_PROXY_IMAGE, undefined, false],
+  ])('has a notice if %s runs and the spec names %s: %s', (running, image, hasNotice) => {
+    const observed = anObserved({ swarm: { ok: true, value: aSwarmView({ services: servicesWith(running) }) } });
+    const command = SKEP.update(observed.cluster, 'spec.https.image', DEFAULT_PROXY_IMAGE);
+    const notices = proxyNotices(observed, expand(specOf(ROUTE, { image }), aDesired().source));
+    expect(notices.map(({ cure }) => cure?.endsWith(command))).toEqual(hasNotice ? [true] : []);
+  });
+});
