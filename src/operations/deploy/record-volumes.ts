@@ -1,11 +1,12 @@
 import { mapLimit } from '../../base/concurrency.ts';
-import { badInput } from '../../base/exit.ts';
+import { badInput, CliError } from '../../base/exit.ts';
 import { runProgram } from '../../base/run-program.ts';
 import { lastLine } from '../../base/tail.ts';
 import { isWithin } from '../../compose/project/entries.ts';
 import type { Project } from '../../compose/project/load-project.ts';
 import type { ComposeService } from '../../compose/stack-file.ts';
 import { authFor, createLogins } from '../../controller/stacks/registry/registry-logins.ts';
+import { awsCliProblem, MIN_AWS_CLI, needsAwsCli } from '../../install/aws/aws-cli.ts';
 import type { ClusterName, MachineId } from '../../model/ids.ts';
 import { isOneShot } from '../../model/jobs/one-shot.ts';
 import { isScheduled } from '../../model/jobs/schedule.ts';
@@ -64,6 +65,7 @@ export async function recordImageVolumes(
   }
 
   const services = Object.entries(file.services).filter(([, service]) => keepsState(service));
+  if (services.length > 0) await assertAwsCli(draft, context);
   const lists = await mapLimit(services, MAX_PARALLEL_IMAGES, async ([key, { image = '', volumes = [] }]) => {
     const paths = await readVolumes(key, image).catch((error: Error) => {
       if (!context.signal.aborted)
@@ -78,6 +80,15 @@ export async function recordImageVolumes(
   for (const [key, paths] of lists) assertNoSourceVolume(key, paths, draft.loaded, deployed);
   const imageVolumes = Object.fromEntries(lists.filter(([, paths]) => paths.length > 0));
   return before || Object.keys(imageVolumes).length > 0 ? { ...draft, entry: { ...draft.entry, imageVolumes } } : draft;
+}
+
+/** Without the AWS CLI, no image can be read, and a new stack has no earlier list to keep. */
+async function assertAwsCli({ project, current }: DeployDraft, context: DeployContext): Promise<void> {
+  const problem = !project.existing && needsAwsCli(current) && (await awsCliProblem(context));
+  if (problem)
+    throw new CliError(
+      `Cannot read the images on the nodes, so their volumes would be deleted with each task. Reaching the nodes needs AWS CLI ${MIN_AWS_CLI} or later, but ${problem}. Install it, and run the command again. Nothing was written.`,
+    );
 }
 
 /**
