@@ -58,6 +58,7 @@ import { allCommandsHelp, commonHelp } from './help.ts';
 import { createProgram, exitCodeHelp, exitCodeOf } from './program.ts';
 import { guardAccount } from './remote/account-guard.ts';
 import { routeCommand, withFleetStatuses } from './remote/route-command.ts';
+import { refuseRepeatedItems } from './repeated-flags.ts';
 import { separateCommand } from './separate-command.ts';
 
 const COMMANDS: readonly AddCommand[] = [
@@ -161,8 +162,10 @@ export async function runCli(argv: readonly string[], unguarded: CliContext): Pr
 export function buildProgram(context: CliContext, action: CommandSetup['action']): Command {
   const program = createProgram(context);
   for (const add of COMMANDS) add({ program, context, action });
-  for (const command of program.commands.flatMap((parent) => [parent, ...parent.commands]))
+  for (const command of program.commands.flatMap((parent) => [parent, ...parent.commands])) {
     command.addHelpText('after', `\n${exitCodeHelp(command.name())}`);
+    refuseRepeatedItems(command);
+  }
   // Set last, because commands inherit the settings that exist when they are added.
   return program.configureHelp({ formatHelp: commonHelp });
 }

@@ -26,7 +26,7 @@ export const withLaunchOptions = (command: Command): Command =>
     .option(
       '--archive <file>',
       'on aws: install this release, such as skep-0.10.0-linux-x64.tgz, instead of the running skep',
-      (file: string) => [file],
+      (file: string, before: readonly string[] = []) => [...before, file],
     )
     .option('--yes-i-know <name>', 'on aws: skip the prompt by repeating the cluster name');
 

@@ -21,7 +21,7 @@ export const addRecover: AddCommand = ({ program, context, action }) => {
     .option(
       '--lost <names>',
       'comma-separated list of your own servers that are permanently down. The swarm continues without them; they can rejoin only as new nodes',
-      (names: string) => names.split(',').filter(Boolean),
+      (names: string, before: readonly string[] = []) => [...before, ...names.split(',').filter(Boolean)],
     )
     .option('--yes-i-know <name>', 'skip the prompt by repeating the cluster name');
   withPaths(command, 'specs', 'status', 'state').action(
