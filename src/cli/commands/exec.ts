@@ -18,7 +18,7 @@ export const addExec: AddCommand = ({ program, context, action }) => {
       "Run a command in a task on any node, like docker exec, e.g. skep exec demo shop_db -- psql. Exits with the command's exit code, or non-zero if the connection is lost.",
     )
     .argument('<name>', 'the cluster')
-    .argument('<task>', 'a service, or one of its tasks: shop_web.2')
+    .argument('<task>', 'a service, or one of its tasks: shop_web.2, or web.2 if only one stack has it')
     .argument('[command...]', "the command and its arguments; skep's own options go before it")
     .option('--node <name>', 'only a task on this node')
     .option('-i, --interactive', 'attach stdin; the default without -t and -d')
@@ -31,11 +31,12 @@ export const addExec: AddCommand = ({ program, context, action }) => {
     .option('-u, --user <name>', 'user, as name|uid[:group|gid]')
     .option('-w, --workdir <dir>', 'working directory in the container');
   withPaths(command, 'specs', 'status', 'state').action(
-    action(async (name: string, task: string, args: readonly string[], flags: Flags) => {
-      if (args.length === 0) throw badInput(`No command was given. To open a shell: ${SKEP.exec(name, task, 'sh')}`);
-      const [{ openNodes }, { logInEarly }] = await Promise.all([
+    action(async (name: string, given: string, args: readonly string[], flags: Flags) => {
+      if (args.length === 0) throw badInput(`No command was given. To open a shell: ${SKEP.exec(name, given, 'sh')}`);
+      const [{ openNodes }, { logInEarly }, { fullTaskName }] = await Promise.all([
         import('../swarm/open-cluster.ts'),
         import('../../operations/containers/log-in-early.ts'),
+        import('../../operations/services/task-name.ts'),
       ]);
       const { isStdinTTY, stdout } = context;
       const hasNoModeFlags = !flags.interactive && !flags.tty && !flags.detach;
@@ -44,6 +45,7 @@ export const addExec: AddCommand = ({ program, context, action }) => {
       const execFlags = [...defaultFlags, ...dockerFlags(command, skepFlags)];
       const connection = await openNodes(name, pathsOf(flags, context), context);
       try {
+        const task = fullTaskName(given, connection.file);
         const selector = { task, node: flags.node };
         await logInEarly(selector, connection, context.signal);
         const [{ findTask }, { runDockerOnNode }] = await Promise.all([

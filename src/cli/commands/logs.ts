@@ -18,7 +18,7 @@ export const addLogs: AddCommand = ({ program, context, action }) => {
       'Show the logs of all replicas of a service, or of one task, like docker logs, e.g. skep logs demo shop_web --follow. If several tasks match, each line starts with its task and node.',
     )
     .argument('<name>', 'the cluster')
-    .argument('<task>', 'a service, or one of its tasks: shop_web.2')
+    .argument('<task>', 'a service, or one of its tasks: shop_web.2, or web.2 if only one stack has it')
     .option('--node <name>', 'only tasks on this node')
     .option('-p, --previous', 'show the last task of each replica that exited, even if a new one is running')
     .option('--details', 'show extra details that the logging driver keeps')
@@ -28,25 +28,26 @@ export const addLogs: AddCommand = ({ program, context, action }) => {
     .option('-t, --timestamps', 'show timestamps')
     .option('--until <time>', 'only lines before this timestamp or relative time');
   withPaths(command, 'specs', 'status', 'state').action(
-    action(async (name: string, task: string, flags: Flags) => {
-      const [{ openProvider }, { showLogs }] = await Promise.all([
+    action(async (name: string, given: string, flags: Flags) => {
+      const [{ openProvider }, { showLogs }, { fullTaskName }] = await Promise.all([
         import('../swarm/open-cluster.ts'),
         import('../tasks/show-logs.ts'),
+        import('../../operations/services/task-name.ts'),
       ]);
       const { node, previous = false, follow = false } = flags;
       const options = dockerFlags(command, ['--node', '--previous', '--specs', '--status', '--state']);
       const connection = await openProvider(name, pathsOf(flags, context), context, { allowSimulated: true });
-      if (connection.provider.services) {
-        const { showSimulatedLogs } = await import('../services/simulated-logs.ts');
-        const access = { services: connection.provider.services, file: connection.file, clock: context.clock };
+      try {
+        const task = fullTaskName(given, connection.file);
+        const { services } = connection.provider;
+        if (!services) return await showLogs({ task, node, previous, follow, options }, connection, context);
         const isPlain = node === undefined && !previous && !options.some((option) => /^--(since|until)/.test(option));
-        if (isPlain) return showSimulatedLogs(access, task, flags, context).finally(() => connection.provider.close());
+        if (!isPlain) throw badInput(`${name} is simulated: its logs support only --tail, --follow and --timestamps.`);
+        const { showSimulatedLogs } = await import('../services/simulated-logs.ts');
+        return await showSimulatedLogs({ services, file: connection.file, clock: context.clock }, task, flags, context);
+      } finally {
         await connection.provider.close();
-        throw badInput(`${name} is simulated: its logs support only --tail, --follow and --timestamps.`);
       }
-      return showLogs({ task, node, previous, follow, options }, connection, context).finally(() =>
-        connection.provider.close(),
-      );
     }),
   );
 };

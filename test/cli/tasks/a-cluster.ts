@@ -80,7 +80,7 @@ export async function aCluster(
     }),
   );
   const replicas = Math.max(1, runsOn.filter((name) => !down.includes(name)).length);
-  const services = [{ name: 'shop_web', running: replicas, declared: replicas }];
+  const services = [{ name: 'shop_web', stack: 'shop', running: replicas, declared: replicas }];
   await putStatus(harness.dir, aStatus('demo', { nodes: seen, services }));
   const reached: string[] = [];
   const provider = async () =>

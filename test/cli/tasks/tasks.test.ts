@@ -41,6 +41,13 @@ describe('skep exec', () => {
     expect(await harness.calls()).toMatch(/^exec .*shop_web\.1\.abc sh\nlogs .*shop_web\.1\.abc\n$/);
   });
 
+  it("accepts a service's Compose name, as does skep logs", async () => {
+    const harness = await aCluster({ w1: [{ name: 'shop_web.1.abc' }] }, ['w1']);
+    await harness.run('exec', 'demo', 'web', '--', 'sh');
+    await harness.run('logs', 'demo', 'web.1');
+    expect(await harness.calls()).toMatch(/^exec .*shop_web\.1\.abc sh\nlogs .*shop_web\.1\.abc\n$/);
+  });
+
   it('allocates a TTY in an interactive session, unless flags override that', async () => {
     const harness = await aCluster({ w1: [{ name: 'shop_web.1.abc' }] });
     Object.assign(harness.context, { isStdinTTY: true, stdout: { ...harness.stdout, isTTY: true } });
