@@ -93,6 +93,8 @@ const deploymentCheckSchema = z.object({
   refusal: optional(z.string()),
   /** The service whose image that is. Omitted if the check itself failed, and by skep 0.7. */
   refusedService: optional(z.string()),
+  /** True: the refusal is that the stack would start without the data of its Compose project. Omitted by skep 0.9. */
+  isEmptyStart: flag,
   /** True: the nodes pulled with the controller's registry login. */
   hasLogin: flag,
   /** True: an operator confirmed the deployment despite the check. */

@@ -4,7 +4,7 @@ import { tryEngineCall } from '../../docker/problems.ts';
 import type { ClusterName, MachineId } from '../../model/ids.ts';
 import type { AsyncResult } from '../../model/problem.ts';
 import type { NodeConnector } from '../../providers/provider.ts';
-import type { ComposeContainer } from '../deploy/takeover-override.ts';
+import type { ComposeContainer, ComposeObjects } from '../deploy/takeover-override.ts';
 import { engineOf } from './task-containers.ts';
 
 const LABEL = 'com.docker.compose';
@@ -16,23 +16,27 @@ interface Details {
   readonly Mounts: readonly { Type: string; Name?: string; Source: string; Destination: string }[] | null;
 }
 
+interface VolumeList {
+  readonly Volumes: readonly { Name: string; Labels: Readonly<Record<string, string>> | null }[] | null;
+}
+
 interface ImageDetails {
   readonly RepoDigests: readonly string[] | null;
   readonly Config?: { readonly Volumes?: object | null };
 }
 
-/** The containers that `docker compose up` created on one node, including stopped ones. */
-export function listComposeContainers(
+/** The containers, including stopped ones, and the volumes that `docker compose up` created on one node. */
+export function listComposeObjects(
   provider: NodeConnector,
   cluster: ClusterName,
   node: MachineId,
   { clock, signal }: TimedCaller,
-): AsyncResult<readonly ComposeContainer[]> {
+): AsyncResult<ComposeObjects> {
   const engine = engineOf(provider, cluster, node, clock);
   return tryEngineCall(node, signal, () => list(engine, node, signal)).finally(() => engine.close());
 }
 
-async function list(engine: Engine, node: string, signal: AbortSignal): Promise<readonly ComposeContainer[]> {
+async function list(engine: Engine, node: string, signal: AbortSignal): Promise<ComposeObjects> {
   const get = <T>(path: string, query = {}) => engine.call<T>({ method: 'GET', path, query }, signal);
   const filters = { label: [`${LABEL}.oneoff=False`] };
   const containers: ComposeContainer[] = [];
@@ -54,5 +58,10 @@ async function list(engine: Engine, node: string, signal: AbortSignal): Promise<
       })),
     });
   }
-  return containers;
+  const { Volumes } = await get<VolumeList>('/volumes', { filters: { label: [`${LABEL}.project`] } });
+  const volumes = (Volumes ?? []).map(({ Name, Labels }) => ({
+    name: Name,
+    project: Labels?.[`${LABEL}.project`] ?? '',
+  }));
+  return { containers, volumes };
 }

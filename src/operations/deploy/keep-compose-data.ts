@@ -4,12 +4,12 @@ import { CliError } from '../../base/exit.ts';
 import type { ClusterName, MachineId } from '../../model/ids.ts';
 import { describeProblem } from '../../model/problem.ts';
 import { isSimulated } from '../../model/provider-traits.ts';
-import { listComposeContainers } from '../containers/compose-containers.ts';
+import { listComposeObjects } from '../containers/compose-containers.ts';
 import type { DeployContext } from './deploy-context.ts';
 import type { DeployDraft } from './deploy-plan.ts';
 import { draftDeployment } from './draft-deployment.ts';
 import { sourcePathOf } from './locate-project.ts';
-import { type ComposeContainer, planTakeover, withTakeover } from './takeover-override.ts';
+import { type ComposeObjects, planTakeover, withTakeover } from './takeover-override.ts';
 
 /**
  * Before a stack's first deployment, offers the override that keeps the data of the same project under Compose. Returns
@@ -21,7 +21,7 @@ export async function keepComposeData(draft: DeployDraft, yes: boolean, context:
   const isDeployed = status?.status.services?.some(({ stack }) => stack === project.name);
   // skep creates the machines on AWS, and they have only a stack's containers.
   if (!status || isDeployed || request.isEmptyAccepted || isSimulated(provider) || current.spec.aws) return draft;
-  const takeover = planTakeover(draft, await findContainers(draft, context));
+  const takeover = planTakeover(draft, await findComposeObjects(draft, context));
   // A project with another name may be another environment of the application, which only the operator can tell.
   if (takeover === null || (yes && takeover.project !== project.name)) return draft;
   const { services, volumes, keptPaths, replacedPaths, imagePaths } = takeover;
@@ -54,19 +54,23 @@ export async function keepComposeData(draft: DeployDraft, yes: boolean, context:
   return draftDeployment({ ...request, data, takeover: { text, before } }, paths, context);
 }
 
-async function findContainers(
+async function findComposeObjects(
   { request: { cluster }, status }: DeployDraft,
   context: DeployContext,
-): Promise<readonly ComposeContainer[]> {
+): Promise<ComposeObjects> {
   const nodes = (status?.status.nodes ?? []).filter(({ state }) => state === 'ready' || state === 'leader');
-  if (nodes.length === 0) return [];
+  if (nodes.length === 0) return { containers: [], volumes: [] };
   const { provider } = await context.nodes();
   const results = await Promise.all(
-    nodes.map(({ name }) => listComposeContainers(provider, cluster as ClusterName, name as MachineId, context)),
+    nodes.map(({ name }) => listComposeObjects(provider, cluster as ClusterName, name as MachineId, context)),
   );
-  return results.flatMap((result) => {
+  const found = results.flatMap((result) => {
     if (result.ok) return result.value;
     context.warn(`Cannot check for a project under Compose: ${describeProblem(result.problem)}`);
     return [];
   });
+  return {
+    containers: found.flatMap(({ containers }) => containers),
+    volumes: found.flatMap(({ volumes }) => volumes),
+  };
 }

@@ -4,6 +4,7 @@ import { withBuiltImages } from '../../compose/built-images.ts';
 import { isWithin } from '../../compose/project/entries.ts';
 import type { Mount } from '../../compose/project/schema.ts';
 import { projectPathOf } from '../../compose/translate/content.ts';
+import { type ComposeResources, composeProjectsOf } from '../../model/compose-project.ts';
 import type { DeployDraft } from './deploy-plan.ts';
 
 /** Works out the override with which a stack continues on the data and images of a project that runs under Compose. */
@@ -20,6 +21,10 @@ export interface ComposeContainer {
   readonly imageVolumes: readonly string[];
   /** `source` is a volume's name or a path on the node. */
   readonly mounts: readonly { readonly type: string; readonly source: string; readonly target: string }[];
+}
+
+export interface ComposeObjects extends ComposeResources {
+  readonly containers: readonly ComposeContainer[];
 }
 
 export interface Takeover {
@@ -46,25 +51,25 @@ type Draft = Pick<DeployDraft, 'loaded' | 'data' | 'builds'> & {
   readonly project: Pick<DeployDraft['project'], 'name' | 'read'>;
 };
 
-/**
- * The project with the stack's name or, as for the controller's hold, the one that has only services of the stack, and
- * most of them. Empty if that is not one project on one node, because skep cannot tell whose data is meant.
- */
-function containersOf({ project, loaded }: Draft, all: readonly ComposeContainer[]): readonly ComposeContainer[] {
-  const isSimilar = (name: string): boolean => {
-    const keys = new Set(all.flatMap((each) => (each.project === name ? each.service : [])));
-    return keys.size * 2 > loaded.services.size && [...keys].every((key) => loaded.services.has(key));
-  };
-  const named = all.filter((each) => each.project === project.name);
-  const found = named.length > 0 ? named : all.filter((each) => isSimilar(each.project));
-  return new Set(found.map((each) => `${each.node} ${each.project}`)).size === 1 ? found : [];
+function volumeNameOf(key: string, { project, loaded }: Draft): string {
+  const { name, external } = loaded.volumes.get(key)?.value ?? {};
+  return name ?? (external ? key : `${project.name}_${key}`);
+}
+
+/** Empty unless the stack's application is one project on one node, because skep cannot tell whose data is meant. */
+function containersOf(draft: Draft, found: ComposeObjects): readonly ComposeContainer[] {
+  const { project, loaded } = draft;
+  const volumes = [...loaded.volumes.keys()].map((key) => volumeNameOf(key, draft));
+  const projects = composeProjectsOf({ name: project.name, services: [...loaded.services.keys()], volumes }, found);
+  const containers = found.containers.filter((each) => projects.includes(each.project));
+  return new Set(containers.map((each) => `${each.node} ${each.project}`)).size === 1 ? containers : [];
 }
 
 /** Null if there is no such project. */
-export function planTakeover(draft: Draft, all: readonly ComposeContainer[]): Takeover | null {
+export function planTakeover(draft: Draft, found: ComposeObjects): Takeover | null {
   const { project, builds, data } = draft;
   const loaded = withBuiltImages(draft.loaded, { name: project.name, built: builds.built, data: [...data.paths] });
-  const containers = containersOf(draft, all);
+  const containers = containersOf(draft, found);
   const [first] = containers;
   if (!first) return null;
   const show = (path: string): string => projectPathOf(path, { project: loaded });
@@ -81,10 +86,6 @@ export function planTakeover(draft: Draft, all: readonly ComposeContainer[]): Ta
   const services = new Map<string, { image: string | null; mounts: KeptMount[] }>();
   const volumes = new Map<string, string>();
   const [keptPaths, replacedPaths, imagePaths] = [new Set<string>(), new Set<string>(), new Set<string>()];
-  const nameOf = (key: string): string => {
-    const { name, external } = loaded.volumes.get(key)?.value ?? {};
-    return name ?? (external ? key : `${project.name}_${key}`);
-  };
   const declaredAt = (key: string, target: string): Partial<Mount> =>
     loaded.services.get(key)?.value.volumes?.find((each) => isSameTarget(each.target, target)) ?? {};
   const nodeBinds = new Map(
@@ -118,7 +119,7 @@ export function planTakeover(draft: Draft, all: readonly ComposeContainer[]): Ta
         if (isData(declared.source)) keptPaths.add(show(declared.source));
         else if (!mount.isReadOnly) replacedPaths.add(show(declared.source));
       } else if (type === 'volume' && declared.type === 'volume' && declared.source) {
-        if (nameOf(declared.source) !== source) volumes.set(declared.source, source);
+        if (volumeNameOf(declared.source, draft) !== source) volumes.set(declared.source, source);
       } else if (isAnonymous && isMask(target)) imagePaths.add(`${key}:${target}`);
       else if (isAnonymous) {
         const volume = `${key}${target.replace(/[^a-zA-Z\d]+/g, '_')}`;

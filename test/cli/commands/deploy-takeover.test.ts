@@ -41,7 +41,7 @@ function containersOf(project: string) {
 }
 
 /** A node `s1` whose engine has these containers. */
-async function aSite(containers = containersOf('shop'), files = {}, status = {}) {
+async function aSite(containers = containersOf('shop'), files = {}, status = {}, Volumes: readonly object[] = []) {
   const project = await aProject(
     { 'compose.yaml': COMPOSE, 'compose.override.yaml': 'services: {}', ...files },
     specOf('prod', 'provider: local'),
@@ -53,7 +53,8 @@ async function aSite(containers = containersOf('shop'), files = {}, status = {})
       RepoDigests: url.includes('/db/') ? [`mirror/postgres@sha256:0`, `postgres@${DIGEST}`] : [],
       Config: { Volumes: url.includes('/app/') ? { '/app/media': {} } : null },
     };
-    const body = id ? containers[Number(id)] : url.includes('/images/') ? image : containers.map((_, Id) => ({ Id }));
+    const list = url.includes('/volumes') ? { Volumes } : containers.map((_, Id) => ({ Id }));
+    const body = id ? containers[Number(id)] : url.includes('/images/') ? image : list;
     response.setHeader('Api-Version', '1.51').setHeader('content-type', 'application/json').end(JSON.stringify(body));
   });
   await new Promise<void>((resolve) => server.listen(join(dir, 's1'), resolve));
@@ -194,6 +195,14 @@ services:
     site.answers.push(...answers);
     await site.deploy(...flags);
     expect(site.override()).toBeNull();
+  });
+
+  it('leaves another environment alone after docker compose down of its own project', async () => {
+    const left = [{ Name: 'shop_uploads', Labels: { 'com.docker.compose.project': 'shop' } }];
+    const site = await aSite(containersOf('staging'), {}, {}, left);
+    site.answers.push('y', 'y');
+    await site.deploy();
+    expect([site.override(), site.output().includes('staging')]).toEqual([null, false]);
   });
 
   it('does not choose between two similar projects', async () => {

@@ -1,9 +1,11 @@
 import { posix } from 'node:path';
 import { SKEP } from '../../../model/commands.ts';
+import { composeKeyOf } from '../../../model/compose-key.ts';
+import { composeProjectsOf, hasNamedProject } from '../../../model/compose-project.ts';
 import { declaredUserOf } from '../../../model/data/data-users.ts';
 import { volumeKeyOfPath } from '../../../model/data/storage.ts';
 import { type DesiredService, FORMAT_FIELD, requiredPortsOf } from '../../../model/stack.ts';
-import type { StackRecord } from '../../../model/stack-record.ts';
+import type { DeploymentCheck, StackRecord } from '../../../model/stack-record.ts';
 import { LABEL } from '../../../model/swarm/labels.ts';
 import type { LocalDataItem } from '../../../model/swarm/local-data-item.ts';
 import type { ServiceView } from '../../../model/swarm/swarm-view.ts';
@@ -34,7 +36,7 @@ function held(stack: StackSituation, subject: string, reason: string, outcome: s
     stack.situation,
     `${subject} ${stack.observed.name} ${stack.desired.hash}`,
   );
-  const because = `${reason}; ${SKEP.confirm('NAME', change)} ${outcome}`;
+  const because = `${reason}; ${SKEP.confirm(stack.situation.desired.cluster, change)} ${outcome}`;
   return isConfirmed ? null : { state: 'Held', because, change, recheckMs: STACK_RECHECK_MS };
 }
 
@@ -85,16 +87,28 @@ const itemsOf = ({ situation }: StackSituation): readonly (LocalDataItem & { rea
 const serviceByKey = (key: string | undefined, { observed, desired }: StackSituation): DesiredService | undefined =>
   desired.services.find(({ name }) => name === `${observed.name}_${key}`);
 
-/** The containers of each Compose project that has the stack's name, or only services that the stack has too. */
-function projectContainersOf(stack: StackSituation) {
-  const containers = itemsOf(stack).flatMap(({ kind, name, node, compose }) =>
-    kind === 'container' && compose ? { ...compose, name, node } : [],
+const sourcesOf = ({ desired }: StackSituation): readonly string[] =>
+  desired.services.flatMap(({ mountPoints = [] }) => mountPoints.map(({ source }) => source));
+
+/** The stack, and what Compose has created on the nodes, in the form that selects the stack's project. */
+function projectEvidenceOf(stack: StackSituation) {
+  const { name } = stack.observed;
+  const items = itemsOf(stack);
+  const containers = items.flatMap(({ kind, node, compose }) =>
+    kind === 'container' && compose ? { ...compose, service: compose.key, node } : [],
   );
-  const isSameApplication = (project: string): boolean => {
-    const keys = new Set(containers.flatMap((container) => (container.project === project ? container.key : [])));
-    return keys.size * 2 > stack.desired.services.length && [...keys].every((key) => serviceByKey(key, stack));
-  };
-  return containers.filter(({ project }) => project === stack.observed.name || isSameApplication(project));
+  const volumes = items.flatMap((item) =>
+    item.kind !== 'container' && item.compose ? { project: item.compose.project, name: item.name } : [],
+  );
+  const services = stack.desired.services.map((service) => composeKeyOf(service.name, name));
+  return { declared: { name, services, volumes: sourcesOf(stack) }, found: { containers, volumes } };
+}
+
+/** The containers of the stack's application under Compose. */
+function projectContainersOf(stack: StackSituation) {
+  const { declared, found } = projectEvidenceOf(stack);
+  const projects = composeProjectsOf(declared, found);
+  return found.containers.filter(({ project }) => projects.includes(project));
 }
 
 /** Whether another stack or service has taken a volume over from Compose, which keeps its labels. */
@@ -109,11 +123,15 @@ const isUsedElsewhere = (volume: string, { observed, situation }: StackSituation
 
 const EMPTY_START = 'the stack would start without the data of ';
 
+/** A record of skep 0.9 or earlier has only the text. */
+const isEmptyStart = (check: DeploymentCheck): boolean =>
+  check.isEmptyStart ?? check.refusal?.startsWith('the stack would start without the data of ') ?? false;
+
 /** The reason is persisted, because `docker compose down` removes the containers that show where the data is. */
 function emptyStartHold(stack: StackSituation, previous: StackRecord | undefined): StackPlan | null {
   const { observed, desired, situation } = stack;
   const items = itemsOf(stack);
-  const sources = desired.services.flatMap(({ mountPoints = [] }) => mountPoints.map(({ source }) => source));
+  const sources = sourcesOf(stack);
   const leftByContainers = projectContainersOf(stack).flatMap(({ project, key, node, mounts = [] }) =>
     mounts.flatMap(({ source, target }) => {
       const service = serviceByKey(key, stack);
@@ -128,7 +146,11 @@ function emptyStartHold(stack: StackSituation, previous: StackRecord | undefined
       return isKept ? [] : { project, node, source };
     }),
   );
-  const leftVolumes = items.flatMap(({ kind, name, node, compose }) => {
+  const { declared, found } = projectEvidenceOf(stack);
+  const candidates = hasNamedProject(declared, found)
+    ? items.filter(({ compose }) => compose?.project === observed.name)
+    : items;
+  const leftVolumes = candidates.flatMap(({ kind, name, node, compose }) => {
     const successor = `${observed.name}_${compose?.key}`;
     const isReplaced = sources.includes(successor) && !items.some((item) => item.name === successor);
     return kind === 'volume' && compose && isReplaced && !sources.includes(name) && !isUsedElsewhere(name, stack)
@@ -138,7 +160,7 @@ function emptyStartHold(stack: StackSituation, previous: StackRecord | undefined
   const left = [...leftByContainers, ...leftVolumes];
   const places = [...new Set(left.map(({ source, node }) => `${source} on ${node}`))].sort().join(', ');
   const check = previous?.check?.hash === desired.hash ? previous.check : undefined;
-  const remembered = check?.refusal?.startsWith(EMPTY_START) ? check.refusal : undefined;
+  const remembered = check && isEmptyStart(check) ? check.refusal : undefined;
   const refusal =
     remembered ??
     (left[0] && `${EMPTY_START}the Compose project ${left[0].project} (${places}): to keep it, follow ${GUIDE}`) ??
@@ -148,7 +170,10 @@ function emptyStartHold(stack: StackSituation, previous: StackRecord | undefined
   const { hash } = desired;
   return {
     ...plan,
-    note: { ...(previous ?? emptyRecord(situation)), check: { hash, at: check?.at ?? situation.now, refusal } },
+    note: {
+      ...(previous ?? emptyRecord(situation)),
+      check: { hash, at: check?.at ?? situation.now, refusal, isEmptyStart: true },
+    },
   };
 }
 

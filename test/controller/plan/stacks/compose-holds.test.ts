@@ -88,6 +88,31 @@ describe('the first deployment of a Compose project', () => {
     ]);
   });
 
+  describe('beside another environment of the same application', () => {
+    const staging = container('staging', 'running', [{ ...VOLUME, Name: 'staging_data' }]);
+    const volumes = [volume('shop_data', 'shop'), volume('staging_data', 'staging')];
+
+    it('waits only for its own project', () => {
+      const alone = planFirst([volume('shop_data', 'shop')], [container('shop', 'running')]);
+      expect(planFirst(volumes, [container('shop', 'running'), staging])).toEqual(alone);
+    });
+
+    it('starts after docker compose down of its own project', () => {
+      expect(planFirst(volumes, [staging])).toBeNull();
+    });
+
+    it('is held if no project has its name, because the other one may be its own', () => {
+      expect(planFirst(volumes.slice(1), [staging])?.because).toContain('staging_data on m1');
+    });
+  });
+
+  it('remembers a hold whose record has only the text', () => {
+    const plan = planFirst([volume('old_data', 'old')], []);
+    const { isEmptyStart, ...check } = plan?.note?.check ?? {};
+    expect(isEmptyStart).toBe(true);
+    expect(planFirst([], [], { previous: { ...plan?.note, check } as StackRecord })?.because).toBe(plan?.because);
+  });
+
   it('misses no anonymous volume that only hides a part of the source code', () => {
     const source = { Type: 'bind', Source: '/srv/shop', Destination: '/app', RW: true };
     const reasonWith = (Destination: string) =>
