@@ -1,8 +1,13 @@
-# Runs the linters, and tests every promise of the README on real parts. It has never been run on GitHub.
+# Runs the linters, and tests every promise of the README on real parts, or runs one suite instead. It has never been run on GitHub.
 name: promises
 
 on:
   workflow_call:
+    inputs:
+      suite:
+        description: A suite of test/env/tests.tsv to run instead
+        type: string
+        default: ''
   workflow_dispatch:
 
 permissions:
@@ -26,4 +31,9 @@ jobs:
       - uses: mamba-org/setup-micromamba@v2 # for MySQL
       - run: test/env/setup
       - run: npm ci
-      - run: npm run test:promises
+      - if: ${{ !inputs.suite }}
+        run: npm run test:promises
+      - if: ${{ inputs.suite }}
+        run: npm run test:long -- "$SUITE"
+        env:
+          SUITE: ${{ inputs.suite }}

@@ -1,4 +1,4 @@
-# Publishes a release when a tag such as v0.5.0 is pushed and `npm run test:promises` passes. The logic is in build/publish.sh. This workflow has never been run on GitHub.
+# Publishes a release when a tag such as v0.5.0 is pushed, and both `npm run test:promises` and the suite `core` pass. The logic is in build/publish.sh. This workflow has never been run on GitHub.
 name: release
 
 on:
@@ -12,8 +12,13 @@ jobs:
   test:
     uses: ./.github/workflows/promises.yml
 
+  core:
+    uses: ./.github/workflows/promises.yml
+    with:
+      suite: core
+
   publish:
-    needs: test
+    needs: [test, core]
     runs-on: ubuntu-latest
     permissions:
       contents: write

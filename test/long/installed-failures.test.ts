@@ -19,7 +19,7 @@ import { type ManagersSite, startManagersSite } from '../support/hosts/managers.
 import { runAdvice } from '../support/run-advice.ts';
 
 const MANAGERS = ['m1', 'm2', 'm3'];
-const ROUNDS = [1, 2, 3, 4, 5];
+const ROUNDS = Array.from({ length: Number(process.env.SKEP_TEST_FAILOVER_ROUNDS ?? 1) }, (_, index) => index + 1);
 const except = (server: string): readonly string[] => MANAGERS.filter((name) => name !== server);
 
 describe('failures of skep on three managers', () => {

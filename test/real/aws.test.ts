@@ -24,7 +24,7 @@ const LIMIT_MS = 420_000;
 /** Less than the time of the hook itself, 300 s: who goes by then was let go. */
 const LET_GO_MS = 240_000;
 /**
- * `npm run test:long -- aws` has three managers and two workers, replaces them all, and tries what CI leaves to suites on stand-ins: boots that fail, bare
+ * `npm run test:long -- core` has three managers and two workers, replaces them all, and tries what CI leaves to suites on stand-ins: boots that fail, bare
  * images, changes behind skep's back. It also keeps a compose stack deployed, for which skep comes to the managers by ssh.
  */
 const LONG = process.env.SKEP_TEST_LONG === '1';
