@@ -22,7 +22,6 @@ interface VolumeList {
 
 interface ImageDetails {
   readonly RepoDigests: readonly string[] | null;
-  readonly Config?: { readonly Volumes?: object | null };
 }
 
 /** The containers, including stopped ones, and the volumes that `docker compose up` created on one node. */
@@ -50,7 +49,6 @@ async function list(engine: Engine, node: string, signal: AbortSignal): Promise<
       service: Config.Labels[`${LABEL}.service`] ?? '',
       image: Config.Image,
       digests: image?.RepoDigests ?? [],
-      imageVolumes: Object.keys(image?.Config?.Volumes ?? {}),
       mounts: (Mounts ?? []).map(({ Type, Name, Source, Destination }) => ({
         type: Type,
         source: Name || Source,

@@ -5,6 +5,7 @@ import { isWithin } from '../../compose/project/entries.ts';
 import type { Mount } from '../../compose/project/schema.ts';
 import { projectPathOf } from '../../compose/translate/content.ts';
 import { type ComposeResources, composeProjectsOf } from '../../model/compose-project.ts';
+import { masksSource } from '../../model/data/source-mask.ts';
 import type { DeployDraft } from './deploy-plan.ts';
 
 /** Works out the override with which a stack continues on the data and images of a project that runs under Compose. */
@@ -17,8 +18,6 @@ export interface ComposeContainer {
   readonly image: string;
   /** Each as `REPOSITORY@DIGEST`. */
   readonly digests: readonly string[];
-  /** The paths that its image declares with `VOLUME`. */
-  readonly imageVolumes: readonly string[];
   /** `source` is a volume's name or a path on the node. */
   readonly mounts: readonly { readonly type: string; readonly source: string; readonly target: string }[];
 }
@@ -102,13 +101,9 @@ export function planTakeover(draft: Draft, found: ComposeObjects): Takeover | nu
       const bind = isRelative && nodeBinds.get(source);
       return bind && !mounted.some((each) => isSameTarget(each.target, target)) ? { ...bind, target } : [];
     });
-    // As /app/node_modules below a bind of the source code does. Without that bind, it would hide every later release.
-    const isMask = (target: string): boolean =>
-      !declaredAt(key, target).type &&
-      !container?.imageVolumes.some((path) => isSameTarget(path, target)) &&
-      mounted.some(
-        (bind) => bind.type === 'bind' && isWithin(bind.target, target) && !declaredAt(key, bind.target).type,
-      );
+    const droppedBinds = mounted.flatMap(({ type, target }) =>
+      type === 'bind' && !declaredAt(key, target).type ? target : [],
+    );
     const mounts: KeptMount[] = [];
     for (const { type, source, target } of [...mounted, ...shared]) {
       const declared = declaredAt(key, target);
@@ -120,7 +115,7 @@ export function planTakeover(draft: Draft, found: ComposeObjects): Takeover | nu
         else if (!mount.isReadOnly) replacedPaths.add(show(declared.source));
       } else if (type === 'volume' && declared.type === 'volume' && declared.source) {
         if (volumeNameOf(declared.source, draft) !== source) volumes.set(declared.source, source);
-      } else if (isAnonymous && isMask(target)) imagePaths.add(`${key}:${target}`);
+      } else if (isAnonymous && !declared.type && masksSource(target, droppedBinds)) imagePaths.add(`${key}:${target}`);
       else if (isAnonymous) {
         const volume = `${key}${target.replace(/[^a-zA-Z\d]+/g, '_')}`;
         volumes.set(volume, source);

@@ -51,7 +51,6 @@ async function aSite(containers = containersOf('shop'), files = {}, status = {},
     const [, id] = /containers\/(\d+)\/json/.exec(url) ?? [];
     const image = {
       RepoDigests: url.includes('/db/') ? [`mirror/postgres@sha256:0`, `postgres@${DIGEST}`] : [],
-      Config: { Volumes: url.includes('/app/') ? { '/app/media': {} } : null },
     };
     const list = url.includes('/volumes') ? { Volumes } : containers.map((_, Id) => ({ Id }));
     const body = id ? containers[Number(id)] : url.includes('/images/') ? image : list;

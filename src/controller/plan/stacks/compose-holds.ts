@@ -3,6 +3,7 @@ import { SKEP } from '../../../model/commands.ts';
 import { composeKeyOf } from '../../../model/compose-key.ts';
 import { composeProjectsOf, hasNamedProject } from '../../../model/compose-project.ts';
 import { declaredUserOf } from '../../../model/data/data-users.ts';
+import { masksSource } from '../../../model/data/source-mask.ts';
 import { volumeKeyOfPath } from '../../../model/data/storage.ts';
 import { type DesiredService, FORMAT_FIELD, requiredPortsOf } from '../../../model/stack.ts';
 import type { DeploymentCheck, StackRecord } from '../../../model/stack-record.ts';
@@ -136,11 +137,11 @@ function emptyStartHold(stack: StackSituation, previous: StackRecord | undefined
     mounts.flatMap(({ source, target }) => {
       const service = serviceByKey(key, stack);
       const mountAt = (path: string) => service?.mountPoints?.find((candidate) => candidate.target === path);
-      // A directory that the stack does not mount has become configs, or is in the image. So is what an anonymous
-      // volume such as /app/node_modules hides of it.
-      const isMask = (bind: (typeof mounts)[number]): boolean =>
-        bind.source.startsWith('/') && target.startsWith(`${bind.target}/`) && !mountAt(bind.target);
-      const isReplaced = source.startsWith('/') || (ANONYMOUS_VOLUME.test(source) && mounts.some(isMask));
+      // A directory that the stack does not mount has become configs, or is in the image.
+      const droppedBinds = mounts.flatMap((bind) =>
+        bind.source.startsWith('/') && !mountAt(bind.target) ? bind.target : [],
+      );
+      const isReplaced = source.startsWith('/') || (ANONYMOUS_VOLUME.test(source) && masksSource(target, droppedBinds));
       const mount = mountAt(target);
       const isKept = mount ? mount.source === source : !service || isReplaced;
       return isKept ? [] : { project, node, source };

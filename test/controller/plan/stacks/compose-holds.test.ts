@@ -119,6 +119,7 @@ describe('the first deployment of a Compose project', () => {
       planFirst([], [container('shop', 'exited', [VOLUME, source, { ...VOLUME, Name: 'a'.repeat(64), Destination }])])
         ?.because;
     expect(reasonWith('/app/node_modules')).toContain('docker compose down');
+    expect(reasonWith('/app/uploads')).toContain('without the data');
     expect(reasonWith('/cache')).toContain('without the data');
   });
 
