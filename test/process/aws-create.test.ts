@@ -36,7 +36,7 @@ describe('skep create --provider aws', () => {
     const aws = await openEmptyAccount();
     const line = `create prod --provider aws --managers 3 --size 2 --archive ${aws.release()}`;
     for (const ask of [async () => null, async () => 'y']) expect((await aws.run(line, { ask })).code).toBe(1);
-    expect((await aws.run(line)).text).toMatchInlineSnapshot(`
+    expect((await aws.run(line, { env: { PATH: aws.dir } })).text).toMatchInlineSnapshot(`
       "In account 401372584012, region eu-west-3:
         1. create the stack skep-account, which all clusters share: the DynamoDB table skep and IAM policies
         2. create the stack skep-prod-Controller: a VPC in eu-west-3a, eu-west-3b, eu-west-3c, a private bucket and an SSH key
@@ -44,6 +44,7 @@ describe('skep create --provider aws', () => {
         4. launch the controller, skep 0.7.0, on 1 × t3.small
         5. launch the nodes, 5 × t3.medium, with Debian 13 and Docker 29.8
       About $198 a month at the us-east-1 list prices of December 2026, without traffic. Sustained load on a burstable type adds up to $0.05 per vCPU-hour. Needs an EC2 quota of 14 vCPUs, including one instance that is being replaced.
+      Deployments, logs and shells need AWS CLI 2.12 or later, but this computer has no aws in its PATH.
       You did not answer yes. Nothing was done. In a script, pass --yes-i-know prod.
       "
     `);
@@ -226,7 +227,7 @@ describe('skep create --provider aws', () => {
 
   it('upgrades an older account stack with its parameters, and leaves a newer one alone', async () => {
     for (const [outputs, version] of [
-      ['Old:', '3'],
+      ['Old:', '4'],
       ['Version: {Value: "9"}\n  Old:', '9'],
     ] as const) {
       const aws = await openEmptyAccount();

@@ -13,6 +13,7 @@ import type { Settings } from '../../spec-files/delivery/settings.ts';
 import type { Draft } from '../../spec-files/new-spec.ts';
 import type { LocatedSpec } from '../../spec-files/spec-files.ts';
 import { findRelease, type Release, versionOfRelease } from '../managers/release-source.ts';
+import { awsCliProblem, MIN_AWS_CLI, needsAwsCli } from './aws-cli.ts';
 import { bucketDestination } from './bucket-files.ts';
 import { checkAccount } from './check-account.ts';
 import { readControllerState } from './controller-state.ts';
@@ -152,7 +153,7 @@ export async function planLaunch(request: LaunchRequest, launcher: Launcher): Pr
     installed !== null && !lacksGroup && version && own && upgradeStep(own, version),
   ].filter((step) => typeof step === 'string');
   const cost = describeEstimate([controller, ...nodesOf(spec)], spec.spec.aws?.balancer);
-  const estimate = isNew ? [cost, ...notes].join('\n') : null;
+  const estimate = isNew ? [cost, ...notes, ...(await awsCliNotes(spec, launcher))].join('\n') : null;
   const tags = { ...spec.metadata.labels, ...spec.spec.aws?.tags };
   return {
     request,
@@ -169,6 +170,12 @@ export async function planLaunch(request: LaunchRequest, launcher: Launcher): Pr
     isFirstPush: pushed === null,
     losesSettings,
   };
+}
+
+async function awsCliNotes(spec: ClusterSpec, launcher: Launcher): Promise<readonly string[]> {
+  if (!needsAwsCli(spec)) return [];
+  const problem = await awsCliProblem(launcher);
+  return [`Deployments, logs and shells need AWS CLI ${MIN_AWS_CLI} or later${problem ? `, but ${problem}` : ''}.`];
 }
 
 const LOST_FILES_STEP = `send the files in this directory, because ${FILE_SET_KEY} was deleted and no controller has restored it. The notify file, the git source, the keys and the registry logins are lost, unless this command's options provide them again`;
