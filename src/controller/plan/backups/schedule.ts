@@ -63,7 +63,19 @@ export function intervalOf(service: ServiceView, { tookMs = 0 }: ServiceBackupRe
   return declared === null ? null : Math.max(declared, MIN_INTERVAL_MS, needed);
 }
 
-/** Starts the routine operation that is most urgent: pruning, then backups, then restore tests. Null if none is due. */
+/** Whether a running database has yet to reach the time of its first dump. */
+const awaitsFirstDump = (entries: Readonly<Record<string, ServiceBackupRecord>>, situation: LiveSituation): boolean =>
+  situation.swarm.services.some((service) => {
+    const entry = entries[service.name];
+    if (!entry || entry.scheduledAt !== undefined || (backupMethodOf(service)?.way ?? 'files') === 'files')
+      return false;
+    return situation.now < entry.since + FIRST_BACKUP_DELAY_MS && runningNode(service, entry, situation) !== null;
+  });
+
+/**
+ * Starts the routine operation that is most urgent: pruning, then backups, then restore tests. Null if none is due.
+ * Scheduled dumps precede the copies of files, so that every restored row has its upload.
+ */
 export function nextRoutine(
   entries: Readonly<Record<string, ServiceBackupRecord>>,
   declared: BackupsSpec,
@@ -71,31 +83,31 @@ export function nextRoutine(
 ): Transition | null {
   const { now, swarm } = situation;
   const scheduled = scheduleOf(declared, situation).last ?? 0;
-  const due = swarm.services.flatMap((service): readonly { order: number; transition: Transition }[] => {
-    const entry = entries[service.name];
-    const method = backupMethodOf(service);
-    const dataNode = entry && runningNode(service, entry, situation);
-    if (!entry || !method || !dataNode || (method.mode === 'stop' && reasonCannotStop(service, swarm) !== null))
-      return [];
-    const run = (kind: 'prune' | 'verify', work: RecordedAction): Transition => ({
-      next: { kind, phase: 'run', service: service.name, ...dataNode, startedAt: now, since: now },
-      work,
-    });
-    if (entry.expired) return [{ order: 0, transition: run('prune', { kind: 'forget', backups: entry.expired }) }];
-    if (backupDueAt(service, entry, scheduled) <= now) {
-      const isScheduled = (entry.scheduledAt ?? -1) < scheduled;
-      return [
-        {
-          order: 1 + (entry.triedAt ?? 0),
-          transition: startBackup({ service, method, dataNode, entry, isScheduled }, situation),
-        },
-      ];
-    }
-    if (!entry.good || !isTestDue(service, entry, declared, now)) return [];
-    const test = run('verify', { kind: 'prove', way: entry.good.way ?? method.way, backup: entry.good.id });
-    return [{ order: Number.MAX_SAFE_INTEGER, transition: test }];
-  });
-  return due.sort((a, b) => a.order - b.order)[0]?.transition ?? null;
+  const due = swarm.services.flatMap(
+    (service): readonly { rank: number; triedAt?: number; transition: Transition }[] => {
+      const entry = entries[service.name];
+      const method = backupMethodOf(service);
+      const dataNode = entry && runningNode(service, entry, situation);
+      if (!entry || !method || !dataNode || (method.mode === 'stop' && reasonCannotStop(service, swarm) !== null))
+        return [];
+      const run = (kind: 'prune' | 'verify', work: RecordedAction): Transition => ({
+        next: { kind, phase: 'run', service: service.name, ...dataNode, startedAt: now, since: now },
+        work,
+      });
+      if (entry.expired) return [{ rank: 0, transition: run('prune', { kind: 'forget', backups: entry.expired }) }];
+      if (backupDueAt(service, entry, scheduled) <= now) {
+        const isScheduled = (entry.scheduledAt ?? -1) < scheduled;
+        const isDump = method.way !== 'files';
+        if (!isDump && entry.scheduledAt === undefined && awaitsFirstDump(entries, situation)) return [];
+        const transition = startBackup({ service, method, dataNode, entry, isScheduled }, situation);
+        return [{ rank: isDump && isScheduled ? 1 : 2, triedAt: entry.triedAt ?? 0, transition }];
+      }
+      if (!entry.good || !isTestDue(service, entry, declared, now)) return [];
+      const test = run('verify', { kind: 'prove', way: entry.good.way ?? method.way, backup: entry.good.id });
+      return [{ rank: 3, transition: test }];
+    },
+  );
+  return due.sort((a, b) => a.rank - b.rank || (a.triedAt ?? 0) - (b.triedAt ?? 0))[0]?.transition ?? null;
 }
 
 /** The time until the next backup is due, in ms. Null if no service is backed up. */

@@ -23,6 +23,18 @@ describe('scheduled backups', () => {
     expect(new Date(world.now).toISOString()).toMatch(/T02:00:00/);
   });
 
+  it('dump databases before they copy files, also the first time', () => {
+    const uploads = aService('shop_app', { localData: ['pictures'], labels: FILES.labels });
+    const world = aBackupWorld([uploads, DB]);
+    world.note({ services: { shop_app: { since: world.now - MINUTE }, shop_db: { since: world.now } } });
+    world.now += 1.5 * MINUTE;
+    world.repeat(1, {}, 0);
+    world.repeat(1, {}, MINUTE);
+    world.repeat(1, {}, DAY);
+    const ways = world.begun.flatMap((action) => (action.kind === 'backup' ? action.way : []));
+    expect(ways).toEqual(['postgres', 'files', 'postgres', 'files']);
+  });
+
   it('are not overdue before the first one was due', () => {
     const world = aBackupWorld([DB], { ...BACKUPS, at: '* * * * *' });
     world.tasksRun = false;
