@@ -1,5 +1,6 @@
 import { badInput } from '../base/exit.ts';
 import type { ClusterStatus, StatusFile } from '../model/status/status.ts';
+import { printable } from './printable.ts';
 
 export type ServiceBackup = NonNullable<ClusterStatus['backups']>[number];
 export type BackupRequest = NonNullable<ClusterStatus['backupRequests']>[number];
@@ -14,7 +15,9 @@ export function findServiceBackup({ metadata, status }: StatusFile, service: str
   const match = backups.find((backup) => backup.service === service);
   if (match) return match;
   const allowed = backups.map((backup) => backup.service).join(', ') || 'none';
-  throw badInput(`${metadata.name} does not back up a service named ${service} (allowed: ${allowed})`);
+  throw badInput(
+    withAwaitedStack(`${metadata.name} does not back up a service named ${service} (allowed: ${allowed})`, status),
+  );
 }
 
 /** A queued or running request that replaces the data of this service, or of one that shares its volumes. */
@@ -27,3 +30,19 @@ export const activeRestoreOf = (
   );
 
 export const isActive = ({ state }: BackupRequest): boolean => state === 'Queued' || state === 'Running';
+
+/** Names a stack that has no service yet, whose data therefore cannot be restored. Null if there is none. */
+export function awaitedStackOf({ stacks = [], services = [] }: ClusterStatus): string | null {
+  const isDeployed = (name: string): boolean => services.some(({ stack }) => stack === name);
+  const missing = stacks.filter(({ name, state }) => !isDeployed(name) && !['Healthy', 'Removing'].includes(state));
+  const stack = missing.find(({ waitsFor }) => waitsFor === undefined) ?? missing[0];
+  return stack
+    ? printable(`stack ${stack.name} is not deployed yet, because it is ${stack.state}: ${stack.because}`)
+    : null;
+}
+
+/** Appends to a refusal what a restore may be waiting for. */
+export function withAwaitedStack(refusal: string, status: ClusterStatus): string {
+  const awaited = awaitedStackOf(status);
+  return awaited === null ? refusal : `${refusal}\nA service can be restored once it exists, and ${awaited}`;
+}

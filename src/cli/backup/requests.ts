@@ -6,7 +6,7 @@ import type { Paths } from '../../model/paths.ts';
 import type { StatusFile } from '../../model/status/status.ts';
 import type { IntentRequest } from '../../operations/dialog.ts';
 import { printable } from '../../report/printable.ts';
-import { type BackupRequest, isActive } from '../../report/service-backup.ts';
+import { awaitedStackOf, type BackupRequest, isActive } from '../../report/service-backup.ts';
 import { startControllerAdvice } from '../../report/start-controller.ts';
 import { isAlive, readController, readStatus } from '../../report/status-files.ts';
 import { timeOfDay } from '../../report/time.ts';
@@ -43,6 +43,8 @@ export async function statusForRequest(
       `No controller is running, so the request was not queued. ${startControllerAdvice(await readController(paths.status))}`,
     );
   const file = await readStatus(paths.status, name);
+  const awaited = file && !file.status.backups ? awaitedStackOf(file.status) : null;
+  if (awaited !== null) throw badInput(`${name} has no service to back up or restore yet: ${awaited}`);
   if (!file?.status.backups)
     throw badInput(
       `${name} backs up no services: it has no spec.backups, or the controller has not seen any service with data yet`,

@@ -3,7 +3,12 @@ import { SKEP } from '../../model/commands.ts';
 import { filledSourcesOf } from '../../model/data/sources.ts';
 import type { NodeStatus } from '../../model/status/node-status.ts';
 import type { ClusterStatus, StatusFile } from '../../model/status/status.ts';
-import { backedUpServices, findServiceBackup, type ServiceBackup } from '../../report/service-backup.ts';
+import {
+  backedUpServices,
+  findServiceBackup,
+  type ServiceBackup,
+  withAwaitedStack,
+} from '../../report/service-backup.ts';
 import { observedServices } from './mounts.ts';
 
 /** Decides which services `skep restore` applies to, and on which node. Pure. */
@@ -44,7 +49,10 @@ export function selectServices(
     );
   const allowed = backups.map((backup) => backup.service).join(', ') || 'none';
   throw badInput(
-    `no service of ${name} is waiting for a restore. To restore another service, name it (allowed: ${allowed})`,
+    withAwaitedStack(
+      `no service of ${name} is waiting for a restore. To restore another service, name it (allowed: ${allowed})`,
+      file.status,
+    ),
   );
 }
 
