@@ -41,7 +41,13 @@ const healthcheckOf = ({ test, interval, timeout, startPeriod, retries }: ImageC
 /** Returns the project as if its files named the built images. Other services stay as they are. */
 export function withBuiltImages(
   project: Project,
-  { name, built = {}, data = [], imageChecks = {} }: Pick<StackDeclaration, 'name' | 'built' | 'data' | 'imageChecks'>,
+  {
+    name,
+    released,
+    built = {},
+    data = [],
+    imageChecks = {},
+  }: Pick<StackDeclaration, 'name' | 'released' | 'built' | 'data' | 'imageChecks'>,
   reader?: Pick<Reader, 'warnings' | 'refuse'>,
 ): Project {
   const services = [...project.services].map(([key, item]) => {
@@ -50,6 +56,9 @@ export function withBuiltImages(
     const warn = (field: string, message: string, word?: string): void =>
       void reader?.warnings.add(`${project.locate(['services', key, field], word)}: ${key}: ${message}`);
     const { context } = buildIn(project, builderOf(project, name, key) ?? '') ?? {};
+    // `skep set-image` cannot edit the Compose files of a release.
+    if (context === undefined && released && !isShippedImage(image))
+      return [key, { ...item, value: { ...item.value, image } }] as const;
     if (context === undefined) {
       warn('image', "no service builds this image, so it is pulled: remove it from built in the stack's entry");
       return [key, item] as const;

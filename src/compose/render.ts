@@ -8,6 +8,7 @@ import { redactVariableValues } from '../docker/redact-values.ts';
 import type { StackDeclaration } from '../model/cluster-spec/stacks-schema.ts';
 import { canonicalJson } from '../model/hash.ts';
 import type { StackFilesResult } from '../model/stack.ts';
+import { isReleased } from '../model/stack-source.ts';
 import { locatorOf } from './compose-text.ts';
 import { digestOf } from './content-digest.ts';
 import { dataWarnings } from './data-warnings.ts';
@@ -18,6 +19,7 @@ import { dockerWarningsIn, ecrWarnings, ignoredOptionWarnings } from './notices.
 import { diskEntries, type ReadEntry } from './project/entries.ts';
 import { dependencyErrors } from './refusals/dependency-rules.ts';
 import { describeStackFileErrors, validateStack } from './refusals/refusals.ts';
+import type { ReleaseRendering } from './render-release.ts';
 import type { RenderedStack } from './rendered-stack.ts';
 import { withoutRoutedPorts } from './routed-ports.ts';
 import { type DecryptFile, isSopsEncrypted } from './sops.ts';
@@ -32,13 +34,15 @@ export interface Renderer {
   /**
    * `key` identifies the stack, and `specPath` is the absolute path of its cluster spec. A failure is a user-facing
    * message.
+   * @param releaseFile where this host keeps the stack's release, if it has any
    */
   render(
     key: string,
     stack: StackDeclaration,
     specPath: string,
     signal: AbortSignal,
-  ): Promise<StackFilesResult<RenderedStack>>;
+    releaseFile?: string,
+  ): Promise<ReleaseRendering>;
   /** The keys whose files have changed since they were rendered. */
   changed(): Promise<readonly string[]>;
   forget(key: string): void;
@@ -48,7 +52,7 @@ interface CachedStack {
   readonly cacheKey: string;
   /** Path → stamp, of each file that was read. */
   readonly stamps: ReadonlyMap<string, string>;
-  readonly result: StackFilesResult<RenderedStack>;
+  readonly result: ReleaseRendering;
 }
 
 /**
@@ -63,6 +67,20 @@ export function createRenderer(
   checkFile?: (path: string) => Promise<string | null>,
 ): Renderer {
   const cache = new Map<string, CachedStack>();
+
+  async function renderReleased(
+    stack: StackDeclaration,
+    directory: string,
+    stamps: Map<string, string>,
+    signal: AbortSignal,
+    releaseFile: string | undefined,
+  ): Promise<ReleaseRendering> {
+    if (releaseFile === undefined) return { ...fail('only the controller has its release'), isReleaseMissing: true };
+    stamps.set(releaseFile, await stampOf(releaseFile));
+    if (stamps.get(releaseFile) === '') return { ...fail('it has no release yet'), isReleaseMissing: true };
+    const { renderRelease } = await import('./render-release.ts');
+    return renderRelease(stack, await readFile(releaseFile, 'utf8'), { directory, run, decrypt }, signal);
+  }
 
   async function renderUncached(
     stack: StackDeclaration,
@@ -163,7 +181,7 @@ export function createRenderer(
 
   /** Not cached with the stack, because the answer can change while the files do not. */
   async function checked({ stamps, result }: Omit<CachedStack, 'cacheKey'>): Promise<CachedStack['result']> {
-    if (!checkFile || !result.ok) return result;
+    if (!checkFile || !result.ok || result.release) return result;
     for (const path of stamps.keys()) {
       const reason = await checkFile(path);
       if (reason !== null) return fail(reason);
@@ -172,15 +190,16 @@ export function createRenderer(
   }
 
   return {
-    async render(key, stack, specPath, signal) {
+    async render(key, stack, specPath, signal, releaseFile) {
       const cacheKey = canonicalJson([stack, specPath]);
       const cached = cache.get(key);
       const isTransientFailure = cached?.result.ok === false && TRANSIENT_ERRORS.includes(cached.result.problem);
       if (cached?.cacheKey === cacheKey && !isTransientFailure && (await isUnchanged(cached))) return checked(cached);
       const stamps = new Map<string, string>();
-      const result = await renderUncached(stack, dirname(specPath), stamps, signal).catch((error) =>
-        fail(describeStackError(error)),
-      );
+      const rendering = isReleased(stack)
+        ? renderReleased(stack, dirname(specPath), stamps, signal, releaseFile)
+        : renderUncached(stack, dirname(specPath), stamps, signal);
+      const result = await rendering.catch((error) => fail(describeStackError(error)));
       if (signal.aborted) return fail('skep is shutting down');
       cache.set(key, { cacheKey, stamps, result });
       return checked({ stamps, result });

@@ -15,6 +15,8 @@ export interface RenderedStack {
   readonly values: Readonly<Record<string, string>>;
   /** The content of the configs and secrets whose `file` is not on disk. */
   readonly generated?: ReadonlyMap<string, Buffer>;
+  /** With `released: true`: the content of the other configs and secrets, which may be encrypted. */
+  readonly released?: ReadonlyMap<string, Buffer>;
   /** With `format: Compose`: the absolute paths of all files that the stack needs. */
   readonly sourceFiles?: readonly string[];
 }

@@ -17,6 +17,7 @@ import { persistIntents } from './persist-intents.ts';
 import { effectiveSpec } from './plan/lifecycle/effective-spec.ts';
 import type { Reconciliation } from './reconcile-context.ts';
 import { observeSites } from './sites/observe-sites.ts';
+import { withOneVersion } from './stacks/one-version.ts';
 
 /** The inputs of a reconciliation: the record, the declared spec and the observed state. */
 export interface ReconcileInputs {
@@ -65,8 +66,13 @@ export async function gatherInputs(
   const hasStacks = Object.keys(recordedStacks).length > 0 || (ref?.spec.spec.stacks?.length ?? 0) > 0;
   // Observe stacks before the swarm, so that a deployment reported as finished had finished before its services were
   // read.
-  const stacks =
+  const rendered =
     ref && hasStacks && (await reconciliation.stacks?.observe({ ...ref, intents, provider }, recordedStacks, signal));
+  const { isListingCurrent } = reconciliation;
+  const stacks =
+    rendered && desired && isListingCurrent
+      ? await withOneVersion(rendered, { declared, desired, record: currentRecord, isListingCurrent })
+      : rendered;
   const observed =
     provider && ref
       ? await observe(

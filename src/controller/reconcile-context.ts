@@ -72,6 +72,8 @@ export interface Reconciliation extends ReconcileDeps {
   readonly mayStart: () => boolean;
   /** Returns what the specs directory declares for this cluster, given its current record (null if it has none). */
   readonly declared: (record: ClusterRecord | null) => Promise<Declared>;
+  /** Whether the specs directory still has the listed version of this spec. If omitted, it cannot change. */
+  readonly isListingCurrent?: ((specPath: string) => Promise<boolean>) | undefined;
   /** Wall time of the listing behind `declared`, ms since the epoch. */
   readonly listedAt: number;
   /** Grace period between announcing an unconfirmed deletion and starting it. */

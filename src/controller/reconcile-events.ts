@@ -1,6 +1,7 @@
 import type { EventData, EventSink } from '../base/events.ts';
 import type { Authorship } from '../model/authorship.ts';
 import { describeDuration } from '../model/cluster-spec/duration.ts';
+import { describeSourceCommit, withImageLabels } from '../model/image-names.ts';
 import { describeProblem } from '../model/problem.ts';
 import type { StackState } from '../model/stack.ts';
 import { parseConvergence } from '../model/status/history-change.ts';
@@ -22,11 +23,16 @@ interface ReconcileSummary {
 
 /** Emits the events of a reconciliation: step results, state changes, and new or cleared holds. */
 export function emitReconcileEvents(
-  sink: EventSink,
+  events: EventSink,
   before: StatusFile | null,
   after: StatusFile,
   { results, author }: ReconcileSummary,
 ): void {
+  const labels = { ...before?.status.imageLabels, ...after.status.imageLabels };
+  const sink: EventSink = {
+    emit: (code, data) =>
+      events.emit(code, typeof data?.what === 'string' ? { ...data, what: withImageLabels(data.what, labels) } : data),
+  };
   for (const { step, result, durationMs } of results) {
     const description = `${describeStep(step)} (${step.why})`;
     if (result.ok) sink.emit(step.kind === 'write-record' ? 'SKP301' : 'SKP302', { what: description, durationMs });
@@ -87,14 +93,18 @@ export function emitReconcileEvents(
       continue;
     sink.emit('SKP212', { what: why === '' ? description : `${description}: ${why}` });
   }
-  for (const { name, state, because, commit, rolledBack = [] } of after.status.stacks ?? []) {
+  for (const { name, state, because, commit, release, rolledBack = [] } of after.status.stacks ?? []) {
     const previous = before?.status.stacks?.find((stack) => stack.name === name);
     for (const service of rolledBack.filter((serviceName) => !previous?.rolledBack?.includes(serviceName)))
       sink.emit('SKP213', {
         what: `Docker rolled back an update of ${service}; stack ${name} is ${state}: ${because}`,
       });
     if (!previous || !STATES_BEFORE_DEPLOY.includes(previous.state) || !STATES_AFTER_DEPLOY.includes(state)) continue;
-    sink.emit('SKP211', { what: `${name} is ${state}${commitOf(commit)}: ${because}` });
+    const source =
+      commit && release?.commit === commit
+        ? ` (commit ${describeSourceCommit({ ...release, commit })}, released by ${release.releasedBy})`
+        : commitOf(commit);
+    sink.emit('SKP211', { what: `${name} is ${state}${source}: ${because}` });
   }
 }
 

@@ -173,7 +173,7 @@ async function reportStatus(
     record: nextRecord,
     nextLookAt,
     author,
-    stackAuthors: await stackAuthorsOf(done, desired, before?.status, context),
+    stackAuthors: await stackAuthorsOf(done, desired, before?.status, context, observed.stacks),
   });
   const isUntracked = declared.kind === 'absent' && statuses.previous === null && !(record.ok && record.value);
   if (isUntracked) return null;

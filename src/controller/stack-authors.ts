@@ -1,7 +1,8 @@
 import { dirname, join } from 'node:path';
-import type { Authorship } from '../model/authorship.ts';
+import { type Authorship, authorshipOf } from '../model/authorship.ts';
 import type { StackDeclaration } from '../model/cluster-spec/stacks-schema.ts';
 import type { Desired } from '../model/desired.ts';
+import type { ObservedStack } from '../model/stack.ts';
 import type { ClusterStatus } from '../model/status/status.ts';
 import type { Deployment } from '../model/status/trends.ts';
 import { type Step, startsDeployment } from '../model/step.ts';
@@ -23,7 +24,7 @@ export function stackPathsOf(
 
 /**
  * The last commit to the files of each stack that these steps deploy, or whose uncommitted deployment a new commit may
- * have added.
+ * have added. A released stack has the commit of its release.
  * @param before the previous status. If other files were deployed at the same commit, an uncommitted file has changed
  */
 export async function stackAuthorsOf(
@@ -31,13 +32,16 @@ export async function stackAuthorsOf(
   desired: Desired | null,
   before: Pick<ClusterStatus, 'deployments' | 'source'> | undefined,
   { authorOf }: Pick<Reconciliation, 'authorOf'>,
+  stacks: readonly ObservedStack[] = [],
 ): Promise<Readonly<Record<string, Authorship | null>>> {
   const authors: Record<string, Authorship | null> = {};
+  for (const { name, release } of stacks) if (release?.commit) authors[name] = authorshipOf(release.commit);
   if (!desired || !authorOf) return authors;
   const base = dirname(desired.source.path);
   const deployments = before?.deployments ?? [];
   const isNewCommit = desired.source.commit !== (before?.source?.commit ?? null);
-  for (const { name, compose, env } of desired.spec.spec.stacks ?? []) {
+  for (const { name, compose, env, released } of desired.spec.spec.stacks ?? []) {
+    if (released) continue;
     const started = steps.flatMap((step) => (startsDeployment(step) && step.stack === name ? step.hash : [])).at(0);
     const hash = started ?? (isNewCommit ? uncommittedHashOf(name, deployments) : undefined);
     if (hash === undefined) continue;

@@ -24,6 +24,7 @@ import { createFollowedImages } from '../controller/stacks/registry/followed-ima
 import { resolveTag } from '../controller/stacks/registry/registry-api.ts';
 import { createLogins, loginsFingerprint } from '../controller/stacks/registry/registry-logins.ts';
 import { createStacks } from '../controller/stacks/stacks.ts';
+import { localReleaseDirectories } from '../controller/store/release-files.ts';
 import type { StatusStore } from '../controller/store/status-files.ts';
 import { ownClusterOnly } from '../install/copy/mode-limits.ts';
 import type { ClusterName, ProviderKind } from '../model/ids.ts';
@@ -149,6 +150,7 @@ export async function withControllerParts<T>(
   });
   const stacks = createStacks({
     specs: paths.specs,
+    state: paths.state,
     env: process.env,
     run: runProgram,
     followed: followedImages,
@@ -217,19 +219,26 @@ export async function withControllerParts<T>(
     ]);
   }
 
+  /** An installed controller prunes its file set instead. */
+  async function pruneReleases(leading: AbortSignal): Promise<void> {
+    if (activeFiles || options.once) return;
+    const { keepPruning, pruneLocalReleases } = await import('../spec-files/delivery/prune-releases.ts');
+    await keepPruning((now) => pruneLocalReleases(paths, now), { clock, sink }, leading);
+  }
+
   const loop: ControllerParts['loop'] = {
     ...options,
     id,
     pid,
     version,
     specsDirectory: paths.specs,
-    source: createSource(sourceOptions),
+    source: createSource({ ...sourceOptions, extraPaths: () => localReleaseDirectories(paths) }),
     watch: watchFiles(sink),
     statuses,
     gitStatus: () => git?.status() ?? null,
     async whileLeading(depth, leading) {
       metrics?.trackLeadership(depth, leading);
-      await Promise.all([deps.whileLeading?.(leading), sendNotifications(leading)]);
+      await Promise.all([deps.whileLeading?.(leading), sendNotifications(leading), pruneReleases(leading)]);
     },
     records: createRecordsReader(providerList, new Set(knownProviders)),
     hints: (onHint, stop) => {

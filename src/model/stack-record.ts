@@ -63,6 +63,8 @@ const rollbackSchema = z.object({
   from: z.string(),
   /** The hash of the release. */
   to: z.string(),
+  /** With `released: true`: the `id` of the `ObservedRelease` that is undone. */
+  source: optional(z.string()),
   /** In ms since the epoch. */
   at: z.number(),
   /** The operator. Null for an automatic rollback. */

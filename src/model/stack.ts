@@ -4,6 +4,7 @@ import type { StorageFacts } from './data/storage.ts';
 import type { DatabaseSetup } from './data/version-change.ts';
 import type { MachineId } from './ids.ts';
 import type { Schedule } from './jobs/schedule.ts';
+import type { SourceCommit } from './stack-source.ts';
 import type { DeploymentStatus } from './status/deployment-status.ts';
 import type { RollbackStatus, RollbackTarget } from './status/rollback-status.ts';
 import type { ServiceView } from './swarm/swarm-view.ts';
@@ -25,6 +26,10 @@ export const RELEASE_KIND = 'release';
  */
 export type StackFilesResult<T> = Result<T, string> & {
   readonly isEnvMissing?: true;
+  /** The entry has `released: true`, and this host has no usable release of the stack. */
+  readonly isReleaseMissing?: true;
+  /** Nothing is wrong with the files, but they are not used now: they may belong to another version of the spec. */
+  readonly isWithheld?: true;
   readonly errors?: readonly string[];
   readonly missingFiles?: readonly string[];
 };
@@ -172,11 +177,23 @@ export interface StackWork {
   readonly services?: readonly string[];
 }
 
+/** The release from which a stack with `released: true` was rendered. */
+export interface ObservedRelease {
+  /** Changes with each release, and with `skep set-image`. */
+  readonly id: string;
+  readonly commit: SourceCommit | null;
+  readonly releasedBy: string;
+  /** Its built images → the commit from which each was built, if that is known. */
+  readonly images: Readonly<Record<string, SourceCommit | null>>;
+}
+
 /** What a reconciliation knows about one stack, apart from the swarm's state. */
 export interface ObservedStack {
   readonly name: string;
   /** Null if the spec no longer lists the stack. A failure describes what is wrong with its files. */
   readonly desired: StackFilesResult<DeclaredStack> | null;
+  /** Also set if its files are invalid. */
+  readonly release?: ObservedRelease;
   /** Where Swarm's behavior differs from what the files specify. */
   readonly notices?: readonly string[];
   /** Settings that make requests fail during every update, with their fixes. One line each, for `skep validate`. */

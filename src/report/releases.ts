@@ -1,4 +1,5 @@
-import { ON_CONTROLLER_HOST } from '../model/commands.ts';
+import { ON_CONTROLLER_HOST, SKEP } from '../model/commands.ts';
+import { describeSourceCommit } from '../model/image-names.ts';
 import { risksOf } from '../model/rollback-risks.ts';
 import type { RollbackTarget } from '../model/status/rollback-status.ts';
 import type { ClusterStatus } from '../model/status/status.ts';
@@ -16,15 +17,18 @@ export const needsRollback = (stack: StackStatus): boolean => isFailing(stack) &
 
 export const canRollBack = ({ lastHealthy, rollback }: StackStatus): boolean => lastHealthy !== undefined && !rollback;
 
-const describeHealthy = (commit: string | null | undefined, isLatest: boolean): string =>
-  `${isLatest ? 'its last' : 'an earlier'} healthy deployment${commit ? ` (commit ${commit.slice(0, 8)})` : ''}`;
+const describeHealthy = (target: Partial<RollbackTarget> | undefined, isLatest: boolean): string =>
+  `${isLatest ? 'its last' : 'an earlier'} healthy deployment${target?.commit ? ` (commit ${describeSourceCommit({ ...target, commit: target.commit })})` : ''}`;
 
-export const describeTarget = ({ rollbackTargets }: StackStatus, { id, commit }: RollbackTarget): string =>
-  describeHealthy(commit, rollbackTargets?.[0]?.id === id);
+export const describeTarget = ({ rollbackTargets }: StackStatus, target: RollbackTarget): string =>
+  describeHealthy(target, rollbackTargets?.[0]?.id === target.id);
 
 /** The deployment to which the stack is rolled back, or to which a plain rollback would return. */
 export const describeLastHealthy = ({ lastHealthy, rollback, rollbackTargets }: StackStatus): string =>
-  describeHealthy(lastHealthy?.commit, rollback?.to === undefined || rollback.to === rollbackTargets?.[0]?.id);
+  describeHealthy(
+    rollbackTargets?.find(({ at, commit }) => at === lastHealthy?.at && commit === lastHealthy.commit) ?? lastHealthy,
+    rollback?.to === undefined || rollback.to === rollbackTargets?.[0]?.id,
+  );
 
 /** Completes "To return STACK to its last healthy deployment". Empty if that has no known risk. */
 export function riskClauseOf({ rollbackTargets: [target] = [] }: StackStatus): string {
@@ -67,6 +71,11 @@ export function revertAdvice(
   stack: StackStatus,
   inGit: readonly string[] | null,
 ): readonly string[] {
+  if (stack.release)
+    return [
+      ...revertWarnings(stack),
+      `To make this permanent, revert or correct the change, and run: ${SKEP.deploy()}`,
+    ];
   const commits = inGit ?? commitsDeployedSince(status, stack);
   if (commits.length === 0) return [...revertWarnings(stack), 'To make this permanent, undo the change in its files.'];
   const since = lastHealthyCommit(stack)?.slice(0, 8) ?? 'that deployment';

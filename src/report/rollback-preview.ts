@@ -1,4 +1,5 @@
 import { SKEP } from '../model/commands.ts';
+import { type ImageLabels, withImageLabels } from '../model/image-names.ts';
 import { risksOf } from '../model/rollback-risks.ts';
 import type { RollbackTarget, ServiceStep } from '../model/status/rollback-status.ts';
 
@@ -13,11 +14,11 @@ function describeStep({ service, action, from, to, changes, isWithdrawal }: Serv
 }
 
 /** One line for each service and route. It has the names of variables, secrets and files, but never their values. */
-export const describeChanges = ({
-  steps,
-  routes = [],
-}: Pick<RollbackTarget, 'steps' | 'routes'>): readonly string[] => [
-  ...steps.map(describeStep),
+export const describeChanges = (
+  { steps, routes = [] }: Pick<RollbackTarget, 'steps' | 'routes'>,
+  labels?: ImageLabels,
+): readonly string[] => [
+  ...steps.map((step) => withImageLabels(describeStep(step), labels)),
   ...routes.map(({ host, from, to }) => `route ${host}: ${from} → ${to}`),
 ];
 

@@ -1,3 +1,4 @@
+import { shortCommit } from '../model/image-names.ts';
 import { formatMemory } from '../model/service/diagnosis.ts';
 import { SERVICE_HEALTHS, type ServiceHealth, serviceHealthOf } from '../model/service/health.ts';
 import type { TaskDetail, UpdateState } from '../model/service/inspection.ts';
@@ -89,7 +90,7 @@ export function describeTaskError({ error, oomKilled, unhealthy, memoryLimitByte
 }
 
 /** E.g. `3f2a9c1d by Ada: Raise the cache size`. */
-export function describeCommit({ commit, author, subject }: ServiceChange): string {
+export function describeCommit({ commit, author, subject, isDirty }: ServiceChange): string {
   if (commit === null) return 'not from a commit';
-  return `${commit.slice(0, 8)}${author ? ` by ${author}` : ''}${subject ? `: ${subject}` : ''}`;
+  return `${shortCommit({ commit, isDirty })}${author ? ` by ${author}` : ''}${subject ? `: ${subject}` : ''}`;
 }

@@ -90,6 +90,7 @@ export function startController(sim: Simulation, process: SimulatedProcess, owne
         directory: PATHS.specs,
         files: filesOf(sim, process),
         parser: inProcessParser,
+        hasInlineStacks: true,
         ancestryOf: (_gitDir, commit, other) => process.through('git', async () => ancestryOf(sim, commit, other)),
         clock,
       }),

@@ -113,7 +113,7 @@ export const WEB_ACTIONS: { readonly [K in ActionKind]: WebAction } = {
       const [target] = stack.rollbackTargets ?? [];
       return [
         `skep returns ${stack.name} to ${describeLastHealthy(stack)}, and removes the services that were added since.`,
-        ...describeChanges(target ?? { steps: [] }).map((change) => `Step: ${change}`),
+        ...describeChanges(target ?? { steps: [] }, status.imageLabels).map((change) => `Step: ${change}`),
         ...(target ? describeJobsSince(metadata.name, target) : []),
         'Jobs do not run again, and no data is restored. Changing the image of a service with data needs another confirmation.',
         'The stack stays there until its files change.',

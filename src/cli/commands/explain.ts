@@ -50,7 +50,7 @@ async function diagnoseService(cluster: string, service: string, paths: Paths, c
       ? await readFailureOutput(access, details.failingTask, signal)
       : { lines: [], hint: null, healthCheckOutput: await readStartingOutput(access, details, signal) };
     const layout = { now: clock.now(), width: widthOf(stdout, env), paint: paintFor(stdout, env) };
-    print(context, explainService(cluster, details, output, layout));
+    print(context, explainService(cluster, details, output, layout, access.file.status.imageLabels));
     return details.unavailable === null ? EXIT.success : EXIT.failure;
   });
 }

@@ -43,7 +43,7 @@ async function listServices(cluster: string, paths: Paths, flags: Flags, context
   const { status } = await expectStatus(cluster, paths);
   const rows = serviceRowsOf(status);
   if (flags.output === 'json') print(context, printableJson({ kind: 'ServiceList', items: rows }));
-  else print(context, servicesTable(rows, clock.now(), tableWidthOf(stdout, env)));
+  else print(context, servicesTable(rows, clock.now(), tableWidthOf(stdout, env), status.imageLabels));
   const failing = rows.find(({ cause, health }) => cause || health === 'Missing');
   if (failing && flags.output === 'table')
     printStderr(context, printable(`For the diagnosis: ${SKEP.explain(cluster, failing.name)}`));
@@ -72,7 +72,8 @@ async function listTasks(
     const usage = flags.usage ? await readUsage(access, tasks, signal) : null;
     const items = tasks.map((task) => ({ ...task, usage: usage?.[task.id] ?? null }));
     if (flags.output === 'json') print(context, printableJson({ kind: 'TaskList', items }));
-    else print(context, tasksTable(tasks, usage, clock.now(), tableWidthOf(stdout, env)));
+    else
+      print(context, tasksTable(tasks, usage, clock.now(), tableWidthOf(stdout, env), access.file.status.imageLabels));
     return EXIT.success;
   });
 }

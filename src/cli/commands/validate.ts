@@ -112,7 +112,8 @@ async function checkStackFiles(located: LocatedSpec, root: string, context: CliC
     import('../../base/run-program.ts'),
   ]);
   const ref = { cluster: name as ClusterName, spec, path: located.file.path };
-  const stacks = await readDeclaredStacks(ref, {}, root, context);
+  // A released stack has no files here. `skep deploy` validates them.
+  const stacks = (await readDeclaredStacks(ref, {}, root, context)).filter(({ desired }) => !desired?.isReleaseMissing);
   /**
    * Stack → what it needs that is missing and ignored by git. The controller gets such a file by other means, so its
    * absence in CI is not an error.

@@ -79,21 +79,22 @@ async function targetFor({ document, file }: LocatedSpec, flags: Flags, context:
   const { name, spec } = document;
   const { checkedOutCommit, localVersionOf } = await import('../../spec-files/delivery/local-version.ts');
   const checkedOut = await checkedOutCommit(file.path);
-  const target = {
+  const specTarget = {
     for: flags.for,
     specHash,
     ...(checkedOut && { checkedOut }),
     ...(spec?.spec.controller && { needsController: true as const }),
   };
   const hasStacks = flags.for === 'StacksReady' || flags.for === 'Deployed';
-  if (!hasStacks || !name || !spec) return { name: name ?? '', target };
+  if (!hasStacks || !name || !spec) return { name: name ?? '', target: specTarget };
   const { readDeclaredStacks } = await import('../../operations/preview/observe-cluster.ts');
-  const declaredStacks = await readDeclaredStacks(
-    { cluster: name, spec, path: file.path },
-    {},
-    pathsOf(flags, context).specs,
-    context,
-  );
+  const { readLastRelease } = await import('../../spec-files/delivery/last-push.ts');
+  const paths = pathsOf(flags, context);
+  const all = await readDeclaredStacks({ cluster: name, spec, path: file.path }, {}, paths.specs, context, paths.state);
+  // The controller has the files of a released stack. It must have seen the last release from this directory.
+  const declaredStacks = all.filter(({ desired }) => !desired?.isReleaseMissing);
+  const release = declaredStacks.length < all.length && spec.spec.controller && (await readLastRelease(name, paths));
+  const target = { ...specTarget, ...(release && { release }) };
   const stacks = Object.fromEntries(
     declaredStacks.flatMap(({ name: stack, desired }) => (desired?.ok ? [[stack, filesHashOf(desired.value)]] : [])),
   );
@@ -103,7 +104,7 @@ async function targetFor({ document, file }: LocatedSpec, flags: Flags, context:
   if (unrendered === undefined) return { name, target: { ...target, stacks } };
   // CI runners usually lack the secrets, the sops key or the docker client. A commit or a push identifies the files too.
   if (flags.for !== 'Deployed') throw badInput(unrendered);
-  const found = await localVersionOf({ document, file }, pathsOf(flags, context), context);
+  const found = await localVersionOf({ document, file }, paths, context);
   if (!found.ok)
     throw badInput(
       `Cannot tell whether ${name} runs your files: ${found.problem}, and a stack cannot be rendered here (${unrendered})`,

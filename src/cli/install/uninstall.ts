@@ -20,6 +20,7 @@ import { keyComment, LEASE_CONFIG_NAME, runsOnManagers } from '../../model/insta
 import { isoTime } from '../../model/iso-time.ts';
 import type { Paths } from '../../model/paths.ts';
 import { printable } from '../../report/printable.ts';
+import { importReleases } from '../../spec-files/delivery/local-release-store.ts';
 import { withoutRunsOn } from '../../spec-files/runs-on.ts';
 import { saveSpec } from '../../spec-files/save-spec.ts';
 import { print, printStderr } from '../command.ts';
@@ -136,6 +137,9 @@ export async function planUninstall(
       if (manager) await assertLeaseIdle(opened, manager.name, context);
       const source = copies.find(({ name }) => name === leader) ?? copies.find(({ copy }) => copy?.current);
       if (source) await saveFilesAndHistory(opened, source, paths, context);
+      // Read again, because a release may have arrived since the plan. The archive has them too, should this fail.
+      const last = source && (await readFileSet(opened, source.name).catch(() => null));
+      await importReleases((last ?? fileSet)?.pushed?.files ?? {}, cluster, paths);
       await onEach(reached, ({ name }) => removeKeys(opened, name, 'all'));
       await onEach(copies, ({ name }) => runOnServer(opened, name, 'remove', { UNLESS_MANAGER: '' }));
       await rm(mirroredFromFile(cluster, paths), { force: true });

@@ -1,5 +1,12 @@
 import { badInput, EXIT } from '../../base/exit.ts';
 import { SKEP } from '../../model/commands.ts';
+import {
+  describeImage,
+  describeSourceCommit,
+  type ImageLabels,
+  shortCommit,
+  withImageLabels,
+} from '../../model/image-names.ts';
 import type { Paths } from '../../model/paths.ts';
 import { refusalOf, risksOf } from '../../model/rollback-risks.ts';
 import { isShippedImage } from '../../model/shipped-images.ts';
@@ -26,7 +33,7 @@ export async function listDeployments(
   paths: Paths,
   context: CliContext,
 ): Promise<number> {
-  const { deployments = [], stacks = [] } = (await expectStatus(cluster, paths)).status;
+  const { deployments = [], stacks = [], imageLabels } = (await expectStatus(cluster, paths)).status;
   const isSelected = (name: string): boolean => stack === undefined || name === stack;
   const items = deployments.filter((deployment) => isSelected(deployment.stack));
   const selected = stacks.filter(({ name }) => isSelected(name));
@@ -39,11 +46,12 @@ export async function listDeployments(
     ago(Date.parse(item.startedAt), context.clock.now()),
     item.stack,
     item.result,
-    item.commit?.slice(0, 8) ?? '-',
-    item.author ?? '-',
-    [item.subject ?? item.summary, ...(item.message ? [item.cause ?? legacyDeploymentCause(item.message)] : [])].join(
-      ': ',
-    ),
+    item.commit ? shortCommit({ ...item, commit: item.commit }) : '-',
+    item.author ?? item.releasedBy ?? '-',
+    [
+      item.subject ?? withImageLabels(item.summary),
+      ...(item.message ? [item.cause ?? legacyDeploymentCause(item.message)] : []),
+    ].join(': '),
   ]);
   const header = ['STARTED', 'STACK', 'RESULT', 'COMMIT', 'AUTHOR', 'CHANGE'];
   print(
@@ -73,17 +81,24 @@ export async function listDeployments(
       );
   }
   const targets = stack === undefined ? [] : (selected[0]?.rollbackTargets ?? []);
-  if (targets.length > 1) printStderr(context, ['', ...targetsTable(targets, context)]);
+  if (targets.length > 1) printStderr(context, ['', ...targetsTable(targets, imageLabels, context)]);
   return EXIT.success;
 }
 
-function targetsTable(targets: readonly RollbackTarget[], { clock, stdout, env }: CliContext): readonly string[] {
+function targetsTable(
+  targets: readonly RollbackTarget[],
+  labels: ImageLabels | undefined,
+  { clock, stdout, env }: CliContext,
+): readonly string[] {
   const rows = printableDeep(targets).map((target) => [
     shortIdOf(target),
     ago(Date.parse(target.at), clock.now()),
-    target.commit?.slice(0, 8) ?? '-',
-    [...new Set(target.steps.flatMap(({ from, to }) => (to !== undefined && to !== from ? to : [])))].join(', ') ||
-      'as now',
+    target.commit ? describeSourceCommit({ ...target, commit: target.commit }) : '-',
+    [
+      ...new Set(
+        target.steps.flatMap(({ from, to }) => (to !== undefined && to !== from ? describeImage(to, labels) : [])),
+      ),
+    ].join(', ') || 'as now',
     describeRefusal(target) ?? (risksOf(target).join('; ') || '-'),
   ]);
   return drawTable(

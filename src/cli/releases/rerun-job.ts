@@ -3,8 +3,10 @@ import { runProgram } from '../../base/run-program.ts';
 import { createRenderer } from '../../compose/render.ts';
 import { createSopsDecryptor } from '../../compose/sops.ts';
 import { withoutClient } from '../../compose/without-client.ts';
+import { releaseFileOf } from '../../controller/store/release-files.ts';
 import { describeDuration } from '../../model/cluster-spec/duration.ts';
 import { SKEP } from '../../model/commands.ts';
+import { describeImage } from '../../model/image-names.ts';
 import type { JobRunStatus } from '../../model/jobs/job-runs.ts';
 import type { Paths } from '../../model/paths.ts';
 import { rerunSubjectOf } from '../../model/retry.ts';
@@ -47,7 +49,9 @@ export async function rerunJob(
   const refusal = stack && run ? refusalOf(cluster, stack, status) : 'skep has not deployed it';
   if (refusal !== null || !stack || !run) throw new CliError(printable(`Cannot run ${job} again: ${refusal}.`));
   const command = await describeCommand(cluster, stack.name, run, paths, context);
-  const steps = [`Run the job ${job} again, with the image ${service?.image} and ${command}. It may change your data`];
+  const steps = [
+    `Run the job ${job} again, with the image ${describeImage(service?.image ?? '', status.imageLabels)} and ${command}. It may change your data`,
+  ];
   await confirmSteps({ name: cluster, steps, confirmation }, context);
   const until = context.clock.now() + ACCEPT_WITHIN_MS;
   const intent = {
@@ -80,13 +84,16 @@ async function describeCommand(
   cluster: string,
   stack: string,
   job: JobRunStatus,
-  { specs }: Paths,
+  { specs, state }: Paths,
   { env, signal }: CliContext,
 ): Promise<string> {
   const [located] = specsNamed(await readSpecDirectory(specs), cluster);
   const entry = located?.document.spec?.spec.stacks?.find(({ name }) => name === stack);
   const renderer = createRenderer(specs, withoutClient(runProgram), createSopsDecryptor(runProgram, env));
-  const rendered = located && entry && (await renderer.render(stack, entry, located.file.path, signal));
+  const rendered =
+    located &&
+    entry &&
+    (await renderer.render(stack, entry, located.file.path, signal, releaseFileOf({ specs, state }, cluster, stack)));
   if (
     !rendered?.ok ||
     !rendered.value.desired.services.some(({ name, hash }) => name === job.name && hash === job.hash)

@@ -55,7 +55,9 @@ export async function runRollback(request: RollbackRequest, paths: Paths, contex
   }
   if (status.phase === 'Paused')
     throw new CliError(`${cluster} is paused, so skep cannot roll back. First run: ${SKEP.resume(cluster)}`);
-  const scope = await (isCancel ? reviewCancel(request, stack, context) : review(request, stack, status, context));
+  const scope = await (isCancel
+    ? reviewCancel(request, stack, status, context)
+    : review(request, stack, status, context));
   const intent = { kind: 'rollback', reason: null, until: null, change: rollbackRequestOf(stack), ...scope } as const;
   const id = scope && (await submitIntent(cluster, intent, paths, context));
   const { file, stack: result } = await follow(
@@ -111,7 +113,7 @@ async function review(
   if (rollback?.to === whole.id && isCovered && (stack.state !== 'Held' || !acceptsScopedRequests(status))) return null;
   const target = limitedTo(whole, services);
   assertNotRefused(request.cluster, stack, target);
-  const steps = describeChanges(target).map((change) => `  ${change}`);
+  const steps = describeChanges(target, status.imageLabels).map((change) => `  ${change}`);
   const heading = `Rolling ${stack.name} back to ${describeTarget(stack, target)}${steps.length > 0 ? ':' : ' changes no service.'}`;
   printStderr(context, [heading, ...steps, ...describeJobsSince(request.cluster, target)].map(printable));
   const hasAgreed = await askAboutRisks(describeRisks(target), request, context);
@@ -125,11 +127,15 @@ async function review(
 async function reviewCancel(
   request: RollbackRequest,
   { name, rollback }: StackStatus,
+  { imageLabels }: ClusterStatus,
   context: CliContext,
 ): Promise<Scope> {
   const steps = rollback?.cancelSteps ?? [];
   const heading = `Returning ${name} to its files${steps.length > 0 ? ':' : ' changes no service.'}`;
-  printStderr(context, [heading, ...describeChanges({ steps }).map((change) => `  ${change}`)].map(printable));
+  printStderr(
+    context,
+    [heading, ...describeChanges({ steps }, imageLabels).map((change) => `  ${change}`)].map(printable),
+  );
   if (risksOf({ steps }).length > 0) await askAboutRisks(describeRisks({ steps }), request, context);
   return { cancel: true };
 }

@@ -1,4 +1,5 @@
 import { SKEP } from '../../model/commands.ts';
+import { type ImageLabels, withImageLabels } from '../../model/image-names.ts';
 import type { Cause } from '../../model/service/diagnosis.ts';
 import { isUnhealthy } from '../../model/service/health.ts';
 import type { TaskDetail } from '../../model/service/inspection.ts';
@@ -30,6 +31,7 @@ export function explainService(
   details: ServiceDetails,
   output: FailureOutput | null,
   layout: Layout,
+  labels?: ImageLabels,
 ): readonly string[] {
   const { name, health, running, desired, update, cause, failingTask, tasks, unavailable } = details;
   const { now, paint } = layout;
@@ -45,8 +47,8 @@ export function explainService(
     ),
     fields([...diagnosisFields(cause, output), ...stackFields(details)], layout),
     failingTask && output ? excerptLines(failingTask, output, now) : [],
-    fields(settingFields(details, now), layout),
-    shown.length > 0 ? tasksTable(shown, null, now, Number.POSITIVE_INFINITY) : [],
+    fields(settingFields(details, now, labels), layout),
+    shown.length > 0 ? tasksTable(shown, null, now, Number.POSITIVE_INFINITY, labels) : [],
     tasks.length > 0 ? [printable(`Logs of all replicas: ${SKEP.logs(cluster, name)}`)] : [],
   ];
   return sections.filter((lines) => lines.length > 0).flatMap((lines, i) => (i === 0 ? lines : ['', ...lines]));
@@ -83,18 +85,22 @@ function excerptLines({ name, node, changedAt }: TaskDetail, { lines }: FailureO
   return [title, ...lines.map(({ stream, text }) => (stream === 'skep' ? `  (${text})` : `  ${text}`))];
 }
 
-function settingFields({ image, change, ports, endpoints, mounts, backup, job }: ServiceDetails, now: number): Field[] {
+function settingFields(
+  { image, change, ports, endpoints, mounts, backup, job }: ServiceDetails,
+  now: number,
+  labels?: ImageLabels,
+): Field[] {
   const running = image.running.length > 0 ? image.running : image.deployed ? [image.deployed] : [];
   const isAsDeclared = image.declared === null || running.every((other) => isSameImage(other, image.declared ?? ''));
   const lastBackup = backup?.lastGoodAt ? `last good ${ago(Date.parse(backup.lastGoodAt), now)}` : 'none yet';
   const published = ports.map(
     ({ published: port, target, protocol, mode }) => `${port}:${target}/${protocol} (${mode})`,
   );
+  const images = isAsDeclared
+    ? (running[0] ?? image.declared)
+    : `declared ${image.declared}, running ${nameList(running)}`;
   return [
-    [
-      'Image',
-      isAsDeclared ? (running[0] ?? image.declared) : `declared ${image.declared}, running ${nameList(running)}`,
-    ],
+    ['Image', images && withImageLabels(images, labels)],
     ['Last change', change && `${change.summary}, ${ago(Date.parse(change.at), now)}`],
     ['Commit', change?.commit && describeCommit(change)],
     ['Ports', published.join(', ')],

@@ -1,3 +1,4 @@
+import { describeImage, type ImageLabels, withImageLabels } from '../../model/image-names.ts';
 import { formatMemory } from '../../model/service/diagnosis.ts';
 import type { TaskDetail, TaskUsage } from '../../model/service/inspection.ts';
 import { printableDeep } from '../../report/printable.ts';
@@ -5,13 +6,18 @@ import { describeTaskError, type ServiceRow, serviceCellsOf } from '../../report
 import { ago } from '../../report/time.ts';
 import { drawTable } from '../render/table.ts';
 
-export function servicesTable(rows: readonly ServiceRow[], now: number, width: number): readonly string[] {
+export function servicesTable(
+  rows: readonly ServiceRow[],
+  now: number,
+  width: number,
+  labels?: ImageLabels,
+): readonly string[] {
   const hasCause = rows.some(({ cause }) => cause);
   const cells = printableDeep(rows).map((row) => {
     const { name, image, declaredImage, change, cause } = row;
     const { label, tasks } = serviceCellsOf(row);
     const changed = change ? ago(Date.parse(change.at), now) : '-';
-    return [name, label, tasks, image ?? declaredImage ?? '-', changed, cause?.message ?? ''];
+    return [name, label, tasks, withImageLabels(image ?? declaredImage ?? '-', labels), changed, cause?.message ?? ''];
   });
   return drawTable(['SERVICE', 'STATUS', 'TASKS', 'IMAGE', 'CHANGED', hasCause ? 'CAUSE' : ''], cells, width);
 }
@@ -22,6 +28,7 @@ export function tasksTable(
   usage: Readonly<Record<string, TaskUsage>> | null,
   now: number,
   width: number,
+  labels?: ImageLabels,
 ): readonly string[] {
   const hasSeveralImages = new Set(tasks.map(({ image }) => image)).size > 1;
   const cells = printableDeep(tasks).map((task) => {
@@ -33,7 +40,7 @@ export function tasksTable(
       task.name.replace(/\.[a-z0-9]{25}$/, ''),
       task.node ?? '-',
       `${task.state} ${ago(task.changedAt, now)}`,
-      ...(hasSeveralImages ? [task.image] : []),
+      ...(hasSeveralImages ? [describeImage(task.image, labels)] : []),
       ...(usage ? figures : []),
       String(task.exitCode ?? '-'),
       describeTaskError(task),

@@ -6,6 +6,7 @@ import type { ClusterStatus } from '../../model/status/status.ts';
 import { evaluateStability, INITIAL_STABILITY } from '../../operations/wait/evaluate-stability.ts';
 import {
   evaluateWait,
+  otherReleasesOf,
   type WaitResult,
   type WaitTarget,
   waiting,
@@ -75,6 +76,7 @@ export async function waitFor(
       result = waiting('no controller is running, so this state cannot be verified');
     if (result.kind === 'done') {
       await (file === null ? assertAbsent(name, statusDir) : warnIfOutdated(statusDir, context));
+      for (const line of otherReleasesOf(file, target)) printStderr(context, printable(line));
       report(wellForMs === 0 ? `is ${target.for}` : `stayed ${target.for} for ${describeDuration(wellForMs)}`);
       return EXIT.success;
     }

@@ -57,6 +57,8 @@ export function createRefresher({ cache, source, inbox, statuses, clock, ...opti
 
   return {
     refresh,
+    /** Lists the directory again soon, as after a hint. */
+    nudge: () => changed.nudge(),
     async runRefreshLoop(signal: AbortSignal): Promise<void> {
       while (!signal.aborted) {
         const dueMs = cache.view()?.vanished ? VANISHED_RELIST_MS : options.relistMs;

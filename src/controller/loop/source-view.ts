@@ -4,6 +4,7 @@ import { type Desired, expand } from '../../model/desired.ts';
 import type { ClusterName } from '../../model/ids.ts';
 import type { Source } from '../../model/record.ts';
 import type { SpecValidationError } from '../../model/validation-error.ts';
+import type { ListedVersion } from './listed-version.ts';
 import type { WalkedDirectory } from './walk-tree.ts';
 
 /** One listing of the specs directory. A name is in at most one of the first three maps. */
@@ -34,6 +35,8 @@ export interface SourceView {
   readonly listedMono: number;
   /** The checked-out git commit, or null if unknown. */
   readonly commit: string | null;
+  /** Omitted if there is no directory. */
+  readonly version?: ListedVersion;
 }
 
 export interface ListedFile {
@@ -42,7 +45,7 @@ export interface ListedFile {
 }
 
 export interface Listing
-  extends Pick<SourceView, 'folders' | 'steady' | 'vanished' | 'listedAt' | 'listedMono' | 'commit'> {
+  extends Pick<SourceView, 'folders' | 'steady' | 'vanished' | 'listedAt' | 'listedMono' | 'commit' | 'version'> {
   readonly files: readonly ListedFile[];
   /** Path → why it could not be read. */
   readonly readErrors: ReadonlyMap<string, string>;

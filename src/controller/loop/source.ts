@@ -9,6 +9,7 @@ import type { FileAccess } from './file-access.ts';
 import type { Ancestry, AncestryOf } from './git-ancestry.ts';
 import type { AuthorOf } from './git-author.ts';
 import { type Checkout, readCheckout } from './git-commit.ts';
+import { isListedVersion, type ListedVersion } from './listed-version.ts';
 import { abortedParse, type ParseResult } from './parse-worker.ts';
 import { foldListing, type ListedFile, type SourceView } from './source-view.ts';
 import { type Walk, type WalkedFile, walkTree } from './walk-tree.ts';
@@ -26,6 +27,8 @@ export interface Source {
    * walked.
    */
   watchPaths(): Promise<readonly string[]>;
+  /** See `isListedVersion`. Omitted if stacks have no files of their own. */
+  isListed?(version: ListedVersion, specPath: string): Promise<boolean>;
   /** The ancestry of `commit` relative to `other` in the last listed checkout. Never rejects. */
   ancestryOf(commit: string, other: string): Promise<Ancestry>;
   /** The author of a spec, by its relative path. Null if git cannot tell. Never rejects. */
@@ -42,6 +45,10 @@ export interface SourceOptions {
   readonly authorOf?: AuthorOf;
   /** Returns the commit of files that are not a git checkout. */
   readonly commit?: () => string | null;
+  /** True if stacks have no files of their own, as in a simulation. */
+  readonly hasInlineStacks?: boolean;
+  /** Returns more directories to watch. */
+  readonly extraPaths?: () => Promise<readonly string[]>;
   readonly clock: Clock;
 }
 
@@ -111,7 +118,9 @@ export function createSource(options: SourceOptions): Source {
     directories = [...folders.values()].map(({ real }) => real);
     const files = await parseAll(walk.files);
     const commit = options.commit ? givenCommit : (checkout?.commit ?? null);
-    return foldListing({ ...timestamps, files, readErrors, folders, steady, vanished: false, commit });
+    const stamps = new Map(walk.files.map(({ path, stamp }) => [path, stamp]));
+    const version = { root: walk.root, commit: checkout?.commit ?? null, stamps };
+    return foldListing({ ...timestamps, files, readErrors, folders, steady, vanished: false, commit, version });
   }
 
   async function walkUntilStable(): Promise<Walk> {
@@ -176,12 +185,15 @@ export function createSource(options: SourceOptions): Source {
       const realPath = await files.realpath(path).catch(() => null);
       if (realPath !== path) links.push(path);
     }
-    return [...new Set([directory, ...links, ...directories])].sort();
+    return [...new Set([directory, ...links, ...directories, ...((await options.extraPaths?.()) ?? [])])].sort();
   }
+
+  const isListed: Source['isListed'] = (version, specPath) => isListedVersion(files, directory, version, specPath);
 
   return {
     list,
     watchPaths,
+    ...(!options.hasInlineStacks && { isListed }),
     ancestryOf: async (commit, other) =>
       checkout
         ? ancestryOf(checkout.gitDir, commit, other)

@@ -9,6 +9,7 @@ import { createFleetFiles } from './fleet-files.ts';
 import { createLeaderCache } from './leader-cache.ts';
 import type { Leadership } from './lease.ts';
 import { sleepUnlessAborted } from './lease-times.ts';
+import type { ListedVersion } from './listed-version.ts';
 import { createRefresher } from './refresher.ts';
 import { createSettledTracker } from './settled-tracker.ts';
 import { createTermWatch, type ManagedClusterLeases } from './term-watch.ts';
@@ -53,6 +54,8 @@ export async function runTerm(
   if (leadership.signal.aborted) stopTerm();
   const queue = createWorkQueue<ClusterName>(clock, stop.signal);
   const settledTracker = createSettledTracker();
+  /** The clusters whose last reconciliation used an outdated listing, with that listing's version. */
+  const outdated = new Map<ClusterName, ListedVersion>();
   const cache = createLeaderCache({
     ...options,
     sink,
@@ -70,6 +73,7 @@ export async function runTerm(
     onFound: (cluster) => queue.add(cluster, 'operation'),
     onHint: () => queue.pauseResyncs(),
     onRefreshed() {
+      requeueOutdated();
       fleet.touch();
       checkTerm();
       checkSettled();
@@ -204,6 +208,7 @@ export async function runTerm(
       mayStart: () => !stop.signal.aborted && leadership.mayStart(),
       ...cache.snapshot(key),
       listedAt: cache.view()?.listedAt ?? 0,
+      isListingCurrent: versionCheckOf(key),
       deletionGraceMs: options.deletionGraceMs,
       ledger,
       intents: cache.intents(key),
@@ -221,6 +226,28 @@ export async function runTerm(
       sink: withFields(sink, { cluster: key, pass: reconcileId }),
     };
     return abandonOnAbort(options.reconcile(key, context), context);
+  }
+
+  /** After a failed check, the cluster is reconciled again once the directory has been listed again. */
+  function versionCheckOf(cluster: ClusterName): ReconcileContext['isListingCurrent'] {
+    const { isListed } = options.source;
+    const version = cache.view()?.version;
+    if (!isListed || !version) return undefined;
+    return async (specPath) => {
+      if (await isListed(version, specPath)) return true;
+      outdated.set(cluster, version);
+      // Listing again at once would not help while git holds its lock, or the file is unreadable.
+      if (version.stamps.has(specPath)) refresher.nudge();
+      return false;
+    };
+  }
+
+  function requeueOutdated(): void {
+    for (const [cluster, version] of outdated) {
+      if (cache.view()?.version === version) continue;
+      outdated.delete(cluster);
+      queue.add(cluster, 'spec');
+    }
   }
 
   function nextResyncDelay(): number {

@@ -65,6 +65,7 @@ function removableIn(situation: LiveSituation): (image: string, receivedAt: numb
     ...imagesToSupply(situation),
     // The entry has the names even while the stack's files are invalid.
     ...(desired.spec.spec.stacks ?? []).flatMap(({ built = {} }) => Object.values(built)),
+    ...situation.stacks.flatMap(({ release }) => Object.keys(release?.images ?? {})),
     ...stacks.flatMap(([, stack]) => releasesOf(stack)).flatMap(({ images = {} }) => Object.values(images)),
   ]);
   // The version that was serving may belong to no release, and have no task left.

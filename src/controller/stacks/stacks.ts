@@ -7,6 +7,7 @@ import type { RunProgram } from '../../base/run-program.ts';
 import { tagsIn, withDigestsOf } from '../../compose/images.ts';
 import { missingBackupsError } from '../../compose/refusals/migration-rules.ts';
 import { createRenderer, describeStackError, type RenderedStack, type Renderer } from '../../compose/render.ts';
+import type { ReleaseRendering } from '../../compose/render-release.ts';
 import { rollbackGapsIn } from '../../compose/rollback-gaps.ts';
 import { createSopsDecryptor } from '../../compose/sops.ts';
 import { desiredFrom } from '../../compose/stack-file.ts';
@@ -15,19 +16,14 @@ import type { ClusterName } from '../../model/ids.ts';
 import { isSimulated } from '../../model/provider-traits.ts';
 import type { Intent } from '../../model/record.ts';
 import { retriedAt } from '../../model/retry.ts';
-import {
-  filesHashOf,
-  type ObservedStack,
-  type StackFilesResult,
-  type StackWork,
-  type WorkResult,
-} from '../../model/stack.ts';
+import { filesHashOf, type ObservedStack, type StackWork, type WorkResult } from '../../model/stack.ts';
 import type { StackRecord } from '../../model/stack-record.ts';
 import type { StackStep } from '../../model/step.ts';
 import type { Provider } from '../../providers/provider.ts';
 import type { ClusterRef } from '../../providers/refs.ts';
 import { createImageSupply, type ImageSupply } from '../images/image-supply.ts';
 import { withoutRouteConflicts } from '../sites/route-conflicts.ts';
+import { releaseFileOf } from '../store/release-files.ts';
 import type { StackStepExecutorOptions } from './execute.ts';
 import { executeSimulatedStackStep } from './execute-simulated.ts';
 import type { FollowedImages } from './registry/followed-images.ts';
@@ -73,6 +69,8 @@ export interface StacksOptions {
   readonly renderer?: Renderer;
   /** The specs directory. The paths of cluster specs are relative to it. */
   readonly specs: string;
+  /** The state directory. If omitted, no stack with `released: true` has a release. */
+  readonly state?: string | undefined;
   readonly env: Readonly<Record<string, string | undefined>>;
   readonly run: RunProgram;
   /** If omitted, no registry is queried and the record's digests are used. */
@@ -94,7 +92,8 @@ interface RunningStackWork {
   readonly finished: Promise<void>;
 }
 
-export function createStacks({ specs, env, run, renderer, followed, checkFile, scratch }: StacksOptions): Stacks {
+export function createStacks(options: StacksOptions): Stacks {
+  const { specs, state, env, run, renderer, followed, checkFile, scratch } = options;
   const decrypt = createSopsDecryptor(run, env);
   const dockerRenderer = renderer ?? createRenderer(specs, run, decrypt, checkFile);
   const simulatedRenderer = renderer ?? createRenderer(specs, withoutClient(run), decrypt, checkFile);
@@ -114,13 +113,15 @@ export function createStacks({ specs, env, run, renderer, followed, checkFile, s
     name: string,
     recorded: RecordedStacks,
     signal: AbortSignal,
-  ): Promise<StackFilesResult<RenderedStack> | null> {
+  ): Promise<ReleaseRendering | null> {
     const declared = spec.spec.stacks?.find((stack) => stack.name === name);
     if (!declared) return null;
     const key = keyOf(cluster, name);
-    const rendered = await rendererOf(spec).render(key, declared, resolve(specs, path), signal);
+    const releaseFile = state === undefined ? undefined : releaseFileOf({ specs, state }, cluster, name);
+    const rendered = await rendererOf(spec).render(key, declared, resolve(specs, path), signal, releaseFile);
+    const release = rendered.release && { release: rendered.release };
     const backupsError = rendered.ok && !spec.spec.backups ? missingBackupsError(rendered.value.desired) : null;
-    if (backupsError !== null) return fail(backupsError);
+    if (backupsError !== null) return { ...fail(backupsError), ...release };
     if (!rendered.ok || declared.images === 'Keep') {
       followed?.forget(key);
       return rendered;
@@ -141,7 +142,10 @@ export function createStacks({ specs, env, run, renderer, followed, checkFile, s
       services: services.map((service, i) => ({ ...rendered.value.desired.services[i], ...service })),
       followed: { filesHash: rendered.value.desired.hash, images: digests },
     };
-    return ok({ ...rendered.value, file, desired, notices: [...rendered.value.notices, ...notices] });
+    return {
+      ...ok({ ...rendered.value, file, desired, notices: [...rendered.value.notices, ...notices] }),
+      ...release,
+    };
   }
 
   /** Stack key → the release to which it is rolled back. A release never changes. */
@@ -236,6 +240,7 @@ export function createStacks({ specs, env, run, renderer, followed, checkFile, s
     return {
       name,
       desired,
+      ...(rendered?.release && { release: rendered.release }),
       notices,
       updateGaps,
       ...(rendered?.ok &&

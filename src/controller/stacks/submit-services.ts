@@ -109,7 +109,7 @@ export async function submitServices(
 
 /** The Docker CLI reads configs and secrets from files. Creates decrypted copies that only skep can read. */
 async function withDecryptedCopies(
-  { file, generated }: RenderedStack,
+  { file, generated, released }: RenderedStack,
   directory: string,
   decrypt: DecryptFile,
   signal: AbortSignal,
@@ -117,10 +117,9 @@ async function withDecryptedCopies(
   let count = 0;
   return withFiles(file, async (path) => {
     const copy = join(directory, String(count++));
-    const bytes = generated?.get(path) ?? (await readFile(path));
-    await writeFile(copy, !generated?.has(path) && isSopsEncrypted(bytes) ? await decrypt(path, signal) : bytes, {
-      mode: 0o600,
-    });
+    const bytes = generated?.get(path) ?? released?.get(path) ?? (await readFile(path));
+    const isEncrypted = !generated?.has(path) && isSopsEncrypted(bytes);
+    await writeFile(copy, isEncrypted ? await decrypt(path, signal, released?.get(path)) : bytes, { mode: 0o600 });
     return copy;
   });
 }

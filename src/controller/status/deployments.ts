@@ -1,11 +1,14 @@
 import { isoTime } from '../../model/iso-time.ts';
+import type { Observed } from '../../model/observed.ts';
 import type { ClusterStatus } from '../../model/status/status.ts';
 import { type Deployment, MAX_DEPLOYMENTS } from '../../model/status/trends.ts';
 import { type StackStep, startsDeployment } from '../../model/step.ts';
 import type { StatusInput } from './status-input.ts';
 
 type Stack = NonNullable<ClusterStatus['stacks']>[number];
-type Input = Pick<StatusInput, 'before' | 'done' | 'stackAuthors'> & { readonly observed: { readonly now: number } };
+type Input = Pick<StatusInput, 'before' | 'done' | 'stackAuthors'> & {
+  readonly observed: Pick<Observed, 'now' | 'stacks'>;
+};
 
 /** The recent deployments, newest first. A result is set only from a later observation of the stack. */
 export function deploymentsOf(stacks: readonly Stack[], input: Input): Pick<ClusterStatus, 'deployments'> {
@@ -54,10 +57,14 @@ function withStarted(
   if (isSameFiles && !['Succeeded', 'Unknown', 'Superseded'].includes(previous.result)) return [...all];
   const author = stackAuthors?.[stack];
   const origin = typeof author === 'object' && !isSameFiles ? author : null;
+  const { release } = observed.stacks?.find(({ name }) => name === stack) ?? {};
+  // Two releases may have one commit, as when a secret is replaced.
   const earlier = all.map((other) =>
-    origin && other === previous && other.commit === origin.commit ? withoutCommit(other) : other,
+    origin && !release && other === previous && other.commit === origin.commit ? withoutCommit(other) : other,
   );
-  return [{ stack, hash, startedAt: isoTime(observed.now), result: 'Deploying', summary: why, ...origin }, ...earlier];
+  const releasedBy = release && !isSameFiles && { releasedBy: release.releasedBy };
+  const startedAt = isoTime(observed.now);
+  return [{ stack, hash, startedAt, result: 'Deploying', summary: why, ...origin, ...releasedBy }, ...earlier];
 }
 
 /** For a deployment of files that were edited again before the commit. */

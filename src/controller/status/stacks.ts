@@ -1,6 +1,8 @@
+import { authorshipOf } from '../../model/authorship.ts';
 import { isoTime } from '../../model/iso-time.ts';
 import type { JobRunStatus } from '../../model/jobs/job-runs.ts';
 import type { StackRecord } from '../../model/stack-record.ts';
+import type { RollbackTarget } from '../../model/status/rollback-status.ts';
 import type { ClusterStatus, Condition } from '../../model/status/status.ts';
 import { declaredServicesOf } from './services.ts';
 import type { StatusInput } from './status-input.ts';
@@ -20,6 +22,10 @@ export function stacksOf(input: StatusInput): Stacks {
     const jobs = jobRunsOf(input.record?.deployments?.[stack.name]);
     return {
       ...stack,
+      ...(stack.rollbackTargets && {
+        rollbackTargets: stack.rollbackTargets.map((target) => withAuthor(target, previous, input)),
+      }),
+      ...releaseOf(stack.name, previous, input),
       ...(jobs.length > 0 && { jobs }),
       because,
       commit,
@@ -27,6 +33,27 @@ export function stacksOf(input: StatusInput): Stacks {
       ...(services.length > 0 && { services: [...services] }),
     };
   });
+}
+
+function releaseOf(
+  stack: string,
+  previous: Stacks[number] | undefined,
+  { observed }: StatusInput,
+): Pick<Stacks[number], 'release'> {
+  const { release, desired } = observed.stacks?.find(({ name }) => name === stack) ?? {};
+  if (desired?.isWithheld) return previous?.release ? { release: previous.release } : {};
+  if (!release) return {};
+  return { release: { ...(release.commit && authorshipOf(release.commit)), releasedBy: release.releasedBy } };
+}
+
+/** The record has only a target's commit. The rest is in the history, which a target may outlast. */
+function withAuthor(target: RollbackTarget, previous: Stacks[number] | undefined, { before }: StatusInput) {
+  const known = [
+    ...(before?.status.deployments ?? []).filter(({ stack, hash }) => stack === previous?.name && hash === target.id),
+    ...(previous?.rollbackTargets ?? []).filter(({ id }) => id === target.id),
+  ];
+  const { author, subject, isDirty } = known.find(({ commit }) => commit === target.commit) ?? {};
+  return { ...target, ...(author && { author }), ...(subject && { subject }), ...(isDirty && { isDirty }) };
 }
 
 const jobRunsOf = (record: StackRecord | undefined): JobRunStatus[] =>

@@ -24,6 +24,7 @@ import { alertSettingsOf, withDowntime } from './downtime.ts';
 import { balancerChangeOf, endpointsOf } from './endpoints.ts';
 import { generationsOf } from './generation.ts';
 import { historyOf } from './history.ts';
+import { withLabelledImages } from './image-labels.ts';
 import { jobNotices, jobsOf } from './jobs.ts';
 import { observedCountsOf, type StatusCounts } from './last-known.ts';
 import { moveOf } from './move.ts';
@@ -44,6 +45,11 @@ const MAX_FORECAST_STEPS = 200;
 
 /** Builds the status from the spec, the observed state, the plan, the step results and the previous status. */
 export function makeStatus(input: StatusInput): StatusFile {
+  const file = statusFileOf(input);
+  return { ...file, status: withLabelledImages(file.status, input) };
+}
+
+function statusFileOf(input: StatusInput): StatusFile {
   const { declared, observed, record, desired, before } = input;
   const stacks = stacksOf(input);
   const backups = backupsOf(input);

@@ -20,6 +20,7 @@ import { checkRevokedScript, KEY_REVOKED, revokeKeysScript } from '../../provide
 import type { Tunnels } from '../../providers/remote/ssh/tunnels.ts';
 import { fileSetTarget } from '../../spec-files/delivery/git/file-set-target.ts';
 import { createGitFollower } from '../../spec-files/delivery/git/follow.ts';
+import { keepPruning, pruneFileSet } from '../../spec-files/delivery/prune-releases.ts';
 import type { Metrics } from '../../web/metrics.ts';
 import { withControllerParts } from '../manage-clusters.ts';
 import { buildProvider } from '../providers.ts';
@@ -79,9 +80,10 @@ export async function runController(run: ControllerRun, deps: ControllerRunDeps)
     const active = files.active();
     return active && files.get(fileSetId(active));
   }
+  const destination = { name: config.machine, read: fileSet, publish: run.publish };
   const target = fileSetTarget({
     cluster: config.cluster,
-    destination: { name: config.machine, read: fileSet, publish: run.publish },
+    destination,
     directory: join(layout.home, 'git'),
     key: join(layout.currentFiles, PUSHED_PATHS.gitKey),
     status: layout.status,
@@ -112,7 +114,12 @@ export async function runController(run: ControllerRun, deps: ControllerRunDeps)
     };
     const crashed = (error: unknown): void =>
       void (signal.aborted || sink.emit('SKP412', { what: describeError(error) }));
-    await Promise.all([manageCopies(context, signal).catch(crashed), git.run(signal)]);
+    const prune = (now: number) => pruneFileSet(destination, config.cluster, options.paths, now);
+    await Promise.all([
+      manageCopies(context, signal).catch(crashed),
+      git.run(signal),
+      keepPruning(prune, { clock, sink }, signal),
+    ]);
   }
 
   const shared = {

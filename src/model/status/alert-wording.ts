@@ -1,4 +1,5 @@
 import { SKEP } from '../commands.ts';
+import { shortCommit } from '../image-names.ts';
 import { notificationOf } from '../problems/alert-policy.ts';
 import { catalogRowOf, type ProblemReason } from '../problems/catalog.ts';
 import type { ClusterProblem } from '../problems/cluster-problem.ts';
@@ -164,6 +165,6 @@ function causingDeployment(status: ClusterStatus, { subject, source }: ClusterPr
   return subject.kind !== 'Service' || isChanged ? deployment : undefined;
 }
 
-function describeCommit({ commit = '', subject, author }: Deployment): string {
-  return `commit ${commit.slice(0, 8)}${author ? ` by ${author}` : ''}${subject ? `: ${subject}` : ''}`;
+function describeCommit({ commit = '', subject, author, isDirty }: Deployment): string {
+  return `commit ${shortCommit({ commit, isDirty })}${author ? ` by ${author}` : ''}${subject ? `: ${subject}` : ''}`;
 }

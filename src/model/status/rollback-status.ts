@@ -1,4 +1,5 @@
 import { z } from 'zod';
+import { isDirtyField } from './source-status.ts';
 import { time } from './time.ts';
 
 const flag = (description: string) => z.literal(true).optional().describe(description);
@@ -31,6 +32,9 @@ export const rollbackTargetSchema = z.strictObject({
   id: z.string().describe('The value for skep rollback --to, of which a prefix is enough'),
   at: time('When it became healthy'),
   commit: z.string().nullable().describe('Git commit that was deployed; if null: not known'),
+  author: z.string().optional().describe('The commit author'),
+  subject: z.string().optional().describe('The commit subject'),
+  isDirty: isDirtyField,
   steps: serviceStepsSchema.describe('What a rollback to it would change'),
   routes: z
     .array(

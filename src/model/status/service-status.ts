@@ -1,5 +1,6 @@
 import { z } from 'zod';
 import { CAUSE_REASONS } from '../service/diagnosis.ts';
+import { isDirtyField } from './source-status.ts';
 import { time } from './time.ts';
 
 const causeSchema = z.strictObject({
@@ -52,6 +53,7 @@ const serviceChangeSchema = z.strictObject({
     .describe("The last commit to the stack's files at that time; if null: not a Git checkout, or not committed"),
   author: z.string().optional().describe('The commit author'),
   subject: z.string().optional().describe('The commit subject'),
+  isDirty: isDirtyField,
   summary: z.string().describe('The changed fields, with the values of only image and replicas'),
 });
 export type ServiceChange = z.output<typeof serviceChangeSchema>;

@@ -15,6 +15,7 @@ import { managersStatusSchema, nodeStatusSchema, poolStatusSchema } from './node
 import { rollbackRequestSchema, rollbackStatusSchema, rollbackTargetSchema } from './rollback-status.ts';
 import { declaredServiceSchema, serviceStatusSchema } from './service-status.ts';
 import { httpCheckStatusSchema, routeStatusSchema } from './site-status.ts';
+import { releaseStatusSchema } from './source-status.ts';
 import { subjectSchema } from './subject-schema.ts';
 import { time } from './time.ts';
 import { backupRunSchema, deploymentSchema, taskHistorySchema } from './trends.ts';
@@ -118,6 +119,7 @@ const stack = z.strictObject({
   declared: z.int().describe('Desired tasks'),
   hash: z.string().nullable().describe("Hash of the stack's current files; if null: they cannot be read"),
   commit: z.string().nullable().describe('Git commit that was deployed; if null: not known'),
+  release: releaseStatusSchema.optional().describe('With `released: true`: its current release; if absent: none'),
   since: time('When the state last changed'),
   services: z.array(declaredServiceSchema).optional().describe('The services in its files; if absent: unknown'),
   change: z.string().optional().describe('The value for skep confirm NAME --change; if absent: nothing to confirm'),
@@ -400,6 +402,10 @@ const clusterStatus = z.strictObject({
     .max(MAX_RECENT_ACTIONS)
     .optional()
     .describe('Recent actions, latest first; if absent: none yet'),
+  imageLabels: z
+    .record(z.string(), z.string())
+    .optional()
+    .describe('Built image → the commit by which text names it; if absent: none is known'),
   deployments: z.array(deploymentSchema).optional().describe('The last 20 deployments, latest first; if absent: none'),
   taskHistory: taskHistorySchema.optional().describe('Tasks over the last day; if absent: there were no services'),
   backupHistory: z

@@ -1,5 +1,6 @@
 import { z } from 'zod';
 import { deployedServicesSchema } from './deployment-status.ts';
+import { isDirtyField } from './source-status.ts';
 import { time } from './time.ts';
 
 /** The recent past, for the web UI's timeline and charts. It is part of the status, so it survives a failover. */
@@ -25,6 +26,8 @@ export const deploymentSchema = z.strictObject({
   commit: z.string().optional().describe("The last commit to the stack's files; if absent: not caused by a commit"),
   author: z.string().optional().describe('The commit author'),
   subject: z.string().optional().describe('The commit subject'),
+  isDirty: isDirtyField,
+  releasedBy: z.string().optional().describe('Who ran skep deploy; if absent: the stack has no release'),
 });
 export type Deployment = z.output<typeof deploymentSchema>;
 

@@ -52,12 +52,12 @@ interface PlanInputs {
 /** Renders the stacks and runs the planner, so that a bug in either throws before this version of skep leads. */
 export async function planWithoutExecuting(
   { spec, record, observed, owner }: PlanInputs,
-  { specs }: Paths,
+  { specs, state }: Paths,
   deps: Pick<PreviewDeps, 'env' | 'signal'>,
 ): Promise<void> {
   const desired = expand(spec ?? record.spec, record.source, record.sizes);
   const ref = { cluster: record.cluster, spec: desired.spec, path: record.source.path };
-  const stacks = await readDeclaredStacks(ref, record.deployments ?? {}, specs, deps);
+  const stacks = await readDeclaredStacks(ref, record.deployments ?? {}, specs, deps, state);
   const { term, writer } = record;
   const limits = { listedAt: observed.now, deletionsLastHour: 0, maxDeletions: 0, unreachableSince: null };
   planCluster({ kind: 'document', desired }, { ...observed, stacks }, { owner, term, writer, ...limits });

@@ -6,6 +6,7 @@ import type { Observed } from '../../model/observed.ts';
 import type { Paths } from '../../model/paths.ts';
 import type { Problem } from '../../model/problem.ts';
 import { isSimulated } from '../../model/provider-traits.ts';
+import { isSameJson } from '../../model/same-json.ts';
 import { type ObservedStack, STACK_LABEL } from '../../model/stack.ts';
 import type { StatusFile } from '../../model/status/status.ts';
 import { LABEL } from '../../model/swarm/labels.ts';
@@ -53,13 +54,13 @@ export interface ObservationSource {
 /** Combines saved observations with the current compose files. */
 export function createSavedSource(
   { observations }: SavedObservations,
-  { specs }: Paths,
+  paths: Paths,
   deps: PreviewDeps,
 ): ObservationSource {
   return {
     async observe({ name, located }) {
       const observed = observations.get(name) ?? emptyObservation(name, deps.clock.now());
-      const declared = await stacksOf(name, located, observed, specs, deps);
+      const declared = await stacksOf(name, located, observed, paths, deps);
       // A pipeline may have no docker client. The plan for the nodes is still valid.
       const stacks = declared.map((stack) =>
         stack.desired?.ok === false && stack.desired.problem === NO_CLIENT
@@ -92,7 +93,7 @@ export function createLiveSource(paths: Paths, deps: PreviewDeps): ObservationSo
       if (observed === null) return null;
       const unmanaged = document && (await observeUnmanagedSwarm(name, document, observed, provider, deps));
       const { withLastKnownState } = await import('../../controller/last-known-state.ts');
-      const declared = await stacksOf(name, located, observed, paths.specs, deps);
+      const declared = await stacksOf(name, located, observed, paths, deps);
       const foreignStacks = stacksDeployedByOthers(declared, observed);
       const stacks =
         document && foreignStacks.length > 0 && !isSimulated(kind)
@@ -143,17 +144,25 @@ async function stacksOf(
   cluster: ClusterName,
   located: LocatedSpec | null,
   observed: Observed,
-  specs: string,
+  { specs, state }: Paths,
   deps: PreviewDeps,
 ): Promise<readonly ObservedStack[]> {
   const record = recordOf(observed);
   const { spec, path } = validSpecOf(located) ?? { spec: record?.spec, path: record?.source.path ?? '' };
   if (!spec) return [];
-  const stacks = await readDeclaredStacks({ cluster, spec, path }, record?.deployments ?? {}, specs, deps);
-  return stacks.map((stack) => (lacksValues(stack) ? { ...stack, desired: fail(VALUES_MISSING) } : stack));
+  const stacks = await readDeclaredStacks({ cluster, spec, path }, record?.deployments ?? {}, specs, deps, state);
+  return stacks.map((stack): ObservedStack => {
+    if (lacksValues(stack)) return { ...stack, desired: fail(VALUES_MISSING) };
+    if (!stack.desired?.isReleaseMissing) return stack;
+    // Only an edit of its entry can change a released stack.
+    const entryOf = (each: typeof spec | undefined) => each?.spec.stacks?.find(({ name }) => name === stack.name);
+    const isUnchanged = isSameJson(entryOf(spec), entryOf(record?.spec));
+    return { ...stack, desired: { ...fail(RELEASE_MISSING), ...(isUnchanged && { isWithheld: true }) } };
+  });
 }
 
 /** The controller may still have the env file: CI checkouts lack files that git ignores. */
 const lacksValues = ({ desired }: ObservedStack): boolean => desired?.isEnvMissing === true;
 const VALUES_MISSING = 'its env file is not available here, so this plan cannot show changes to the stack';
+const RELEASE_MISSING = 'its release is not available here, so this plan cannot show changes to its services';
 const NOT_COMPARED = 'there is no docker client here, so this plan cannot show changes to the stack';

@@ -2,6 +2,7 @@ import { stat } from 'node:fs/promises';
 import { badInput } from '../../base/exit.ts';
 import { ok } from '../../base/result.ts';
 import type { RecordedStacks } from '../../controller/stacks/stacks.ts';
+import { isInFileSet } from '../../controller/store/release-files.ts';
 import { lostManagersIn } from '../../model/hosts/lost.ts';
 import type { ClusterName } from '../../model/ids.ts';
 import type { Observed } from '../../model/observed.ts';
@@ -67,19 +68,26 @@ export async function observeUnmanagedSwarm(
 /**
  * Reads what the compose files of a cluster spec declare. `recorded` has the stacks in the record, which the spec may no
  * longer list.
+ * @param state the state directory, for the releases of a controller that runs on this host
  */
 export async function readDeclaredStacks(
   ref: Pick<ClusterRef, 'cluster' | 'spec' | 'path'>,
   recorded: RecordedStacks,
   specs: string,
   { env, signal }: Pick<PreviewDeps, 'env' | 'signal'>,
+  state?: string,
 ): Promise<readonly ObservedStack[]> {
   if (!ref.spec.spec.stacks && Object.keys(recorded).length === 0) return [];
   const [{ createStacks }, { runProgram }] = await Promise.all([
     import('../../controller/stacks/stacks.ts'),
     import('../../base/run-program.ts'),
   ]);
-  return createStacks({ specs, env, run: runProgram }).observe(ref, recorded, signal);
+  const hasReleases = !ref.spec.spec.controller || isInFileSet(specs);
+  return createStacks({ specs, state: hasReleases ? state : undefined, env, run: runProgram }).observe(
+    ref,
+    recorded,
+    signal,
+  );
 }
 
 /** Describes the parts of the observation that failed. */

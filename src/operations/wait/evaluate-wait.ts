@@ -1,3 +1,5 @@
+import { SKEP } from '../../model/commands.ts';
+import { describeSourceCommit } from '../../model/image-names.ts';
 import { unpassedCheckOf } from '../../model/sites/http-check.ts';
 import { isBehindPendingRoute, unreadyRouteOf } from '../../model/sites/route.ts';
 import type { GitStatus } from '../../model/status/fleet-status.ts';
@@ -43,6 +45,8 @@ export interface WaitTarget extends Omit<LocalVersion, 'caveat'> {
   readonly needsBalancer?: boolean;
   /** The controller is installed, so the status that it left behind when it stopped is no result. */
   readonly needsController?: true;
+  /** The last publication of a release from this directory: its layer's digest, and its time in ms since the epoch. */
+  readonly release?: { readonly digest: string; readonly at: number };
   /** The commit that is checked out in the specs directory. */
   readonly checkedOut?: string;
 }
@@ -159,10 +163,16 @@ function evaluateVersion({ status }: StatusFile, { commit, push }: WaitTarget): 
 }
 
 /** Does not require all nodes to be ready. */
-function evaluateStacks(file: StatusFile | null, { specHash, stacks: expectedHashes = {} }: WaitTarget): WaitResult {
+function evaluateStacks(
+  file: StatusFile | null,
+  { specHash, release, stacks: expectedHashes = {} }: WaitTarget,
+): WaitResult {
   if (file === null) return waiting('there is no status yet');
   const { status } = file;
   if (status.observedSpecHash !== (specHash ?? status.specHash)) return evaluateReady(file, specHash);
+  const { lastPush } = status;
+  if (release && lastPush && lastPush.digest !== release.digest && Date.parse(lastPush.at) < release.at)
+    return unseen('your last release');
   const stacks = status.stacks ?? [];
   const isSeen = ([name, hash]: [string, string]) => stacks.some((stack) => stack.name === name && stack.hash === hash);
   const unseenStack = Object.entries(expectedHashes).find((entry) => !isSeen(entry));
@@ -225,5 +235,16 @@ function evaluateDeleted(file: StatusFile | null): WaitResult {
     status.specHash === null
       ? untimedMessageOf(status)
       : 'the cluster spec still exists, or the controller has not noticed its removal yet',
+  );
+}
+
+/** One sentence for each released stack that runs another commit than the one that is checked out here. */
+export function otherReleasesOf(file: StatusFile | null, target: WaitTarget): readonly string[] {
+  const { checkedOut, only } = target;
+  if (!file || !checkedOut || only || !['StacksReady', 'Deployed'].includes(target.for)) return [];
+  return (file.status.stacks ?? []).flatMap(({ name, release }) =>
+    release?.commit && release.commit !== checkedOut
+      ? `${name} runs ${describeSourceCommit({ ...release, commit: release.commit })}, not the checked-out ${checkedOut.slice(0, 8)}. Only ${SKEP.deploy(file.metadata.name)} releases a commit.`
+      : [],
   );
 }

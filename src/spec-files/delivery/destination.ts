@@ -62,6 +62,8 @@ export function objectDestination(object: FileSetObject, clock: Clock): FileDest
 
 /** The layer was replaced after the sender had read it. */
 export class ConcurrentPush extends CliError {}
+/** The swarm names a layer that the manager does not have, as after a recovery. No base matches it. */
+export class LostPush extends CliError {}
 
 /** Publishes for a command: rejects with a message for the operator unless the layer is stored. */
 export async function publishLayer(
@@ -76,9 +78,9 @@ export async function publishLayer(
   if (result.kind !== 'conflict') return result.head;
   const author = result.current?.by ?? 'someone else';
   const stored = (await destination.read())?.[request.layer];
-  if (stored?.digest === result.current?.digest)
+  if (stored?.digest === result.current?.digest || (stored?.digest ?? null) !== request.base)
     throw new ConcurrentPush(`A push by ${author} arrived first. Nothing was sent: try again.`);
-  throw new CliError(
+  throw new LostPush(
     `${destination.name} lacks the files that ${author} pushed last. Nothing was sent. If the managers that stored those files are lost, replace them with yours: ${SKEP.push(cluster, { force: true })}`,
   );
 }

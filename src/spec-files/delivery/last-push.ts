@@ -55,3 +55,16 @@ export async function readLastPush(cluster: string, paths: Paths, pushed: Files 
     return { layer: layerDigest(pushed), at: 0, own: digestsOf(project), retained: {} };
   return parseJson(lastPushSchema, text);
 }
+
+const lastReleaseSchema = z.object({ digest: z.string(), at: z.number() });
+const releaseFileOf = (cluster: string, paths: Paths): string => `${fileOf(cluster, paths)}.release`;
+
+/** Lets `skep wait` tell whether the controller has seen the release. */
+export async function rememberRelease(cluster: string, { pushed }: FileSetHead, paths: Paths): Promise<void> {
+  await replaceFile(releaseFileOf(cluster, paths), `${JSON.stringify(lastReleaseSchema.parse(pushed))}\n`);
+  ignoreState(paths);
+}
+
+/** Null if this directory has not published a release. */
+export const readLastRelease = async (cluster: string, paths: Paths) =>
+  parseJson(lastReleaseSchema, await readFile(releaseFileOf(cluster, paths), 'utf8').catch(() => ''));

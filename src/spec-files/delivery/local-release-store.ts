@@ -1,18 +1,19 @@
 import { randomUUID } from 'node:crypto';
-import { readdirSync, readFileSync, renameSync } from 'node:fs';
+import { readdirSync, readFileSync, renameSync, rmSync } from 'node:fs';
 import { mkdir, rm } from 'node:fs/promises';
-import { join } from 'node:path';
-import Database from 'better-sqlite3';
+import { basename, join } from 'node:path';
 import { writeAtomic } from '../../base/write-atomic.ts';
 import { diskEntries } from '../../compose/project/entries.ts';
 import { syncDirectory } from '../../controller/store/file-sets.ts';
 import { ignoreState } from '../../controller/store/ignore-in-git.ts';
-import { releaseDirectoryOf } from '../../controller/store/release-files.ts';
+import { releaseDirectoryOf, releaseFileOf } from '../../controller/store/release-files.ts';
+import type { Files } from '../../model/installed/file-set.ts';
 import type { Paths } from '../../model/paths.ts';
 import type { StackSource } from '../../model/stack-source.ts';
 import { readSpecDirectory, specsNamed } from '../spec-files.ts';
+import { decodeFile, encodeFile } from './cluster-files.ts';
 import type { ControllerFiles, ReleaseStore } from './release-store.ts';
-import { entryIn, parseRelease, releaseFromCopy, releaseText } from './releases.ts';
+import { entryIn, isReleasePath, parseRelease, releaseFromCopy, releasePath, releaseText } from './releases.ts';
 
 /** A holder needs the lock for one comparison and one rename. */
 const LOCK_TIMEOUT_MS = 5_000;
@@ -35,12 +36,12 @@ export function readLocalReleases(paths: Paths, cluster: string): ReadonlyMap<st
 }
 
 /**
- * Replaces a release, if `isExpected` accepts the stored one. The lock is SQLite's, because the kernel releases it when
+ * Replaces a release, or deletes it with a null text, if `isExpected` accepts the stored one. The lock is SQLite's, because the kernel releases it when
  * its holder is killed.
  */
 export async function writeLocalRelease(
   paths: Paths,
-  { cluster, stack, text }: { readonly cluster: string; readonly stack: string; readonly text: string },
+  { cluster, stack, text }: { readonly cluster: string; readonly stack: string; readonly text: string | null },
   isExpected: (stored: string | undefined) => boolean = () => true,
 ): Promise<boolean> {
   const directory = releaseDirectoryOf(paths, cluster);
@@ -49,18 +50,40 @@ export async function writeLocalRelease(
   // The state directory may have a .gitignore from before there were releases.
   await writeAtomic(join(directory, '.gitignore'), '*\n');
   const staged = join(directory, `.${stack}.${randomUUID()}.tmp`);
-  await writeAtomic(staged, text, 0o600);
+  if (text !== null) await writeAtomic(staged, text, 0o600);
+  // Loaded lazily, because most commands that import this module never write a release.
+  const { default: Database } = await import('better-sqlite3');
   const lock = new Database(join(directory, '.lock'), { timeout: LOCK_TIMEOUT_MS });
   try {
     lock.exec('PRAGMA journal_mode = OFF; BEGIN EXCLUSIVE');
     if (!isExpected(readLocalReleases(paths, cluster).get(stack))) return false;
-    renameSync(staged, join(directory, `${stack}.json`));
+    const file = releaseFileOf(paths, cluster, stack);
+    if (text === null) rmSync(file, { force: true });
+    else renameSync(staged, file);
   } finally {
     lock.close();
     await rm(staged, { force: true });
   }
   await syncDirectory(directory);
   return true;
+}
+
+/** The releases of a local controller, as the files of a pushed layer. */
+export const localReleaseFiles = (paths: Paths, cluster: string): Files =>
+  Object.fromEntries(
+    [...readLocalReleases(paths, cluster)].map(([stack, text]) => [releasePath(stack), encodeFile(text)]),
+  );
+
+/** Gives a local controller the releases among the files of a pushed layer. */
+export async function importReleases(files: Files, cluster: string, paths: Paths): Promise<void> {
+  for (const path of Object.keys(files).filter(isReleasePath))
+    await writeLocalRelease(paths, { cluster, stack: basename(path, '.json'), text: decodeFile(files[path]) });
+}
+
+/** Deletes the local releases that a pushed layer now has. A later `skep run` would deploy them, however old they are. */
+export async function removeMovedReleases(files: Files, cluster: string, paths: Paths): Promise<void> {
+  for (const [stack, text] of readLocalReleases(paths, cluster))
+    if (files[releasePath(stack)] === encodeFile(text)) await writeLocalRelease(paths, { cluster, stack, text: null });
 }
 
 /** The store of `skep run` on this computer. Its spec is the specs directory, so a publication never has one. */

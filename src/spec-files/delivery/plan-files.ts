@@ -15,13 +15,16 @@ import {
   filterFiles,
   isProjectPath,
   projectPath,
+  specIn,
   specsPath,
 } from './cluster-files.ts';
 import { type FileDestination, publishLayer } from './destination.ts';
 import { gitSourceIn, sshHostOf } from './git/source.ts';
 import { cleanCommitOf, describeGitSource, type RemoteFiles, readRemoteFiles } from './git/work-tree.ts';
 import { rememberPush } from './last-push.ts';
+import { localReleaseFiles, removeMovedReleases } from './local-release-store.ts';
 import { projectFilesToPush } from './push.ts';
+import { convertedReleases } from './releases.ts';
 
 export interface FilesRequest {
   /** The spec as the installation will save it. */
@@ -36,6 +39,7 @@ export interface FilesRequest {
 export interface PlannedFiles {
   /** Null to keep the project files that the managers have: an upgrade must not deploy local edits. */
   readonly project: Files | null;
+  /** Also the releases that move to the controller. */
   readonly settings: Files;
   /** The repository that the managers poll afterwards. */
   readonly git: GitSource | null;
@@ -48,7 +52,12 @@ export async function planFiles(
   paths: Paths,
   caller: Caller & { readonly clock: Clock },
 ): Promise<PlannedFiles> {
-  const { located, pushed, settings } = request;
+  const { located, pushed } = request;
+  // The first installation takes over the releases of the controller that ran on this computer.
+  const settings = {
+    ...(pushed === null && localReleaseFiles(paths, located.document.name ?? '')),
+    ...request.settings,
+  };
   if (request.git === null) {
     const project = pushed === null ? await projectFilesToPush(located, {}, false, paths, caller) : null;
     return { project, settings, git: gitSourceIn(pushed ?? {}), remote: null };
@@ -113,7 +122,8 @@ export async function publishPlannedFiles(
   paths: Paths,
   caller: Caller,
 ): Promise<void> {
-  const { pushed = null } = (await destination.read()) ?? {};
+  const current = await destination.read();
+  const pushed = current?.pushed ?? null;
   const changes = describeChanges(filterFiles(pushed?.files ?? {}, isProjectPath), planned.project ?? {});
   if (isFirst && pushed !== null && changes.length > 0)
     throw new CliError(
@@ -121,7 +131,9 @@ export async function publishPlannedFiles(
     );
   if (planned.remote) await publishLayer(destination, cluster, { layer: 'git', ...planned.remote, by });
   const kept = filterFiles(pushed?.files ?? {}, (path) => planned.project === null || !isProjectPath(path));
-  const files = { ...kept, ...planned.settings, ...extra, ...planned.project };
+  const converted =
+    current && planned.remote && convertedReleases(current, specIn(planned.remote.files, cluster, paths.specs));
+  const files = { ...kept, ...converted, ...planned.settings, ...extra, ...planned.project };
   const ownCommit = planned.project && !planned.git ? await cleanCommitOf(paths.specs, caller) : null;
   const commit = planned.project ? ownCommit : (pushed?.commit ?? null);
   const head = await publishLayer(destination, cluster, {
@@ -132,4 +144,5 @@ export async function publishPlannedFiles(
     base: pushed?.digest ?? null,
   });
   if (planned.project) await rememberPush(cluster, { files, own: planned.project, head }, paths);
+  await removeMovedReleases(files, cluster, paths);
 }

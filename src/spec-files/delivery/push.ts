@@ -17,15 +17,18 @@ import {
   filterFiles,
   isProjectPath,
   referencedPathsIn,
+  specIn,
   specsPath,
   usesSops,
 } from './cluster-files.ts';
-import { ConcurrentPush, type FileDestination, publishLayer } from './destination.ts';
+import { ConcurrentPush, type FileDestination, LostPush, publishLayer } from './destination.ts';
 import { assertUnfiltered } from './git/filters.ts';
 import { gitSourceIn } from './git/source.ts';
 import { cleanCommitOf, ignoredPaths } from './git/work-tree.ts';
 import { rememberPush } from './last-push.ts';
 import { assertNoUnseenPush } from './overwrite-check.ts';
+import { convertedReleases, filesOfReleases, isReleasePath, releasesIn } from './releases.ts';
+import { specOriginFile } from './spec-origin.ts';
 
 interface PushRequest {
   readonly cluster: string;
@@ -49,20 +52,32 @@ export interface PushResult {
   readonly overridden: readonly string[];
 }
 
+const MAX_ATTEMPTS = 4;
+
 /** Sends a cluster's files to its controller. Rejects with a message for the operator. */
-export async function pushFiles(...args: Parameters<typeof tryPush>): Promise<PushResult> {
-  try {
-    return await tryPush(...args);
-  } catch (error) {
-    // The controller also changes the pushed layer, when a commit stops tracking a file. All checks run again.
-    if (error instanceof ConcurrentPush) return tryPush(...args);
-    throw error;
+export async function pushFiles(
+  destination: FileDestination,
+  request: PushRequest,
+  paths: Paths,
+  caller: Caller,
+): Promise<PushResult> {
+  let lostCount = 0;
+  for (let attempt = 1; ; attempt++) {
+    try {
+      // A forced push swaps too, or it could lose a concurrent release. A manager that only lags catches up in between.
+      return await tryPush(destination, { ...request, replacesLost: lostCount > 1 }, paths, caller);
+    } catch (error) {
+      // A release also changes the pushed layer, and so does a commit that stops tracking a file. All checks run again.
+      const isLost = request.force && error instanceof LostPush;
+      if (!(isLost || error instanceof ConcurrentPush) || attempt === MAX_ATTEMPTS) throw error;
+      lostCount = isLost ? lostCount + 1 : 0;
+    }
   }
 }
 
 async function tryPush(
   destination: FileDestination,
-  { cluster, located, settings, force, by, extra }: PushRequest,
+  { cluster, located, settings, force, by, extra, replacesLost }: PushRequest & { readonly replacesLost: boolean },
   paths: Paths,
   caller: Caller,
 ): Promise<PushResult> {
@@ -75,19 +90,25 @@ async function tryPush(
   const git = gitSourceIn(before);
   const local = await projectFilesToPush(located, before, git !== null, paths, caller);
   const project = { ...pushedFilesOfBranch(current, cluster), ...local };
-  if (!force) await assertNoUnseenPush(cluster, current, project, paths, caller);
-  const others = { ...filterFiles(before, (path) => !isProjectPath(path)), ...settings };
+  const converted = git === null ? convertedReleases(current, located) : {};
+  if (!force) {
+    // The files of a converted stack leave the project, but are not lost.
+    const moved = filesOfReleases(converted, located, paths.specs);
+    await assertNoUnseenPush(cluster, current, { ...moved, ...project }, paths, caller);
+  }
+  const others = { ...filterFiles(before, (path) => !isProjectPath(path)), ...converted, ...settings };
   assertSopsKey({ ...filesOf(current), ...project, ...others });
 
-  const files = { ...others, ...(await extra?.(before)), ...project };
+  const layer = { ...others, ...(await extra?.(before)), ...project };
+  const files = { ...layer, ...originAfterPush(current, layer, cluster, paths) };
   const commit = git === null ? await cleanCommitOf(paths.specs, caller) : null;
   // After a recovery, the swarm may name files that no surviving manager has. No base would match those.
-  const base = force ? {} : { base: current.pushed?.digest ?? null };
+  const base = replacesLost ? {} : { base: current.pushed?.digest ?? null };
   const head = await publishLayer(destination, cluster, { layer: 'pushed', files, commit, by, ...base });
   const own = filterFiles(local, (path) => existsSync(join(paths.specs, specsPath(path))));
   await rememberPush(cluster, { files, own, head }, paths);
   const overridden = Object.keys(own).filter((path) => current.git?.files[path] !== undefined);
-  return { changes: describeChanges(before, files), git, overridden: overridden.map(specsPath) };
+  return { changes: describeChanges(before, layer), git, overridden: overridden.map(specsPath) };
 }
 
 /**
@@ -123,6 +144,13 @@ export async function projectFilesToPush(
   return selected;
 }
 
+/** Only `skep deploy` reads the earlier specs, and only for a released stack. */
+function originAfterPush({ pushed }: FileSet, layer: Files, cluster: string, { specs }: Paths): Files {
+  const isChanged = describeChanges(pushed?.files ?? {}, layer).length > 0;
+  if (!pushed || !isChanged || !Object.keys(layer).some(isReleasePath)) return {};
+  return specOriginFile(pushed, layer, specIn(pushed.files, cluster, specs)?.document.spec ?? null);
+}
+
 /** The pushed files that the deployed branch needs. The local checkout may be another branch, or outdated. */
 function pushedFilesOfBranch(current: FileSet, cluster: string): Files {
   const { git, pushed } = current;
@@ -132,6 +160,9 @@ function pushedFilesOfBranch(current: FileSet, cluster: string): Files {
 }
 
 export function assertSopsKey(files: Files): void {
-  if (usesSops(files) && !(FILE_SET_PATHS.sopsKey in files))
+  if (
+    (usesSops(files) || releasesIn(files).some((release) => usesSops(release.files))) &&
+    !(FILE_SET_PATHS.sopsKey in files)
+  )
     throw badInput('The cluster has files that are encrypted with sops. Pass their age key with --sops-key-file.');
 }

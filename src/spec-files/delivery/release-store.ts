@@ -23,7 +23,7 @@ import {
 import { ConcurrentPush, type FileDestination, publishLayer } from './destination.ts';
 import { gitSourceIn } from './git/source.ts';
 import { cleanCommitOf, ignoredPaths } from './git/work-tree.ts';
-import { rememberPush } from './last-push.ts';
+import { rememberPush, rememberRelease } from './last-push.ts';
 import { unseenPaths } from './overwrite-check.ts';
 import { assertSopsKey, projectFilesToPush } from './push.ts';
 import { convertedReleases, entryIn, parseRelease, releaseFromCopy, releasePath, releaseText } from './releases.ts';
@@ -114,10 +114,9 @@ export function fileSetReleaseStore(options: FileSetStoreOptions, caller: Caller
       ...(project && next && convertedReleases(set, next)),
       [releasePath(stack)]: encodeFile(releaseText(source, entryIn(next, stack))),
     };
-    assertSopsKey({ ...layer, ...source.files });
+    assertSopsKey(layer);
     const by = source.releasedBy;
-    const sent = { files: layer, by, at: source.releasedAt };
-    const files = { ...layer, ...specOriginFile(set.pushed, sent, base.located?.document.spec ?? null) };
+    const files = { ...layer, ...specOriginFile(set.pushed, layer, base.located?.document.spec ?? null) };
     // The layer's commit stays that of the spec, against which the next push is checked.
     const commit = project ? await cleanCommitOf(paths.specs, caller) : set.pushed.commit;
     try {
@@ -129,6 +128,7 @@ export function fileSetReleaseStore(options: FileSetStoreOptions, caller: Caller
         base: set.pushed.digest,
       });
       if (project) await rememberPush(cluster, { files, own: ownFilesOf(project, paths), head }, paths);
+      await rememberRelease(cluster, head, paths);
       return 'published';
     } catch (error) {
       if (error instanceof ConcurrentPush) return 'conflict';

@@ -14,12 +14,26 @@ import {
   withEntryImages,
 } from '../../model/stack-source.ts';
 import type { LocatedSpec } from '../spec-files.ts';
-import { decodeFile, encodeFile, entriesIn, specIn } from './cluster-files.ts';
+import { decodeFile, encodeFile, entriesIn, projectPath, specIn } from './cluster-files.ts';
 
 /** The releases in a file set. They are outside of `project/`, so every push keeps them. */
 
 export const releasePath = (stack: string): string => `${FILE_SET_PATHS.releases}/${stack}.json`;
 export const isReleasePath = (path: string): boolean => path.startsWith(`${FILE_SET_PATHS.releases}/`);
+
+/** Those that can be read. */
+export const releasesIn = (files: Files): readonly StackSource[] =>
+  Object.keys(files)
+    .filter(isReleasePath)
+    .flatMap((path) => parseJson(stackSourceSchema, decodeFile(files[path])) ?? []);
+
+/** The files of the releases among `files`, under the paths that their copies have in a file set. */
+export const filesOfReleases = (files: Files, { file }: LocatedSpec, specs: string): Files =>
+  Object.fromEntries(
+    releasesIn(files)
+      .flatMap((release) => Object.entries(release.files))
+      .map(([path, content]) => [projectPath(specs, join(dirname(file.path), path)), content]),
+  );
 
 export const entryIn = (located: LocatedSpec | null, stack: string): StackDeclaration | undefined =>
   located?.document.spec?.spec.stacks?.find(({ name }) => name === stack);
@@ -61,13 +75,13 @@ export function releaseFromCopy(
  * The releases for the entries that gain `released: true` in `next`. They have the images and secrets that the
  * controller uses now, which the new files no longer include.
  */
-export function convertedReleases(current: FileSet, next: LocatedSpec): Files {
-  const released = (next.document.spec?.spec.stacks ?? []).filter(isReleased);
+export function convertedReleases(current: FileSet, next: LocatedSpec | null): Files {
+  const released = (next?.document.spec?.spec.stacks ?? []).filter(isReleased);
   const origin = current.git ?? current.pushed;
   if (released.length === 0 || origin === null) return {};
   const root = join(sep, 'specs');
   const files = filesOf(current);
-  const before = specIn(files, next.document.name ?? '', root);
+  const before = specIn(files, next?.document.name ?? '', root);
   const converted: Record<string, string> = {};
   for (const entry of released) {
     const old = entryIn(before, entry.name);

@@ -10,17 +10,26 @@ export const SPEC_ORIGIN_PATH = 'spec-origin.json';
 const MAX_EARLIER_SPECS = 20;
 
 const specOriginSchema = z.object({
-  /** The digest of the project files that this describes. A push from skep 0.9 changes them, and keeps this file. */
-  project: z.string(),
-  by: z.string(),
-  /** In ms since the epoch. */
-  at: z.number(),
-  /** The specs that the controller had before, newest first: see `specDigestOf`. */
+  /** Omitted if the publication that wrote this file also sent the project files. */
+  sender: z
+    .object({
+      /** The digest of the project files that this describes. A push from skep 0.9 changes them, and keeps this file. */
+      project: z.string(),
+      by: z.string(),
+      /** In ms since the epoch. */
+      at: z.number(),
+    })
+    .optional(),
   earlier: z.array(z.string()),
 });
 
 /** Who sent the controller's spec and project files. */
-export interface SpecOrigin extends Omit<z.infer<typeof specOriginSchema>, 'project'> {
+export interface SpecOrigin {
+  readonly by: string;
+  /** In ms since the epoch. */
+  readonly at: number;
+  /** The specs that the controller had before, newest first: see `specDigestOf`. */
+  readonly earlier: readonly string[];
   /** Null if they had uncommitted changes. */
   readonly commit: string | null;
 }
@@ -37,25 +46,24 @@ export function specDigestOf(spec: ClusterSpec): string {
 
 export function specOriginOf({ files, commit, by, at }: NonNullable<FileSet['pushed']>): SpecOrigin {
   const stored = parseJson(specOriginSchema, decodeFile(files[SPEC_ORIGIN_PATH]));
-  const sender = stored?.project === projectDigestOf(files) ? stored : { by, at };
+  const sender = stored?.sender?.project === projectDigestOf(files) ? stored.sender : { by, at };
   return { commit, by: sender.by, at: sender.at, earlier: stored?.earlier ?? [] };
 }
 
 /**
  * The origin file for the layer that replaces `pushed`.
- * @param sent the new layer's files, and who sends them when
+ * @param files the new layer. If its project files are new, the layer itself names their sender
  * @param replaced the controller's spec until now
  */
 export function specOriginFile(
-  pushed: FileSet['pushed'],
-  sent: { readonly files: Files; readonly by: string; readonly at: number },
+  pushed: NonNullable<FileSet['pushed']>,
+  files: Files,
   replaced: ClusterSpec | null,
 ): Files {
-  const before = pushed && specOriginOf(pushed);
-  const project = projectDigestOf(sent.files);
-  const isKept = before !== null && project === projectDigestOf(pushed?.files ?? {});
-  const { by, at } = isKept ? before : sent;
-  const digests = [...(replaced && !isKept ? [specDigestOf(replaced)] : []), ...(before?.earlier ?? [])];
+  const before = specOriginOf(pushed);
+  const isKept = projectDigestOf(files) === projectDigestOf(pushed.files);
+  const sender = isKept && { sender: { project: projectDigestOf(files), by: before.by, at: before.at } };
+  const digests = [...(replaced && !isKept ? [specDigestOf(replaced)] : []), ...before.earlier];
   const earlier = [...new Set(digests)].slice(0, MAX_EARLIER_SPECS);
-  return { [SPEC_ORIGIN_PATH]: encodeFile(JSON.stringify({ project, by, at, earlier })) };
+  return { [SPEC_ORIGIN_PATH]: encodeFile(JSON.stringify({ ...sender, earlier })) };
 }

@@ -9,6 +9,7 @@ import { diskEntries } from '../../compose/project/entries.ts';
 import { plainValueOf } from '../../compose/project/source.ts';
 import { type ReadProject, readProject } from '../../compose/read-project.ts';
 import type { WrittenService } from '../../compose/written-fields.ts';
+import { isReleased } from '../../model/stack-source.ts';
 import type { LocatedSpec } from '../spec-files.ts';
 
 /** A service in one compose file, before merging and interpolation. */
@@ -33,17 +34,19 @@ export interface ComposeService {
 /** A missing file keeps its path. */
 export const resolveLinks = (path: string): Promise<string> => realpath(path).catch(() => path);
 
-/** The stacks of a spec, with absolute paths. Empty if the spec has errors. */
+/** The stacks of a spec that have files here, with absolute paths. Empty if the spec has errors. */
 export const stackFilesOf = ({ file, document }: LocatedSpec, specs: string) =>
-  (document.spec?.spec.stacks ?? []).map((stack) => {
-    const { name, format, compose, env } = stack;
-    const directory = dirname(file.path);
-    const loaded = format === 'Compose' ? readProject(stack, directory, diskEntries(specs)) : null;
-    const paths = loaded
-      ? [...loaded.files].flatMap(([path, { role }]) => (role === 'compose' ? path : []))
-      : compose.map((path) => resolve(directory, path));
-    return { name, paths, envPath: env === null ? null : resolve(directory, env), loaded };
-  });
+  (document.spec?.spec.stacks ?? [])
+    .filter((stack) => !isReleased(stack))
+    .map((stack) => {
+      const { name, format, compose, env } = stack;
+      const directory = dirname(file.path);
+      const loaded = format === 'Compose' ? readProject(stack, directory, diskEntries(specs)) : null;
+      const paths = loaded
+        ? [...loaded.files].flatMap(([path, { role }]) => (role === 'compose' ? path : []))
+        : compose.map((path) => resolve(directory, path));
+      return { name, paths, envPath: env === null ? null : resolve(directory, env), loaded };
+    });
 
 /** What a service inherits with `extends` counts as written in the service itself, so that an edit leaves the base alone. */
 function servicesOfProject(

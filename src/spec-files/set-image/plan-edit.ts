@@ -4,8 +4,13 @@ import { decodeText, isText } from '../../base/text-file.ts';
 import { readEnvFile } from '../../compose/env-file.ts';
 import { isSopsEncrypted } from '../../compose/sops.ts';
 import { variablesIn } from '../../compose/variables.ts';
+import { SKEP } from '../../model/commands.ts';
+import { specHashOf } from '../../model/desired.ts';
+import { describeImage } from '../../model/image-names.ts';
 import { suggestService } from '../../model/service/suggest-service.ts';
 import { isShippedImage } from '../../model/shipped-images.ts';
+import { isReleased } from '../../model/stack-source.ts';
+import type { ClusterStatus } from '../../model/status/status.ts';
 import { changeText } from '../change-spec.ts';
 import type { LocatedSpec } from '../spec-files.ts';
 import { setInText } from '../yaml-edit/yaml-text.ts';
@@ -43,6 +48,45 @@ export function planBuiltEdit(
     return { ...edit, file: { path: file.path, text: changeText(file.text, cluster, [change]).text } };
   }
   return null;
+}
+
+/**
+ * For a service of a stack with `released: true`, whose files only the controller has. An image under the entry's `built`
+ * replaces that of the release, until the next release. Null for any other service.
+ * @param status the last known status, if this computer has one
+ */
+export function planReleasedEdit(
+  { file, document }: LocatedSpec,
+  { cluster, service: name, image }: { readonly cluster: string; readonly service: string; readonly image: string },
+  status: ClusterStatus | undefined,
+): ImageEdit | null {
+  const stacks = document.spec?.spec.stacks ?? [];
+  const owner = status?.stacks?.find(({ services }) => services?.some((service) => service.name === name))?.name;
+  const candidates = stacks.filter(
+    (stack) => name.startsWith(`${stack.name}_`) && stack.name === (owner ?? stack.name),
+  );
+  const [entry] = candidates.toSorted((a, b) => b.name.length - a.name.length);
+  if (!entry || !isReleased(entry)) return null;
+  const declared = status?.stacks?.find((stack) => stack.name === entry.name)?.services ?? [];
+  const running = declared.find((service) => service.name === name)?.image;
+  const known = declared.map((service) => service.name);
+  if (known.length > 0 && !known.includes(name))
+    throw badInput(`the stacks of ${cluster} declare no service ${name}: ${suggestService(name, known)}`);
+  if (isShippedImage(image))
+    throw badInput(`${image} is in no registry. To return to it: ${SKEP.rollback(cluster, entry.name)}`);
+  const key = name.slice(entry.name.length + 1);
+  const edit = { variable: null, sideEffects: NO_SIDE_EFFECTS };
+  if (entry.built?.[key] === image) {
+    const isDelivered = document.spec !== null && status?.observedSpecHash === specHashOf(document.spec);
+    if (!isDelivered || running === undefined || running === image) return { ...edit, before: image, file: null };
+    throw badInput(
+      `${file.shown} already has this image for ${name}, but a later release has replaced it. To return to it: ${SKEP.rollback(cluster, entry.name)}`,
+    );
+  }
+  refuseBareVersion(image, running === undefined || isShippedImage(running) ? `registry.example.com/${key}` : running);
+  const change = { path: `spec.stacks[${stacks.indexOf(entry)}].built.${key}`, value: image };
+  const before = running === undefined ? 'the image of its release' : describeImage(running, status?.imageLabels);
+  return { ...edit, before, file: { path: file.path, text: changeText(file.text, cluster, [change]).text } };
 }
 
 /** Computes the smallest edit after which the service has this image. Writes nothing. */

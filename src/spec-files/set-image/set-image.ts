@@ -4,12 +4,14 @@ import { badInput } from '../../base/exit.ts';
 import { isTracked } from '../../base/git.ts';
 import { replaceFile } from '../../base/replace-file.ts';
 import { SKEP } from '../../model/commands.ts';
+import { describeImage } from '../../model/image-names.ts';
 import type { Paths } from '../../model/paths.ts';
+import { readStatus } from '../../report/status-files.ts';
 import { nameList } from '../../report/words.ts';
 import { findClusterSpec } from '../find-spec.ts';
 import { allLocatedSpecs, readSpecDirectory } from '../spec-files.ts';
 import { readComposeServices, resolveLinks, stackFilesOf } from './compose-services.ts';
-import { planBuiltEdit, planImageEdit } from './plan-edit.ts';
+import { planBuiltEdit, planImageEdit, planReleasedEdit } from './plan-edit.ts';
 import type { SideEffects } from './side-effects.ts';
 
 export interface SetImageRequest {
@@ -38,7 +40,9 @@ export async function setImage(
   const place = await findClusterSpec(cluster, paths);
   if (place.document.spec === null)
     throw badInput(`the spec of ${cluster} has errors: ${SKEP.validate(place.file.path)}`);
+  const status = (await readStatus(paths.status, cluster))?.status;
   const { before, file, envPath, variable, sideEffects } =
+    planReleasedEdit(place, { cluster, service, image }, status) ??
     planBuiltEdit(place, cluster, service, image) ??
     (await planImageEdit(cluster, await readComposeServices(place, paths.specs), service, image));
   const source = file?.path ?? envPath;
@@ -55,7 +59,7 @@ export async function setImage(
     );
   await replaceFile(file.path, file.text);
   return [
-    `${service}: ${before} → ${image} (${variable ? `${variable} in ` : ''}${shown})`,
+    `${service}: ${describeImage(before)} → ${image} (${variable ? `${variable} in ` : ''}${shown})`,
     ...describeSideEffects(sideEffects),
   ];
 }

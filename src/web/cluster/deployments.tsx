@@ -1,3 +1,4 @@
+import { shortCommit } from '../../model/image-names.ts';
 import { rollbackRequestOf } from '../../model/stack.ts';
 import type { Deployment } from '../../model/status/trends.ts';
 import { canRollBack, type StackStatus } from '../../report/releases.ts';
@@ -59,32 +60,35 @@ export const Deployments = ({ deployments, now }: DeploymentsProps) => {
 
 const Timeline = ({ deployments, now }: DeploymentsProps) => (
   <ol class="timeline">
-    {deployments.map(({ stack, startedAt, endedAt, result, summary, message, commit, author, subject }) => {
-      const { sign, tone } = DEPLOYMENT_STYLE[result] ?? { sign: '?', tone: 'warn' };
-      const duration = formatDuration((endedAt ? Date.parse(endedAt) : now) - Date.parse(startedAt));
-      return (
-        <li>
-          <span class={`state ${tone}`} aria-hidden="true">
-            <span>{sign}</span>
-          </span>
-          <div>
-            <b>{subject ?? `Stack ${stack}`}</b>
-            <p class="quiet">
-              <span class={tone}>{toWords(result)}</span>{' '}
-              {result === 'Succeeded' ? 'in' : result === 'Deploying' ? 'for' : 'after'} {duration} ·{' '}
-              <Relative at={startedAt} now={now} />
-            </p>
-            {commit && (
+    {deployments.map(
+      ({ stack, startedAt, endedAt, result, summary, message, commit, author, subject, isDirty, releasedBy }) => {
+        const { sign, tone } = DEPLOYMENT_STYLE[result] ?? { sign: '?', tone: 'warn' };
+        const duration = formatDuration((endedAt ? Date.parse(endedAt) : now) - Date.parse(startedAt));
+        return (
+          <li>
+            <span class={`state ${tone}`} aria-hidden="true">
+              <span>{sign}</span>
+            </span>
+            <div>
+              <b>{subject ?? `Stack ${stack}`}</b>
               <p class="quiet">
-                <code>{commit.slice(0, 8)}</code> {author} · {stack}
+                <span class={tone}>{toWords(result)}</span>{' '}
+                {result === 'Succeeded' ? 'in' : result === 'Deploying' ? 'for' : 'after'} {duration} ·{' '}
+                <Relative at={startedAt} now={now} />
               </p>
-            )}
-            <p class="quiet clamped" title={message ?? summary}>
-              <Timed text={capitalizeSentence(message ?? withShortImages(summary))} />
-            </p>
-          </div>
-        </li>
-      );
-    })}
+              {commit && (
+                <p class="quiet">
+                  <code>{shortCommit({ commit, isDirty })}</code> {author} · {stack}
+                  {releasedBy && ` · released by ${releasedBy}`}
+                </p>
+              )}
+              <p class="quiet clamped" title={message ?? summary}>
+                <Timed text={capitalizeSentence(message ?? withShortImages(summary))} />
+              </p>
+            </div>
+          </li>
+        );
+      },
+    )}
   </ol>
 );

@@ -1,3 +1,4 @@
+import { type ImageLabels, withImageLabels } from '../../model/image-names.ts';
 import { isUnhealthy } from '../../model/service/health.ts';
 import type { ClusterStatus, StatusFile } from '../../model/status/status.ts';
 import { canRollBack } from '../../report/releases.ts';
@@ -68,7 +69,7 @@ export const Services = ({ file: { metadata, status }, rows, filter, showsAll, n
                 );
               },
             },
-            { title: 'Image', kind: 'wide', cell: (row) => <Image row={row} /> },
+            { title: 'Image', kind: 'wide', cell: (row) => <Image row={row} labels={status.imageLabels} /> },
             {
               title: 'Changed',
               kind: 'wide number',
@@ -90,18 +91,24 @@ export const Services = ({ file: { metadata, status }, rows, filter, showsAll, n
 const withoutRegistry = (image: string): string => image.replace(/^[^/]*[.:][^/]*\//, '');
 
 /** Omits the registry, which most rows share, unless two images have to be compared. */
-const Image = ({ row: { image, declaredImage } }: { readonly row: ServiceRow }) => {
+const Image = ({
+  row: { image, declaredImage },
+  labels,
+}: {
+  readonly row: ServiceRow;
+  readonly labels: ImageLabels | undefined;
+}) => {
   if (image && declaredImage && !isSameImage(image, declaredImage))
     return (
       <>
-        <span class="image">{image}</span>
-        <span class="image warn">declared: {declaredImage}</span>
+        <span class="image">{withImageLabels(image, labels)}</span>
+        <span class="image warn">declared: {withImageLabels(declaredImage, labels)}</span>
       </>
     );
   const full = image ?? declaredImage ?? '';
   return (
     <span class="image" title={full}>
-      {withoutRegistry(full)}
+      {withoutRegistry(withImageLabels(full, labels))}
     </span>
   );
 };

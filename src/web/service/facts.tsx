@@ -1,5 +1,6 @@
 import type { Child } from 'hono/jsx';
 import { formatByteSize } from '../../model/bytes.ts';
+import { describeImage, shortCommit } from '../../model/image-names.ts';
 import type { ClusterStatus } from '../../model/status/status.ts';
 import type { ServiceDetails } from '../../operations/services/details.ts';
 import { isSameImage } from '../../report/services.ts';
@@ -41,23 +42,25 @@ const None = ({ details }: Pick<FactsProps, 'details'>) => (
   <p class="quiet">{details.unavailable === null && details.health !== 'Missing' ? 'None' : 'Unknown'}</p>
 );
 
-const Images = ({ details: { image, unavailable } }: FactsProps) => {
+const Images = ({ details: { image, unavailable }, status: { imageLabels } }: FactsProps) => {
   const { declared, deployed, digest, running } = image;
   const toneOf = (other: string) => (declared === null || isSameImage(other, declared) ? undefined : 'warn');
   return (
     <Fact title="Image">
       <dl>
         <dt>Declared</dt>
-        <dd>{declared ?? <span class="quiet">not in a managed stack</span>}</dd>
+        <dd>
+          {declared !== null ? describeImage(declared, imageLabels) : <span class="quiet">not in a managed stack</span>}
+        </dd>
         {deployed !== null && !running.includes(deployed) && (declared === null || toneOf(deployed)) && (
           <>
             <dt>Deployed</dt>
-            <dd class={toneOf(deployed)}>{deployed}</dd>
+            <dd class={toneOf(deployed)}>{describeImage(deployed, imageLabels)}</dd>
           </>
         )}
         <dt>Running</dt>
         {running.map((other) => (
-          <dd class={toneOf(other)}>{other}</dd>
+          <dd class={toneOf(other)}>{describeImage(other, imageLabels)}</dd>
         ))}
         {running.length === 0 && <dd class="quiet">{unavailable === null ? 'no task is running' : 'unknown'}</dd>}
         {digest && (
@@ -82,8 +85,8 @@ const LastChange = ({ details: { change }, now }: FactsProps) => (
         )}
         <p>{capitalizeSentence(`${withShortImages(change.summary)} `)}</p>
         <p class="quiet">
-          {change.commit ? <code>{change.commit.slice(0, 8)}</code> : 'Not from a commit'} {change.author} ·{' '}
-          <Relative at={change.at} now={now} />
+          {change.commit ? <code>{shortCommit({ ...change, commit: change.commit })}</code> : 'Not from a commit'}{' '}
+          {change.author} · <Relative at={change.at} now={now} />
         </p>
       </>
     ) : (

@@ -1,3 +1,4 @@
+import { describeImage } from '../../model/image-names.ts';
 import { formatMemory } from '../../model/service/diagnosis.ts';
 import { hasExited, isServing, type TaskDetail } from '../../model/service/inspection.ts';
 import type { ClusterStatus } from '../../model/status/status.ts';
@@ -34,11 +35,11 @@ export const Tasks = ({ details: { name, tasks, failingTask }, status, ...shared
   );
   return (
     <Panel id="tasks" title="Tasks" summary={summary}>
-      <TaskTable label="Tasks" tasks={tasks.filter((task) => !older.includes(task))} {...shared} />
+      <TaskTable label="Tasks" tasks={tasks.filter((task) => !older.includes(task))} status={status} {...shared} />
       {older.length > 0 && (
         <details class="more">
           <summary>{plural(older.length, 'older task')}</summary>
-          <TaskTable label="Older tasks" tasks={older} {...shared} />
+          <TaskTable label="Older tasks" tasks={older} status={status} {...shared} />
         </details>
       )}
     </Panel>
@@ -58,12 +59,12 @@ function stateOf(task: TaskDetail): StateProps {
     : { sign: '◐', tone: 'busy', label: label === 'ready' ? 'waiting' : label };
 }
 
-interface TaskTableProps extends Pick<TasksProps, 'usage' | 'hasLogs' | 'now'> {
+interface TaskTableProps extends Pick<TasksProps, 'status' | 'usage' | 'hasLogs' | 'now'> {
   readonly label: string;
   readonly tasks: readonly TaskDetail[];
 }
 
-const TaskTable = ({ label, tasks, usage, hasLogs, now }: TaskTableProps) => {
+const TaskTable = ({ label, tasks, status, usage, hasLogs, now }: TaskTableProps) => {
   const unmeasured = (task: TaskDetail) => isServing(task) && <span class="quiet">{usage ? 'unknown' : '…'}</span>;
   return (
     <Table
@@ -86,7 +87,11 @@ const TaskTable = ({ label, tasks, usage, hasLogs, now }: TaskTableProps) => {
           ),
         },
         { title: 'Node', kind: 'wide', cell: ({ node }) => node },
-        { title: 'Image', kind: 'wide', cell: ({ image }) => <span class="image">{image}</span> },
+        {
+          title: 'Image',
+          kind: 'wide',
+          cell: ({ image }) => <span class="image">{describeImage(image, status.imageLabels)}</span>,
+        },
         { title: 'Age', kind: 'number', cell: ({ createdAt }) => formatAge(now - createdAt) },
         {
           title: 'Exit code',

@@ -19,7 +19,7 @@ export async function aProjectWithController(files: Readonly<Record<string, stri
   const sim = createSimulatedController();
   await mkdir(join(dir, '.skep'));
   const inbox = createInbox(join(dir, '.skep'), sim.ports.sink);
-  const stacks = createStacks({ specs: join(dir, 'clusters'), env: {}, run: runProgram });
+  const stacks = createStacks({ specs: join(dir, 'clusters'), state: join(dir, '.skep'), env: {}, run: runProgram });
   Object.assign(sim.ports, { writer: '0.9', stacks, intentDone: inbox.remove });
 
   async function reconcile(passes = 1): Promise<void> {

@@ -169,6 +169,7 @@ export function serviceDifferences(stacks: readonly ObservedStack[], swarm: Swar
     if (rollback)
       return [{ sign: '!', subject: `stack ${name}`, change: 'has a rollback, which lasts until its files change' }];
     const seen = swarm ? servicesOf(name, swarm) : [];
+    if (desired?.isWithheld) return [];
     if (desired?.ok === false) return [{ sign: '!', subject: `stack ${name}`, change: desired.problem }];
     const services = desired?.value.services ?? [];
     const removed = seen.filter((live) => !services.some((service) => service.name === live.name));

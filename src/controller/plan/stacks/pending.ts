@@ -19,6 +19,7 @@ import { imageGate } from './image-gate.ts';
 import { unhealthyServices } from './old-tasks.ts';
 import { hasJobFailed, isJobRunning } from './one-shot.ts';
 import { attemptOf, deployNextWave, isOrdered, isSubmitted, unfinishedJobs, withRetryQueued } from './order.ts';
+import { commitOf } from './releases.ts';
 import {
   backoffKeyOf,
   isRetryRequested,
@@ -213,7 +214,7 @@ function deployedRecordOf(stack: StackSituation, previous: StackRecord | undefin
   return {
     hash: desired.hash,
     at: situation.now,
-    commit: situation.desired.source.commit,
+    commit: commitOf(stack),
     ...baselineAfter(stack, previous),
     isClean: false,
     ...(desired.followed && { images: desired.followed.images }),

@@ -11,6 +11,10 @@ import type { StackSituation } from './verdict.ts';
 
 const MAX_TARGETS = 5;
 
+/** The commit of the stack's current files. A released stack has its own, which need not be the spec's. */
+export const commitOf = ({ observed: { release }, situation }: StackSituation): string | null =>
+  release ? (release.commit?.commit ?? null) : situation.desired.source.commit;
+
 /** The release of the current files, if they have become healthy. */
 export const currentRelease = ({ desired }: StackSituation, { releases: [latest] = [] }: StackRecord) =>
   latest?.hash === desired.hash ? latest : undefined;
@@ -45,7 +49,7 @@ export function mapReleases(record: StackRecord, change: (release: Release) => R
 /** Files may be deployed before they are committed. The commit that then adds them must not be reverted after a rollback. */
 export function withLastCommit(stack: StackSituation, record: StackRecord): StackRecord {
   const current = currentRelease(stack, record);
-  const { commit } = stack.situation.desired.source;
+  const commit = commitOf(stack);
   if (!current || commit === null || commit === (current.lastCommit ?? current.commit)) return record;
   return mapReleases(record, (release) => (release === current ? { ...release, lastCommit: commit } : release));
 }

@@ -18,6 +18,7 @@ import { servicesOf } from './differences.ts';
 import { taskCountsOf } from './health.ts';
 import { imageNoticesOf, withLostImages } from './image-gate.ts';
 import { withRecordedResult } from './one-shot.ts';
+import { undoneReleaseHold, unusableFilesPlan, withUndoneRelease } from './release-hold.ts';
 import { withEventsSince } from './releases.ts';
 import { evaluateRemovedStack } from './removed.ts';
 import { evaluateRollback } from './rollback.ts';
@@ -150,16 +151,8 @@ function evaluateStack(
   const liveServices = servicesOf(observed.name, situation.swarm).map((service) =>
     withRecordedResult(service, situation.record.deployments?.[observed.name]),
   );
-  if (!observed.desired.ok) {
-    const { problem } = observed.desired;
-    const suffix = liveServices.length > 0 ? '; until then its services run unchanged' : '';
-    return observed.desired.isEnvMissing
-      ? {
-          state: 'Held',
-          because: `${problem}; the file may be ignored by git: copy it to the controller host${suffix}`,
-        }
-      : { state: 'Failed', because: `invalid stack files: ${problem}; correct them to continue${suffix}` };
-  }
+  if (!observed.desired.ok)
+    return unusableFilesPlan(observed.desired, situation.record.cluster, liveServices.length > 0);
   const stack: StackSituation = { observed, declared, desired: observed.desired.value, liveServices, situation };
   const blocker = stoppedForDataOperation(situation) ?? placedInBatch(dataSteps);
   // A deployment would start the service while its data must not be used.
@@ -172,7 +165,10 @@ function evaluateStack(
   const recorded = situation.record.deployments?.[observed.name];
   if (!recorded) return advance(stack);
   const isRolledBack = observed.rollback !== undefined || recorded.rollback?.from === stack.desired.hash;
-  const updated = withEventsSince(stack, withBackupResults(stack, isRolledBack ? recorded : afterRollback(recorded)));
+  const hold = isRolledBack ? null : undoneReleaseHold(stack, recorded);
+  if (hold) return hold;
+  const current = isRolledBack ? withUndoneRelease(stack, recorded) : afterRollback(recorded);
+  const updated = withEventsSince(stack, withBackupResults(stack, current));
   const requested = applyRollbackRequest(stack, updated);
   if ('plan' in requested) return requested.plan;
   const { record } = requested;

@@ -18,7 +18,7 @@ export function checkRebuild(
   { spec }: ClusterSpec,
   allServices: readonly ServiceView[],
   status: Pick<ClusterStatus, 'backups'> | null,
-  { external, untracked, unread }: RebuildInputs,
+  { external, untracked, unread, uncommitted = [] }: RebuildInputs,
 ): readonly SwarmFinding[] {
   // skep's own services, such as the twin of a restore, are temporary.
   const services = allServices.filter(({ labels }) => labels[LABEL.kind] === undefined);
@@ -57,6 +57,7 @@ export function checkRebuild(
       untracked ?? [],
       'commit them, encrypting secrets with sops, or keep a copy on another machine',
     ),
+    ...missingFinding('the uncommitted entries of stacks', uncommitted, 'commit the cluster spec'),
     ...missingFinding(
       'images that no registry confirmed at deployment',
       services.flatMap(({ image, digests = [] }) =>

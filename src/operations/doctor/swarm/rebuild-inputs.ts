@@ -1,4 +1,4 @@
-import { dirname, relative, resolve } from 'node:path';
+import { basename, dirname, relative, resolve } from 'node:path';
 import type { Caller } from '../../../base/caller.ts';
 import { mapLimit } from '../../../base/concurrency.ts';
 import { isTracked, runGit } from '../../../base/git.ts';
@@ -6,6 +6,10 @@ import { runProgram } from '../../../base/run-program.ts';
 import { createRenderer, envFilesIn } from '../../../compose/render.ts';
 import { createSopsDecryptor } from '../../../compose/sops.ts';
 import { filesIn, type StackFile } from '../../../compose/stack-file.ts';
+import { parseFile } from '../../../model/cluster-spec/parse.ts';
+import type { StackDeclaration } from '../../../model/cluster-spec/stacks-schema.ts';
+import { isSameJson } from '../../../model/same-json.ts';
+import { isReleased } from '../../../model/stack-source.ts';
 import type { ClusterDocument } from '../../../providers/refs.ts';
 
 /** What a rebuild of a cluster needs from its files. */
@@ -16,10 +20,12 @@ export interface RebuildInputs {
   readonly untracked: readonly string[] | null;
   /** For each stack that could not be read, the reason. */
   readonly unread: readonly string[];
+  /** The released stacks whose entry the last commit lacks, or has with other choices. */
+  readonly uncommitted?: readonly string[];
 }
 
 export async function readRebuildInputs(
-  { spec: { spec }, path }: ClusterDocument,
+  { spec: { spec, metadata }, path }: ClusterDocument,
   specs: string,
   context: Caller,
 ): Promise<RebuildInputs> {
@@ -29,7 +35,7 @@ export async function readRebuildInputs(
   const files = [specFile, ...(spec.backups ? [spec.backups.env] : [])];
   const external: string[] = [];
   const unread: string[] = [];
-  for (const stack of spec.stacks ?? []) {
+  for (const stack of (spec.stacks ?? []).filter((entry) => !isReleased(entry))) {
     files.push(...stack.compose, ...(stack.env === null ? [] : [stack.env]));
     const rendered = await renderer.render(stack.name, stack, specFile, context.signal);
     if (!rendered.ok) {
@@ -42,7 +48,25 @@ export async function readRebuildInputs(
     external.push(...externalIn('secret', file.secrets), ...externalIn('config', file.configs));
   }
   const names = [...new Set(files.map((file) => relative(directory, resolve(directory, file))))].sort();
-  return { external: [...new Set(external)], untracked: await untrackedOf(names, directory, context), unread };
+  const untracked = await untrackedOf(names, directory, context);
+  const released = untracked === null ? [] : (spec.stacks ?? []).filter(isReleased);
+  const uncommitted = released.length > 0 && {
+    uncommitted: await uncommittedOf(released, metadata.name, specFile, context),
+  };
+  return { external: [...new Set(external)], untracked, unread, ...uncommitted };
+}
+
+/** A release needs no commit, so it is easy to forget the one for its entry. */
+async function uncommittedOf(
+  entries: readonly StackDeclaration[],
+  cluster: string,
+  specFile: string,
+  caller: Caller,
+): Promise<readonly string[]> {
+  const { stdout } = await runGit(dirname(specFile), ['show', `HEAD:./${basename(specFile)}`], caller);
+  const document = parseFile(specFile, stdout.toString()).documents.find(({ name }) => name === cluster);
+  const committed = document?.spec?.spec.stacks ?? [];
+  return entries.flatMap((entry) => (committed.some((other) => isSameJson(other, entry)) ? [] : entry.name));
 }
 
 const externalIn = (kind: string, declared: StackFile['secrets'] = {}): readonly string[] =>

@@ -7,8 +7,17 @@ import { SKEP } from '../../../model/commands.ts';
 import type { FileSet, Files, PublishRequest } from '../../../model/installed/file-set.ts';
 import type { GitSource } from '../../../model/installed/routes.ts';
 import { readSpecDirectory, specsNamed, validationErrorsIn } from '../../spec-files.ts';
-import { collectClusterFiles, decodeFile, encodeFile, filterFiles, projectPath, specsPath } from '../cluster-files.ts';
+import {
+  collectClusterFiles,
+  decodeFile,
+  encodeFile,
+  filterFiles,
+  projectPath,
+  specIn,
+  specsPath,
+} from '../cluster-files.ts';
 import type { FileDestination } from '../destination.ts';
+import { convertedReleases } from '../releases.ts';
 import { createGitClone, type GitClone } from './clone.ts';
 import { GitProblem, installedRemedies, UnusableCommit } from './failure.ts';
 import type { GitTarget } from './follow.ts';
@@ -49,7 +58,10 @@ export function fileSetTarget(options: FileSetTargetOptions): GitTarget {
       async apply({ hash, author }) {
         const files = await gitLayerOf(clone, cluster, current);
         const { git, pushed } = current;
-        const retained = await newlyIgnored(clone, files, current);
+        const retained = {
+          ...(await newlyIgnored(clone, files, current)),
+          ...convertedReleases(current, specIn(files, cluster, clone.specs)),
+        };
         if (git && pushed && Object.keys(retained).length > 0) {
           const both = { ...pushed.files, ...retained };
           await publish({ layer: 'pushed', files: both, commit: git.commit, by: author, base: pushed.digest });
