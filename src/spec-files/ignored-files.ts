@@ -1,17 +1,17 @@
 import { existsSync, lstatSync, realpathSync } from 'node:fs';
 import { readFile } from 'node:fs/promises';
-import { join, relative, resolve, sep } from 'node:path';
+import { dirname, join, relative, resolve, sep } from 'node:path';
 import type { Caller } from '../base/caller.ts';
 import { CliError } from '../base/exit.ts';
 import { isInRepository, runGit } from '../base/git.ts';
 import { replaceFile } from '../base/replace-file.ts';
 import { isWithin } from '../compose/project/entries.ts';
-import { type LocatedProject, relativePath, sourcePathOf } from '../operations/deploy/locate-project.ts';
+import { type LocatedProject, sourcePathOf } from '../operations/deploy/locate-project.ts';
 import { runInEmptyRepository } from './ask-git.ts';
 
 /**
  * Those of `paths` under `directory` that git ignores. Empty outside a repository, unless `isStrict`.
- * @param isStrict also honors the `.gitignore` of a directory that is in no repository, and rejects if git cannot tell
+ * @param isStrict also honors the `.gitignore` files of a directory that is in no repository, and rejects if git cannot tell
  * @param flags for `git check-ignore`
  */
 export async function ignoredByGit(
@@ -31,7 +31,8 @@ export async function ignoredByGit(
   const check = (run = runGit, more = flags) =>
     run(directory, ['check-ignore', ...more, '-z', '--stdin'], { ...caller, input });
   const hasAnswered = ({ code }: { readonly code: number | null }): boolean => code === 0 || code === 1;
-  const [hasRepository, hasRules] = [isInRepository(directory), existsSync(join(directory, '.gitignore'))];
+  const hasRepository = isInRepository(directory);
+  const hasRules = inside.some((path) => hasRulesAbove(path, directory));
   let result = await check();
   // With the index, git refuses a path inside a submodule.
   if (!hasAnswered(result) && isStrict && hasRepository) result = await check(runGit, ['--no-index']);
@@ -54,6 +55,12 @@ export async function ignoredInProject(
   return new Set(paths.filter((path) => ignored.has(inSource(path))));
 }
 
+/** Whether `root`, or a directory between it and the path, has a `.gitignore`. */
+const hasRulesAbove = (path: string, root: string): boolean =>
+  path !== root &&
+  path !== dirname(path) &&
+  (existsSync(join(dirname(path), '.gitignore')) || hasRulesAbove(dirname(path), root));
+
 /** Git follows no symbolic link, so it knows a path through one as that link, and as the file that it leads to. */
 function namesInGit(directory: string, path: string): readonly string[] {
   const segments = relative(directory, path).split(sep);
@@ -75,7 +82,10 @@ function namesInGit(directory: string, path: string): readonly string[] {
 const [BEGIN, END] = ['# skep keeps these files out of git', '# end of the list that skep keeps'];
 
 const patternOf = (directory: string, file: string): string =>
-  `/${relativePath(directory, file).replace(/[*?[\\ ]/g, '\\$&')}`;
+  `/${relative(directory, file)
+    .split(sep)
+    .join('/')
+    .replace(/[*?[\\ ]/g, '\\$&')}`;
 
 async function readGitignore(directory: string) {
   const path = join(directory, '.gitignore');
