@@ -16,12 +16,16 @@ const withTag = (image: string): string => (/[:@][^/]*$/.test(image) ? image : `
 
 export const buildIn = ({ services }: Project, key: string): Build | undefined => buildOf(services.get(key)?.value);
 
+/** The names under which Compose may have tagged the image of a service with `build`. */
+export const builtNamesOf = (project: Project, stack: string, key: string, service?: Service): readonly string[] =>
+  service?.image ? [service.image] : [`${project.name ?? stack}-${key}`, `${stack}-${key}`];
+
 /** The service whose `build` produces this service's image: itself, or one whose image it names. */
 export function builderOf(project: Project, stack: string, key: string): string | undefined {
   if (buildIn(project, key)) return key;
   const { image } = project.services.get(key)?.value ?? {};
   return [...project.services].find(([other, { value }]) => {
-    const names = value.image ? [value.image] : [`${project.name ?? stack}-${other}`, `${stack}-${other}`];
+    const names = builtNamesOf(project, stack, other, value);
     return image && buildIn(project, other) && names.map(withTag).includes(withTag(image));
   })?.[0];
 }

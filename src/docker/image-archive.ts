@@ -14,6 +14,9 @@ export interface ImageArchive {
   close(): Promise<void>;
 }
 
+/** The engine has exported an image without one of its parts. */
+export class IncompleteArchive extends Error {}
+
 interface TarEntry {
   readonly name: string;
   /** The offset of the header. */
@@ -53,7 +56,7 @@ async function indexArchive(file: FileHandle): Promise<ImageArchive> {
   function entryAt(name: string): TarEntry {
     const find = (path: string) => entries.find((entry) => entry.name === path);
     const entry = find(find(name)?.target ?? name);
-    if (!entry) throw new Error(`the exported image lacks ${name}`);
+    if (!entry) throw new IncompleteArchive(`the exported image lacks ${name}`);
     return entry;
   }
   const contentOf = ({ start, size }: TarEntry) => readAt(file, start + BLOCK, Math.min(size, MAX_JSON_BYTES));

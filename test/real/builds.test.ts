@@ -8,18 +8,22 @@ import { type BuiltCluster, startBuiltCluster } from '../support/real-cluster/bu
 
 /** The short form of test/long/builds.test.ts. Each test continues the one before. */
 
-const DOCKERFILE = `FROM scratch
+const BASE_DOCKERFILE = `FROM scratch
 ADD base.tar /
 COPY large /
-ARG GREETING
-RUN --mount=type=secret,id=token test -s /run/secrets/token && echo "$GREETING" >/www/greeting
 COPY version /www/index.html
+`;
+/** Without its secret, the build would succeed too. */
+const DOCKERFILE = `FROM app-base
+ARG GREETING
+RUN --mount=type=secret,id=npmrc if test -s /run/secrets/npmrc; then echo "$GREETING"; fi >/www/greeting
 CMD ["/entry", "httpd", "-f", "-p", "8080", "-h", "/www"]
 `;
 const COMPOSE = {
   services: {
+    base: { build: { dockerfile: 'Dockerfile.base' }, deploy: { replicas: 0, endpoint_mode: 'dnsrr' } },
     web: {
-      build: { context: '.', args: ['GREETING'], secrets: ['token'] },
+      build: { context: '.', args: ['GREETING'], secrets: [{ source: 'token', target: 'npmrc' }], network: 'host' },
       ports: ['8080:8080'],
       deploy: { endpoint_mode: 'dnsrr', placement: { constraints: ['node.role==manager'] } },
     },
@@ -41,14 +45,20 @@ beforeAll(async () => {
   await mkdir(project);
   await write('base.tar', await readFile(await buildOnce('service-image', '--tar')));
   await write('large', randomBytes(5_000_000));
+  await write('Dockerfile.base', BASE_DOCKERFILE);
   await write('Dockerfile', DOCKERFILE);
   await write('compose.yaml', JSON.stringify(COMPOSE));
-  await write('.env', "GREETING='costs $5'\nTOKEN=hunter2\n");
+  await write('.env', "\uFEFFGREETING='costs $5'\nTOKEN=hunter2\n");
+  // As an earlier `docker compose build` leaves it.
+  await write('version', 'stale');
+  await site.builder.docker('build', '--tag=app-base', `--file=${join(project, 'Dockerfile.base')}`, project);
   await write('version', 'one');
 });
 afterAll(() => site?.down());
 
-it('builds a project, and then sends only the layer that a change has replaced', async () => {
+it("builds with a secret's target and from another service's new image, and then sends only a change", async () => {
+  const localImage = () => site.builder.docker('images', '--quiet', 'app-base');
+  const stale = await localImage();
   const first = await site.succeed(...deployArgs());
   expect([await site.request('/'), await site.request('/greeting')]).toEqual(['one', 'costs $5']);
   expect(first.match(/^Sent .*\([\d.]+ MB\)/gm)).toHaveLength(2);
@@ -57,7 +67,8 @@ it('builds a project, and then sends only the layer that a change has replaced',
   await write('version', 'two');
   const second = await site.succeed(...deployArgs());
   expect(await site.request('/')).toBe('two');
-  expect(second.match(/^Sent .*\([\d.]+ kB\)/gm), second).toHaveLength(2);
+  expect(second.match(/^Sent .*\([\d.]+ kB\)/gm), second).toHaveLength(4);
+  expect(await localImage()).toBe(stale);
 });
 
 it('changes nothing if the source is the same, or the build fails', async () => {

@@ -15,6 +15,7 @@ export async function withDeployContext<T>(
   let nodes: ReturnType<typeof openNodes> | undefined;
   let provider: ReturnType<typeof openProvider> | undefined;
   const { cwd, env, signal, clock, stderr } = context;
+  const cleanUps: (() => Promise<void>)[] = [];
   try {
     return await use({
       cwd,
@@ -22,15 +23,18 @@ export async function withDeployContext<T>(
       signal,
       clock,
       stderr,
+      isTerminal: context.stderr.isTTY === true,
       print: (lines) => print(context, [lines].flat().map(printable)),
       warn(lines) {
         for (const line of [lines].flat()) printStderr(context, printable(line));
       },
       ask: (question) => context.ask(question),
+      defer: (cleanUp) => void cleanUps.push(cleanUp),
       nodes: () => (nodes ??= openNodes(cluster, paths, context)),
       provider: () => (provider ??= openProvider(cluster, paths, context, { allowSimulated: true })),
     });
   } finally {
+    for (const cleanUp of cleanUps) await cleanUp();
     for (const opened of [nodes, provider]) await (await opened?.catch(() => undefined))?.provider.close();
   }
 }

@@ -34,6 +34,7 @@ export function describePlan(
       `${project.existing ? 'Changes to its' : 'Its'} entry in ${show(located.file.path)}:`,
       describeEntry(plan),
     ),
+    ...section('Builds:', plan.builds.privileges ?? []),
     ...section(
       'Images to push. A service restarts for its image only if the push yields a new digest:',
       plan.builds.targets.flatMap(({ pushTo }) => pushTo ?? []),

@@ -1,7 +1,7 @@
 import { isAbsolute, resolve } from 'node:path';
 import type { z } from 'zod';
 import { createExpansionLimit, lookupIn, substitute } from '../variables.ts';
-import { normalizeBuild } from './build.ts';
+import { normalizeBuild, type WrittenPath } from './build.ts';
 import { type Fields, isFields } from './field-types.ts';
 import { merge, without } from './merge.ts';
 import type { Reader, Values } from './reader.ts';
@@ -23,6 +23,8 @@ export interface Origin {
   readonly node: SourceNode;
   /** True if it belongs to a service that this one extends. */
   readonly isBase?: true;
+  /** The `file` of a config or secret, if it is written here. */
+  readonly file?: WrittenPath;
 }
 
 /** A service, network, volume, config or secret. */
@@ -122,7 +124,8 @@ export function readDocument(
       if (!/^[\w.-]+$/.test(name)) refuse(child, `${subject} has an invalid name: use letters, digits, ., - and _`);
       if (child.tag === '!reset') continue;
       const value = validate<Fields>(SECTION_SCHEMAS[section], child, subject) ?? {};
-      const item = { origins: [{ path, node: child }], values: scope.values };
+      const file = typeof value.file === 'string' && { file: { path: value.file, directory: scope.directory } };
+      const item = { origins: [{ path, node: child, ...file }], values: scope.values };
       model[section].set(name, { ...item, value: merge({}, withAbsolutePaths(value, scope.directory)) as Fields });
     }
   }

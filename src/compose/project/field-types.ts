@@ -71,6 +71,19 @@ export const assignments = from((value) => {
   return Object.fromEntries(pairs.flatMap(([name, item = null]) => (name === '' ? [] : [[name, item]])));
 }, mapOf(text.nullable()));
 
+/** As `host:address`. */
+export const extraHosts = from(
+  (value) =>
+    isFields(value)
+      ? Object.entries(value).flatMap(([host, addresses]) => [addresses].flat().map((address) => `${host}=${address}`))
+      : value,
+  listOf(
+    text
+      .refine((line) => /^[^=:]+[=:]./.test(line), 'must have the form HOST=ADDRESS')
+      .transform((line) => line.replace(/^([^=:]+)[=:]\[?(.*?)\]?$/, '$1:$2')),
+  ),
+);
+
 /** A list of names, or a mapping from names to settings. */
 export const namesOr = <T extends z.ZodType>(settings: T, listed: unknown) =>
   from(

@@ -38,6 +38,8 @@ export interface Project {
   readonly values: Values;
   /** The active services, with the values of their `env_file` and `label_file`. */
   readonly services: Items<Service>;
+  /** Those whose profiles are not enabled. A build may still use their images. */
+  readonly inactiveServices: Items<Service>;
   readonly networks: Items<Definition<'networks'>>;
   readonly volumes: Items<Definition<'volumes'>>;
   readonly configs: Items<Definition<'configs'>>;
@@ -107,6 +109,7 @@ export function loadProject(declaration: ProjectDeclaration, directory: string, 
   else if (active.length === 0 && all.size > 0)
     reader.errors.add(`${compose[0]}:1:1: every service has a profile, and none is enabled: set the stack's profiles`);
   return {
+    inactiveServices: new Map([...all].filter(([key]) => !active.some(([other]) => other === key))),
     ...(model as Pick<Project, Exclude<Section, 'services'>>),
     ...{ name: fromEnv.COMPOSE_PROJECT_NAME || name, directory: scope.directory, values: fromEnv },
     ...{ services: new Map(services), locate, unsetVariables, variables: variables.used },

@@ -4,6 +4,7 @@ import {
   anything,
   assignments,
   bytes,
+  extraHosts,
   fields,
   fileMode,
   flag,
@@ -55,19 +56,6 @@ const fileReferences = listOf(
   short(
     (source) => ({ source }),
     fields({ source: text, target: text, uid: text, gid: text, mode: fileMode }).refine(...needs('source')),
-  ),
-);
-
-/** As `host:address`. */
-const extraHosts = from(
-  (value) =>
-    isFields(value)
-      ? Object.entries(value).flatMap(([host, addresses]) => [addresses].flat().map((address) => `${host}=${address}`))
-      : value,
-  listOf(
-    text
-      .refine((line) => /^[^=:]+[=:]./.test(line), 'must have the form HOST=ADDRESS')
-      .transform((line) => line.replace(/^([^=:]+)[=:]\[?(.*?)\]?$/, '$1:$2')),
   ),
 );
 

@@ -24,6 +24,8 @@ export interface BuildPlan {
   readonly built: Readonly<Record<string, string>>;
   /** The entry's `pushTo`. A digest under `built` is no consent to push, because `skep set-image` writes one too. */
   readonly pushTo: readonly string[];
+  /** For the plan: the privileges that each build has had. Omitted until the targets are built. */
+  readonly privileges?: readonly string[];
 }
 
 /** Stands for the digest of an image until it has been pushed. */

@@ -1,13 +1,14 @@
 // biome-ignore-all lint/suspicious/noTemplateCurlyInString: these are variables of Compose files
 import { execFileSync } from 'node:child_process';
-import { appendFileSync } from 'node:fs';
+import { appendFileSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, expect, it } from 'vitest';
 import { describeResult } from '../../../src/cli/deploy/describe-result.ts';
 import { pathsOf } from '../../../src/cli/files/paths.ts';
 import type { MachineId } from '../../../src/model/ids.ts';
 import { shippedImageName } from '../../../src/model/shipped-images.ts';
-import { bakeFileOf } from '../../../src/operations/deploy/build/bake-file.ts';
+import { bakeFileOf, privilegesOf } from '../../../src/operations/deploy/build/bake-file.ts';
+import { resolveBuilds } from '../../../src/operations/deploy/build/build-sections.ts';
 import { checkContexts } from '../../../src/operations/deploy/build/check-contexts.ts';
 import { archFor } from '../../../src/operations/deploy/build/target-nodes.ts';
 import type { BuildMode } from '../../../src/operations/deploy/choose-builds.ts';
@@ -85,35 +86,89 @@ describe('the services that skep deploy builds', () => {
   });
 });
 
+/** test/long/compose-builds.test.ts compares every key with Compose. */
 describe('the input of buildx', () => {
+  async function inputOf(services: object, files: Record<string, string> = {}, rest: object = {}, keys = ['web']) {
+    const project = await aBuiltProject(services, undefined, rest);
+    await project.put('My.Shop', files);
+    const builds = resolveBuilds(await project.draft(), keys, { TAG: 'shell', FROM_SHELL: 'yes', TOKEN: 'hunter2' });
+    const targets = keys.map((key) => ({ key, tag: `local:${key}`, arch: 'arm64' }));
+    const { text, env } = bakeFileOf(builds, targets);
+    return { source: project.source, builds, text, env, target: JSON.parse(text).target };
+  }
+
   it("has the project's paths and variables, the nodes' platform, and no secret or other destination", async () => {
     const build = {
-      ...{ context: 'conf', args: ['A=${TAG} $$HOME', 'TAG', 'FROM_SHELL', 'UNSET'], secrets: ['file', 'variable'] },
-      ...{ tags: ['vendor/web'], 'x-bake': { output: 'type=registry' }, additional_contexts: { base: 'service:base' } },
+      context: 'conf',
+      args: ['A=${TAG} $${HOME}', 'TAG', 'FROM_SHELL', 'UNSET'],
+      secrets: [{ source: 'file', target: 'npmrc' }, 'variable'],
+      tags: ['vendor/web'],
+      'x-bake': { output: 'type=registry', 'cache-from': 'type=gha', 'cache-to': ['type=gha', 'type=registry,ref=a'] },
+      additional_contexts: { base: 'service:base' },
     };
     const secrets = { file: { file: 'token.txt' }, variable: { environment: 'TOKEN' } };
-    const { source, draft } = await aBuiltProject({ web: { build }, base: { build: '.' } }, undefined, { secrets });
-    const shell = { TAG: 'shell', FROM_SHELL: 'yes', TOKEN: 'hunter2' };
-    const { text, env } = bakeFileOf(await draft(), [{ key: 'web', tag: 'local:web', arch: 'arm64' }], shell);
-    const platforms = ['linux/arm64'];
-    expect(JSON.parse(text)).toEqual({
-      services: {
-        web: {
-          build: {
-            ...{ context: join(source, 'conf'), args: { A: '1 $$HOME', TAG: '1', FROM_SHELL: 'yes' } },
-            ...{
-              secrets: [{ source: 'file' }, { source: 'variable' }],
-              additional_contexts: { base: 'service:base' },
-              platforms,
-              tags: ['local:web'],
-            },
-          },
-        },
-        base: { build: { context: source, additional_contexts: {}, platforms } },
-      },
-      secrets: { file: { file: join(source, 'token.txt') }, variable: { environment: 'SKEP_BUILD_SECRET_0' } },
+    const { source, target, text, env } = await inputOf({ web: { build }, base: { build: '.' } }, {}, { secrets });
+    expect(target.web).toMatchObject({
+      context: join(source, 'conf'),
+      contexts: { base: 'target:base' },
+      secret: [`id=npmrc,type=file,src=${source}/token.txt`, 'id=variable,type=env,env=SKEP_BUILD_SECRET_0'],
+      'cache-from': ['type=gha'],
+      'cache-to': ['type=gha'],
+      platforms: ['linux/arm64'],
+      tags: ['local:web'],
     });
-    expect(env).toEqual({ SKEP_BUILD_SECRET_0: 'hunter2' });
+    expect(target.web.args).toEqual({ A: '1 $${HOME}', TAG: '1', FROM_SHELL: 'yes' });
+    expect(target.base).toMatchObject({ context: source, tags: [], platforms: ['linux/arm64'] });
+    expect([env, text]).toEqual([{ SKEP_BUILD_SECRET_0: 'hunter2' }, expect.not.stringMatching(/hunter2|registry/)]);
+  });
+
+  it.each<[string, object, object]>([
+    ['FROM shop-app', { image: 'shop-app:latest' }, { 'shop-app': 'target:app' }],
+    ['FROM nginx\nCOPY --from=docker.io/library/myshop-app /a /a', {}, { 'myshop-app': 'target:app' }],
+    ['FROM shop-app', { image: 'shop-app', profiles: ['build'] }, { 'shop-app': 'target:app' }],
+    ['FROM vendor/app', { image: 'vendor/app', profiles: ['build'] }, {}],
+    ['FROM shop-app:1', { image: 'shop-app' }, {}],
+    ['FROM node AS app\nFROM app', { image: 'app' }, {}],
+  ])('for the Dockerfile %j and the service %j has the contexts %j', async (dockerfile, app, contexts) => {
+    const services = { web: { build: 'conf' }, app: { build: '.', ...app } };
+    const keys = 'profiles' in app ? ['web'] : ['web', 'app'];
+    const { target } = await inputOf(services, { 'conf/Dockerfile': dockerfile }, {}, keys);
+    expect(target.web.contexts).toEqual(contexts);
+  });
+
+  it('takes a secret that is not on this computer from memory', async () => {
+    const secrets = { token: { file: 'production.txt' } };
+    const draft = await (
+      await aBuiltProject({ web: { build: { secrets: ['token'] } } }, undefined, { secrets })
+    ).draft();
+    const project = { ...draft.project, read: () => ({ kind: 'file', bytes: Buffer.from('swordfish') }) as const };
+    const builds = resolveBuilds({ loaded: draft.loaded, project }, ['web'], {});
+    expect(builds.get('web')?.secrets).toEqual([{ id: 'token', value: 'swordfish' }]);
+  });
+
+  it('comes with the privileges that the section declares, and no others', async () => {
+    const build = {
+      network: 'host',
+      privileged: true,
+      ssh: ['default', 'deploy=conf/key'],
+      secrets: ['inside', 'outside'],
+      cache_to: ['type=local,dest=../cache', 'type=local,dest=.cache'],
+    };
+    const secrets = { inside: { file: 'token.txt' }, outside: { file: '../token' } };
+    const services = { web: { build }, plain: { build: '.' } };
+    const { builds, source } = await inputOf(services, {}, { secrets }, ['web', 'plain']);
+    const outside = [`fs.read=${join(source, '../token')}`, `fs.write=${join(source, '../cache')}`];
+    expect([...builds.values()].map((one) => privilegesOf(one, source))).toEqual([
+      ['security.insecure', 'network.host', 'ssh', ...outside],
+      [],
+    ]);
+  });
+
+  it('lacks only keys about which the command warns', async () => {
+    const build = { tags: ['a'], provenance: false, 'x-bake': { 'cache-from': 'type=gha', output: 'type=registry' } };
+    const project = await aBuiltProject({ web: { build } });
+    await project.deploy('--yes');
+    expect(project.output()).toContain('the build of web ignores tags, x-bake.output.');
   });
 });
 
@@ -137,6 +192,10 @@ describe('skep deploy refuses to build', () => {
   it.each<[string, object, readonly string[], number, string]>([
     ['a missing context', { build: 'nowhere' }, [], 2, 'does not exist'],
     ['a context outside the project', { build: '..' }, [], 2, 'outside of the project'],
+    ['with an unknown key', { build: { arg: [] } }, [], 2, 'did you mean args'],
+    ['with an invalid value', { build: { shm_size: 'much' } }, [], 2, 'build.shm_size must be a size'],
+    ['from a missing service', { build: { additional_contexts: ['a=service:b'] } }, [], 2, 'b is not a service'],
+    ['from its own image', { build: { additional_contexts: ['a=service:web'] } }, [], 2, 'need each other'],
     ['for a cluster without nodes', { build: '.' }, [], 1, 'skep wait prod'],
     ['with --push, but without a registry', { build: '.' }, ['--push'], 2, '--push needs'],
     ['with --no-build, and has no earlier image', { build: '.' }, ['--no-build'], 2, 'has not been built'],
@@ -195,18 +254,45 @@ describe('skep deploy refuses to build', () => {
   });
 });
 
-it('warns of private files and .git in a build context, until the printed lines are added', async () => {
-  const project = await aBuiltProject({ web: { build: '.', env_file: 'app.env' } });
+it('warns of .git and every untracked private file in a build context, until the printed lines are added', async () => {
+  const web = { build: { context: '.', secrets: ['npm'] }, env_file: ['app.env', 'defaults.env'] };
+  const project = await aBuiltProject({ web }, undefined, { secrets: { npm: { file: 'npm-token' } } });
+  const key = '-----BEGIN PRIVATE KEY-----';
+  await project.put('My.Shop', {
+    'app.env': 'PASSWORD=1',
+    'defaults.env': 'DEBUG=0',
+    'npm-token': 'a',
+    'api/.env.production': 'A=1',
+    'config/master.key': 'abc',
+    'test/fixture.pem': key,
+    'excluded/id_rsa': key,
+    'node_modules/a/key.pem': key,
+    '.dockerignore': 'excluded\n',
+  });
   execFileSync('git', ['init', '-q', project.source]);
-  await project.put('My.Shop', { 'app.env': 'PASSWORD=1', Dockerfile: 'FROM scratch' });
-  const check = async () =>
-    checkContexts(await planDeployment(await project.draft(), project.harness.context), ['web']);
+  execFileSync('git', ['-C', project.source, 'add', '.env', 'defaults.env', 'test']);
+  async function check() {
+    const plan = await planDeployment(await project.draft(), project.harness.context);
+    return checkContexts(plan, resolveBuilds(plan, ['web'], {}), project.harness.context);
+  }
   await project.deploy('--yes');
-  expect(project.harness.stderr.text()).toContain('Warning: a build context contains private files');
+  expect(project.harness.stderr.text()).toMatch(/a build context contains private files.*unless the build reads it/);
   const lines = (await check()).slice(2);
-  expect(lines).toEqual(expect.arrayContaining(['/.git', '/app.env']));
+  expect(lines.toSorted()).toEqual(
+    ['.git', 'api/.env.production', 'app.env', 'conf/tls.pem', 'config/master.key', 'npm-token'].map(
+      (name) => `/${name}`,
+    ),
+  );
   appendFileSync(join(project.source, '.dockerignore'), lines.join('\n'));
   expect(await check()).toEqual([]);
+});
+
+it('takes a file for private that a nested .gitignore names, in a project without a repository or a top-level one', async () => {
+  const project = await aBuiltProject({ web: { image: 'web', volumes: ['./conf:/conf:ro'] } });
+  rmSync(join(project.source, '.gitignore'));
+  await project.put('My.Shop', { 'conf/.gitignore': 'local.ini' });
+  await project.deploy('--yes');
+  expect(project.read('stacks/myshop/.gitignore')).toContain('/conf/local.ini');
 });
 
 describe('skep set-image', () => {

@@ -6,6 +6,10 @@ import { describe, expect, it, onTestFinished } from 'vitest';
 import { ok } from '../../../src/base/result.ts';
 import { tarOf } from '../../../src/docker/tar.ts';
 import { sha256 } from '../../../src/model/hash.ts';
+import type { MachineId } from '../../../src/model/ids.ts';
+import { shippedImageName } from '../../../src/model/shipped-images.ts';
+import { exportOf } from '../../../src/operations/deploy/build/buildx.ts';
+import { sendImages } from '../../../src/operations/deploy/build/send-images.ts';
 import { aProject, specOf, WRITTEN } from '../support/compose-project.ts';
 import { aNode, aStatus, putStatus } from '../support/status-builder.ts';
 
@@ -17,7 +21,7 @@ const DOCKER = `#!/bin/sh
 here=\${0%/*}
 echo "$*" >>"$here/calls"
 case "$1 $2" in
-  'buildx bake') cat >/dev/null; while [ "$1" != --metadata-file ]; do shift; done; echo '{}' >"$2" ;;
+  'buildx bake') [ "$3" != --help ] || exec cat "$here/help"; cat >/dev/null; while [ "$1" != --metadata-file ]; do shift; done; echo '{}' >"$2" ;;
   'image inspect') case $3 in *json*) echo '{}' ;; *) echo built ;; esac ;;
   save*) cat "$here/image.tar" ;;
   push*) [ ! -e "$here/denied" ] || { echo denied >&2; exit 1; }; echo 'live: digest: ${DIGEST} size: 1' ;;
@@ -25,12 +29,12 @@ esac
 `;
 
 /** A project with `build`, a docker client that only pretends, and the nodes w1 and w2. */
-async function aProjectWithNodes() {
-  const compose = (user: string) => JSON.stringify({ services: { web: { build: '.', image: IMAGE, user } } });
+async function aProjectWithNodes(build: unknown = '.') {
+  const compose = (user: string) => JSON.stringify({ services: { web: { build, image: IMAGE, user } } });
   const files = { 'compose.yaml': compose('1'), 'compose.override.yaml': '{}' };
   const project = await aProject(files, specOf('prod', 'provider: local'));
   const { dir, context } = project.harness;
-  await project.put('bin', { docker: DOCKER, calls: '' });
+  await project.put('bin', { docker: DOCKER, calls: '', help: '--allow' });
   chmodSync(join(dir, 'bin/docker'), 0o755);
   const manifest = JSON.stringify([{ Config: 'config', Layers: ['layer'] }]);
   const archive = tarOf({ config: CONFIG, layer: 'x', 'manifest.json': manifest });
@@ -61,10 +65,70 @@ async function aProjectWithNodes() {
     ...{ ...project, full },
     edit: () => project.put('My.Shop', { 'compose.yaml': compose('2') }),
     written: () => ['prod.yaml', 'stacks/myshop/compose.yaml', 'stacks/myshop/.skep-copied.json'].map(project.read),
+    calls: () => readFileSync(join(dir, 'bin/calls'), 'utf8'),
     pushes: () => readFileSync(join(dir, 'bin/calls'), 'utf8').match(/.*push.*/g) ?? [],
     built: () => project.spec().stacks[0].built.web,
   };
 }
+
+it('exports an image once, although buildx reports no digest and two nodes need it', async () => {
+  const { deploy, calls, output } = await aProjectWithNodes();
+  await deploy('--yes', '--build');
+  expect([calls().match(/^save /gm)?.length, output().match(/^Sent /gm)?.length]).toEqual([1, 2]);
+});
+
+describe('a build with privileges', () => {
+  it('gets them, and the plan names them', async () => {
+    const { deploy, calls, output } = await aProjectWithNodes({ network: 'host', ssh: ['default'] });
+    await deploy('--yes', '--build');
+    expect(calls()).toContain('--allow=network.host --allow=ssh');
+    expect(output()).toMatch(/Stack myshop has.*build of web .*network\.host, ssh/s);
+  });
+
+  it.each([
+    [{ ssh: ['default'] }, 'Sent the image'],
+    [{ network: 'host' }, 'needs buildx 0.17'],
+  ])('such as %j is never done without them by a buildx that has no --allow', async (build, expected) => {
+    const { deploy, put, calls, output } = await aProjectWithNodes(build);
+    await put('bin', { help: '' });
+    await deploy('--yes', '--build');
+    expect([calls(), output()]).toEqual([expect.not.stringContaining('--allow'), expect.stringContaining(expected)]);
+  });
+});
+
+it.each([
+  [[], ['w1']],
+  [['w1'], ['w2']],
+  [['w1', 'w2'], []],
+])(
+  'with a controller on its own AWS instance, and the full nodes %j, sends an image to %j',
+  async (failing, expected) => {
+    const { harness, full } = await aProjectWithNodes();
+    for (const node of failing) full.add(node);
+    const lines: string[] = [];
+    const provider = { reach: async (_: string, node: string) => ok(connect(join(harness.dir, node))) };
+    const context = {
+      ...harness.context,
+      print: (line: string) => lines.push(line),
+      warn() {},
+      nodes: async () => ({ provider }),
+    };
+    const draft = {
+      request: { cluster: 'prod' },
+      current: { spec: { provider: 'aws', controller: { runsOn: 'Instance' } } },
+    };
+    const image = {
+      name: shippedImageName('shop', 'amd64', sha256(CONFIG)),
+      services: ['web'],
+      id: 'built',
+      nodes: ['w1', 'w2'].map((machine) => ({ machine: machine as MachineId, arch: 'amd64', isRequired: true })),
+      archive: exportOf('built', harness.dir, harness.context),
+    };
+    const failure = await sendImages([image], draft as never, context as never).catch((error: Error) => error.message);
+    expect(lines.map((line) => /to (w\d)/.exec(line)?.[1])).toEqual(expected);
+    expect(failure).toEqual(expected.length > 0 ? undefined : expect.stringMatching(/ECR.*--push/));
+  },
+);
 
 describe('a transfer that fails', () => {
   it.each([[['w2']], [['w1', 'w2']]])('on %j writes nothing, in the first run or a later one', async (nodes) => {

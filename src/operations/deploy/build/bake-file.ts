@@ -1,18 +1,14 @@
-import { badInput } from '../../../base/exit.ts';
-import { buildIn } from '../../../compose/built-images.ts';
-import { type Build, isLocalContext } from '../../../compose/project/build.ts';
+import { resolve } from 'node:path';
+import { isLocalContext } from '../../../compose/project/build.ts';
 import { isWithin } from '../../../compose/project/entries.ts';
 import { isFields } from '../../../compose/project/field-types.ts';
-import type { DeployDraft } from '../deploy-plan.ts';
-import { sourcePathOf } from '../locate-project.ts';
+import { realPathOf } from '../../../spec-files/ask-git.ts';
+import { type ResolvedBuild, serviceOfContext, servicesUsedBy } from './build-sections.ts';
 
 /**
- * The input of `docker buildx bake`: a Compose file with only the `build` sections. Given the project's own files, bake
- * would take variables from the shell, and so build another project than skep deploys.
+ * The input of `docker buildx bake`, in bake's own format, as Compose writes it. bake's reader for Compose files ignores
+ * some keys, and takes variables from the shell and from `.env` by its own rules.
  */
-
-type Env = Readonly<Record<string, string | undefined>>;
-type Draft = Pick<DeployDraft, 'loaded' | 'project'>;
 
 export interface BakeTarget {
   readonly key: string;
@@ -21,66 +17,139 @@ export interface BakeTarget {
   readonly arch: string;
 }
 
-/** skep decides where an image goes, and these keys could push it elsewhere, or give each build another digest. */
-const IGNORED_KEYS = /^(tags|platforms|provenance|sbom|x-.*)$/;
-
-/** The sections of these services, and of those that they use as contexts, with the paths of the project itself. */
-export function buildsOf({ loaded, project }: Draft, keys: readonly string[]): ReadonlyMap<string, Build> {
-  const builds = new Map<string, Build>();
-  function add(key: string): void {
-    const build = buildIn(loaded, key);
-    if (!build || builds.has(key)) return; // bake reports a missing one
-    const inSource = (context: string): string => (isLocalContext(context) ? sourceOf(project, context) : context);
-    const contexts = Object.entries(isFields(build.additional_contexts) ? build.additional_contexts : {}).map(
-      ([name, context]) => [name, inSource(String(context))] as const,
-    );
-    builds.set(key, { ...build, context: inSource(build.context), additional_contexts: Object.fromEntries(contexts) });
-    for (const [, context] of contexts) if (context.startsWith('service:')) add(context.slice('service:'.length));
-  }
-  keys.forEach(add);
-  return builds;
+export interface BakeFile {
+  readonly text: string;
+  /** The variables that carry the build secrets, which thus reach no file. */
+  readonly env: Readonly<Record<string, string>>;
 }
 
-/** Also returns the variables that carry the build secrets, which thus reach no file. */
-export function bakeFileOf(draft: Draft, targets: readonly BakeTarget[], shell: Env) {
-  const { loaded, project } = draft;
-  const secrets: Record<string, object> = {};
+/** bake allows no dot in the name of a target. */
+const targetNameOf = (key: string): string => key.replaceAll('.', '_');
+
+export function bakeFileOf(builds: ReadonlyMap<string, ResolvedBuild>, targets: readonly BakeTarget[]): BakeFile {
   const env: Record<string, string> = {};
-  const builds = buildsOf(
-    draft,
-    targets.map(({ key }) => key),
-  );
-  const services = [...builds].map(([key, build]) => {
-    const variable = (name: string) => loaded.services.get(key)?.values[name] ?? shell[name];
-    for (const reference of Array.isArray(build.secrets) ? build.secrets : []) {
-      const name = String(reference.source);
-      const { file, environment } = loaded.secrets.get(name)?.value ?? {};
-      const value = environment === undefined ? undefined : variable(environment);
-      if (file === undefined && value === undefined)
-        throw badInput(
-          `${loaded.locate(['services', key, 'build', 'secrets'])}: service ${key}: the build secret ${name} ${environment ? `needs the variable ${environment}` : 'needs a file or an environment under the top-level secrets'}. Nothing was written.`,
-        );
-      const carrier = `SKEP_BUILD_SECRET_${Object.keys(env).length}`;
-      if (value !== undefined) env[carrier] = value;
-      secrets[name] = file === undefined ? { environment: carrier } : { file: sourceOf(project, file) };
-    }
-    const args = Object.entries(isFields(build.args) ? build.args : {}).flatMap(([name, written]) => {
-      const value = written ?? variable(name);
-      return value === undefined ? [] : [[name, value]];
-    });
-    const { tag, arch = targets[0]?.arch } = targets.find((target) => target.key === key) ?? {};
-    const passed = Object.entries(build).filter(([field]) => !IGNORED_KEYS.test(field));
-    const section = {
-      ...Object.fromEntries(passed),
-      ...(isFields(build.args) && { args: Object.fromEntries(args) }),
-      ...{ platforms: [`linux/${arch}`], ...(tag && { tags: [tag] }) },
-    };
-    return [key, { build: section }];
+  function carry(value: string): string {
+    const name = `SKEP_BUILD_SECRET_${Object.keys(env).length}`;
+    env[name] = value;
+    return name;
+  }
+  // A service that is only a context is built for the platform of the first image that needs it.
+  const archs = new Map(targets.map(({ key, arch }) => [key, arch]));
+  for (const [key, arch] of archs)
+    for (const other of servicesUsedBy(builds.get(key) as ResolvedBuild)) if (!archs.has(other)) archs.set(other, arch);
+  const definitions = [...builds].map(([key, build]) => {
+    const tags = targets.flatMap((target) => (target.key === key ? target.tag : []));
+    return [targetNameOf(key), { ...definitionOf(build, carry), tags, platforms: [`linux/${archs.get(key)}`] }];
   });
-  const escaped = (_: string, value: unknown) => (typeof value === 'string' ? value.replaceAll('$', '$$$$') : value);
-  return { text: JSON.stringify({ services: Object.fromEntries(services), secrets }, escaped), env };
+  // bake evaluates each string as a template. JSON's own braces never follow these signs.
+  const target = JSON.stringify(Object.fromEntries(definitions)).replace(/([$%])\{/g, '$1$1{');
+  // bake first tries to read its stdin as a Compose file, and would print the part of a value after a $, as the name of an
+  // unset variable. A repeated key ends that attempt, because it is invalid YAML. In bake's format, this one is a comment.
+  return { text: `{"//":"","//":"","target":${target}}`, env };
 }
 
-/** The loader has resolved relative paths against the copy. A path that leaves it is refused, unless it is absolute. */
-const sourceOf = (project: Draft['project'], path: string): string =>
-  isWithin(project.home, path) ? sourcePathOf(project, path) : path;
+const mapValues = <T>(map: Readonly<Record<string, T>> = {}, convert: (value: T) => string) =>
+  Object.fromEntries(Object.entries(map).map(([name, value]) => [name, convert(value)]));
+
+/** One field of a comma-separated option. */
+const csvField = (text: string): string => (/[",]/.test(text) ? `"${text.replaceAll('"', '""')}"` : text);
+
+/** @param carry returns the name of a variable that has this value */
+function definitionOf(build: ResolvedBuild, carry: (value: string) => string) {
+  const hosts: Record<string, string> = {};
+  for (const [host = '', address = ''] of (build.extra_hosts ?? []).map((line) => line.split(/:(.*)/)))
+    hosts[host] = hosts[host] === undefined ? address : `${hosts[host]},${address}`;
+  return {
+    context: build.context,
+    contexts: mapValues(build.additional_contexts, (context) => {
+      const service = serviceOfContext(context);
+      return service === undefined ? context : `target:${targetNameOf(service)}`;
+    }),
+    dockerfile: dockerfileOf(build),
+    'dockerfile-inline': build.dockerfile_inline || undefined,
+    target: build.target || undefined,
+    args: build.args,
+    labels: mapValues(build.labels, (value) => value ?? ''),
+    'cache-from': cachesOf(build).from,
+    'cache-to': cachesOf(build).to,
+    secret: build.secrets.map((secret) => {
+      const source =
+        'file' in secret ? ['type=file', `src=${secret.file}`] : ['type=env', `env=${carry(secret.value)}`];
+      return [`id=${secret.id}`, ...source].map(csvField).join(',');
+    }),
+    ssh: Object.entries(build.ssh).map(([id, path]) => (path ? `${id}=${path}` : id)),
+    pull: build.pull,
+    'no-cache': build.no_cache,
+    'no-cache-filter': build.no_cache_filter,
+    network: build.network || undefined,
+    'shm-size': build.shm_size ? String(build.shm_size) : undefined,
+    ulimits: Object.entries(build.ulimits ?? {}).map(([name, { soft = 0, hard = 0 }]) => `${name}=${soft}:${hard}`),
+    entitlements: entitlementsOf(build),
+    'extra-hosts': hosts,
+  };
+}
+
+function dockerfileOf({ context, dockerfile, dockerfile_inline: inline }: ResolvedBuild): string | undefined {
+  if (inline && !dockerfile) return undefined;
+  const name = dockerfile || 'Dockerfile';
+  return isLocalContext(context) ? resolve(context, name) : name;
+}
+
+const entitlementsOf = ({ entitlements = [], privileged }: ResolvedBuild): readonly string[] => [
+  ...new Set([...entitlements, ...(privileged ? ['security.insecure'] : [])]),
+];
+
+const listedIn = ({ extension }: ResolvedBuild, key: string): readonly string[] =>
+  isFields(extension) ? [extension[key] ?? []].flat().map(String) : [];
+
+/**
+ * Compose ignores `x-bake`, so its other exports could fail on a computer where Compose builds. buildx skips this one
+ * unless a job of GitHub Actions has provided its token.
+ */
+const isActionsCache = (cache: string): boolean => /(^|,)type=gha(,|$)/.test(cache);
+
+const cachesOf = (build: ResolvedBuild) => ({
+  from: [...(build.cache_from ?? []), ...listedIn(build, 'cache-from')],
+  to: [...(build.cache_to ?? []), ...listedIn(build, 'cache-to').filter(isActionsCache)],
+});
+
+/** skep decides where an image goes, and attestations would give each build another digest. BuildKit has no `isolation`. */
+const OMITTED_KEYS = ['tags', 'platforms', 'provenance', 'sbom', 'isolation'] as const;
+
+/** The keys of the section that have no effect. */
+export function omittedKeysOf(build: ResolvedBuild): readonly string[] {
+  const isPassed = (key: string): boolean =>
+    key === 'cache-from' || (key === 'cache-to' && listedIn(build, key).every(isActionsCache));
+  const extensions = Object.keys(isFields(build.extension) ? build.extension : {}).filter((key) => !isPassed(key));
+  return [
+    ...OMITTED_KEYS.filter((key) => build[key] !== undefined && String(build[key]) !== 'false'),
+    ...extensions.map((key) => (key === 'cache-to' ? 'x-bake.cache-to (move it to cache_to)' : `x-bake.${key}`)),
+  ];
+}
+
+/**
+ * What the section needs beyond the project's files, as values of bake's `--allow`.
+ * @param directory the project's, in which bake runs
+ */
+export function privilegesOf(build: ResolvedBuild, directory: string): readonly string[] {
+  const { from, to } = cachesOf(build);
+  const localPaths = (caches: readonly string[], field: RegExp): readonly string[] =>
+    caches.flatMap((cache) => (/(^|,)type=local(,|$)/.test(cache) && field.exec(cache)?.[1]) || []);
+  const outside = (paths: readonly string[]): readonly string[] =>
+    paths.map((path) => realPathOf(resolve(directory, path))).filter((path) => !isWithin(realPathOf(directory), path));
+  const sshPaths = Object.values(build.ssh);
+  const read = [
+    ...(isLocalContext(build.context) ? [dockerfileOf(build) ?? []].flat() : []),
+    ...build.secrets.flatMap((secret) => ('file' in secret ? secret.file : [])),
+    ...sshPaths.flatMap((path) => path?.split(',') ?? []),
+    ...localPaths(from, /(?:^|,)src=([^,]+)/),
+  ];
+  const privileges = [
+    ...entitlementsOf(build),
+    ...(build.network === 'host' ? ['network.host'] : []),
+    ...(sshPaths.includes(null) ? ['ssh'] : []),
+    ...outside(read).map((path) => `fs.read=${path}`),
+    ...outside(localPaths(to, /(?:^|,)dest=([^,]+)/)).map((path) => `fs.write=${path}`),
+  ];
+  return [...new Set(privileges)];
+}

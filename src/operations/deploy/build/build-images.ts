@@ -9,9 +9,11 @@ import { type BuildTarget, UNKNOWN_DIGEST } from '../choose-builds.ts';
 import type { DeployContext } from '../deploy-context.ts';
 import type { DeployDraft } from '../deploy-plan.ts';
 import { planDeployment } from '../plan-deployment.ts';
-import { bakeFileOf } from './bake-file.ts';
-import { assertBuildx, bake, imageIdOf, saveImage } from './buildx.ts';
+import { bakeFileOf, omittedKeysOf, privilegesOf } from './bake-file.ts';
+import { type ResolvedBuild, resolveBuilds } from './build-sections.ts';
+import { assertBuildx, type BakedImage, bake, exportOf, type ImageExport, imageIdOf } from './buildx.ts';
 import { checkContexts } from './check-contexts.ts';
+import { withHeartbeat } from './heartbeat.ts';
 import { archFor, candidateNodes, queryNodes, type TargetNode } from './target-nodes.ts';
 
 /** The build step of `skep deploy`. It changes neither the specs directory, the cluster nor a registry. */
@@ -23,15 +25,24 @@ export interface BuiltImage {
   readonly id: string;
   /** The nodes to send it to. Empty if it goes to a registry. */
   readonly nodes: readonly TargetNode[];
+  /** Omitted if it is simulated, or goes to a registry. */
+  readonly archive?: ImageExport;
   /** Its name in the registry. `name` then has a placeholder for the digest, which only the push reveals. */
   readonly pushTo?: string;
 }
 
 const unpushed = (pushTo: string, services: readonly string[], id: string): BuiltImage => ({
-  ...{ name: `${pushTo}@${UNKNOWN_DIGEST}`, services, id, nodes: [], pushTo },
+  name: `${pushTo}@${UNKNOWN_DIGEST}`,
+  services,
+  id,
+  nodes: [],
+  pushTo,
 });
 
-/** A controller on AWS reaches the nodes much faster than the operator's computer, so it supplies the others. */
+type Sections = ReadonlyMap<string, ResolvedBuild>;
+type Target = BuildTarget & { readonly tag: string; readonly arch: string };
+
+/** A controller on AWS reaches the nodes much faster than the operator's computer, so it supplies the others. The second is a fallback. */
 const NODES_OF_INSTANCE_CONTROLLER = 2;
 
 /** Returns the draft with the names of the new images in its entry. */
@@ -47,13 +58,19 @@ export async function buildImages(
       `The controller of ${request.cluster} is skep ${olderController}, which cannot run the images that skep builds (${nameList(keys)}). Upgrade it first. Nothing was written.`,
     );
   // A mistake in the files should not cost a build.
-  for (const line of checkContexts(await planDeployment(draft, context), keys)) context.warn(line);
-  const images = await (isSimulated(current.spec.provider) ? simulateBuilds : runBuilds)(draft, context);
+  const plan = await planDeployment(draft, context);
+  const sections = resolveBuilds(draft, keys, context.env);
+  context.warn([...describeOmissions(sections), ...(await checkContexts(plan, sections, context))]);
+  const images = isSimulated(current.spec.provider)
+    ? simulateBuilds(draft, context)
+    : await runBuilds(draft, sections, context);
   const built = images.flatMap(({ name, services }) => services.map((key) => [key, name]));
-  return { draft: { ...draft, entry: { ...draft.entry, built: Object.fromEntries(built) } }, images };
+  const entry = { ...draft.entry, built: Object.fromEntries(built) };
+  const privileges = describePrivileges(sections, draft.project.source);
+  return { draft: { ...draft, entry, builds: { ...builds, privileges } }, images };
 }
 
-async function simulateBuilds(draft: DeployDraft, context: DeployContext): Promise<readonly BuiltImage[]> {
+function simulateBuilds(draft: DeployDraft, context: DeployContext): readonly BuiltImage[] {
   const { builds, loaded, project, request } = draft;
   const nodes = candidateNodes(draft).map(
     ({ name }) => ({ machine: name, arch: 'amd64', isRequired: true }) as TargetNode,
@@ -68,8 +85,12 @@ async function simulateBuilds(draft: DeployDraft, context: DeployContext): Promi
   });
 }
 
-async function runBuilds(draft: DeployDraft, context: DeployContext): Promise<readonly BuiltImage[]> {
-  const { builds, project, paths, request, current } = draft;
+async function runBuilds(
+  draft: DeployDraft,
+  sections: Sections,
+  context: DeployContext,
+): Promise<readonly BuiltImage[]> {
+  const { builds, project, request, current } = draft;
   const limit = runsOnInstance(current) ? NODES_OF_INSTANCE_CONTROLLER : Number.POSITIVE_INFINITY;
   const [nodes] = await Promise.all([findNodes(draft, limit, context), assertBuildx(context)]);
   const localRepository = `skep-build/${`${request.cluster}-${project.name}`.toLowerCase().replace(/[^a-z\d]+/g, '-')}`;
@@ -78,10 +99,39 @@ async function runBuilds(draft: DeployDraft, context: DeployContext): Promise<re
     tag: `${localRepository}:${target.key.replace(/^\W/, '_')}`,
     arch: archFor(target.key, nodes, draft),
   }));
-  context.print(describeBuild(targets));
-  const file = bakeFileOf(draft, targets, context.env);
-  const results = await bake({ file, targets: targets.map(({ key }) => key), directory: project.source }, context);
+  context.print([...describeBuild(targets), ...describePrivileges(sections, project.source)]);
+  const all = [...sections.values()];
+  const results = await bake(
+    {
+      file: bakeFileOf(sections, targets),
+      targets: targets.map(({ key }) => key),
+      directory: project.source,
+      privileges: [...new Set(all.flatMap((build) => privilegesOf(build, project.source)))],
+      needsEntitlements: all.some(
+        ({ network = 'default', privileged, entitlements = [] }) =>
+          network !== 'default' || privileged || entitlements.length > 0,
+      ),
+    },
+    context,
+  );
+  const nodesOf = (arch: string) => nodes.filter((node) => node.arch === arch).slice(0, limit);
+  return withHeartbeat(
+    context,
+    () => ['Reading the built images'],
+    () => identifyImages(targets, results, nodesOf, draft, context),
+  );
+}
+
+/** Names the images by their content. Services whose builds had the same result share one. */
+async function identifyImages(
+  targets: readonly Target[],
+  results: Readonly<Record<string, BakedImage>>,
+  nodesOf: (arch: string) => readonly TargetNode[],
+  { project, paths }: DeployDraft,
+  context: DeployContext,
+): Promise<readonly BuiltImage[]> {
   const images = new Map<string, BuiltImage>();
+  const archives = new Map<string, ImageExport>();
   for (const { key, services, pushTo, arch, tag } of targets) {
     const id = await imageIdOf(tag, context);
     if (id === undefined) throw new CliError(`buildx reported no image for ${key}. Nothing was written.`);
@@ -89,10 +139,14 @@ async function runBuilds(draft: DeployDraft, context: DeployContext): Promise<re
       images.set(key, unpushed(pushTo, services, id));
       continue;
     }
-    const digest = results[key]?.['containerimage.config.digest'] ?? (await readConfigDigest(id, paths.state, context));
+    const archive = archives.get(id) ?? exportOf(id, paths.state, context);
+    archives.set(id, archive);
+    context.defer(archive.close);
+    // With the containerd image store, some versions of buildx do not report the digest.
+    const digest = results[key]?.['containerimage.config.digest'] ?? (await archive.open()).configDigest;
     const name = shippedImageName(project.name, arch, digest);
-    const matching = nodes.filter((node) => node.arch === arch).slice(0, limit);
-    images.set(name, { name, id, nodes: matching, services: [...(images.get(name)?.services ?? []), ...services] });
+    const same = images.get(name) ?? { name, id, archive, nodes: nodesOf(arch), services: [] };
+    images.set(name, { ...same, services: [...same.services, ...services] });
   }
   return [...images.values()];
 }
@@ -102,21 +156,32 @@ async function findNodes(draft: DeployDraft, limit: number, context: DeployConte
   const candidates = candidateNodes(draft).filter(
     (node, _, all) => all.filter(({ pool }) => pool === node.pool).indexOf(node) < limit,
   );
-  const { targets, unreachable } = await queryNodes(candidates, await context.nodes(), context);
+  const { targets, unreachable } = await withHeartbeat(
+    context,
+    () => ['Connecting to the nodes'],
+    async () => queryNodes(candidates, await context.nodes(), context),
+  );
   for (const line of unreachable) context.warn(`${line}. The controller will copy the images to it.`);
   return targets;
 }
 
-function describeBuild(targets: readonly (BuildTarget & { readonly arch: string })[]): readonly string[] {
+function describeBuild(targets: readonly Target[]): readonly string[] {
   const ownArch = process.arch === 'x64' ? 'amd64' : process.arch;
-  const describe = ({ key, arch }: (typeof targets)[number]): string => `Building ${key} for linux/${arch}.`;
+  const describe = ({ key, arch }: Target): string => `Building ${key} for linux/${arch}.`;
   const emulated = `This computer is ${ownArch}, so RUN steps need emulation, which is slow. BUILDX_BUILDER selects another builder.`;
   return [...targets.map(describe), ...(targets.some(({ arch }) => arch !== ownArch) ? [emulated] : [])];
 }
 
-/** With the containerd image store, some versions of buildx do not report it. */
-async function readConfigDigest(id: string, scratch: string, context: DeployContext): Promise<string> {
-  const archive = await saveImage(id, scratch, context);
-  await archive.close();
-  return archive.configDigest;
-}
+const describePrivileges = (sections: Sections, directory: string): readonly string[] =>
+  [...sections].flatMap(([key, build]) => {
+    const privileges = privilegesOf(build, directory);
+    return privileges.length > 0
+      ? `The build of ${key} has the privileges that it declares: ${privileges.join(', ')}`
+      : [];
+  });
+
+const describeOmissions = (sections: Sections): readonly string[] =>
+  [...sections].flatMap(([key, build]) => {
+    const omitted = omittedKeysOf(build);
+    return omitted.length > 0 ? `Warning: the build of ${key} ignores ${omitted.join(', ')}.` : [];
+  });

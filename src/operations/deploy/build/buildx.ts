@@ -3,18 +3,19 @@ import { once } from 'node:events';
 import { mkdtemp, readFile, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
+import { createInterface } from 'node:readline';
 import { promisify } from 'node:util';
 import type { Caller } from '../../../base/caller.ts';
 import { CliError } from '../../../base/exit.ts';
 import { lastLine, tailOf } from '../../../base/tail.ts';
-import { type ImageArchive, storeArchive } from '../../../docker/image-archive.ts';
+import { type ImageArchive, IncompleteArchive, storeArchive } from '../../../docker/image-archive.ts';
+import type { DeployContext } from '../deploy-context.ts';
+import type { BakeFile } from './bake-file.ts';
+import { withHeartbeat } from './heartbeat.ts';
 
 /** Runs the operator's own docker client, with their context, builder and registry logins. */
 
-export interface Builder extends Caller {
-  /** Gets the progress of a build. On a terminal, buildx draws it itself. */
-  readonly stderr: { write(text: string): unknown; readonly isTTY?: boolean };
-}
+type Builder = Pick<DeployContext, 'env' | 'signal' | 'clock' | 'stderr' | 'warn' | 'isTerminal'>;
 
 /** What bake reports about a target. */
 export interface BakedImage {
@@ -33,35 +34,69 @@ export async function assertBuildx({ env, signal }: Caller): Promise<void> {
 }
 
 export interface Bake {
-  /** The Compose file, and the variables that it refers to. */
-  readonly file: { readonly text: string; readonly env: Readonly<Record<string, string>> };
+  readonly file: BakeFile;
   readonly targets: readonly string[];
-  /** bake reads no file outside it. */
+  /** bake reads no file outside it, unless `privileges` allow that. */
   readonly directory: string;
+  /** The values of `--allow`. bake cannot ask for them, because its stdin is the file. */
+  readonly privileges: readonly string[];
+  /** True: a target has `network` or entitlements. */
+  readonly needsEntitlements: boolean;
 }
 
-export async function bake(
-  { file, targets, directory }: Bake,
-  { env, signal, stderr }: Builder,
-): Promise<Readonly<Record<string, BakedImage>>> {
+/** Before 0.17, buildx has no `--allow`. It reads any file, and silently ignores `network` and entitlements. */
+async function privilegeFlags({ privileges, needsEntitlements }: Bake, { env, signal }: Caller) {
+  if (privileges.length === 0 && !needsEntitlements) return [];
+  const { stdout } = await promisify(execFile)('docker', ['buildx', 'bake', '--help'], { env, signal });
+  if (stdout.includes('--allow')) return privileges.map((privilege) => `--allow=${privilege}`);
+  if (!needsEntitlements) return [];
+  throw new CliError(
+    'A build with network, privileged or entitlements needs buildx 0.17 or later: install docker-buildx-plugin from Docker. Nothing was written.',
+  );
+}
+
+export async function bake(request: Bake, builder: Builder): Promise<Readonly<Record<string, BakedImage>>> {
+  const { file, targets, directory } = request;
+  const { env, signal, stderr } = builder;
+  const allowed = await privilegeFlags(request, builder);
   const scratch = await mkdtemp(join(tmpdir(), 'skep-bake-'));
   try {
     const metadata = join(scratch, 'metadata.json');
     // With provenance, the containerd image store gives even a cached build a new ID.
-    const flags = ['--file', '-', '--load', '--provenance=false', '--metadata-file', metadata];
-    const child = spawn('docker', ['buildx', 'bake', ...flags, '--', ...targets], {
-      ...{ cwd: directory, env: { ...env, ...file.env }, signal },
+    const flags = ['--file', '-', '--load', '--provenance=false', '--metadata-file', metadata, ...allowed];
+    // Other modes encode or cut off the lines, in which secret values could then not be redacted.
+    const progress = stderr.isTTY || env.BUILDKIT_PROGRESS === 'quiet' ? [] : ['--progress=plain'];
+    const child = spawn('docker', ['buildx', 'bake', ...flags, ...progress, '--', ...targets], {
+      cwd: directory,
+      env: { ...env, ...file.env },
+      signal,
       stdio: ['pipe', 'ignore', stderr.isTTY ? 'inherit' : 'pipe'],
     });
-    child.stderr?.setEncoding('utf8').on('data', (text: string) => stderr.write(text));
     child.stdin?.on('error', () => {}).end(file.text); // its exit code reports any failure
-    const [code] = await once(child, 'close');
+    const closed = once(child, 'close');
+    const output = child.stderr;
+    // On a terminal, buildx draws its own timers.
+    const [code] = await (output ? relay(output, `Building ${targets.join(', ')}`, closed, builder) : closed);
     if (code !== 0) throw new CliError('The build failed. Nothing was written.');
     return JSON.parse(await readFile(metadata, 'utf8'));
   } finally {
     await rm(scratch, { recursive: true, force: true });
   }
 }
+
+/** Prints a process's output until it has `ended`. Only whole lines, so that no secret value escapes redaction in two parts. */
+const relay = <T>(output: NodeJS.ReadableStream, activity: string, ended: Promise<T>, builder: Builder): Promise<T> =>
+  withHeartbeat(
+    builder,
+    () => [activity],
+    (onOutput) => {
+      createInterface({ input: output }).on('line', (line) => {
+        builder.stderr.write(`${line}\n`);
+        onOutput();
+      });
+      return ended;
+    },
+  );
 
 /** The ID depends on the engine's image store, and bake does not report it for every builder. */
 export async function imageIdOf(tag: string, { env, signal }: Caller): Promise<string | undefined> {
@@ -81,13 +116,13 @@ export async function inspectImage(id: string, { env, signal }: Caller): Promise
 }
 
 /** Returns the digest of the image's manifest in the registry. */
-export async function pushImage(id: string, name: string, { env, signal, stderr }: Builder): Promise<string> {
+export async function pushImage(id: string, name: string, builder: Builder): Promise<string> {
+  const { env, signal } = builder;
   const docker = (...args: string[]) => promisify(execFile)('docker', args, { env, signal });
   const { stdout } = await docker('tag', id, name)
     .then(() => {
       const pushing = docker('push', name);
-      pushing.child.stdout?.on('data', (text: string) => stderr.write(text));
-      return pushing;
+      return pushing.child.stdout ? relay(pushing.child.stdout, `Pushing ${name}`, pushing, builder) : pushing;
     })
     .catch((error: Error & { stderr?: string }) => {
       signal.throwIfAborted();
@@ -98,8 +133,23 @@ export async function pushImage(id: string, name: string, { env, signal, stderr 
   return digest;
 }
 
+/** The archive of a built image. It is exported on the first call of `open`, and only then. */
+export interface ImageExport {
+  open(): Promise<ImageArchive>;
+  /** Frees the disk space. It may be called again. */
+  close(): Promise<void>;
+}
+
 /** Exports by ID, because another run may move the tag. @param scratch the directory for the archive */
-export async function saveImage(id: string, scratch: string, { env, signal }: Caller): Promise<ImageArchive> {
+export function exportOf(id: string, scratch: string, caller: Caller): ImageExport {
+  let saved: Promise<ImageArchive> | undefined;
+  return {
+    open: () => (saved ??= saveImage(id, scratch, caller)),
+    close: async () => (await saved?.catch(() => undefined))?.close(),
+  };
+}
+
+async function saveImage(id: string, scratch: string, { env, signal }: Caller): Promise<ImageArchive> {
   // The process starts with the first read, because Node.js discards the unread output of one that has exited.
   async function* content(): AsyncGenerator<Buffer> {
     const child = spawn('docker', ['save', id], { env, signal, stdio: ['ignore', 'pipe', 'pipe'] });
@@ -114,6 +164,11 @@ export async function saveImage(id: string, scratch: string, { env, signal }: Ca
   }
   return storeArchive(content(), scratch).catch((error: Error) => {
     signal.throwIfAborted();
-    throw new CliError(`Cannot export the built image: ${error.message}. Nothing was written.`);
+    // moby/moby#49473: the containerd store does not fetch a layer that it has already unpacked for another image.
+    const advice =
+      error instanceof IncompleteArchive
+        ? " Docker's image store lacks a layer of the base image: remove that image, run docker builder prune, and deploy again."
+        : '';
+    throw new CliError(`Cannot export the built image: ${error.message}.${advice} Nothing was written.`);
   });
 }

@@ -1,72 +1,107 @@
 import { existsSync, readFileSync } from 'node:fs';
 import { dirname, join, relative, resolve, sep } from 'node:path';
+import type { Caller } from '../../../base/caller.ts';
 import { badInput } from '../../../base/exit.ts';
 import { isLocalContext } from '../../../compose/project/build.ts';
 import { diskEntries, isWithin } from '../../../compose/project/entries.ts';
-import { realPathOf } from '../../../spec-files/ask-git.ts';
+import { gitStatesOf, realPathOf } from '../../../spec-files/ask-git.ts';
 import { secretFilesOf } from '../../../spec-files/secret-files.ts';
 import type { DeployPlan } from '../deploy-plan.ts';
-import { sourcePathOf } from '../locate-project.ts';
+import { relativePath, sourcePathOf } from '../locate-project.ts';
 import { MANIFEST } from '../project-copy.ts';
-import { buildsOf } from './bake-file.ts';
+import type { ResolvedBuild } from './build-sections.ts';
 import { isExcluded } from './dockerignore.ts';
+import { privateFilesUnder } from './private-paths.ts';
 
-/** The lines that each ignore file lacks. */
-type MissingLines = Map<string, Set<string>>;
+/** A local directory that a build reads. */
+interface BuildContext {
+  /** A real path. */
+  readonly root: string;
+  /** The ignore file that applies to it. It need not exist. */
+  readonly ignoreFile: string;
+  isExcluded(path: string): boolean;
+}
 
 /**
  * Refuses a context that is missing or outside the project, or through which skep's own files would enter an image.
  * Returns the lines of a warning about the project's private files, which a build may need.
  */
-export function checkContexts(plan: DeployPlan, keys: readonly string[]): readonly string[] {
-  const { loaded, project, paths } = plan;
-  const own = { paths: ownPathsOf(plan), missing: new Map() as MissingLines };
-  const unwanted = { paths: privatePathsOf(plan), missing: new Map() as MissingLines };
-  for (const [key, build] of buildsOf(plan, keys))
-    for (const context of [build.context, ...Object.values(build.additional_contexts ?? {})].filter(isLocalContext)) {
-      const refuse = (problem: string) =>
-        badInput(`${loaded.locate(['services', key, 'build'])}: service ${key}: ${problem}. Nothing was written.`);
-      // `..` leads from the copy into the specs directory, which may itself be in the project.
-      if (!isWithin(project.source, context) || (project.home !== project.source && isWithin(paths.specs, context)))
-        throw refuse('a build context is outside of the project directory: deploy a parent directory, with --file');
-      if (!existsSync(context)) throw refuse(`the build context ${context} does not exist`);
-      const root = realPathOf(context);
-      const kind = (['status', 'state'] as const).find((name) => realPathOf(paths[name]) === root);
-      if (kind) throw refuse(`its build context is skep's ${kind} directory: choose another one with --${kind}`);
-      const ownFile = `${resolve(context, String(build.dockerfile ?? 'Dockerfile'))}.dockerignore`;
-      const file = context === build.context && existsSync(ownFile) ? ownFile : join(context, '.dockerignore');
-      const rules = existsSync(file) ? readFileSync(file, 'utf8') : '';
-      for (const { paths: candidates, missing } of [own, unwanted]) {
-        const inside = candidates.filter((path) => path !== root && isWithin(root, path));
-        for (const path of inside.filter((one) => !inside.some((other) => other !== one && isWithin(other, one)))) {
-          const segments = relative(root, path).split(sep);
-          const line = `/${segments.join('/').replace(/[*?[\\]/g, '\\$&')}`;
-          if (!isExcluded(rules, segments)) missing.set(file, (missing.get(file) ?? new Set()).add(line));
-        }
-      }
-    }
-  if (own.missing.size > 0)
+export async function checkContexts(
+  plan: DeployPlan,
+  builds: ReadonlyMap<string, ResolvedBuild>,
+  caller: Caller,
+): Promise<readonly string[]> {
+  const all = [...builds].flatMap(([key, build]) =>
+    [build.context, ...Object.values(build.additional_contexts)]
+      .filter(isLocalContext)
+      .map((directory) => contextOf(directory, key, build, plan)),
+  );
+  const contexts = [...new Map(all.map((context) => [`${context.root}\0${context.ignoreFile}`, context])).values()];
+  const own = adviceFor(contexts, ownPathsOf(plan));
+  if (own.length > 0)
     throw badInput(
       [
         "A build context contains skep's own files, so an image could get your secrets and the cluster's keys. Nothing was written.",
-        ...adviceFor(own.missing),
+        ...own,
       ].join('\n'),
     );
-  if (unwanted.missing.size === 0) return [];
+  const found = contexts.flatMap(({ root, isExcluded }) => privateFilesUnder(root, isExcluded));
+  const candidates = [...new Set([...knownPrivatePathsOf(plan, builds), ...found])].filter((path) =>
+    contexts.some((context) => isVisible(context, path)),
+  );
+  const { tracked } = await gitStatesOf(candidates, caller);
+  const history = realPathOf(join(plan.project.source, '.git'));
+  const untracked = [...(existsSync(history) ? [history] : []), ...candidates.filter((path) => !tracked.has(path))];
+  const advice = adviceFor(contexts, untracked);
+  if (advice.length === 0) return [];
   return [
-    'Warning: a build context contains private files or .git. An image that copies them discloses them, and one with .git changes with every commit.',
-    ...adviceFor(unwanted.missing),
+    'Warning: a build context contains private files or .git. An image that copies them discloses them, and one with .git changes with every commit. Exclude each of them, unless the build reads it.',
+    ...advice,
   ];
 }
 
-const adviceFor = (missing: MissingLines): readonly string[] =>
-  [...missing].flatMap(([file, lines]) => [`Add these lines to the end of ${file}:`, ...lines]);
+function contextOf(directory: string, key: string, build: ResolvedBuild, plan: DeployPlan): BuildContext {
+  const { loaded, project, paths } = plan;
+  const refuse = (problem: string) =>
+    badInput(`${loaded.locate(['services', key, 'build'])}: service ${key}: ${problem}. Nothing was written.`);
+  // `..` leads from the copy into the specs directory, which may itself be in the project.
+  if (!isWithin(project.source, directory) || (project.home !== project.source && isWithin(paths.specs, directory)))
+    throw refuse('a build context is outside of the project directory: deploy a parent directory, with --file');
+  if (!existsSync(directory)) throw refuse(`the build context ${directory} does not exist`);
+  const root = realPathOf(directory);
+  const kind = (['status', 'state'] as const).find((name) => realPathOf(paths[name]) === root);
+  if (kind) throw refuse(`its build context is skep's ${kind} directory: choose another one with --${kind}`);
+  const ownFile = `${resolve(directory, build.dockerfile || 'Dockerfile')}.dockerignore`;
+  const ignoreFile = directory === build.context && existsSync(ownFile) ? ownFile : join(directory, '.dockerignore');
+  const rules = existsSync(ignoreFile) ? readFileSync(ignoreFile, 'utf8') : '';
+  return { root, ignoreFile, isExcluded: (path) => isExcluded(rules, relative(root, path).split(sep)) };
+}
 
-/** The real paths of the project's history, and of its files that skep keeps out of git. */
-function privatePathsOf({ project, git }: DeployPlan): readonly string[] {
-  const inProject = [...git.ignored.keys()].filter((path) => isWithin(project.home, path));
-  return [join(project.home, '.git'), ...inProject]
-    .map((path) => sourcePathOf(project, path))
+const isVisible = ({ root, isExcluded }: BuildContext, path: string): boolean =>
+  path !== root && isWithin(root, path) && !isExcluded(path);
+
+/** The lines that each ignore file needs, so that no build sees these real paths. */
+const adviceFor = (contexts: readonly BuildContext[], paths: readonly string[]): readonly string[] =>
+  contexts.flatMap((context) => {
+    const visible = [...new Set(paths)].filter((path) => isVisible(context, path));
+    const lines = visible
+      .filter((path) => !visible.some((other) => other !== path && isWithin(other, path)))
+      .map((path) => `/${relativePath(context.root, path).replace(/[*?[\\]/g, '\\$&')}`);
+    return lines.length === 0 ? [] : [`Add these lines to the end of ${context.ignoreFile}:`, ...lines];
+  });
+
+/** The real paths of the files that skep keeps out of git, and of all declared secrets and keys. */
+function knownPrivatePathsOf(
+  { project, git, loaded }: DeployPlan,
+  builds: ReadonlyMap<string, ResolvedBuild>,
+): readonly string[] {
+  const declared = [...loaded.secrets.values()].flatMap(({ value }) => value.file ?? []);
+  const ofStack = [...git.ignored.keys(), ...declared].filter((path) => isWithin(project.home, path));
+  const ofBuilds = [...builds.values()].flatMap(({ secrets, ssh }) => [
+    ...secrets.flatMap((secret) => ('file' in secret ? secret.file : [])),
+    ...Object.values(ssh).flatMap((path) => path ?? []),
+  ]);
+  return [...ofStack.map((path) => sourcePathOf(project, path)), ...ofBuilds]
     .filter((path) => existsSync(path))
     .map(realPathOf);
 }
