@@ -17,6 +17,7 @@ const IMAGES = [
   ['manager-image'],
   ['debian-13-image'],
   ...['postgres-17', 'mysql-8.4'].map((server) => ['database-image', server]),
+  ['host-packages-29.sh'],
 ];
 
 function make(program, ...args) {

@@ -28,6 +28,7 @@ export function engineIn(image: string): string {
   const [, version = ''] = image.split(':');
   const { SKEP_TEST_DOCKER: folder } = process.env;
   if (!folder || version !== '28.5') return version;
+  if (folder === '29') return folder;
   return /\d[\w.-]+/.exec(execFileSync(join(folder, 'dockerd'), ['--version'], { encoding: 'utf8' }))?.[0] ?? '';
 }
 export const SERVICE_IMAGE = 'skep-test-service:1';

@@ -113,7 +113,12 @@ export async function startHosts(
       `--volume=${at(name)}:/host`,
       ...(packages === undefined
         ? []
-        : [`--volume=${packages}:/srv/packages:ro`, '--tmpfs=/tmp', '--env=container=docker']),
+        : [
+            `--volume=${packages}:/srv/packages:ro`,
+            '--volume=/var/lib/containerd',
+            '--tmpfs=/tmp',
+            '--env=container=docker',
+          ]),
     ];
     const where = [`--network=${network}`, `--ip=${addressOf(name)}`, `--hostname=${name}`, `--name=${name}`];
     const command = packages === undefined ? ['sh', '-c', BOOT] : ['/sbin/init'];

@@ -65,6 +65,8 @@ export interface ManagersOptions {
   /** The first `managers` servers are managers. With 0, there is no swarm. Default: 3. */
   readonly managers?: number;
   readonly docker?: '28.5' | '20.10';
+  /** The only Docker that apt offers. Default: 28.5. */
+  readonly offered?: '28.5' | '29';
   /** Arguments for `docker swarm init`. */
   readonly init?: readonly string[];
 }
@@ -73,7 +75,7 @@ export interface ManagersOptions {
 export async function startManagersSite(
   name: string,
   servers: readonly string[],
-  { managers = 3, docker = '28.5', init = [] }: ManagersOptions = {},
+  { managers = 3, docker = '28.5', offered = '28.5', init = [] }: ManagersOptions = {},
 ): Promise<ManagersSite> {
   const work = mkdtempSync(join(tmpdir(), 'skep-managers-'));
   const laptop = join(work, 'laptop');
@@ -140,7 +142,7 @@ export async function startManagersSite(
     const started = await startHosts(engine, servers, {
       image: `skep-manager:${docker}`,
       subnet: 1,
-      packages: await buildOnce('host-packages'),
+      packages: await buildOnce(offered === '29' ? 'host-packages-29.sh' : 'host-packages'),
     });
     hosts = started;
     const tar = join(work, 'service.tar');
