@@ -13,6 +13,7 @@ import type { Installation } from './main/installed/environment.ts';
 import { lossyLines, resultOutput } from './main/outputs.ts';
 import { defaultOwner } from './main/owner.ts';
 import { promptUser } from './main/prompt-user.ts';
+import type { ProviderDeps } from './main/provider-needs.ts';
 import { buildConnector, buildProvider } from './main/providers.ts';
 
 /** Test-only settings: shorter timings, and failpoints at which the process kills itself. */
@@ -63,6 +64,7 @@ export async function main(argv: readonly string[], overrides: Overrides = {}): 
     failpoint,
     log,
   };
+  let masters: ProviderDeps['masters'];
   const context: CliContext = {
     stdout,
     stderr: { write: log, isTTY: process.stderr.isTTY === true, columns: () => process.stderr.columns },
@@ -86,6 +88,7 @@ export async function main(argv: readonly string[], overrides: Overrides = {}): 
         state,
         stateTable,
         specs,
+        masters,
       });
       const { ignoreState } = await import('./controller/store/ignore-in-git.ts');
       // A provider creates the state directory when it first stores how to reach a machine.
@@ -98,7 +101,18 @@ export async function main(argv: readonly string[], overrides: Overrides = {}): 
         import('./providers/hosts/servers.ts'),
         import('./providers/hosts/declare.ts'),
       ]);
-      return createServers(document.spec.spec.hosts?.machines ?? [], sshOf(document, process.cwd()), systemClock);
+      return createServers(
+        document.spec.spec.hosts?.machines ?? [],
+        sshOf(document, process.cwd()),
+        systemClock,
+        masters,
+      );
+    },
+    async shareLogins() {
+      const { createSharedLogins } = await import('./providers/remote/ssh/shared-logins.ts');
+      const shared = createSharedLogins(systemClock);
+      masters = shared;
+      return shared;
     },
     async runController(options, signal, onPage) {
       outputIsResult = false;

@@ -11,7 +11,7 @@ import type { DoctorDeps } from '../operations/doctor/deps.ts';
 import type { AwsAccount } from '../providers/aws-account.ts';
 import type { NodeConnector } from '../providers/provider.ts';
 import type { ClusterDocument } from '../providers/refs.ts';
-import type { Servers } from '../providers/servers.ts';
+import type { LoginSharing, Servers } from '../providers/servers.ts';
 import type { Output } from '../report/output.ts';
 
 /** The external dependencies of commands, provided by the composition root. */
@@ -31,6 +31,8 @@ export interface CliContext extends DoctorDeps {
   connector?(kind: ProviderKind, owner: string, paths: Paths): Promise<NodeConnector | null>;
   /** Shell access to the servers in a spec's `hosts` block. The caller closes it. */
   servers(document: ClusterDocument): Promise<Servers>;
+  /** Applies to the providers and servers that are opened afterwards. The caller closes it last. */
+  shareLogins?(): Promise<LoginSharing>;
   /**
    * Runs until `signal` aborts or, with `once`, until all clusters have converged. Returns the exit code. Before any
    * cluster is reconciled, `onWebUi` receives the web UI's link with a token, or null if there is no web UI.

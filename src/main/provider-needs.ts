@@ -1,6 +1,7 @@
 import type { Clock } from '../base/clock.ts';
 import type { Failpoint } from '../base/failpoint.ts';
 import type { Random } from '../base/random.ts';
+import type { Masters } from '../providers/remote/ssh/log-in.ts';
 
 export interface ProviderDeps {
   readonly owner: string;
@@ -17,6 +18,8 @@ export interface ProviderDeps {
   readonly variable: (name: string) => string | undefined;
   /** skep's version, e.g. `0.4.0`. */
   readonly version: string;
+  /** Set while the command shares its SSH connections. */
+  readonly masters?: Masters | undefined;
   readonly clock: Clock;
   readonly random: Random;
   readonly failpoint: Failpoint;

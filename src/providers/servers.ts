@@ -1,4 +1,7 @@
 import type { Duplex, Readable } from 'node:stream';
+import type { HostEntry } from '../model/cluster-spec/hosts-schema.ts';
+
+export type ServerEntry = Pick<HostEntry, 'name' | 'ssh' | 'hostKey'>;
 
 interface ScriptRequest {
   /** A POSIX shell script. Other users of the server can see it, so secrets go in `input`. */
@@ -19,11 +22,20 @@ interface Session {
 
 /** Shell access to the servers of one cluster, by machine name. Every method rejects with a user-facing message. */
 export interface Servers {
+  /** Makes a server reachable that the spec does not list. Has no effect if the name is known. */
+  add(entry: ServerEntry): void;
   /** Returns the script's complete output. */
   run(machine: string, request: ScriptRequest, signal: AbortSignal): Promise<string>;
   /** Returns the script's exit code, or null if the connection was lost first. */
   attach(machine: string, session: Session, signal: AbortSignal): Promise<number | null>;
   /** Opens a TCP connection to a port on the server's loopback interface. */
   connect(machine: string, port: number, signal: AbortSignal): Promise<Duplex>;
+  close(): Promise<void>;
+}
+
+/** Until it is closed, all of a command's work on a server goes through one SSH connection. */
+export interface LoginSharing {
+  /** Closes the connections, so that the next step logs in again. A session does not notice a new group membership. */
+  logOut(): Promise<void>;
   close(): Promise<void>;
 }

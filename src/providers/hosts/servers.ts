@@ -4,16 +4,15 @@ import { text } from 'node:stream/consumers';
 import type { Clock } from '../../base/clock.ts';
 import { createGate } from '../../base/gate.ts';
 import { withTimeout } from '../../base/limit.ts';
-import type { HostEntry } from '../../model/cluster-spec/hosts-schema.ts';
 import type { SshSettings } from '../../model/cluster-spec/ssh-schema.ts';
-import { createLogins } from '../remote/ssh/log-in.ts';
+import { createLogins, type Masters } from '../remote/ssh/log-in.ts';
 import { createLoginCache } from '../remote/ssh/login-cache.ts';
 import type { Tunnel } from '../remote/ssh/open-tunnel.ts';
 import { portBySsh } from '../remote/ssh/port-by-ssh.ts';
 import { readScript } from '../remote/ssh/run-script.ts';
 import { multiplexArgs, type SshTarget } from '../remote/ssh/ssh-args.ts';
 import { unlessAborted } from '../remote/ssh/unless-aborted.ts';
-import type { Servers } from '../servers.ts';
+import type { ServerEntry, Servers } from '../servers.ts';
 
 /** By default, sshd on a bastion drops logins beyond ten concurrent ones. */
 const MAX_CONCURRENT_LOGINS = 10;
@@ -29,13 +28,15 @@ const asRoot = (script: string): string =>
  * @param ssh with absolute paths
  */
 export function createServers(
-  machines: readonly Pick<HostEntry, 'name' | 'ssh' | 'hostKey'>[],
+  declared: readonly ServerEntry[],
   ssh: SshSettings,
   clock: Clock,
+  masters?: Masters,
 ): Servers {
+  const machines = [...declared];
   const closing = new AbortController();
   setMaxListeners(0, closing.signal);
-  const logins = createLogins(clock, closing.signal);
+  const logins = createLogins(clock, closing.signal, undefined, masters);
   const tunnels = createLoginCache<Tunnel>(clock);
   const gate = createGate(MAX_CONCURRENT_LOGINS);
 
@@ -52,6 +53,9 @@ export function createServers(
   }
 
   return {
+    add(entry) {
+      if (machines.every(({ name }) => name !== entry.name)) machines.push(entry);
+    },
     run: (machine, request, signal) =>
       withTimeout(clock, request.limitMs, signal, async (inner) => {
         const control = await controlOf(machine, inner);

@@ -65,6 +65,9 @@ interface FakeManagers {
   /** The role of the copies that do not lead. */
   othersRole: CopyReport['role'];
   down: readonly string[];
+  /** These servers are reachable only once they have been added, with the destination in `added`. */
+  unlisted: readonly string[];
+  readonly added: Map<string, string>;
   writer: string | null;
   /** If false, the status is still the one that the previous leader wrote. */
   isReconciling: boolean;
@@ -100,6 +103,8 @@ export async function createInstalledHarness(more = '') {
   const managers: FakeManagers = {
     ...{ leader: 'm2', term: 3, othersRole: 'standby', down: [], skewMs: 0, status: aStatus('prod'), fileSet: null },
     ...{
+      unlisted: [],
+      added: new Map(),
       exitCode: 0,
       calls: [],
       sessions: [],
@@ -142,7 +147,10 @@ export async function createInstalledHarness(more = '') {
   }
 
   const servers: Servers = {
+    add: ({ name, ssh }) => void managers.added.set(name, ssh),
     async run(machine, { script, input }) {
+      if (managers.unlisted.includes(machine) && !managers.added.has(machine))
+        throw new Error('the server has no entry');
       if (managers.down.includes(machine)) throw new Error('no route to host');
       if (script.endsWith(scriptText('report'))) return report(machine);
       if (script.includes('files/current')) return JSON.stringify(managers.fileSet);

@@ -130,8 +130,13 @@ describe('a tunnel', () => {
     ],
     [
       { out: 'This account is not available.\n', code: 1 },
-      'the login succeeded, but no command ran: skep needs a shell on the host',
+      'the login succeeded, but no command ran: the server said: This account is not available.',
     ],
+    [
+      { out: 'Please login as the user "ubuntu" rather than the user "root".\n\n', code: 142 },
+      'the server said: Please login as the user "ubuntu"',
+    ],
+    [{ code: 1 }, 'the login succeeded, but no command ran: skep needs a shell on the host'],
     [
       { err: CHANGED, code: 255 },
       'its host key is not the one in /home/me/.ssh/known_hosts:7, but ED25519 SHA256:n3w/+: was the host reinstalled, or is this another server? If the change is expected: skep trust NAME w1',

@@ -17,17 +17,33 @@ interface PreparedLogin {
   readonly session: SshSession;
 }
 
+/** A connection, and the host key that it was verified against or that it recorded. Null if known_hosts has the key. */
+export interface Master {
+  readonly tunnel: Tunnel;
+  readonly hostKey: string | null;
+}
+
+/** Connections that belong to the whole command: see `createSharedLogins`. */
+export interface Masters {
+  /**
+   * Logs in on first use. Null if the target demands another host key than the connection was verified against.
+   * @param isFirstContact accept and record an unknown host key
+   */
+  masterOf(target: SshTarget, isFirstContact: boolean): Promise<Master | null>;
+}
+
 /** Logs in to hosts through their bastions. Only the bastion connections are cached here. */
 export interface Logins {
   /** Calls `operation` with everything that ssh needs to connect to the host. */
   withPrepared<T>(target: SshTarget, operation: (login: PreparedLogin) => Promise<T>): Promise<T>;
   open(target: SshTarget): Promise<Tunnel>;
   /** Also returns the host's key, if known_hosts lacks it. */
-  openRecordingKey(target: SshTarget): Promise<{ readonly tunnel: Tunnel; readonly hostKey: string | null }>;
+  openRecordingKey(target: SshTarget): Promise<Master>;
   close(): Promise<void>;
 }
 
-export function createLogins(clock: Clock, signal: AbortSignal, spawn?: Spawn): Logins {
+/** @param masters if set, tunnels run over these connections instead of their own */
+export function createLogins(clock: Clock, signal: AbortSignal, spawn?: Spawn, masters?: Masters): Logins {
   /**
    * The socket directory, with mode 0700. Its name is short because a socket path is limited to 108 bytes, of which ssh
    * needs 17.
@@ -89,7 +105,7 @@ export function createLogins(clock: Clock, signal: AbortSignal, spawn?: Spawn): 
     });
 
   /** Records an unknown host key during the login, so that one login is enough. */
-  const openRecordingKey = (target: SshTarget): Promise<{ readonly tunnel: Tunnel; readonly hostKey: string | null }> =>
+  const openRecordingKey = (target: SshTarget): Promise<Master> =>
     withPrepared(target, async (login) => {
       const file = `${login.socket}.shown`;
       // If ssh cannot read its configuration, the login reports why.
@@ -99,10 +115,18 @@ export function createLogins(clock: Clock, signal: AbortSignal, spawn?: Spawn): 
       return { tunnel, hostKey: await readRecordedKey(file) };
     });
 
+  async function openShared(target: SshTarget, isFirstContact: boolean): Promise<Master | null> {
+    const master = await masters?.masterOf(target, isFirstContact);
+    if (!master) return null;
+    const session = { knownHostsFile: null, via: null };
+    const options = { target, socket: await newSocket(), session, master: master.tunnel.control };
+    return { tunnel: await openTunnel(options, clock, signal, spawn), hostKey: master.hostKey };
+  }
+
   return {
     withPrepared,
-    open,
-    openRecordingKey,
+    open: async (target) => (await openShared(target, false))?.tunnel ?? open(target),
+    openRecordingKey: async (target) => (await openShared(target, true)) ?? openRecordingKey(target),
     async close() {
       await bastions.close();
       if (directory) await rm(await directory, { recursive: true, force: true });

@@ -4,13 +4,20 @@ import type { Duplex } from 'node:stream';
 import { assertSpawned } from '../../../base/assert-spawned.ts';
 import type { Clock } from '../../../base/clock.ts';
 import { RequestTimeoutError, withTimeout } from '../../../base/limit.ts';
-import { tailOf } from '../../../base/tail.ts';
+import { lastLine, tailOf } from '../../../base/tail.ts';
 import { NotReached } from '../../../docker/not-reached.ts';
 import { ON_SERVER } from '../../../model/commands.ts';
 import type { Spawn } from './engine-by-ssh.ts';
 import { createEngineStreams } from './engine-streams.ts';
 import type { Login } from './login-cache.ts';
-import { type Greeting, greetingArgs, parseGreeting, type SshSession, type SshTarget } from './ssh-args.ts';
+import {
+  type Greeting,
+  greetingArgs,
+  multiplexedGreetingArgs,
+  parseGreeting,
+  type SshSession,
+  type SshTarget,
+} from './ssh-args.ts';
 import { parseSshError } from './ssh-errors.ts';
 
 /** Timeout for connecting, logging in and receiving the greeting. ssh's own 5 s timeout ends at the server's banner. */
@@ -54,23 +61,37 @@ export interface TunnelOptions {
   readonly session: SshSession;
   /** ssh options that take precedence over all others. */
   readonly priorityOptions?: readonly string[];
+  /** The ControlPath of an open connection to the host, which the tunnel uses instead of logging in. */
+  readonly master?: string;
+}
+
+/** A forced command often explains itself, as cloud-init's does with `Please login as the user "ubuntu"`. */
+function noShellError(output: string): NotReached {
+  const said = lastLine(output)
+    .replace(/\p{Cc}/gu, ' ')
+    .slice(0, 200);
+  const reason = said === '' ? 'skep needs a shell on the host' : `the server said: ${said}`;
+  return new NotReached(`the login succeeded, but no command ran: ${reason}`, { kind: 'login-refused' });
 }
 
 /** Rejects with a user-facing message if the login fails or there is no engine. */
 export async function openTunnel(
-  { target, socket, session, priorityOptions = [] }: TunnelOptions,
+  { target, socket, session, priorityOptions = [], master }: TunnelOptions,
   clock: Clock,
   signal: AbortSignal,
   run: Spawn = spawn,
 ): Promise<Tunnel> {
-  const control = `${socket}.ssh`;
+  const control = master ?? `${socket}.ssh`;
   // When an option is given twice, ssh takes the first.
   const options = [...priorityOptions, 'ControlMaster=yes', `ControlPath=${control}`];
-  const args = [...options.flatMap((option) => ['-o', option]), ...greetingArgs(target, session)];
+  const args = master
+    ? [...multiplexedGreetingArgs(master)]
+    : [...options.flatMap((option) => ['-o', option]), ...greetingArgs(target, session)];
   const child = assertSpawned(run('ssh', args, { stdio: ['pipe', 'pipe', 'pipe'] }));
   const { stdin, stdout, stderr } = child;
   if (!stdin || !stdout || !stderr) throw new Error('ssh was started without pipes');
   const stderrTail = tailOf(stderr);
+  const stdoutTail = tailOf(stdout);
   stdin.on('error', () => {}); // reported when ssh exits
   const ended = new Promise<void>((resolve) => child.once('close', () => resolve()));
   const failed = new Promise<never>((_, reject) => {
@@ -87,9 +108,7 @@ export async function openTunnel(
       reject(
         isSshError
           ? parseSshError(stderrTail(), target)
-          : new NotReached('the login succeeded, but no command ran: skep needs a shell on the host', {
-              kind: 'login-refused',
-            }),
+          : noShellError(stdoutTail().trim() || stderrTail().replace(/^Warning: Permanently added .*/m, '')),
       );
     });
   });

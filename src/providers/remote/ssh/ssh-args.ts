@@ -116,6 +116,12 @@ export const greetingArgs = (target: SshTarget, session: SshSession): readonly s
   GREETING_COMMAND,
 ];
 
+/** ssh arguments that run the greeting command over the master connection at `control`. */
+export const multiplexedGreetingArgs = (control: string): readonly string[] => [
+  ...multiplexArgs(control),
+  GREETING_COMMAND,
+];
+
 /**
  * ssh arguments that reuse the master connection at `control` and never log in themselves. No configuration is needed,
  * but ssh still requires a host argument.

@@ -3,7 +3,7 @@ import type { Duplex, Readable } from 'node:stream';
 import type { Clock } from '../../../base/clock.ts';
 import { createGate } from '../../../base/gate.ts';
 import type { Spawn } from './engine-by-ssh.ts';
-import { createLogins, isSshFailure } from './log-in.ts';
+import { createLogins, isSshFailure, type Masters } from './log-in.ts';
 import { createLoginCache } from './login-cache.ts';
 import { NoEngine, type Tunnel } from './open-tunnel.ts';
 import { portBySsh } from './port-by-ssh.ts';
@@ -68,14 +68,14 @@ export interface Tunnels {
 const keyOf = ({ ssh, hostKey, options, alias, proxyCommand }: SshTarget): string =>
   JSON.stringify([ssh, hostKey, options, alias, proxyCommand]);
 
-export function createTunnels(clock: Clock, spawn?: Spawn): Tunnels {
+export function createTunnels(clock: Clock, spawn?: Spawn, masters?: Masters): Tunnels {
   const gate = createGate(MAX_CONCURRENT_LOGINS);
   /** A separate queue for hosts whose last attempt failed, so that an unreachable cluster does not delay others. */
   const unreachableGate = createGate(MAX_CONCURRENT_LOGINS);
   const closing = new AbortController();
   setMaxListeners(0, closing.signal); // there is one listener for each host
   const tunnelCache = createLoginCache<Tunnel>(clock);
-  const logins = createLogins(clock, closing.signal, spawn);
+  const logins = createLogins(clock, closing.signal, spawn, masters);
 
   function tunnelOf(target: SshTarget): Promise<Tunnel> {
     const key = keyOf(target);
@@ -94,6 +94,8 @@ export function createTunnels(clock: Clock, spawn?: Spawn): Tunnels {
    * rejects with the same error.
    */
   async function controlOf(target: SshTarget, signal: AbortSignal): Promise<string | null> {
+    const master = masters && (await unlessAborted(masters.masterOf(target, false), signal));
+    if (master) return master.tunnel.control;
     const open = tunnelCache.find(keyOf(target))?.catch((error: unknown) => {
       if (isSshFailure(error, 'login-refused')) throw error;
       return null;

@@ -1,0 +1,49 @@
+import type { Clock } from '../../../base/clock.ts';
+import type { LoginSharing } from '../../servers.ts';
+import { createLogins, type Master, type Masters } from './log-in.ts';
+import type { SshTarget } from './ssh-args.ts';
+
+const keyOf = ({ ssh, options: { user, identityFile, config, jump } }: SshTarget): string =>
+  JSON.stringify([ssh, user, identityFile, config, jump]);
+
+/**
+ * One SSH connection per server for a command whose steps would each log in. `ufw limit ssh` rejects an address at its
+ * sixth connection within 30 seconds.
+ */
+export function createSharedLogins(clock: Clock): Masters & LoginSharing {
+  const closing = new AbortController();
+  const logins = createLogins(clock, closing.signal);
+  const masters = new Map<string, Promise<Master>>();
+
+  function logIn(requested: SshTarget, isFirstContact: boolean): Promise<Master> {
+    // The connection outlives the installation of Docker.
+    const target = { ...requested, mayUseClient: true } as const;
+    const opening = isFirstContact
+      ? logins.openRecordingKey(target)
+      : logins.open(target).then((tunnel) => ({ tunnel, hostKey: target.hostKey }));
+    const key = keyOf(target);
+    const forget = (): void => void (masters.get(key) === opening && masters.delete(key));
+    opening.then(({ tunnel }) => tunnel.ended).then(forget, forget);
+    masters.set(key, opening);
+    return opening;
+  }
+
+  async function logOut(): Promise<void> {
+    const open = [...masters.values()];
+    masters.clear();
+    for (const master of await Promise.allSettled(open)) if (master.status === 'fulfilled') master.value.tunnel.close();
+  }
+
+  return {
+    async masterOf(target, isFirstContact) {
+      const master = await (masters.get(keyOf(target)) ?? logIn(target, isFirstContact));
+      return target.hostKey === null || target.hostKey === master.hostKey ? master : null;
+    },
+    logOut,
+    async close() {
+      closing.abort(new Error('closed'));
+      await logOut();
+      await logins.close();
+    },
+  };
+}
