@@ -2,10 +2,13 @@ import { z } from 'zod';
 import type { Clock } from '../../base/clock.ts';
 import { CliError } from '../../base/exit.ts';
 import { parseJson } from '../../base/parse-json.ts';
+import { DESTINATION } from '../../model/cluster-spec/ssh-destination.ts';
 import { ON_SERVER, SKEP, withName } from '../../model/commands.ts';
 import { MANAGERS } from '../../model/ids.ts';
 import { type CopyReport, copyReportSchema } from '../../model/installed/copy-report.ts';
 import { decodeFile } from '../../spec-files/delivery/cluster-files.ts';
+import { readFileSet } from './manager-files.ts';
+import { routesIn } from './routes.ts';
 import { runOnServer, type ServerAccess } from './server-scripts.ts';
 
 /** A cluster's servers. Those in the manager pool are asked first, or all if none is in that pool. */
@@ -72,6 +75,16 @@ async function readCopy(
   };
 }
 
+/** The leader's entry may just have been deleted from the spec. Every copy has the destinations of the last push. */
+async function addUnlistedLeader(managers: Managers, standby: string, leader: string): Promise<void> {
+  if (managers.machines.some(({ name }) => name === leader)) return;
+  const fileSet = await readFileSet(managers, standby);
+  const route = routesIn(fileSet?.pushed?.files ?? {}).find(({ name }) => name === leader);
+  if (!route || !DESTINATION.test(route.ssh)) return;
+  const hostKey = route.hostKeys.find((key) => key.startsWith('ssh-ed25519 ')) ?? route.hostKeys[0] ?? null;
+  managers.servers.add({ name: leader, ssh: route.ssh, hostKey });
+}
+
 /** Asks the managers at once. Unless `all` is set, returns as soon as the leader responds, so a dead server costs no time. */
 export async function findCopies(
   managers: Managers,
@@ -93,7 +106,10 @@ export async function findCopies(
       else if (all) failures.push(`${machine}: skep is not installed`);
       if (copy?.report?.role === 'leader' && !all) found.abort();
       // The local spec may be ahead of the swarm, or behind it.
-      else if (copy?.report?.leader && !all) await ask(copy.report.leader);
+      else if (copy?.report?.leader && !all && !asked.has(copy.report.leader)) {
+        await addUnlistedLeader(access, machine, copy.report.leader);
+        await ask(copy.report.leader);
+      }
     } catch (error) {
       if (error instanceof CliError) failures.push(error.message);
       else if (!found.signal.aborted) throw error;

@@ -3,6 +3,7 @@ import { join } from 'node:path';
 import { describe, expect, it } from 'vitest';
 import { enqueueIntent } from '../../../src/controller/store/inbox.ts';
 import { routeFiles } from '../../../src/install/managers/routes.ts';
+import { ON_SERVER } from '../../../src/model/commands.ts';
 import type { ClusterName } from '../../../src/model/ids.ts';
 import { layerDigest } from '../../../src/model/installed/file-set.ts';
 import type { Intent } from '../../../src/model/record.ts';
@@ -66,6 +67,18 @@ describe('skep push', () => {
     expect(storedText('project/prod.yaml')).toBe(
       `${other.replace(/[^\n]/g, '')}---\n${specOf('prod', RUNS_ON + STACK)}`,
     );
+  });
+
+  it('reaches a leader whose entry was deleted, and gives the firewall rules for the remaining servers once', async () => {
+    const { run, dir, managers, stdout, storedText } = await shopHarness();
+    managers.unlisted = ['m2', 'm3'];
+    const spec = specOf('prod', RUNS_ON)
+      .replace('count: 3', 'count: 1')
+      .replace(/.*name: m[23].*\n/g, '');
+    await put(dir, 'clusters/prod.yaml', spec);
+    expect([await run('push'), await run('push')]).toEqual([0, 0]);
+    expect([storedText('project/prod.yaml'), [...managers.added]]).toEqual([spec, [['m2', 'm2.prod.example.com']]]);
+    expect(stdout.text().split(ON_SERVER.limitSwarmPorts(['10.0.0.1'], 4789))).toHaveLength(2);
   });
 
   it('keeps a secret that this clone lacks, and the settings of earlier pushes', async () => {
