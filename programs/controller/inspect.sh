@@ -11,12 +11,28 @@ echo "hostname=$(uname -n)"
 ip -o -4 addr show scope global 2>/dev/null | while read -r _ device _ network _; do
   case $device in docker* | br-* | virbr* | lx[cd]br* | cni* | podman*) continue ;; esac
   [ "$(cat "/sys/class/net/$device/type" 2>/dev/null || echo 1)" != 1 ] || echo "address=$device ${network%/*}"
+  echo "mtu=${network%/*} $(ip -o link show dev "$device" | sed -n 's/.* mtu \([0-9]*\).*/\1/p')"
 done
 ip -o -4 route show 2>/dev/null | awk '$1 != "default" { print "route=" $1 }'
 
 # The marker remains until an installation by skep has started a container.
 [ ! -e /run/skep-engine/new ] || echo installing=yes
-! command -v dockerd >/dev/null || echo dockerd=yes
+config=$(tr -d ' \t\n' 2>/dev/null </etc/docker/daemon.json) || true
+[ -z "$config" ] || echo daemonConfig=yes
+echo "overlayMtu=$(echo "$config" | sed -n 's/.*"overlay":{[^}]*"com.docker.network.driver.mtu":"\([0-9]*\)".*/\1/p')"
+if command -v dockerd >/dev/null; then
+  echo dockerd=yes
+  if [ -e /etc/systemd/system/docker.service.d/10-skep.conf ] && apt-mark showhold 2>/dev/null | grep -Eqx 'docker(-ce|\.io)'; then
+    echo ownEngine=yes
+  fi
+else
+  # Removing Docker's packages leaves its data.
+  root=$(echo "$config" | sed -n 's/.*"data-root":"\([^"]*\)".*/\1/p')
+  root=${root:-/var/lib/docker}
+  count() { find "$root/$1" -mindepth 1 -maxdepth 1 -type d 2>/dev/null | wc -l; }
+  [ ! -d "$root/containers" ] || echo "oldData=$(count containers) $(count volumes) $root"
+  [ ! -e "$root/swarm/docker-state.json" ] || echo oldSwarm=yes
+fi
 engine=$(timeout 25 docker info --format '{{.ServerVersion}} {{.Swarm.LocalNodeState}} {{.ContainersRunning}} {{.LiveRestoreEnabled}} {{.Swarm.NodeID}}{{range .Swarm.RemoteManagers}} {{.NodeID}}{{end}}' 2>/dev/null) || exit 0
 echo "engine=$engine"
 [ "$(swarm_role)" = manager ] || exit 0

@@ -60,6 +60,7 @@ export async function buildProvider(kind: ProviderKind, deps: ProviderDeps, log?
       const { INSTALLED_VARIABLE, installedLayout } = await import('../model/installed/layout.ts');
       const home = deps.variable(INSTALLED_VARIABLE);
       return createHostsProvider({
+        masters: deps.masters,
         installed: home ? installedLayout(home) : undefined,
         owner,
         clock,

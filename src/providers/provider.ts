@@ -1,5 +1,4 @@
 import type { Duplex } from 'node:stream';
-import type { ClusterSpec } from '../model/cluster-spec/schema.ts';
 import type { HostCapacity } from '../model/hosts/host-facts.ts';
 import type { ClusterName, MachineId, ProviderKind } from '../model/ids.ts';
 import type { UnmanagedResource } from '../model/observed.ts';
@@ -40,8 +39,8 @@ export interface Provider extends Diagnostics {
    * record is.
    */
   registerSpec?(document: ClusterDocument): void;
-  /** Installs `spec.engine.version` on a registered server that has no Docker. Only for existing machines. */
-  ensureEngine?(cluster: ClusterName, spec: ClusterSpec, machine: MachineId, signal: AbortSignal): AsyncResult;
+  /** Only for existing machines. */
+  readonly bareServers?: BareServers;
   /** This owner's resources whose cluster has no record, e.g. after an incomplete manual deletion. */
   listUnmanaged(signal: AbortSignal): AsyncResult<readonly UnmanagedResource[]>;
   /**
@@ -80,3 +79,29 @@ export interface Provider extends Diagnostics {
 
 /** The part of a provider that commands need to reach a task on a node. */
 export type NodeConnector = Pick<Provider, 'registerSpec' | 'reach' | 'close'>;
+
+/** What apt offers a server that has no Docker. */
+export interface EngineOffers {
+  /** Such as `29.8.1`. */
+  readonly versions: readonly string[];
+  /** Why a package source could not be read. Null if all were. */
+  readonly unread: string | null;
+  /** Why an installation would fail, and the remediation. Null if no reason is known. */
+  readonly problem: string | null;
+}
+
+/** Installs Docker on registered servers on which the caller found none. */
+export interface BareServers {
+  /**
+   * Changes nothing.
+   * @param want the version or series for which the installation is checked
+   */
+  engineOffers(cluster: ClusterName, machine: MachineId, want: string, signal: AbortSignal): AsyncResult<EngineOffers>;
+  /** `isHeld`: whether apt holds the packages at that version. */
+  installEngine(
+    cluster: ClusterName,
+    machine: MachineId,
+    engine: { readonly version: string; readonly isHeld: boolean },
+    signal: AbortSignal,
+  ): AsyncResult;
+}

@@ -7,7 +7,7 @@ import { scriptText } from '../../src/install/managers/server-scripts.ts';
 import { ON_SERVER } from '../../src/model/commands.ts';
 import { layerDigest } from '../../src/model/installed/file-set.ts';
 import { refused } from '../../src/model/problem.ts';
-import type { Provider } from '../../src/providers/provider.ts';
+import type { EngineOffers, Provider } from '../../src/providers/provider.ts';
 import { createCliHarness } from './support/cli-context.ts';
 import { put } from './support/status-builder.ts';
 
@@ -19,6 +19,10 @@ interface Server {
   readonly hostname?: string;
   readonly user?: string;
   readonly role?: string;
+  readonly processor?: string;
+  /** The address from which the SSH connection comes. */
+  readonly client?: string;
+  readonly offers?: Partial<EngineOffers>;
 }
 
 const engine = (version: string, swarm = 'inactive', id = '') => [
@@ -31,6 +35,7 @@ const aManager = (...lines: string[]): Server =>
     role: 'manager',
     lines: [...engine('28.5.2', 'active', 'n1'), 'member=n1 s1 manager 28.5.2 10.0.0.1:2377', ...lines],
   });
+const OFFERED = ['30.0.1', '29.10.2', '29.8.1', '29.6.1', '28.5.3', '28.5.2', '26.1.5'];
 const SPEC = `apiVersion: skep/v1alpha1
 kind: ClusterSpec
 metadata: {name: prod}
@@ -60,12 +65,17 @@ async function aSite(servers: Readonly<Record<string, Server>>, answers: readonl
   const addressesOf = (name: string) => (servers[name]?.addresses ?? []).map((line) => line.split(' ')[1] ?? '');
   function output(name: string, script: string): readonly string[] {
     const { addresses = [], lines = [], hostname = name, user = 'root', role = 'unknown' } = servers[name] ?? {};
+    const { processor = 'x86_64', client = '10.0.0.200' } = servers[name] ?? {};
+    if (script.endsWith(scriptText('set-mtu'))) {
+      changes.push(`${script.split('\n')[0]} on ${name}`);
+      return [];
+    }
     if (script.endsWith(scriptText('inspect')))
       return [`hostname=${hostname}`, 'apt=yes', ...addresses.map((line) => `address=${line}`), ...lines];
     if (script.endsWith(scriptText('survey')))
       return [
-        ...[`user=${user}`, `connection=192.0.2.1 1 ${addressesOf(name)[0]} 22`, `role=${role}`, 'root=yes'],
-        ...['processor=x86_64', 'libc=glibc 2.36', 'systemd=yes', 'dockerClient=Docker version 28.5.2'],
+        ...[`user=${user}`, `connection=${client} 1 ${addressesOf(name)[0]} 22`, `role=${role}`, 'root=yes'],
+        ...[`processor=${processor}`, 'libc=glibc 2.36', 'systemd=yes', 'dockerClient=Docker version 28.5.2'],
       ];
     if (script.endsWith(scriptText('report'))) return ['installed=yes'];
     if (script.includes('files/current')) return [JSON.stringify(FILE_SET)];
@@ -80,7 +90,12 @@ async function aSite(servers: Readonly<Record<string, Server>>, answers: readonl
   const provider = {
     contactServers: async (_, names) =>
       names.map((machine) => ({ machine, key: null, error: machine in servers ? null : 'no route to host' })),
-    ensureEngine: async (_, { spec }, machine) => ok(void changes.push(`${spec.engine.version} on ${machine}`)),
+    bareServers: {
+      engineOffers: async (_, machine) =>
+        ok({ versions: OFFERED, unread: null, problem: null, ...servers[machine]?.offers }),
+      installEngine: async (_, machine, { version, isHeld }) =>
+        ok(void changes.push(`${version}${isHeld ? ', held,' : ''} on ${machine}`)),
+    },
     swarm: {
       init: async (_, machine, { addressPools }) => refused(`swarm ${addressPools} on ${machine}`),
     },
@@ -91,6 +106,7 @@ async function aSite(servers: Readonly<Record<string, Server>>, answers: readonl
     provider: async () => provider as unknown as Provider,
     servers: async () => ({
       run: async (name, { script }) => output(name, script).join('\n'),
+      add() {},
       attach: async () => null,
       connect: () => Promise.reject(new Error('not needed')),
       async close() {},
@@ -111,7 +127,7 @@ describe('skep init', () => {
   it('prints one plan, and changes nothing unless it is confirmed', async () => {
     const site = await aSite({ s1: at(1, { user: 'ubuntu' }) }, ['no']);
     expect(await site.init('s1')).toBe(1);
-    expect(site.stdout.text()).toMatch(/group docker on s1\n.*install Docker 28.5.2 on s1.*\n.*create a swarm on s1/);
+    expect(site.stdout.text()).toMatch(/group docker on s1\n.*install Docker 29.10.2 on s1.*\n.*create a swarm on s1/);
     expect([site.questions.length, site.changes, await readdir(site.dir)]).toEqual([1, [], []]);
   });
 
@@ -119,6 +135,59 @@ describe('skep init', () => {
     const site = await aSite({ s1: at(1, { lines: engine('26.1.5+dfsg1') }), s2: at(2) }, ['yes']);
     await site.init('s1', 's2');
     expect(site.changes).toEqual(['26.1.5 on s2']);
+    expect(site.stdout.text()).toContain('the spec declares no version');
+  });
+
+  it('installs the newest release of Docker 29 that every server can get and that has no known bug', async () => {
+    const offers = (...versions: string[]) => ({ offers: { versions } });
+    const servers = { s1: at(1, offers('29.8.1', '29.6.1', '29.5.2')), s2: at(2, offers('29.6.1', '29.5.2')) };
+    const site = await aSite(servers, ['yes']);
+    await site.init('s1', 's2');
+    expect(site.changes).toEqual(['29.5.2, held, on s1', '29.5.2, held, on s2']);
+  });
+
+  it('still manages the version if an interrupted run has installed Docker on some servers', async () => {
+    const site = await aSite({ s1: at(1, { lines: [...engine('29.8.1'), 'ownEngine=yes'] }), s2: at(2) }, ['yes']);
+    await site.init('s1', 's2');
+    expect(site.changes).toEqual(['29.8.1, held, on s2']);
+  });
+
+  it('gives a new server the version that runs, if the owner has upgraded past the declared one', async () => {
+    const lines = [
+      ...engine('28.5.3', 'active', 'n1'),
+      'member=n1 s1 manager 28.5.3 10.0.0.1:2377',
+      'record=owner prod',
+    ];
+    const site = await aSite({ s1: at(1, { role: 'manager', lines }), s2: at(2) }, ['no']);
+    await put(site.dir, 'clusters/prod.yaml', SPEC);
+    await site.init('s2');
+    expect(site.stdout.text()).toContain('install Docker 28.5.3 on s2');
+  });
+
+  it("names a removed Docker's data in the plan, and itself joins a server whose old containers may start", async () => {
+    const site = await aSite({ s1: at(1), s2: at(2, { lines: ['oldData=2 3 /srv/docker'] }) }, ['no']);
+    await site.init('s1', 's2');
+    expect(site.stdout.text()).toMatch(/s2: \/srv\/docker has .* 2 containers and 3 volumes.*join s2 to the swarm/s);
+  });
+
+  it('refuses a processor that no archive fits before it asks', async () => {
+    const site = await aSite({ s1: at(1, { processor: 'aarch64' }) }, ['yes']);
+    await put(site.dir, 'skep-linux-x64.tgz', '');
+    expect([await site.init('s1', '--archive', 'skep-linux-x64.tgz'), site.questions]).toEqual([1, []]);
+    expect(site.stderr.text()).toContain('need linux-arm64');
+  });
+
+  it("applies the network's smaller MTU where it installs Docker, and warns about the other servers", async () => {
+    const servers = {
+      s1: at(1, { lines: ['mtu=10.0.0.1 1450'] }),
+      s2: at(2, { lines: ['mtu=10.0.0.2 1500', 'daemonConfig=yes'] }),
+      s3: at(3, { lines: ['daemonConfig=yes', 'overlayMtu=1450'] }),
+      s4: at(4, { lines: engine('29.8.1') }),
+    };
+    const site = await aSite(servers, ['yes']);
+    await site.init(...Object.keys(servers));
+    expect(site.changes.slice(0, 2)).toEqual([expect.stringMatching(/^MTU='?1450'? on s1$/), '29.8.1 on s1']);
+    expect(site.stdout.text()).toMatch(/MTU of 1450, .* on s2, s4:/);
   });
 
   it('says how far it came when it is interrupted', async () => {
@@ -136,12 +205,38 @@ describe('skep init', () => {
   it('finishes an installation of Docker that was interrupted', async () => {
     const site = await aSite({ s1: at(1, { lines: ['dockerd=yes', 'installing=yes'] }) }, ['yes']);
     await site.init('s1');
-    expect(site.changes).toEqual(['28.5.2 on s1']);
+    expect(site.changes).toEqual(['29.10.2, held, on s1']);
   });
 
   it.each<[string, Record<string, Server>, string]>([
     ['different versions', { s1: aManager(), s2: at(2, { lines: engine('27.1.0') }) }, '27.1.0 on s2'],
     ['another version on a node that was not named', { s1: aManager('member=n2 w worker 27.1.0 10.0.0.9') }, 'on w'],
+    [
+      'a server without Docker 29',
+      { s1: at(1, { offers: { versions: ['29.6.1', '28.5.2'] } }) },
+      '(available: 28.5.2). Choose a version with --docker-version',
+    ],
+    ['a repository that is down', { s1: at(1, { offers: { versions: [], unread: 'no route' } }) }, 'none; no route'],
+    [
+      "a server without the others' version",
+      { s1: aManager(), s2: at(2, { offers: { versions: ['29.8.1'] } }) },
+      'does not offer Docker 28.5.2',
+    ],
+    [
+      'an installation that would fail',
+      { s1: at(1, { offers: { problem: 'apt would remove runc' } }) },
+      's1: apt would remove runc',
+    ],
+    [
+      "a removed Docker's swarm",
+      { s1: at(1, { lines: ['oldData=0 0 /var/lib/docker', 'oldSwarm=yes'] }) },
+      '/var/lib/docker/swarm',
+    ],
+    [
+      'managers with different processors',
+      { s1: at(1), s2: at(2), s3: at(3, { processor: 'aarch64' }) },
+      'not for aarch64',
+    ],
     ['a second swarm', { s1: aManager(), s2: at(2, { lines: engine('28.5.2', 'active', 'x') }) }, 'another swarm'],
     ['only a worker', { s1: at(1, { role: 'worker', lines: engine('28.5.2', 'active', 'x') }) }, 'its managers'],
     ['a locked swarm', { s1: at(1, { lines: engine('28.5.2', 'locked') }) }, 'locked'],
@@ -240,6 +335,22 @@ describe('the addresses of a new swarm', () => {
     // The command is the same in whatever order the servers have joined.
     expect(site.output()).toContain(ON_SERVER.limitSwarmPorts(['10.0.0.2', '10.0.0.1'], 4789));
     expect([site.questions.length, site.changes]).toEqual([2, []]);
+  });
+
+  it('are in the plan as firewall rules if servers must reach each other, without another question', async () => {
+    const site = await aSite({ s1: at(1), s2: at(2) }, ['yes']);
+    await site.init('s1', 's2');
+    expect(site.stdout.text()).toContain(ON_SERVER.limitSwarmPorts(['10.0.0.1', '10.0.0.2'], 4789));
+    expect(site.questions).toHaveLength(1);
+  });
+
+  it.each([
+    ['203.0.113.50', true],
+    ['10.0.0.200', false],
+  ])('of a single server that sees the login come from %s need firewall rules: %s', async (client, isPrinted) => {
+    const site = await aSite({ s1: at(1, { client }) }, ['no']);
+    await site.init('s1');
+    expect(site.stdout.text().includes(ON_SERVER.limitSwarmPorts(['10.0.0.1'], 4789))).toBe(isPrinted);
   });
 
   it('are otherwise public, which needs a separate confirmation', async () => {

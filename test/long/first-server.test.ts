@@ -207,7 +207,7 @@ printf 'Content-Type: text/plain\\r\\n\\r\\nstored\\n'
     summary = await initWithKills(['s1']);
     await limitPorts(summary, 's1');
     expect([await processes(), failed]).toEqual([before, 0]);
-    expect(parse(site.read('clusters/prod.yaml')).spec.engine).toEqual({ version: '28.5.2' });
+    expect(parse(site.read('clusters/prod.yaml')).spec.engine).toBeUndefined();
   });
 
   it('keeps every acknowledged write when the project becomes a stack', async () => {

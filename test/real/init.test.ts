@@ -6,7 +6,7 @@ import { MANAGERS_SERVICE_IMAGE } from '../support/hosts/managers.ts';
 import { type NewcomerSite, startNewcomerSite } from '../support/hosts/newcomer.ts';
 import { runAdvice } from '../support/run-advice.ts';
 
-describe('skep init on a server without Docker', () => {
+describe('skep init on a server without Docker, whose apt offers only Docker 29', () => {
   let site: NewcomerSite;
   let address = '';
   let summary = '';
@@ -15,6 +15,7 @@ describe('skep init on a server without Docker', () => {
   beforeAll(async () => {
     site = await startNewcomerSite('init', ['s1'], ['s1']);
     address = site.hosts.addressOf('s1');
+    await onServer('ip link set eth0 mtu 1450');
     const web = {
       image: MANAGERS_SERVICE_IMAGE,
       command: ['serve', '8080', 'hello'],
@@ -32,19 +33,28 @@ describe('skep init on a server without Docker', () => {
     summary = await runAdvice(text, SKEP.init('root@SERVER'), type);
     expect(await leaderAmong(site, ['s1'])).toBe('s1');
     expect(await onServer("docker node ls --format '{{.Availability}} {{.EngineVersion}}'")).toMatch(
-      /^Active 28\.5\.2/,
+      /^Active 29\.8\.1/,
     );
     expect(parse(site.read('clusters/prod.yaml')).spec).toMatchObject({
-      engine: { version: '28.5.2' },
+      engine: { version: '29.8.1' },
       hosts: { machines: [{ name: 's1', address, hostKey: expect.stringMatching(/^ssh-ed25519 /) }] },
     });
     expect(site.read('.dockerignore')).toBe('/clusters\n/status\n/.skep\n');
+  });
+
+  it('has logged in once, and left a Docker that is held and stores images in containerd', async () => {
+    const laptop = address.replace(/\d+$/, '1');
+    expect(await onServer(`journalctl -u ssh | grep -c 'Accepted publickey for root from ${laptop} '`)).toBe('1');
+    expect(await onServer('apt-mark showhold')).toContain('docker-ce');
+    expect(await onServer("docker info --format '{{.DriverStatus}}'")).toContain('io.containerd.snapshotter');
   });
 
   it('ends with the command that runs the project', async () => {
     await site.loadImage('s1');
     await runAdvice(summary, SKEP.deploy(), site.type);
     expect(await (await fetch(`http://${address}:8080/`)).text()).toBe('hello\n');
+    // The MTU of the server's network, less the VXLAN overhead.
+    expect(await onServer('docker exec $(docker ps -qf name=shop) cat /sys/class/net/eth0/mtu')).toBe('1400');
   });
 
   it('asks nothing and changes nothing when it runs again', async () => {
@@ -58,7 +68,7 @@ describe('skep init on a server without Docker', () => {
   });
 
   it("suggests a firewall that admits only the given servers to the swarm's ports", async () => {
-    // The servers of the tests have private addresses, for which skep does not print this command.
+    // skep does not print this command for a single server on a private network.
     const limitTo = (...from: string[]) =>
       runAdvice(ON_SERVER.limitSwarmPorts(from, 4789), ON_SERVER.limitSwarmPorts(from, 4789), onServer);
     const responds = (port: number) =>

@@ -41,10 +41,14 @@ export const addInit: AddCommand = ({ program, context, action }) => {
   withPaths(command, 'specs', 'status', 'state').action(
     action(async (destinations: readonly string[], flags: Flags) => {
       const { init } = await import('../init/init.ts');
-      const request = { destinations, name: flags.name, ssh: sshSettingsOf(flags, context.cwd) };
-      const options = {
+      const request = {
+        destinations,
+        name: flags.name,
+        ssh: sshSettingsOf(flags, context.cwd),
         dockerVersion: flags.dockerVersion,
         archives: (flags.archive ?? []).map((file) => resolve(context.cwd, file)),
+      };
+      const options = {
         isPublicNetworkAccepted: flags.publicNetwork === true,
         yesIKnow: flags.yesIKnow,
         timeoutMs: flags.timeout,
@@ -56,5 +60,5 @@ export const addInit: AddCommand = ({ program, context, action }) => {
 
 function parseVersion(text: string): string {
   if (/^\d+\.\d+(\.\d+)?$/.test(text)) return text;
-  throw new InvalidArgumentError('Allowed: a version such as 28.5.2.');
+  throw new InvalidArgumentError('Allowed: a version such as 29.8.1.');
 }

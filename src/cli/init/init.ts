@@ -1,16 +1,18 @@
 import { existsSync } from 'node:fs';
 import { relative } from 'node:path';
 import { badInput, CliError, EXIT } from '../../base/exit.ts';
-import { ON_SERVER, SKEP } from '../../model/commands.ts';
+import { SKEP } from '../../model/commands.ts';
 import { fingerprint, VERIFY_HOST_KEY_HINT } from '../../model/hosts/host-key.ts';
 import { isPublic } from '../../model/hosts/public-address.ts';
 import { MANAGERS } from '../../model/ids.ts';
 import { FILE_SET_PATHS } from '../../model/installed/layout.ts';
 import type { Paths } from '../../model/paths.ts';
 import { describeEngineBug } from '../../model/swarm/engine-bugs.ts';
+import type { PlacedServer } from '../../operations/init/facts.ts';
 import { type InitRequest, inspect } from '../../operations/init/inspect.ts';
-import { type PlacedServer, planInit } from '../../operations/init/plan.ts';
+import { planInit } from '../../operations/init/plan.ts';
 import * as steps from '../../operations/init/steps.ts';
+import type { LoginSharing } from '../../providers/servers.ts';
 import { printable } from '../../report/printable.ts';
 import { plural } from '../../report/words.ts';
 import { gitSourceIn } from '../../spec-files/delivery/git/source.ts';
@@ -26,11 +28,9 @@ import { install, waitForControllers, withResumeHint } from '../install/install.
 import { type OpenServers, withServers } from '../install/open-servers.ts';
 import { withStatusMirror } from '../remote/status-mirror.ts';
 import { waitFor } from '../wait/wait-for.ts';
+import { confirmFirewall, firewallAdvice, firewallAdviceInPlan } from './firewall.ts';
 
 export interface InitOptions {
-  readonly dockerVersion: string | undefined;
-  /** Absolute. */
-  readonly archives: readonly string[];
   readonly isPublicNetworkAccepted: boolean;
   readonly yesIKnow: string | undefined;
   readonly timeoutMs: number;
@@ -46,20 +46,31 @@ const NO_SETTINGS = { files: {}, descriptions: [] };
 const namesOf = (servers: readonly PlacedServer[]): string => servers.map(({ name }) => name).join(', ');
 
 export async function init(request: InitRequest, options: InitOptions, paths: Paths, context: CliContext) {
-  const missing = options.archives.find((archive) => !existsSync(archive));
+  const missing = request.archives.find((archive) => !existsSync(archive));
   if (missing) throw badInput(`${missing}: no such file`);
+  const logins = await context.shareLogins?.();
+  return setUp(request, options, logins, paths, context).finally(() => logins?.close());
+}
+
+async function setUp(
+  request: InitRequest,
+  options: InitOptions,
+  logins: LoginSharing | undefined,
+  paths: Paths,
+  context: CliContext,
+): Promise<number> {
   const dialog = dialogOf(paths, context);
   printStderr(context, `Inspecting ${request.destinations.join(', ')}`);
   const facts = await inspect(request, paths, dialog);
-  const run = { facts, plan: planInit(facts, options.dockerVersion), paths, context: dialog };
+  const run = { facts, plan: planInit(facts), paths, context: dialog };
   const { name } = facts;
-  const todo = [...(await ignoreSteps(run)), ...stepsOf(run, options, context)];
+  const todo = [...(await ignoreSteps(run)), ...stepsOf(run, request, logins, context)];
   if (todo.length > 0) {
-    print(context, describeServers(run).map(printable));
+    print(context, [...describeServers(run), ...firewallAdviceInPlan(run)].map(printable));
     // The operator did not name the other nodes of an existing swarm.
     if (run.plan.isAdopting && facts.manager.members.length > 1) await steps.adoptSwarm(run, true);
     await confirmSteps({ name, steps: todo.map(({ text }) => text), confirmation: options.yesIKnow }, context);
-    await confirmPublicNetwork(run, options, context);
+    await confirmFirewall(run, options.isPublicNetworkAccepted, context);
   }
   for (const [i, { text, perform }] of todo.entries()) {
     printStderr(context, printable(`Step ${i + 1} of ${todo.length}: ${text}`));
@@ -88,7 +99,8 @@ function describeServers({ facts, plan }: steps.InitRun): readonly string[] {
   const newKeys = plan.servers.flatMap(({ name, hostKey }) =>
     hostKey && declared.every((entry) => entry.hostKey !== hostKey) ? `  ${name}  ${fingerprint(hostKey)}` : [],
   );
-  const bug = describeEngineBug(plan.version);
+  const bug = describeEngineBug(plan.engine.version);
+  const { bytes, unconfigured } = plan.mtu;
   return [
     ...plan.servers.map(({ name, address, engine }) => {
       const docker = engine
@@ -96,7 +108,22 @@ function describeServers({ facts, plan }: steps.InitRun): readonly string[] {
         : 'no Docker';
       return `${name}: ${docker}, ${isPublic(address) ? 'public' : 'private'} address ${address}`;
     }),
+    ...plan.servers.flatMap(({ name, oldData }) =>
+      oldData
+        ? `${name}: ${oldData.directory} has the data of a removed Docker, with ${plural(oldData.containers, 'container')} and ${plural(oldData.volumes, 'volume')}. The new Docker keeps it, and starts the containers that have a restart policy.`
+        : [],
+    ),
     ...(bug ? [`Warning: ${bug}.`] : []),
+    ...(unconfigured.length > 0
+      ? [
+          `Warning: the network between the servers has an MTU of ${bytes}, so overlay networks will drop large packets. First set that MTU in Docker's configuration on ${namesOf(unconfigured)}: see docs/guides/networks.md#fix-an-mtu-mismatch.`,
+        ]
+      : []),
+    ...(facts.located || plan.engine.isManaged
+      ? []
+      : [
+          'skep did not install Docker on every server, so the spec declares no version, and you upgrade Docker yourself.',
+        ]),
     ...(newKeys.length > 0
       ? ['This computer has never seen these host keys, which go into the spec:', ...newKeys, VERIFY_HOST_KEY_HINT]
       : []),
@@ -113,10 +140,15 @@ async function ignoreSteps({ facts, paths, context }: steps.InitRun): Promise<re
   }));
 }
 
-function stepsOf(run: steps.InitRun, { archives }: InitOptions, context: CliContext): readonly Step[] {
+function stepsOf(
+  run: steps.InitRun,
+  { archives }: InitRequest,
+  logins: LoginSharing | undefined,
+  context: CliContext,
+): readonly Step[] {
   const { facts, plan, paths } = run;
   const { name } = facts;
-  const { servers, addressPool, added, busy } = plan;
+  const { servers, addressPool, added, busy, engine, mtu } = plan;
   const [manager] = servers;
   const managers = facts.manager.members.filter(({ role }) => role === 'manager').map((member) => member.name);
   const withoutGroup = servers.filter(({ needsDockerGroup }) => needsDockerGroup);
@@ -126,16 +158,25 @@ function stepsOf(run: steps.InitRun, { archives }: InitOptions, context: CliCont
   // The plan covers the steps of these commands, and their results are in the summary.
   const quiet = { ...context, stdout: { ...context.stdout, write() {} } };
   const installation = {
-    ...{ archives, settings: NO_SETTINGS, git: null, minReadyMs: 30_000, yesIKnow: name },
-    ...{ isTakeOver: false, isBackupPasswordSaved: false },
+    archives,
+    settings: NO_SETTINGS,
+    git: null,
+    minReadyMs: 30_000,
+    yesIKnow: name,
+    isTakeOver: false,
+    isBackupPasswordSaved: false,
   };
   return [
     withoutGroup.length > 0 && {
       text: `add the SSH user to the group docker on ${namesOf(withoutGroup)}`,
-      perform: () => steps.allowDocker(run, withoutGroup),
+      perform: () => steps.allowDocker(run, withoutGroup).then(() => logins?.logOut()),
+    },
+    mtu.configured.length > 0 && {
+      text: `give overlay networks the servers' MTU of ${mtu.bytes}, in a new /etc/docker/daemon.json on ${namesOf(mtu.configured)}`,
+      perform: () => steps.setOverlayMtu(run),
     },
     bare.length > 0 && {
-      text: `install Docker ${plan.version} on ${namesOf(bare)} with apt, and hold its packages`,
+      text: `install Docker ${engine.version} on ${namesOf(bare)} with apt${engine.isManaged ? ', and hold its packages' : ''}`,
       perform: () => steps.installEngines(run, bare),
     },
     addressPool !== null && {
@@ -160,32 +201,6 @@ function stepsOf(run: steps.InitRun, { archives }: InitOptions, context: CliCont
       },
     },
   ].flatMap((step) => step || []);
-}
-
-/** Docker listens on all addresses, so a private swarm network does not close these ports on a public one. */
-function firewallAdvice({ facts, plan }: steps.InitRun): readonly string[] {
-  if (![...plan.addresses, ...plan.servers.flatMap(({ addresses }) => addresses)].some(isPublic)) return [];
-  const port = facts.manager.dataPathPort ?? 4789;
-  return [
-    `UDP ${port} is unauthenticated: whoever reaches it can send packets to your containers. skep changes no firewall. To limit the swarm's ports to its servers, run as root on each of them:`,
-    `  ${ON_SERVER.limitSwarmPorts(plan.addresses, port)}`,
-  ];
-}
-
-/** Comes before any change, also because a firewall from an earlier run must admit the new servers. */
-async function confirmPublicNetwork(run: steps.InitRun, options: InitOptions, context: CliContext): Promise<void> {
-  const { addresses, isAdopting, isPushing } = run.plan;
-  if (!isAdopting && !isPushing) return;
-  const [isExposed, advice] = [addresses.some(isPublic), firewallAdvice(run)];
-  if (advice.length === 0 || (!isExposed && isAdopting)) return;
-  print(context, advice);
-  if (options.isPublicNetworkAccepted) return;
-  const reason = isExposed ? 'The swarm will use public addresses' : 'The new servers cannot join past older rules';
-  const answer = await context.ask(
-    `${reason}. Type yes once you have run that command, or limited the ports in your provider's firewall: `,
-  );
-  if (answer?.trim() === 'yes') return;
-  throw new CliError(`Nothing was changed.${answer === null ? ' In a script, pass --public-network.' : ''}`);
 }
 
 async function waitUntilReady(opened: OpenServers, { timeoutMs }: InitOptions, paths: Paths, context: CliContext) {

@@ -12,10 +12,24 @@ export interface InspectedServer extends ServerFacts {
   readonly addresses: readonly string[];
   /** The destinations of its routes, as addresses or CIDRs. */
   readonly networks: readonly string[];
+  /** The MTU of the interface of each address. */
+  readonly mtus: ReadonlyMap<string, number>;
+  readonly hasDaemonConfig: boolean;
+  /** The default MTU of overlay networks in daemon.json. Null if it has none. */
+  readonly overlayMtu: number | null;
   readonly hasApt: boolean;
   readonly needsDockerGroup: boolean;
   /** Docker is missing, or skep has not finished installing it. */
   readonly needsEngine: boolean;
+  /** skep installed Docker, and its packages are still held. */
+  readonly hasOwnEngine: boolean;
+  /** What a removed Docker left. Null if there is nothing, or Docker is installed. */
+  readonly oldData: {
+    readonly directory: string;
+    readonly containers: number;
+    readonly volumes: number;
+    readonly isInSwarm: boolean;
+  } | null;
   /** Null unless an engine responds. */
   readonly engine: {
     readonly version: string;
@@ -57,6 +71,8 @@ export async function inspectServer(
   const [version = '', swarm = '', containers, liveRestore, nodeId = '', ...managerIds] = value('engine').split(' ');
   const [owner, cluster = ''] = value('record').split(' ');
   const name = value('hostname');
+  const [, oldContainers, oldVolumes, directory] = /^(\d+) (\d+) (.+)$/.exec(value('oldData')) ?? [];
+  const mtus = values('mtu').map((line) => line.split(' '));
   return {
     ...facts,
     name,
@@ -64,6 +80,18 @@ export async function inspectServer(
     hostKey: machine.hostKey,
     addresses: rankAddresses(values('address'), address),
     networks: values('route'),
+    mtus: new Map(mtus.flatMap(([own = '', mtu]) => (mtu ? [[own, Number(mtu)]] : []))),
+    hasDaemonConfig: value('daemonConfig') === 'yes',
+    overlayMtu: Number(value('overlayMtu')) || null,
+    hasOwnEngine: value('ownEngine') === 'yes',
+    oldData: directory
+      ? {
+          directory,
+          containers: Number(oldContainers),
+          volumes: Number(oldVolumes),
+          isInSwarm: value('oldSwarm') === 'yes',
+        }
+      : null,
     hasApt: value('apt') === 'yes',
     needsDockerGroup: user !== 'root' && value('dockerGroup') === '',
     needsEngine: value('installing') === 'yes' || (version === '' && value('dockerd') === ''),
@@ -71,7 +99,10 @@ export async function inspectServer(
       version === ''
         ? null
         : {
-            ...{ version: numbersOf(version), swarm, nodeId, managerIds },
+            version: numbersOf(version),
+            swarm,
+            nodeId,
+            managerIds,
             containers: Number(containers),
             isLiveRestoring: liveRestore === 'true',
           },

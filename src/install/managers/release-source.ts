@@ -44,29 +44,40 @@ const detailOf = (error: unknown): string => {
   return lastLine(stderr) || lastLine(message);
 };
 
+const STAGE_SCRIPT = 'build/stage-release.mjs';
+const isReleaseFor = (target: string, root: string): boolean => target === OWN_TARGET && existsSync(join(root, 'node'));
+const archiveFor = (target: string, archives: readonly string[]): string | undefined =>
+  archives.find((path) => basename(path).includes(target));
+const archiveAdvice = (target: string): string =>
+  `Pass --archive skep-VERSION-${target}.tgz. To build it, run npm run release in a clone of skep on Linux.`;
+
+/** Why `findRelease` has no release for this kind of server. Null if it has a source for one. */
+export function whyNoRelease(target: string, archives: readonly string[], root = OWN_ROOT): string | null {
+  if (archives.length > 0)
+    return archiveFor(target, archives) ? null : `The managers need ${target}, but no --archive has that in its name.`;
+  if (isReleaseFor(target, root) || existsSync(join(root, STAGE_SCRIPT))) return null;
+  return `The managers need ${target}, but this skep is for ${OWN_TARGET}. ${archiveAdvice(target)}`;
+}
+
 /**
  * Finds the release to install: the archive that the operator named, this skep itself if it is a release for the same
  * system, or one that is assembled from this clone or npm package.
  */
 export async function findRelease(request: ReleaseRequest, root = OWN_ROOT): Promise<Release> {
   const { target, archives, work, signal } = request;
-  if (archives.length > 0) {
-    const archive = archives.find((path) => basename(path).includes(target));
-    if (archive === undefined) throw badInput(`The managers need ${target}, but no --archive has that in its name.`);
-    return releaseInArchive(archive, signal);
-  }
+  const problem = whyNoRelease(target, archives, root);
+  if (problem !== null) throw badInput(problem);
+  const archive = archiveFor(target, archives);
+  if (archive !== undefined) return releaseInArchive(archive, signal);
   const directory = join(work, target);
   await mkdir(directory, { recursive: true });
-  if (target === OWN_TARGET && existsSync(join(root, 'node'))) return releaseInDirectory(root, directory, signal);
-  const advice = `Pass --archive skep-VERSION-${target}.tgz. To build it, run npm run release in a clone of skep on Linux.`;
-  const stage = join(root, 'build/stage-release.mjs');
-  if (!existsSync(stage)) throw badInput(`The managers need ${target}, but this skep is for ${OWN_TARGET}. ${advice}`);
+  if (isReleaseFor(target, root)) return releaseInDirectory(root, directory, signal);
   request.onProgress(
     `Downloading Node.js and SQLite for ${target} with npm. This takes about a minute, without further output.`,
   );
-  await run(process.execPath, [stage, target, directory], { signal }).catch((error) => {
+  await run(process.execPath, [join(root, STAGE_SCRIPT), target, directory], { signal }).catch((error) => {
     signal.throwIfAborted();
-    throw new CliError(`Cannot assemble a release for ${target}: ${detailOf(error)}\n${advice}`);
+    throw new CliError(`Cannot assemble a release for ${target}: ${detailOf(error)}\n${archiveAdvice(target)}`);
   });
   return releaseInDirectory(join(directory, 'skep'), directory, signal);
 }

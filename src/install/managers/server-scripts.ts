@@ -13,6 +13,7 @@ const SCRIPTS = {
   survey: { limitMs: MINUTE, asUser: true },
   inspect: { limitMs: 2 * MINUTE },
   'allow-docker': { limitMs: MINUTE },
+  'set-mtu': { limitMs: MINUTE },
   reach: { limitMs: MINUTE, asUser: true },
   report: { limitMs: MINUTE, asUser: true },
   authorize: { limitMs: MINUTE, asUser: true },

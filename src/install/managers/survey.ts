@@ -9,6 +9,8 @@ import { failuresOf, runOnServer, type ScriptOutput, type ServerAccess } from '.
 export interface ServerFacts {
   readonly name: string;
   readonly route: Route;
+  /** The address from which the server sees the SSH connection come. */
+  readonly clientAddress?: string;
   readonly role: 'manager' | 'worker' | 'none' | 'unknown';
   /** The release's target, such as `linux-x64`. Null for a processor that has no release. */
   readonly target: string | null;
@@ -76,7 +78,7 @@ export async function surveyServers(
 }
 
 function factsOf({ name, ssh, address }: Machine, { value, values }: ScriptOutput): ServerFacts {
-  const [, , ownAddress, port] = value('connection').split(' ');
+  const [clientAddress = '', , ownAddress, port] = value('connection').split(' ');
   const route = routeSchema.safeParse({
     name,
     ssh,
@@ -90,6 +92,7 @@ function factsOf({ name, ssh, address }: Machine, { value, values }: ScriptOutpu
   return {
     name,
     route: route.data,
+    clientAddress,
     role: (['manager', 'worker', 'none'] as const).find((role) => role === value('role')) ?? 'unknown',
     target: TARGETS[value('processor')] ?? null,
     processor: value('processor'),

@@ -5,22 +5,27 @@ import { probeReachability } from '../../install/managers/access.ts';
 import { findCopies, type Managers } from '../../install/managers/find-copies.ts';
 import { type InspectedServer, inspectServer } from '../../install/managers/inspect-server.ts';
 import { readFileSet } from '../../install/managers/manager-files.ts';
+import { whyNoRelease } from '../../install/managers/release-source.ts';
 import { failuresOf, type ServerAccess } from '../../install/managers/server-scripts.ts';
 import type { HostEntry } from '../../model/cluster-spec/hosts-schema.ts';
-import { type ClusterSpec, clusterNameSchema, clusterSpecSchema } from '../../model/cluster-spec/schema.ts';
+import { clusterNameSchema, clusterSpecSchema } from '../../model/cluster-spec/schema.ts';
 import type { SshSettings } from '../../model/cluster-spec/ssh-schema.ts';
 import { SKEP } from '../../model/commands.ts';
-import { MANAGERS } from '../../model/ids.ts';
+import { type ClusterName, MANAGERS, type MachineId } from '../../model/ids.ts';
 import { type Files, filesOf } from '../../model/installed/file-set.ts';
 import { runsOnManagers } from '../../model/installed/layout.ts';
 import type { Paths } from '../../model/paths.ts';
+import { detailOf } from '../../model/problem.ts';
 import { usesExistingMachines } from '../../model/provider-traits.ts';
+import { DEFAULT_DOCKER_SERIES } from '../../model/swarm/engine-releases.ts';
+import type { EngineOffers } from '../../providers/provider.ts';
 import type { ClusterDocument } from '../../providers/refs.ts';
 import type { Servers } from '../../providers/servers.ts';
 import { findClusterSpec } from '../../spec-files/find-spec.ts';
 import { allLocatedSpecs, type LocatedSpec, readSpecDirectory } from '../../spec-files/spec-files.ts';
 import type { DialogDeps } from '../dialog.ts';
-import { type InitFacts, refusal } from './plan.ts';
+import { clusterVersionOf } from './choose-engine.ts';
+import { type InitFacts, refusal } from './facts.ts';
 
 export interface InitDeps extends DialogDeps {
   servers(document: ClusterDocument): Promise<Servers>;
@@ -31,6 +36,9 @@ export interface InitRequest {
   readonly name: string | undefined;
   /** With absolute paths. A cluster that has a spec uses the settings in that spec. */
   readonly ssh: SshSettings;
+  readonly dockerVersion: string | undefined;
+  /** Absolute. */
+  readonly archives: readonly string[];
 }
 
 const DEFAULT_NAME = 'prod';
@@ -69,10 +77,11 @@ export function documentFor(
   { name, located, ssh }: Pick<InitFacts, 'name' | 'located' | 'ssh'>,
   machines: readonly Pick<HostEntry, 'name' | 'ssh' | 'hostKey' | 'address'>[],
   paths: Paths,
-  changes: Partial<ClusterSpec['spec']> = {},
 ): ClusterDocument {
   const { spec, ...header } = clusterSpecSchema.parse({
-    ...{ apiVersion: 'skep/v1alpha1', kind: 'ClusterSpec', metadata: { name } },
+    apiVersion: 'skep/v1alpha1',
+    kind: 'ClusterSpec',
+    metadata: { name },
     spec: { provider: 'hosts', managers: { count: 1 } },
   });
   const hosts = {
@@ -80,7 +89,7 @@ export function documentFor(
     machines: machines.map((machine) => ({ ...machine, pool: null, zone: 'default' })),
   };
   return {
-    spec: { ...header, spec: { ...spec, ...changes, hosts } },
+    spec: { ...header, spec: { ...spec, hosts } },
     path: located?.file.path ?? join(paths.specs, `${name}.yaml`),
   };
 }
@@ -111,7 +120,8 @@ export async function inspect(request: InitRequest, paths: Paths, context: InitD
   }));
   const known = declared.filter(({ pool, ssh }) => pool === MANAGERS || request.destinations.includes(ssh));
   const machines = [...known, ...added];
-  const servers = await context.servers(documentFor(cluster, machines, paths));
+  const document = documentFor(cluster, machines, paths);
+  const servers = await context.servers(document);
   try {
     const access = { cluster: cluster.name, servers, signal };
     const found = new Map<string, InspectedServer>();
@@ -127,17 +137,47 @@ export async function inspect(request: InitRequest, paths: Paths, context: InitD
     const via = machines.find(({ ssh }) => ssh === manager?.route.ssh)?.name;
     if (!manager || !via) throw new CliError('no server was inspected');
     const others = inspected.filter((server) => server !== manager);
+    const requestedVersion = request.dockerVersion ?? null;
+    const want = clusterVersionOf({ ...cluster, manager, others, requestedVersion }) ?? DEFAULT_DOCKER_SERIES;
+    const bare = machines.filter(({ ssh }) =>
+      inspected.some((each) => each.route.ssh === ssh && each.needsEngine && each.hasApt),
+    );
     return {
       ...cluster,
       owner,
       manager,
       others,
+      requestedVersion,
+      offers: await findOffers(bare, want, { document, owner, paths }, context),
+      releaseProblem: manager.target && whyNoRelease(manager.target, request.archives),
       sources: await probeAddresses(access, via, others),
       files: spec && runsOnManagers(spec) ? await installedFiles({ ...access, machines: known }, context) : null,
     };
   } finally {
     await servers.close();
   }
+}
+
+async function findOffers(
+  bare: readonly Pick<HostEntry, 'name' | 'ssh'>[],
+  want: string,
+  { document, owner, paths }: { readonly document: ClusterDocument; readonly owner: string; readonly paths: Paths },
+  context: InitDeps,
+): Promise<InitFacts['offers']> {
+  const offers = new Map<string, EngineOffers>();
+  if (bare.length === 0) return offers;
+  context.printStderr(`Asking apt on ${bare.map(({ name }) => name).join(', ')} which Docker versions it offers`);
+  const cluster = document.spec.metadata.name as ClusterName;
+  const provider = await context.provider('hosts', owner, paths);
+  provider.registerSpec?.(document);
+  const failures = await failuresOf(bare, async ({ name, ssh }) => {
+    if (!provider.bareServers) throw new Error('this provider cannot install Docker');
+    const found = await provider.bareServers.engineOffers(cluster, name as MachineId, want, context.signal);
+    if (!found.ok) throw new CliError(`${name}: ${detailOf(found.problem)}`);
+    offers.set(ssh, found.value);
+  }).finally(() => provider.close());
+  if (failures.length > 0) throw refusal(failures);
+  return offers;
 }
 
 /** Null unless an installation has come as far as sending them. There is no leader during an election or a restart. */

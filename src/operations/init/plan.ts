@@ -1,42 +1,19 @@
-import { CliError } from '../../base/exit.ts';
 import type { InspectedServer } from '../../install/managers/inspect-server.ts';
 import { missingPrerequisites, snapServers } from '../../install/managers/prerequisites.ts';
 import { routesIn } from '../../install/managers/routes.ts';
 import { overlap, parseNetwork } from '../../model/cluster-spec/network.ts';
-import type { SshSettings } from '../../model/cluster-spec/ssh-schema.ts';
 import { DISABLE_LIVE_RESTORE, ON_SERVER, SKEP } from '../../model/commands.ts';
-import { engineVersionMismatch } from '../../model/hosts/stale-engine.ts';
 import { MANAGERS } from '../../model/ids.ts';
-import type { Files } from '../../model/installed/file-set.ts';
 import { runsOnManagers } from '../../model/installed/layout.ts';
-import { printable } from '../../report/printable.ts';
-import type { LocatedSpec } from '../../spec-files/spec-files.ts';
+import { chooseEngine, type EngineChoice } from './choose-engine.ts';
+import { chooseMtu, type MtuPlan } from './choose-mtu.ts';
+import { assertNone, type InitFacts, type PlacedServer, refusal } from './facts.ts';
 
 /** Decides what `skep init` does. Pure, and based only on what exists now, so that a second run finishes the first. */
 
-export interface InitFacts {
-  readonly name: string;
-  /** Null if the cluster has no spec yet. */
-  readonly located: LocatedSpec | null;
-  readonly ssh: SshSettings;
-  /** The owner ID of this directory. */
-  readonly owner: string;
-  /** A manager of the swarm, or else the server that creates it. */
-  readonly manager: InspectedServer;
-  readonly others: readonly InspectedServer[];
-  /** Each address of the others that the manager reaches → the manager's address on that path, or empty if unknown. */
-  readonly sources: ReadonlyMap<string, string>;
-  /** The files of the installed controller. Null if there is none yet. */
-  readonly files: Files | null;
-}
-
-/** A server with its address in the swarm. */
-export interface PlacedServer extends InspectedServer {
-  readonly address: string;
-}
-
 export interface InitPlan {
-  readonly version: string;
+  readonly engine: EngineChoice;
+  readonly mtu: MtuPlan;
   /** The manager comes first. */
   readonly servers: readonly [PlacedServer, ...PlacedServer[]];
   /** The address pool of a new swarm. Null if the swarm exists. */
@@ -52,25 +29,12 @@ export interface InitPlan {
   readonly addresses: readonly string[];
 }
 
-/** The version that skep's tests install. */
-const DEFAULT_DOCKER_VERSION = '28.5.2';
 export const WORKERS = 'workers';
 /** skep's default comes first. */
 const ADDRESS_POOLS = ['10.200.0.0/16', '10.201.0.0/16', '172.29.0.0/16', '192.168.128.0/17'];
 
-export const refusal = (problems: readonly string[]): CliError =>
-  new CliError(
-    ['Cannot set up the cluster:', ...problems.map((line) => printable(`  ${line}`)), 'Nothing was changed.'].join(
-      '\n',
-    ),
-  );
-
-function assertNone(problems: readonly string[]): void {
-  if (problems.length > 0) throw refusal(problems);
-}
-
 /** Throws with all reasons if the servers cannot form the cluster. */
-export function planInit(facts: InitFacts, requestedVersion: string | undefined): InitPlan {
+export function planInit(facts: InitFacts): InitPlan {
   const { name, located, manager, others, files } = facts;
   const all = [manager, ...others];
   const spec = located?.document.spec?.spec;
@@ -92,7 +56,7 @@ export function planInit(facts: InitFacts, requestedVersion: string | undefined)
       isMember,
     ),
   ]);
-  const version = chooseVersion(facts, requestedVersion);
+  const engine = chooseEngine(facts);
   const servers = placeServers(facts);
   const newcomers = servers.slice(1).filter((server) => !isDeclared(server));
 
@@ -105,6 +69,7 @@ export function planInit(facts: InitFacts, requestedVersion: string | undefined)
     ...[...(files ? [] : [manager]), ...promoted].flatMap((server) =>
       missingPrerequisites(server, { ...needs, hasStacks: !server.needsEngine }),
     ),
+    ...processorProblems(facts, promoted),
     ...newcomers
       .filter(({ role }) => role === 'manager')
       .map((server) => `${server.name} is a manager, but is not in the spec: add it to spec.hosts.machines`),
@@ -112,22 +77,31 @@ export function planInit(facts: InitFacts, requestedVersion: string | undefined)
   const routes = routesIn(files ?? {}).filter(({ removedAt }) => removedAt === undefined);
   const isUnsent = (server: InspectedServer): boolean => routes.every((route) => route.name !== server.name);
   return {
-    version,
+    engine,
+    mtu: chooseMtu(servers, engine.version),
     servers,
     addressPool: manager.members.length > 0 ? null : chooseAddressPool(all),
     isAdopting: !spec || manager.record === null,
     isInstalling: files === null,
     added: newcomers.map((server) => ({ server, pool: promoted.includes(server) ? MANAGERS : WORKERS })),
-    busy: servers.slice(1).filter(({ engine }) => engine?.swarm === 'inactive' && engine.containers > 0),
+    busy: servers.slice(1).filter(isBusy),
     isPushing: newcomers.length > 0 || (files !== null && all.some(isUnsent)),
     addresses: [...new Set([...manager.members, ...servers].map(({ address }) => address))],
   };
 }
 
+/** The containers of a removed Docker may start with the new one. */
+const isBusy = ({ engine, oldData }: InspectedServer): boolean =>
+  engine ? engine.swarm === 'inactive' && engine.containers > 0 : (oldData?.containers ?? 0) > 0;
+
 function engineProblems(server: InspectedServer, isMember: boolean, manager: InspectedServer): readonly string[] {
-  const { name, engine, needsEngine, hasApt, hasSystemd, role } = server;
+  const { name, engine, needsEngine, hasApt, hasSystemd, role, oldData } = server;
   if (needsEngine && !(hasApt && hasSystemd))
     return [`${name} has no Docker, and skep installs it only on Debian and Ubuntu with systemd: install it yourself`];
+  if (oldData?.isInSwarm)
+    return [
+      `${name} has no Docker, but a new one would rejoin the swarm whose state is in ${oldData.directory}/swarm: move that directory away, or install Docker yourself to keep that swarm`,
+    ];
   if (engine === null)
     return needsEngine ? [] : [`${name}: Docker does not respond. To start it, run there: ${ON_SERVER.startEngine()}`];
   if (engine.isLiveRestoring) return [`${name}: Swarm does not support live-restore: ${DISABLE_LIVE_RESTORE}`];
@@ -173,22 +147,20 @@ function duplicateNames(
   });
 }
 
-/** The controller upgrades an engine that differs from the spec, so every running engine must have this version. */
-function chooseVersion({ located, manager, others }: InitFacts, requested: string | undefined): string {
-  const named = [manager, ...others].flatMap(({ name, engine }) => (engine ? { name, version: engine.version } : []));
-  const running = [...named, ...manager.members.filter(({ name }) => named.every((each) => each.name !== name))];
-  const declared = located?.document.spec?.spec.engine.version ?? null;
-  const version = declared ?? running[0]?.version ?? requested ?? DEFAULT_DOCKER_VERSION;
-  const isRequested = requested === undefined || engineVersionMismatch({ version }, requested) === null;
-  if (isRequested && running.every((engine) => engineVersionMismatch(engine, version) === null)) return version;
-  const versions = [
-    ...running.map((engine) => `${engine.version} on ${engine.name}`),
-    ...(declared ? [`${declared} in the spec`] : []),
-    ...(requested ? [`${requested} in --docker-version`] : []),
+/** The first controller comes from this computer, and copies its own release to new managers. */
+function processorProblems(
+  { manager, files, releaseProblem }: InitFacts,
+  promoted: readonly PlacedServer[],
+): readonly string[] {
+  return [
+    ...(files === null && releaseProblem !== null ? [`${manager.name}: ${releaseProblem}`] : []),
+    ...promoted
+      .filter(({ target }) => target !== null && target !== manager.target)
+      .map(
+        ({ name, processor }) =>
+          `${name} would become a manager, but the controller's release is for the processor of ${manager.name} (${manager.processor}), not for ${processor}: add ${name} in a run of its own, as a worker`,
+      ),
   ];
-  throw refusal([
-    `Docker versions differ (${versions.join(', ')}), and this command changes no running engine: install the same version on all servers`,
-  ]);
 }
 
 /** Chooses the best of the manager's addresses from which it reaches every other server. */

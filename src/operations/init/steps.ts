@@ -1,4 +1,4 @@
-import { onEach, runOnServer } from '../../install/managers/server-scripts.ts';
+import { onEach, runOnServer, type ScriptName } from '../../install/managers/server-scripts.ts';
 import { expand } from '../../model/desired.ts';
 import { type ClusterName, MANAGERS, type MachineId } from '../../model/ids.ts';
 import type { Paths } from '../../model/paths.ts';
@@ -9,8 +9,9 @@ import { findClusterSpec } from '../../spec-files/find-spec.ts';
 import { checkSpec, saveSpec } from '../../spec-files/save-spec.ts';
 import { adopt } from '../adopt/adopt.ts';
 import { valueOrThrow } from '../adopt/swarm-labels.ts';
+import type { InitFacts, PlacedServer } from './facts.ts';
 import { documentFor, type InitDeps } from './inspect.ts';
-import { type InitFacts, type InitPlan, type PlacedServer, WORKERS } from './plan.ts';
+import { type InitPlan, WORKERS } from './plan.ts';
 
 /** The steps of `skep init` that come before the controller, or that it cannot perform. Each can be repeated. */
 
@@ -28,7 +29,7 @@ function documentOf({ facts, plan, paths }: InitRun) {
     hostKey,
     address,
   }));
-  return documentFor(facts, machines, paths, { engine: { version: plan.version, config: {} } });
+  return documentFor(facts, machines, paths);
 }
 
 async function withProvider(run: InitRun, use: (provider: Provider, ref: ClusterRef) => Promise<void>): Promise<void> {
@@ -39,19 +40,33 @@ async function withProvider(run: InitRun, use: (provider: Provider, ref: Cluster
   await use(provider, ref).finally(() => provider.close());
 }
 
-export async function allowDocker(run: InitRun, targets: readonly PlacedServer[]): Promise<void> {
+async function runOnEach(
+  run: InitRun,
+  targets: readonly PlacedServer[],
+  script: ScriptName,
+  variablesOf: (server: PlacedServer) => Readonly<Record<string, string>>,
+): Promise<void> {
   const servers = await run.context.servers(documentOf(run));
   const access = { cluster: run.facts.name, servers, signal: run.context.signal };
-  await onEach(targets, ({ name, route }) => runOnServer(access, name, 'allow-docker', { LOGIN: route.user })).finally(
-    () => servers.close(),
+  await onEach(targets, (server) => runOnServer(access, server.name, script, variablesOf(server))).finally(() =>
+    servers.close(),
   );
 }
 
+export const allowDocker = (run: InitRun, targets: readonly PlacedServer[]): Promise<void> =>
+  runOnEach(run, targets, 'allow-docker', ({ route }) => ({ LOGIN: route.user }));
+
+export const setOverlayMtu = (run: InitRun): Promise<void> =>
+  runOnEach(run, run.plan.mtu.configured, 'set-mtu', () => ({ MTU: String(run.plan.mtu.bytes) }));
+
 export const installEngines = (run: InitRun, targets: readonly PlacedServer[]): Promise<void> =>
-  withProvider(run, (provider, ref) =>
+  withProvider(run, ({ bareServers }, { cluster }) =>
     onEach(targets, async ({ name }) => {
-      if (!provider.ensureEngine) throw new Error('this provider cannot install Docker');
-      valueOrThrow(await provider.ensureEngine(ref.cluster, ref.spec, name as MachineId, run.context.signal));
+      if (!bareServers) throw new Error('this provider cannot install Docker');
+      const { version, isManaged } = run.plan.engine;
+      valueOrThrow(
+        await bareServers.installEngine(cluster, name as MachineId, { version, isHeld: isManaged }, run.context.signal),
+      );
     }),
   );
 
@@ -75,7 +90,7 @@ export async function adoptSwarm({ facts, plan, paths, context }: InitRun, isDry
   const { name, ssh } = facts;
   // The spec gets the host keys that the operator saw.
   const changesFor = (machines: readonly { readonly name: string }[]): readonly Change[] => [
-    { path: 'spec.engine.version', value: plan.version },
+    ...(plan.engine.isManaged ? [{ path: 'spec.engine.version', value: plan.engine.version }] : []),
     ...machines.flatMap((machine, i) => {
       const server = plan.servers.find((each) => each.name === machine.name);
       const fields = server ? Object.entries(entryOf(server)) : [];
@@ -106,7 +121,6 @@ export async function declareServers({ facts: { name }, plan, paths }: InitRun):
   const index = spec.workers.findIndex((pool) => pool.name === WORKERS);
   const count = spec.workers[index]?.count;
   const changes = [
-    spec.engine.version === null && { path: 'spec.engine.version', value: plan.version },
     countOf(MANAGERS) > 0 && { path: 'spec.managers.count', value: spec.managers.count + countOf(MANAGERS) },
     // An autoscaled pool takes a server when it needs one.
     typeof count === 'number' && { path: `spec.workers[${index}].count`, value: count + countOf(WORKERS) },

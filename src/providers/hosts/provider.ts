@@ -14,8 +14,10 @@ import { createUpgradeInPlace } from '../remote/engine/upgrade-in-place.ts';
 import type { TextStore } from '../remote/host-store.ts';
 import { createRemote } from '../remote/remote.ts';
 import type { Spawn } from '../remote/ssh/engine-by-ssh.ts';
+import type { Masters } from '../remote/ssh/log-in.ts';
 import { sshTargetOf } from '../remote/ssh/ssh-args.ts';
 import { createTunnels } from '../remote/ssh/tunnels.ts';
+import { createBareServers } from './bare-servers.ts';
 import { createClaims } from './claims.ts';
 import { createDeclare, sshOf } from './declare.ts';
 import { inspectServers } from './free-servers.ts';
@@ -36,16 +38,18 @@ export interface HostsProviderOptions {
   readonly failpoint: Failpoint;
   /** Set on a manager on which skep is installed. */
   readonly installed?: InstalledLayout | undefined;
+  /** Set while the command shares its SSH connections. */
+  readonly masters?: Masters | undefined;
   /** For tests. */
   readonly spawn?: Spawn;
 }
 
 /** The provider for existing servers, which skep reaches with the system's ssh client. */
-export function createHostsProvider({ specs, spawn, installed, ...options }: HostsProviderOptions): Provider {
+export function createHostsProvider({ specs, spawn, installed, masters, ...options }: HostsProviderOptions): Provider {
   const { owner, clock, failpoint } = options;
   const sshMachines = createSshMachines(SPEC_INVENTORY_MESSAGES);
   const declare = createDeclare(sshMachines, specs);
-  const direct = createTunnels(clock, spawn);
+  const direct = createTunnels(clock, spawn, masters);
   const tunnels = installed ? withOwnKey(direct, installed) : direct;
   const connections = createConnections(sshMachines, tunnels, clock);
   const inventory = { declare, ...createClaims(connections, owner, clock) };
@@ -98,7 +102,7 @@ export function createHostsProvider({ specs, spawn, installed, ...options }: Hos
           return { machine: ssh, key: target.hostKey, error: login.ok ? null : detailOf(login.problem) };
         }),
       ),
-    ensureEngine,
+    bareServers: createBareServers(sshMachines, tunnels, installEngine),
     preflightServers: (servers, ssh, signal) => inspectServers(servers, ssh, tunnels, clock, signal),
     describeExistingSwarm: (options, signal) => surveySwarm(options, tunnels, clock, signal),
     async inspectSwarm(request, signal) {

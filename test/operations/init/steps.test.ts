@@ -20,14 +20,18 @@ spec:
 `;
 
 describe('adding servers to a spec', () => {
-  it("raises the pools' counts, records the running version and keeps comments", async () => {
+  it("raises the pools' counts, declares no Docker version and keeps comments", async () => {
     const { dir, context } = await createCliHarness();
     await put(dir, 'clusters/prod.yaml', SPEC);
     async function add(pools: Readonly<Record<string, string>>): Promise<string> {
       const added = Object.entries(pools).map(([name, pool]) => {
         return { pool, server: { name, route: { ssh: `root@${name}` }, address: `10.0.0.${name[1]}`, hostKey: null } };
       });
-      const run = { facts: { name: 'prod' }, plan: { version: '28.5.2', added }, paths: pathsOf({}, context) };
+      const run = {
+        facts: { name: 'prod' },
+        plan: { engine: { version: '28.5.2', isManaged: false }, added },
+        paths: pathsOf({}, context),
+      };
       await declareServers(run as unknown as InitRun);
       return readFile(join(dir, 'clusters/prod.yaml'), 'utf8');
     }
@@ -35,7 +39,7 @@ describe('adding servers to a spec', () => {
     const text = await add({ s5: 'workers' });
     expect(text).toContain('count: 3 # mine');
     const { engine, workers, hosts } = parse(text).spec;
-    expect([engine, workers]).toEqual([{ version: '28.5.2' }, [{ name: 'workers', count: 2 }]]);
+    expect([engine, workers]).toEqual([undefined, [{ name: 'workers', count: 2 }]]);
     expect(hosts.machines.at(-1)).toEqual({ name: 's5', ssh: 'root@s5', address: '10.0.0.5', pool: 'workers' });
   });
 });

@@ -6,7 +6,7 @@ import { openTerminal, type Terminal } from './terminal.ts';
 const REMOVE_DOCKER = [
   'systemctl stop docker.socket docker containerd',
   'dpkg --purge docker-ce docker-ce-cli containerd.io >/dev/null',
-  'find /var/lib/docker -mindepth 1 -delete; rm -rf /etc/docker /var/lib/containerd /run/docker.sock',
+  'find /var/lib/docker /var/lib/containerd -mindepth 1 -delete; rm -rf /etc/docker /run/docker.sock',
   'groupdel docker',
   'systemctl daemon-reload',
 ].join(' && ');
@@ -17,13 +17,17 @@ export interface NewcomerSite extends Pick<ManagersSite, 'engine' | 'hosts' | 'l
   loadImage(server: string): Promise<void>;
 }
 
-/** @param bare the servers that have no Docker. apt offers 28.5.2 */
+/**
+ * @param bare the servers that have no Docker. The others have 28.5.2
+ * @param offered the only Docker that apt offers. By default, the one that `skep init` would install
+ */
 export async function startNewcomerSite(
   name: string,
   servers: readonly string[],
   bare: readonly string[],
+  offered: '28.5' | '29' = bare.length === servers.length ? '29' : '28.5',
 ): Promise<NewcomerSite> {
-  const site = await startManagersSite(name, servers, { managers: 0 });
+  const site = await startManagersSite(name, servers, { managers: 0, offered });
   try {
     rmSync(join(site.laptop, 'clusters'), { recursive: true });
     const save = `docker save -o /service.tar ${MANAGERS_SERVICE_IMAGE}`;

@@ -16,12 +16,12 @@ const INSTALL_TIMEOUT_MS = 900_000;
 
 /**
  * Installs or upgrades a host's engine to the declared version. If an installation is still running from before skep
- * restarted, waits for that one.
+ * restarted, waits for that one. `new-unheld` is a new host whose packages the owner upgrades.
  */
 export type InstallEngine = (
   sshMachine: SshMachine,
   desiredVersion: string,
-  host: 'member' | 'new',
+  host: 'member' | 'new' | 'new-unheld',
   signal: AbortSignal,
 ) => Promise<Result<void, Problem>>;
 
@@ -29,7 +29,7 @@ export const createInstallEngine =
   (tunnels: Tunnels, blockers: UpgradeBlockers): InstallEngine =>
   async (sshMachine, desiredVersion, host, signal) => {
     const { name } = sshMachine.line;
-    const script = installScript(desiredVersion, host === 'new');
+    const script = installScript(desiredVersion, host !== 'member', host !== 'new-unheld');
     const run = async (): Promise<string> => {
       try {
         return await tunnels.run(sshTargetOf(sshMachine), script, INSTALL_TIMEOUT_MS, signal);

@@ -132,7 +132,7 @@ if [ "$before" != "$version" ] || [ -n "$(dpkg --audit $package $others)" ]; the
   # An old containerd that still runs cannot talk to newer shims: its engine answers, and starts no container. Running containers go on.
   case " $others " in *" containerd.io "*) systemctl restart containerd.service ;; *) systemctl try-restart containerd.service ;; esac
   # An unattended upgrade of these packages would stop the engine, and might not start it again.
-  apt-mark hold $package $others >/dev/null
+  [ -z "$hold" ] || apt-mark hold $package $others >/dev/null
   trap - EXIT
 fi
 let_on
@@ -169,14 +169,15 @@ touch ${INSTALL_MARKER}
  * of ssh or skep, and the script waits for that unit. If the unit is already running, the script only waits. The last
  * line is `done` or the reason for the failure. A `later TIME` prefix gives the earliest retry time, in seconds since
  * the epoch.
+ * @param isHeld false if no spec declares the version, so that the host's owner upgrades the packages
  */
-export const installScript = (desiredVersion: string, isNew: boolean): string => `set -u
+export const installScript = (desiredVersion: string, isNew: boolean, isHeld = true): string => `set -u
 at=/run/skep-engine
 runs() { case $(systemctl show -p ActiveState --value skep-engine.service) in active|activating|deactivating) true ;; *) false ;; esac; }
 if ! runs; then
   mkdir -p $at && rm -f $at/end
   cat >$at/run <<'SKEP'
-want=${desiredVersion} patience=300
+want=${desiredVersion} patience=300 hold=${isHeld ? 'yes' : ''}
 exec >$at/log 2>&1
 no() { echo "$1" >$at/end; exit 1; }
 ${FIND_PACKAGE}${isNew ? NEW_HOST_CHECKS : ''}${REPOSITORY}${INSTALL_PACKAGES}
