@@ -234,7 +234,7 @@ describe('skep create --provider aws', () => {
       const template = templateOf('account').replace('Version:\n', `${outputs}\n`);
       await aws.account.createStack('skep-account', template, { NodeActions: 'sqs:SendMessage' });
       await expect.poll(async () => (await aws.account.stacks()).get('skep-account')?.status).toBe('CREATE_COMPLETE');
-      expect((await aws.create()).text.includes('update the IAM policies')).toBe(version === '3');
+      expect((await aws.create()).text.includes('update the IAM policies')).toBe(version === '4');
       const stack = (await aws.account.stacks()).get('skep-account');
       expect([stack?.outputs?.Version, stack?.parameters.NodeActions]).toEqual([version, 'sqs:SendMessage']);
     }
