@@ -27,13 +27,23 @@ export async function startCdn(address: string, origin: string, mode: 'redirect'
     };
   const redirect: RequestListener = ({ headers, url }, response) =>
     response.writeHead(301, { location: `https://${headers.host?.replace(/:80$/, '')}${url}` }).end();
+  const blocked = { userAgent: null as string | null, requests: 0 };
+  const guarded =
+    (listener: RequestListener): RequestListener =>
+    (incoming, outgoing) => {
+      if (incoming.headers['user-agent'] !== blocked.userAgent) return listener(incoming, outgoing);
+      blocked.requests += 1;
+      outgoing.writeHead(403).end();
+    };
   const pem = generatePlaceholder('cdn.test');
   const servers = [
-    createServer(mode === 'plain' ? forward('http') : redirect).listen(80, address),
-    createTlsServer({ cert: pem, key: pem }, forward('https')).listen(443, address),
+    createServer(guarded(mode === 'plain' ? forward('http') : redirect)).listen(80, address),
+    createTlsServer({ cert: pem, key: pem }, guarded(forward('https'))).listen(443, address),
   ];
   await Promise.all(servers.map((server) => once(server, 'listening')));
   return {
+    /** Set `userAgent` to answer its requests with 403, like a rule against bots. */
+    blocked,
     stop(): void {
       for (const server of servers) server.close().closeAllConnections();
     },

@@ -5,7 +5,7 @@ import type { RealEngine } from '../engine/real-engine.ts';
 const digestOf = (data: string | Buffer): string => `sha256:${createHash('sha256').update(data).digest('hex')}`;
 
 /**
- * A read-only registry on the loopback of a node, with one image that has one layer.
+ * A read-only registry on the loopback of a node, with two images that share one layer. Every tag names the first until `moveTags`.
  * @param files Caddy's binary, the layer, and where to write the configuration
  */
 export async function startRegistry(
@@ -15,23 +15,23 @@ export async function startRegistry(
 ) {
   const layer = await readFile(files.layer);
   const architecture = process.arch === 'x64' ? 'amd64' : process.arch;
-  const config = JSON.stringify({
-    architecture,
-    os: 'linux',
-    config: {},
-    rootfs: { type: 'layers', diff_ids: [digestOf(layer)] },
-  });
   const blob = (type: string, data: string | Buffer) => ({
     mediaType: `application/vnd.oci.image.${type}`,
     size: data.length,
     digest: digestOf(data),
   });
   const mediaType = 'application/vnd.oci.image.manifest.v1+json';
-  const manifest = JSON.stringify({
-    ...{ schemaVersion: 2, mediaType },
-    config: blob('config.v1+json', config),
-    layers: [blob('layer.v1.tar', layer)],
-  });
+  function imageOf(version: string) {
+    const rootfs = { type: 'layers', diff_ids: [digestOf(layer)] };
+    const config = JSON.stringify({ architecture, os: 'linux', config: { Labels: { version } }, rootfs });
+    const layers = [blob('layer.v1.tar', layer)];
+    return {
+      config,
+      manifest: JSON.stringify({ schemaVersion: 2, mediaType, config: blob('config.v1+json', config), layers }),
+    };
+  }
+  const first = imageOf('first');
+  const second = imageOf('second');
   const respond = (path: string, body: string, type = 'application/json') => ({
     match: [{ path: [path] }],
     handle: [
@@ -44,8 +44,15 @@ export async function startRegistry(
   });
   const routes = [
     respond('/v2/', '{}'),
-    respond('/v2/caddy/manifests/*', manifest, mediaType),
-    respond(`/v2/caddy/blobs/${digestOf(config)}`, config),
+    ...[first, second].flatMap(({ manifest, config }) => [
+      respond(`/v2/caddy/manifests/${digestOf(manifest)}`, manifest, mediaType),
+      respond(`/v2/caddy/blobs/${digestOf(config)}`, config),
+    ]),
+    {
+      ...respond('', second.manifest, mediaType),
+      match: [{ path: ['/v2/caddy/manifests/*'], file: { root: '/registry', try_files: ['/moved/'] } }],
+    },
+    respond('/v2/caddy/manifests/*', first.manifest, mediaType),
     {
       handle: [
         { handler: 'rewrite', uri: '/layer.tar' },
@@ -69,6 +76,8 @@ export async function startRegistry(
   await engine.docker('exec', '--detach', node, '/registry/caddy', 'run', '--config', '/registry/config.json');
   return {
     image: '127.0.0.1:5000/caddy:test',
+    /** The images differ in their label `version`, which is `first` or `second`. */
+    moveTags: () => engine.docker('exec', node, 'mkdir', '/registry/moved'),
     /** When a manifest was requested, in ms since the epoch. */
     async pulls(): Promise<readonly number[]> {
       const lines = (await engine.docker('exec', node, 'cat', '/registry/log')).split('\n');
