@@ -1,0 +1,47 @@
+import { execFile } from 'node:child_process';
+import { mkdtemp, rm } from 'node:fs/promises';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { promisify } from 'node:util';
+import { expect, it, onTestFinished } from 'vitest';
+import { DEFAULT_PROXY_IMAGE } from '../../src/model/sites/proxy-image.ts';
+import { DEFAULT_DOCKER_SERIES, seriesOf } from '../../src/model/swarm/engine-releases.ts';
+import { handlerPermissions, missingFromStackRole } from '../support/aws/handler-permissions.ts';
+
+/** Fails when AWS, Caddy or Docker has moved on, although no commit has changed. Needs Go, and Python with venv. */
+
+const run = promisify(execFile);
+
+/** Permissions that the templates appear not to need, and that the cfn-lint of test/stores does not list yet. */
+const UNUSED = [
+  // Probably for a target group's QuicCidEncryption, which the templates do not set.
+  'secretsmanager:CreateSecret',
+  // Listed for updates of a security group, whose schema has no such attribute yet.
+  'ec2:ModifySecurityGroupAttribute',
+  'ec2:ResetSecurityGroupAttribute',
+];
+
+/** For example, `29.10.2`. */
+async function newestVersionOf(module: string): Promise<string> {
+  const { stdout } = await run('go', ['list', '-m', '-f', '{{.Version}}', `${module}@latest`], { cwd: tmpdir() });
+  return stdout.trim().replace(/^v|\+incompatible$/g, '');
+}
+
+it('the stack role has every permission that the handler schemas of the newest cfn-lint require', async () => {
+  const environment = await mkdtemp(join(tmpdir(), 'skep-cfn-lint-'));
+  onTestFinished(() => rm(environment, { recursive: true }));
+  await run('python3', ['-m', 'venv', environment]);
+  await run(join(environment, 'bin/pip'), ['install', '--quiet', '--no-compile', 'cfn-lint']);
+  const needed = await handlerPermissions(join(environment, 'bin/python'));
+  expect(needed.length).toBeGreaterThan(100);
+  expect(missingFromStackRole(needed).filter((action) => !UNUSED.includes(action))).toEqual([]);
+});
+
+it("the proxy's default image is the newest release of Caddy", async () => {
+  expect(DEFAULT_PROXY_IMAGE).toBe(`caddy:${await newestVersionOf('github.com/caddyserver/caddy/v2')}`);
+});
+
+// The engine's module has version numbers of its own. That of the client has Docker's.
+it('the default series of Docker is the newest', async () => {
+  expect(DEFAULT_DOCKER_SERIES).toBe(seriesOf(await newestVersionOf('github.com/docker/cli')));
+});
