@@ -68,7 +68,6 @@ describe('the translation of a Compose project', () => {
     [{ cpu_shares: 5 }, 'cpu_shares'],
     [{ build: '.' }, '--build or --push'],
     [{ security_opt: ['no-new-privileges:true'] }, 'no-new-privileges'],
-    [{ labels: ['traefik.enable=true'] }, 'deploy.labels'],
     [{ network_mode: 'host' }, 'network_mode'],
     [{ network_mode: 'bridge' }, 'default network'],
     [{ restart: 'no' }, 'drain'],

@@ -48,9 +48,7 @@ export const SERVICE_KEYS: Readonly<Record<ServiceKey, KeyRule>> = {
   stop_grace_period: translated('The same duration'),
   environment: translated('`{{` is escaped, because Swarm would expand it. A name without a value is omitted'),
   entrypoint: translated('An empty entrypoint needs a `command`'),
-  labels: translated(
-    "Container labels. `traefik.*` is warned about, because Traefik's Swarm provider reads `deploy.labels`",
-  ),
+  labels: translated('Container labels. See [Traefik](#traefik-and-external-networks)'),
   sysctls: translated('skep adds `net.ipv4.tcp_keepalive_time: 600`, because a virtual IP drops idle connections'),
   hostname: translated('The default is `STACK-SERVICE-SLOT`, which stays the same when a task is replaced'),
   deploy: translated('The same, except for `restart_policy`. `resources.reservations.devices` is refused'),

@@ -2,6 +2,7 @@ import { isAbsolute } from 'node:path';
 import { volumeKeyOfPath } from '../../model/data/storage.ts';
 import { sha256 } from '../../model/hash.ts';
 import { isWithin } from '../project/entries.ts';
+import type { Project } from '../project/load-project.ts';
 import type { Mount, Service } from '../project/schema.ts';
 import { parseBytes } from '../project/short-syntax.ts';
 import { bindContent, type FileReferences, projectPathOf } from './content.ts';
@@ -47,7 +48,7 @@ function mountOf(
   references: FileReferences,
   context: ServiceContext,
 ): StackMount | null {
-  const { service, translation, refuse, warn } = context;
+  const { translation, refuse, warn } = context;
   const { type, source = '', target, read_only: isReadOnly, bind, tmpfs } = mount;
   const reject = (message: string): null => {
     refuse('volumes', message, target);
@@ -64,7 +65,7 @@ function mountOf(
     const key = source === '' ? anonymousVolume(target, context) : namedVolume(source, context);
     return { type, source: key, ...common, volume: mount.volume?.nocopy ? { nocopy: true } : undefined };
   }
-  if (type !== 'bind') return reject(`a stack cannot have a mount of type ${type}`);
+  if (type !== 'bind') return reject(`a stack cannot have a mount of type ${type}: use a volume, a bind or a tmpfs`);
   if (mount.isRelative && translation.dataPaths.some((path) => isWithin(path, source)))
     return { type: 'volume', source: dataVolume(mount, context), ...common };
   // Like a bind, an empty file system hides the image's own files in that directory.
@@ -74,21 +75,39 @@ function mountOf(
     return reject(
       'the source of a bind is empty, or in a home directory: use a path in the project, or an absolute path on the nodes',
     );
-  if (NODE_VIEW.test(source) && !isGlobal(service) && !service.deploy?.placement?.constraints?.length)
-    warn(
-      'volumes',
-      `a bind of ${source} shows only the node on which the task runs${source.endsWith('.sock') ? ', and on a manager it controls the swarm' : ''}: add a placement constraint, or deploy.mode: global`,
-      target,
-    );
+  checkNodeView(mount, context);
   if (bind?.selinux)
     warn('volumes', 'Swarm does not relabel a bind for SELinux: label the directory on the nodes', target);
   return { type, source: withoutTemplates(source), ...common, bind: compact({ propagation: bind?.propagation }) };
 }
 
+function checkNodeView({ source = '', target }: Mount, { key, service, translation, warn }: ServiceContext): void {
+  if (!NODE_VIEW.test(source) || isGlobal(service) || service.deploy?.placement?.constraints?.length) return;
+  const { traefik } = translation;
+  const risk = source.endsWith('.sock') ? ', and on a manager it controls the swarm' : '';
+  // A constraint for the proxy alone, or a proxy on every node, does not bring its services to it.
+  const remedy =
+    traefik?.provider === 'docker' && traefik.readers.includes(key)
+      ? 'on several nodes, constrain it and the services with Traefik labels to the same node'
+      : 'add a placement constraint, or deploy.mode: global';
+  warn('volumes', `a bind of ${source} shows only the node on which the task runs${risk}: ${remedy}`, target);
+}
+
+/** Whether a service mounts the declared volume with this key. One that none mounts is not deployed, so its name is free. */
+const isMountedVolume = (key: string, { services }: Project): boolean =>
+  [...services.values()].some(({ value }) =>
+    value.volumes?.some(({ type, source }) => type === 'volume' && source === key),
+  );
+
 function namedVolume(key: string, context: ServiceContext): string {
   const { translation } = context;
   const volume = translation.project.volumes.get(key)?.value;
-  if (!volume) context.refuse('volumes', `volume ${key} is not declared under the top-level volumes`, key);
+  if (!volume)
+    context.refuse(
+      'volumes',
+      `volume ${key} is not declared under the top-level volumes: add it there, or for a directory write ./${key}`,
+      key,
+    );
   const { name, external, driver, driver_opts: options, labels } = volume ?? {};
   if (/\br?bind\b/.test(options?.o ?? '') && !isAbsolute(options?.device ?? ''))
     subjectOf(translation, 'volumes', key).refuse(
@@ -108,7 +127,7 @@ function anonymousVolume(
   { key: service, service: definition, translation, refuse }: ServiceContext,
 ): string {
   const key = `${service}_${volumeKeyOfPath(target)}`;
-  if (translation.project.volumes.has(key) || translation.sections.volumes.has(key))
+  if (isMountedVolume(key, translation.project) || translation.sections.volumes.has(key))
     refuse(
       'volumes',
       `the volume at ${target} would get the name ${key}, which another one has: give it a name`,
@@ -134,12 +153,16 @@ function dataVolume(mount: Mount, context: ServiceContext): string {
     .filter((other) => translation.dataPaths.some((path) => isWithin(path, other)));
   const outer = others.find((other) => isWithin(other, source));
   const reject = (message: string): void => refuse('volumes', `${shown} ${message}`, target);
-  if (reader.entry(source).kind === 'file') reject('is under data, but only a directory can become a volume');
+  if (reader.entry(source).kind === 'file')
+    reject('is under data, but only a directory can become a volume: mount its directory instead');
   if (outer)
     reject(
       `is inside ${projectPathOf(outer, translation)}, but each becomes a volume of its own: mount only the outer one`,
     );
-  if (project.volumes.has(key) || others.some((other) => dataVolumeKeyOf(projectPathOf(other, translation)) === key))
+  if (
+    isMountedVolume(key, project) ||
+    others.some((other) => dataVolumeKeyOf(projectPathOf(other, translation)) === key)
+  )
     reject(`would become the volume ${key}, which is the name of another one: rename either`);
   checkOwner(mount, shown, context);
   sections.volumes.set(key, {});

@@ -8,6 +8,7 @@ import type { Reader } from '../project/reader.ts';
 import type { Service } from '../project/schema.ts';
 import { mountsOf as dataMountsOf, dataOf } from '../service-data.ts';
 import type { ComposeService, StackFile } from '../stack-file.ts';
+import { hasTraefikLabels, traefikSetupOf } from '../traefik.ts';
 import { declaredFilesOf, projectPathOf } from './content.ts';
 import { deployOf } from './deploy.ts';
 import { SERVICE_KEYS } from './keys.ts';
@@ -59,6 +60,7 @@ export function translate(
     project,
     reader,
     routes,
+    traefik: traefikSetupOf(project, reader.entry),
     dataPaths: data.map((path) => resolve(project.directory, path)),
     sections: { networks: new Map(), volumes: new Map(), configs: new Map(), secrets: new Map() },
     generated: new Map(),
@@ -91,8 +93,8 @@ function serviceOf(context: ServiceContext): ComposeService {
   applyRules(SERVICE_KEYS, service, context);
   checkImage(context);
   checkSecurityOptions(context);
-  if (Object.keys(service.labels ?? {}).some((name) => name.startsWith('traefik.')))
-    context.warn('labels', "Traefik's Swarm provider reads only deploy.labels, not labels");
+  if (context.translation.traefik?.provider === 'swarm' && hasTraefikLabels(service))
+    context.warn('labels', "Traefik's Swarm provider reads only deploy.labels: move the labels there");
   const passed = Object.entries(service).filter(([key]) => SERVICE_KEYS[key as keyof Service].result === 'Same');
   const lifecycle = lifecycleOf(context);
   const files = declaredFilesOf(context);
@@ -120,7 +122,11 @@ function serviceOf(context: ServiceContext): ComposeService {
 }
 
 function checkImage({ service: { image, build }, refuse, warn }: ServiceContext): void {
-  if (!image) refuse('build', build ? `its image has not been built: run ${SKEP.deploy()}` : 'it has no image');
+  if (!image)
+    refuse(
+      'build',
+      build ? `its image has not been built: run ${SKEP.deploy()}` : 'it has no image: set image or build',
+    );
   else if (build)
     warn('build', `not built, so the nodes pull its image: to build it, run ${SKEP.deploy()} with --build or --push`);
 }

@@ -2,6 +2,7 @@ import { isFields } from '../project/field-types.ts';
 import type { Project, ProjectDeclaration } from '../project/load-project.ts';
 import type { Reader } from '../project/reader.ts';
 import type { Service } from '../project/schema.ts';
+import type { TraefikSetup } from '../traefik.ts';
 import type { KeyRule } from './keys.ts';
 
 /** The state of one translation, which the files of this directory share. Pure. */
@@ -17,6 +18,7 @@ export interface Translation {
   /** Service → the `VOLUME` paths of its image. */
   readonly imageVolumes: ReadonlyMap<string, readonly string[]>;
   readonly routes: NonNullable<ProjectDeclaration['routes']>;
+  readonly traefik: TraefikSetup | null;
   /** The top-level sections of the result. They have only what a service uses. */
   readonly sections: Readonly<Record<'networks' | 'volumes' | 'configs' | 'secrets', Map<string, object>>>;
   /** The content of configs and secrets that have no file, by the made-up path in their `file`. */
