@@ -77,7 +77,7 @@ export function withBuiltImages(
     for (const { target } of sourceBinds)
       warn(
         'volumes',
-        `its build context is not mounted at ${target}, so it uses the files in its image, and what it writes there is lost with each task: mount a named volume for a database or uploads`,
+        `its build context is not mounted at ${target}, so it has only the files that its Dockerfile copies there, and what it writes there is lost with each task: mount a named volume for a database or uploads`,
         target,
       );
     const dataDirectory = volumes.find(({ target }) => /^\/var\/lib\/(postgresql|mysql)(\/|$)/.test(target))?.target;

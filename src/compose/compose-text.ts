@@ -1,4 +1,5 @@
 import { isAlias, isMap, isNode, isScalar, isSeq, LineCounter, type Node, parseDocument, visit } from 'yaml';
+import { variableAdviceOf } from './variable-advice.ts';
 import { referencesIn } from './variables.ts';
 import type { WrittenService } from './written-fields.ts';
 
@@ -188,7 +189,7 @@ export const missingVariableErrors = (
   });
 
 const missingVariableAdvice = (env: string | null): string =>
-  env === null ? "set the stack's env to a file that defines it" : `set it in ${env}`;
+  env === null ? "set the stack's env to a file that defines it" : variableAdviceOf(env);
 
 /** Lists the unset variables with their locations. */
 export const unsetVariables = ({ variables }: ComposeText, path: string, values: Values): readonly string[] =>

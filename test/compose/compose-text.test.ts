@@ -24,8 +24,8 @@ it('variables without a value are reported, unless they are in a comment, have a
   const values = { EMPTY: '', MAY_BE_EMPTY: '' };
   expect(unsetVariables(read(text), 'shop.yaml', values)).toEqual(['APP (shop.yaml:3)', 'PLAIN (shop.yaml:4)']);
   expect(missingVariableErrors(read(text), 'shop.yaml', values, 'shop.env')).toEqual([
-    'shop.yaml:3: TAG requires a value (which one): set it in shop.env',
-    'shop.yaml:4: EMPTY requires a value: set it in shop.env',
+    'shop.yaml:3: TAG requires a value (which one): set it in shop.env (a secret only if that file is ignored by git, or encrypted)',
+    'shop.yaml:4: EMPTY requires a value: set it in shop.env (a secret only if that file is ignored by git, or encrypted)',
   ]);
   expect(missingVariableErrors(read(text), 'shop.yaml', { ...values, TAG: '1', EMPTY: '1' }, null)).toEqual([]);
 });

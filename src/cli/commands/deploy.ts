@@ -69,6 +69,11 @@ export const addDeploy: AddCommand = ({ program, context, action }) => {
       'accept a project that has moved, or that lacks files of the last deployment; with --yes, also replace files of the copy that have changed',
     )
     .addOption(timeoutFlag('maximum time to wait for the stack'));
+  // Commander suggests only options with a similar spelling.
+  command.configureOutput({
+    ...command.configureOutput(),
+    outputError: (text, write) => write(text.includes("'--env-file") ? `${text}(Did you mean --env?)\n` : text),
+  });
   // The cluster decides which controller the command talks to, so it must be known before the action is routed.
   command.hook('preAction', async () => {
     const { onlyCluster } = await import('../../operations/deploy/only-cluster.ts');

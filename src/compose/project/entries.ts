@@ -8,7 +8,7 @@ export type Entry =
   | { readonly kind: 'directory'; readonly names: readonly string[] }
   | { readonly kind: 'missing' }
   /** `reason` completes a sentence that starts with the path. */
-  | { readonly kind: 'refused'; readonly reason: string };
+  | { readonly kind: 'refused'; readonly reason: string; readonly isTooLarge?: true };
 
 /** @param path absolute */
 export type ReadEntry = (path: string) => Entry;
@@ -30,7 +30,7 @@ export function diskEntries(root: string): ReadEntry {
       const stats = statSync(real);
       if (stats.isDirectory()) return { kind: 'directory', names: readdirSync(real).sort() };
       if (!stats.isFile()) return { kind: 'refused', reason: 'is neither a regular file nor a directory' };
-      if (stats.size > MAX_FILE_BYTES) return { kind: 'refused', reason: 'is larger than 1 MiB' };
+      if (stats.size > MAX_FILE_BYTES) return { kind: 'refused', reason: 'is larger than 1 MiB', isTooLarge: true };
       return { kind: 'file', bytes: readFileSync(real), isExecutable: (stats.mode & 0o100) !== 0 };
     } catch (error) {
       const { code } = error as NodeJS.ErrnoException;

@@ -1,5 +1,6 @@
 import { dirname, resolve } from 'node:path';
 import type { StackDeclaration } from '../../model/cluster-spec/stacks-schema.ts';
+import { variableAdviceOf } from '../variable-advice.ts';
 import type { Item, VariableUse } from './document.ts';
 import { mergeFiles } from './merge-files.ts';
 import type { Reader, Values } from './reader.ts';
@@ -21,7 +22,10 @@ export type ProjectDeclaration = Pick<
   | 'routes'
   | 'imageChecks'
   | 'plainFiles'
->;
+> & {
+  /** The project's repository tracks the plain text of `env`. Only `skep deploy` knows that. */
+  readonly isEnvTracked?: boolean;
+};
 
 /** The translation compares each service and mount with all others. */
 const MAX_SERVICES = 200;
@@ -48,6 +52,8 @@ export interface Project {
   locate(path: readonly string[], word?: string): string;
   /** The warning about variables without a value, if there are any. */
   readonly unsetVariables: string | undefined;
+  /** Where to set a variable. */
+  readonly variableAdvice: string;
   /** The variables that the Compose files use, for which Compose would prefer the shell's values. */
   readonly variables: ReadonlySet<string>;
 }
@@ -64,7 +70,7 @@ export function loadProject(declaration: ProjectDeclaration, directory: string, 
   const fromEnv = env === null ? {} : reader.env(resolve(directory, env), '', { inherited, earlier: {} });
   const scope = { directory: dirname(paths[0] ?? directory), values: { ...fromEnv, ...builtIn } };
   const variables: VariableUse = {
-    advice: env === null ? "set it in .env, or in another file that the stack's env names" : `set it in ${env}`,
+    advice: variableAdviceOf(env, declaration.isEnvTracked),
     unset: new Map(),
     used: new Set(),
   };
@@ -111,8 +117,14 @@ export function loadProject(declaration: ProjectDeclaration, directory: string, 
   return {
     inactiveServices: new Map([...all].filter(([key]) => !active.some(([other]) => other === key))),
     ...(model as Pick<Project, Exclude<Section, 'services'>>),
-    ...{ name: fromEnv.COMPOSE_PROJECT_NAME || name, directory: scope.directory, values: fromEnv },
-    ...{ services: new Map(services), locate, unsetVariables, variables: variables.used },
+    name: fromEnv.COMPOSE_PROJECT_NAME || name,
+    directory: scope.directory,
+    values: fromEnv,
+    services: new Map(services),
+    locate,
+    unsetVariables,
+    variableAdvice: variables.advice,
+    variables: variables.used,
   };
 }
 

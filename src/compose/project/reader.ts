@@ -23,6 +23,15 @@ export interface ReaderOptions {
   readonly decrypted?: ReadonlyMap<string, Buffer>;
 }
 
+/** For a file that is too large to read. */
+const SIZE_ADVICE: Readonly<Record<UsedFile['role'], string>> = {
+  compose: 'split it into several files',
+  env: 'split it into several files',
+  content:
+    'copy it into the image, or put it on the nodes and bind its absolute path. To replace a mount, list the volumes under "volumes: !override" in compose.skep.yaml',
+  secret: 'put it on the nodes, and bind its absolute path',
+};
+
 export type Reader = ReturnType<typeof createReader>;
 
 /** What a reader has collected. */
@@ -68,7 +77,8 @@ export function createReader({ directory, read, decrypted }: ReaderOptions, star
     const bytes = found.kind === 'file' ? found.bytes : null;
     const isSensitive = ['env', 'secret'].includes(files.get(path)?.role ?? '');
     if (!isSensitive) files.set(path, { role, bytes });
-    if (found.kind !== 'file') errors.add(`${location && `${location}: `}${show(path)} ${whyNoFile(found)}`);
+    const advice = found.kind === 'refused' && found.isTooLarge ? `: ${SIZE_ADVICE[role]}` : '';
+    if (found.kind !== 'file') errors.add(`${location && `${location}: `}${show(path)} ${whyNoFile(found)}${advice}`);
     return bytes;
   }
 

@@ -20,7 +20,15 @@ const MARKER = '.gitkeep';
 /** Docker refuses an empty config, but not a template that expands to nothing. */
 const EMPTY_TEMPLATE = Buffer.from('{{/**/}}');
 
-const SQLITE_HEADER = 'SQLite format 3\0';
+export const isSqliteDatabase = (bytes: Buffer): boolean => bytes.toString('latin1', 0, 16) === 'SQLite format 3\0';
+
+const CONFIG_DIRECTORY =
+  /^\/etc\/(nginx|caddy|mysql|prometheus|grafana\/provisioning)(\/|$)|^\/docker-entrypoint[^/]*\.d(\/|$)|\/conf\.d\/?$/;
+const CONFIG_FILE = /\/Caddyfile$|\.(conf|cnf|template|sql|sh)$|^(\/usr\/local)?\/etc\/.*\.(ya?ml|toml|ini)$/;
+
+/** Whether the mount point is one that servers only read. Redis Sentinel rewrites its configuration. */
+const isConfiguration = (target: string, isDirectory: boolean): boolean =>
+  CONFIG_DIRECTORY.test(target) || (!isDirectory && CONFIG_FILE.test(target) && !target.includes('sentinel'));
 
 export const hasPrivateKey = (bytes: Buffer): boolean =>
   /-----BEGIN [A-Z ]*PRIVATE KEY|AGE-SECRET-KEY-1/.test(bytes.toString('latin1'));
@@ -164,10 +172,10 @@ export function bindContent(
   const onVolume = 'mount a volume on its directory instead, or add :ro';
   if (entry.kind === 'file' && entry.bytes.length === 0 && !isReadOnly)
     return reject(`${shown} is empty and writable, so the service stores data in it: ${onVolume}`);
-  if (entry.kind === 'file' && entry.bytes.toString('latin1', 0, 16) === SQLITE_HEADER && !isReadOnly) {
+  if (entry.kind === 'file' && isSqliteDatabase(entry.bytes) && !isReadOnly) {
     const message = `${shown} is a SQLite database, and the service could not write to it: ${onVolume}`;
     (translation.edition >= 2 ? refuse : warn)('volumes', message, target);
-  } else if (!isReadOnly) {
+  } else if (!isReadOnly && !isConfiguration(target, isDirectory)) {
     const remedy = isDirectory ? 'name it with --data' : 'mount a volume on its directory instead';
     const message = `a ${entry.kind} of the project is mounted read-only: add :ro, or if the service writes to it, ${remedy}`;
     warn('volumes', message, target, shown);

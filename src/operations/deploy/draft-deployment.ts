@@ -16,6 +16,7 @@ import { chooseBuilds } from './choose-builds.ts';
 import { planData } from './data-directories.ts';
 import type { DeployDraft, DeployRequest } from './deploy-plan.ts';
 import { isFromSource, type LocatedProject, locateProject, pathsFrom, sourcePathOf } from './locate-project.ts';
+import { isEnvTracked } from './private-files.ts';
 import { entryOf } from './stack-entry.ts';
 
 /** Finds and loads the project, and proposes its entry. Writes nothing. */
@@ -39,7 +40,12 @@ export async function draftDeployment(request: DeployRequest, paths: Paths, call
   const specDirectory = dirname(located.file.path);
   const absent = absentPrivateFiles(project, specDirectory, request);
   const profiles = request.profiles.length > 0 ? [...request.profiles] : existing?.profiles;
-  const declaration = { name, ...pathsFrom(home, project), ...(profiles && { profiles }) };
+  const declaration = {
+    name,
+    ...pathsFrom(home, project),
+    ...(profiles && { profiles }),
+    isEnvTracked: await isEnvTracked(project, caller),
+  };
   const { project: loaded, translate } = await loadDecryptedProject(declaration, home, read, decrypt);
   const builds = chooseBuilds(loaded, project, request.buildMode);
   // The bind of a build context is source code, however much it looks like data.

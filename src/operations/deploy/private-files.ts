@@ -75,6 +75,16 @@ export async function planGit(
   return { files, ignored, unversioned, untracked: untracked.filter((path) => !byRule.has(path)), warnings };
 }
 
+/** Whether the project's repository tracks the plain text of the stack's env file. */
+export async function isEnvTracked(project: LocatedProject, caller: Caller): Promise<boolean> {
+  if (project.env === null) return false;
+  const entry = project.read(project.env);
+  if (entry.kind !== 'file' || isSopsEncrypted(entry.bytes)) return false;
+  const path = realPathOf(sourcePathOf(project, project.env));
+  const { tracked, filtered } = await gitStatesOf([path], caller);
+  return tracked.has(path) && !filtered.has(path);
+}
+
 /** `secret` is why a file certainly is private, and `suspicion` why it may be. `isNew`: the specs' repository lacks its source. */
 async function classify({ project, paths, loaded }: DeployDraft, used: ReadonlyMap<string, UsedFile>, caller: Caller) {
   // The copy of a symbolic link has the content of its target, which git did not.

@@ -26,7 +26,7 @@ export function projectWarnings(
   const isEnvUnused = draft.project.env === null && found.env !== null && isWithin(home, found.env);
   return [
     shell.length > 0 &&
-      `your shell sets ${nameList(shell)} differently, and skep uses no shell variables: set ${shell.length > 1 ? 'them' : 'it'} in ${variablesFile}`,
+      `your shell sets ${nameList(shell)} differently, and skep uses no shell variables: ${draft.loaded.variableAdvice}`,
     override &&
       draft.request.files.length === 0 &&
       `${show(override)} is usually a development override, and is deployed too. To leave it out, add ${rest}`,
