@@ -232,6 +232,10 @@ export const ON_SERVER = {
   /** The swarm picks up the new name within 20 seconds. */
   rename: (name: string) => `hostnamectl set-hostname ${name}`,
   startContainers: (names: string) => `docker start ${names}`,
+  removeNetwork: (network: string) => `docker network rm ${quoteShellWord(network)}`,
+  /** Copies a directory of the service's newest task on this node into the working directory. The image needs no tools. */
+  copyFromTask: (service: string, path: string) =>
+    `docker cp $(docker ps -qlf status=running -f label=com.docker.swarm.service.name=${service}):${quoteShellWord(path)} ${service}${path.replace(/[^\w.-]/g, '-')}`,
   removeVolume: (volume: string) => `docker volume rm ${volume}`,
   /** Removes the copy of the record and the marker that claims the server. */
   removeSkepVolumes: () => 'docker volume ls -qf label=skep.owner | xargs -r docker volume rm',

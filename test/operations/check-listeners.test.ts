@@ -20,7 +20,7 @@ async function missedPorts(outputAt: (ms: number) => string, isRouted = false) {
     hijack: (call, signal) => engineWithSockets(outputAt(clock.monotonic() - startedAt)).hijack(call, signal),
   } as Engine;
   const caller = { clock, signal: new AbortController().signal };
-  const missed = findMissedPorts(engine, 'c1', [{ port: 3000, isRouted }], caller);
+  const missed = findMissedPorts(engine, 'c1', [{ port: 3000, kind: isRouted ? 'routed' : 'published' }], caller);
   const nextTurn = () => new Promise((resolve) => setImmediate(resolve, 'pending'));
   while ((await Promise.race([missed, nextTurn()])) === 'pending') await clock.step(100);
   return (await missed)?.map(({ addresses }) => addresses);

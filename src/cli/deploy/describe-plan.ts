@@ -44,6 +44,7 @@ export function describePlan(
       'These directories become new, empty volumes on one node. If a server already has their data, follow docs/guides/from-compose.md:',
       data.added,
     ),
+    ...section('Health checks:', plan.inspection?.healthChecks ?? []),
     ...section('Storage:', [...describeStorage(plan), ...(project.existing ? [] : describeDataLocation(plan))]),
     ...section('Warnings:', describeWarnings(plan, show)),
     ...section('Ports:', describePorts(plan)),

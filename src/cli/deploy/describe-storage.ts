@@ -1,12 +1,16 @@
 import type { RenderedStack } from '../../compose/rendered-stack.ts';
 import { isSystemPath } from '../../model/data/admission.ts';
 import { colocatedUsers, isFreelyPlaced } from '../../model/data/colocation.ts';
-import { declaredUserOf } from '../../model/data/data-users.ts';
+import { type DataUser, declaredUserOf } from '../../model/data/data-users.ts';
+import { nameAndTagOf } from '../../model/data/database-image.ts';
+import { LABEL } from '../../model/swarm/labels.ts';
 import type { DeployPlan } from '../../operations/deploy/deploy-plan.ts';
+import { describeEmptiedVolumes, imageVolumesOf } from '../../operations/deploy/inspect/new-volumes.ts';
 import { nameList } from '../../report/words.ts';
 
 /** What the plan of `skep deploy` says about the nodes' disks. Pure. */
-export function describeStorage({ project, stack, rendered, previous }: DeployPlan): readonly string[] {
+export function describeStorage(plan: DeployPlan): readonly string[] {
+  const { project, stack, rendered, previous } = plan;
   const users = rendered.desired.services.map((service) => declaredUserOf(stack.name, service));
   const isNew = !project.existing && (stack.edition ?? 1) >= 2;
   const placed = users.flatMap((user) => (user.isGlobal || isFreelyPlaced(user) ? [] : user.mounts));
@@ -15,6 +19,8 @@ export function describeStorage({ project, stack, rendered, previous }: DeployPl
     .map(({ name }) => name.slice(stack.name.length + 1));
   const binds = bindsOf(rendered).filter((path) => !previous || !bindsOf(previous).includes(path));
   return [
+    ...describeEmptiedVolumes(plan),
+    ...users.flatMap((user) => describeImagePin(user, users, plan)),
     ...(keys.length > 0
       ? [`The data of ${nameList(keys)} stays on one node, if one has room. Losing that node stops the application.`]
       : []),
@@ -24,6 +30,46 @@ export function describeStorage({ project, stack, rendered, previous }: DeployPl
         ]
       : []),
   ];
+}
+
+/** For a service whose image's `VOLUME` pins it, or makes it look like a database server: the edit that undoes that. */
+function describeImagePin(user: DataUser, users: readonly DataUser[], plan: DeployPlan): readonly string[] {
+  const key = user.name.slice(plan.stack.name.length + 1);
+  const volumes = imageVolumesOf(plan).filter((volume) => volume.key === key);
+  if (volumes.length === 0) return [];
+  const paths = nameList(volumes.map(({ path }) => path));
+  const isNew = volumes.some((volume) => volume.isNew);
+  if (
+    isNew &&
+    mayBeClient(
+      user,
+      users,
+      volumes.map(({ name }) => name),
+    )
+  )
+    return [
+      `${key} gets a volume for ${paths}, as a database server does. If it only runs a client such as pg_dump, add ${LABEL.database}: client under deploy.labels.`,
+    ];
+  if (!user.hasHome || !user.sources.every((source) => volumes.some(({ name }) => name === source))) return [];
+  const pin = `${key} is pinned to one node by its image's VOLUME ${paths}, and is down while that node is`;
+  const discard = `add ${LABEL.data}: discard under deploy.labels`;
+  if (!user.sources.every((source) => user.scratch.includes(source)))
+    return isNew && !user.database ? [`${pin}. If it is only a cache, ${discard}.`] : [];
+  // A release, and not the entry, has the list of a released stack.
+  const edit = plan.stack.released ? discard : `remove ${key} from imageVolumes in the stack's entry`;
+  const names = nameList(volumes.map(({ name }) => name));
+  return [
+    `${pin}. To unpin it, ${edit}. That restarts it, and ${names} stays on the node, whose removal it holds until you delete it.`,
+  ];
+}
+
+/** Its data directory is only that of its image, which another service of the stack runs too. */
+function mayBeClient(user: DataUser, users: readonly DataUser[], imageVolumes: readonly string[]): boolean {
+  const isSameImage = (other: DataUser): boolean => nameAndTagOf(other.image).name === nameAndTagOf(user.image).name;
+  return (
+    imageVolumes.includes(user.database?.location?.source ?? '') &&
+    users.some((other) => other !== user && other.database?.location && isSameImage(other))
+  );
 }
 
 const bindsOf = ({ file }: RenderedStack): readonly string[] => [

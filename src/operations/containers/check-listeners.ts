@@ -9,8 +9,8 @@ import { NODE_TIMEOUT_MS } from './task-containers.ts';
 
 export interface ExpectedPort {
   readonly port: number;
-  /** The proxy connects over the stack's own network, and a published port arrives on another one. */
-  readonly isRouted: boolean;
+  /** The proxy and other services connect over the stack's own network, and a published port arrives on another one. */
+  readonly kind: 'published' | 'routed' | 'exposed';
 }
 
 export interface MissedPort extends ExpectedPort {
@@ -38,12 +38,12 @@ export async function findMissedPorts(
     );
     if (listeners === null) return null;
     const missed: MissedPort[] = [];
-    for (const { port, isRouted } of expected) {
+    for (const { port, kind } of expected) {
       const addresses = listeners.flatMap((listener) => (listener.port === port ? listener.address : []));
-      if (addresses.includes('0.0.0.0') || (isRouted && !addresses.every(isLoopback))) continue;
+      if (addresses.includes('0.0.0.0') || (kind !== 'published' && !addresses.every(isLoopback))) continue;
       published ??= await publishedAddressesOf(engine, container, signal);
       if (!addresses.some((address) => !isLoopback(address) && published?.includes(address)))
-        missed.push({ port, isRouted, addresses });
+        missed.push({ port, kind, addresses });
     }
     if (missed.every(({ addresses }) => addresses.length > 0) || clock.monotonic() >= deadline) return missed;
     await clock.sleep(STARTUP.pollMs, signal);

@@ -56,6 +56,7 @@ export async function planDeployment(draft: DeployDraft, caller: Caller): Promis
     previous: copy && (await renderCopy(draft, caller)),
     warnings: [
       ...rendered.notices,
+      ...(draft.inspection?.warnings ?? []),
       ...data.warnings,
       ...git.warnings,
       ...projectWarnings(draft, git.files, copy, caller),

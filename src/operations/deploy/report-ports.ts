@@ -15,11 +15,11 @@ import type { DeployPlan } from './deploy-plan.ts';
 const MAX_PARALLEL_SERVICES = 8;
 
 /**
- * Warns about each published or routed TCP port on which a task does not listen. It is no failure, because projects also
+ * Warns about each published, routed or exposed TCP port on which a task does not listen. It is no failure, because projects also
  * publish the ports of features that are turned off. After a failure, it checks only the routes whose check fails.
  */
 export async function reportPorts(
-  { request, paths, spec, stack, rendered }: DeployPlan,
+  { request, paths, spec, stack, rendered, loaded }: DeployPlan,
   isDeployed: boolean,
   context: DeployContext,
 ): Promise<void> {
@@ -32,7 +32,14 @@ export async function reportPorts(
       protocol === 'tcp' && isDeployed ? target : [],
     );
     const routed = routes.flatMap(({ service, port }) => (service === key ? port : []));
-    const expected = [...new Set([...published, ...routed])].map((port) => ({ port, isRouted: routed.includes(port) }));
+    // A vendor's image exposes the ports of all its features.
+    const exposed = isDeployed && stack.built?.[key] ? exposedPortsOf(loaded.services.get(key)?.value.expose) : [];
+    const expected = [...new Set([...published, ...routed, ...exposed])].map(
+      (port): ExpectedPort => ({
+        port,
+        kind: routed.includes(port) ? 'routed' : published.includes(port) ? 'published' : 'exposed',
+      }),
+    );
     const runs = deploy.replicas !== 0 && !isOneShot(deploy) && !isScheduled(deploy.labels ?? {});
     return runs && expected.length > 0 ? { name: `${stack.name}_${key}`, expected } : [];
   });
@@ -53,8 +60,14 @@ export async function reportPorts(
   if (!context.signal.aborted) context.warn(reports.flat());
 }
 
-function describeMissedPort(service: string, { port, isRouted, addresses }: MissedPort): string {
-  const subject = `its ${isRouted ? 'routed' : 'published'} port ${port}`;
+/** The loader accepts any value of `expose`. A range is usually a pool, whose ports are opened on demand. */
+const exposedPortsOf = (expose: unknown): readonly number[] =>
+  (Array.isArray(expose) ? expose : []).flatMap((item) =>
+    /^\d+(\/tcp)?$/.test(String(item)) ? Number.parseInt(item, 10) : [],
+  );
+
+function describeMissedPort(service: string, { port, kind, addresses }: MissedPort): string {
+  const subject = `its ${kind} port ${port}`;
   return addresses.length === 0
     ? `Warning: ${service} does not listen on ${subject}. Unless it is still starting, correct the port.`
     : `Warning: ${service} listens on ${subject} only at ${addresses.join(' and ')}, which clients cannot reach. Make it listen on 0.0.0.0, as HOSTNAME=0.0.0.0 does for Next.js.`;

@@ -33,7 +33,14 @@ secrets: {token: {file: token.txt}}
 
 export async function aProject(files: Readonly<Record<string, string>> = {}, spec = specOf('prod')) {
   const answers: (string | null)[] = [];
-  const harness = await createCliHarness({ ask: async () => answers.shift() ?? null, env: { PATH: process.env.PATH } });
+  /** For the question about plain files, which most tests leave unanswered. */
+  const volumeAnswers: string[] = [];
+  const questions: string[] = [];
+  async function ask(question: string): Promise<string | null> {
+    questions.push(question);
+    return (/only plain files|^Answer y or n/.test(question) ? volumeAnswers : answers).shift() ?? null;
+  }
+  const harness = await createCliHarness({ ask, env: { PATH: process.env.PATH } });
   async function put(directory: string, contents: Readonly<Record<string, string>>): Promise<void> {
     for (const [path, text] of Object.entries(contents)) {
       await mkdir(dirname(join(harness.dir, directory, path)), { recursive: true });
@@ -45,7 +52,13 @@ export async function aProject(files: Readonly<Record<string, string>> = {}, spe
   const path = (name: string): string => join(harness.dir, 'clusters', name);
   const read = (name: string): string => readFileSync(path(name), 'utf8');
   return {
-    ...{ harness, answers, put, path, read },
+    harness,
+    answers,
+    volumeAnswers,
+    questions,
+    put,
+    path,
+    read,
     spec: (cluster = 'prod') => parse(read(`${cluster}.yaml`)).spec,
     deploy: (...flags: string[]) => harness.run('deploy', 'prod', 'My.Shop', ...flags),
     output: () => harness.stdout.text() + harness.stderr.text(),

@@ -4,23 +4,25 @@ import { runProgram } from '../../../base/run-program.ts';
 import { lastLine } from '../../../base/tail.ts';
 import { isWithin } from '../../../compose/project/entries.ts';
 import type { Project } from '../../../compose/project/load-project.ts';
+import { declaredStorageOf } from '../../../compose/service-data.ts';
 import type { ComposeService } from '../../../compose/stack-file.ts';
 import { authFor, createLogins } from '../../../controller/stacks/registry/registry-logins.ts';
 import { awsCliProblem, MIN_AWS_CLI, needsAwsCli } from '../../../install/aws/aws-cli.ts';
+import { userOf } from '../../../model/data/data-users.ts';
+import { isScratchPath } from '../../../model/data/storage.ts';
 import type { ClusterName, MachineId } from '../../../model/ids.ts';
 import { isOneShot } from '../../../model/jobs/one-shot.ts';
 import { isScheduled } from '../../../model/jobs/schedule.ts';
-import { isSimulated } from '../../../model/provider-traits.ts';
 import { LABEL } from '../../../model/swarm/labels.ts';
 import { isDiscarded } from '../../../model/swarm/local-data-item.ts';
 import { readImageVolumes, volumePathsOf } from '../../containers/image-volumes.ts';
 import { likelyNodes } from '../../containers/likely-nodes.ts';
 import { engineOf } from '../../containers/task-containers.ts';
-import type { BuiltImage } from '../build/build-images.ts';
-import { inspectImage } from '../build/buildx.ts';
 import type { DeployContext } from '../deploy-context.ts';
 import type { DeployDraft } from '../deploy-plan.ts';
-import { pathsFrom } from '../locate-project.ts';
+import type { InspectedImages } from './built-image.ts';
+import { droppedBindsOf } from './check-source.ts';
+import { proposedEntryOf, translateDraft, withFields } from './proposed-stack.ts';
 
 /** Compose keeps an image's `VOLUME`, but Swarm deletes it with each task. The entry lists those that need a named volume. */
 
@@ -36,19 +38,17 @@ const keepsState = ({ deploy = {} }: ComposeService): boolean =>
 /** Returns the draft with `imageVolumes` in its entry. A service whose image cannot be read keeps its list. */
 export async function recordImageVolumes(
   draft: DeployDraft,
-  built: readonly BuiltImage[],
+  built: InspectedImages,
   context: DeployContext,
 ): Promise<DeployDraft> {
-  const { project, current } = draft;
-  const { imageVolumes: before, ...entry } = { ...project.existing, ...draft.entry };
-  if ((entry.edition ?? 1) < 2 || isSimulated(current.spec.provider)) return draft;
-  const declaration = { ...entry, name: project.name, ...pathsFrom(project.home, project), privateFiles: [] };
-  const { file, errors, project: deployed } = draft.translate(declaration);
-  if (errors.size > 0) return draft; // the plan reports them
+  const { project } = draft;
+  const { imageVolumes: before, ...entry } = proposedEntryOf(draft);
+  if ((entry.edition ?? 1) < 2) return draft;
+  const { file, project: deployed } = translateDraft(draft, { imageVolumes: {} });
 
   async function readVolumes(key: string, image: string): Promise<readonly string[]> {
-    const unsent = built.find(({ services }) => services.includes(key));
-    if (unsent) return volumePathsOf(await inspectImage(unsent.id, context));
+    const unsent = built.get(key);
+    if (unsent) return volumePathsOf(unsent);
     const { provider, file: status } = await context.nodes();
     const service = `${project.name}_${key}`;
     const ready = status.status.nodes.filter(({ state }) => state === 'ready' || state === 'leader');
@@ -74,12 +74,29 @@ export async function recordImageVolumes(
         );
       return before?.[key] ?? [];
     });
-    return [key, paths.filter((path) => !volumes.some(({ target }) => target === path))] as const;
+    const unmounted = paths.filter((path) => !volumes.some(({ target }) => target === path));
+    // Dropping a volume that the service already has would restart it.
+    const scratch = scratchPathsOf(key, unmounted, draft).filter((path) => !before?.[key]?.includes(path));
+    return [key, unmounted.filter((path) => !scratch.includes(path))] as const;
   });
   context.signal.throwIfAborted();
   for (const [key, paths] of lists) assertNoSourceVolume(key, paths, draft.loaded, deployed);
   const imageVolumes = Object.fromEntries(lists.filter(([, paths]) => paths.length > 0));
-  return before || Object.keys(imageVolumes).length > 0 ? { ...draft, entry: { ...draft.entry, imageVolumes } } : draft;
+  return before || Object.keys(imageVolumes).length > 0 ? withFields(draft, { imageVolumes }) : draft;
+}
+
+/**
+ * The paths that need no volume, such as `/tmp`, by the kind that one would have. A volume would pin the service, and
+ * keep it from starting its new task first.
+ */
+function scratchPathsOf(key: string, paths: readonly string[], draft: DeployDraft): readonly string[] {
+  if (!paths.some(isScratchPath)) return [];
+  const { name } = draft.project;
+  const { file } = translateDraft(draft, { imageVolumes: { [key]: [...paths] } });
+  const service = file.services[key] ?? {};
+  const facts = declaredStorageOf(name, service, file.volumes);
+  const user = facts && userOf({ ...facts, name, image: service.image ?? '' });
+  return user?.scratch.flatMap((source) => user.targets[source] ?? []) ?? [];
 }
 
 /** Without the AWS CLI, no image can be read, and a new stack has no earlier list to keep. */
@@ -96,11 +113,9 @@ async function assertAwsCli({ project, current }: DeployDraft, context: DeployCo
  * the code of every later image. Leaving the volume out is no safer, because the path may hold data.
  */
 function assertNoSourceVolume(key: string, paths: readonly string[], written: Project, deployed: Project): void {
-  const mountsIn = ({ services }: Project) => services.get(key)?.value.volumes ?? [];
-  for (const { isRelative, target } of mountsIn(written)) {
-    const isDropped = isRelative && !mountsIn(deployed).some((mount) => mount.target === target);
+  for (const { target } of droppedBindsOf(key, written, deployed)) {
     const path = paths.find((candidate) => isWithin(candidate, target));
-    if (isDropped && path !== undefined)
+    if (path !== undefined)
       throw badInput(
         `${written.locate(['services', key, 'volumes'], target)}: service ${key}: its build context is not mounted at ${target}, and its image has VOLUME ${path}, which would keep the files of the first release. If ${target} has code, build the image without that VOLUME. If it has data, mount a named volume there in compose.skep.yaml. Nothing was written.`,
       );

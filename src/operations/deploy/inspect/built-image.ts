@@ -1,0 +1,81 @@
+import { execFile, spawn } from 'node:child_process';
+import { once } from 'node:events';
+import { promisify } from 'node:util';
+import type { Caller } from '../../../base/caller.ts';
+import { CliError } from '../../../base/exit.ts';
+import { lastLine, tailOf } from '../../../base/tail.ts';
+import { firstFileOf } from '../../../docker/tar.ts';
+import type { ImageWithVolumes } from '../../containers/image-volumes.ts';
+import type { BuiltImage } from '../build/build-images.ts';
+import { inspectImage } from '../build/buildx.ts';
+
+/** Reads the images of this run in the engine that built them. It starts no container, so any architecture works. */
+
+/** The fields of `docker image inspect` that skep reads. Durations are in nanoseconds, and 0 means Docker's default. */
+export interface InspectedImage extends ImageWithVolumes {
+  readonly Id: string;
+  readonly Config?:
+    | (ImageWithVolumes['Config'] & {
+        readonly Entrypoint?: readonly string[] | null;
+        readonly Cmd?: readonly string[] | null;
+        readonly WorkingDir?: string;
+        readonly Healthcheck?: {
+          readonly Test?: readonly string[];
+          readonly Interval?: number;
+          readonly Timeout?: number;
+          readonly StartPeriod?: number;
+          readonly Retries?: number;
+        } | null;
+      })
+    | null;
+}
+
+/** By service. */
+export type InspectedImages = ReadonlyMap<string, InspectedImage>;
+
+export async function inspectBuiltImages(images: readonly BuiltImage[], caller: Caller): Promise<InspectedImages> {
+  const entries = await Promise.all(
+    images.map(async ({ id, services }) => {
+      const image = await inspectImage(id, caller).catch((error: Error) => {
+        caller.signal.throwIfAborted();
+        throw new CliError(
+          `Cannot read the built image of ${services[0]}: ${lastLine(error.message)}. Nothing was written.`,
+        );
+      });
+      return services.map((key) => [key, { ...image, Id: id }] as const);
+    }),
+  );
+  return new Map(entries.flat());
+}
+
+/** Those of `paths` that are a file in the image, or a directory with one at any depth. Rejects with Docker's error. */
+export async function pathsWithFiles(id: string, paths: readonly string[], caller: Caller): Promise<readonly string[]> {
+  const docker = (...args: string[]) => promisify(execFile)('docker', args, { env: caller.env });
+  // Neither call takes the signal, so that an interruption leaves no container. An image may have no command.
+  const container = (await docker('create', '--network=none', '--entrypoint=none', id)).stdout.trim();
+  try {
+    const found = await Promise.all(paths.map((path) => hasFile(container, path, caller)));
+    return paths.filter((_, index) => found[index]);
+  } finally {
+    await docker('rm', '--volumes', container);
+  }
+}
+
+/** Reads the path's archive only up to its first file. */
+async function hasFile(container: string, path: string, { env, signal }: Caller): Promise<boolean> {
+  const args = ['cp', '--follow-link', `${container}:${path}`, '-'];
+  const child = spawn('docker', args, { env, signal, stdio: ['ignore', 'pipe', 'pipe'] });
+  const errors = tailOf(child.stderr, 600);
+  const closed = once(child, 'close').catch(() => [null]);
+  const content = firstFileOf(child.stdout.iterator({ destroyOnReturn: false }), Number.POSITIVE_INFINITY);
+  const isFound = await content.next().then(
+    () => true,
+    () => false,
+  );
+  await content.return(undefined);
+  if (isFound) child.kill();
+  child.stdout.resume();
+  const [code] = await closed;
+  if (isFound || code === 0 || /could not find the file|no such container:path/i.test(errors())) return isFound;
+  throw new Error(errors().trim() || 'docker cp was interrupted');
+}

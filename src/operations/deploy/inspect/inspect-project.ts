@@ -1,0 +1,39 @@
+import { isSimulated } from '../../../model/provider-traits.ts';
+import { controllerOlderThan } from '../../../report/older-controller.ts';
+import type { BuiltImage } from '../build/build-images.ts';
+import type { DeployContext } from '../deploy-context.ts';
+import type { DeployDraft } from '../deploy-plan.ts';
+import { askPlainFiles } from './ask-plain-files.ts';
+import { inspectBuiltImages } from './built-image.ts';
+import { checkExternalNetworks } from './check-networks.ts';
+import { checkSourceBinds } from './check-source.ts';
+import { translateDraft } from './proposed-stack.ts';
+import { recordImageChecks } from './record-checks.ts';
+import { recordImageVolumes } from './record-volumes.ts';
+import { traefikPlacementWarnings } from './traefik-placement.ts';
+
+/**
+ * Completes a draft with what its files cannot show: the contents of its images, the cluster's networks, and the
+ * operator's answers. Writes nothing. Each step translates the entry that the earlier ones have left.
+ */
+export async function inspectProject(
+  built: DeployDraft,
+  images: readonly BuiltImage[],
+  context: DeployContext,
+): Promise<DeployDraft> {
+  if (translateDraft(built).errors.size > 0) return built; // the plan reports them
+  const isReal = !isSimulated(built.current.spec.provider);
+  const configs = await inspectBuiltImages(isReal ? images : [], context);
+  const sourceWarnings = await checkSourceBinds(built, configs, context);
+  const withVolumes = isReal ? await recordImageVolumes(built, configs, context) : built;
+  // An older controller rejects a whole spec that has `plainFiles` or `imageChecks`.
+  const olderController = await controllerOlderThan('0.10', built.request.cluster, built.paths.status);
+  const answered = olderController === null ? await askPlainFiles(withVolumes, context) : withVolumes;
+  const { draft, notes } = await recordImageChecks(answered, configs, olderController, context);
+  const warnings = [
+    ...sourceWarnings,
+    ...(await checkExternalNetworks(draft, context)),
+    ...traefikPlacementWarnings(draft),
+  ];
+  return { ...draft, inspection: { warnings, healthChecks: notes } };
+}
