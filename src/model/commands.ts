@@ -269,18 +269,34 @@ export const ON_SERVER = {
     `iptables -I INPUT -s ${from.join(',')} -p ${protocol} --dport ${port} -j ACCEPT`,
   /**
    * Admits only these addresses to the swarm's ports, now and whenever Docker starts. A later run replaces the list.
-   * A server gets iptables together with Docker.
+   * Docker also listens on IPv6, unless the kernel has none. A server gets iptables together with Docker.
    */
   limitSwarmPorts(from: readonly string[], dataPathPort: number) {
     const jumps = ['tcp --dport 2377', 'tcp --dport 7946', 'udp --dport 7946', `udp --dport ${dataPathPort}`];
-    const rules = [':SWARM -', `-A SWARM -s ${from.toSorted().join(',')} -j ACCEPT`, '-A SWARM -j DROP'];
-    const lines = ['*filter', ...rules, ...jumps.map((match) => `-I INPUT -p ${match} -j SWARM`), 'COMMIT'];
+    const write = (file: string, sources: readonly string[]): string => {
+      const accept = sources.length > 0 ? [`-A SWARM -s ${sources.toSorted().join(',')} -j ACCEPT`] : [];
+      const rules = [
+        ':SWARM -',
+        ...accept,
+        '-A SWARM -j DROP',
+        ...jumps.map((match) => `-I INPUT -p ${match} -j SWARM`),
+      ];
+      return `printf '%s\\n' ${['*filter', ...rules, 'COMMIT'].map(quoteShellWord).join(' ')} >${file}`;
+    };
+    const isIpv6 = (address: string): boolean => address.includes(':');
     const restore = 'iptables-restore --noflush /etc/swarm.rules';
+    const restoreIpv6 = 'ip6tables-restore --noflush /etc/swarm6.rules';
+    const dropIns = '/etc/systemd/system/docker.service.d';
     return [
-      `printf '%s\\n' ${lines.map(quoteShellWord).join(' ')} >/etc/swarm.rules`,
-      `printf '[Service]\\nExecStartPre=-${restore}\\n' | install -Dm644 /dev/stdin /etc/systemd/system/docker.service.d/swarm-rules.conf`,
+      write(
+        '/etc/swarm.rules',
+        from.filter((address) => !isIpv6(address)),
+      ),
+      write('/etc/swarm6.rules', from.filter(isIpv6)),
+      `mkdir -p ${dropIns}`,
+      `printf '[Service]\\nExecStartPre=-${restore}\\nExecStartPre=-${restoreIpv6}\\n' >${dropIns}/swarm-rules.conf`,
       'systemctl daemon-reload',
-      `if command -v iptables-restore >/dev/null; then ${restore}; fi`,
+      `if command -v iptables-restore >/dev/null; then ${restore} && if [ -e /proc/net/if_inet6 ]; then ${restoreIpv6}; fi; fi`,
     ].join(' && ');
   },
   /**

@@ -76,12 +76,17 @@ describe('skep init on a server without Docker, whose apt offers only Docker 29'
         () => true,
         (error: Error) => error.name !== 'TimeoutError',
       );
+    const connectOverIpv6 = () =>
+      onServer(`python3 -c "import socket; socket.create_connection(('::1', 2377), 2)" 2>&1 | tail -n 1`);
+    await onServer('echo 0 >/proc/sys/net/ipv6/conf/lo/disable_ipv6');
+    expect(await connectOverIpv6()).toBe('');
     await limitTo(address, address.replace(/\d+$/, '1'));
     expect(await responds(2377)).toBe(true);
     await limitTo(address);
     expect([await responds(2377), await responds(8080)]).toEqual([false, true]);
+    expect(await connectOverIpv6()).toContain('timed out');
     // A reboot loses the rules.
-    await onServer('iptables -F INPUT && systemctl restart docker');
-    expect(await responds(2377)).toBe(false);
+    await onServer('iptables -F INPUT && ip6tables -F INPUT && systemctl restart docker');
+    expect([await responds(2377), await connectOverIpv6()]).toEqual([false, expect.stringContaining('timed out')]);
   });
 });

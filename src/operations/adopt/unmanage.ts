@@ -92,9 +92,12 @@ export async function releaseSwarm(
       context.print(`Servers that skep rebooted still have reboot state in ${HOST_STATE_DIR}. You can delete it.`);
     if ((located?.document.spec ?? spec).spec.engine.version !== null)
       context.print([
-        `The Docker packages are still held in apt. To allow upgrades again, run on each server: ${ON_SERVER.unholdPackages()}`,
+        `On servers where skep installed Docker or upgraded it, apt still holds its packages. To allow upgrades again, run there: ${ON_SERVER.unholdPackages()}`,
         `On servers where skep installed Docker, ${DOCKER_DROP_IN} also remains: older API clients may need it.`,
       ]);
+    context.print(
+      "If you limited the swarm's ports with the command that skep printed, those rules remain: see docs/reference/servers.md.",
+    );
     return EXIT.success;
   } finally {
     await provider.close();
