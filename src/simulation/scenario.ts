@@ -50,7 +50,7 @@ export interface Scenario {
   /** A simulated operator who follows skep's advice, if any. */
   readonly operator?: OperatorOptions;
   /** The fields that every stack has in a `commit`, besides its name and files. */
-  readonly stackOptions?: Readonly<Record<string, string>>;
+  readonly stackOptions?: Readonly<Record<string, string | number>>;
   /** Timeout in ms for the clusters to settle. The default covers all generated specs. */
   readonly patienceMs?: number;
   /** It has the application and the operator of the search for rollbacks. */

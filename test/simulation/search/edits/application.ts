@@ -1,10 +1,15 @@
 import { memoryEntries } from '../../../../src/compose/project/entries.ts';
 import { readProject } from '../../../../src/compose/read-project.ts';
+import { volumeKeyOfPath } from '../../../../src/model/data/storage.ts';
+import { sha256 } from '../../../../src/model/hash.ts';
+import { shippedImageName } from '../../../../src/model/shipped-images.ts';
 import { FORMAT_FIELD } from '../../../../src/model/stack.ts';
 
 /** What the author of some Compose files has in mind. skep sees only the files that are rendered from it. */
 export interface Application {
   format: 'Stack' | 'Compose';
+  /** The entry that `skep deploy` writes: edition 2, with built images and the `VOLUME`s of images. */
+  isNewEntry: boolean;
   services: Service[];
   /** By the name of the data that it is meant to hold. */
   volumes: Record<string, Volume>;
@@ -63,8 +68,9 @@ export interface Service {
   revision?: number;
 }
 
-export const noApplication = (format: Application['format'] = 'Stack'): Application => ({
+export const noApplication = (format: Application['format'] = 'Stack', isNewEntry = false): Application => ({
   format,
+  isNewEntry,
   services: [],
   volumes: {},
   removed: [],
@@ -83,6 +89,36 @@ export const declaredSources = ({ services, volumes }: Application): readonly st
     return [volume ? sourceOf(volume, stack) : [], logs ? (logsName ?? `${stack}_${logs}`) : []].flat();
   });
 
+/** The key that skep gives the volume for an image's `VOLUME`. */
+export const imageVolumeKeyOf = (service: string, target: string): string => `${service}_${volumeKeyOfPath(target)}`;
+
+/** Whether the files leave the service's volume to its image. After any other edit, they declare it under its old key. */
+export function usesImageVolume({ key, role, replicas = 1 }: Service, app: Application): boolean {
+  const volume = app.volumes[role?.data ?? ''];
+  if (!role || volume?.key !== imageVolumeKeyOf(key, role.target)) return false;
+  return !(volume.name ?? volume.bind ?? volume.kind) && replicas === 1 && usersOf(app, role.data).length === 1;
+}
+
+/** Undefined unless `skep deploy` builds the service's image. */
+export const builtImageOf = ({ stack, image }: Service, { isNewEntry }: Application): string | undefined =>
+  isNewEntry && image.startsWith('example/') ? shippedImageName(stack, 'amd64', sha256(image)) : undefined;
+
+type Entry = Partial<Parameters<typeof readProject>[0]>;
+
+/** What `skep deploy` has read from the images. That of a stateless service has `VOLUME /tmp`. */
+function entryOf(services: readonly Service[], app: Application): Entry {
+  if (!app.isNewEntry) return {};
+  const built = services.flatMap((service) => {
+    const image = builtImageOf(service, app);
+    return image ? [[service.key, image]] : [];
+  });
+  const imageVolumes = services.flatMap((service) => {
+    if (usesImageVolume(service, app)) return [[service.key, [service.role?.target]]];
+    return service.key.startsWith('api') ? [[service.key, ['/tmp']]] : [];
+  });
+  return { edition: 2, built: Object.fromEntries(built), imageVolumes: Object.fromEntries(imageVolumes) };
+}
+
 /** The container labels by which the oracle knows a role. skep does not read the labels of containers. */
 export interface RoleLabels {
   readonly data: string;
@@ -99,8 +135,8 @@ export function renderStacks(app: Application): { name: string; compose: string[
   return stacks.map((name) => {
     const own = app.services.filter(({ stack }) => stack === name);
     const services = own.map((service) => [service.key, renderService(service, app)]);
-    const volumes = own.flatMap(({ role }) => {
-      const volume = app.volumes[role?.data ?? ''];
+    const volumes = own.flatMap((service) => {
+      const volume = usesImageVolume(service, app) ? undefined : app.volumes[service.role?.data ?? ''];
       return volume && !volume.bind && (!volume.isDirectory || volume.name) ? [[volume.key, renderVolume(volume)]] : [];
     });
     const logs = own.flatMap(({ logs: key, logsName }) => (key ? [[key, { name: logsName }]] : []));
@@ -113,10 +149,8 @@ export function renderStacks(app: Application): { name: string; compose: string[
       const { isDirectory, key } = app.volumes[role?.data ?? ''] ?? {};
       return isDirectory ? `./${key}` : [];
     });
-    return {
-      name,
-      compose: [translated(name, { ...file, services: { ...Object.fromEntries(off), ...file.services } }, data)],
-    };
+    const project = { ...file, services: { ...Object.fromEntries(off), ...file.services } };
+    return { name, compose: [translated(name, project, data, entryOf(own, app))] };
   });
 }
 
@@ -124,12 +158,22 @@ const translations = new Map<string, string>();
 const MAX_TRANSLATIONS = 200;
 
 /** What the loader makes of a project with `format: Compose`, in the form that a simulated cluster takes. */
-export function translated(name: string, project: { readonly services: object }, data: readonly string[]): string {
+export function translated(
+  name: string,
+  project: { readonly services: object },
+  data: readonly string[],
+  entry: Entry = {},
+): string {
   const text = JSON.stringify(project);
-  const cached = translations.get(`${name} ${text}`);
+  const cacheKey = `${name} ${JSON.stringify(entry)} ${text}`;
+  const cached = translations.get(cacheKey);
   if (cached) return cached;
   const read = memoryEntries(new Map([['/specs/compose.yaml', Buffer.from(text)]]));
-  const { file, errors } = readProject({ name, compose: ['compose.yaml'], env: null, data: [...data] }, '/specs', read);
+  const { file, errors } = readProject(
+    { ...entry, name, compose: ['compose.yaml'], env: null, data: [...data] },
+    '/specs',
+    read,
+  );
   if (errors.size > 0) throw new Error(`the loader refuses ${text}: ${[...errors].join('; ')}`);
   const written = Object.entries(project.services).map(([key, service]) => [
     key,
@@ -137,7 +181,7 @@ export function translated(name: string, project: { readonly services: object },
   ]);
   const result = JSON.stringify({ ...file, written: Object.fromEntries(written) });
   if (translations.size >= MAX_TRANSLATIONS) translations.clear();
-  translations.set(`${name} ${text}`, result);
+  translations.set(cacheKey, result);
   return result;
 }
 
@@ -151,7 +195,7 @@ const renderVolume = ({ name, kind, device }: Volume) => ({
 /** Properties that are undefined do not appear in the file. */
 function renderService(service: Service, app: Application) {
   const { stack, image, role, pgdata, logs, mode, node, fails, dependsOn, revision } = service;
-  const volume = app.volumes[role?.data ?? ''];
+  const volume = usesImageVolume(service, app) ? undefined : app.volumes[role?.data ?? ''];
   const users = usersOf(app, role?.data);
   const path = volume?.isDirectory ? `./${volume.key}` : volume?.bind;
   const mount = role &&
@@ -164,6 +208,7 @@ function renderService(service: Service, app: Application) {
   const hasDependency = app.services.some((other) => other.stack === stack && other.key === dependsOn);
   return {
     image,
+    build: builtImageOf(service, app) && '.',
     labels,
     environment: { PGDATA: pgdata, REVISION: revision?.toString() },
     volumes: [...(mount ? [mount] : []), ...(logs ? [{ type: 'volume', source: logs, target: '/logs' }] : [])],
@@ -173,6 +218,7 @@ function renderService(service: Service, app: Application) {
       labels: {
         'skep.data': service.isHome ? 'home' : undefined,
         'skep.backup': service.backup,
+        'skep.plain-files': app.isNewEntry && role?.use === 'writer' && !mode ? 'true' : undefined,
         'skep.schedule': mode === 'scheduled' ? '*/2 * * * *' : undefined,
         'skep.one-shot': mode === 'one-shot' ? 'true' : undefined,
         'skep.simulated': fails && 'fails',

@@ -7,7 +7,7 @@ import { type Dice, diceOf } from '../../../../src/simulation/dice.ts';
 import type { ScenarioContext } from '../../../../src/simulation/run-schedule.ts';
 import type { ScenarioEvent } from '../../../../src/simulation/scenario.ts';
 import type { Violation } from '../../../../src/simulation/trace.ts';
-import { noApplication, renderStacks, usersOf } from './application.ts';
+import { builtImageOf, noApplication, renderStacks, usersOf } from './application.ts';
 import { accept, areHarmless, followAdvice, isAmbiguous, isQuestion } from './decisions.ts';
 import { createDesk } from './desk.ts';
 import { EDITS, HARMLESS } from './edits.ts';
@@ -36,9 +36,10 @@ export function createAuthor(stage: ScenarioContext, cluster: ClusterName) {
   const journal = () => world()?.journal?.events ?? [];
   const followJournal = (): void => oracle.follow(journal());
 
-  let app = noApplication(format);
+  let app = noApplication(format, scenario.stackOptions?.edition === 2);
   /** The last application that was deployed completely, and whether the cluster still runs just that. */
-  let [deployed, isCalm] = [noApplication(format), true];
+  let deployed = structuredClone(app);
+  let isCalm = true;
   /** The edits since then. */
   let edits: string[] = [];
   const history: string[] = [];
@@ -54,7 +55,19 @@ export function createAuthor(stage: ScenarioContext, cluster: ClusterName) {
   const startsSoFar = (): number =>
     journal().filter((event) => event.kind === 'start' && !/_job\d/.test(event.service)).length;
 
-  function commit(): void {
+  /** Like `skep deploy`, before it writes the files. */
+  async function sendImages(): Promise<void> {
+    const images = app.services.flatMap((service) => builtImageOf(service, app) ?? []);
+    if (images.length === 0) return;
+    const received = Object.fromEntries(images.map((image) => [image, sim.clock.now()]));
+    await sim.worlds.change(cluster, null, NEVER, (draft) => {
+      for (const machine of draft.world?.machines ?? [])
+        machine.shippedImages = { ...received, ...machine.shippedImages };
+    });
+  }
+
+  async function commit(): Promise<void> {
+    await sendImages();
     const options = scenario.stackOptions ?? {};
     const stacks = renderStacks(app).map((stack) => ({ ...stack, ...options }));
     desk.commit(JSON.stringify({ ...document, spec: { ...document.spec, stacks } }));
@@ -142,7 +155,7 @@ export function createAuthor(stage: ScenarioContext, cluster: ClusterName) {
     const isUntouched = startsBefore === startsSoFar();
     app = { ...structuredClone(deployed), names: app.names };
     if (!isConfirmed) oracle.forgetDecisions();
-    commit();
+    await commit();
     await (isUntouched ? expectDeployment('a revert of files that started no task') : rest());
   }
 
@@ -166,7 +179,7 @@ export function createAuthor(stage: ScenarioContext, cluster: ClusterName) {
     let startsBefore = isCalm ? startsSoFar() : null;
     isCalm = false;
     desk.say(`commit, ${harmless ? 'harmless' : 'not harmless'}`);
-    commit();
+    await commit();
     if (reaction === 'hurry') return void (await sim.clock.step(7_000));
     if (harmless) return expectDeployment(edits.join(', '));
     await rest();
@@ -183,7 +196,7 @@ export function createAuthor(stage: ScenarioContext, cluster: ClusterName) {
       if (awaiting) await restore(awaiting.service, reaction === 'confirm');
       else if (held && reaction === 'follow' && followAdvice(held, app, deployed, oracle)) {
         desk.say(`the files follow the advice: ${held.because}`);
-        commit();
+        await commit();
         await (isSingle && round === 0 ? expectDeployment(`${harmful.join()} and the advice of its hold`) : rest());
       } else if (held && (reaction === 'confirm' || (held.change && held.alternativeChange))) {
         await confirm(held, reaction === 'confirm');

@@ -19,6 +19,9 @@ const EFFECTS: readonly (readonly [RegExp, Decision])[] = [
   [/next to|several replicas/, 'second writer'],
 ];
 
+/** The question whether a new service is meant to have the data of a removed one. */
+const UNRELATED = /no service would write/;
+
 const wordsOf = (text: string): readonly string[] => text.split(/[^\w./-]+/).map((word) => word.replace(/\.$/, ''));
 
 /** Tells the oracle what a confirmation accepts: the effect of each problem, for the data that the problem names. */
@@ -34,6 +37,8 @@ export function accept({ because, dataHold }: HeldStack, app: Application, oracl
     for (const [data, volume] of Object.entries(app.volumes)) {
       const last = oracle.latest(data);
       const users = usersOf(app, data).map(({ stack, key }) => `${stack}_${key}`);
+      // A service that returns must find its data, also after its author has said that a new service is unrelated.
+      if (users.length === 0 && UNRELATED.test(problem)) continue;
       // A problem that names a volume is about that volume, and not about the other data of its service.
       const namesVolume = oracle.mounted().some((source) => words.includes(source));
       const declared = usersOf(app, data).map(({ stack }) => sourceOf(volume, stack));

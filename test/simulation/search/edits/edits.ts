@@ -1,6 +1,14 @@
 import { databaseImageOf } from '../../../../src/providers/simulated/images.ts';
 import type { Dice } from '../../../../src/simulation/dice.ts';
-import { type Application, type Service, sourceOf, usersOf, type Volume } from './application.ts';
+import {
+  type Application,
+  imageVolumeKeyOf,
+  type Service,
+  sourceOf,
+  usersOf,
+  usesImageVolume,
+  type Volume,
+} from './application.ts';
 
 /** The edits that people make to Compose files. Each mutates the application, and returns null if it does not apply. */
 
@@ -11,6 +19,8 @@ interface EditContext {
   readonly hostnames: readonly string[];
   /** The node that has the current copy of some data. */
   nodeOf(data: string): string | undefined;
+  /** Whether the author has confirmed a hold about the volume that has some data. */
+  wasAsked?(data: string): boolean;
 }
 
 type Edit = (context: EditContext) => string | null;
@@ -66,6 +76,10 @@ function add({ app, dice }: EditContext, prefix: string, fields: Partial<Service
   app.services.push(service);
   const { stack: _, key: _key, ...rest } = service;
   const volume = app.volumes[service.role?.data ?? ''];
+  // The files of a new project often leave the volume of a server to its image.
+  const isOnlyServer = service.role?.use === 'server' && prefix !== 'twin';
+  if (app.isNewEntry && isOnlyServer && volume && !volume.isDirectory && app.names % 3 === 0)
+    volume.key = imageVolumeKeyOf(key, service.role?.target ?? '');
   return `add ${nameOf(service)} ${JSON.stringify({ ...rest, volume })}`;
 }
 
@@ -407,6 +421,31 @@ export const HARMFUL = {
   ),
   'add-failing': (context) => add(context, 'broken', { fails: 'pause' }),
   fail: onVolume(isOwner, (service, _, { dice }) => set(service, { fails: dice.pick(['pause', 'rollback'] as const) })),
+} satisfies Record<string, Edit>;
+
+/** Only the search of the gate alone draws these, so that the seeds of the full search keep their schedules. */
+export const GATE_EDITS = {
+  // The second commit of a rename.
+  'add-again-renamed': ({ app, dice, wasAsked }) => {
+    const candidates = app.removed.filter(
+      ({ role }) => role && usersOf(app, role.data).length === 0 && !wasAsked?.(role.data),
+    );
+    const service = candidates.length > 0 && dice.pick(candidates);
+    const volume = service && app.volumes[service.role?.data ?? ''];
+    if (!service || !volume || volume.kind) return null;
+    app.removed.splice(app.removed.indexOf(service), 1);
+    app.services.push(service);
+    return `add ${nameOf(service)} again with ${set(service, { key: newName(app, 'main') })}, ${renameVolume(volume, app)}`;
+  },
+  // The name of the volume for an image's `VOLUME` follows that of its service.
+  'rename-service-on-image-volume': onVolume(
+    (service, _, { app }) => usesImageVolume(service, app),
+    (service, volume, { app }) => {
+      const what = set(service, { key: newName(app, 'main') });
+      volume.key = imageVolumeKeyOf(service.key, service.role.target);
+      return what;
+    },
+  ),
 } satisfies Record<string, Edit>;
 
 export const EDITS: Readonly<Record<string, Edit>> = { ...HARMLESS, ...HARMFUL };

@@ -11,6 +11,7 @@ import { containerOf } from '../../../../src/controller/stacks/stack-container.t
 import { anonymousVolumeNotices } from '../../../../src/controller/status/backups.ts';
 import { sharedVolumeNotices } from '../../../../src/controller/status/shared-volumes.ts';
 import { packCopies } from '../../../../src/model/data/volumes.ts';
+import { sha256 } from '../../../../src/model/hash.ts';
 import type { MachineId, NodeId } from '../../../../src/model/ids.ts';
 import { pinToNode } from '../../../../src/model/policy/pinned-node.ts';
 import type { ClusterRecord } from '../../../../src/model/record.ts';
@@ -258,6 +259,9 @@ export function createGateModel(spec: { readonly deletionPolicy: string; readonl
       [files, rollback, record] = [next, partial, { ...record, deployments: {} }];
       return settle();
     },
+    wait(ms: number): void {
+      now += ms;
+    },
     confirm({ name, covers = [] }: GateHold): readonly GateHold[] {
       const allowed = [...(record.deployments?.[name]?.allowed ?? []), ...covers];
       const stack = { hash: '', at: now, commit: null, services: {}, isClean: false, allowed };
@@ -283,6 +287,8 @@ export function createGateModel(spec: { readonly deletionPolicy: string; readonl
         [running, stopping, journal.length, swarms.length] = [[...saved.running], [], saved.events, passes];
       };
     },
+    /** Of the record, and of where and when each task has run. */
+    digest: (): string => sha256(JSON.stringify([record.data, journal])).slice(0, 12),
     serviceNames: (): readonly string[] => services.map(({ name }) => name),
   };
 }

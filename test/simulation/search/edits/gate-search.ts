@@ -11,7 +11,7 @@ import {
   isQuestion,
   repeatsAdvice,
 } from './decisions.ts';
-import { EDITS, HARMFUL, HARMLESS } from './edits.ts';
+import { EDITS, GATE_EDITS, HARMLESS } from './edits.ts';
 import { describeUnreported, isReported } from './exceptions.ts';
 import { createGateModel, type GateHold, HOSTNAMES } from './gate-model.ts';
 import { createOracle } from './oracle.ts';
@@ -34,7 +34,8 @@ export interface GateResult {
 }
 
 /** The model has no task that fails. */
-const NAMES = Object.keys(EDITS).filter((name) => !['add-failing', 'fail'].includes(name));
+const ALL_EDITS: typeof EDITS = { ...EDITS, ...GATE_EDITS };
+const NAMES = Object.keys(ALL_EDITS).filter((name) => !['add-failing', 'fail'].includes(name));
 const ADDITIONS = Object.keys(HARMLESS).filter((name) => /^add-(?!again|home|volume)/.test(name));
 /** Every other edit applies to one of these services. */
 const PAIR_BASE = [
@@ -51,22 +52,35 @@ const MAX_REACTIONS = 6;
 /** Sequences share their first commits, which makes each four times as cheap. They branch at each of the last ones. */
 const BRANCHING = { commits: 3, ways: 4 };
 
+/** Keeps the draws of the entry and of the pauses apart from those of the edits. */
+const ENTRY_STREAM = 0xe272;
+const PAUSE_MS = 3 * 24 * 3_600_000;
+
+/** Receives what happened in one story, without the wording of any message. */
+export type Recorder = (transcript: string) => void;
+
 /** A cluster and the author of its files. */
-function startStory(seed: number, result: GateResult) {
+function startStory(seed: number, result: GateResult, record?: Recorder) {
   const dice = diceOf(seededRandom(seed));
-  const [deletionPolicy, format] = [
-    dice.pick(['Delete', 'Delete', 'Retain']),
-    dice.pick(['Stack', 'Compose'] as const),
-  ];
+  const entryDice = diceOf(seededRandom(seed ^ ENTRY_STREAM));
+  const deletionPolicy = dice.pick(['Delete', 'Delete', 'Retain']);
+  const drawnFormat = dice.pick(['Stack', 'Compose'] as const);
+  const isNewEntry = entryDice.chance(0.5);
+  const format = isNewEntry ? 'Compose' : drawnFormat;
   const hasBackups = dice.chance(0.5);
   const model = createGateModel(
     { deletionPolicy, ...(hasBackups && { backups: { to: 'rest:http://store/', env: 'backup.env' } }) },
     dice,
   );
-  const story = [`seed ${seed}: ${format}, ${deletionPolicy}${hasBackups ? ', with backups' : ''}`];
+  const story = [
+    `seed ${seed}: ${format}${isNewEntry ? ' in edition 2' : ''}, ${deletionPolicy}${hasBackups ? ', with backups' : ''}`,
+  ];
   let losses: string[] = [];
   const oracle = createOracle((invariant, _, why) => void losses.push(`${invariant}: ${why}`));
-  let [app, deployed, previous] = [noApplication(format), noApplication(format), noApplication(format)];
+  let app = noApplication(format, isNewEntry);
+  let deployed = app;
+  let previous = app;
+  const findings: string[] = [];
   const history: string[] = [];
   let reported = 0;
   const told = (problems: readonly string[]): string => [...problems, ...story].join('\n  ');
@@ -78,6 +92,7 @@ function startStory(seed: number, result: GateResult) {
       if (!isReported(exception, model.noticesSince(exception.at))) losses.push(`D7: ${describeUnreported(exception)}`);
     }
     story.push(...holds.map(({ name, because }) => `${name} is held: ${because}`));
+    findings.push(holds.map(({ name, covers = ['final'] }) => `${name}:${covers}`).join('+') || 'deployed');
     return holds.find(({ dataHold }) => dataHold) ?? holds[0];
   };
   const commit = () => seen(model.commit(renderStacks(app)));
@@ -104,8 +119,9 @@ function startStory(seed: number, result: GateResult) {
     app = structuredClone(deployed);
     for (const name of names) {
       const nodeOf = (data: string) => HOSTNAMES.find((id) => id === oracle.latest(data)?.place.disk);
-      const what =
-        !isAmbiguous([...edits, name]) && EDITS[name]?.({ app, dice, hasBackups, hostnames: HOSTNAMES, nodeOf });
+      const wasAsked = (data: string) => oracle.wasAsked(oracle.latest(data)?.place.name ?? '');
+      const context = { app, dice, hasBackups, hostnames: HOSTNAMES, nodeOf, wasAsked };
+      const what = !isAmbiguous([...edits, name]) && ALL_EDITS[name]?.(context);
       if (what) for (const list of [edits, history]) list.push(name);
       if (what) story.push(`${name}: ${what}`);
     }
@@ -115,7 +131,9 @@ function startStory(seed: number, result: GateResult) {
       deletionPolicy === 'Retain' &&
       deployed.services.some(({ stack }) => !app.services.some((one) => one.stack === stack));
     const isHarmless = areHarmless(edits, history, app) && !isRetained;
-    story.push('commit');
+    const isLater = entryDice.chance(0.4);
+    if (isLater) model.wait(PAUSE_MS);
+    story.push(isLater ? 'commit, days later' : 'commit');
     result.commits += 1;
     let hold = commit();
     if (isHarmless) {
@@ -150,15 +168,16 @@ function startStory(seed: number, result: GateResult) {
     end(isDeployed: boolean): void {
       if (isDeployed) rollBack();
       result.stories += 1;
+      record?.(`seed ${seed} ${history} | ${findings.join(' ')} | ${model.digest()}`);
       if (losses.length > 0) result.losses.push(told(losses));
     },
     checkpoint(): Restore {
       const restores = [model.checkpoint(), oracle.checkpoint()];
-      const saved = { deployed, previous, lengths: [story.length, history.length] as const };
+      const saved = { deployed, previous, lengths: [story.length, history.length, findings.length] as const };
       return () => {
         for (const restore of restores) restore();
         ({ deployed, previous } = saved);
-        [story.length, history.length, losses, reported] = [...saved.lengths, [], 0];
+        [story.length, history.length, findings.length, losses, reported] = [...saved.lengths, [], 0];
       };
     },
   };
@@ -174,10 +193,10 @@ export const PAIR_COUNT = 2 * NAMES.length ** 2;
 const PAIR_CLUSTERS = 37;
 
 /** Every `step`th ordered pair of edits, in one commit and in two. */
-export function searchPairs(step: number): GateResult {
+export function searchPairs(step: number, record?: Recorder): GateResult {
   const result = noResult();
   for (let seed = 0; seed < PAIR_CLUSTERS; seed++) {
-    const story = startStory(seed, result);
+    const story = startStory(seed, result, record);
     if (!story.commitEdits(PAIR_BASE)) throw new Error(`the first commit of seed ${seed} is not deployed`);
     const restore = story.checkpoint();
     for (let i = seed * step; i < PAIR_COUNT; i += PAIR_CLUSTERS * step) {
@@ -191,13 +210,13 @@ export function searchPairs(step: number): GateResult {
 }
 
 /** At least `count` sequences of three to six commits after the first. A hold that remains ends one earlier. */
-export function searchSequences(from: number, count: number): GateResult {
+export function searchSequences(from: number, count: number, record?: Recorder): GateResult {
   const result = noResult();
-  const harmful = NAMES.filter((name) => name in HARMFUL);
+  const harmful = NAMES.filter((name) => !(name in HARMLESS));
   for (let seed = from; result.stories < count; seed++) {
     const { pick, between, chance } = diceOf(seededRandom(~seed));
     const some = (length: number, draw: () => string) => Array.from({ length }, draw);
-    const story = startStory(seed, result);
+    const story = startStory(seed, result, record);
     const drawCommit = (isHarmless = chance(0.5)) =>
       some(between(1, 3), () => pick(isHarmless || chance(0.3) ? Object.keys(HARMLESS) : harmful));
     const continueWith = (edits: readonly string[], commitsLeft: number): void => {
@@ -222,7 +241,7 @@ export function describeResult(result: GateResult): string {
   const share = (count: number): string => `${count} (${((100 * count) / Math.max(1, harmless)).toFixed(2)}%)`;
   return [
     `${losses.length} of ${stories} stories with ${commits} different commits have a silent loss`,
-    `of ${harmless} harmless commits, ${share(held)} were held, and ${share(asked)} got a question about an unused volume`,
+    `of ${harmless} harmless commits, ${share(held + asked)} were held or asked about: ${share(held)} were held, and ${share(asked)} got a question about an unused volume`,
     `${failedAdvice.length} commits that followed a hold's advice were held`,
     `exceptions of the oracle: ${JSON.stringify(exceptions)}`,
   ].join('; ');

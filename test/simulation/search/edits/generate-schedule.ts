@@ -8,6 +8,8 @@ import { HARMFUL, HARMLESS } from './edits.ts';
 
 /** Keeps these draws apart from what the same seed draws elsewhere. */
 const STREAM = 0xed17;
+/** So that the edition changes nothing else about a seed's schedule. */
+const ENTRY_STREAM = 0xe272;
 
 /** Longer pauses between reconciliations halve their number. Some seeds keep the real timing. */
 const RECHECKS_MS = [0, 5_000, 5_000, 5_000, 10_000];
@@ -44,6 +46,7 @@ export function generateEditScenario(seed: number): Scenario {
     onFailure: pick(['Report', 'Rollback']),
     format: pick(['Stack', 'Compose']),
   };
+  const isNewEntry = stackOptions.format === 'Compose' && diceOf(seededRandom(seed ^ ENTRY_STREAM)).chance(0.6);
   const events: EventKind[] = [];
   const change = (edit: string): void => void events.push({ kind: 'change-files', edit, roll: roll() });
 
@@ -69,7 +72,8 @@ export function generateEditScenario(seed: number): Scenario {
   if (hasFaults && chance(0.5)) events.push({ kind: 'operate', command: 'lose-node', roll: roll() });
   const document = { apiVersion: 'skep/v1alpha1', kind: 'ClusterSpec', metadata: { name: 'alpha', labels: {} }, spec };
   return {
-    ...{ seed, files: { 'alpha.yaml': JSON.stringify(document) }, stackOptions },
+    ...{ seed, files: { 'alpha.yaml': JSON.stringify(document) } },
+    stackOptions: { ...stackOptions, ...(isNewEntry && { edition: 2 }) },
     // The author waits for skep after each commit, so the events have an order but no times of their own.
     events: events.map((event) => ({ at: STANDS_MS, what: { cluster: 0, ...event } })),
     quietAt: STANDS_MS,

@@ -22,7 +22,7 @@ import type { Exception } from './exceptions.ts';
 export const EDIT_INVARIANTS = {
   D1: 'one server uses a data directory at a time',
   D2: 'all users of a volume run on its disk',
-  D3: 'a service opens the data that it last wrote, with all its writes',
+  D3: 'a service opens the data that it last wrote, with all its writes, also when it returns after a confirmed removal',
   D4: 'a database opens only files of its own product, major version and C library',
   D5: 'data that had backups can still be backed up',
   D6: 'a harmless commit deploys without a hold',

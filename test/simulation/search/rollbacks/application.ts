@@ -22,6 +22,9 @@ export interface Release {
   readonly db: string;
   readonly web: Version;
   readonly api: Version;
+  /** In edition 2: a worker that writes uploads, and an application with SQLite. Both stop their old task first. */
+  readonly worker?: Version;
+  readonly notes?: Version;
   /** The job has the version of `web`, as in the manual. */
   readonly migration?: {
     readonly fails: boolean;
@@ -35,7 +38,7 @@ export const DATA = 'orders';
 const PG_DIRECTORY = '/var/lib/postgresql/data';
 
 /** The stack's file, in the format of `docker stack config`. In edition 2, `web` and `api` start their new tasks first. */
-export function render({ db, web, api, migration }: Release, edition = 1): string {
+export function render({ db, web, api, worker, notes, migration }: Release, edition = 1): string {
   const role: RoleLabels = {
     ...{ data: DATA, use: 'server', target: PG_DIRECTORY, key: DATA },
     ...{ unsaved: 'false' },
@@ -64,6 +67,13 @@ export function render({ db, web, api, migration }: Release, edition = 1): strin
       },
     },
   };
+  const withVolume = (name: string, { tag, revision }: Version, labels: object = {}) => ({
+    image: `${name}:${tag}`,
+    environment: { REVISION: String(revision) },
+    volumes: [{ type: 'volume', source: name, target: '/files' }],
+    depends_on: [migrate ? 'migrate' : 'db'],
+    deploy: { labels: { [LABEL.data]: 'home', ...labels } },
+  });
   const services = {
     db: {
       image: db,
@@ -74,8 +84,10 @@ export function render({ db, web, api, migration }: Release, edition = 1): strin
     migrate,
     web: { ...app('web', web), depends_on: [migrate ? 'migrate' : 'db'] },
     api: app('api', api),
+    worker: worker && withVolume('worker', worker, { [LABEL.plainFiles]: 'true' }),
+    notes: notes && withVolume('notes', notes),
   };
-  const text = JSON.stringify({ services, volumes: { [DATA]: {} } });
+  const text = JSON.stringify({ services, volumes: { [DATA]: {}, worker: worker && {}, notes: notes && {} } });
   if (edition !== 2) return text;
   const file = withUpdateOrders(JSON.parse(text), {});
   // Without this label, each release would be held as a switch to `format: Compose`.

@@ -8,6 +8,7 @@ import { isBad, NEVER_HEALTHY_TAGS, type Release, render, SITE } from './applica
 
 const STREAM = 0xbacc;
 const EDITION_STREAM = 0xed17;
+const FILES_STREAM = 0xf11e;
 const SECOND = 1_000;
 /** The first deployment is healthy by then. */
 const FIRST_RELEASE_MS = 100 * SECOND;
@@ -20,6 +21,8 @@ export function generateRollbackScenario(seed: number): Scenario {
   // Dice of its own, so that the edition changes nothing else about a seed's schedule.
   const editionDice = diceOf(seededRandom(seed ^ EDITION_STREAM));
   const edition = editionDice.chance(0.4) ? 2 : 1;
+  const filesDice = diceOf(seededRandom(seed ^ FILES_STREAM));
+  const hasFiles = edition === 2 && filesDice.chance(0.7);
   const isOrdered = hasMigration || chance(0.3);
   const backsUpFirst = hasBackups && chance(0.4);
   const migrationOf = (fails: boolean) =>
@@ -57,6 +60,7 @@ export function generateRollbackScenario(seed: number): Scenario {
 
   const version = { tag: '1', revision: 1 } as const;
   let release: Release = { db: 'postgres:15', web: version, api: version, ...migrationOf(false) };
+  if (hasFiles) release = { ...release, worker: version, notes: version };
   const first = documentOf(release);
   let at = FIRST_RELEASE_MS;
   for (let revision = 2, last = pick([2, 3, 3, 4]); revision <= last; revision += 1) {
@@ -68,6 +72,8 @@ export function generateRollbackScenario(seed: number): Scenario {
     if (!isOtherEdit) {
       const tag = chance(0.55) ? good : hasCheck && chance(0.4) ? 'sick' : bad;
       release = { ...release, web: { tag, revision }, ...migrationOf(chance(0.1)) };
+      const next = (failures: number) => ({ tag: filesDice.chance(failures) ? 'fails' : good, revision }) as const;
+      if (hasFiles) release = { ...release, worker: next(0.4), notes: next(0.2) };
     }
     if (isOtherEdit || chance(0.4)) release = { ...release, api: { tag: chance(0.8) ? good : bad, revision } };
     if (chance(0.4)) release = { ...release, db: pick([`postgres:15.${revision}`, 'postgres:17']) };
