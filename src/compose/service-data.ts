@@ -1,11 +1,12 @@
 import { declaredMethod } from '../model/data/backup-method.ts';
 import { databaseImageOf } from '../model/data/database-image.ts';
-import { type Mount, type StorageFacts, storageOf } from '../model/data/storage.ts';
+import { type Mount, type Storage, type StorageFacts, storageOf } from '../model/data/storage.ts';
+import { isBind } from '../model/data/volumes.ts';
 import { isOneShot } from '../model/jobs/one-shot.ts';
 import { isScheduled } from '../model/jobs/schedule.ts';
 import { type DeclaredData, FORMAT_FIELD } from '../model/stack.ts';
 import { LABEL } from '../model/swarm/labels.ts';
-import { isDiscarded, isLocalFolder, isLocalVolume, LOCAL_VOLUME_DRIVER } from '../model/swarm/local-data-item.ts';
+import { isDiscarded } from '../model/swarm/local-data-item.ts';
 import { needsOf } from './service-needs.ts';
 import type { WrittenService } from './written-fields.ts';
 
@@ -39,42 +40,11 @@ interface Service {
   readonly ports?: readonly { readonly published?: number; readonly mode?: string }[];
 }
 
-interface ServiceMounts {
-  readonly volumes: readonly string[];
-  readonly folders: readonly string[];
-  /** Volumes that use a plugin driver. */
-  readonly pluginData: readonly string[];
-  /** Anonymous volumes, by container path. Docker removes them with their task. */
-  readonly nameless: readonly string[];
-}
-
-/** A service's mounts, by their Docker names. Excludes remote, in-memory and discardable data. */
-export function mountsOf(stack: string, service: Service, declared: Volumes = {}): ServiceMounts {
-  const mounts = {
-    volumes: [] as string[],
-    folders: [] as string[],
-    pluginData: [] as string[],
-    nameless: [] as string[],
-  };
-  for (const { type, source, target = '', read_only: isReadOnly } of service.volumes ?? []) {
-    if (type === 'bind' && source && !isReadOnly && isLocalFolder(source)) mounts.folders.push(source);
-    if (type !== 'volume') continue;
-    if (!source) {
-      mounts.nameless.push(target);
-      continue;
-    }
-    const {
-      name = `${stack}_${source}`,
-      driver = LOCAL_VOLUME_DRIVER,
-      driver_opts: options,
-      labels,
-    } = declared[source] ?? {};
-    if (isDiscarded(labels)) continue;
-    if (driver !== LOCAL_VOLUME_DRIVER) mounts.pluginData.push(name);
-    else if (isLocalVolume(driver, options)) mounts.volumes.push(name);
-  }
-  return mounts;
-}
+/** The Docker names of the service's volumes and writable host directories on its node, unless they are discardable. */
+export const localSourcesIn = ({ localData, anonymousData = [], discardedData = [] }: Storage): readonly string[] =>
+  localData
+    .filter((source) => !anonymousData.includes(source) && !discardedData.includes(source))
+    .toSorted((a, b) => Number(isBind(a)) - Number(isBind(b)));
 
 /**
  * Returns null if the service has no local data, its data is discardable, or it is global and so has data on every
@@ -87,16 +57,18 @@ export function dataOf(
 ): DeclaredData | null {
   const { labels, mode, placement, replicas = 1, update_config: update } = service.deploy ?? {};
   if (isDiscarded(labels) || mode === 'global' || mode === 'global-job') return null;
-  const { volumes, folders, pluginData } = mountsOf(stack, service, declared);
-  if (volumes.length + folders.length + pluginData.length === 0) return null;
+  const storage = storageFactsOf(stack, service, declared);
+  const { pluginData = [], discardedData = [] } = storage;
+  const sources = [...localSourcesIn(storage), ...pluginData.filter((source) => !discardedData.includes(source))];
+  if (sources.length === 0) return null;
   const isOnePerNode =
     placement?.max_replicas_per_node === 1 || service.ports?.some((port) => port.mode === 'host' && port.published);
   return {
-    sources: [...volumes, ...folders, ...pluginData],
+    sources,
     constraints: placement?.constraints ?? [],
     ...(declaredMethod(labels ?? {}, service.image) && { isBackedUp: true }),
     ...(declaredMethod(labels ?? {}, service.image)?.way === 'postgres' && {
-      database: layoutOf(stack, service, declared),
+      database: layoutOf(storage, service),
     }),
     ...(labels?.[LABEL.data] === 'home' && { hasHome: true }),
     ...(Number(replicas) !== 1 && { replicas: Number(replicas) }),
@@ -112,9 +84,29 @@ export function declaredStorageOf(
   declared: Volumes = {},
   written: readonly WrittenService[] = [],
 ): StorageFacts | null {
+  const { image = '', volumes = [], deploy: { labels = {} } = {} } = service;
+  if (volumes.length === 0 && databaseImageOf(image) === null && labels[LABEL.backup] === undefined) return null;
+  return storageFactsOf(stack, service, declared, written);
+}
+
+/** A service of the file in the form of a live one, for `userOf` and the other rules for data. */
+export function serviceFactsOf(
+  stack: string,
+  key: string,
+  { services, volumes }: { readonly services: Readonly<Record<string, Service>>; readonly volumes?: Volumes },
+): StorageFacts & { readonly name: string; readonly image: string } {
+  const service = services[key] ?? {};
+  return { ...storageFactsOf(stack, service, volumes), name: `${stack}_${key}`, image: service.image ?? '' };
+}
+
+export function storageFactsOf(
+  stack: string,
+  service: Service,
+  declared: Volumes = {},
+  written: readonly WrittenService[] = [],
+): StorageFacts {
   const { image = '', environment = {}, volumes = [], deploy = {} } = service;
   const { labels = {}, mode = 'replicated', replicas = 1, placement } = deploy;
-  if (volumes.length === 0 && databaseImageOf(image) === null && labels[LABEL.backup] === undefined) return null;
   const mounts = volumes.map(({ type, source, target = '', read_only: isReadOnly }): Mount => {
     if (type !== 'volume' || !source) return { type, source, target, isReadOnly };
     const { name = `${stack}_${source}`, driver, driver_opts: options, labels: ownLabels } = declared[source] ?? {};
@@ -157,14 +149,16 @@ function translatedFactsOf(
   return { ...(generatedVolumes.length > 0 && { generatedVolumes }), ...(!isLabelled && { isHomeImplied: true }) };
 }
 
-const STORAGE_LABELS: readonly string[] = [LABEL.data, LABEL.backup, LABEL.database];
+const STORAGE_LABELS: readonly string[] = [
+  LABEL.data,
+  LABEL.backup,
+  LABEL.database,
+  LABEL.plainFiles,
+  LABEL.backwardCompatible,
+];
 
-function layoutOf(stack: string, service: Service, declared: Volumes = {}): NonNullable<DeclaredData['database']> {
-  const targets = (service.volumes ?? []).flatMap(({ type, source, target, read_only: isReadOnly }) => {
-    if (!source || !target || isReadOnly) return [];
-    const name = type === 'volume' ? (declared[source]?.name ?? `${stack}_${source}`) : source;
-    return [[name, target.replace(/(.)\/+$/, '$1')] as const];
-  });
-  const dataDirectory = service.environment?.PGDATA;
+function layoutOf({ database }: Storage, { environment }: Service): NonNullable<DeclaredData['database']> {
+  const targets = Object.entries(database?.targets ?? {}).map(([source, to]) => [source, to.replace(/(.)\/+$/, '$1')]);
+  const dataDirectory = environment?.PGDATA;
   return { targets: Object.fromEntries(targets), ...(dataDirectory && { dataDirectory }) };
 }

@@ -1,6 +1,6 @@
 import { durationMs } from '../model/cluster-spec/duration.ts';
 import type { StackDeclaration } from '../model/cluster-spec/stacks-schema.ts';
-import { mountsOf } from './service-data.ts';
+import { localSourcesIn, storageFactsOf } from './service-data.ts';
 import { dependenciesOf } from './service-needs.ts';
 import type { ComposeService, StackFile } from './stack-file.ts';
 import { gapOf, isJob } from './translate/update-order.ts';
@@ -28,7 +28,8 @@ export function updateGapsIn(
 ): readonly string[] {
   const servicesByAdvice = new Map<string, string[]>();
   for (const [name, service] of Object.entries(services)) {
-    if (Object.values(mountsOf(stack, service, volumes as Parameters<typeof mountsOf>[2])).flat().length > 0) continue;
+    const storage = storageFactsOf(stack, service, volumes);
+    if (localSourcesIn(storage).length > 0 || storage.pluginData || storage.anonymousData) continue;
     for (const advice of zeroDowntimeAdviceFor(service))
       servicesByAdvice.set(advice, [...(servicesByAdvice.get(advice) ?? []), name]);
   }

@@ -6,7 +6,7 @@ import { isWithin } from '../project/entries.ts';
 import type { Project, ProjectDeclaration } from '../project/load-project.ts';
 import type { Reader } from '../project/reader.ts';
 import type { Service } from '../project/schema.ts';
-import { mountsOf as dataMountsOf, dataOf } from '../service-data.ts';
+import { dataOf, localSourcesIn, storageFactsOf } from '../service-data.ts';
 import type { ComposeService, StackFile } from '../stack-file.ts';
 import { hasTraefikLabels, traefikSetupOf } from '../traefik.ts';
 import { declaredFilesOf, projectPathOf } from './content.ts';
@@ -181,8 +181,8 @@ function hostnameOf({ key, service, translation, warn }: ServiceContext, ownName
 /** Under Compose, a service always finds its data, because there is only one server. */
 function withPin(stack: string, service: ComposeService, resources: Omit<StackFile, 'services'>): ComposeService {
   const { deploy = {} } = service;
-  const { volumes, folders } = dataMountsOf(stack, service, resources.volumes);
-  const hasLocalData = [...volumes, ...folders].some((source) => !source.includes('{{.Task.Slot}}'));
+  const sources = localSourcesIn(storageFactsOf(stack, service, resources.volumes));
+  const hasLocalData = sources.some((source) => !source.includes('{{.Task.Slot}}'));
   if (!hasLocalData || deploy.labels?.[LABEL.data] !== undefined || !dataOf(stack, service, resources)) return service;
   return { ...service, deploy: { ...deploy, labels: { ...deploy.labels, [LABEL.data]: 'home' } } };
 }

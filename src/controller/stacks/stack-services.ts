@@ -1,5 +1,5 @@
 import { parseImageName } from '../../compose/images.ts';
-import { mountsOf } from '../../compose/service-data.ts';
+import { localSourcesIn, storageFactsOf } from '../../compose/service-data.ts';
 import { needsOf } from '../../compose/service-needs.ts';
 import { type ComposeService, fileToDeploy, type StackFile } from '../../compose/stack-file.ts';
 import { type DeclaredStack, STACK_LABEL } from '../../model/stack.ts';
@@ -63,14 +63,14 @@ export function stackServices(
     const { constraints, reservations, hostPorts } = needsOf({ deploy, ports });
     const mode = MODES.find((candidate) => candidate === deploy.mode) ?? 'replicated';
     const name = `${stack}_${key}`;
-    const { volumes: namedVolumes, folders, nameless } = mountsOf(stack, { ...(volumes && { volumes }) }, file.volumes);
+    const storage = storageFactsOf(stack, { ...(volumes && { volumes }) }, file.volumes);
     return {
       name,
       ...(image && { image: image.split('@')[0] ?? image }),
       mode,
       replicas: mode.startsWith('global') ? null : Number(deploy.replicas ?? 1),
       labels: { ...labels, [STACK_LABEL]: stack },
-      localData: [...namedVolumes, ...folders, ...nameless].sort(),
+      localData: [...localSourcesIn(storage), ...(storage.anonymousData ?? [])].sort(),
       container: containerOf(stack, file.services[key] ?? {}, file.volumes),
       constraints,
       maxReplicasPerNode: placement.max_replicas_per_node ?? 0,

@@ -1,4 +1,4 @@
-import { type DataUser, isExclusiveOn, isServerOn, nameOfPlace, placeOf, userOf } from '../../model/data/data-users.ts';
+import { type DataUser, isServerOn, nameOfPlace, placeOf, userOf } from '../../model/data/data-users.ts';
 import { needsOwnDisk, nodesRunning } from '../../model/data/volume-locations.ts';
 import { isBind, isTemplate } from '../../model/data/volumes.ts';
 import { formatUtcTime } from '../../model/iso-time.ts';
@@ -122,7 +122,9 @@ function groupsOf(source: string, services: readonly ServiceView[], { services: 
   return [...new Set(services.flatMap((service) => userOf(service).stack ?? []))]
     .map((stack) => all.filter((service) => userOf(service).stack === stack && userOf(service).mounts.includes(source)))
     .filter((group) => group.every((service) => needsOwnDisk(service, source)))
-    .filter((group) => group.some((service) => pinOf(service) !== null || isExclusiveOn(userOf(service), source)));
+    .filter((group) =>
+      group.some((service) => pinOf(service) !== null || userOf(service).kinds[source] === 'exclusive'),
+    );
 }
 
 function split(source: string, services: readonly ServiceView[], swarm: SwarmView): Notice[] {

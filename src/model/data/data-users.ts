@@ -8,9 +8,19 @@ import { type DataDirectory, dataDirectoryOf } from './database-directory.ts';
 import { type DatabaseProduct, databaseImageOf, isReplicatingImage, nameAndTagOf } from './database-image.ts';
 import { databaseVersionOf } from './database-version.ts';
 import { isSamePlace, type Place } from './device.ts';
+import { isDatabase } from './plain-files.ts';
 import type { BackupMethodName } from './snapshot.ts';
 import { isScratchPath, type StorageFacts } from './storage.ts';
 import { type DatabaseContents, isBind, normalizeSource } from './volumes.ts';
+
+/**
+ * What a mount has. The first kind that applies counts.
+ * - `exclusive`: the files of a database server, which needs them to itself.
+ * - `scratch`: a cache, logs, temporary files, or data that a label gives up.
+ * - `files`: plain files, by the label `skep.plain-files`. Two versions may share them.
+ * - `unknown`: anything else, which may be an embedded database such as SQLite.
+ */
+export type MountKind = 'exclusive' | 'scratch' | 'files' | 'unknown';
 
 /** A service as the rules for data see it. Live and declared services have the same form, so that they can be compared. */
 export interface DataUser {
@@ -29,8 +39,10 @@ export interface DataUser {
   readonly targets: Readonly<Record<string, string>>;
   /** By source. Null if an older agent has reported the service. */
   readonly devices: Readonly<Record<string, string>> | null;
-  /** The sources that are mounted as a cache, or for temporary files or logs. A database has none. */
-  readonly scratch: readonly string[];
+  /** By source. An anonymous volume has its path in the container in place of a source. */
+  readonly kinds: Readonly<Record<string, MountKind>>;
+  /** The sources and host directories that it only reads. */
+  readonly readOnly: readonly string[];
   /** See `StorageFacts` for these three. */
   readonly volumeKeys: Readonly<Record<string, string>>;
   readonly generated: readonly string[];
@@ -78,8 +90,12 @@ export function userOf(service: StorageFacts & { readonly name: string; readonly
   // Kafka and NATS keep their data under /tmp by default.
   const mayHaveScratch =
     !database && !service.otherDatabaseTargets && !isReplicatingImage(image) && method?.way !== 'files';
-  const user: DataUser = {
-    ...{ name, image, isJob, isGlobal, stack: labels[STACK_LABEL] },
+  const facts: Omit<DataUser, 'kinds'> = {
+    name,
+    image,
+    isJob,
+    isGlobal,
+    stack: labels[STACK_LABEL],
     sources: sources.map(normalizeSource),
     writes: sources.filter((source) => !readOnlyData.includes(source)).map(normalizeSource),
     mounts: [...new Set([...sources, ...readOnlyData.filter((path) => isBind(path) && !isSystemPath(path))])].map(
@@ -88,7 +104,7 @@ export function userOf(service: StorageFacts & { readonly name: string; readonly
     remote: [...pluginData, ...networkData],
     targets: Object.fromEntries(targets),
     devices: service.devices ?? (service.mountTargets ? {} : null),
-    scratch: targets.flatMap(([source, target]) => (mayHaveScratch && isScratchPath(target) ? source : [])),
+    readOnly: readOnlyData.map(normalizeSource),
     volumeKeys: service.volumeKeys ?? {},
     generated: service.generatedVolumes ?? [],
     isHomeImplied: service.isHomeImplied ?? false,
@@ -102,20 +118,36 @@ export function userOf(service: StorageFacts & { readonly name: string; readonly
     database: discardedData.includes(database?.location?.source ?? '') ? null : database,
     otherDatabase: isClient || isDiscarded(labels) ? null : (service.otherDatabaseTargets ?? null),
   };
+  const user = { ...facts, kinds: kindsOf(service, facts, mayHaveScratch) };
   users.set(service, user);
   return user;
+}
+
+/** @param mayHaveScratch whether the path of a mount can show that its files do not matter */
+function kindsOf(service: StorageFacts, user: Omit<DataUser, 'kinds'>, mayHaveScratch: boolean): DataUser['kinds'] {
+  const { localData, pluginData = [], networkData = [], anonymousData = [], discardedData = [] } = service;
+  const hasPlainFiles = service.labels[LABEL.plainFiles] === 'true' && !isDatabase({ ...service, image: user.image });
+  function kindOf(source: string): MountKind {
+    const hasScratchPath = isScratchPath(anonymousData.includes(source) ? source : (user.targets[source] ?? ''));
+    const isOtherServer = user.otherDatabase !== null && user.writes.includes(source) && !hasScratchPath;
+    if (isServerOn(user, source) || isOtherServer) return 'exclusive';
+    if ((mayHaveScratch && hasScratchPath) || user.isDiscarded || discardedData.includes(source)) return 'scratch';
+    return hasPlainFiles ? 'files' : 'unknown';
+  }
+  const sources = [...localData, ...pluginData, ...networkData].map(normalizeSource);
+  return Object.fromEntries(sources.map((source) => [source, kindOf(source)]));
 }
 
 /** @param stack the name of the service's stack */
 export function declaredUserOf(stack: string, service: DesiredService): DataUser {
   const { name, image = '', data, storage } = service;
   const facts: StorageFacts = storage ?? {
-    ...{
-      mode: service.job || service.isOneShot ? 'replicated-job' : 'replicated',
-      maxReplicasPerNode: 0,
-      hostPorts: [],
-    },
-    ...{ localData: data?.sources ?? [], constraints: data?.constraints ?? [], replicas: data?.replicas ?? 1 },
+    mode: service.job || service.isOneShot ? 'replicated-job' : 'replicated',
+    maxReplicasPerNode: 0,
+    hostPorts: [],
+    localData: data?.sources ?? [],
+    constraints: data?.constraints ?? [],
+    replicas: data?.replicas ?? 1,
     labels: data?.hasHome ? { [LABEL.data]: 'home' } : {},
   };
   const user = users.get(service) ?? { ...userOf({ ...facts, name, image }), stack };
@@ -136,12 +168,8 @@ function databaseOf({ labels, database: setup, databaseData = [] }: StorageFacts
 }
 
 /** Whether the service runs a database server whose data directory is on this source. */
-export const isServerOn = ({ database }: DataUser, source: string): boolean => database?.location?.source === source;
-
-/** Whether the service needs the source to itself: as a data directory, or as any data of a database such as Redis. */
-export const isExclusiveOn = (user: DataUser, source: string): boolean =>
-  isServerOn(user, source) ||
-  (user.otherDatabase !== null && user.writes.includes(source) && !isScratchPath(user.targets[source] ?? ''));
+export const isServerOn = ({ database }: Pick<DataUser, 'database'>, source: string): boolean =>
+  database?.location?.source === source;
 
 export const placeOf = ({ devices }: DataUser, source: string): Place => ({ source, device: devices?.[source] });
 

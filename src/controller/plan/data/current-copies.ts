@@ -1,11 +1,4 @@
-import {
-  backsUp,
-  contentsWrittenBy,
-  type DataUser,
-  isExclusiveOn,
-  isServerOn,
-  userOf,
-} from '../../../model/data/data-users.ts';
+import { backsUp, contentsWrittenBy, type DataUser, isServerOn, userOf } from '../../../model/data/data-users.ts';
 import { nameAndTagOf } from '../../../model/data/database-image.ts';
 import { isSamePlace } from '../../../model/data/device.ts';
 import { nodesRunning } from '../../../model/data/volume-locations.ts';
@@ -84,7 +77,7 @@ function copiesOf(source: string, services: readonly ServiceView[], situation: L
 /** Whether a job or a global service only accompanies the copy's writer. The copy is released when that writer is removed. */
 function isSidecar(user: DataUser, copy: Copy): boolean {
   const { source, disk, users, image = user.image, isUnwritten, isUnplaced, wasAsked, isGivenUp } = copy;
-  if (!isCurrent(copy) || isUnwritten || users.includes(user.name) || isExclusiveOn(user, source)) return false;
+  if (!isCurrent(copy) || isUnwritten || users.includes(user.name) || user.kinds[source] === 'exclusive') return false;
   if (!isUnplaced && !wasAsked && !isGivenUp) return true;
   // It has an empty volume on every other node, so the record would lose the node with the data.
   return user.isGlobal && disk !== undefined && nameAndTagOf(image).name !== nameAndTagOf(user.image).name;
@@ -171,14 +164,14 @@ function mountFactsOf(copy: Copy, services: readonly ServiceView[], situation: L
   };
   const isScratch =
     writers.length > 0
-      ? writers.every(({ scratch }) => scratch.includes(source)) &&
+      ? writers.every(({ kinds }) => kinds[source] === 'scratch') &&
         !all.some((user) => isLabelled(user) || backsUp(user, source))
       : copy.isScratch;
   const reported = own.filter(({ devices }) => devices !== null);
   const [device] = reported.length > 0 ? reported.flatMap(({ devices }) => devices?.[source] ?? []) : [copy.device];
   const isOtherDatabase =
     writers.length > 0
-      ? writers.some((user) => user.otherDatabase && isExclusiveOn(user, source))
+      ? writers.some((user) => user.otherDatabase && user.kinds[source] === 'exclusive')
       : copy.isOtherDatabase;
   const isUnplaced = writers.length > 0 ? placedWriters.length === 0 : copy.isUnplaced;
   const opensData = (user: DataUser): boolean =>

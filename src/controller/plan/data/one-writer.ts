@@ -1,11 +1,4 @@
-import {
-  type DataUser,
-  isExclusiveOn,
-  isServerOn,
-  nameOfPlace,
-  placeOf,
-  userOf,
-} from '../../../model/data/data-users.ts';
+import { type DataUser, isServerOn, nameOfPlace, placeOf, userOf } from '../../../model/data/data-users.ts';
 import { nameAndTagOf } from '../../../model/data/database-image.ts';
 import { isSamePlace } from '../../../model/data/device.ts';
 import { copiesOfSources, describeCopy, isTemplate } from '../../../model/data/volumes.ts';
@@ -40,8 +33,8 @@ function secondReplica(next: DataUser, source: string, change: Change): Finding 
   const tasksOf = ({ replicas, isGlobal, isOnePerNode }: DataUser): number =>
     isShared && isGlobal ? Number.POSITIVE_INFINITY : isShared || !isOnePerNode ? replicas : 1;
   const live = liveUserOf(next, change);
-  const running = live && isExclusiveOn(live, source) ? tasksOf(live) : 1;
-  if (!isExclusiveOn(next, source) || next.isDiscarded || tasksOf(next) <= Math.max(1, running)) return null;
+  const running = live && live.kinds[source] === 'exclusive' ? tasksOf(live) : 1;
+  if (next.kinds[source] !== 'exclusive' || next.isDiscarded || tasksOf(next) <= Math.max(1, running)) return null;
   return {
     subject: `replicas ${next.name} ${next.replicas} ${source}`,
     problem: `its files would run several replicas of ${next.name} on one data directory in ${describeData(source, change)}, which corrupts it`,
@@ -56,7 +49,7 @@ function secondService(next: DataUser, source: string, change: Change): Finding 
   const place = placeOf(next, source);
   const live = liveUserOf(next, change);
   const liveSource = live && live.replicas > 0 && nameOfPlace(live, live.writes, place);
-  if (live && liveSource && (isExclusiveOn(live, liveSource) || !isExclusiveOn(next, source))) return null;
+  if (live && liveSource && (live.kinds[liveSource] === 'exclusive' || next.kinds[source] !== 'exclusive')) return null;
   const others = change.future.flatMap((user) => {
     const name = nameOfPlace(user, user.writes, place);
     if (!name || user.name === next.name || user.isJob || user.replicas === 0) return [];
@@ -92,7 +85,7 @@ function secondService(next: DataUser, source: string, change: Change): Finding 
   const rival = others.find(
     (other) =>
       !servers.includes(other) &&
-      ((isExclusiveOn(next, source) && isExclusiveOn(other.user, other.name)) ||
+      ((next.kinds[source] === 'exclusive' && other.user.kinds[other.name] === 'exclusive') ||
         (!live && (isRecorded || isDuplicate(other.user)) && !other.user.isGlobal && isUnintended(other.user))),
   )?.user;
   if (!rival) return null;
@@ -199,11 +192,16 @@ function isPredecessor(service: ServiceView, next: DataUser, source: string, cha
   const own = nameOfPlace(user, user.writes, place);
   if (user.name === next.name || user.isJob || own === undefined) return false;
   const successor = change.future.find(({ name }) => name === user.name);
-  if (!isServerOn(user, own) && !(isExclusiveOn(user, own) && isExclusiveOn(next, source)))
+  if (!isServerOn(user, own) && !(user.kinds[own] === 'exclusive' && next.kinds[source] === 'exclusive'))
     return !user.isDiscarded && !next.isDiscarded && !user.isGlobal && !successor && !isDeclared(user, change);
   if (user.isDiscarded && (next.isDiscarded || !isServerOn(next, source))) return false;
   const kept = successor && nameOfPlace(successor, successor.writes, place);
-  if (!successor || !kept || !(isServerOn(user, own) ? isServerOn : isExclusiveOn)(successor, kept)) return true;
+  if (
+    !successor ||
+    !kept ||
+    !(isServerOn(user, own) ? isServerOn(successor, kept) : successor.kinds[kept] === 'exclusive')
+  )
+    return true;
   // skep starts a service again after a backup, restore or move, whatever its new files say.
   return successor.replicas === 0 && (user.replicas > 0 || isStoppedBySkep(service, change.situation));
 }

@@ -83,7 +83,7 @@ export function placementOf(declared: DesiredService, user: DataUser, change: Ch
     );
   if (isPinnedByGroup || inheritsPin || isPermanentlyPinned(user, service)) {
     // Replicas may each have their own cache, unless the user's own label asks for one node.
-    const isCache = user.isHomeImplied && user.sources.every((source) => user.scratch.includes(source));
+    const isCache = user.isHomeImplied && user.sources.every((source) => user.kinds[source] === 'scratch');
     if (isCache && nodes.length > 1) return { findings, nodes: [] };
     const hasNoData = locations.length === 0 && groupNodes.length === 0;
     const obstacle = homeObstacle(user, nodes, hasNoData, change);

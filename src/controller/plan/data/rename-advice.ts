@@ -75,7 +75,7 @@ function candidatesOf(loss: Loss, starts: readonly Start[], change: Change) {
       const signs = [isLikely, !!loss.start, isSameKey, isSameSoftware, isSuccessor, isSameTarget, isSameVolumeKey];
       const score = signs.reduce((sum, sign) => 2 * sum + Number(sign), 0);
       // At the target of a cache, the data would be neither used nor guarded.
-      const canTakeName = isSameTarget || isSameVolumeKey || !next.scratch.includes(volume);
+      const canTakeName = isSameTarget || isSameVolumeKey || next.kinds[volume] !== 'scratch';
       return { loss, next, volume, isLikely, canTakeName, score };
     });
   });
@@ -133,8 +133,8 @@ function isHeldElsewhere({ source, users: [name = ''] }: Copy, change: Change): 
   if (!writer?.writes.includes(source) || writer.stack === change.observed.name) return false;
   const isNew = (volume: string) => !liveServicesBySource(change.situation).has(volume) && isEmpty(volume, change);
   return change.future.some(
-    ({ stack, isDiscarded, writes, scratch }) =>
-      stack === writer.stack && !isDiscarded && writes.some((volume) => !scratch.includes(volume) && isNew(volume)),
+    ({ stack, isDiscarded, writes, kinds }) =>
+      stack === writer.stack && !isDiscarded && writes.some((volume) => kinds[volume] !== 'scratch' && isNew(volume)),
   );
 }
 

@@ -52,7 +52,7 @@ function startOf(next: DataUser, change: Change): Start {
     return own.length > 0 && own.every(({ disk }) => disk && !allows(next, disk.node, change.situation));
   };
   const isLabelled = next.hasHome && !next.isHomeImplied;
-  const stored = opened.filter((source) => isLabelled || !next.scratch.includes(source));
+  const stored = opened.filter((source) => isLabelled || next.kinds[source] !== 'scratch');
   return {
     ...{ next, live, opened, added: opened.filter((source) => !isOwn(source)) },
     empty: stored.filter((source) => isEmpty(source, change) || isOutdated(source) || isElsewhere(source)),
@@ -72,7 +72,7 @@ function droppedBy({ next, live, added }: Start, precious: readonly Copy[], chan
   // With several replicas, an anonymous volume of `format: Compose` has a name for each, and no record.
   const perReplica = copiesOfSources(
     change.known,
-    added.flatMap((source) => (next.scratch.includes(source) ? [] : `${source}-{{.Task.Slot}}`)),
+    added.flatMap((source) => (next.kinds[source] === 'scratch' ? [] : `${source}-{{.Task.Slot}}`)),
   );
   const dropped = former.filter((copy) => {
     const { source, users, database } = copy;
@@ -175,7 +175,7 @@ export function unresolvedPredecessors(change: Change): readonly Finding[] {
         }),
       );
       const leaving = (liveServicesBySource(situation).get(source) ?? []).filter(
-        (service) => !future.some((user) => user.name === service.name) && !userOf(service).scratch.includes(source),
+        (service) => !future.some((user) => user.name === service.name) && userOf(service).kinds[source] !== 'scratch',
       );
       const unresolved = leaving.flatMap(({ name, displaced }): readonly Finding[] => {
         const missing = known.find(
