@@ -1,14 +1,17 @@
 import { durationMs } from '../model/cluster-spec/duration.ts';
 import type { StackDeclaration } from '../model/cluster-spec/stacks-schema.ts';
+import { type FailedRelease, failedReleaseOf } from './failed-releases.ts';
 import { localSourcesIn, storageFactsOf } from './service-data.ts';
 import { dependenciesOf } from './service-needs.ts';
 import type { ComposeService, StackFile } from './stack-file.ts';
-import { gapOf, isJob } from './translate/update-order.ts';
+import { answersRequests, gapOf, isDeclaredDatabase, isJob } from './translate/update-order.ts';
 
 /** Docker's default `stop_grace_period`. A shorter one cuts off long requests and queries. */
 const DEFAULT_GRACE_PERIOD = '10s';
 /** Matches the labels that tell a proxy a service's port: Traefik and Docker Flow Proxy. */
 const PROXY_PORT_LABEL = /\.port$/;
+
+const STAYS_DOWN = 'a failed release stays down until skep rollback';
 
 /** The relevant fields of `deploy`. */
 interface Deploy {
@@ -43,21 +46,39 @@ export function updateGapsIn(
   ];
 }
 
-/** For the plan of `skep deploy`: whether a release of each service has a gap, and what would remove it. */
+/**
+ * For the plan of `skep deploy`: for each service that answers requests, whether its releases have a gap, and what happens
+ * if one fails. A worker gets a line only if it lacks the `depends_on` that would let skep restart it.
+ */
 export function describeReleases(stack: StackDeclaration, file: StackFile): readonly string[] {
-  if (stack.edition !== 2) return [];
+  if ((stack.edition ?? 1) < 2) return [];
   return Object.entries(file.services).flatMap(([key, service]) => {
     if (isJob(service)) return [];
-    const gap = gapOf(key, file, stack);
-    if (gap !== null) return `${key}: has a gap, because ${gap}`;
-    // Without a virtual IP, the service's address changes with its task.
-    const clients = Object.entries(file.services).flatMap(([name, other]) =>
-      service.deploy?.endpoint_mode === 'dnsrr' && dependenciesOf(other).includes(key) && !isJob(other) ? name : [],
-    );
-    return clients.length === 0
-      ? `${key}: no gap, because its new task starts first`
-      : `${key}: no gap only if ${clients.join(', ')} resolves its name again, because dnsrr changes its address: nginx needs a resolver for that, see docs/guides/https.md`;
+    const failure = failedReleaseOf(key, file, stack);
+    const isExposed = stack.routes?.some((route) => route.service === key) || (service.ports ?? []).length > 0;
+    if (isExposed || (answersRequests(key, file, stack) && !isDeclaredDatabase(service, file)))
+      return `${key}: ${describeGap(key, file, stack)}; ${describeFailure(failure)}`;
+    return failure.outcome === 'Down' && failure.job ? `${key}: ${describeFailure(failure)}` : [];
   });
+}
+
+function describeGap(key: string, file: StackFile, stack: StackDeclaration): string {
+  const gap = gapOf(key, file, stack);
+  if (gap !== null) return `has a gap, because ${gap}`;
+  // Without a virtual IP, the service's address changes with its task.
+  const isDnsrr = file.services[key]?.deploy?.endpoint_mode === 'dnsrr';
+  const clients = Object.entries(file.services).flatMap(([name, other]) =>
+    isDnsrr && dependenciesOf(other).includes(key) && !isJob(other) ? name : [],
+  );
+  return clients.length === 0
+    ? 'no gap, because its new task starts first'
+    : `no gap only if ${clients.join(', ')} resolves its name again, because dnsrr changes its address: nginx needs a resolver for that, see docs/guides/https.md`;
+}
+
+function describeFailure({ outcome, because, job }: FailedRelease): string {
+  if (outcome === 'Keep') return 'if a release fails, the old task keeps serving';
+  if (outcome === 'Down') return `${STAYS_DOWN}, because ${because}`;
+  return `if a release fails${job ? ` after job ${job} has run` : ''}, the previous version restarts`;
 }
 
 function zeroDowntimeAdviceFor(service: ComposeService): readonly string[] {

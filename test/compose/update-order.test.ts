@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { rollbackGapsIn } from '../../src/compose/rollback-gaps.ts';
+import { rollbackGapsIn } from '../../src/compose/failed-releases.ts';
 import { describeReleases } from '../../src/compose/update-gaps.ts';
 import { stacksSchema } from '../../src/model/cluster-spec/stacks-schema.ts';
 import { renderedProject } from './support/rendered-project.ts';
@@ -24,7 +24,7 @@ async function rendered(web: object, fields: object = ROUTED, others: object = {
     update: file.services.web?.deploy?.update_config,
     startup: desired.services.find(({ name }) => name === 'shop_web')?.startup,
     plan: describeReleases(entry, file),
-    rollbackGaps: rollbackGapsIn(entry, result.value),
+    rollbackGaps: rollbackGapsIn(entry, file),
   };
 }
 
@@ -50,9 +50,8 @@ describe('a service of edition 2', () => {
   const plain = (more: object) => ({ volumes, ...labelled({ ...PLAIN, ...more }) });
   it.each<[string, object, RegExp, object?]>([
     ['has no health check', { healthcheck: undefined }, /add a healthcheck/],
-    ['is a worker', {}, /answers requests/, {}],
     ['publishes a port that is not HTTP', { ports: ['25:25'], healthcheck: { test: 'true' } }, /answers requests/, {}],
-    ['may have SQLite on a volume', { volumes }, /writes to \/media: .*skep.plain-files.*unsafe for SQLite/],
+    ['may have SQLite on a volume', { volumes }, /writes to \/media; .*never for SQLite, set plainFiles/],
     ['writes discardable data', { volumes, ...labelled({ 'skep.data': 'discard' }) }, /writes to/],
     ['writes to the host', { volumes: ['/srv/app:/app'] }, /writes to \/app/],
     ...['postgres:17', 'mariadb', 'redis', 'valkey/valkey', 'eqalpha/keydb', 'mongo'].map(
@@ -62,7 +61,7 @@ describe('a service of edition 2', () => {
     ['is frozen for backups', plain({ 'skep.backup': 'freeze' }), /database/],
     ['is stopped for backups', plain({ 'skep.backup': 'stop' }), /database/],
     ['is global', { deploy: { mode: 'global' } }, /global/],
-    ['uses the host network', { network_mode: 'host' }, /host network/, {}],
+    ['uses the host network', { network_mode: 'host', deploy: { replicas: 2 } }, /host network/, {}],
     ['has a host port', { ports: [{ target: 22, published: '2222', mode: 'host' }] }, /host port/],
     ['has a limit per node', { deploy: { placement: { max_replicas_per_node: 1 } } }, /no room/],
     ['controls Docker', { volumes: ['/var/run/docker.sock:/var/run/docker.sock:ro'] }, /Docker socket/],
@@ -71,6 +70,11 @@ describe('a service of edition 2', () => {
   ])('stops its old task first if it %s', async (_, keys, reason, fields) => {
     const { update, plan } = await rendered({ healthcheck, ...keys }, fields);
     expect([update, plan]).toEqual([undefined, [expect.stringMatching(reason)]]);
+  });
+
+  it('stops its old task first if it is a worker, which the plan does not list', async () => {
+    const { update, plan } = await rendered({ healthcheck }, {});
+    expect([update, plan]).toEqual([undefined, []]);
   });
 
   it('keeps the order of its file, and its other settings', async () => {
@@ -83,6 +87,48 @@ describe('a service of edition 2', () => {
   it('gets a warning for the label if it is a database', async () => {
     const { notices } = await rendered({ image: 'redis', ...plain({}) });
     expect(notices).toContainEqual(expect.stringContaining('label skep.plain-files has no effect on a database'));
+  });
+});
+
+describe('the plan for a failed release', () => {
+  const fields = { ...ROUTED, onFailure: 'Rollback' };
+  const db = { image: 'postgres:17', volumes: ['/srv/db:/var/lib/postgresql/data'] };
+  const migrate = { image: 'web' };
+  const afterJob = { depends_on: { migrate: { condition: 'service_completed_successfully' } } };
+
+  it.each<[string, object, object, RegExp]>([
+    ['a health check', { healthcheck }, { db }, /the old task keeps serving$/],
+    ['no database', {}, {}, /fails, the previous version restarts$/],
+    ['only scratch data', { volumes: ['uploads:/tmp'] }, {}, /the previous version restarts$/],
+    [
+      'plain files and a job',
+      { volumes, ...labelled(PLAIN), ...afterJob },
+      { db, migrate },
+      /after job migrate has run, the/,
+    ],
+    ['compatible migrations', labelled({ 'skep.backward-compatible': 'true' }), { db }, /version restarts$/],
+    [
+      'unknown files',
+      { volumes, healthcheck },
+      {},
+      /stays down .* uploads may hold a database.*plainFiles: \{uploads: true\}/,
+    ],
+    ['a database and no job', {}, { db }, /stays down .* may have migrated the database/],
+  ])('says what happens to a service with %s', async (_, keys, others, line) => {
+    expect((await rendered(keys, fields, others)).plan).toEqual([expect.stringMatching(line)]);
+  });
+
+  it('says that nothing restarts without onFailure', async () => {
+    expect((await rendered({})).plan).toEqual([expect.stringMatching(/stays down .*onFailure: Rollback/)]);
+  });
+
+  it('advises a worker to depend on the job, after which it has no line', async () => {
+    const linesOf = async (keys: object) =>
+      (await rendered(afterJob, fields, { db, migrate, worker: { image: 'web', ...keys } })).plan.slice(1);
+    expect(await linesOf({})).toEqual([
+      expect.stringMatching(/^worker: a failed release stays down .*migrate.*depends_on/),
+    ]);
+    expect(await linesOf(afterJob)).toEqual([]);
   });
 });
 

@@ -1,11 +1,12 @@
 import type { StackDeclaration } from '../../model/cluster-spec/stacks-schema.ts';
+import { userOf } from '../../model/data/data-users.ts';
 import { isDatabase, PLAIN_FILES_ADVICE } from '../../model/data/plain-files.ts';
 import { isOneShot } from '../../model/jobs/one-shot.ts';
 import { isScheduled } from '../../model/jobs/schedule.ts';
+import { versionedMountsOf } from '../../model/restart-risks.ts';
 import { LABEL } from '../../model/swarm/labels.ts';
-import { isLocalFolder } from '../../model/swarm/local-data-item.ts';
 import { parseDockerSize } from '../bytes.ts';
-import { declaredStorageOf } from '../service-data.ts';
+import { serviceFactsOf, storageFactsOf } from '../service-data.ts';
 import { dependenciesOf } from '../service-needs.ts';
 import type { ComposeService, StackFile } from '../stack-file.ts';
 
@@ -47,8 +48,7 @@ export function gapOf(key: string, file: StackFile, stack: Routes): string | nul
   const veto = vetoOf(service, file);
   if (veto !== null) return veto;
   if (!answersRequests(key, file, stack)) return 'no route or HTTP health check shows that it answers requests';
-  const mounts = exclusiveMountsOf(service).join(', ');
-  return [check, mounts && `it writes to ${mounts}: ${PLAIN_FILES_ADVICE}`].filter(Boolean).join('; and ') || null;
+  return [check, describeWrites(key, file)].filter(Boolean).join('; and ') || null;
 }
 
 const deployOf = ({ deploy = {} }: ComposeService) => deploy as Deploy;
@@ -60,7 +60,7 @@ export const isJob = ({ deploy = {} }: ComposeService): boolean =>
 const hasHealthCheck = ({ healthcheck }: ComposeService): boolean => healthcheck !== undefined && !healthcheck.disable;
 
 export const isDeclaredDatabase = (service: ComposeService, { volumes }: StackFile): boolean =>
-  isDatabase({ labels: {}, ...declaredStorageOf('', service, volumes), image: service.image });
+  isDatabase({ ...storageFactsOf('', service, volumes), image: service.image });
 
 /** Why two tasks must not, or cannot, run at once. */
 function vetoOf(service: ComposeService, file: StackFile): string | null {
@@ -78,7 +78,7 @@ function vetoOf(service: ComposeService, file: StackFile): string | null {
 }
 
 /** Workers, schedulers and bots usually have no route, no HTTP check and one replica, and must not run twice. */
-function answersRequests(key: string, { services }: StackFile, { routes = [] }: Routes): boolean {
+export function answersRequests(key: string, { services }: StackFile, { routes = [] }: Routes): boolean {
   const service = services[key] ?? {};
   const isRouted = (name: string): boolean => routes.some((route) => route.service === name);
   const isExposed = (name: string): boolean => isRouted(name) || (services[name]?.ports ?? []).length > 0;
@@ -89,10 +89,13 @@ function answersRequests(key: string, { services }: StackFile, { routes = [] }: 
   return isReached && (!hasHealthCheck(service) || /https?:\/\//.test(String(service.healthcheck?.test)));
 }
 
-/** The targets of the mounts that one task may need to itself. An anonymous volume belongs to a single task anyway. */
-function exclusiveMountsOf(service: ComposeService): readonly string[] {
-  if (service.deploy?.labels?.[LABEL.plainFiles] === 'true' || hasReplicas(service)) return [];
-  return (service.volumes ?? []).flatMap(({ type, source, target = '', read_only: isReadOnly }) =>
-    source && !isReadOnly && (type === 'volume' || isLocalFolder(source)) ? target : [],
-  );
+/** Which mounts one task may need to itself, or null. Even a scratch path may have a PID file. */
+function describeWrites(key: string, file: StackFile): string | null {
+  const service = serviceFactsOf('', key, file);
+  if (service.labels[LABEL.plainFiles] === 'true' || hasReplicas(file.services[key] ?? {})) return null;
+  const user = userOf(service);
+  const targets = Object.entries(user.targets).flatMap(([source, to]) => (user.readOnly.includes(source) ? [] : to));
+  if (targets.length === 0) return null;
+  // The plan's sentence about a failed release has the advice for data that matters.
+  return `it writes to ${targets.join(', ')}${versionedMountsOf(user).length > 0 ? '' : `: ${PLAIN_FILES_ADVICE}`}`;
 }

@@ -4,11 +4,11 @@ import { createGate } from '../../base/gate.ts';
 import { createHints } from '../../base/hints.ts';
 import { fail, ok } from '../../base/result.ts';
 import type { RunProgram } from '../../base/run-program.ts';
+import { rollbackGapsIn } from '../../compose/failed-releases.ts';
 import { tagsIn, withDigestsOf } from '../../compose/images.ts';
 import { missingBackupsError } from '../../compose/refusals/migration-rules.ts';
 import { createRenderer, describeStackError, type RenderedStack, type Renderer } from '../../compose/render.ts';
 import type { ReleaseRendering } from '../../compose/render-release.ts';
-import { rollbackGapsIn } from '../../compose/rollback-gaps.ts';
 import { createSopsDecryptor } from '../../compose/sops.ts';
 import { desiredFrom } from '../../compose/stack-file.ts';
 import { withoutClient } from '../../compose/without-client.ts';
@@ -245,7 +245,7 @@ export function createStacks(options: StacksOptions): Stacks {
       updateGaps,
       ...(rendered?.ok &&
         entry && {
-          rollbackGaps: rollbackGapsIn(entry, rendered.value),
+          rollbackGaps: rollbackGapsIn(entry, rendered.value.file),
           versions: versionsOf(ref, name, rendered.value, recorded[name]),
         }),
       ...(declared && { specs: declared }),

@@ -16,8 +16,5 @@ export const isDatabase = ({ image = '', labels, database }: Service): boolean =
   isOtherDatabaseImage(image) ||
   DATABASE_BACKUPS.includes(labels[LABEL.backup]);
 
-export const hasPlainFiles = (service: Service): boolean =>
-  service.labels[LABEL.plainFiles] === 'true' && !isDatabase(service);
-
 /** skep cannot see what a volume contains, so every suggestion of the label includes its danger. */
 export const PLAIN_FILES_ADVICE = `if two versions may share those files, add ${LABEL.plainFiles}: "true" under deploy.labels, which is unsafe for SQLite and other embedded databases`;

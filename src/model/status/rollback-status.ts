@@ -10,7 +10,7 @@ const serviceStepsSchema = z.array(
     action: z.enum(['update', 'create', 'remove', 'run']).describe('What would happen to it; `run` is for a job'),
     from: z.string().optional().describe('Its current image; if absent: it does not exist'),
     to: z.string().optional().describe('Its image afterwards; if absent: it is removed, or the image is unknown'),
-    hasData: flag('It has a volume or a writable bind mount; if absent: it does not'),
+    hasData: flag('It writes a volume or a bind mount that is not scratch data; if absent: it does not'),
     hasPlainFiles: flag('Its label `skep.plain-files` makes that data no risk; if absent: it does not'),
     changes: z
       .array(z.string())

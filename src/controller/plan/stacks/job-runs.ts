@@ -1,6 +1,7 @@
 import type { JobRun } from '../../../model/jobs/job-runs.ts';
 import { isAwaitingRestore } from '../../../model/policy/pinned-node.ts';
 import type { Intent } from '../../../model/record.ts';
+import { isDeclaredCompatible } from '../../../model/restart-risks.ts';
 import { rerunSubjectOf } from '../../../model/retry.ts';
 import { isSameJson } from '../../../model/same-json.ts';
 import { filesHashOf } from '../../../model/stack.ts';
@@ -11,7 +12,7 @@ import { servicesOf } from './differences.ts';
 import { withRecordedResult } from './one-shot.ts';
 import { attemptOf, isOrdered } from './order.ts';
 import { releasesOf } from './release-list.ts';
-import { isDeclaredCompatible, mapReleases } from './releases.ts';
+import { mapReleases } from './releases.ts';
 import type { DeploymentPlan, StackSituation } from './verdict.ts';
 
 /**

@@ -1,4 +1,5 @@
 import { durationMs } from '../../../model/cluster-spec/duration.ts';
+import { userOf } from '../../../model/data/data-users.ts';
 import type { DeploymentRecord, ServiceChangeRecord } from '../../../model/deployment.ts';
 import { pinnedNodeFromLabels } from '../../../model/policy/pinned-node.ts';
 import type { Release, StackRecord } from '../../../model/stack-record.ts';
@@ -7,7 +8,7 @@ import { isJob } from '../drains/placement.ts';
 import { servicesOf } from './differences.ts';
 import { taskCountsOf } from './health.ts';
 import { dependenciesOf } from './order.ts';
-import { currentRelease, hasData } from './releases.ts';
+import { currentRelease } from './releases.ts';
 import type { StackSituation } from './verdict.ts';
 
 /** Outages that a deployment did not cause, and that make its services fail: of a node, or of a dependency. */
@@ -40,11 +41,13 @@ export function requiredBy(
   const isDependency = (of: string, other: string): boolean =>
     dependenciesOf(of, desired.services).some((service) => service.name === other);
   const declaredDependencies = dependenciesOf(name, desired.services).map((service) => service.name);
+  const hasMounts = (service: ServiceView) =>
+    !userOf(service).isDiscarded && Object.keys(userOf(service).kinds).length > 0;
   return [...liveServices, ...declared.after.flatMap((other) => servicesOf(other, situation.swarm))].filter(
     (other) =>
       other.name !== name &&
       !isJob(other) &&
-      (declaredDependencies.includes(other.name) || (hasData(other) && !isDependency(other.name, name))),
+      (declaredDependencies.includes(other.name) || (hasMounts(other) && !isDependency(other.name, name))),
   );
 }
 

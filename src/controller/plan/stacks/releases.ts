@@ -1,8 +1,8 @@
 import { isOneShot } from '../../../model/jobs/one-shot.ts';
+import { isDeclaredCompatible } from '../../../model/restart-risks.ts';
 import { isSameJson } from '../../../model/same-json.ts';
 import type { Release, StackRecord } from '../../../model/stack-record.ts';
 import { LABEL } from '../../../model/swarm/labels.ts';
-import { isDiscarded } from '../../../model/swarm/local-data-item.ts';
 import type { ServiceView } from '../../../model/swarm/swarm-view.ts';
 import { releasesOf, withReleases } from './release-list.ts';
 import type { StackSituation } from './verdict.ts';
@@ -92,17 +92,12 @@ const hasRunOnce = (service: ServiceView): boolean => isOneShot(service) || (ser
 export const isMigration = (service: ServiceView, { jobs }: Release): boolean =>
   hasRunOnce(service) || jobs.includes(service.name);
 
-export const isDeclaredCompatible = ({ labels }: ServiceView): boolean => labels[LABEL.backwardCompatible] === 'true';
-
 /** Excludes a job that the release no longer declared, and that was removed only after the release became healthy. */
 export const jobsRunSince = (release: Release, services: readonly ServiceView[]): readonly ServiceView[] =>
   changedSince(release, services).filter(
     (service) =>
       isMigration(service, release) && (service.name in release.services || !release.jobs.includes(service.name)),
   );
-
-export const hasData = ({ localData, pluginData = [], networkData = [], labels }: ServiceView): boolean =>
-  localData.length + pluginData.length + networkData.length > 0 && !isDiscarded(labels);
 
 /** The services that have another version than in the release, or are not part of it. */
 export const changedSince = (release: Release, services: readonly ServiceView[]): readonly ServiceView[] =>

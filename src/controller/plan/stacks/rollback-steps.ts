@@ -1,4 +1,11 @@
-import { hasPlainFiles, isDatabase } from '../../../model/data/plain-files.ts';
+import { userOf } from '../../../model/data/data-users.ts';
+import {
+  dataMountsOf,
+  type RestartContext,
+  type RestartRisks,
+  restartRisksOf,
+  versionedMountsOf,
+} from '../../../model/restart-risks.ts';
 import type { ServiceStep } from '../../../model/status/rollback-status.ts';
 import { LABEL } from '../../../model/swarm/labels.ts';
 import type { ServiceView } from '../../../model/swarm/swarm-view.ts';
@@ -6,13 +13,9 @@ import { isJob } from '../drains/placement.ts';
 import { isSameImage, SHORT_DIGEST_LENGTH } from './comparison.ts';
 import { dependenciesOf } from './order.ts';
 import { requiredBy } from './outages.ts';
-import { hasData, isDeclaredCompatible } from './releases.ts';
 import { hasSafeDefaults, type StackSituation } from './verdict.ts';
 
 /** What another version would change about one service, and the risks of that. */
-
-/** An older version may not read, or may damage, what a newer one has written. */
-export const hasVersionedData = (service: ServiceView): boolean => hasData(service) && !hasPlainFiles(service);
 
 /** @param hash the version that the service would get. Undefined if it would be removed. */
 export function stepOf(
@@ -27,14 +30,15 @@ export function stepOf(
     current &&
     next &&
     Object.keys({ ...current, ...next }).filter((setting) => current[setting]?.digest !== next[setting]?.digest);
+  const hasData = dataMountsOf(userOf(service)).length > 0;
   return {
     service: name,
     action: hash === undefined ? 'remove' : 'update',
     ...(from && { from }),
     ...(to && { to }),
     ...(changes && { changes: changes.sort() }),
-    ...(hasData(service) && { hasData: true }),
-    ...(hasData(service) && hasPlainFiles(service) && { hasPlainFiles: true }),
+    ...(hasData && { hasData }),
+    ...(hasData && versionedMountsOf(userOf(service)).length === 0 && { hasPlainFiles: true }),
   };
 }
 
@@ -49,35 +53,26 @@ export function withImageDigests(step: ServiceStep, service: ServiceView, digest
   return { ...step, from: named(current), to: named(digest) };
 }
 
-/** Adds the risks that only edition 2 counts to the step back to version `hash`. */
-export function withRestartRisks(
-  step: ServiceStep,
-  service: ServiceView,
-  hash: string,
+/** The risks of starting an older version of the service, which the newer one may have removed. */
+export function restartRisksIn(
+  name: string,
   stack: StackSituation,
-): ServiceStep {
-  if (!hasSafeDefaults(stack)) return step;
-  const restored = stack.observed.versions?.[hash] ?? {};
-  const restoresSecret = step.changes?.some((setting) => restored[setting]?.isSecret) ?? true;
-  const mayHaveMigrated = step.to !== step.from && !isDatabase(service) && !isCompatible(service, stack);
-  const database = mayHaveMigrated ? requiredBy(service.name, stack).find(isDatabase)?.name : undefined;
-  return { ...step, ...(restoresSecret && { restoresSecret }), ...(database && { database }) };
+  change: Pick<RestartContext, 'hasNewImage' | 'completedJobs'>,
+): RestartRisks {
+  const { desired, liveServices } = stack;
+  const service = liveServices.find((candidate) => candidate.name === name);
+  const dependencies = dependenciesOf(name, desired.services).map((dependency) => dependency.name);
+  const jobs = liveServices.filter(isJob);
+  return restartRisksOf(service, { ...change, required: requiredBy(name, stack), jobs, dependencies });
 }
 
-/** The same risks for a service that the newer version has removed or renamed. Its labels are no longer known. */
-export function withCreationRisks(step: ServiceStep, hash: string, stack: StackSituation): ServiceStep {
+/** Adds the risks that only edition 2 counts to the step back to version `hash`. */
+export function withEditionRisks(step: ServiceStep, hash: string, stack: StackSituation): ServiceStep {
   if (!hasSafeDefaults(stack)) return step;
   const restored = stack.observed.versions?.[hash];
-  const restoresSecret = !restored || Object.values(restored).some(({ isSecret }) => isSecret);
-  const database = requiredBy(step.service, stack).find(isDatabase)?.name;
+  const isNew = step.action === 'create';
+  const settings = isNew ? restored && Object.keys(restored) : step.changes;
+  const restoresSecret = settings?.some((setting) => restored?.[setting]?.isSecret) ?? true;
+  const { database } = restartRisksIn(step.service, stack, { hasNewImage: isNew || step.to !== step.from });
   return { ...step, ...(restoresSecret && { restoresSecret }), ...(database && { database }) };
-}
-
-/** Its job is one that it depends on, or one with its image. */
-function isCompatible(service: ServiceView, { desired, liveServices }: StackSituation): boolean {
-  const dependencies = dependenciesOf(service.name, desired.services).map(({ name }) => name);
-  const jobs = liveServices.filter(
-    (job) => isJob(job) && (dependencies.includes(job.name) || job.image === service.image),
-  );
-  return [service, ...jobs].some(isDeclaredCompatible);
 }

@@ -3,14 +3,15 @@ import { userOf } from '../../../model/data/data-users.ts';
 import { databaseVersionOf, formatVersion, majorChangeOf } from '../../../model/data/database-version.ts';
 import { copiesOfSources, isCurrent } from '../../../model/data/volumes.ts';
 import { isoTime } from '../../../model/iso-time.ts';
+import { dataMountsOf, isDeclaredCompatible } from '../../../model/restart-risks.ts';
 import type { Release, Rollback, StackRecord } from '../../../model/stack-record.ts';
 import type { RollbackTarget, ServiceStep } from '../../../model/status/rollback-status.ts';
 import { LABEL } from '../../../model/swarm/labels.ts';
 import type { ServiceView } from '../../../model/swarm/swarm-view.ts';
 import { isStillServing } from './old-tasks.ts';
-import { changedSince, hasData, isDeclaredCompatible, isMigration, jobsRunSince, targetsOf } from './releases.ts';
+import { changedSince, isMigration, jobsRunSince, targetsOf } from './releases.ts';
 import { routeChangesOf } from './rollback-routes.ts';
-import { stepOf, withCreationRisks, withImageDigests, withRestartRisks } from './rollback-steps.ts';
+import { stepOf, withEditionRisks, withImageDigests } from './rollback-steps.ts';
 import type { StackPlan, StackSituation } from './verdict.ts';
 
 /** What a rollback, or its cancellation, would do. */
@@ -26,7 +27,7 @@ export function majorVersionRefusal(
   // The record also knows the version of a tag such as `latest`, and that an image which refused the data did not write it.
   const source = userOf(service).database?.location?.source ?? '';
   const { product, major } = copiesOfSources(situation.copies, [source]).find(isCurrent)?.database ?? {};
-  const running = isServer && hasData(service) ? databaseVersionOf(service.image ?? '') : null;
+  const running = isServer && dataMountsOf(userOf(service)).length > 0 ? databaseVersionOf(service.image ?? '') : null;
   const written = product && major ? { product, major } : running;
   const wanted = databaseVersionOf(image ?? '');
   if (!written || !wanted || majorChangeOf(written, wanted) === null) return undefined;
@@ -52,13 +53,13 @@ export function targetOf(release: Release, stack: StackSituation, record: StackR
       if (version === undefined) return step;
       const refusal = majorVersionRefusal(service, image, stack);
       if (!refusal && isStillServing(service, release, stack, record)) return { ...step, isWithdrawal: true };
-      return { ...withRestartRisks(step, service, version, stack), ...(refusal && { refusal }) };
+      return { ...withEditionRisks(step, version, stack), ...(refusal && { refusal }) };
     });
   const existing = new Set([...liveServices.map(({ name }) => name), ...release.jobs]);
   const missing = Object.entries(services)
     .filter(([name]) => !existing.has(name))
     .map(([name, version]) =>
-      withCreationRisks({ service: name, action: 'create', ...(images[name] && { to: images[name] }) }, version, stack),
+      withEditionRisks({ service: name, action: 'create', ...(images[name] && { to: images[name] }) }, version, stack),
     );
   const otherJobs = jobsRunSince(release, liveServices)
     .filter(({ name }) => !jobsSince.includes(name))

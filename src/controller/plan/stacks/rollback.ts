@@ -1,4 +1,6 @@
 import { SKEP } from '../../../model/commands.ts';
+import { userOf } from '../../../model/data/data-users.ts';
+import { versionedMountsOf } from '../../../model/restart-risks.ts';
 import { refusalOf, risksOf } from '../../../model/rollback-risks.ts';
 import type { Release, Rollback, StackRecord } from '../../../model/stack-record.ts';
 import type { RollbackTarget } from '../../../model/status/rollback-status.ts';
@@ -11,7 +13,6 @@ import { releasesOf, withReleases } from './release-list.ts';
 import { changedSince, isMigration, withFailure } from './releases.ts';
 import { describeTarget, withoutRollback } from './rollback-requests.ts';
 import { withRouteChecks } from './rollback-routes.ts';
-import { hasVersionedData } from './rollback-steps.ts';
 import { majorVersionRefusal, wayBackStatusOf } from './rollback-targets.ts';
 import { REQUEUE_MS, retryRequestedAt, STACK_RECHECK_MS, type StackPlan, type StackSituation } from './verdict.ts';
 
@@ -131,7 +132,7 @@ function start(stack: StackSituation, record: StackRecord, rollback: Rollback, r
   const imageWait = imageGate(stack, names);
   if (imageWait) return { ...imageWait, ...describe(imageWait, rollback, target, stack, undefined), note: record };
   const downgraded = pairs.flatMap(([declared, service]) =>
-    hasVersionedData(service) &&
+    versionedMountsOf(userOf(service)).length > 0 &&
     !isStillServing(service, release, stack, record) &&
     imageDifference(declared, service, stack, release.verified[service.name])
       ? service.name

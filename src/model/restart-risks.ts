@@ -1,0 +1,59 @@
+import { type DataUser, userOf } from './data/data-users.ts';
+import { isDatabase } from './data/plain-files.ts';
+import { LABEL } from './swarm/labels.ts';
+
+/**
+ * Whether an older version of a service may start after a newer one has run. A withdrawal, the risks of a rollback,
+ * `skep validate` and the plan of `skep deploy` all ask here, about live and declared services alike.
+ */
+
+type Service = Parameters<typeof userOf>[0];
+
+export interface RestartContext {
+  /** The services that it may need, one of which may be its database. */
+  readonly required: readonly Service[];
+  /** The jobs of its stack. */
+  readonly jobs: readonly Service[];
+  /** The names of the services under its `depends_on`, direct and indirect. */
+  readonly dependencies: readonly string[];
+  readonly hasNewImage: boolean;
+  /** The jobs that completed while the older version was running, which has therefore run on their changes. */
+  readonly completedJobs?: readonly string[];
+}
+
+export interface RestartRisks {
+  /** The sources that the newer version may have converted. */
+  readonly mounts: readonly string[];
+  /** A database that the newer version may have migrated by itself. */
+  readonly database: string | undefined;
+}
+
+/** The sources that the service writes, and whose contents matter. */
+export const dataMountsOf = ({ kinds, readOnly, isDiscarded }: DataUser): readonly string[] =>
+  Object.keys(kinds).filter((source) => !isDiscarded && kinds[source] !== 'scratch' && !readOnly.includes(source));
+
+/** Those that an older version may not read, or may damage, once a newer one has opened them. */
+export const versionedMountsOf = (user: DataUser): readonly string[] =>
+  dataMountsOf(user).filter((source) => user.kinds[source] !== 'files');
+
+export const isDeclaredCompatible = ({ labels }: Pick<Service, 'labels'>): boolean =>
+  labels[LABEL.backwardCompatible] === 'true';
+
+/** @param service the newer version. Undefined if that has removed the service. */
+export function restartRisksOf(service: Service | undefined, context: RestartContext): RestartRisks {
+  const mayHaveMigrated = context.hasNewImage && !(service && migratesNothing(service, context));
+  return {
+    mounts: service ? versionedMountsOf(userOf(service)) : [],
+    database: mayHaveMigrated ? context.required.find(isDatabase)?.name : undefined,
+  };
+}
+
+/** Or nothing that the older version minds. The label also counts on a job that it depends on, or that has its image. */
+function migratesNothing(service: Service, { jobs, dependencies, completedJobs = [] }: RestartContext): boolean {
+  const ownJobs = jobs.filter(({ name, image }) => dependencies.includes(name) || image === service.image);
+  return (
+    isDatabase(service) ||
+    completedJobs.some((name) => dependencies.includes(name)) ||
+    [service, ...ownJobs].some(isDeclaredCompatible)
+  );
+}
