@@ -30,13 +30,19 @@ function allDependenciesOf(key: string, { services }: StackFile): readonly strin
   return [...found].slice(1);
 }
 
+/** The controller asks about every service of the same file in each reconciliation. */
+const factsByFile = new WeakMap<StackFile, ReadonlyMap<string, ReturnType<typeof serviceFactsOf>>>();
+
 /** @param completedJobs by key */
 function risksOf(key: string, file: StackFile, stack: string, completedJobs: readonly string[] = []): RestartRisks {
   const others = Object.entries(file.services).filter(([other]) => other !== key);
-  const factsOf = (entries: typeof others) => entries.map(([other]) => serviceFactsOf(stack, other, file));
+  const facts =
+    factsByFile.get(file) ?? new Map(Object.keys(file.services).map((one) => [one, serviceFactsOf(stack, one, file)]));
+  factsByFile.set(file, facts);
+  const factsOf = (entries: typeof others) => entries.flatMap(([other]) => facts.get(other) ?? []);
   const dependencies = allDependenciesOf(key, file);
   const required = factsOf(others.filter(([, service]) => !isJob(service)));
-  return restartRisksOf(serviceFactsOf(stack, key, file), {
+  return restartRisksOf(facts.get(key), {
     required,
     jobs: factsOf(others.filter(([, service]) => isJob(service))),
     dependencies: dependencies.map((other) => `${stack}_${other}`),
