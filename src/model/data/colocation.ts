@@ -1,5 +1,6 @@
+import { isShippedImage } from '../shipped-images.ts';
 import type { DataUser } from './data-users.ts';
-import { databaseImageOf, isOtherDatabaseImage, isReplicatingImage, nameAndTagOf } from './database-image.ts';
+import { isReplicatingImage, nameAndTagOf } from './database-image.ts';
 import { isBind } from './volumes.ts';
 
 /** With its data on three nodes, an application stops when any of them is lost. With its data on one, only that node matters. */
@@ -7,12 +8,16 @@ import { isBind } from './volumes.ts';
 /** The translation adds it for `platform` and for a built image. */
 const PLATFORM_CONSTRAINT = /^node\.platform\./;
 
+const isStore = ({ image, kinds, isClient }: DataUser): boolean =>
+  !isClient && (Object.values(kinds).includes('exclusive') || isReplicatingImage(image));
+
 /** Whether the two services may be replicas of one database or broker, which must not share a node. */
 function arePeers(a: DataUser, b: DataUser): boolean {
   const { name } = nameAndTagOf(a.image);
-  const isStore = databaseImageOf(a.image) !== null || isOtherDatabaseImage(a.image) || isReplicatingImage(a.image);
+  // All built images of a stack have the same name.
+  const isSameSoftware = isShippedImage(a.image) ? a.image === b.image : name === nameAndTagOf(b.image).name;
   const isSeparate = b.writes.length > 0 && !a.writes.some((source) => b.writes.includes(source));
-  return isStore && isSeparate && !a.isJob && !b.isJob && name === nameAndTagOf(b.image).name;
+  return isStore(a) && isStore(b) && isSeparate && isSameSoftware;
 }
 
 /** skep does not know which nodes have a host path. Docker finds one, because the others reject the task. */

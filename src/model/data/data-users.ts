@@ -48,6 +48,8 @@ export interface DataUser {
   readonly generated: readonly string[];
   readonly isHomeImplied: boolean;
   readonly isJob: boolean;
+  /** It is a job, or its label says that it only uses the tools of a database's image. */
+  readonly isClient: boolean;
   readonly isGlobal: boolean;
   /** Its label allows all its data to be lost. */
   readonly isDiscarded: boolean;
@@ -94,6 +96,7 @@ export function userOf(service: StorageFacts & { readonly name: string; readonly
     name,
     image,
     isJob,
+    isClient,
     isGlobal,
     stack: labels[STACK_LABEL],
     sources: sources.map(normalizeSource),
