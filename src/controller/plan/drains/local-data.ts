@@ -1,8 +1,11 @@
 import { AWS_CLI, REMEDIATION_COMMANDS, SKEP } from '../../../model/commands.ts';
+import { userOf } from '../../../model/data/data-users.ts';
+import { normalizeSource } from '../../../model/data/volumes.ts';
 import type { Desired } from '../../../model/desired.ts';
 import type { Hold } from '../../../model/hold.ts';
 import { MANAGERS } from '../../../model/ids.ts';
 import type { InfrastructureView, LeftDisk, Machine } from '../../../model/observed.ts';
+import { pinnedNodeFromConstraints } from '../../../model/policy/pinned-node.ts';
 import type { Step } from '../../../model/step.ts';
 import { isDiscarded, type LocalDataItem } from '../../../model/swarm/local-data-item.ts';
 import type { Member, ServiceView, SwarmView } from '../../../model/swarm/swarm-view.ts';
@@ -142,9 +145,11 @@ function protectedDataOn(
   const protectedData = protectedDataOf(things ?? [], services);
   if (member === null || swarm === null) return protectedData;
   const free = (things ?? []).filter(({ kind }) => kind === 'free');
-  const used = services.filter(hasProtectedData).flatMap(({ id, name, localData }): readonly ServiceData[] => {
+  const used = services.flatMap((service): readonly ServiceData[] => {
+    const { id, name, localData } = service;
     const unlisted = localData.filter(
-      (data) => ![...free, ...protectedData].some((item) => matchesMountName(item.name, data)),
+      (data) =>
+        protects(service, data) && ![...free, ...protectedData].some((item) => matchesMountName(item.name, data)),
     );
     if (unlisted.length === 0 || !tasksOn(member.id, swarm).some(({ serviceId }) => serviceId === id)) return [];
     return unlisted.map((data) => ({ kind: data.startsWith('/') ? 'folder' : 'volume', name: data, service: name }));
@@ -160,10 +165,10 @@ function protectedDataOf(items: readonly LocalDataItem[], services: readonly Ser
   return items.flatMap((item): readonly ServiceData[] => {
     if (item.kind === 'free') return [];
     if (item.kind === 'container') return [item];
-    const users = services.filter(({ localData, pluginData = [] }) =>
-      [...localData, ...pluginData].some((data) => matchesMountName(item.name, data)),
-    );
-    const protectedUser = users.find(hasProtectedData);
+    const sourcesOf = ({ localData, pluginData = [] }: ServiceView) =>
+      [...localData, ...pluginData].filter((data) => matchesMountName(item.name, data));
+    const users = services.filter((service) => sourcesOf(service).length > 0);
+    const protectedUser = users.find((service) => sourcesOf(service).some((data) => protects(service, data)));
     return protectedUser ? [{ ...item, service: protectedUser.name }] : users.length > 0 ? [] : [item];
   });
 }
@@ -171,6 +176,13 @@ function protectedDataOf(items: readonly LocalDataItem[], services: readonly Ser
 /** Whether a service's data must be protected. Global services have data on every node. */
 export const hasProtectedData = ({ mode, labels }: ServiceView): boolean =>
   !isDiscarded(labels) && mode !== 'global' && mode !== 'global-job';
+
+/** A service that may run on any node can do without its scratch data. */
+function protects(service: ServiceView, source: string): boolean {
+  const { kinds, hasHome } = userOf(service);
+  const isPinned = hasHome || pinnedNodeFromConstraints(service) !== null;
+  return hasProtectedData(service) && (isPinned || kinds[normalizeSource(source)] !== 'scratch');
+}
 
 /** Docker expands templates, so `db-{{.Task.Slot}}` also matches `db-1`. */
 export function matchesMountName(name: string, data: string): boolean {
