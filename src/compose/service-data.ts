@@ -77,7 +77,7 @@ export function dataOf(
   };
 }
 
-/** What the live service will store. Null if it has no mount and is no database. */
+/** What the live service will store. Null if it has no mount, is no database, and has no label about its data. */
 export function declaredStorageOf(
   stack: string,
   service: Service,
@@ -85,7 +85,8 @@ export function declaredStorageOf(
   written: readonly WrittenService[] = [],
 ): StorageFacts | null {
   const { image = '', volumes = [], deploy: { labels = {} } = {} } = service;
-  if (volumes.length === 0 && databaseImageOf(image) === null && labels[LABEL.backup] === undefined) return null;
+  const isLabelled = LABEL.backup in labels || LABEL.data in labels;
+  if (volumes.length === 0 && databaseImageOf(image) === null && !isLabelled) return null;
   return storageFactsOf(stack, service, declared, written);
 }
 

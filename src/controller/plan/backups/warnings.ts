@@ -27,7 +27,7 @@ export function warningsOf(
       `snapshot ${entry.hasErrors.id.slice(0, 8)} of ${name} can be restored only with --ignore-errors, because its dump has an error: ${entry.hasErrors.error}`,
     DatabaseFiles:
       files &&
-      `${name} has database files that can be corrupt when copied during a write: ${files.join(', ')}. Set the label skep.backup: freeze`,
+      `${name} has database files that can be corrupt when copied during a write: ${files.join(', ')}. Set the label skep.backup: freeze, and do not declare that volume in plainFiles or with skep.plain-files`,
     PartialBackup: caveat && `the backup of ${name} is partial: ${caveat}`,
     LegacyPassword:
       usedLegacyPassword &&

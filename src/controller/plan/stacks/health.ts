@@ -10,6 +10,7 @@ import {
   TAG_MISSING,
 } from '../../../model/service/image-errors.ts';
 import { SHIPPED_IMAGE_HOST } from '../../../model/shipped-images.ts';
+import { LABEL } from '../../../model/swarm/labels.ts';
 import type { ServiceView, SwarmView, TaskView } from '../../../model/swarm/swarm-view.ts';
 import { acceptsTasks, isJob, occupiesNode } from '../drains/placement.ts';
 import type { LiveSituation } from '../situation.ts';
@@ -123,7 +124,7 @@ function describePinnedWait(
   if (entry?.good) return `${ifLost}, restore its backup: ${SKEP.restoreLostNode(record.cluster, pinnedNode)}`;
   // The repository may have backups of an earlier swarm.
   const search = entry ? `, look for a backup with ${SKEP.listBackups(record.cluster, name)}; without one` : '';
-  return `${ifLost}${search}, start with an empty volume on another: set node.hostname==NODE under deploy.placement.constraints in the compose file`;
+  return `${ifLost}${search}, start with an empty volume on another: set node.hostname==NODE under deploy.placement.constraints in the compose file; for a cache, add ${LABEL.data}: discard under deploy.labels instead`;
 }
 
 /**
