@@ -28,6 +28,20 @@ const serviceChangeSchema = z.object({
   image: optional(z.object({ from: z.string(), to: z.string() })),
   /** In edition 2: the hash of the version that the service's tasks had before this deployment submitted it, if known. */
   serving: optional(z.string()),
+  /** What a withdrawal needs to know about that version. Omitted by skep 0.9. */
+  servingState: optional(
+    z.object({
+      /** With its digest, if it has one. */
+      image: optional(z.string()),
+      replicas: optional(z.int()),
+      /** The host name of its permanent pin. */
+      pinnedNode: optional(z.string()),
+      /** True: it ran all its tasks until the submission, with the same mounts as the new version. */
+      mayRestart: flag,
+    }),
+  ),
+  /** Written before skep returns the service to `serving`. It counts only while the service has that version. */
+  withdrawal: optional(z.object({ at: z.number(), why: z.string() })),
   /** Set once Docker has this version of a one-shot job. */
   job: optional(z.enum(JOB_RESULTS)),
   /** The evidence against the service, and when skep first saw it. It is provisional until the deployment has a `failure`. */
@@ -36,6 +50,7 @@ const serviceChangeSchema = z.object({
   outage: optional(z.object({ cause: z.string(), endedAt: optional(z.number()) })),
 });
 export type ServiceChangeRecord = Stored<typeof serviceChangeSchema>;
+export type Withdrawal = NonNullable<ServiceChangeRecord['withdrawal']>;
 
 export const deploymentRecordSchema = z.object({
   /** The hash of the desired deployment. */

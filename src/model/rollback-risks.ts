@@ -7,9 +7,7 @@ const namesOf = (steps: readonly ServiceStep[]): string => steps.map(({ service 
 const clause = (names: string, text: (names: string) => string): readonly string[] => (names ? [text(names)] : []);
 
 /** Each risk is a clause that can follow "although" or "because". */
-export function risksOf({ steps: all, jobs = [] }: Pick<RollbackTarget, 'steps'> & Partial<RollbackTarget>): string[] {
-  const steps = all.filter(({ isWithdrawal }) => !isWithdrawal);
-  if (all.length > 0 && steps.length === 0) return [];
+export function risksOf({ steps, jobs = [] }: Pick<RollbackTarget, 'steps'> & Partial<RollbackTarget>): string[] {
   const migrations = jobs.flatMap(({ name, isCompatible }) => (isCompatible ? [] : name)).join(', ');
   const withData = (action: ServiceStep['action']) =>
     steps.filter((step) => step.hasData && !step.hasPlainFiles && step.action === action);

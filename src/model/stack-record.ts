@@ -73,7 +73,7 @@ const rollbackSchema = z.object({
   why: optional(z.string()),
   /** The services that it is limited to. If omitted, all. */
   services: optional(z.array(z.string())),
-  /** In an automatic rollback: the services that it returns only because their old tasks still run. */
+  /** Written by skep 0.9 only: the services that an automatic rollback returns because their old tasks still run. */
   withdraws: optional(z.array(z.string())),
   /** The services with data whose change of image the operator has accepted. */
   agreed: optional(z.array(z.string())),
@@ -127,7 +127,7 @@ const failedVersionSchema = z.object({
   hash: z.string(),
   /** Leaves out the values of variables. */
   definition: z.string(),
-  /** Set if its old tasks kept serving: a digest of its hash and those of its dependencies. */
+  /** Written by skep 0.9 only, for a version that it withdrew. */
   inputs: optional(z.string()),
   /** True: an HTTP check failed, and any service with this flag may have been the cause. */
   isSuspect: flag,

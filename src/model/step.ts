@@ -157,6 +157,8 @@ export type Step = { readonly why: string } & (
       readonly jobs?: Readonly<Record<string, number>>;
       /** In a rollback: the hash of the saved release that replaces the stack's files. */
       readonly release?: string;
+      /** True: `release` is the hash of a version of the step's only service, which any saved deployment may have. */
+      readonly isWithdrawal?: true;
     }
   /** Removes the pin of a deployment from these services. Restarts no task. */
   | {

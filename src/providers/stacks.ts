@@ -63,14 +63,19 @@ export interface Stacks {
   imageVariables(image: string, signal: AbortSignal): AsyncResult<Readonly<Record<string, string>>>;
   /** Removes the pin of a deployment from each service that still has the given version. */
   unpin(cluster: ClusterName, versions: Readonly<Record<string, number>>, signal: AbortSignal): AsyncResult<void>;
-  /** Stores the data of a release, and removes the stack's other releases except those in `keep`. */
+  /** Stores the data of a release, and removes the stack's other releases except those in `keep`, if that is given. */
   saveRelease(
     cluster: ClusterName,
-    release: { readonly stack: string; readonly hash: string; readonly data: string; readonly keep: readonly string[] },
+    release: {
+      readonly stack: string;
+      readonly hash: string;
+      readonly data: string;
+      readonly keep?: readonly string[];
+    },
     signal: AbortSignal,
   ): AsyncResult<void>;
-  /** Null if the swarm does not have the release. */
-  readRelease(cluster: ClusterName, stack: string, hash: string, signal: AbortSignal): AsyncResult<string | null>;
+  /** The data of the stack's saved deployments, by hash. */
+  readReleases(cluster: ClusterName, stack: string, signal: AbortSignal): AsyncResult<Readonly<Record<string, string>>>;
   /** If `services` is null, removes all of the stack's services. */
   remove(
     cluster: ClusterName,

@@ -80,7 +80,7 @@ it('a good release fails no request, and never runs two tasks of a service witho
 async function expectWithdrawal(script: string): Promise<string> {
   const [old, stop] = [await tasksOf('shop_web'), site.startClient('shop.test')];
   const { code, output } = await deploy(script);
-  expect([code, output]).toEqual([1, expect.stringContaining('automatically, because')]);
+  expect([code, output]).toEqual([1, expect.stringContaining('withdrew the new version of shop_web')]);
   expect([await stop(), await tasksOf('shop_web')]).toMatchObject([{ failures: [], answer: '2' }, old]);
   return output;
 }

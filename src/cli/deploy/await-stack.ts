@@ -31,7 +31,7 @@ const POLL_MS = 250;
 export async function awaitStack(plan: DeployPlan, timeoutMs: number, context: CliContext): Promise<boolean> {
   const { request, paths, stack } = plan;
   const target = await targetOf(plan, context);
-  await retryFailedPull(plan, target, context);
+  await retryFailure(plan, target, context);
   // An operator may have removed the cause of a hold just now, as with `docker compose down`.
   await pollStatus(plan, RECHECK_MS, context, (file) => stackIn(file, stack.name)?.state !== 'Held');
   const code = await waitFor({ name: request.cluster, target, statusDir: paths.status, timeoutMs }, context);
@@ -73,18 +73,25 @@ async function targetOf(
 
 const stackIn = (file: StatusFile | null, stack: string) => file?.status.stacks?.find(({ name }) => name === stack);
 
-/** A registry login is not part of the files, so after it has been corrected, the controller has nothing new to deploy. */
-async function retryFailedPull(plan: DeployPlan, target: WaitTarget, context: CliContext): Promise<void> {
+/**
+ * A failed pull or a withdrawn version may have had a cause outside the files, such as a registry login. Once that has been
+ * corrected, the controller has nothing new to deploy.
+ */
+async function retryFailure(plan: DeployPlan, target: WaitTarget, context: CliContext): Promise<void> {
   const { request, paths, located, spec, stack } = plan;
-  function hasFailedPull(file: StatusFile | null): boolean {
-    const { hash, state, deployment } = stackIn(file, stack.name) ?? {};
+  function mayRetry(file: StatusFile | null): boolean {
+    const { hash, state, deployment, rollback, isRetryable } = stackIn(file, stack.name) ?? {};
     const causes = file?.status.services
       ?.filter((service) => service.stack === stack.name)
       .map(({ cause }) => cause?.reason);
     const isRefused = state === 'Failed' && deployment?.phase === 'check';
-    return hash === target.stacks?.[stack.name] && (isRefused || causes?.includes('ImageUnavailable') === true);
+    const isWithdrawn = rollback?.by === null && isRetryable === true;
+    return (
+      hash === target.stacks?.[stack.name] &&
+      (isRefused || isWithdrawn || causes?.includes('ImageUnavailable') === true)
+    );
   }
-  if (!hasFailedPull(plan.status)) return;
+  if (!mayRetry(plan.status)) return;
   // A retry before that would still lack a new `registryAuth`.
   const seen = await pollStatus(
     plan,
@@ -92,7 +99,7 @@ async function retryFailedPull(plan: DeployPlan, target: WaitTarget, context: Cl
     context,
     (file) => file?.status.observedSpecHash === target.specHash,
   );
-  if (!hasFailedPull(seen) || context.signal.aborted) return;
+  if (!mayRetry(seen) || context.signal.aborted) return;
   const subject = `stack/${stack.name}` as const;
   const lastRetryIn = (file: StatusFile | null): number => retriedAt(observedRecord(file)?.intents ?? [], subject);
   const installed = { name: request.cluster, document: { spec, path: located.file.path } };

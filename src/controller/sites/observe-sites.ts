@@ -4,7 +4,7 @@ import type { Observed } from '../../model/observed.ts';
 import type { Plan } from '../../model/plan.ts';
 import { describeProblem } from '../../model/problem.ts';
 import { isSimulated } from '../../model/provider-traits.ts';
-import { withRestoredRoutes } from '../../model/sites/restored-routes.ts';
+import { withdrawnReleasesOf, withRestoredRoutes } from '../../model/sites/restored-routes.ts';
 import {
   isBehindPendingRoute,
   lacksCertificate,
@@ -124,7 +124,11 @@ export function syncSites(
   const ref = { cluster, spec: withRestoredRoutes(desired.spec, record.value?.deployments), path: desired.source.path };
   const intents = record.value?.intents ?? [];
   const restarts = { topology: topologyOf(desired), maintenance: desired.maintenance };
-  routes?.sync({ ref, provider, swarm: swarm.value, intents, stacks, ...restarts, sink, mayWrite: mayStart }, signal);
+  const withdrawn = withdrawnReleasesOf(record.value?.deployments);
+  routes?.sync(
+    { ref, provider, swarm: swarm.value, intents, stacks, withdrawn, ...restarts, sink, mayWrite: mayStart },
+    signal,
+  );
 }
 
 /** From the spec, so that neither a lost node nor autoscaling restarts the proxy. */

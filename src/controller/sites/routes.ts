@@ -52,6 +52,8 @@ interface SyncRequest {
   readonly swarm: SwarmView;
   readonly intents: readonly RetryIntent[];
   readonly stacks: readonly ObservedStack[];
+  /** The versions to which services are withdrawn, and whose routes `ref` has. */
+  readonly withdrawn?: readonly { readonly service: string; readonly hash: string | undefined }[];
   readonly topology: Topology;
   readonly maintenance: Maintenance;
   readonly sink: EventSink;
@@ -264,10 +266,11 @@ function statusIn(statuses: readonly RouteStatus[], { stack, host, service, port
 }
 
 /** Until Docker has completed the update of a service, its old tasks may serve, or a rollback may bring them back. */
-function runsCurrentFiles({ stack, service }: Route, { stacks, swarm }: SyncRequest): boolean {
+function runsCurrentFiles({ stack, service }: Route, { stacks, swarm, withdrawn = [] }: SyncRequest): boolean {
   const { desired, doing } = stacks.find(({ name }) => name === stack) ?? {};
   const live = swarm.services.find(({ name }) => name === service);
   if (!desired?.ok || doing || !live || live.updating || live.deployment?.runsOnlyOldTasks) return false;
+  if (withdrawn.some((one) => one.service === service && one.hash === live.labels[LABEL.deployed])) return true;
   return desired.value.services.some(({ name, hash }) => name === service && hash === live.labels[LABEL.deployed]);
 }
 

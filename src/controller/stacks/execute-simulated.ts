@@ -6,7 +6,7 @@ import type { StackStep } from '../../model/step.ts';
 import type { ClusterRef } from '../../providers/refs.ts';
 import type { Stacks } from '../../providers/stacks.ts';
 import type { StackStepExecutorOptions } from './execute.ts';
-import { encodeRelease } from './saved-release.ts';
+import { encodeRelease, isSavedFirst } from './saved-release.ts';
 import { stackServices } from './stack-services.ts';
 import { failed, renderedAs } from './step-result.ts';
 
@@ -25,15 +25,19 @@ export async function executeSimulatedStackStep(
   const rendered = renderedAs(step.hash, await render(ref, step.stack, signal));
   if (!rendered.ok) return failed(rendered.problem);
   if (step.kind === 'check-deployment') return { problem: null, pulled: await pull(step.pulls, stacks, signal) };
-  const save = async (keep: readonly string[] = []) => {
+  const save = async (keep?: readonly string[]) => {
     const data = encodeRelease(step.stack, rendered.value);
-    return resultOf(await stacks.saveRelease(cluster, { stack: step.stack, hash: step.hash, keep, data }, signal));
+    return resultOf(
+      await stacks.saveRelease(cluster, { stack: step.stack, hash: step.hash, data, ...(keep && { keep }) }, signal),
+    );
   };
-  if (step.kind === 'save-release') return save();
+  if (step.kind === 'save-release') return save([]);
   if (step.kind === 'clean-deployment') {
     const removed = await stacks.remove(cluster, step.stack, step.services, signal);
-    return !removed.ok || step.release ? resultOf(removed) : save(step.keep);
+    return !removed.ok || step.release ? resultOf(removed) : save(step.keep ?? []);
   }
+  const saved = isSavedFirst(step, ref.spec) ? await save() : null;
+  if (saved?.problem) return saved;
   const removedFirst = await stacks.remove(cluster, step.stack, step.first, signal);
   if (!removedFirst.ok) return resultOf(removedFirst);
   return resultOf(await stacks.deploy(cluster, stackServices(rendered.value, step), signal));

@@ -16,6 +16,7 @@ import { unpinServices } from './pin-services.ts';
 import { pullImages } from './pull-images.ts';
 import { createLogins } from './registry/registry-logins.ts';
 import { namesNeededBy, readReleases, saveRelease } from './release-configs.ts';
+import { isSavedFirst } from './saved-release.ts';
 import { failed, NOT_DECLARED, renderedAs, SUCCEEDED } from './step-result.ts';
 import { submitServices } from './submit-services.ts';
 
@@ -62,6 +63,8 @@ export function createStackStepExecutor({ run, env, decrypt, render }: StackStep
           // Without services, this only checks that Docker will accept the files. Nothing is removed otherwise.
           const checked = step.first.length > 0 && (await submitServices({ ...step, services: [] }, options, signal));
           if (checked && checked.problem !== null) return checked;
+          const files = isSavedFirst(step, ref.spec) ? await renderStep() : null;
+          if (files?.ok) await saveRelease(client.engine, step.stack, files.value, signal);
           await removeServices(client.engine, step.first, signal);
           return await submitServices(step, options, signal);
         }

@@ -38,29 +38,32 @@ export async function saveRelease(
   }
 }
 
-/** Returns the data of a saved release, or null if the swarm does not have it. Rejects if no manager responds. */
-export async function fetchRelease(
+/** The data of the saved deployment with this hash, or of all if it is null. Rejects if no manager responds. */
+export async function fetchReleases(
   cluster: ClusterName,
   provider: Pick<Provider, 'dial'>,
-  { stack, hash }: { readonly stack: string; readonly hash: string },
+  { stack, hash }: { readonly stack: string; readonly hash: string | null },
   signal: AbortSignal,
-): Promise<string | null> {
+): Promise<readonly string[]> {
   const engine = managerEngineOf(cluster, provider, FETCH_TIMEOUT_MS);
-  const [data = null] = (await readReleases(engine, stack, [hash], signal).finally(() => engine.close())).values();
-  return data;
+  const releases = await readReleases(engine, stack, hash === null ? null : [hash], signal).finally(() =>
+    engine.close(),
+  );
+  return [...releases.values()];
 }
 
-/** The data of those of these releases that exist, by the names of their configs. */
+/** The data of those of these releases that exist, or of all if `hashes` is null, by the names of their configs. */
 export async function readReleases(
   engine: Engine,
   stack: string,
-  hashes: readonly string[],
+  hashes: readonly string[] | null,
   signal: AbortSignal,
 ): Promise<ReadonlyMap<string, string>> {
-  type Config = { readonly Spec: { readonly Name: string; readonly Data?: string } };
-  const names = hashes.map((hash) => releaseNameOf(stack, hash));
-  const configs = await listStackResources<Config>(engine, 'configs', stack, signal);
-  return new Map(configs.flatMap(({ Spec: { Name, Data = '' } }) => (names.includes(Name) ? [[Name, Data]] : [])));
+  type Spec = { readonly Name: string; readonly Data?: string; readonly Labels?: Readonly<Record<string, string>> };
+  const names = hashes?.map((hash) => releaseNameOf(stack, hash));
+  const isWanted = ({ Name, Labels }: Spec): boolean => names?.includes(Name) ?? Labels?.[LABEL.kind] === RELEASE_KIND;
+  const configs = await listStackResources<{ readonly Spec: Spec }>(engine, 'configs', stack, signal);
+  return new Map(configs.flatMap(({ Spec }) => (isWanted(Spec) ? [[Spec.Name, Spec.Data ?? '']] : [])));
 }
 
 /** The names of these releases' own configs, and of the configs and secrets that they need. */

@@ -2,6 +2,8 @@ import { gunzipSync, gzipSync } from 'node:zlib';
 import type { RenderedStack } from '../../compose/render.ts';
 import { declaredStorageOf } from '../../compose/service-data.ts';
 import type { StackFile } from '../../compose/stack-file.ts';
+import type { ClusterSpec } from '../../model/cluster-spec/schema.ts';
+import type { StackStep } from '../../model/step.ts';
 
 /**
  * The copy of a healthy deployment that a rollback deploys instead of the stack's files. It has the services' variables,
@@ -15,6 +17,13 @@ type SavedRelease = Pick<RenderedStack, 'file' | 'desired' | 'specs'>;
 
 /** The name of the Docker config. It has at most 62 of the 64 characters that Docker allows. */
 export const releaseNameOf = (stack: string, hash: string): string => `skep-${stack}-${hash}`;
+
+/** In edition 2, a service may later be withdrawn to its version in a deployment that never became healthy as a whole. */
+export const isSavedFirst = (
+  { stack, services, release }: Extract<StackStep, { kind: 'deploy' }>,
+  { spec }: ClusterSpec,
+) =>
+  release === undefined && services.length > 0 && (spec.stacks?.find(({ name }) => name === stack)?.edition ?? 1) >= 2;
 
 /** Returns base64, as the Engine API has a config's data. */
 export function encodeRelease(stack: string, { file, desired, specs }: RenderedStack): string {

@@ -172,7 +172,9 @@ export function createStacks(options: StacksOptions): Stacks {
   ): Promise<WorkResult> {
     const renderNow: StackStepExecutorOptions['render'] = async (current, name) => {
       if (!('release' in step) || step.release === undefined) return render(current, name, {}, signal);
-      const release = await releaseOf({ ...current, provider }, name, step.release, signal);
+      const release = await (step.kind === 'deploy' && step.isWithdrawal
+        ? loadRelease(ref.cluster, provider, { stack: name, hash: step.release, service: step.services[0] }, signal)
+        : releaseOf({ ...current, provider }, name, step.release, signal));
       return 'rendered' in release ? ok(release.rendered) : fail(release.problem ?? '');
     };
     if (provider.stacks) return executeSimulatedStackStep(ref, provider.stacks, step, renderNow, signal);

@@ -1,20 +1,35 @@
 import type { ClusterSpec } from '../cluster-spec/schema.ts';
 import type { StackRecord } from '../stack-record.ts';
 
-/** The spec as the proxy must serve it. A rollback restores a route's service and port, but no host or certificate. */
-export function withRestoredRoutes(
-  cluster: ClusterSpec,
-  records: Readonly<Record<string, StackRecord>> = {},
-): ClusterSpec {
+type Records = Readonly<Record<string, StackRecord>>;
+
+/** The withdrawn services that return to their version in a release, which knows where their routes led. */
+export const withdrawnReleasesOf = (records: Records = {}) =>
+  Object.values(records).flatMap(({ deployment, releases = [], olderReleases = [] }) =>
+    Object.entries(deployment?.services ?? {}).flatMap(([service, { serving, withdrawal }]) => {
+      const release =
+        withdrawal && [...releases, ...olderReleases].find(({ services }) => services[service] === serving);
+      return release ? { service, hash: serving, routes: release.routes } : [];
+    }),
+  );
+
+/** The spec as the proxy must serve it. A rollback or a withdrawal restores a route's service and port, but no host or certificate. */
+export function withRestoredRoutes(cluster: ClusterSpec, records: Records = {}): ClusterSpec {
+  const withdrawn = withdrawnReleasesOf(records);
   const stacks = cluster.spec.stacks?.map((stack) => {
     const { rollback, releases = [], olderReleases = [] } = records[stack.name] ?? {};
     const { to, services } = (rollback?.isStarted ? rollback : rollback?.replaces) ?? {};
     const saved = [...releases, ...olderReleases].find(({ hash }) => hash === to)?.routes;
-    if (!saved || !stack.routes) return stack;
+    if ((!saved && withdrawn.length === 0) || !stack.routes) return stack;
     const routes = stack.routes.map((route) => {
-      const { service, port } = saved[route.host] ?? {};
-      const isRestored = service && port && (services?.includes(service) ?? true);
-      return isRestored ? { ...route, service: service.slice(stack.name.length + 1), port } : route;
+      const rolledBack = saved?.[route.host];
+      const restored =
+        rolledBack && (services?.includes(rolledBack.service) ?? true)
+          ? rolledBack
+          : withdrawn.find(({ service }) => service === `${stack.name}_${route.service}`)?.routes?.[route.host];
+      return restored
+        ? { ...route, service: restored.service.slice(stack.name.length + 1), port: restored.port }
+        : route;
     });
     return { ...stack, routes };
   });

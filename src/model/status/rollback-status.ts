@@ -16,7 +16,7 @@ const serviceStepsSchema = z.array(
       .array(z.string())
       .optional()
       .describe('The names of the variables, secrets, files and other settings that change; if absent: unknown'),
-    isWithdrawal: flag('The tasks of that version still run, so none starts; if absent: some would'),
+    isWithdrawal: flag('Tasks of that version still run; if absent: none does'),
     restoresSecret: flag('In edition 2: it may get an older secret, which is a risk; if absent: it does not'),
     database: z
       .string()

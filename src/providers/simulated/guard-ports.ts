@@ -75,7 +75,7 @@ export function guardStacks(guard: Guard, raw: Stacks): Stacks {
     deploy: guard('stacks', 'deploy', raw.deploy),
     imageVariables: raw.imageVariables,
     saveRelease: guard('stacks', 'saveRelease', raw.saveRelease),
-    readRelease: guard('stacks', 'readRelease', raw.readRelease),
+    readReleases: guard('stacks', 'readRelease', raw.readReleases),
     unpin: guard('stacks', 'unpin', raw.unpin),
     remove: guard('stacks', 'remove', raw.remove),
   };

@@ -58,13 +58,15 @@ export function createStacks({ owner, worlds, hasActiveServices = false }: Simul
       }),
     saveRelease: (cluster, { stack, hash, data, keep }, signal) =>
       onSwarm(cluster, 'clean-deployment', signal, (swarm) => {
-        const retained = Object.entries(swarm.releases?.[stack] ?? {}).filter(([other]) => keep.includes(other));
+        const retained = Object.entries(swarm.releases?.[stack] ?? {}).filter(
+          ([other]) => keep?.includes(other) ?? true,
+        );
         swarm.releases = { ...swarm.releases, [stack]: { ...Object.fromEntries(retained), [hash]: data } };
       }),
-    async readRelease(cluster, stack, hash, signal) {
-      let data: string | null = null;
+    async readReleases(cluster, stack, signal) {
+      let data: Readonly<Record<string, string>> = {};
       const result = await onSwarm(cluster, null, signal, (swarm) => {
-        data = swarm.releases?.[stack]?.[hash] ?? null;
+        data = { ...swarm.releases?.[stack] };
       });
       return result.ok ? ok(data) : result;
     },

@@ -76,6 +76,8 @@ function evaluateServices(stack: StackSituation, stackRecord: StackRecord): Stac
   if (driftPlan !== null) return driftPlan;
   const pinPlan = pinToFirstNode(stack, declaredServices, stackRecord);
   if (pinPlan !== null) return pinPlan;
+  const routePlan = awaitRoutes(stack, stackRecord);
+  if (routePlan?.failure?.reason === 'Crashed') return routePlan;
   const taskCounts = taskCountsOf(longRunning, situation.swarm);
   const elapsedMs = situation.now - Math.max(stackRecord.at, lastRestoredAt(stack));
   // A global job runs again on every new node, which does not affect a finished deployment.
@@ -97,7 +99,7 @@ function evaluateServices(stack: StackSituation, stackRecord: StackRecord): Stac
     if (elapsedMs < durationMs(declared.timeout)) return { state: 'Deploying', because: healthProblem, recheckMs };
     return { ...timedOut(healthProblem, stack), recheckMs };
   }
-  const unfinished = replaceStaleTasks(stack, longRunning, stackRecord) ?? awaitRoutes(stack, stackRecord);
+  const unfinished = replaceStaleTasks(stack, longRunning, stackRecord) ?? routePlan;
   if (unfinished !== null) return unfinished;
   const { running, declared: desiredCount } = taskCounts;
   const summary =

@@ -17,7 +17,7 @@ import { advisedLabels } from './comparison.ts';
 import { changedServices, undeclaredServicesOf } from './differences.ts';
 import { needsForceUpdate } from './health.ts';
 import { imageGate } from './image-gate.ts';
-import { oldTaskHold, runsOnlyOldTasks } from './old-tasks.ts';
+import { oldTaskHold } from './old-tasks.ts';
 import { isScaleUpOnly } from './pins.ts';
 import { routeHold } from './route-hold.ts';
 import { isRetryRequested, STACK_RECHECK_MS, type StackPlan, type StackSituation } from './verdict.ts';
@@ -72,16 +72,7 @@ export function deploy(
       previous,
     ),
   );
-  // A withdrawal starts no task, so it cannot lose data, although the failed version may have mounted a new volume.
-  const withdrawn = liveServices.flatMap((service) =>
-    names.includes(service.name) &&
-    previous?.rollback?.withdraws?.includes(service.name) &&
-    runsOnlyOldTasks(service, stack)
-      ? service.name
-      : [],
-  );
-  if (hold && withdrawn.length === 0) return { state: 'Held', ...hold };
-  if (hold && withdrawn.length < names.length) return deploy(stack, withdrawn, reason, previous);
+  if (hold) return { state: 'Held', ...hold };
   const handOver = handOverOf(change, wave, (name) => placements.get(name)?.nodes ?? []);
   if (handOver.wait !== null) {
     const { wait: because, waitsFor } = handOver;
@@ -153,7 +144,7 @@ export function deploy(
 }
 
 /** The live settings that a deployment preserves. */
-const preservedSettingsOf = ({ observed, desired, liveServices }: StackSituation): LiveSettings =>
+export const preservedSettingsOf = ({ observed, desired, liveServices }: StackSituation): LiveSettings =>
   Object.fromEntries(
     liveServices.map((service) => {
       const hasLiveReplicas = desired.services.some(({ name, isLive }) => name === service.name && isLive);

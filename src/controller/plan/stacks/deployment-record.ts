@@ -3,12 +3,12 @@ import type { StackRecord } from '../../../model/stack-record.ts';
 import type { DeploymentStatus } from '../../../model/status/deployment-status.ts';
 import { LABEL } from '../../../model/swarm/labels.ts';
 import { isSameImage, servicePairsOf } from './comparison.ts';
-import { servingVersionOf } from './old-tasks.ts';
+import { servingOf } from './old-tasks.ts';
 import { attemptOf } from './order.ts';
 import { watchOf } from './outages.ts';
 import { releasesOf } from './release-list.ts';
 import { currentRelease } from './releases.ts';
-import { hasSafeDefaults, type StackPlan, type StackSituation } from './verdict.ts';
+import type { StackPlan, StackSituation } from './verdict.ts';
 
 /** What the record says about a deployment: its phase, its changes and its result. */
 
@@ -21,13 +21,14 @@ export function deploymentOf(stack: StackSituation, record: StackRecord | undefi
   const isSubmitted = record?.hash === desired.hash;
   const others = releasesOf(record).filter(({ hash }) => !isSubmitted || hash !== desired.hash);
   const before = others.find(({ failure }) => failure === undefined) ?? others[0];
-  const changes = desired.services.flatMap(({ name, hash, image }): [string, ServiceChangeRecord][] => {
+  const changes = desired.services.flatMap((declared): [string, ServiceChangeRecord][] => {
+    const { name, hash, image } = declared;
     const live = liveServices.find((service) => service.name === name);
     if (!live) return [[name, { isNew: true }]];
     if (live.labels[LABEL.deployed] === hash && before?.services[name] === hash) return [];
     const isOtherImage = image && live.image && !isSameImage(image, live.image);
-    const serving = hasSafeDefaults(stack) && servingVersionOf(live, stack, record);
-    return [[name, { ...(isOtherImage && { image: { from: live.image, to: image } }), ...(serving && { serving }) }]];
+    const serving = servingOf(declared, live, stack, record);
+    return [[name, { ...(isOtherImage && { image: { from: live.image, to: image } }), ...serving }]];
   });
   const deployment = {
     hash: desired.hash,
@@ -41,12 +42,11 @@ export function deploymentOf(stack: StackSituation, record: StackRecord | undefi
 
 /** The update of an earlier deployment may still complete while this one waits to submit the service. */
 function withServingVersions(stack: StackSituation, record: StackRecord, deployment: DeploymentRecord) {
-  const changes = servicePairsOf(stack).flatMap(([{ name, hash }, live]) => {
-    const change = deployment.services[name];
-    const serving = change?.serving && live.labels[LABEL.deployed] !== hash && servingVersionOf(live, stack, record);
-    return serving && serving !== change.serving ? [[name, { ...change, serving }] as const] : [];
+  const changes = servicePairsOf(stack).flatMap(([declared, live]) => {
+    const change = deployment.services[live.name];
+    if (!change?.serving || change.withdrawal || live.labels[LABEL.deployed] === declared.hash) return [];
+    return [[live.name, { ...change, ...servingOf(declared, live, stack, record) }] as const];
   });
-  if (changes.length === 0) return deployment;
   return { ...deployment, services: { ...deployment.services, ...Object.fromEntries(changes) } };
 }
 

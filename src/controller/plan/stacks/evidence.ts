@@ -2,6 +2,7 @@ import type { FailureReason } from '../../../model/deployment.ts';
 import { LABEL } from '../../../model/swarm/labels.ts';
 import { firstHealthProblem } from './health.ts';
 import { failedChecks } from './http-checks.ts';
+import { withdrawalOf } from './old-tasks.ts';
 import { hasJobFailed, isJobRunning } from './one-shot.ts';
 import { dependenciesOf } from './order.ts';
 import { downNodesOf } from './outages.ts';
@@ -64,6 +65,14 @@ const stoppedUpdates: Source = (stack, plan) => {
   }));
 };
 
+/** A withdrawn version has no task left that could show its failure. */
+const withdrawals: Source = (stack, { deployment }) =>
+  stack.liveServices.flatMap((service) => {
+    const { at } = withdrawalOf(service, stack, deployment) ?? {};
+    const { reason = 'UpdateStopped' } = deployment.services[service.name]?.failure ?? {};
+    return at === undefined ? [] : { service: service.name, reason, at };
+  });
+
 const failedJobs: Source = (stack, plan) =>
   submittedServices(stack)
     .filter(hasJobFailed)
@@ -90,7 +99,7 @@ const timeouts: Source = (stack, { failure, note, deployment }) => {
  * its database is up.
  */
 const SOURCES = {
-  early: [stoppedUpdates, failedJobs, timeouts],
+  early: [withdrawals, stoppedUpdates, failedJobs, timeouts],
   late: [crashes, dockerRollbacks, failedChecks],
 } satisfies Record<string, readonly Source[]>;
 

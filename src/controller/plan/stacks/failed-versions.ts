@@ -6,8 +6,6 @@ import { LABEL } from '../../../model/swarm/labels.ts';
 import { confirmation } from '../confirmation.ts';
 import { changedFields, ONLY_VALUES_CHANGED } from './changed-fields.ts';
 import { declaredImage } from './comparison.ts';
-import { runsOnlyOldTasks } from './old-tasks.ts';
-import { dependenciesOf } from './order.ts';
 import { servicesBehind } from './route-starts.ts';
 import type { StackPlan, StackSituation } from './verdict.ts';
 
@@ -17,18 +15,11 @@ import type { StackPlan, StackSituation } from './verdict.ts';
 const definitionOf = (service: DesiredService, stack: StackSituation): string =>
   service.fields ? sha256(canonicalJson([declaredImage(service, stack), service.fields])).slice(0, 12) : service.hash;
 
-const inputsOf = (service: DesiredService, { desired }: StackSituation): string =>
-  sha256([service, ...dependenciesOf(service.name, desired.services)].map(({ hash }) => hash).join()).slice(0, 12);
-
-/**
- * A variable that several services share may change for another reason. It may be the correction if nothing else had
- * changed. A version that never replaced the old tasks costs no downtime, so anything that may correct it gets a try.
- */
+/** A variable that several services share may change for another reason. It may be the correction if nothing else had changed. */
 function hasFailed(service: DesiredService, stack: StackSituation, { failedVersions }: StackRecord): boolean {
   const failed = failedVersions?.[service.name];
   const live = stack.liveServices.find(({ name }) => name === service.name);
-  if (!failed || live?.labels[LABEL.deployed] === service.hash) return false;
-  if (failed.inputs) return failed.inputs === inputsOf(service, stack);
+  if (!failed || failed.inputs || live?.labels[LABEL.deployed] === service.hash) return false;
   if (failed.hash === service.hash) return true;
   const changed = live ? changedFields(live, service) : null;
   return failed.definition === definitionOf(service, stack) && changed !== ONLY_VALUES_CHANGED;
@@ -44,11 +35,13 @@ const correctsSuspect = (stack: StackSituation, record: StackRecord): boolean =>
     return !service.isOneShot && !hasFailed(service, stack, record);
   });
 
-/** Notes the services that have failed in the deployment that is being rolled back. */
+/** Notes the services that have failed in the deployment that is being rolled back. New files may retry a withdrawn one. */
 export function withFailedVersions(stack: StackSituation, record: StackRecord): StackRecord {
-  const { declared, desired, liveServices } = stack;
+  const { declared, desired } = stack;
   const { hash, services = {} } = record.deployment ?? {};
-  const failed = desired.services.filter(({ name }) => hash === desired.hash && services[name]?.failure);
+  const failed = desired.services.filter(
+    ({ name }) => hash === desired.hash && services[name]?.failure && !services[name].withdrawal,
+  );
   if (failed.length === 0) return record;
   // A failed check counts against every changed service, but those behind a route are the likely cause.
   const routed = (declared.routes ?? []).flatMap((route) => servicesBehind(route, stack));
@@ -56,12 +49,7 @@ export function withFailedVersions(stack: StackSituation, record: StackRecord): 
   const versions = failed.flatMap((service) => {
     const isSuspect = services[service.name]?.failure?.reason === 'CheckFailed';
     if (isSuspect && isAnyRouted && !routed.includes(service.name)) return [];
-    const isWithdrawn = liveServices.some((live) => live.name === service.name && runsOnlyOldTasks(live, stack));
-    const version = {
-      ...{ hash: service.hash, definition: definitionOf(service, stack) },
-      ...(isWithdrawn && { inputs: inputsOf(service, stack) }),
-      ...(isSuspect && { isSuspect }),
-    };
+    const version = { hash: service.hash, definition: definitionOf(service, stack), ...(isSuspect && { isSuspect }) };
     return [[service.name, version] as const];
   });
   return { ...record, failedVersions: { ...record.failedVersions, ...Object.fromEntries(versions) } };

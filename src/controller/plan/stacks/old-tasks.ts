@@ -1,5 +1,11 @@
+import { type DataUser, declaredUserOf, userOf } from '../../../model/data/data-users.ts';
+import type { DeploymentRecord, ServiceChangeRecord, Withdrawal } from '../../../model/deployment.ts';
 import { isScheduled } from '../../../model/jobs/schedule.ts';
-import type { Release, StackRecord } from '../../../model/stack-record.ts';
+import { pinnedNodeFromLabels } from '../../../model/policy/pinned-node.ts';
+import { dataMountsOf } from '../../../model/restart-risks.ts';
+import { isSameJson } from '../../../model/same-json.ts';
+import type { DesiredService } from '../../../model/stack.ts';
+import type { StackRecord } from '../../../model/stack-record.ts';
 import { LABEL } from '../../../model/swarm/labels.ts';
 import { REPLICAS_FIELD } from '../../../model/swarm/spec-fields.ts';
 import type { ServiceView } from '../../../model/swarm/swarm-view.ts';
@@ -13,18 +19,54 @@ import { hasSafeDefaults, STACK_RECHECK_MS, type StackPlan, type StackSituation 
 export const runsOnlyOldTasks = (service: ServiceView, stack: StackSituation): boolean =>
   hasSafeDefaults(stack) && service.deployment?.runsOnlyOldTasks === true;
 
-/** The hash of the version that the service's running tasks have, if that is known. */
-export const servingVersionOf = (service: ServiceView, stack: StackSituation, record: StackRecord | undefined) =>
-  runsOnlyOldTasks(service, stack)
-    ? record?.deployment?.services[service.name]?.serving
-    : service.labels[LABEL.deployed];
+type Serving = Pick<ServiceChangeRecord, 'serving' | 'servingState'>;
 
-/** Whether a return to the release would start no task, because all of its tasks still run. */
-export const isStillServing = (service: ServiceView, release: Release, stack: StackSituation, record: StackRecord) =>
-  runsOnlyOldTasks(service, stack) &&
-  !isUnderReplicated(service, stack.situation.swarm) &&
-  service.name in release.services &&
-  servingVersionOf(service, stack, record) === release.services[service.name];
+/** The version that the service's running tasks have, as far as it is known, before `declared` is submitted. */
+export function servingOf(
+  declared: DesiredService,
+  service: ServiceView,
+  stack: StackSituation,
+  record: StackRecord | undefined,
+): Serving {
+  if (runsOnlyOldTasks(service, stack)) {
+    const { serving, servingState } = record?.deployment?.services[service.name] ?? {};
+    // The version in between may have migrated the data.
+    const { mayRestart: _, ...state } = servingState ?? {};
+    return { ...(serving && { serving }), ...(servingState && { servingState: state }) };
+  }
+  const { labels, image, replicas, deployment } = service;
+  const serving = labels[LABEL.deployed];
+  if (!hasSafeDefaults(stack) || !serving || isJob(service)) return {};
+  const pinnedNode = pinnedNodeFromLabels(labels);
+  const isRunning = deployment?.stopped !== 'paused' && !isUnderReplicated(service, stack.situation.swarm);
+  const mayRestart = isRunning && hasSameMounts(userOf(service), declaredUserOf(stack.observed.name, declared));
+  const servingState = {
+    ...(image && { image: withDigest(image, deployment?.spec?.digest) }),
+    ...(replicas !== null && { replicas }),
+    ...(pinnedNode && { pinnedNode }),
+    ...(mayRestart && { mayRestart }),
+  };
+  return { serving, servingState };
+}
+
+export const withDigest = (image: string, digest = ''): string => (digest ? `${image.split('@')[0]}@${digest}` : image);
+
+/** Other constraints may lead to the volume of the same name on another node. A database never qualifies. */
+function hasSameMounts(old: DataUser, next: DataUser): boolean {
+  const mountsOf = ({ targets, devices, readOnly, sources, constraints }: DataUser) =>
+    sources.length === 0 ? [] : [targets, devices, readOnly.toSorted(), constraints.toSorted()];
+  return isSameJson(mountsOf(old), mountsOf(next)) && !dataMountsOf(old).some((one) => old.kinds[one] === 'exclusive');
+}
+
+/** Set while the service has the version to which skep has returned it from the stack's current files. */
+export function withdrawalOf(
+  { name, labels }: ServiceView,
+  { desired }: StackSituation,
+  deployment: DeploymentRecord | undefined,
+): Withdrawal | undefined {
+  const change = deployment?.hash === desired.hash ? deployment.services[name] : undefined;
+  return change?.serving === labels[LABEL.deployed] ? change?.withdrawal : undefined;
+}
 
 /**
  * Unhealthy services, which a retry or a new version of the stack redeploys. Excludes jobs, which would run again, and

@@ -13,6 +13,7 @@ import { withBackupFirst } from './backup-first.ts';
 import { deploy } from './deploying.ts';
 import { asDependency, isFreshStack } from './fresh-stack.ts';
 import { firstHealthProblem } from './health.ts';
+import { withdrawalOf } from './old-tasks.ts';
 import { firstFailedJob, firstRunningJob, isJobInProgress } from './one-shot.ts';
 import { evaluateStoppedUpdates, rollbackReasonsOf, timedOut } from './stopped-updates.ts';
 import { emptyRecord, retryRequestedAt, type StackPlan, type StackSituation } from './verdict.ts';
@@ -34,6 +35,7 @@ export const attemptOf = (
 export function isSubmitted(name: string, stack: StackSituation, record: StackRecord | undefined): boolean {
   const versionBefore = attemptOf(stack, record)?.submitted?.[name];
   const service = stack.liveServices.find((candidate) => candidate.name === name);
+  if (service && withdrawalOf(service, stack, record?.deployment)) return true;
   if (!service || versionBefore === undefined || service.version === versionBefore) return false;
   return hasDesiredVersion(service, stack) || service.deployment?.stopped === 'rolled back';
 }
@@ -191,13 +193,14 @@ const inDependencyOrder = (names: readonly string[], services: readonly DesiredS
   [...names].sort((a, b) => dependenciesOf(a, services).length - dependenciesOf(b, services).length);
 
 /** Why these dependencies are not healthy or complete, or null if they are. */
-function obstacleOf(all: readonly ServiceView[], stack: StackSituation, record: StackRecord): StackPlan | null {
+export function obstacleOf(all: readonly ServiceView[], stack: StackSituation, record: StackRecord): StackPlan | null {
   const { declared, situation } = stack;
   const services = all.filter(({ labels }) => !isScheduled(labels));
   const rolledBack = Object.entries(rollbackReasonsOf(stack, record)).filter(([name]) =>
     services.some((service) => service.name === name),
   );
   const stopped = evaluateStoppedUpdates(stack, services, {
+    ...record,
     rolledBack: Object.fromEntries(rolledBack),
     services: Object.fromEntries(services.map(({ name, deployment }) => [name, deployment?.specHash ?? ''])),
   });

@@ -42,7 +42,7 @@ import {
  */
 const ATTEMPTS_BEFORE_FAILED = 4;
 /** On AWS, the swarm's state comes from the agents' reports, which may be this much older than a deployment. */
-const MAX_REPORT_DELAY_MS = 30_000;
+export const MAX_REPORT_DELAY_MS = 30_000;
 
 /** Plans a stack whose files are undeployed or partly deployed, or for which a retry was requested. */
 export function evaluatePendingDeployment(

@@ -8,6 +8,7 @@ import { releasesOf, withReleases } from './release-list.ts';
 import { describeRelease, targetsOf, withFailure } from './releases.ts';
 import { targetOf, wayBackStatusOf } from './rollback-targets.ts';
 import { REQUEUE_MS, type StackPlan, type StackSituation } from './verdict.ts';
+import { withWithdrawalsRetried } from './withdraw.ts';
 
 /** How a rollback starts and ends. These steps only change the record; the next observation reads the release. */
 
@@ -24,7 +25,7 @@ export function applyRollbackRequest(
   const intent = situation.record.intents.findLast((one) => one.kind === 'rollback' && one.change === change);
   if (!intent || intent.id === previous.rollbackRequest?.id) return { record: previous };
   const record = { ...previous, rollbackRequest: { id: intent.id } };
-  const outcome = intent.cancel ? cancel(record) : begin(stack, record, intent);
+  const outcome = intent.cancel ? cancel(stack, record) : begin(stack, record, intent);
   if (typeof outcome === 'string')
     return { record: { ...record, rollbackRequest: { id: intent.id, refusal: outcome } } };
   return outcome ? { plan: outcome } : { record };
@@ -60,7 +61,7 @@ export function startRollback(
   stack: StackSituation,
   record: StackRecord,
   target: Release,
-  request: Pick<Rollback, 'by' | 'why' | 'services' | 'withdraws' | 'agreed'>,
+  request: Pick<Rollback, 'by' | 'why' | 'services' | 'agreed'>,
 ): StackPlan {
   const { desired, situation } = stack;
   const { rollback: current } = record;
@@ -86,10 +87,11 @@ export const describeTarget = (record: StackRecord, { from }: Rollback, release:
   describeRelease(release, targetsOf(record, from)[0]?.hash === release.hash);
 
 /** The files are deployed like new ones, with a new watch, even if they have failed. */
-function cancel({ rollback, failedVersions: _, ...record }: StackRecord): StackPlan | string {
-  if (!rollback) return 'it is not rolled back';
-  const others = releasesOf(record).filter(({ hash }) => hash !== rollback.from);
-  const note = inEffect(rollback) ? withReleases(record, others) : record;
+function cancel(stack: StackSituation, { rollback, failedVersions: _, ...record }: StackRecord): StackPlan | string {
+  const retried = withWithdrawalsRetried(stack, record);
+  if (!rollback && !retried) return 'it is not rolled back';
+  const others = releasesOf(record).filter(({ hash }) => hash !== rollback?.from);
+  const note = inEffect(rollback) ? withReleases(record, others) : (retried ?? record);
   return { state: 'Deploying', because: 'the rollback was cancelled', recheckMs: REQUEUE_MS, note };
 }
 

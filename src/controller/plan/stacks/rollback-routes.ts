@@ -10,7 +10,7 @@ import { STACK_RECHECK_MS, type StackPlan, type StackSituation } from './verdict
 
 /** A stack's routes are part of its releases. See `model/sites/restored-routes.ts` for how the proxy follows a rollback. */
 
-const routeChecksOf = ({ observed, situation }: StackSituation) =>
+export const routeChecksOf = ({ observed, situation }: StackSituation) =>
   withoutCertificateFaults(situation.httpChecks).filter(({ stack, route }) => route && stack === observed.name);
 
 const upstreamsOf = ({ declared: { name, routes = [] } }: StackSituation) =>

@@ -8,7 +8,7 @@ import type { Release, Rollback, StackRecord } from '../../../model/stack-record
 import type { RollbackTarget, ServiceStep } from '../../../model/status/rollback-status.ts';
 import { LABEL } from '../../../model/swarm/labels.ts';
 import type { ServiceView } from '../../../model/swarm/swarm-view.ts';
-import { isStillServing } from './old-tasks.ts';
+import { runsOnlyOldTasks, withdrawalOf } from './old-tasks.ts';
 import { changedSince, isMigration, jobsRunSince, targetsOf } from './releases.ts';
 import { routeChangesOf } from './rollback-routes.ts';
 import { stepOf, withEditionRisks, withImageDigests } from './rollback-steps.ts';
@@ -52,8 +52,13 @@ export function targetOf(release: Release, stack: StackSituation, record: StackR
       const step = withImageDigests(stepOf(service, { hash: version, image }, stack), service, digest);
       if (version === undefined) return step;
       const refusal = majorVersionRefusal(service, image, stack);
-      if (!refusal && isStillServing(service, release, stack, record)) return { ...step, isWithdrawal: true };
-      return { ...withEditionRisks(step, version, stack), ...(refusal && { refusal }) };
+      const isWithdrawal =
+        runsOnlyOldTasks(service, stack) && record.deployment?.services[service.name]?.serving === version;
+      return {
+        ...withEditionRisks(step, version, stack),
+        ...(isWithdrawal && { isWithdrawal }),
+        ...(refusal && { refusal }),
+      };
     });
   const existing = new Set([...liveServices.map(({ name }) => name), ...release.jobs]);
   const missing = Object.entries(services)
@@ -79,7 +84,7 @@ export function targetOf(release: Release, stack: StackSituation, record: StackR
 }
 
 /** What a deployment of the stack's files would change now. */
-function cancelStepsOf(stack: StackSituation, { failedVersions = {} }: StackRecord): ServiceStep[] {
+export function cancelStepsOf(stack: StackSituation, { failedVersions = {}, deployment }: StackRecord): ServiceStep[] {
   const { observed, desired, liveServices } = stack;
   const declared = (observed.rollback?.files ?? desired).services;
   const live = new Map(liveServices.map((service) => [service.name, service]));
@@ -89,9 +94,8 @@ function cancelStepsOf(stack: StackSituation, { failedVersions = {} }: StackReco
     const step = service
       ? stepOf(service, { hash, image }, stack)
       : ({ service: name, action: 'create', ...(image && { to: image }) } as const);
-    return [
-      { ...step, ...(isOneShot && { action: 'run' }), ...(failedVersions[name]?.hash === hash && { hasFailed: true }) },
-    ];
+    const hasFailed = failedVersions[name]?.hash === hash || (service && withdrawalOf(service, stack, deployment));
+    return [{ ...step, ...(isOneShot && { action: 'run' }), ...(hasFailed && { hasFailed: true }) }];
   });
   const removed = liveServices.filter(({ name }) => !declared.some((service) => service.name === name));
   return [...changed, ...removed.map((service) => stepOf(service, {}, stack))].sort(byService);

@@ -1,14 +1,11 @@
 import { SKEP } from '../../../model/commands.ts';
 import { userOf } from '../../../model/data/data-users.ts';
 import { versionedMountsOf } from '../../../model/restart-risks.ts';
-import { refusalOf, risksOf } from '../../../model/rollback-risks.ts';
 import type { Release, Rollback, StackRecord } from '../../../model/stack-record.ts';
-import type { RollbackTarget } from '../../../model/status/rollback-status.ts';
 import { confirmation } from '../confirmation.ts';
 import { imageDifference, servicePairsOf } from './comparison.ts';
 import { changedServices } from './differences.ts';
 import { imageGate, lostImagesOf } from './image-gate.ts';
-import { isStillServing, runsOnlyOldTasks } from './old-tasks.ts';
 import { releasesOf, withReleases } from './release-list.ts';
 import { changedSince, isMigration, withFailure } from './releases.ts';
 import { describeTarget, withoutRollback } from './rollback-requests.ts';
@@ -31,6 +28,14 @@ export function evaluateRollback(
   rollback: Rollback,
   advance: (stack: StackSituation, record: StackRecord) => StackPlan,
 ): StackPlan {
+  // skep 0.9 withdrew a version through a rollback. One that has not started is decided again.
+  if (rollback.withdraws && !rollback.isStarted)
+    return {
+      state: 'Deploying',
+      because: 'a version has failed',
+      recheckMs: REQUEUE_MS,
+      note: withoutRollback(record, rollback),
+    };
   const { problem, isGone } = stack.observed.rollback ?? { problem: 'it has not been read yet' };
   const releases = releasesOf(record);
   const release = releases.find(({ hash }) => hash === rollback.to);
@@ -49,21 +54,14 @@ export function evaluateRollback(
     return { state: 'RolledBack', because, recheckMs: STACK_RECHECK_MS, note: record, ...status };
   }
   const saved = withinRollback(stack, rollback, release);
-  // A new task may have become healthy since the decision. The rollback would then start old code, whatever its risks.
-  const replaced = changedSince(release, saved.liveServices).find(
-    (service) => rollback.withdraws?.includes(service.name) && !runsOnlyOldTasks(service, stack),
-  );
-  if (replaced && stack.observed.doing === null) {
-    const because = `the rollback was cancelled, because the old tasks of ${replaced.name} no longer serve alone`;
-    return { state: 'Deploying', because, recheckMs: REQUEUE_MS, note: withoutRollback(record, rollback) };
-  }
   if (!rollback.isStarted) {
     const plan = start(saved, record, rollback, release);
     return { ...plan, ...wayBackStatusOf(stack, record, plan.note?.rollback) };
   }
 
   const { plan, isComplete } = withRouteChecks(saved, rollback, release, advance(saved, record));
-  const keep = releases.map(({ hash }) => hash);
+  // A later withdrawal may need the saved files of the services that the rollback leaves alone.
+  const keep = [...releases.map(({ hash }) => hash), ...(rollback.services ? [rollback.from] : [])];
   const steps = (plan.steps ?? []).map((step) => {
     if (step.kind === 'clean-deployment') return { ...step, release: release.hash, keep };
     return step.kind === 'deploy' ? { ...step, release: release.hash, why: `rollback; ${step.why}` } : step;
@@ -80,11 +78,10 @@ export function evaluateRollback(
     ...(failedVersions && { failedVersions }),
   };
   const status = wayBackStatusOf(stack, record, rollback, isComplete);
-  const remaining = status.rollbackTargets?.find(({ id }) => id === rollback.to);
   const checked = isComplete && stack.declared.routes?.length ? ({ ...rollback, isChecked: true } as const) : rollback;
   return {
     ...plan,
-    ...describe(plan, rollback, target, saved, remaining),
+    ...describe(plan, rollback, target, saved),
     ...status,
     steps,
     note: withReleases({ ...note, ...retained, rollback: checked }, releases),
@@ -130,10 +127,9 @@ function start(stack: StackSituation, record: StackRecord, rollback: Rollback, r
   // An automatic rollback would start again at once, so it is held instead.
   if (lost && rollback.by !== null) return abandon(record, rollback, `cannot return to ${target}: ${lost}`);
   const imageWait = imageGate(stack, names);
-  if (imageWait) return { ...imageWait, ...describe(imageWait, rollback, target, stack, undefined), note: record };
+  if (imageWait) return { ...imageWait, ...describe(imageWait, rollback, target, stack), note: record };
   const downgraded = pairs.flatMap(([declared, service]) =>
     versionedMountsOf(userOf(service)).length > 0 &&
-    !isStillServing(service, release, stack, record) &&
     imageDifference(declared, service, stack, release.verified[service.name])
       ? service.name
       : [],
@@ -175,10 +171,9 @@ const cancelHint = (stack: string): string =>
 /** A stack that is rolled back is never Healthy, so no pipeline and no other stack takes its files for deployed. */
 function describe(
   { state, because }: StackPlan,
-  { at, by, why, services }: Rollback,
+  { by, why, services }: Rollback,
   target: string,
-  { observed: { name: stack }, liveServices }: StackSituation,
-  remaining: RollbackTarget | undefined,
+  { observed: { name: stack } }: StackSituation,
 ): Pick<StackPlan, 'state' | 'because' | 'cause'> {
   const subject = services ? `${services.join(', ')} ` : '';
   if (state !== 'Healthy' && state !== 'Degraded' && state !== 'Drifted') {
@@ -186,19 +181,7 @@ function describe(
     return { state, because: `rolling ${subject}back to ${target}: ${because}${exit}` };
   }
   const origin = by === null ? `automatically, because ${why}` : `at the request of ${by}`;
-  const isWithdrawal = by === null && services !== undefined;
-  const hasRestarted = liveServices.some(({ deployment }) => (deployment?.startedAt ?? 0) > at);
-  const cause = isWithdrawal
-    ? `withdrew the new version of ${subject}${origin}; ${hasRestarted ? `it has returned to ${target}` : `the tasks of ${target} kept running`}`
-    : `returned ${subject}to ${target} ${origin}`;
-  const others = isWithdrawal && remaining?.steps.length ? `; ${describeOthers(remaining, stack)}` : '';
-  const message = `${cause}; ${because}; the stack stays there until its files change${others}`;
+  const cause = `returned ${subject}to ${target} ${origin}`;
+  const message = `${cause}; ${because}; the stack stays there until its files change${by === null ? `; ${cancelHint(stack)}` : ''}`;
   return { state: 'RolledBack', because: message, cause };
-}
-
-function describeOthers(target: RollbackTarget, stack: string): string {
-  const names = target.steps.map(({ service }) => service).join(', ');
-  const risks = risksOf(target).join(', and ');
-  const advice = `to roll back the whole stack${risks && `, although ${risks}`}, run ${SKEP.rollback('NAME', stack)}`;
-  return `not rolled back: ${names}; ${refusalOf(target)?.why ?? advice}`;
 }

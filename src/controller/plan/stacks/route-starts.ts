@@ -1,8 +1,9 @@
 import { durationMs } from '../../../model/cluster-spec/duration.ts';
 import { fromIsoTime } from '../../../model/iso-time.ts';
-import { withoutCertificateFaults } from '../../../model/sites/http-check.ts';
+import { type HttpCheck, withoutCertificateFaults } from '../../../model/sites/http-check.ts';
 import { routeUrlOf } from '../../../model/sites/route.ts';
 import type { StackRecord } from '../../../model/stack-record.ts';
+import type { ServiceView } from '../../../model/swarm/swarm-view.ts';
 import { servicePairsOf } from './comparison.ts';
 import { dependenciesOf } from './order.ts';
 import { releasesOf } from './release-list.ts';
@@ -18,24 +19,25 @@ export function servicesBehind({ service }: { readonly service: string }, { decl
 
 /**
  * Keeps a deployment whose tasks all run from becoming healthy while a route that worked before responds with 502, for at
- * most the stack's timeout. Null if there is nothing to wait for. Other errors count in the watch.
+ * most the stack's timeout, or until a service crashes twice. Null if there is nothing to wait for. Other errors count in the watch.
  */
 export function awaitRoutes(stack: StackSituation, record: StackRecord): StackPlan | null {
   const { observed, declared, desired, situation } = stack;
   const { hash, services: changes = {}, passingChecks = [] } = record.deployment ?? {};
   const hasBeenHealthy = record.isClean || releasesOf(record)[0]?.hash === desired.hash;
   if (!hasSafeDefaults(stack) || observed.rollback || hash !== desired.hash || hasBeenHealthy) return null;
-  const unchecked = servicePairsOf(stack).flatMap(([{ name, startup, isOneShot, job }, live]) =>
-    startup || isOneShot || job || !changes[name] || changes[name].isNew ? [] : live,
-  );
-  // Crashes count only in the watch.
-  if (unchecked.some(({ deployment }) => deployment?.crashedAt)) return null;
+  const unchecked = servicePairsOf(stack).flatMap(([{ name, startup, isOneShot, job }, live]) => {
+    const change = changes[name];
+    return startup || isOneShot || job || !change || change.isNew || change.withdrawal ? [] : live;
+  });
   const checks = withoutCertificateFaults(situation.httpChecks);
   for (const route of declared.routes ?? []) {
     const url = routeUrlOf(route.host);
     const check = checks.find((one) => one.route && one.url === url);
     const starting = unchecked.filter(({ name }) => servicesBehind(route, stack).includes(name));
     if (!check || starting.length === 0 || !passingChecks.includes(`route ${url}`)) continue;
+    const crashed = crashLoopOf(starting, check);
+    if (crashed) return crashed;
     // Ignore a future timestamp from a node whose clock is ahead.
     const starts = starting.map(({ deployment }) => deployment?.startedAt ?? 0).filter((at) => at <= situation.now);
     const checkedAt = check.checkedAt ? fromIsoTime(check.checkedAt) : 0;
@@ -54,4 +56,22 @@ export function awaitRoutes(stack: StackSituation, record: StackRecord): StackPl
     return { ...waiting, state: 'Failed', because, failure: { reason: 'CheckFailed', summary, services } };
   }
   return null;
+}
+
+/** Between two crashes all tasks run, so such a service would otherwise become healthy. Null if none crashes repeatedly. */
+function crashLoopOf(starting: readonly ServiceView[], { url, passedAt }: HttpCheck): StackPlan | null {
+  const crashing = starting.filter(({ deployment: { crashedAt = [], givenUp } = {} }) => {
+    const crashes = crashedAt.filter((at) => !passedAt || at >= fromIsoTime(passedAt));
+    return crashes.length >= (givenUp ? 1 : 2);
+  });
+  if (crashing.length === 0) return null;
+  const services = crashing.map(({ name }) => name);
+  const error = crashing[0]?.deployment?.error?.why;
+  const summary = `tasks of ${services.join(', ')} crashed before the check of ${url} passed${error ? `: ${error}` : ''}`;
+  return {
+    state: 'Failed',
+    because: summary,
+    recheckMs: STACK_RECHECK_MS,
+    failure: { reason: 'Crashed', summary, services },
+  };
 }

@@ -25,6 +25,7 @@ import { evaluateRollback } from './rollback.ts';
 import { afterRollback, applyRollbackRequest } from './rollback-requests.ts';
 import { backoffKeyOf, causeOf, STACK_RECHECK_MS, type StackPlan, type StackSituation } from './verdict.ts';
 import { withWayBack } from './way-back.ts';
+import { withWithdrawals } from './withdraw.ts';
 
 /** The steps and states of a cluster's stacks. */
 export interface StacksPlan {
@@ -68,7 +69,7 @@ export function planStacks(situation: Situation, hasBeenReady: boolean, dataStep
     const taskCounts = isLive(situation)
       ? taskCountsOf(servicesOf(observed.name, situation.swarm), situation.swarm)
       : { running: 0, declared: 0 };
-    const commit = (rollback && state !== 'Held' ? lastHealthy : records[observed.name])?.commit ?? null;
+    const commit = (rollback?.to && state !== 'Held' ? lastHealthy : records[observed.name])?.commit ?? null;
     const hash = observed.desired?.ok ? filesHashOf(observed.desired.value) : null;
     const notices = [
       ...(observed.notices ?? []),
@@ -173,7 +174,7 @@ function evaluateStack(
   if ('plan' in requested) return requested.plan;
   const { record } = requested;
   if (record.rollback) return evaluateRollback(stack, record, record.rollback, advance);
-  return withWayBack(stack, record, advance(stack, record));
+  return withWayBack(stack, record, withWithdrawals(stack, record, advance));
 }
 
 /** The services that skep has stopped for a data operation, or null. */

@@ -1,13 +1,14 @@
 import { SKEP } from '../../../model/commands.ts';
+import type { Withdrawal } from '../../../model/deployment.ts';
 import type { StackRecord } from '../../../model/stack-record.ts';
 import { LABEL } from '../../../model/swarm/labels.ts';
 import type { ServiceView } from '../../../model/swarm/swarm-view.ts';
 import { isJob } from '../drains/placement.ts';
 import { explainTaskError, isUnderReplicated, taskCountsOf } from './health.ts';
-import { runsOnlyOldTasks, unhealthyServices } from './old-tasks.ts';
+import { runsOnlyOldTasks, unhealthyServices, withdrawalOf } from './old-tasks.ts';
 import type { StackPlan, StackSituation } from './verdict.ts';
 
-/** Updates that Docker paused or rolled back. */
+/** Updates that Docker paused or rolled back, or that skep withdrew. */
 
 /** The summary names this many services, and counts the rest. */
 const MAX_NAMED_SERVICES = 3;
@@ -47,7 +48,7 @@ export function rollbackReasonsOf(
 export function evaluateStoppedUpdates(
   stack: StackSituation,
   services: readonly ServiceView[],
-  { rolledBack = {}, services: specHashes }: Pick<StackRecord, 'rolledBack' | 'services'>,
+  { rolledBack = {}, services: specHashes, deployment: current }: StackRecord,
 ): StackPlan | null {
   const { declared, desired } = stack;
   const { swarm } = stack.situation;
@@ -57,7 +58,8 @@ export function evaluateStoppedUpdates(
     deployment?.specHash !== specHashes[name] &&
     desired.services.some((service) => service.name === name && service.hash === labels[LABEL.deployed]);
   const paused = services.filter((service) => service.deployment?.stopped === 'paused' && !isCorrected(service));
-  if (paused.length === 0 && Object.keys(rolledBack).length === 0) return null;
+  const hasWithdrawals = services.some((service) => withdrawalOf(service, stack, current));
+  if (paused.length === 0 && Object.keys(rolledBack).length === 0 && !hasWithdrawals) return null;
   const withCause = (summary: string, error = ''): string =>
     error === '' ? summary : `${summary}: ${explainTaskError(error, declared)}`;
   const problems = services.flatMap((service) => {
@@ -66,6 +68,8 @@ export function evaluateStoppedUpdates(
     const isShort = !isJob(service) && isUnderReplicated(service, swarm);
     const share = isShort ? running / wanted : 1;
     const counts = `${running} of ${wanted} tasks running`;
+    const withdrawal = withdrawalOf(service, stack, current);
+    if (withdrawal) return { share, text: describeWithdrawal(service, withdrawal, isShort) };
     if (name in rolledBack) return { share, text: withCause(`${name} was rolled back`, rolledBack[name]) };
     if (!paused.includes(service)) return isShort ? { share, text: `${name} has ${counts}` } : [];
     // A task that started after the last failure may be about to crash too.
@@ -87,6 +91,12 @@ export function evaluateStoppedUpdates(
     ...withNextStep(clauses.join('; '), stack),
     failure: { reason: 'UpdateStopped', summary: clauses.join(', ') },
   };
+}
+
+function describeWithdrawal({ name, deployment }: ServiceView, { at, why }: Withdrawal, isShort: boolean): string {
+  const result =
+    (deployment?.startedAt ?? 0) > at ? 'the previous version was restarted' : 'the old tasks kept running';
+  return `skep withdrew the new version of ${name} (${why}), and ${isShort ? 'the previous version lacks tasks' : result}`;
 }
 
 /** The plan for a stack that still has this problem after its timeout. */

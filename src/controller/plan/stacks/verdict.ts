@@ -46,6 +46,8 @@ export interface StackPlan
   readonly outage?: string;
   /** True: skep waits to see whether an outage explains why the stack is failing. */
   readonly isUndecided?: true;
+  /** True: a failed service is going to be withdrawn, which comes before a rollback of the others. */
+  readonly awaitsWithdrawal?: true;
 }
 
 /** What the history retains about a failure. Its advice would soon be out of date. */

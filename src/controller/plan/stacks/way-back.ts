@@ -4,18 +4,15 @@ import { limitedTo, refusalOf, risksOf } from '../../../model/rollback-risks.ts'
 import type { StackRecord } from '../../../model/stack-record.ts';
 import type { RollbackTarget } from '../../../model/status/rollback-status.ts';
 import { SLOW_RECHECK_MS } from '../situation.ts';
-import { releasesOf, withReleases } from './release-list.ts';
 import { currentRelease, describeRelease, targetsOf, withLastCommit } from './releases.ts';
 import { startRollback } from './rollback-requests.ts';
 import { withRoutesNoted } from './rollback-routes.ts';
 import { wayBackStatusOf } from './rollback-targets.ts';
 import { possibleMigrationsOf } from './slow-starts.ts';
 import { causeOf, STACK_RECHECK_MS, type StackPlan, type StackSituation } from './verdict.ts';
+import { withoutSteps } from './withdraw.ts';
 
-/**
- * Names the way back to the last healthy release after a failure, and takes it if the spec says so and it has no risk.
- * Otherwise it withdraws a failed version whose old tasks still run, because a reboot would start only the failed one.
- */
+/** Names the way back to the last healthy release after a failure, and takes it if the spec says so and it has no risk. */
 
 /** @param plan the plan for the stack's current files */
 export function withWayBack(stack: StackSituation, previous: StackRecord, plan: StackPlan): StackPlan {
@@ -48,26 +45,17 @@ export function withWayBack(stack: StackSituation, previous: StackRecord, plan: 
     return { ...described, lastHealthy: { ...lastHealthy, isRunning: true }, because };
   }
   const why = current?.failure ?? deployment?.failure;
-  const isDue = isAutomatic && why !== undefined;
-  const isWhole = isDue && risksOf(target).length === 0;
-  const withdrawals = target.steps.flatMap(({ service, isWithdrawal }) => (isWithdrawal ? service : []));
-  if (why !== undefined && (isWhole || withdrawals.some((name) => deployment?.services[name]?.failure))) {
-    const stopped = isWhole ? target.steps.map(({ service }) => service) : withdrawals;
-    const migration = possibleMigrationsOf(stack, note).find(({ name }) => stopped.includes(name));
+  const isDue = isAutomatic && why !== undefined && !plan.awaitsWithdrawal;
+  if (isDue && risksOf(target).length === 0) {
+    const migration = possibleMigrationsOf(stack, note).find(({ name }) =>
+      target.steps.some((step) => step.service === name),
+    );
     if (migration) {
       const wait = `skep rolls back once the new task of ${migration.name} ${migration.until}, or after ${stack.declared.timeout}, because it may be migrating data`;
       const advice = adviceOf(target, describeRelease(release), stack.observed.name, false);
       return { ...described, because: withClauses(wait, ...advice), recheckMs: SLOW_RECHECK_MS };
     }
-    // The plan's steps are not executed, so the record must not have what it wrote for them.
-    const record = plan.steps?.length
-      ? withReleases({ ...previous, ...(deployment && { deployment }) }, releasesOf(note))
-      : note;
-    const scope = {
-      ...(!isWhole && { services: withdrawals }),
-      ...(withdrawals.length > 0 && { withdraws: withdrawals }),
-    };
-    return startRollback(stack, record, release, { by: null, why, ...scope });
+    return startRollback(stack, withoutSteps({ ...plan, note }, previous), release, { by: null, why });
   }
   if (described.state === 'Healthy') return described;
   const advice = adviceOf(target, describeRelease(release), stack.observed.name, isDue);

@@ -84,15 +84,23 @@ describe('a routed service without a health check', () => {
     expect([cluster.stack()?.state, await cluster.images()]).toEqual(['RolledBack', ['web:1']]);
   });
 
-  it('does not wait for the timeout once a task has crashed', async () => {
-    const cluster = await withRelease(app('1'));
-    await cluster.deploy(app('2-502'), 30_000);
-    await cluster.sim.worlds.change(cluster.sim.cluster, null, cluster.signal, ({ world }) => {
-      const task = world?.swarms[0]?.tasks.find(({ state }) => state === 'running');
-      Object.assign(task ?? {}, { state: 'failed', desired: 'shutdown', crashedAt: world?.at });
+  it('is withdrawn after its second crash, although a job has run, and is never healthy in between', async () => {
+    const project = (tag: string) => ({
+      db: { image: 'postgres:17', volumes: ['data:/var/lib/postgresql/data'] },
+      migrate: migration(tag.slice(0, 1)),
+      ...app(tag, { depends_on: ['migrate'] }),
     });
-    await cluster.reconcileFor(60_000);
-    expect(await cluster.images()).toEqual(['web:1']);
+    const cluster = await withRelease(project('1'), { timeout: '5m' });
+    await cluster.deploy(project('2-502'), 40_000);
+    for (const image of ['web:2-502', 'web:1']) {
+      expect(cluster.stack()?.state).toBe('Deploying');
+      await cluster.sim.worlds.change(cluster.sim.cluster, null, cluster.signal, ({ world }) => {
+        const task = world?.swarms[0]?.tasks.find((one) => one.state === 'running' && one.image === 'web:2-502');
+        Object.assign(task ?? {}, { state: 'failed', desired: 'shutdown', crashedAt: world?.at });
+      });
+      await cluster.reconcileFor(30_000);
+      expect(await cluster.images()).toEqual(['migrate:2', 'postgres:17', image]);
+    }
   });
 });
 
@@ -126,20 +134,14 @@ describe('after a rollback', () => {
     expect(cluster.stack()?.state).toBe(state);
   });
 
-  it.each<[string, object, string, boolean]>([
-    ['a variable of the service', {}, 'A=1\nMISSING=1\n', false],
-    ['its migration', { migrate: '3' }, 'A=1\n', false],
-    ['only a service that it does not need', { worker: '3' }, 'A=1\n', true],
-  ])(
-    'that withdrew a version, only an unrelated commit is held: one that changes %s',
-    async (_, change, env, isHeld) => {
-      const cluster = await withRelease(django(all('1')));
-      const broken = { ...all('2'), web: 'fails' };
-      await cluster.deploy(django(broken), 70_000);
-      expect(cluster.stack()?.rollback?.services).toEqual(['shop_web']);
-      cluster.files['app.env'] = env;
-      await cluster.deploy(django({ ...broken, ...change }), 6_000);
-      expect(cluster.stack()?.state).toBe(isHeld ? 'Held' : 'Deploying');
-    },
-  );
+  it('that withdrew a version, any new files try that version again', async () => {
+    const cluster = await withRelease(django(all('1')));
+    const broken = { ...all('2'), web: 'fails' };
+    await cluster.deploy(django(broken), 70_000);
+    const { services, at } = cluster.stack()?.rollback ?? {};
+    expect(services).toEqual(['shop_web']);
+    await cluster.deploy(django({ ...broken, worker: '3' }), 50_000);
+    expect(cluster.stack()).toMatchObject({ state: 'RolledBack', rollback: { services } });
+    expect(cluster.stack()?.rollback?.at).not.toBe(at);
+  });
 });

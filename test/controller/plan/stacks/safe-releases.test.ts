@@ -94,7 +94,7 @@ describe('a version that crashes', () => {
     expect([cluster.stack()?.state, await cluster.tasks()]).toEqual(['RolledBack', cluster.old]);
   });
 
-  it('is not withdrawn past a slow version that became healthy after the files had changed', async () => {
+  it('is withdrawn to a slow version that became healthy after the files had changed, and not past it', async () => {
     const cluster = await withRelease({ db, web: web('1') });
     await cluster.deploy({ db, web: web('not-listening') }, 50_000);
     await cluster.deploy({ db, web: web('fails') }, 2_000);
@@ -103,21 +103,113 @@ describe('a version that crashes', () => {
     const serving = await cluster.tasks();
     expect(serving).not.toEqual(cluster.old);
     await cluster.reconcileFor(RELEASE_MS);
-    expect(cluster.stack()).toMatchObject({ state: 'Failed', because: expect.stringContaining('may have migrated') });
-    expect(await cluster.tasks()).toEqual(serving);
+    expect([await cluster.images(), await cluster.tasks()]).toEqual([['postgres:17', 'web:not-listening'], serving]);
   });
 
-  it('is not withdrawn to a release whose tasks no longer run, and a retry leaves the serving task alone', async () => {
+  it('is withdrawn to the version that serves, although the release of that had another failure', async () => {
     const cluster = await withRelease({ db, web: web('1'), worker: worker('1') });
     await cluster.deploy({ db, web: web('2'), worker: worker('fails') }, RELEASE_MS);
     const serving = await cluster.tasks();
-    await cluster.deploy({ db, web: web('fails'), worker: worker('3') }, RELEASE_MS);
-    expect(cluster.stack()).toMatchObject({ because: expect.not.stringContaining('skep retry') });
-    expect(cluster.stack()?.isRetryable).toBeUndefined();
-    cluster.ask('retry');
-    await cluster.reconcileFor(10_000);
-    expect([cluster.stack()?.state, cluster.stack()?.rollback]).toEqual(['Failed', undefined]);
-    expect(await cluster.tasks()).toEqual(serving);
+    cluster.restartController();
+    await cluster.deploy({ db, web: web('fails'), worker: worker('3') }, 40_000);
+    expect(cluster.stack()).toMatchObject({ state: 'RolledBack', rollback: { services: ['shop_web'] } });
+    expect(cluster.stack()?.rollback?.to).toBeUndefined();
+    expect([await cluster.images(), await cluster.tasks()]).toEqual([['postgres:17', 'web:2', 'worker:3'], serving]);
+  });
+
+  it('is withdrawn although it raises the replicas', async () => {
+    const cluster = await withRelease({ db, web: web('1') });
+    await cluster.deploy({ db, web: web('fails', { deploy: { replicas: 2 } }) }, 40_000);
+    expect([await cluster.images(), await cluster.tasks()]).toEqual([['postgres:17', 'web:1'], cluster.old]);
+  });
+
+  it('is not withdrawn if that would start a replica on files that it may have converted', async () => {
+    const keys = { ...uploads, deploy: { replicas: 2, update_config: { order: 'stop-first' } } };
+    const cluster = await withRelease({ web: web('1', keys) });
+    await cluster.deploy({ web: web('fails', keys) }, 40_000);
+    expect(await cluster.tasks()).toHaveLength(1);
+    expect([cluster.stack()?.state, await cluster.images()]).toEqual(['Failed', ['web:fails']]);
+  });
+
+  it('does not hide that another service hangs, which is withdrawn too', async () => {
+    const api = (tag: string) => web(tag, { image: `api:${tag}`, ports: ['81:8080'] });
+    const cluster = await withRelease({ db, web: web('1'), api: api('1') });
+    await cluster.deploy({ db, web: web('fails'), api: api('not-ready') }, 70_000);
+    expect([cluster.stack()?.state, await cluster.images()]).toEqual(['RolledBack', ['api:1', 'postgres:17', 'web:1']]);
+  });
+
+  it('names a service that the failed release was to remove', async () => {
+    const cluster = await withRelease({ db, web: web('1'), cron: worker('1') });
+    await cluster.deploy({ db, web: web('fails'), scheduler: worker('1') }, 40_000);
+    expect(cluster.stack()?.because).toContain('shop_cron still runs');
+  });
+
+  it('says why it stays if the swarm has lost the saved files of the version that serves', async () => {
+    const cluster = await withRelease({ db, web: web('1') });
+    await cluster.sim.worlds.change(cluster.sim.cluster, null, cluster.signal, ({ world }) => {
+      Object.assign(world?.swarms[0] ?? {}, { releases: {} });
+    });
+    await cluster.deploy({ db, web: web('fails') }, 90_000);
+    expect(cluster.stack()).toMatchObject({ state: 'Failed', because: expect.stringContaining('could not withdraw') });
+    expect(await cluster.tasks()).toEqual(cluster.old);
+  });
+
+  it.each([
+    [SKEP.retry('demo', 'stack/shop'), {}],
+    [SKEP.retry('demo', 'stack/shop'), { order: 'Parallel' }],
+    [SKEP.rollback('demo', 'shop', { cancel: true }), {}],
+  ])('is tried again, once and without its job, by %s %j', async (command, fields) => {
+    const needs = 'order' in fields ? {} : { depends_on: ['migrate'] };
+    const app = (tag: string, next: string) => ({ db, migrate: migration(next), web: web(tag, needs) });
+    const cluster = await withRelease(app('1', '1'), fields);
+    await cluster.deploy(app('not-ready', '2'), 80_000);
+    expect(cluster.stack()).toMatchObject({ state: 'RolledBack', isRetryable: true });
+    const { shop_migrate: job } = await cluster.versions();
+    const failedAt = cluster.stack()?.rollback?.at;
+
+    await cluster.typeIn(command);
+    await cluster.reconcileFor(70_000);
+    const [again, versions] = [cluster.stack(), await cluster.versions()];
+    expect(again?.rollback?.at).not.toBe(failedAt);
+    expect([again?.state, versions.shop_migrate, await cluster.tasks()]).toEqual(['RolledBack', job, cluster.old]);
+    await cluster.reconcileFor(60_000);
+    expect(await cluster.versions()).toEqual(versions);
+  });
+});
+
+describe('a version that crashes after its old task has stopped', () => {
+  const files = { ...uploads, ...labelled('skep.plain-files') };
+  const app = (tag: string, job: string, keys: object) => ({
+    db: { ...db, volumes: ['/srv/db:/var/lib/postgresql/data'] },
+    migrate: migration(job),
+    web: web(tag, { healthcheck: undefined, ...keys }),
+  });
+  const afterJob = { depends_on: ['migrate'] };
+
+  it('is replaced by the previous version on the same node, if that has run on the data as it is', async () => {
+    const cluster = await withRelease(app('1', '1', { ...files, ...afterJob }));
+    const { constraints } = await cluster.service('shop_web');
+    await cluster.deploy(app('fails', '2', { ...files, ...afterJob }), 70_000);
+    expect(cluster.stack()).toMatchObject({
+      state: 'RolledBack',
+      because: expect.stringContaining('the previous version was restarted'),
+      rollback: { by: null, services: ['shop_web'], isComplete: true },
+      deployment: { result: 'RolledBack' },
+    });
+    expect(await cluster.service('shop_web')).toMatchObject({ image: 'web:1', constraints });
+    expect([constraints, await cluster.tasks()]).toEqual([[expect.stringContaining('hostname')], [expect.anything()]]);
+  });
+
+  it.each<[string, object, object, string, object?]>([
+    ['may have SQLite on its volume', { ...uploads, ...afterJob }, {}, '2'],
+    ['does not depend on the job', files, {}, '2'],
+    ['depends on a job that did not run', { ...files, ...afterJob }, {}, '1'],
+    ['has other mounts', { ...files, ...afterJob }, { volumes: ['data:/files'] }, '2'],
+    ['lacks onFailure', { ...files, ...afterJob }, {}, '2', { onFailure: undefined }],
+  ])('stays down if it %s', async (_, keys, changed, job, fields) => {
+    const cluster = await withRelease(app('1', '1', keys), fields);
+    await cluster.deploy(app('fails', job, { ...keys, ...changed }), 70_000);
+    expect([cluster.stack()?.state, (await cluster.service('shop_web')).image]).toEqual(['Failed', 'web:fails']);
   });
 });
 
@@ -153,23 +245,19 @@ describe('an update that does not pass its health check', () => {
     expect(cluster.stack()).toMatchObject({ state: 'Healthy', deployment: { result: 'Succeeded' } });
   });
 
-  it.each([undefined, true])(
-    'succeeds if its task becomes healthy just before the withdrawal (isStarted: %s)',
-    async (isStarted) => {
-      const cluster = await withRelease({ db, web: web('1') });
-      await cluster.deploy({ db, web: web('not-ready') }, 28_000);
-      const rollback = () => cluster.sim.worlds.read(cluster.sim.cluster)?.record?.deployments?.shop?.rollback;
-      while (!rollback() || rollback()?.isStarted !== isStarted) {
-        await cluster.clock.step(1_000);
-        await cluster.sim.pass();
-      }
-      await cluster.passHealthCheck();
-      await cluster.clock.step(20_000);
-      const serving = await cluster.tasks();
-      await cluster.reconcileFor(RELEASE_MS);
-      expect([cluster.stack()?.state, await cluster.tasks()]).toEqual(['Healthy', serving]);
-    },
-  );
+  it('succeeds if its task becomes healthy after a withdrawal that the controller did not live to submit', async () => {
+    const cluster = await withRelease({ db, web: web('1') });
+    await cluster.deploy({ db, web: web('not-ready') }, 28_000);
+    await cluster.sim.worlds.change(cluster.sim.cluster, null, cluster.signal, ({ world }) => {
+      const change = world?.record?.deployments?.shop?.deployment?.services.shop_web;
+      Object.assign(change ?? {}, { withdrawal: { at: world?.at, why: 'it is slow' } });
+    });
+    await cluster.passHealthCheck();
+    await cluster.clock.step(20_000);
+    const serving = await cluster.tasks();
+    await cluster.reconcileFor(RELEASE_MS);
+    expect([cluster.stack()?.state, await cluster.tasks()]).toEqual(['Healthy', serving]);
+  });
 
   it('replaces the old task in a reboot before its withdrawal, and the advised rollback then restores that', async () => {
     const cluster = await withRelease({ db, web: web('1') });
@@ -214,27 +302,28 @@ describe('the whole stack', () => {
   it('does not remove a new service that may be migrating, until that is healthy', async () => {
     const cluster = await withRelease({ web: web('1') });
     await cluster.deploy({ web: web('fails'), wiki: { image: 'wiki:not-listening', healthcheck } }, 50_000);
-    expect(cluster.stack()).toMatchObject({ state: 'Failed', because: expect.stringContaining('may be migrating') });
+    expect(cluster.stack()?.because).toContain('may be migrating');
     await cluster.passHealthCheck('not-listening');
     await cluster.reconcileFor(RELEASE_MS);
     expect([cluster.stack()?.state, await cluster.images()]).toEqual(['RolledBack', ['web:1']]);
   });
 
-  it.each<[string, (value: string) => object, string]>([
-    ['a password in a URL', (value) => ({ environment: { REDIS_URL: `redis://:${value}@cache` } }), 'Failed'],
-    ['a password in a connection string', (value) => ({ environment: { DB: `Host=db;Password=${value}` } }), 'Failed'],
-    ['a password in its command', (value) => ({ command: ['work', `--broker=amqp://app:${value}@mq`] }), 'Failed'],
-    ['a mounted env file', () => ({ volumes: ['./app.env:/app/settings:ro'] }), 'Failed'],
-    ['an env file as a config', () => ({ configs: [{ source: 'settings', target: '/app/.env' }] }), 'Failed'],
-    ['only a URL', (value) => ({ environment: { REDIS_URL: `redis://${value}:6379/0` } }), 'RolledBack'],
-  ])('counts older secrets as a risk: the failed service has %s', async (_, keysWith, state) => {
+  it.each<[string, (value: string) => object, boolean]>([
+    ['a password in a URL', (value) => ({ environment: { REDIS_URL: `redis://:${value}@cache` } }), true],
+    ['a password in a connection string', (value) => ({ environment: { DB: `Host=db;Password=${value}` } }), true],
+    ['a password in its command', (value) => ({ command: ['work', `--broker=amqp://app:${value}@mq`] }), true],
+    ['a mounted env file', () => ({ volumes: ['./app.env:/app/settings:ro'] }), true],
+    ['an env file as a config', () => ({ configs: [{ source: 'settings', target: '/app/.env' }] }), true],
+    ['only a URL', (value) => ({ environment: { REDIS_URL: `redis://${value}:6379/0` } }), false],
+  ])('counts older secrets as a risk: another service has %s', async (_, keysWith, isRisk) => {
     const cluster = await aReleaseCluster(SAFE);
     for (const tag of ['1', 'fails']) {
       cluster.files['app.env'] = `KEY=${tag}\n`;
       const configs = { settings: { file: './app.env' } };
-      await cluster.deploy({ worker: worker(tag, keysWith(tag)) }, 40_000, { configs });
+      await cluster.deploy({ web: web(tag), worker: worker('1', keysWith(tag)) }, 40_000, { configs });
     }
-    expect(cluster.stack()?.state).toBe(state);
+    const { state, because } = cluster.stack() ?? {};
+    expect([state, because?.includes('older secret')]).toEqual(['RolledBack', isRisk]);
   });
 
   it('has the same risks if it would create a service again that was renamed', async () => {
@@ -251,16 +340,18 @@ describe('the whole stack', () => {
     const release = (tag: string, value: string, more: object = {}) => {
       Object.assign(cluster.files, { key: value, 'app.conf': value, 'app.env': `DB_HOST=${value}\nSAME=1\n` });
       const keys = { secrets: ['key'], env_file: ['app.env'], volumes: ['./app.conf:/etc/app.conf:ro'], ...more };
-      return cluster.deploy({ worker: worker(tag, keys) }, 40_000, { secrets: { key: { file: './key' } } });
+      return cluster.deploy({ web: web(tag === '1' ? tag : 'fails'), worker: worker(tag, keys) }, 40_000, {
+        secrets: { key: { file: './key' } },
+      });
     };
     await release('1', 'hunter1');
-    await release('fails', 'hunter2', { command: ['work'] });
-    expect(cluster.stack()).toMatchObject({ state: 'Failed', because: expect.stringContaining('an older secret') });
+    await release('2', 'hunter2', { command: ['work'] });
+    expect(cluster.stack()?.because).toContain('an older secret');
     cluster.restartController();
     await cluster.reconcileFor(4_000);
     const { stderr } = await cluster.operate('rollback', 'demo');
     expect(stderr).toContain(
-      'update shop_worker: image worker:fails → worker:1, command, file /etc/app.conf, secret key, variable DB_HOST\n',
+      'update shop_worker: image worker:2 → worker:1, command, file /etc/app.conf, secret key, variable DB_HOST\n',
     );
     expect(
       stderr + JSON.stringify([cluster.status(), cluster.sim.worlds.read(cluster.sim.cluster)?.record]),

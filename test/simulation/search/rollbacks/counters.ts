@@ -26,10 +26,11 @@ const ABOUT: About = {
   'skep rolls back by itself': ever(50, ({ rollback }) => rollback?.isComplete && rollback.by === null),
   'an operator rolls back': ever(100, ({ rollback }) => rollback?.isComplete && rollback.by !== null),
   'a rollback is limited to a service': ever(20, ({ rollback }) => rollback?.isComplete && rollback.services),
-  'skep withdraws a version whose old tasks still run': ever(
+  'skep withdraws a version': ever(
     10,
     ({ rollback }) => rollback?.isComplete && rollback.by === null && rollback.services,
   ),
+  'a withdrawal restarts the previous version': ever(10, ({ because }) => because.includes('version was restarted')),
   'a rollback is held': ever(5, ({ rollback, state }) => rollback && state === 'Held'),
   'a rollback is cancelled': ever(20, ({ because }) => because === 'the rollback was cancelled'),
   'a rollback to another major version is refused': ever(10, ({ rollbackTargets = [] }) =>

@@ -5,8 +5,12 @@ import type { World } from '../../../../src/providers/simulated/world.ts';
 import { siteStatusIn } from '../../../../src/simulation/stacks/site.ts';
 import { type Change, changesOf, type Invariant, reconcileEntriesOf } from '../../../../src/simulation/trace.ts';
 import { isBad, NEVER_HEALTHY_TAGS, SITE } from './application.ts';
+import { WITHDRAWAL_INVARIANTS } from './withdrawals.ts';
 
 const shopIn = (world: World | null) => world?.record?.deployments?.shop;
+
+const withdrawalsIn = (world: World | null): readonly string[] =>
+  Object.values(shopIn(world)?.deployment?.services ?? {}).flatMap(({ withdrawal }) => withdrawal?.why ?? []);
 
 /** The rollback that a write of the record starts, if no operator asked for it. */
 function automaticRollbackIn({ before, after }: Pick<Change, 'before' | 'after'>) {
@@ -16,10 +20,11 @@ function automaticRollbackIn({ before, after }: Pick<Change, 'before' | 'after'>
 
 const R1: Invariant = (trace) =>
   changesOf(trace, 'write-record').flatMap((change) => {
-    const rollback = automaticRollbackIn(change);
+    const withdrawal = withdrawalsIn(change.after).find((one) => !withdrawalsIn(change.before).includes(one));
+    const why = automaticRollbackIn(change)?.why ?? withdrawal;
     const [file = ''] = change.after?.record?.spec.spec.stacks?.[0]?.compose ?? [];
-    if (!rollback || isBad(file)) return [];
-    return { invariant: 'R1', at: change.at, why: `a good release is rolled back, because ${rollback.why}` };
+    if (why === undefined || isBad(file)) return [];
+    return { invariant: 'R1', at: change.at, why: `a good release is rolled back, because ${why}` };
   });
 
 const versionsIn = (world: World | null): ReadonlyMap<string, string | undefined> =>
@@ -127,4 +132,5 @@ export const ROLLBACK_INVARIANTS = {
   R3: { rule: 'every hold has an exit that loses no data', check: R3 },
   R4: { rule: 'a release that is healthy for Docker and broken for clients is reported, and fails', check: R4 },
   R5: { rule: 'skep never stops a healthy start-first task for a version that has not been healthy', check: R5 },
+  ...WITHDRAWAL_INVARIANTS,
 } satisfies Record<string, { readonly rule: string; readonly check: Invariant }>;
