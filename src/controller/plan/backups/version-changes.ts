@@ -162,7 +162,7 @@ function obstacleOf(
   if (!setup || !service.database) return `the mounts of ${name} are unknown`;
   if (setup.image === service.database.image) return `both versions of ${name} have the same image name and no digest`;
   const dropped = (service.databaseData ?? localSourcesOf(service)).find((source) => !data?.sources.includes(source));
-  if (dropped !== undefined) return `the new files no longer mount ${dropped}`;
+  if (dropped !== undefined) return describeDropped(dropped, service, to);
   const hasOldMount = Object.values(setup.targets).includes(`${PARENT_MOUNT.target}/data`);
   if (Number(to.split(' ')[1]) >= PARENT_MOUNT.since && hasOldMount && setup.dataDirectory === undefined)
     return `${to} expects its volume at ${PARENT_MOUNT.target}: change the mount in the compose file`;
@@ -198,4 +198,11 @@ function withOutcome(
   if (entry.failed) return failed(`the backup failed: ${entry.failed.why}`);
   if (entry.shrunk) return failed('the backup has less than half the size of the last good one');
   return entry.good?.id === decision.lastGood ? change : { ...change, decision: { ...decision, action: 'deploy' } };
+}
+
+/** The files may never have had the volume's name, as for the `VOLUME` of an image. */
+function describeDropped(source: string, { name, database }: ServiceView, to: string): string {
+  const target = Number(to.split(' ')[1]) >= PARENT_MOUNT.since ? PARENT_MOUNT.target : database?.targets[source];
+  const edit = source.startsWith('/') ? 'mount it' : `declare a volume with "name: ${source}", and mount it`;
+  return `the new files no longer mount ${source}: ${edit} at ${target} in ${name}`;
 }

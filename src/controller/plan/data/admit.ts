@@ -84,7 +84,7 @@ export function admit(
   if (open.length === 0 || (isConfirmed && !isFinal)) return { ...result, hold: null };
   const text = open.map(({ problem, advice }) => `${problem}; ${advice}`).join('; ');
   const effect = open.every(({ givesUp, dismisses, outcome }) => !outcome && (givesUp ?? dismisses))
-    ? 'deploys the stack without the data, which stays in place'
+    ? `deploys the stack${open.some(({ givesUp }) => givesUp) ? ' without the data, which' : ', and deletes nothing: the data'} stays in place`
     : 'deploys the files as they are';
   const outcome = open.every((one) => one.outcome) ? open.map((one) => one.outcome).join('; it also ') : effect;
   const details = {

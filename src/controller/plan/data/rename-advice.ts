@@ -1,6 +1,7 @@
 import { type DataUser, isServerOn, nameOfPlace, userOf } from '../../../model/data/data-users.ts';
 import { nameAndTagOf } from '../../../model/data/database-image.ts';
 import { type Copy, describeCopy, isBind, isTemplate } from '../../../model/data/volumes.ts';
+import { formatUtcTime } from '../../../model/iso-time.ts';
 import { type Change, type Finding, isEmpty, liveUserOf } from './change.ts';
 import { isRetained, liveServicesBySource } from './users.ts';
 
@@ -99,14 +100,15 @@ export function describeLosses(losses: readonly Loss[], starts: readonly Start[]
     if (!next) return [];
     const [data, writer = next.name] = [copies.map(describeCopy).join(', '), users[0]];
     const common = { subject: `leave ${data} ${loss.start?.next.name ?? next.stack}`, copies };
+    const origin = describeOrigin(copies[0], writer, change);
     const isUnrelated = !loss.start && !match?.isLikely;
     if (isUnrelated && !own.some(({ isLikely }) => isLikely) && isHeldElsewhere(copies[0], change)) return [];
     if (isUnrelated)
       return [
         {
           ...common,
-          problem: `no service would write ${data}, which ${writer} wrote, and its files would start ${next.name} with ${volume ? `the new volume ${volume}` : 'no volume'}`,
-          advice: `if that data is unrelated, confirm, and skep does not ask about it again; otherwise declare ${writer} again`,
+          problem: `no service would write ${data}, ${origin}, and its files would start ${next.name} with ${volume ? `the new volume ${volume}` : 'no volume'}, so ${next.name} may be ${writer} under a new name, without its data`,
+          advice: `if ${next.name} is unrelated to ${writer}, confirm, and skep does not ask about that data again; otherwise declare ${writer} again`,
           dismisses: true,
         },
       ];
@@ -119,13 +121,18 @@ export function describeLosses(losses: readonly Loss[], starts: readonly Start[]
     return [
       {
         ...common,
-        problem: `its files would start ${next.name} ${volume ? `on ${volume} instead of` : 'without'} ${data}${isRenamed ? `, which ${writer} wrote` : ''}${volume && ', and Docker does not copy the data'}`,
+        problem: `its files would start ${next.name} ${volume ? `on ${volume} instead of` : 'without'} ${data}${isRenamed ? `, ${origin}` : ''}${volume && ', and Docker does not copy the data'}`,
         advice: `${isRenamed ? `if ${next.name} replaces ${writer}` : 'to keep the data'}, ${edit}${awaitsRestore ? '; otherwise it waits for a restore after the confirmation' : ''}`,
         ...(keepsRunning ? { dismisses: true } : { givesUp: true, ...(volume && { replacedBy: volume }) }),
       },
     ];
   });
 }
+
+const describeOrigin = ({ releasedAt }: Copy, writer: string, change: Change): string =>
+  releasedAt === undefined
+    ? `which ${writer} wrote`
+    : `which ${writer} wrote until ${liveUserOf({ name: writer }, change) ? '' : 'it was removed at '}${formatUtcTime(releasedAt)}`;
 
 /** Whether the copy's writer still runs in another stack, which gets a new volume and so is asked about the copy itself. */
 function isHeldElsewhere({ source, users: [name = ''] }: Copy, change: Change): boolean {
@@ -142,13 +149,15 @@ function isHeldElsewhere({ source, users: [name = ''] }: Copy, change: Change): 
 function editOf(copy: Copy, next: DataUser, volume: string, { declared, situation }: Change): string {
   const { source, device, users, database } = copy;
   if (isBind(source)) return `mount ${source} again`;
+  const written = situation.swarm.services.map(userOf).filter((user) => users.includes(user.name));
   const name = `"name: ${source.replace('{{.Task.Slot}}', '1')}"`;
   // The files may never have had this name, as for a data directory or another stack's volume.
-  if (volume === '' || isBind(volume))
-    return `mount ${source} again, as before or as a volume with ${name}${device ? ' and its earlier driver and driver_opts' : ''}`;
+  if (volume === '' || isBind(volume)) {
+    const target = written.find((user) => user.targets[source])?.targets[source] ?? next.database?.directory;
+    return `mount ${source} again, as before or as a volume with ${name}${device ? ' and its earlier driver and driver_opts' : ''} under the top-level volumes, which ${next.name} mounts${target ? ` at ${target}` : ''}`;
+  }
   if (isTemplate(volume)) return `set the replicas of ${next.name} to 1, because each would get a new volume`;
   const options = device === next.devices?.[volume] ? '' : ', with its earlier driver and driver_opts';
-  const written = situation.swarm.services.map(userOf).filter((user) => users.includes(user.name));
   /** Mounted above or below its earlier target, a volume shows its files at other paths. A database's directory has its own check. */
   function targetFor(user: string, target: string): string {
     const before = (written.find((one) => one.name === user) ?? written[0])?.targets[source] ?? target;
@@ -161,5 +170,5 @@ function editOf(copy: Copy, next: DataUser, volume: string, { declared, situatio
     const remount = isShifted ? `, and mount it at ${mounts.join(' and at ')}` : '';
     return `set ${name} on the volume ${volumeKeyOf(volume, next)}${options}${remount}`;
   }
-  return `declare a volume with ${name}${options}, and mount it at ${mounts.join(' and at ')}, in place of the present mount`;
+  return `declare a volume with ${name}${options}, and mount it at ${mounts.join(' and at ')}, in place of any mount at that path`;
 }

@@ -38,6 +38,9 @@ export interface Files {
   readonly stack?: { readonly format?: string; readonly data?: readonly string[]; readonly [field: string]: unknown };
 }
 
+const entryOf = ({ edition, imageVolumes }: NonNullable<Files['stack']>) =>
+  ({ ...(edition ? { edition } : {}), ...(imageVolumes ? { imageVolumes } : {}) }) as Parameters<typeof translated>[3];
+
 /** A simulated cluster with three workers, in which a test commits compose files and watches the containers. */
 export async function aDataCluster(first: Readonly<Record<string, Files>>, spec: object = {}) {
   const cluster = createDataCluster(spec);
@@ -91,7 +94,11 @@ export function createDataCluster(spec: object = {}, now?: number) {
   async function commit(files: Readonly<Record<string, Files>>, passes?: number) {
     const stacks = Object.entries(files).map(([name, { stack: fields, ...file }]) => ({
       name,
-      compose: [fields?.format === 'Compose' ? translated(name, file, fields.data ?? []) : JSON.stringify(file)],
+      compose: [
+        fields?.format === 'Compose'
+          ? translated(name, file, fields.data ?? [], entryOf(fields))
+          : JSON.stringify(file),
+      ],
       ...fields,
     }));
     sim.declare({ managers: 1, workers: { web: 3 }, spec: { deletionPolicy: 'Delete', ...spec, stacks } });

@@ -466,12 +466,20 @@ describe('a volume of a service without any label', () => {
     for (const key of ['logs', 'data']) expect(because).toContain(`"name: shop_${key}" on the volume ${key}`);
   });
 
-  it('is asked about once after its service was removed, without advice to mount it', async () => {
+  it('is asked about once, also days after its service was removed, without advice to mount it', async () => {
     const web = { image: 'web:1' };
     const cluster = await aDataCluster(shop({ web, cache: redis('data') }));
     await cluster.commit(shop({ web }), 8);
+    const removedOn = new Date(cluster.sim.clock.now()).toISOString().slice(0, 10);
+    await cluster.sim.clock.step(3 * 24 * 3_600_000);
     const stack = await cluster.commit(shop({ web, queue: redis('jobs') }), 5);
     expect(stack).toMatchObject(held('no service would write shop_data'));
+    for (const fact of [
+      `shop_cache wrote until it was removed at ${removedOn}`,
+      'shop_queue may be shop_cache',
+      'deletes nothing',
+    ])
+      expect(stack?.because).toContain(fact);
     expect(stack?.because).not.toMatch(/name: shop_data|mount/);
     expect(await cluster.confirm()).toMatchObject(HEALTHY);
     expect(await cluster.commit(shop({ web, queue: redis('jobs'), more: redis('more') }))).toMatchObject(HEALTHY);
