@@ -253,6 +253,16 @@ describe('the built images on the nodes', () => {
     expect([V1, V2, V3].map(cluster.holders)).toEqual([all, all, []]);
   });
 
+  it('stay for days if only an older release, or only the entry, names them', async () => {
+    const named = imageOf(4);
+    const cluster = await aBuiltCluster({ format: 'Compose', built: { other: named } });
+    const all = await namesOf(cluster.sim);
+    for (const image of [V2, V3]) await cluster.release(image);
+    await cluster.setOn(all, named, true);
+    await cluster.reconcileFor(3 * DAY_MS, DAY_MS / 4);
+    expect([V1, V2, V3, named].map(cluster.holders)).toEqual([all, all, all, all]);
+  });
+
   it('are removed as soon as their release leaves the list, unless they were sent again', async () => {
     const cluster = await aBuiltCluster();
     const all = await namesOf(cluster.sim);
