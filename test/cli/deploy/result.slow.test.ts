@@ -85,18 +85,20 @@ describe('the result of skep deploy', () => {
     });
   });
 
-  it('is a failure, and the plan has no change, while the stack is rolled back from the same files', async () => {
+  it('tries a withdrawn version again with the same files, and is a failure if that fails again', async () => {
     const { deploy, put, reconcile, stack } = await aProjectWithController(FILES);
     await deploy();
     await reconcile(5);
     await put('My.Shop', { 'compose.yaml': compose(', user: "1", deploy: {labels: {skep.simulated: fails}}') });
     expect((await deploy('--timeout', '15m')).code).toBe(1);
     await reconcile(15);
-    expect(stack()?.rollback).toBeDefined();
-    expect(await deploy()).toMatchObject({
+    const { at } = stack()?.rollback ?? {};
+    expect(at).toBeDefined();
+    expect(await deploy('--timeout', '15m')).toMatchObject({
       code: 1,
-      output: expect.stringMatching(/None of them changes.*until its files change/s),
+      output: expect.stringMatching(/withdrew the new version/),
     });
+    expect(stack()?.rollback?.at).not.toBe(at);
   });
 
   it('is a failure while the cluster is paused', async () => {

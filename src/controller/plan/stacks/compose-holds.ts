@@ -192,8 +192,8 @@ function emptyDirectoriesReason(stack: StackSituation, sources: readonly string[
   const isEmpty = (source: string): boolean =>
     prefixes.some((prefix) => `${source}_`.startsWith(prefix)) && !volumes.some(({ name }) => name === source);
   const mounts = desired.services.flatMap((service) => {
-    const { name, generated, scratch, targets } = declaredUserOf(observed.name, service);
-    const empty = generated.filter((source) => isEmpty(source) && !scratch.includes(source));
+    const { name, generated, kinds, targets } = declaredUserOf(observed.name, service);
+    const empty = generated.filter((source) => isEmpty(source) && kinds[source] !== 'scratch');
     return empty.map((source) => `${targets[source]} in ${name}`);
   });
   if (mounts.length === 0) return undefined;

@@ -56,7 +56,8 @@ export function withWithdrawals(
   const plan = advance(stack, record);
   if (!plan.note?.deployment) return plan;
   const note = { ...plan.note, deployment: plan.note.deployment };
-  if (plan.state === 'Healthy') return { ...plan, note: { ...note, deployment: withoutWithdrawals(note.deployment) } };
+  if (plan.state === 'Healthy')
+    return { ...plan, note: { ...note, deployment: without(note.deployment, 'withdrawal', 'servingState') } };
   return withNextWithdrawal(stack, record, withWithdrawn(stack, note, plan));
 }
 
@@ -82,15 +83,18 @@ function withdrawing(name: string, { observed, situation }: StackSituation, { de
   return { state: isRepeated ? 'Failed' : 'Deploying', because, recheckMs: STACK_RECHECK_MS };
 }
 
-function withoutWithdrawals(deployment: DeploymentRecord): DeploymentRecord {
-  const services = Object.entries(deployment.services).map(([name, { withdrawal: _, ...change }]) => [name, change]);
+function without(deployment: DeploymentRecord, ...fields: readonly (keyof ServiceChangeRecord)[]): DeploymentRecord {
+  const services = Object.entries(deployment.services).map(([name, change]) => [
+    name,
+    Object.fromEntries(Object.entries(change).filter(([field]) => !fields.some((one) => one === field))),
+  ]);
   return { ...deployment, services: Object.fromEntries(services) };
 }
 
 /** The record with which the withdrawn services are submitted again. Null if there are none. */
 export function withWithdrawalsRetried(stack: StackSituation, record: StackRecord): StackRecord | null {
   if (!record.deployment || !stack.liveServices.some((one) => withdrawalOf(one, stack, record.deployment))) return null;
-  const { result: _, failure: __, ...deployment } = withoutWithdrawals(record.deployment);
+  const { result: _, failure: __, ...deployment } = without(record.deployment, 'withdrawal');
   const attempt = attemptOf(stack, record) ?? { hash: stack.desired.hash };
   return { ...record, hash: '', attempt, deployment: { ...deployment, phase: 'submit' } };
 }

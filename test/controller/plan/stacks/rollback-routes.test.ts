@@ -29,6 +29,18 @@ async function afterPortChange() {
   return { ...cluster, site, servedPort };
 }
 
+it('a withdrawal that restarts the previous version returns the port of its route', async () => {
+  const entry = { format: 'Compose', edition: 2, onFailure: 'Rollback' };
+  const cluster = await aReleaseCluster({ ...entry, ...routeTo(8080) });
+  await cluster.deploy({ web: { image: 'web:1' } }, 60_000);
+  const stacks = [{ name: 'shop', compose: ['shop.yaml'], timeout: '2m', ...entry, ...routeTo(3000) }];
+  cluster.sim.declare({ workers: { web: 2 }, spec: { stacks } });
+  await cluster.deploy({ web: { image: 'web:fails' } }, 50_000);
+  const { spec, deployments } = cluster.sim.worlds.read(cluster.sim.cluster)?.record ?? {};
+  const [route] = withRestoredRoutes(spec as ClusterSpec, deployments).spec.stacks?.[0]?.routes ?? [];
+  expect([await cluster.images(), route?.port]).toEqual([['web:1'], 8080]);
+});
+
 describe('the rollback of a routed stack', () => {
   it("returns the route's port with its service, until it is cancelled", async () => {
     const cluster = await afterPortChange();

@@ -213,6 +213,40 @@ describe('a version that crashes after its old task has stopped', () => {
   });
 });
 
+describe('the record of skep 0.9', () => {
+  type Cluster = Awaited<ReturnType<typeof withRelease>>;
+  const asWrittenBy09 = (cluster: Cluster, more: (hash: string, release: string) => object = () => ({})) =>
+    cluster.sim.worlds.change(cluster.sim.cluster, null, cluster.signal, ({ world }) => {
+      const stack = world?.record?.deployments?.shop;
+      for (const change of Object.values(stack?.deployment?.services ?? {}))
+        Reflect.deleteProperty(change, 'servingState');
+      Object.assign(stack ?? {}, more(stack?.deployment?.hash ?? '', stack?.releases?.[0]?.hash ?? ''));
+    });
+
+  it('gives a healthy stack no step and no hold', async () => {
+    const cluster = await withRelease({ db, web: web('1') });
+    await cluster.deploy({ db, web: web('2') }, 40_000);
+    const versions = await cluster.versions();
+    await asWrittenBy09(cluster);
+    cluster.restartController();
+    await cluster.reconcileFor(30_000);
+    expect([cluster.stack()?.state, await cluster.versions()]).toEqual(['Healthy', versions]);
+  });
+
+  it('has a withdrawal that has not started, which is decided again', async () => {
+    const cluster = await withRelease({ db, web: web('1') });
+    await cluster.deploy({ db, web: web('not-ready') }, 28_000);
+    const services = ['shop_web'];
+    const at = cluster.clock.now();
+    await asWrittenBy09(cluster, (from, to) => ({
+      rollback: { from, to, at, by: null, why: 'slow', services, withdraws: services },
+    }));
+    await cluster.reconcileFor(RELEASE_MS);
+    expect(cluster.stack()).toMatchObject({ state: 'RolledBack', because: expect.stringContaining('withdrew') });
+    expect([await cluster.images(), await cluster.tasks()]).toEqual([['postgres:17', 'web:1'], cluster.old]);
+  });
+});
+
 describe('an update that does not pass its health check', () => {
   it('is withdrawn after its patience if it listens, and skep explain shows the output of the check', async () => {
     const cluster = await withRelease({ db, web: web('1') });
