@@ -88,10 +88,11 @@ describe('a routed service without a health check', () => {
     const project = (tag: string) => ({
       db: { image: 'postgres:17', volumes: ['data:/var/lib/postgresql/data'] },
       migrate: migration(tag.slice(0, 1)),
-      ...app(tag, { depends_on: ['migrate'] }),
+      // The simulation retains only the last crash of each replica.
+      ...app(tag, { depends_on: ['migrate'], deploy: { replicas: 2 } }),
     });
     const cluster = await withRelease(project('1'), { timeout: '5m' });
-    await cluster.deploy(project('2-502'), 40_000);
+    await cluster.deploy(project('2-502'), 50_000);
     for (const image of ['web:2-502', 'web:1']) {
       expect(cluster.stack()?.state).toBe('Deploying');
       await cluster.sim.worlds.change(cluster.sim.cluster, null, cluster.signal, ({ world }) => {

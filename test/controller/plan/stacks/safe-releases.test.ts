@@ -124,7 +124,8 @@ describe('a version that crashes', () => {
   });
 
   it('is not withdrawn if that would start a replica on files that it may have converted', async () => {
-    const keys = { ...uploads, deploy: { replicas: 2, update_config: { order: 'stop-first' } } };
+    const placement = { constraints: ['node.role==manager'] };
+    const keys = { ...uploads, deploy: { placement, replicas: 2, update_config: { order: 'stop-first' } } };
     const cluster = await withRelease({ web: web('1', keys) });
     await cluster.deploy({ web: web('fails', keys) }, 40_000);
     expect(await cluster.tasks()).toHaveLength(1);
@@ -139,8 +140,8 @@ describe('a version that crashes', () => {
   });
 
   it('names a service that the failed release was to remove', async () => {
-    const cluster = await withRelease({ db, web: web('1'), cron: worker('1') });
-    await cluster.deploy({ db, web: web('fails'), scheduler: worker('1') }, 40_000);
+    const cluster = await withRelease({ db, migrate: migration('1'), web: web('1'), cron: worker('1') });
+    await cluster.deploy({ db, migrate: migration('2'), web: web('fails'), scheduler: worker('1') }, 40_000);
     expect(cluster.stack()?.because).toContain('shop_cron still runs');
   });
 
