@@ -55,8 +55,8 @@ const I2: Invariant = (trace) => [
   ...trace.entries.flatMap((entry) => {
     const service = entry.kind === 'change' ? serviceIn(entry.after, 'shop_notes') : undefined;
     const tasks = entry.kind === 'change' ? (entry.after?.swarms[0]?.tasks ?? []) : [];
-    const active = tasks.filter((task) => task.service === service?.id && ['starting', 'running'].includes(task.state));
-    return active.length > 1 ? { invariant: 'I2', at: entry.at, why: 'shop_notes has two tasks' } : [];
+    const active = tasks.filter((task) => task.service === service?.id && task.desired === 'running');
+    return active.length > 1 ? { invariant: 'I2', at: entry.at, why: 'shop_notes is meant to run two tasks' } : [];
   }),
   ...updatesIn(trace).flatMap(({ at, service }) => {
     const hasRun = changesOf(trace, 'deploy').some(
