@@ -53,7 +53,7 @@ function describeImagePin(user: DataUser, users: readonly DataUser[], plan: Depl
   if (!user.hasHome || !user.sources.every((source) => volumes.some(({ name }) => name === source))) return [];
   const pin = `${key} is pinned to one node by its image's VOLUME ${paths}, and is down while that node is`;
   const discard = `add ${LABEL.data}: discard under deploy.labels`;
-  if (!user.sources.every((source) => user.scratch.includes(source)))
+  if (!user.sources.every((source) => user.kinds[source] === 'scratch'))
     return isNew && !user.database ? [`${pin}. If it is only a cache, ${discard}.`] : [];
   // A release, and not the entry, has the list of a released stack.
   const edit = plan.stack.released ? discard : `remove ${key} from imageVolumes in the stack's entry`;

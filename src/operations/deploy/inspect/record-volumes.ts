@@ -4,7 +4,7 @@ import { runProgram } from '../../../base/run-program.ts';
 import { lastLine } from '../../../base/tail.ts';
 import { isWithin } from '../../../compose/project/entries.ts';
 import type { Project } from '../../../compose/project/load-project.ts';
-import { declaredStorageOf } from '../../../compose/service-data.ts';
+import { serviceFactsOf } from '../../../compose/service-data.ts';
 import type { ComposeService } from '../../../compose/stack-file.ts';
 import { authFor, createLogins } from '../../../controller/stacks/registry/registry-logins.ts';
 import { awsCliProblem, MIN_AWS_CLI, needsAwsCli } from '../../../install/aws/aws-cli.ts';
@@ -93,10 +93,8 @@ function scratchPathsOf(key: string, paths: readonly string[], draft: DeployDraf
   if (!paths.some(isScratchPath)) return [];
   const { name } = draft.project;
   const { file } = translateDraft(draft, { imageVolumes: { [key]: [...paths] } });
-  const service = file.services[key] ?? {};
-  const facts = declaredStorageOf(name, service, file.volumes);
-  const user = facts && userOf({ ...facts, name, image: service.image ?? '' });
-  return user?.scratch.flatMap((source) => user.targets[source] ?? []) ?? [];
+  const { kinds, targets } = userOf(serviceFactsOf(name, key, file));
+  return Object.entries(targets).flatMap(([source, target]) => (kinds[source] === 'scratch' ? target : []));
 }
 
 /** Without the AWS CLI, no image can be read, and a new stack has no earlier list to keep. */
