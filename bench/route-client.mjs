@@ -5,17 +5,23 @@ import { connect } from 'node:tls';
 /**
  * Sends requests one after another on each connection. Rejects unless every response has status 200.
  * @param target `address`, `port`, `host`, the trusted certificate `ca`, and the `body` that ends each response
+ * @param options the `method`, and the most requests `perSecond` over all connections
  */
-export async function generateLoad({ address, port, host, ca, body }, connections, durationMs) {
-  const request = Buffer.from(`GET / HTTP/1.1\r\nHost: ${host}\r\n\r\n`);
+export async function generateLoad({ address, port, host, ca, body }, connections, durationMs, options = {}) {
+  const { method = 'GET', perSecond: limit = Number.POSITIVE_INFINITY } = options;
+  const rest = method === 'GET' ? '\r\n' : 'Content-Length: 3\r\n\r\na=1';
+  const request = Buffer.from(`${method} / HTTP/1.1\r\nHost: ${host}\r\n${rest}`);
+  let scheduled = 0;
   const latencies = [];
   const began = performance.now();
   const runConnection = () =>
     new Promise((resolve, reject) => {
-      let [sentAt, response] = [0, ''];
+      let sentAt = 0;
+      let response = '';
       const socket = connect({ host: address, port, servername: host, ca }, send);
       function send() {
-        [sentAt, response] = [performance.now(), ''];
+        sentAt = performance.now();
+        response = '';
         socket.write(request);
       }
       socket.setNoDelay(true).setEncoding('latin1');
@@ -27,7 +33,8 @@ export async function generateLoad({ address, port, host, ca, body }, connection
         if (!response.endsWith(body)) return;
         const now = performance.now();
         latencies.push(now - sentAt);
-        if (now - began < durationMs) return send();
+        const waitMs = began + (1_000 * ++scheduled) / limit - now;
+        if (now - began < durationMs) return waitMs > 0 ? void setTimeout(send, waitMs) : send();
         socket.destroy();
         resolve();
       });
