@@ -33,7 +33,7 @@ interface RestartInputs extends ProxySettings {
   readonly mayBeRedirected: boolean;
 }
 
-export interface RestartReason {
+interface RestartReason {
   readonly text: string;
   /** True: a person has changed the routes or the trusted proxies, and has seen the restart in the plan. */
   readonly isEdit?: true;

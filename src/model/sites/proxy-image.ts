@@ -14,7 +14,7 @@ export const PROXY_IMAGE_OF_0_8 = 'caddy:2.10';
 const FORMER_PROXY_IMAGES = [PROXY_IMAGE_OF_0_8, 'caddy:2.11'];
 
 /** @param image may have a digest that `name` lacks */
-export const hasImageName = (image: string, name: string): boolean => image === name || image.startsWith(`${name}@`);
+const hasImageName = (image: string, name: string): boolean => image === name || image.startsWith(`${name}@`);
 
 export const isFormerProxyImage = (image: string): boolean =>
   FORMER_PROXY_IMAGES.some((name) => hasImageName(image, name));

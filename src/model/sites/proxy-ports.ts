@@ -2,13 +2,13 @@ import { PROXY_PORTS, PROXY_SERVICE } from './route.ts';
 
 /** While a cluster has routes, only its proxy may publish ports 80 and 443, in host mode or through the routing mesh. */
 
-export interface PortPublisher {
+interface PortPublisher {
   readonly name: string;
   /** For example, `8080/tcp`. */
   readonly ports?: readonly string[] | undefined;
 }
 
-export interface ProxyPortConflict<T> {
+interface ProxyPortConflict<T> {
   readonly publisher: T;
   readonly port: string;
   /** A sentence without a remedy, which depends on the caller. */
