@@ -77,7 +77,7 @@ export async function main(argv: readonly string[], overrides: Overrides = {}): 
     pid: process.pid,
     signal: stop.signal,
     spawn,
-    ask: (question) => promptUser(question, stop.signal),
+    ask: (question, options) => promptUser(question, stop.signal, undefined, undefined, options?.isHidden),
     defaultOwner: ({ specs, status }) => defaultOwner(specs, status),
     async provider(kind, owner, paths) {
       const { state, specs, table: stateTable } = paths;

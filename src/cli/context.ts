@@ -26,7 +26,7 @@ export interface CliContext extends DoctorDeps {
    * Prompts on stderr and returns the line that the operator types. Empty if the prompt was interrupted; null if stdin
    * is not a terminal.
    */
-  ask(question: string): Promise<string | null>;
+  ask(question: string, options?: { readonly isHidden: boolean }): Promise<string | null>;
   /** Loads faster than the provider. Null or undefined if there is no such shortcut. The caller closes it. */
   connector?(kind: ProviderKind, owner: string, paths: Paths): Promise<NodeConnector | null>;
   /** Shell access to the servers in a spec's `hosts` block. The caller closes it. */

@@ -1,8 +1,10 @@
 import { resolve } from 'node:path';
+import { Option } from 'commander';
 import { badInput } from '../../base/exit.ts';
 import type { AddCommand } from '../command.ts';
 import { type PathFlags, pathsOf, withPaths } from '../files/paths.ts';
 import { parsePositive, timeoutFlag } from '../flags.ts';
+import { operatorOf } from '../operator.ts';
 
 interface Flags extends PathFlags {
   readonly name?: string;
@@ -19,12 +21,28 @@ interface Flags extends PathFlags {
   readonly build?: boolean;
   readonly push?: true;
   readonly empty?: true;
+  readonly secret?: readonly string[];
+  readonly replace?: true;
   readonly yes?: true;
   readonly force?: true;
   readonly timeout: number;
 }
 
 const collect = (value: string, previous: readonly string[] = []): readonly string[] => [...previous, value];
+
+function refuseEnvFile(file: string): never {
+  throw badInput(`The option for a variables file is --env: pass --env ${file}`);
+}
+
+/** The error must not repeat the value. */
+function secretsOf({ secret = [] }: Flags): readonly string[] {
+  const name = secret.map((text) => /^(\w+)=/.exec(text)?.[1]).find(Boolean);
+  if (name)
+    throw badInput(
+      `--secret takes no value, which other processes could read. Export ${name}, and pass --secret ${name}.`,
+    );
+  return [...new Set(secret)];
+}
 
 function buildModeOf({ build, push }: Flags) {
   if (build === false && push) throw badInput('--push cannot be combined with --no-build');
@@ -35,7 +53,7 @@ export const addDeploy: AddCommand = ({ program, context, action }) => {
   const command = program
     .command('deploy')
     .description(
-      "Run a Compose project on a cluster. Builds its images and sends them to the nodes, copies its files into the specs directory, adds it to the cluster's spec, and waits until it is healthy. Run it again to deploy changes. Never commits.",
+      "Run a Compose project on a cluster. Builds its images and sends them to the nodes, adds it to the cluster's spec, brings its files to the controller, and waits until it is healthy. Run it again to deploy changes. Never commits.",
     )
     .argument('[name]', 'the cluster (default: the only one that the specs declare)')
     .argument('[directory]', "the project's directory", '.')
@@ -43,6 +61,12 @@ export const addDeploy: AddCommand = ({ program, context, action }) => {
     .option('-f, --file <file>', "a Compose file, relative to the project's directory; may be repeated", collect)
     // Node.js takes --env-file for itself, wherever it is on the command line.
     .option('--env <file>', "the file with variables, relative to the project's directory (default: .env)")
+    .addOption(new Option('--env-file <file>').hideHelp().argParser(refuseEnvFile))
+    .option(
+      '--secret <name>',
+      "with released: true, replace production's version of this file, or set this variable from the shell or a prompt; may be repeated",
+      collect,
+    )
     .option('--profile <profile>', 'enable a profile; may be repeated', collect)
     .option('--data <path>', 'a relative bind that holds data, and becomes a volume; may be repeated', collect)
     .option('--build', 'also build the services that have both build and image, now and in later runs')
@@ -68,6 +92,7 @@ export const addDeploy: AddCommand = ({ program, context, action }) => {
       '--force',
       'accept a project that has moved, or that lacks files of the last deployment; with --yes, also replace files of the copy that have changed',
     )
+    .option('--replace', "with released: true, undo another directory's release that this checkout does not have")
     .addOption(timeoutFlag('maximum time to wait for the stack'));
   // Commander suggests only options with a similar spelling.
   command.configureOutput({
@@ -84,7 +109,14 @@ export const addDeploy: AddCommand = ({ program, context, action }) => {
       const { deploy } = await import('../deploy/deploy.ts');
       const { name, file: files = [], env: envFile, profile: profiles = [], data = [], open = [] } = flags;
       const request = {
-        ...{ cluster, directory: resolve(context.cwd, directory), name, files, envFile, profiles, data, open },
+        cluster,
+        directory: resolve(context.cwd, directory),
+        name,
+        files,
+        envFile,
+        profiles,
+        data,
+        open,
         buildMode: buildModeOf(flags),
         routes: flags.route,
         isPrompted: flags.yes !== true,
@@ -94,9 +126,11 @@ export const addDeploy: AddCommand = ({ program, context, action }) => {
         edition: flags.edition,
         isEmptyAccepted: flags.empty === true,
         isForced: flags.force === true,
+        secrets: secretsOf(flags),
+        isReplacing: flags.replace === true,
+        releasedBy: operatorOf(context),
       };
-      const options = { yes: flags.yes === true, timeoutMs: flags.timeout };
-      return deploy(request, options, pathsOf(flags, context), context);
+      return deploy(request, flags.timeout, pathsOf(flags, context), context);
     }),
   );
 };

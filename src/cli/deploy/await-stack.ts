@@ -1,56 +1,58 @@
 import { isDeepStrictEqual } from 'node:util';
 import { Command } from 'commander';
-import { CliError, EXIT } from '../../base/exit.ts';
-import { SKEP } from '../../model/commands.ts';
+import { EXIT } from '../../base/exit.ts';
 import { specHashOf } from '../../model/desired.ts';
-import type { ClusterName } from '../../model/ids.ts';
 import { runsOnManagers } from '../../model/installed/layout.ts';
 import { retriedAt } from '../../model/retry.ts';
 import { filesHashOf } from '../../model/stack.ts';
 import type { StatusFile } from '../../model/status/status.ts';
 import type { DeployPlan } from '../../operations/deploy/deploy-plan.ts';
 import { observedRecord } from '../../operations/deploy/observed-stack.ts';
-import { readDeclaredStacks } from '../../operations/preview/observe-cluster.ts';
 import type { WaitTarget } from '../../operations/wait/evaluate-wait.ts';
 import { readStatus } from '../../report/status-files.ts';
 import { checkedOutCommit } from '../../spec-files/delivery/local-version.ts';
-import { printStderr } from '../command.ts';
 import type { CliContext } from '../context.ts';
 import { requestRetry } from '../intents/request-retry.ts';
 import { forwardCommand } from '../remote/forward-command.ts';
-import { waitFor } from '../wait/wait-for.ts';
-import { reportHealthChecks } from './report-health-checks.ts';
+import { type WaitOptions, waitFor } from '../wait/wait-for.ts';
 
 /** The controller checks the cause of a hold every 5 s, and a check takes a moment. */
 const RECHECK_MS = 8_000;
 /** A reconciliation that has already started may wait for an unreachable node. */
 const RECONCILE_MS = 30_000;
 const POLL_MS = 250;
+/** A step of a routine release that ends sooner is not worth a line. */
+const QUIET_MS = 3_000;
 
-/** Waits until the plan's stack is deployed, whatever other stacks do. Returns false, after it has reported why, if it is not. */
-export async function awaitStack(plan: DeployPlan, timeoutMs: number, context: CliContext): Promise<boolean> {
+/** Waits until the plan's stack is deployed, whatever other stacks do. Returns false if it is not. */
+export async function awaitStack(
+  plan: DeployPlan,
+  options: Pick<WaitOptions, 'timeoutMs' | 'findReplacement'>,
+  context: CliContext,
+): Promise<boolean> {
   const { request, paths, stack } = plan;
-  const target = await targetOf(plan, context);
+  const target = await targetOf(plan);
   await retryFailure(plan, target, context);
   // An operator may have removed the cause of a hold just now, as with `docker compose down`.
   await pollStatus(plan, RECHECK_MS, context, (file) => stackIn(file, stack.name)?.state !== 'Held');
-  const code = await waitFor({ name: request.cluster, target, statusDir: paths.status, timeoutMs }, context);
-  if (code === EXIT.success) return true;
-  await reportHealthChecks(plan, context);
-  printStderr(context, `For details: ${SKEP.explain(request.cluster)}`);
-  return false;
+  const code = await waitFor(
+    { name: request.cluster, target, statusDir: paths.status, quietMs: QUIET_MS, ...options },
+    context,
+  );
+  return code === EXIT.success;
 }
 
-/** Renders the written files, as the controller will. */
-async function targetOf(
-  { request, paths, located, spec, current, status, project, stack, ports }: DeployPlan,
-  context: CliContext,
-): Promise<WaitTarget> {
-  const ref = { cluster: spec.metadata.name as ClusterName, path: located.file.path };
-  const alone = { ...spec, spec: { ...spec.spec, stacks: [stack] } };
-  const [{ desired = null } = {}] = await readDeclaredStacks({ ...ref, spec: alone }, {}, paths.specs, context);
-  if (!desired?.ok)
-    throw new CliError(`The files are written, but stack ${stack.name} has errors: ${desired?.problem}`);
+async function targetOf({
+  request,
+  located,
+  spec,
+  current,
+  status,
+  project,
+  stack,
+  ports,
+  rendered,
+}: DeployPlan): Promise<WaitTarget> {
   const checkedOut = await checkedOutCommit(located.file.path);
   // On AWS, a port opens through a change of the cluster.
   const { aws } = spec.spec;
@@ -62,8 +64,11 @@ async function targetOf(
     isDeepStrictEqual(project.existing?.routes, stack.routes) && served.every(({ isUpdating }) => !isUpdating);
   const successor = { earlierHash: status?.status.specHash ?? null, routes };
   return {
-    ...{ for: 'Deployed', specHash: specHashOf(spec), needsController: true, ...(checkedOut && { checkedOut }) },
-    stacks: { [stack.name]: filesHashOf(desired.value) },
+    for: 'Deployed',
+    specHash: specHashOf(spec),
+    needsController: true,
+    ...(checkedOut && { checkedOut }),
+    stacks: { [stack.name]: filesHashOf(rendered.desired) },
     only: { stack: stack.name, after: stack.after, needsCluster, keepsRoutes },
     needsBalancer,
     // The status does not show whether another version has this one's changes of the cluster.

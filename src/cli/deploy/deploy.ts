@@ -1,62 +1,90 @@
 import { relative } from 'node:path';
-import { EXIT } from '../../base/exit.ts';
+import { CliError, EXIT } from '../../base/exit.ts';
 import type { Paths } from '../../model/paths.ts';
-import { buildImages } from '../../operations/deploy/build/build-images.ts';
-import { pushImages } from '../../operations/deploy/build/push-images.ts';
-import { sendImages } from '../../operations/deploy/build/send-images.ts';
-import { confirmPlan } from '../../operations/deploy/confirm-plan.ts';
+import { type Deployment, type DeploySession, runDeployment } from '../../operations/deploy/deploy.ts';
 import type { DeployContext } from '../../operations/deploy/deploy-context.ts';
 import type { DeployRequest } from '../../operations/deploy/deploy-plan.ts';
-import { draftDeployment } from '../../operations/deploy/draft-deployment.ts';
+import { findValidSpec } from '../../operations/deploy/draft-deployment.ts';
 import { gitAddOf } from '../../operations/deploy/git-add.ts';
-import { inspectProject } from '../../operations/deploy/inspect/inspect-project.ts';
-import { confirmEmptiedVolumes } from '../../operations/deploy/inspect/new-volumes.ts';
-import { keepComposeData } from '../../operations/deploy/keep-compose-data.ts';
-import { planDeployment } from '../../operations/deploy/plan-deployment.ts';
-import { previewStack } from '../../operations/deploy/preview.ts';
+import type { Operator } from '../../operations/deploy/operator.ts';
+import { createRedactor, type Redactor } from '../../operations/deploy/redaction.ts';
+import { whyReplaced } from '../../operations/deploy/release/publish.ts';
 import { reportPorts } from '../../operations/deploy/report-ports.ts';
-import { writeDeployment } from '../../operations/deploy/write-deployment.ts';
+import { confirm } from '../confirm.ts';
 import type { CliContext } from '../context.ts';
+import { withReleaseStore } from '../install/open-release-store.ts';
 import { awaitStack } from './await-stack.ts';
 import { deliverFiles } from './deliver-files.ts';
 import { withDeployContext } from './deploy-context.ts';
 import { describePlan } from './describe-plan.ts';
 import { describeResult } from './describe-result.ts';
+import { reportFailure } from './report-failure.ts';
 
-export interface DeployOptions {
-  /** Do not ask. */
-  readonly yes: boolean;
-  readonly timeoutMs: number;
+/** Runs `skep deploy`, and prints its plan and its result. Returns the exit code. */
+export async function deploy(
+  request: DeployRequest,
+  timeoutMs: number,
+  paths: Paths,
+  cli: CliContext,
+  withStore = withReleaseStore,
+): Promise<number> {
+  const redactor = createRedactor();
+  const operator = operatorAt(cli, request, redactor);
+  const show = (path: string): string => relative(cli.cwd, path) || '.';
+  try {
+    return await withStore(await findValidSpec(request.cluster, paths), paths, cli, (store) =>
+      withDeployContext(request.cluster, paths, cli, async (context) => {
+        const session: DeploySession = {
+          store,
+          operator,
+          redactor,
+          showPlan: (plan, preview) => context.print(describePlan(plan, preview, show)),
+        };
+        const deployment = await runDeployment(request, paths, session, context);
+        return (await reportOutcome(deployment, timeoutMs, session, context, cli)) ? EXIT.success : EXIT.failure;
+      }),
+    );
+  } catch (error) {
+    if (error instanceof CliError) error.message = redactor.redact(error.message);
+    throw error;
+  }
 }
 
-/** The steps of `skep deploy`. Returns the exit code. */
-export const deploy = (request: DeployRequest, options: DeployOptions, paths: Paths, cli: CliContext) =>
-  withDeployContext(request.cluster, paths, cli, (context) => runSteps(request, options, paths, context, cli));
-
-async function runSteps(
-  request: DeployRequest,
-  options: DeployOptions,
-  paths: Paths,
+/** Waits for the controller. Returns whether the stack is deployed. */
+async function reportOutcome(
+  { plan, published }: Deployment,
+  timeoutMs: number,
+  { store, redactor }: DeploySession,
   context: DeployContext,
   cli: CliContext,
-): Promise<number> {
-  const show = (path: string): string => relative(context.cwd, path) || '.';
-  const drafted = await keepComposeData(await draftDeployment(request, paths, context), options.yes, context);
-  const { draft, images } = await buildImages(drafted, context);
-  const proposal = await planDeployment(await inspectProject(draft, images, context), context);
-  const preview = await previewStack(proposal, context);
-  context.print(describePlan(proposal, preview, show));
-  await confirmEmptiedVolumes(proposal, context);
-  await confirmPlan(proposal, preview, options.yes, context);
-  await sendImages(images, proposal, context);
-  const plan = await pushImages(images, proposal, context);
-
-  await writeDeployment(plan, context);
-  context.print(`skep commits nothing. To keep this version: ${gitAddOf(plan, context.cwd)}`);
-  if (!(await deliverFiles(plan, cli))) return EXIT.failure;
-
-  const isDeployed = await awaitStack(plan, options.timeoutMs, cli);
-  if (isDeployed) context.print(await describeResult(plan));
+): Promise<boolean> {
+  const gitAdd = gitAddOf(plan, context.cwd);
+  if (gitAdd !== null) context.print(`skep commits nothing. To keep this version: ${gitAdd}`);
+  if (!(await deliverFiles(plan, cli))) return false;
+  const findReplacement = published ? () => whyReplaced(plan, published, store) : undefined;
+  const isDeployed = await awaitStack(plan, { timeoutMs, findReplacement }, cli);
   await reportPorts(plan, isDeployed, context);
-  return isDeployed ? EXIT.success : EXIT.failure;
+  if (isDeployed) context.print(await describeResult(plan));
+  else await reportFailure(plan, redactor, cli);
+  return isDeployed;
+}
+
+/** Asks each question once, although a run may draft its deployment again. */
+function operatorAt(cli: CliContext, { isPrompted }: DeployRequest, { conceal }: Redactor): Operator {
+  const confirmations = new Map<string, boolean>();
+  const secrets = new Map<string, string | null>();
+  return {
+    async confirm(question) {
+      if (!isPrompted || !cli.isStdinTTY) return null;
+      const answer = confirmations.get(question) ?? (await confirm(cli, question)) === 'confirmed';
+      cli.signal.throwIfAborted();
+      confirmations.set(question, answer);
+      return answer;
+    },
+    async askSecret(name) {
+      if (!secrets.has(name)) secrets.set(name, await cli.ask(`Value of ${name}: `, { isHidden: true }));
+      return secrets.get(name) ?? null;
+    },
+    conceal,
+  };
 }

@@ -3,6 +3,7 @@ import { isDeepStrictEqual } from 'node:util';
 import { stringify } from 'yaml';
 import { isSopsEncrypted } from '../../compose/sops.ts';
 import { SKEP } from '../../model/commands.ts';
+import { withImageLabels } from '../../model/image-names.ts';
 import { UNKNOWN_DIGEST } from '../../operations/deploy/choose-builds.ts';
 import { describeDataLocation } from '../../operations/deploy/data-location.ts';
 import type { DeployPlan } from '../../operations/deploy/deploy-plan.ts';
@@ -13,10 +14,12 @@ import {
   publishedPortsOf,
 } from '../../operations/deploy/exposure.ts';
 import type { StackPreview } from '../../operations/deploy/preview.ts';
+import { withoutResults } from '../../operations/deploy/release/result-fields.ts';
 import type { ServiceChange } from '../../operations/deploy/service-changes.ts';
 import { CURRENT_EDITION } from '../../operations/deploy/stack-entry.ts';
 import { nameList, plural } from '../../report/words.ts';
 import { describeGaps } from './describe-gaps.ts';
+import { describeRelease, imageLabelsIn } from './describe-release.ts';
 import { describeRouteChanges } from './describe-routes.ts';
 import { describeStorage } from './describe-storage.ts';
 
@@ -28,8 +31,10 @@ export function describePlan(
 ): readonly string[] {
   const { located, project, data } = plan;
   const isAboutPorts = plan.request.open.length > 0 || (plan.request.routes ?? []).length > 0;
+  const labels = imageLabelsIn(plan);
   const lines = [
     ...describeServices(plan, preview),
+    ...describeRelease(plan, show),
     ...section(
       `${project.existing ? 'Changes to its' : 'Its'} entry in ${show(located.file.path)}:`,
       describeEntry(plan),
@@ -39,7 +44,7 @@ export function describePlan(
       'Images to push. A service restarts for its image only if the push yields a new digest:',
       plan.builds.targets.flatMap(({ pushTo }) => pushTo ?? []),
     ),
-    ...section(`Files in ${show(project.home)}:`, describeFiles(plan)),
+    ...section(`Files in ${show(plan.release ? project.source : project.home)}:`, describeFiles(plan)),
     ...section(
       'These directories become new, empty volumes on one node. If a server already has their data, follow docs/guides/from-compose.md:',
       data.added,
@@ -56,7 +61,7 @@ export function describePlan(
     ...describeGaps(plan),
     ...section('The controller will hold this deployment:', preview?.holds ?? []),
     '',
-  ].map((line) => line.replaceAll(UNKNOWN_DIGEST, 'NEW_DIGEST'));
+  ].map((line) => withImageLabels(line, labels).replaceAll(UNKNOWN_DIGEST, 'NEW_DIGEST'));
   // Empty lines separate the many sections of a first deployment.
   return lines.filter((line, index) => line !== '' || (!project.existing && lines[index - 1] !== ''));
 }
@@ -85,9 +90,9 @@ function describeServices({ project, services }: DeployPlan, preview: StackPrevi
   return [...(project.existing ? [] : [summary]), ...section('Changes:', lines)];
 }
 
-function describeEntry({ entry, project: { existing } }: DeployPlan): readonly string[] {
+function describeEntry({ entry, release, project: { existing } }: DeployPlan): readonly string[] {
   // The changes of the services name the images.
-  const { built: _, ...choices } = entry;
+  const { built: _, ...choices } = release ? withoutResults(entry) : entry;
   const changed = Object.entries(choices).filter(
     ([field, value]) => !isDeepStrictEqual(Reflect.get(existing ?? {}, field), value),
   );
@@ -97,13 +102,13 @@ function describeEntry({ entry, project: { existing } }: DeployPlan): readonly s
     .split('\n');
 }
 
-function describeFiles({ project, entry, git, copy }: DeployPlan): readonly string[] {
+function describeFiles({ project, entry, git, copy, release }: DeployPlan): readonly string[] {
   const nameOf = (path: string): string => relative(project.home, path);
   const listed = (label: string, names: readonly string[] = [], limit = Number.POSITIVE_INFINITY) =>
     names.length === 0 ? [] : [`${label}: ${nameList(names, limit)}`];
   const isWritten = (path: string): boolean => copy?.write.some((file) => file.path === path) ?? false;
   const ignored = [...git.ignored].filter(
-    ([path]) => !project.existing || isWritten(path) || !project.manifest.has(path),
+    ([path]) => !release && (!project.existing || isWritten(path) || !project.manifest.has(path)),
   );
   const isChosenNow = !isDeepStrictEqual(project.existing?.compose, entry.compose);
   const unused = project.found.compose.filter((path) => isChosenNow && !project.compose.includes(path));
@@ -127,7 +132,7 @@ function describeFiles({ project, entry, git, copy }: DeployPlan): readonly stri
 
 /** Warnings that repeat on every run would hide a new one. */
 function describeWarnings(
-  { warnings, previous, located, project }: DeployPlan,
+  { warnings, previous, located, project, release }: DeployPlan,
   show: (path: string) => string,
 ): readonly string[] {
   const withoutPositions = (warning: string): string => warning.replace(/:\d+:\d+/g, '');
@@ -135,7 +140,9 @@ function describeWarnings(
   const known = new Set(project.hasOrigin ? previous?.notices.map(withoutPositions) : []);
   const fresh = warnings.filter((warning) => !known.has(withoutPositions(warning)));
   const count = warnings.length - fresh.length;
-  const earlier = `${plural(count, 'earlier warning')} still ${count === 1 ? 'applies' : 'apply'}: ${SKEP.validate(show(located.file.path))}`;
+  // The specs directory has no files of a released stack to validate.
+  const command = release ? SKEP.explain(located.document.name ?? '') : SKEP.validate(show(located.file.path));
+  const earlier = `${plural(count, 'earlier warning')} still ${count === 1 ? 'applies' : 'apply'}: ${command}`;
   return count === 0 ? fresh : [...fresh, earlier];
 }
 
@@ -158,9 +165,12 @@ const swarmNotes = ({ ports }: DeployPlan): readonly string[] => [
   'Traffic between services crosses the network between the nodes unencrypted.',
 ];
 
-function editionAdvice({ request, stack, olderController }: DeployPlan): readonly string[] {
+function editionAdvice({ stack, olderController }: DeployPlan): readonly string[] {
   if (stack.edition !== undefined) return [];
   const how = `run this command with --edition ${CURRENT_EDITION}, which lists the services that would restart before it asks`;
-  const upgrade = olderController ? `upgrade the controller of ${request.cluster} from ${olderController}, and ` : '';
-  return ['', `Stack ${stack.name} has the defaults of skep 0.8. For the current ones, ${upgrade}${how}.`];
+  return [
+    '',
+    `Stack ${stack.name} has the defaults of skep 0.8. For the current ones, ${how}.`,
+    ...(olderController ? [olderController] : []),
+  ];
 }

@@ -2,10 +2,13 @@ import { shellQuote } from '../../base/shell-quote.ts';
 import { buildIn } from '../../compose/built-images.ts';
 import { SKEP } from '../../model/commands.ts';
 import { specHashOf } from '../../model/desired.ts';
+import { shortCommit } from '../../model/image-names.ts';
 import { routeUrlOf } from '../../model/sites/route.ts';
 import type { DeployPlan } from '../../operations/deploy/deploy-plan.ts';
+import { overrideWarningOf } from '../../operations/deploy/project-warnings.ts';
 import { readStatus } from '../../report/status-files.ts';
 import { nameList } from '../../report/words.ts';
+import { describeSecretResults } from './describe-release.ts';
 import { describeRenewal } from './describe-routes.ts';
 
 /** The last lines of a successful `skep deploy`. */
@@ -28,12 +31,17 @@ export async function describeResult(plan: DeployPlan): Promise<readonly string[
     before?.state === 'Healthy' &&
     before.hash === after?.hash &&
     plan.status?.status.observedSpecHash === specHashOf(plan.spec);
+  const commit = plan.release?.commit ? ` at ${shortCommit(plan.release.commit)}` : '';
+  // An operator who was asked about the override has decided.
+  const override = project.existing || request.isPrompted ? undefined : overrideWarningOf(plan);
   return [
-    `${isUnchanged ? 'Nothing changed. ' : ''}Stack ${project.name} is running on ${request.cluster}.`,
+    `${isUnchanged ? 'Nothing changed. ' : ''}Stack ${project.name} is running on ${request.cluster}${commit}.`,
     ...[...sites, ...own].map((endpoint) => `  ${endpoint}`),
     ...describeRenewal(plan, status),
     ...(isUnchanged ? describeKeptTags(plan) : []),
     ...describeUnbuilt(plan),
+    ...describeSecretResults(plan),
+    ...(override ? [`Warning: ${override}`] : []),
   ];
 }
 

@@ -30,25 +30,32 @@ export interface WaitOptions {
   readonly timeoutMs: number;
   /** How long the target must then hold. If undefined, one observation is enough. */
   readonly wellForMs?: number;
+  /** A line of progress is printed only once it has lasted this long. */
+  readonly quietMs?: number;
+  /** Asked while the controller has not seen the target. Returns why it never will, or null. */
+  readonly findReplacement?: (() => Promise<string | null>) | undefined;
 }
 
 /** Status files change at most a few times a second. */
 const POLL_MS = 250;
 /** Used once the target has been met, since it may have to hold for a day. */
 const STABLE_POLL_MS = 5_000;
+/** Each search for a replacement downloads the controller's files. */
+const REPLACEMENT_POLL_MS = 10_000;
 
 /**
  * Waits until a cluster has met the target for `wellForMs`. Prints its progress to stderr, and returns the exit
  * code.
  */
 export async function waitFor(
-  { name, target, statusDir, timeoutMs, wellForMs = 0 }: WaitOptions,
+  { name, target, statusDir, timeoutMs, wellForMs = 0, quietMs = 0, findReplacement }: WaitOptions,
   context: CliContext,
 ): Promise<number> {
   const { clock, signal } = context;
   let remainingMs = timeoutMs;
   let stability = INITIAL_STABILITY;
-  const shouldPrint = createProgressFilter();
+  const shouldPrint = createProgressFilter(quietMs);
+  let askedAt = clock.monotonic();
   const report = (text: string): void =>
     printStderr(context, `${timeOfDay(clock.now())} ${target.only?.stack ?? name}  ${printable(text)}`);
   for (let polls = 0; ; polls++) {
@@ -67,6 +74,11 @@ export async function waitFor(
       ));
     }
     result = withDeliveryProblem(result, file, controller?.git, target);
+    if (findReplacement && result.kind === 'waiting' && result.isUnseen && polledAt - askedAt >= REPLACEMENT_POLL_MS) {
+      askedAt = polledAt;
+      const replacement = await findReplacement();
+      if (replacement !== null) result = { kind: 'failed', reason: replacement };
+    }
     if (
       result.kind === 'done' &&
       target.needsController &&

@@ -1,9 +1,13 @@
 import type { Caller } from '../../base/caller.ts';
+import { describeError } from '../../base/events.ts';
 import { badInput } from '../../base/exit.ts';
 import { missingBackupsError } from '../../compose/refusals/migration-rules.ts';
+import { encodeFile } from '../../spec-files/delivery/cluster-files.ts';
+import { assertUnfiltered } from '../../spec-files/delivery/git/filters.ts';
 import type { DeployPlan } from './deploy-plan.ts';
 import { sourcePathOf } from './locate-project.ts';
 import { assertPortsFree } from './port-conflicts.ts';
+import { fieldsChanged, withText } from './release/choose-spec.ts';
 import { assertRoutable } from './routes.ts';
 import { assertNoOutsideLink } from './write-deployment.ts';
 
@@ -12,9 +16,31 @@ export async function checkPlan(plan: DeployPlan, caller: Caller): Promise<void>
   assertRoutable(plan.stack.routes ?? [], plan.rendered.file);
   assertNoClusterSpec(plan);
   assertNoOutsideLink(plan);
+  assertReleasable(plan);
   const backupsError = plan.spec.spec.backups ? null : missingBackupsError(plan.rendered.desired);
   if (backupsError !== null) throw badInput(`${backupsError}. Nothing was written.`);
   await assertPortsFree(plan, caller);
+}
+
+function assertReleasable({ release, text, located, project, controller, git }: DeployPlan): void {
+  if (!release) return;
+  if (release.spec.kind === 'git' && text !== located.file.text) {
+    const fields = fieldsChanged(located, withText(located, text));
+    throw badInput(
+      [
+        `The controller takes its spec from the branch ${controller.git?.branch}, where the entry of ${project.name} lacks what this run needs:`,
+        ...fields,
+        `Make that change in ${located.file.shown}, commit it, and push it. Nothing was written.`,
+      ].join('\n'),
+    );
+  }
+  try {
+    assertUnfiltered(
+      Object.fromEntries(git.files.map(({ path, bytes }) => [sourcePathOf(project, path), encodeFile(bytes)])),
+    );
+  } catch (error) {
+    throw badInput(`${describeError(error)}. Run git-crypt unlock or git lfs pull first. Nothing was written.`);
+  }
 }
 
 function assertNoClusterSpec({ project, copy }: DeployPlan): void {

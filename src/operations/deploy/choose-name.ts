@@ -1,5 +1,6 @@
 import { basename, dirname } from 'node:path';
 import { badInput } from '../../base/exit.ts';
+import { decodeText } from '../../base/text-file.ts';
 import type { ReadEntry } from '../../compose/project/entries.ts';
 import { readProject } from '../../compose/read-project.ts';
 import { defaultEnvOf, type FileChoice } from '../../spec-files/default-files.ts';
@@ -7,10 +8,12 @@ import { isSameProject, type Origin } from './project-origin.ts';
 
 /** Decides which stack a run without `--name` is about. Pure. */
 
-/** A stack with a copy. Its paths are those that its files have in the project. */
+/** A stack with a copy or a release. Its paths are those that its files have in the project. */
 export interface CopiedStack extends FileChoice {
   readonly name: string;
   readonly origin: Origin;
+  /** Reads the project as the stack does. */
+  readonly read: ReadEntry;
 }
 
 export interface NameInputs {
@@ -26,7 +29,8 @@ export interface NameInputs {
 export function chooseName({ found, named, origin, copies, read }: NameInputs): string {
   const name = projectNameOf(found, read);
   // skep 0.8 did not read the name from a `.env` that names Compose files in another directory.
-  const olderName = projectNameOf({ ...found, env: named.env ?? defaultEnvOf(found.compose, read) }, read);
+  const olderEnv = named.env ?? defaultEnvOf(found.compose, read);
+  const olderName = olderEnv === found.env ? name : projectNameOf({ ...found, env: olderEnv }, read);
   // One directory can have several projects, which --file selects.
   const own = copies.filter(
     (copy) => isSameProject(origin, copy.origin) && (!named.compose || named.compose[0] === copy.compose[0]),
@@ -35,7 +39,7 @@ export function chooseName({ found, named, origin, copies, read }: NameInputs): 
     (copy) =>
       (copy.name === name && isSameProject(origin, copy.origin) !== false) ||
       (copy.name === olderName && !copy.origin.directory && copy.compose[0] === found.compose[0]) ||
-      (own.includes(copy) && declaredNameOf({ ...copy, ...named }, read) === copy.origin.name),
+      (own.includes(copy) && declaredNameOf({ ...copy, ...named }, copy.read) === copy.origin.name),
   );
   if (meant.length === 0 && own.length > 0 && !named.compose && !named.env)
     throw badInput(
@@ -66,6 +70,13 @@ const directoryNameOf = ({ compose: [first = '/'] }: FileChoice): string => norm
 /** The top-level `name`, or `COMPOSE_PROJECT_NAME` from the env file. */
 export function declaredNameOf(files: FileChoice, read: ReadEntry): string | undefined {
   const declaration = { name: directoryNameOf(files), compose: [...files.compose], env: files.env };
+  // Most projects declare no name, which shows without loading them.
+  const mayDeclare = (path: string | null, pattern: RegExp): boolean => {
+    const entry = path === null ? null : read(path);
+    return entry?.kind === 'file' && pattern.test(decodeText(entry.bytes));
+  };
+  const hasName = files.compose.some((path) => mayDeclare(path, /(^|[\s{,"'])name["']?\s*:/));
+  if (!hasName && !mayDeclare(files.env, /COMPOSE_PROJECT_NAME/)) return undefined;
   const { name } = readProject(declaration, '/', read).project;
   return name === null ? undefined : normalize(name);
 }

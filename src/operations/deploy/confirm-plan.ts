@@ -1,8 +1,24 @@
 import { CliError } from '../../base/exit.ts';
+import { isSameJson } from '../../model/same-json.ts';
 import type { DeployContext } from './deploy-context.ts';
 import type { DeployPlan } from './deploy-plan.ts';
 import { portsOpenedByPrompt } from './open-ports.ts';
 import type { StackPreview } from './preview.ts';
+import { sendsSpec, sourceOf } from './release/publish.ts';
+
+/** Whether the stack is healthy, and the run would change neither its services, its files, the spec nor a registry. */
+function changesNothing(plan: DeployPlan, preview: StackPreview | null): boolean {
+  const { status, stack, rendered, release, copy, controller, builds } = plan;
+  const { state, hash } = status?.status.stacks?.find(({ name }) => name === stack.name) ?? {};
+  const isRunning = state === 'Healthy' && hash === rendered.desired.hash;
+  if (!isRunning || !preview || preview.changes.length + preview.holds.length > 0) return false;
+  if (plan.text !== plan.located.file.text || builds.targets.some(({ pushTo }) => pushTo)) return false;
+  // Without a release, a push also sends the files of other stacks.
+  if (!release) return controller.set === null && !copy?.write.length && !copy?.remove.length;
+  const { files, commit } = sourceOf(plan, release, 0);
+  const { current } = release;
+  return !sendsSpec(plan, release) && isSameJson([files, commit], [current?.files, current?.commit]);
+}
 
 /** Throws unless the operator agrees. @param yes do not ask */
 export async function confirmPlan(
@@ -13,7 +29,7 @@ export async function confirmPlan(
 ): Promise<void> {
   const { request, project, copy } = plan;
   const needsForce = (copy?.edited.length ?? 0) > 0 && !request.isForced;
-  if (yes && !needsForce) return;
+  if ((yes && !needsForce) || changesNothing(plan, preview)) return;
   const ports = portsOpenedByPrompt(plan);
   const opening = ports.length > 0 ? `, and open port ${ports.join(' and ')} of every node to the internet` : '';
   const held = preview?.holds.length ? ', although the controller will hold it' : '';

@@ -5,12 +5,16 @@ import type { ClusterSpec } from '../../model/cluster-spec/schema.ts';
 import type { StackDeclaration } from '../../model/cluster-spec/stacks-schema.ts';
 import type { Paths } from '../../model/paths.ts';
 import type { StatusFile } from '../../model/status/status.ts';
+import type { ControllerFiles } from '../../spec-files/delivery/release-store.ts';
 import type { LocatedSpec } from '../../spec-files/spec-files.ts';
 import type { BuildMode, BuildPlan } from './choose-builds.ts';
 import type { DataPlan } from './data-directories.ts';
 import type { PublishedPort } from './exposure.ts';
 import type { LocatedProject, ProjectRequest } from './locate-project.ts';
+import type { Operator } from './operator.ts';
+import type { PreviousStack } from './previous-stack.ts';
 import type { CopiedFile, CopyPlan } from './project-copy.ts';
+import type { ReleaseDraft } from './release/release-draft.ts';
 
 /** The stages of `skep deploy`: a request becomes a draft, and then a plan. Neither step writes anything. */
 
@@ -32,6 +36,12 @@ export interface DeployRequest extends ProjectRequest {
   readonly acmeEmail?: string | undefined;
   readonly registryAuth?: true | undefined;
   readonly edition?: number | undefined;
+  /** The files and variables of `--secret`. */
+  readonly secrets?: readonly string[] | undefined;
+  /** Undo a release that this checkout does not have. */
+  readonly isReplacing?: boolean;
+  /** Who runs the command. */
+  readonly releasedBy?: string;
 }
 
 /** Fields of a stack's entry. Those that are absent stay as they are. */
@@ -48,8 +58,17 @@ export interface DeployDraft {
   readonly current: ClusterSpec;
   /** Null if no controller has reported on the cluster. */
   readonly status: StatusFile | null;
-  /** The version of the cluster's controller, if it is older than 0.9 and so rejects the fields that 0.9 added. */
+  /** Whole sentences on why the cluster's controller rejects the fields that 0.9 added. Null if it accepts them. */
   readonly olderController: string | null;
+  /** What the controller had when this run started. */
+  readonly controller: ControllerFiles;
+  readonly operator: Operator;
+  /** Null if the stack is new, or the controller's version of it is unknown. */
+  readonly running: PreviousStack | null;
+  /** Null unless the controller keeps the stack's release. `located` may then be the controller's spec. */
+  readonly release: ReleaseDraft | null;
+  /** With `release`: which of the stack's files git does not have. */
+  readonly releaseFiles?: GitPlan;
   readonly project: LocatedProject;
   /** Its paths are under `project.home`: see `sourcePathOf`. Incomplete if the files have errors, which the plan reports. */
   readonly loaded: Project;
@@ -81,15 +100,15 @@ export interface DeployPlan extends DeployDraft {
   /** The spec file afterwards. */
   readonly text: string;
   readonly spec: ClusterSpec;
-  /** The stack's whole entry in `spec`. */
+  /** The stack's whole entry in `spec`, with the fields that only its release has. */
   readonly stack: StackDeclaration;
   readonly rendered: RenderedStack;
   readonly services: readonly string[];
-  /** The copy as the last run left it. Null if there is none, or it cannot be rendered here. */
+  /** The rendering of `running`. Null if there is none, or it cannot be rendered here. */
   readonly previous: RenderedStack | null;
   readonly warnings: readonly string[];
   readonly ports: readonly PublishedPort[];
   readonly git: GitPlan;
-  /** Null if the project is in the specs directory already. */
+  /** Null if the project is in the specs directory already, or is released. */
   readonly copy: CopyPlan | null;
 }

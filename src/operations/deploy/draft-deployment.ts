@@ -8,46 +8,168 @@ import { describeStackError } from '../../compose/render.ts';
 import { createSopsDecryptor } from '../../compose/sops.ts';
 import { SKEP } from '../../model/commands.ts';
 import type { Paths } from '../../model/paths.ts';
-import { controllerOlderThan } from '../../report/older-controller.ts';
+import { isReleased } from '../../model/stack-source.ts';
+import { explainOlderController } from '../../report/older-controller.ts';
 import { readStatus } from '../../report/status-files.ts';
+import { isDefaultOverride } from '../../spec-files/default-files.ts';
+import type { ControllerFiles } from '../../spec-files/delivery/release-store.ts';
+import { entryIn } from '../../spec-files/delivery/releases.ts';
 import { findClusterSpec } from '../../spec-files/find-spec.ts';
-import { allLocatedSpecs, readSpecDirectory } from '../../spec-files/spec-files.ts';
+import { allLocatedSpecs, type LocatedSpec, readSpecDirectory } from '../../spec-files/spec-files.ts';
 import { chooseBuilds } from './choose-builds.ts';
 import { planData } from './data-directories.ts';
 import type { DeployDraft, DeployRequest } from './deploy-plan.ts';
-import { isFromSource, type LocatedProject, locateProject, pathsFrom, sourcePathOf } from './locate-project.ts';
+import { findProject } from './find-project.ts';
+import {
+  chooseFiles,
+  isFromSource,
+  type LocatedProject,
+  pathsFrom,
+  placeProject,
+  sourcePathOf,
+} from './locate-project.ts';
+import { ABSENT_OPERATOR, type Operator } from './operator.ts';
+import { loadPreviousStack } from './previous-stack.ts';
 import { isEnvTracked } from './private-files.ts';
+import { releaseAdvice } from './release/advice.ts';
+import { chooseSpec } from './release/choose-spec.ts';
+import { draftRelease, type ReleaseInputs } from './release/draft-release.ts';
+import { readSecrets } from './release/secrets.ts';
+import { readSentSecrets } from './release/sent-secrets.ts';
+import { withVariables } from './release/set-variables.ts';
+import { readWorkTree } from './release/work-tree.ts';
 import { entryOf } from './stack-entry.ts';
 
-/** Finds and loads the project, and proposes its entry. Writes nothing. */
-export async function draftDeployment(request: DeployRequest, paths: Paths, caller: Caller): Promise<DeployDraft> {
-  if (/^\.|\//.test(request.cluster))
-    throw badInput(`${request.cluster} is not a cluster name. Name the cluster first, and then the directory.`);
-  const located = await findClusterSpec(request.cluster, paths);
-  const current = located.document.spec;
-  if (!current) throw badInput(`the spec of ${request.cluster} has errors: ${SKEP.validate(located.file.path)}`);
+export interface DraftStart {
+  readonly controller: ControllerFiles;
+  readonly operator: Operator;
+}
+
+/** Throws unless the spec is valid. */
+export async function findValidSpec(cluster: string, paths: Paths): Promise<LocatedSpec> {
+  if (/^\.|\//.test(cluster))
+    throw badInput(`${cluster} is not a cluster name. Name the cluster first, and then the directory.`);
+  const located = await findClusterSpec(cluster, paths);
+  specOf(located);
+  return located;
+}
+
+function specOf({ file, document }: LocatedSpec) {
+  if (!document.spec) throw badInput(`the spec of ${document.name} has errors: ${SKEP.validate(file.path)}`);
+  return document.spec;
+}
+
+/**
+ * Finds and loads the project, and proposes its entry. Writes nothing.
+ * @param start defaults to a controller on this computer, and to no questions
+ */
+export async function draftDeployment(
+  request: DeployRequest,
+  paths: Paths,
+  caller: Caller,
+  start?: DraftStart,
+): Promise<DeployDraft> {
+  const { cluster } = request;
+  const local = await findValidSpec(cluster, paths);
+  const { controller, operator } = start ?? (await localStart(cluster, paths));
   const others = allLocatedSpecs(await readSpecDirectory(paths.specs)).filter(
-    ({ document }) => document.name !== request.cluster,
+    ({ document }) => document.name !== cluster,
   );
-  const project = await locateProject(request, located, others, paths.specs, caller);
+  const found = await findProject(request, local, controller, paths.specs, caller);
+  const { name } = found;
+  const whyNoReleases = await explainOlderController('0.10', cluster, paths.status);
+  if (isReleased(found.entry) && whyNoReleases !== null)
+    throw badInput(`Stack ${name} has released: true, which needs skep 0.10. ${whyNoReleases} Nothing was written.`);
+  const choose = () => chooseSpec(local, name, controller, paths, caller);
+  const earlyChoice = isReleased(found.entry) ? await choose() : null;
+  const located = earlyChoice?.base ?? local;
+  const deployed = entryIn(controller.located, name);
+  // A local controller reads a project in the specs directory itself, so it has no earlier version of it.
+  const hasSource = found.entry && (earlyChoice || controller.set || !found.isInPlace);
+  const source = hasSource ? controller.releaseOf(name) : null;
+  const release = earlyChoice || isReleased(deployed) ? source : null;
+  const place = await placeProject(request, found, { located, others, specs: paths.specs, release });
+  const entry = deployed ?? found.entry;
+  const running = source && entry ? await loadPreviousStack({ located, entry, source }, place.home, caller) : null;
+
+  // Whether a new entry gets the field depends on what the project builds, which only loading it shows.
+  const isEligible = !found.entry && !deployed && controller.specOrigin !== null && whyNoReleases === null;
+  let inputs: ReleaseInputs | null = null;
+  let project: LocatedProject;
+  if (earlyChoice || isEligible) {
+    const tree = await readWorkTree(place.source, caller);
+    const sent = await readSentSecrets(paths, cluster, name);
+    const known = { request, place, tree, previous: running, sent, operator };
+    const secrets = await readSecrets(known, caller);
+    const chosen = await withOverrideChoice(
+      chooseFiles(request, found, { ...place, read: secrets.read }),
+      request,
+      operator,
+    );
+    const edited = await withVariables(chosen, secrets, known, caller);
+    project = edited.project;
+    inputs = { ...known, secrets, set: edited.set, isNew: !deployed };
+  } else project = await withOverrideChoice(chooseFiles(request, found, place), request, operator);
+
+  const absent = earlyChoice ? [] : absentPrivateFiles(project, located, request, controller);
+  const loaded = await loadProject(request, project, { absent, isRebuilt: earlyChoice !== null && !source }, caller);
+  const spec = earlyChoice ?? (isEligible && loaded.builds.targets.length > 0 ? await choose() : null);
+  if (!spec) assertNoVariables(request, project, located, controller);
+  const { declaration, ...parts } = loaded;
+  const base = {
+    request,
+    paths,
+    located: spec?.base ?? local,
+    others,
+    current: specOf(spec?.base ?? local),
+    status: await readStatus(paths.status, cluster),
+    olderController: await explainOlderController('0.9', cluster, paths.status),
+    controller,
+    operator,
+    running,
+    project,
+    ...parts,
+  };
+  const used = () => parts.translate({ ...declaration, built: parts.builds.built, data: [...parts.data.paths] });
+  const released = spec && inputs && (await draftRelease(base, used(), spec, inputs, caller));
+  const draft = { ...base, release: null, ...released };
+  return { ...draft, entry: entryOf(draft) };
+}
+
+async function localStart(cluster: string, paths: Paths): Promise<DraftStart> {
+  const { localReleaseStore } = await import('../../spec-files/delivery/local-release-store.ts');
+  return { controller: await localReleaseStore(cluster, paths).read(), operator: ABSENT_OPERATOR };
+}
+
+/** On a first run, an operator decides separately about an override that Compose reads by default. */
+async function withOverrideChoice(project: LocatedProject, request: DeployRequest, operator: Operator) {
+  const override = project.compose.slice(1).find(isDefaultOverride);
+  if (project.existing || request.files.length > 0 || override === undefined) return project;
+  const question = `${relative(project.home, override)} is usually a development override. Deploy it too?`;
+  if ((await operator.confirm(question)) !== false) return project;
+  return { ...project, compose: project.compose.filter((path) => path !== override) };
+}
+
+/** @param isRebuilt the controller has lost the release, and with it the list of the services that were built */
+async function loadProject(
+  request: DeployRequest,
+  project: LocatedProject,
+  { absent, isRebuilt }: { readonly absent: readonly string[]; readonly isRebuilt: boolean },
+  caller: Caller,
+) {
   const { name, home, existing, read } = project;
   const decryptFile = createSopsDecryptor(runProgram, caller.env);
-  const decrypt = (path: string) =>
-    decryptFile(isFromSource(project, path) ? sourcePathOf(project, path) : path, caller.signal).catch((error) => {
+  function decrypt(path: string): Promise<Buffer> {
+    const entry = read(path);
+    const file = isFromSource(project, path) ? sourcePathOf(project, path) : path;
+    return decryptFile(file, caller.signal, entry.kind === 'file' ? entry.bytes : undefined).catch((error) => {
       throw badInput(describeStackError(error));
     });
-
-  const specDirectory = dirname(located.file.path);
-  const absent = absentPrivateFiles(project, specDirectory, request);
+  }
   const profiles = request.profiles.length > 0 ? [...request.profiles] : existing?.profiles;
-  const declaration = {
-    name,
-    ...pathsFrom(home, project),
-    ...(profiles && { profiles }),
-    isEnvTracked: await isEnvTracked(project, caller),
-  };
+  const declaration = { name, ...pathsFrom(home, project), ...(profiles && { profiles }), isEnvTracked: await isEnvTracked(project, caller) };
   const { project: loaded, translate } = await loadDecryptedProject(declaration, home, read, decrypt);
-  const builds = chooseBuilds(loaded, project, request.buildMode);
+  const builds = chooseBuilds(loaded, isRebuilt ? { name, existing: undefined } : project, request.buildMode);
   // The bind of a build context is source code, however much it looks like data.
   const deployed = withBuiltImages(loaded, {
     name,
@@ -55,38 +177,38 @@ export async function draftDeployment(request: DeployRequest, paths: Paths, call
     data: [...(existing?.data ?? []), ...request.data],
   });
   const data = await planData(request, project, deployed, absent, caller);
-  const status = await readStatus(paths.status, request.cluster);
-  const olderController = await controllerOlderThan('0.9', request.cluster, paths.status);
-  const draft = {
-    request,
-    paths,
-    located,
-    others,
-    current,
-    status,
-    olderController,
-    project,
-    loaded,
-    translate,
-    builds,
-    data,
-    decrypt,
-  };
-  return { ...draft, entry: entryOf(draft) };
+  return { declaration, loaded, translate, builds, data, decrypt };
+}
+
+/** Without `released: true`, every run sends every file, so naming one changes nothing. */
+function assertNoVariables(
+  { secrets = [] }: DeployRequest,
+  project: LocatedProject,
+  located: LocatedSpec,
+  controller: ControllerFiles,
+): void {
+  const name = secrets.find((secret) => project.read(resolve(project.home, secret)).kind !== 'file');
+  if (name === undefined) return;
+  const advice = releaseAdvice(project.name, located, controller);
+  throw badInput(
+    `--secret ${name}: the project has no such file, and a variable can be set only in a stack with released: true. Nothing was written.${advice}`,
+  );
 }
 
 /** The private files of the last deployment that the project lacks. Throws unless the request is forced. */
 function absentPrivateFiles(
-  { source, home, existing, env, read }: LocatedProject,
-  specDirectory: string,
+  { name, source, home, existing, env, read }: LocatedProject,
+  located: LocatedSpec,
   { isForced }: DeployRequest,
+  controller: ControllerFiles,
 ): readonly string[] {
   const isMissing = (path: string): boolean => read(path).kind === 'missing';
-  const absent = (existing?.privateFiles ?? []).map((path) => resolve(specDirectory, path)).filter(isMissing);
+  const directory = dirname(located.file.path);
+  const absent = (existing?.privateFiles ?? []).map((path) => resolve(directory, path)).filter(isMissing);
   if (absent.length === 0 || isForced) return absent;
   const names = [...(env !== null && isMissing(env) ? [env] : []), ...absent].map((path) => relative(home, path));
   throw badInput(
     `The last deployment used files that are not in git, and that ${source} lacks: ${names.join(', ')}. Nothing was written.\n` +
-      'Add them, or if the project no longer needs them, add --force.',
+      `Add them, or if the project no longer needs them, add --force.${releaseAdvice(name, located, controller)}`,
   );
 }

@@ -51,7 +51,7 @@ export async function keepComposeData(draft: DeployDraft, yes: boolean, context:
   if (!/^y(es)?$/i.test(answer.trim())) return draft;
   const isKept = (data: string): boolean => keptPaths.some((kept) => resolve('/', kept) === resolve('/', data));
   const data = request.data.filter((each) => !isKept(each));
-  return draftDeployment({ ...request, data, takeover: { text, before } }, paths, context);
+  return draftDeployment({ ...request, data, takeover: { text, before } }, paths, context, draft);
 }
 
 async function findComposeObjects(

@@ -1,13 +1,12 @@
-import { existsSync, realpathSync, statSync } from 'node:fs';
+import { existsSync } from 'node:fs';
 import { basename, dirname, join, relative, resolve, sep } from 'node:path';
-import type { Caller } from '../../base/caller.ts';
 import { badInput } from '../../base/exit.ts';
 import { diskEntries, isWithin, type ReadEntry } from '../../compose/project/entries.ts';
 import { type StackDeclaration, stacksSchema } from '../../model/cluster-spec/stacks-schema.ts';
+import type { StackSource } from '../../model/stack-source.ts';
 import {
   defaultEnvOf,
   type FileChoice,
-  findFiles,
   isDefaultOverride,
   MAIN_FILES,
   renamedFileOf,
@@ -15,11 +14,12 @@ import {
   takeoverFileOf,
 } from '../../spec-files/default-files.ts';
 import type { LocatedSpec } from '../../spec-files/spec-files.ts';
-import { type CopiedStack, chooseName, declaredNameOf, onlyNameOf, projectNameOf } from './choose-name.ts';
+import { declaredNameOf } from './choose-name.ts';
 import { entriesAfterCopy, MANIFEST, type Manifest, readManifest } from './project-copy.ts';
-import { isSameProject, type Origin, originOf } from './project-origin.ts';
+import { isSameProject, type Origin } from './project-origin.ts';
+import { withResultsOf } from './release/result-fields.ts';
 
-/** Finds a project's files and name as Compose does, unless an earlier run has chosen them, and its place in the specs directory. */
+/** A project's place in the specs directory, and its files there. A released stack has these paths without a copy. */
 
 export interface ProjectRequest {
   readonly cluster: string;
@@ -33,6 +33,29 @@ export interface ProjectRequest {
   readonly isForced: boolean;
   /** The stack's takeover file is written only after all checks. Until then, it is read as if it had this text. */
   readonly takeover?: { readonly text: string; readonly before: Buffer | null };
+}
+
+/** Paths are under `source`. */
+export interface FoundProject {
+  readonly name: string;
+  readonly source: string;
+  /** The project is in the specs directory. */
+  readonly isInPlace: boolean;
+  readonly read: ReadEntry;
+  /** The files that flags have named. */
+  readonly named: Partial<FileChoice>;
+  /** The files that Compose would read. */
+  readonly found: FileChoice;
+  readonly origin: Origin;
+  /** Of the stack's copy or release. */
+  readonly earlierOrigin: Origin | undefined;
+  /** The local entry of this name, or else the controller's released one. */
+  readonly entry: StackDeclaration | undefined;
+}
+
+export interface ProjectPlace extends Pick<LocatedProject, 'source' | 'home' | 'manifest' | 'existing' | 'read'> {
+  /** The files that the entry names. */
+  readonly listed: FileChoice;
 }
 
 export interface LocatedProject {
@@ -50,7 +73,7 @@ export interface LocatedProject {
   readonly hasOrigin: boolean;
   /** What Compose would read, under `home`. */
   readonly found: FileChoice;
-  /** The stack's entry from an earlier run. */
+  /** The stack's entry from an earlier run, with the images of its release if it has one. */
   readonly existing: StackDeclaration | undefined;
   /** Absolute paths under `home`, like `env`. */
   readonly compose: readonly string[];
@@ -79,63 +102,64 @@ export const pathsFrom = (directory: string, { compose, env }: Pick<LocatedProje
   env: env === null ? null : relativePath(directory, env),
 });
 
-/** @param others the specs of all other clusters */
-export async function locateProject(
+export interface PlaceInputs {
+  readonly located: LocatedSpec;
+  /** The specs of all other clusters. */
+  readonly others: readonly LocatedSpec[];
+  readonly specs: string;
+  /** The release that the controller keeps for the stack, if any. */
+  readonly release: StackSource | null;
+}
+
+/** Throws if the stack's name belongs to another project. */
+export async function placeProject(
   request: ProjectRequest,
-  located: LocatedSpec,
-  others: readonly LocatedSpec[],
-  specs: string,
-  caller: Caller,
-): Promise<LocatedProject> {
-  if (!existsSync(request.directory)) throw badInput(`${request.directory} does not exist`);
-  if (!statSync(request.directory).isDirectory())
-    throw badInput(
-      `${request.directory} is a file. Name its directory, and add --file ${basename(request.directory)}.`,
-    );
-  const [real, realSpecs] = [realpathSync(request.directory), realpathSync(specs)];
-  const isInPlace = isWithin(realSpecs, real);
-  const source = isInPlace ? join(specs, relative(realSpecs, real)) : real;
-  const readSource = diskEntries(isInPlace ? specs : source);
-  const named = {
-    ...(request.files.length > 0 && { compose: request.files.map((file) => resolve(source, file)) }),
-    ...(request.envFile && { env: resolve(source, request.envFile) }),
-  };
-  const found = findFiles(source, named, readSource);
-  const stacks = located.document.spec?.spec.stacks ?? [];
-  const origin = isInPlace ? {} : await originOf(source, specs, caller);
-  const copies = isInPlace ? [] : await copiedStacksOf(located, source);
-  const name =
-    request.name ??
-    (isInPlace
-      ? (inPlaceNameOf(located, source, found) ?? projectNameOf(found, readSource))
-      : chooseName({ found, named, origin, copies, read: readSource }));
-  const existing = stacks.find((stack) => stack.name === name);
-  const missingFiles = badInput(`${source} has none of ${MAIN_FILES.join(', ')}. Name the file with --file.`);
-  if (!existing && found.compose.length === 0) throw missingFiles;
+  { name, source, isInPlace, read, found, origin, earlierOrigin, entry: known }: FoundProject,
+  { located, others, specs, release }: PlaceInputs,
+): Promise<ProjectPlace> {
+  const entry = located.document.spec?.spec.stacks?.find((stack) => stack.name === name);
+  const existing = entry && release ? withResultsOf(entry, release.entry) : entry;
+  if (!existing && found.compose.length === 0) throw missingFiles(source);
   const [problem] = stacksSchema.element.shape.name.safeParse(name).error?.issues ?? [];
   if (problem) throw badInput(`"${name}" cannot be a stack's name (${problem.message}). Choose one with --name.`);
 
   const listed = existing ? listedFilesOf(located, existing) : { compose: [], env: null };
   const home = isInPlace ? source : copyDirectoryOf(name, listed.compose[0], located, others);
-  const isOwn = isWithin(home, listed.compose[0] ?? '') && (isInPlace || existsSync(join(home, MANIFEST)));
+  const hasCopy = !isInPlace && existsSync(join(home, MANIFEST));
+  const isOwn = isWithin(home, listed.compose[0] ?? '') && (isInPlace || hasCopy || known?.released !== undefined);
   if (existing && !(isOwn && existing.format === 'Compose'))
     throw badInput(
       isOwn
         ? `Stack ${name} has format Stack. To switch it, set format: Compose in its entry in ${located.file.shown}.`
         : `${located.file.shown} already has a stack ${name}, with other files (${existing.compose.join(', ')}). Choose another name with --name.`,
     );
-  const earlier = copies.find((copy) => copy.name === name)?.origin;
-  const isSame = earlier && isSameProject(origin, earlier);
-  if (isSame === false && !request.isForced)
+  if (earlierOrigin && isSameProject(origin, earlierOrigin) === false && !request.isForced)
     throw badInput(
       `Stack ${name} was deployed from another git repository, or from another directory of this one. Choose another name with --name. If this is the same project, and it has moved, add --force. Nothing was written.`,
     );
+  const place = { source, home, existing, listed };
+  if (isInPlace) return { ...place, manifest: new Map(), read };
+  const manifest = new Map((await readManifest(home)).manifest);
+  // The files of a release count as copied, except those that an operator added to a copy which is still there.
+  for (const path of Object.keys(release?.files ?? {}).map((file) => resolve(dirname(located.file.path), file)))
+    if (isWithin(home, path) && !manifest.has(path) && !(hasCopy && existsSync(path))) manifest.set(path, '');
+  return {
+    ...place,
+    manifest,
+    read: entriesAfterCopy(source, home, manifest, [...listed.compose, listed.env ?? ''], specs),
+  };
+}
 
-  const { manifest } = isInPlace ? { manifest: new Map() } : await readManifest(home);
+const missingFiles = (source: string) =>
+  badInput(`${source} has none of ${MAIN_FILES.join(', ')}. Name the file with --file.`);
+
+/** Chooses the Compose files and the variables file. */
+export function chooseFiles(
+  request: ProjectRequest,
+  { name, named, found, origin, earlierOrigin: earlier }: FoundProject,
+  { source, home, existing, listed, manifest, read: readFiles }: ProjectPlace,
+): LocatedProject {
   const takeoverPath = join(home, takeoverFileOf(request.cluster, name));
-  const readFiles = isInPlace
-    ? readSource
-    : entriesAfterCopy(source, home, manifest, [...listed.compose, listed.env ?? ''], specs);
   const read: ReadEntry = (path) =>
     path === takeoverPath && request.takeover
       ? { kind: 'file', bytes: Buffer.from(request.takeover.text) }
@@ -143,7 +167,7 @@ export async function locateProject(
   const foundInHome = moved(found, source, home);
   const isKept = existing !== undefined && !named.compose;
   const chosen = isKept ? keptFilesOf(listed.compose, { source, home, read }, request.isForced) : foundInHome.compose;
-  if (chosen[0] === undefined) throw missingFiles;
+  if (chosen[0] === undefined) throw missingFiles(source);
   const overrides = [join(dirname(chosen[0]), SWARM_OVERRIDE_FILE), takeoverPath];
   const compose = [
     ...new Set([
@@ -157,6 +181,7 @@ export async function locateProject(
       `The project has two variables files: .env, which sets COMPOSE_FILE, and ${relative(home, nextToFiles)}. Choose one with --env. Nothing was written.`,
     );
   const env = named.env || !existing ? (foundInHome.env ?? nextToFiles) : (listed.env ?? nextToFiles);
+  const isSame = earlier && isSameProject(origin, earlier);
   // Clones in different places must not change the manifest in turn.
   const known = isSame && origin.repository && earlier?.repository ? earlier : origin;
   return {
@@ -164,7 +189,7 @@ export async function locateProject(
     origin: {
       repository: origin.repository ?? earlier?.repository,
       directory: known.directory,
-      name: declaredNameOf(moved({ compose, env }, home, source), readSource),
+      name: declaredNameOf({ compose, env }, read),
     },
     hasOrigin: earlier?.directory !== undefined,
     isFromElsewhere: isSame === undefined && earlier?.directory !== undefined,
@@ -176,7 +201,7 @@ export const listedFilesOf = ({ file }: LocatedSpec, { compose, env }: StackDecl
   env: env === null ? null : resolve(dirname(file.path), env),
 });
 
-const moved = ({ compose, env }: FileChoice, from: string, to: string): FileChoice => ({
+export const moved = ({ compose, env }: FileChoice, from: string, to: string): FileChoice => ({
   compose: compose.map((path) => join(to, relative(from, path))),
   env: env === null ? null : join(to, relative(from, env)),
 });
@@ -198,24 +223,7 @@ function keptFilesOf(
   });
 }
 
-function inPlaceNameOf(located: LocatedSpec, source: string, found: FileChoice): string | undefined {
-  const stacks = (located.document.spec?.spec.stacks ?? []).filter((stack) => {
-    const [first = ''] = listedFilesOf(located, stack).compose;
-    return dirname(first) === source || (found.compose[0] ? first === found.compose[0] : isWithin(source, first));
-  });
-  return onlyNameOf(stacks);
-}
-
-async function copiedStacksOf(located: LocatedSpec, source: string): Promise<readonly CopiedStack[]> {
-  const copies = (located.document.spec?.spec.stacks ?? []).flatMap((stack) => {
-    const listed = listedFilesOf(located, stack);
-    const home = copyDirectoriesOf(stack.name, located).find((path) => isWithin(path, listed.compose[0] ?? ''));
-    return home && existsSync(join(home, MANIFEST)) ? { name: stack.name, home, ...moved(listed, home, source) } : [];
-  });
-  return Promise.all(copies.map(async (copy) => ({ ...copy, origin: (await readManifest(copy.home)).origin })));
-}
-
-const copyDirectoriesOf = (name: string, { file, document }: LocatedSpec): readonly string[] =>
+export const copyDirectoriesOf = (name: string, { file, document }: LocatedSpec): readonly string[] =>
   [name, `${document.name}-${name}`].map((directory) => join(dirname(file.path), 'stacks', directory));
 
 /** Each cluster has a copy of its own, so that deploying to one changes no other. */

@@ -2,58 +2,48 @@ import { dirname } from 'node:path';
 import type { Caller } from '../../base/caller.ts';
 import { badInput } from '../../base/exit.ts';
 import { runProgram } from '../../base/run-program.ts';
-import { diskEntries } from '../../compose/project/entries.ts';
 import { renderProject } from '../../compose/render-project.ts';
 import type { RenderedStack } from '../../compose/rendered-stack.ts';
-import { createSopsDecryptor } from '../../compose/sops.ts';
+import type { StackDeclaration } from '../../model/cluster-spec/stacks-schema.ts';
 import { checkSpec } from '../../spec-files/save-spec.ts';
 import { checkPlan } from './check-plan.ts';
-import type { DeployDraft, DeployPlan } from './deploy-plan.ts';
+import type { DeployDraft, DeployPlan, EntryFields } from './deploy-plan.ts';
 import { publishedPortsOf } from './exposure.ts';
-import { isFromSource, listedFilesOf, pathsFrom, relativePath, sourcePathOf } from './locate-project.ts';
+import { isFromSource, pathsFrom, relativePath, sourcePathOf } from './locate-project.ts';
 import { withOpenPorts } from './open-ports.ts';
 import { planGit } from './private-files.ts';
 import { planCopy } from './project-copy.ts';
 import { projectWarnings } from './project-warnings.ts';
+import { releaseAdvice } from './release/advice.ts';
+import { withResultsOf } from './release/result-fields.ts';
 import { specTextWith } from './stack-entry.ts';
 
 /** Renders and checks a draft, and works out what to write. Writes nothing, so it can run again with another `entry`. */
 export async function planDeployment(draft: DeployDraft, caller: Caller): Promise<DeployPlan> {
-  const { located, project, data, decrypt, translate } = draft;
-  const { home, existing, read } = project;
+  const { located, project, data, release } = draft;
+  const { home, existing } = project;
   const specDirectory = dirname(located.file.path);
-  const local = {
-    ...parse(draft, specTextWith(draft, draft.entry)).stack,
-    ...pathsFrom(home, project),
-    privateFiles: [],
-  };
-  const result = await renderProject(
-    local,
-    { directory: home, read, run: runProgram, decrypt, translate },
-    caller.signal,
-  );
-  if (!result.ok) {
-    const problem =
-      result.isEnvMissing && project.env ? `${sourcePathOf(project, project.env)} does not exist` : result.problem;
-    throw badInput([...(result.errors ?? [problem]), ...data.errors, 'Nothing was written.'].join('\n'));
-  }
-  if (data.errors.length > 0) throw badInput([...data.errors, 'Nothing was written.'].join('\n'));
-  const rendered = result.value;
-
-  const git = await planGit(draft, translate(local).files, caller);
+  const { stack } = parse(draft, draft.entry, specTextWith(draft, draft.entry));
+  const rendered = await render(draft, stack, caller);
+  const git = draft.releaseFiles ?? (await planGit(draft, draft.translate(inHome(draft, stack)).files, caller));
   const copied = git.files.filter(({ path }) => isFromSource(project, path));
-  const copy = project.source === home ? null : await planCopy(copied, project.manifest, project.origin);
+  const copy = release || project.source === home ? null : await planCopy(copied, project.manifest, project.origin);
   const privateFiles = git.unversioned
-    .flatMap((path) => (path === project.env ? [] : relativePath(specDirectory, path)))
+    .flatMap((path) => (path === project.env && !release ? [] : relativePath(specDirectory, path)))
     .sort();
   const entry = { ...draft.entry, ...((privateFiles.length > 0 || existing?.privateFiles) && { privateFiles }) };
   const ports = publishedPortsOf(rendered.file);
   const services = Object.keys(rendered.file.services);
   const plan: DeployPlan = {
     ...draft,
-    ...parse(draft, withOpenPorts(specTextWith(draft, entry), draft, ports)),
-    ...{ entry, rendered, services, ports, git, copy },
-    previous: copy && (await renderCopy(draft, caller)),
+    ...parse(draft, entry, withOpenPorts(specTextWith(draft, entry), draft, ports)),
+    entry,
+    rendered,
+    services,
+    ports,
+    git,
+    copy,
+    previous: (await draft.running?.render()) ?? null,
     warnings: [
       ...rendered.notices,
       ...(draft.inspection?.warnings ?? []),
@@ -69,23 +59,37 @@ export async function planDeployment(draft: DeployDraft, caller: Caller): Promis
 /** The plan with other names for its built images. Reads no file again, so it writes the files that were confirmed. */
 export function withBuilt(plan: DeployPlan, built: Readonly<Record<string, string>>): DeployPlan {
   const entry = { ...plan.entry, built: { ...plan.entry.built, ...built } };
-  return { ...plan, entry, ...parse(plan, withOpenPorts(specTextWith(plan, entry), plan, plan.ports)) };
+  return { ...plan, entry, ...parse(plan, entry, withOpenPorts(specTextWith(plan, entry), plan, plan.ports)) };
 }
 
-function parse({ request, located, project }: DeployDraft, text: string) {
+/** Renders the stack again if a push has given its images their digests. */
+export async function withRendering(plan: DeployPlan, confirmed: DeployPlan, caller: Caller): Promise<DeployPlan> {
+  return plan.stack === confirmed.stack ? plan : { ...plan, rendered: await render(plan, plan.stack, caller) };
+}
+
+const inHome = ({ project }: DeployDraft, stack: StackDeclaration): StackDeclaration => ({
+  ...stack,
+  ...pathsFrom(project.home, project),
+  privateFiles: [],
+});
+
+async function render(draft: DeployDraft, stack: StackDeclaration, { signal }: Caller): Promise<RenderedStack> {
+  const { project, located, controller, data, decrypt, translate, release } = draft;
+  const access = { directory: project.home, read: project.read, run: runProgram, decrypt, translate };
+  const result = await renderProject(inHome(draft, stack), access, signal);
+  if (result.ok && data.errors.length === 0) return result.value;
+  const problem =
+    result.isEnvMissing && project.env
+      ? `${sourcePathOf(project, project.env)} does not exist`
+      : !result.ok && result.problem;
+  const errors = [...(result.errors ?? (problem ? [problem] : [])), ...data.errors];
+  const advice = result.isEnvMissing && !release ? releaseAdvice(project.name, located, controller) : '';
+  throw badInput(`${errors.join('\n')}\nNothing was written.${advice}`);
+}
+
+function parse({ request, located, project, release }: DeployDraft, entry: EntryFields, text: string) {
   const spec = checkSpec(located.file.shown, text, request.cluster);
   const stack = spec.spec.stacks?.find(({ name }) => name === project.name);
   if (!stack) throw new Error(`the entry of stack ${project.name} was not written`);
-  return { text, spec, stack };
-}
-
-/** The stack as the last run left it. Null if there is none, or it cannot be rendered here. */
-async function renderCopy({ paths, located, project }: DeployDraft, caller: Caller): Promise<RenderedStack | null> {
-  const { existing, home } = project;
-  if (!existing) return null;
-  const stack = { ...existing, ...pathsFrom(home, listedFilesOf(located, existing)), privateFiles: [] };
-  const decrypt = createSopsDecryptor(runProgram, caller.env);
-  const access = { directory: home, read: diskEntries(paths.specs), run: runProgram, decrypt };
-  const result = await renderProject(stack, access, caller.signal).catch(() => null);
-  return result?.ok ? result.value : null;
+  return { text, spec, stack: release ? withResultsOf(stack, { ...project.existing, ...entry }) : stack };
 }

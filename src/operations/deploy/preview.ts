@@ -53,8 +53,13 @@ export async function previewStack(plan: DeployPlan, { env, signal }: Caller): P
       isForecast: true,
     },
   );
-  if (observedStacks[0]?.rollback)
-    return { changes: [], holds: ['the stack is rolled back from these files, which lasts until they change'] };
+  if (observedStacks[0]?.rollback) {
+    const { rollback, isRetryable } = saved.file.status.stacks?.find(({ name }) => name === stack.name) ?? {};
+    // The command requests another attempt at a version that the controller has withdrawn.
+    const isRetried = rollback?.by === null && isRetryable;
+    const hold = 'the stack is rolled back from these files, which lasts until they change';
+    return { changes: [], holds: isRetried ? [] : [hold] };
+  }
   const live = saved.observed.swarm.value?.services ?? [];
   return { changes: serviceChangesOf(plan, result.differences, live), holds: holdsOf(result, stack.name) };
 }

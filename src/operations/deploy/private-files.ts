@@ -9,9 +9,10 @@ import { hasPrivateKey, isEnvFileName } from '../../compose/translate/content.ts
 import { ON_CONTROLLER_HOST } from '../../model/commands.ts';
 import { gitStatesOf, realPathOf, repositoryOf, stageableIn } from '../../spec-files/ask-git.ts';
 import { ignoredByGit, ignoredInProject, readIgnoreList } from '../../spec-files/ignored-files.ts';
-import type { DeployDraft, GitPlan } from './deploy-plan.ts';
-import { isFromSource, type LocatedProject, sourcePathOf } from './locate-project.ts';
+import type { DeployDraft, DeployPlan, GitPlan } from './deploy-plan.ts';
+import { isFromSource, type LocatedProject, pathsFrom, sourcePathOf } from './locate-project.ts';
 import { type CopiedFile, MANIFEST } from './project-copy.ts';
+import { type Redactor, secretValuesOf } from './redaction.ts';
 
 /** Decides what must stay out of git. */
 
@@ -124,10 +125,29 @@ async function classify({ project, paths, loaded }: DeployDraft, used: ReadonlyM
   });
 }
 
-function secretReasonOf(path: string, bytes: Buffer, isUsedAsSecret: boolean): string | undefined {
+export function secretReasonOf(path: string, bytes: Buffer, isUsedAsSecret: boolean): string | undefined {
   if (hasPrivateKey(bytes)) return 'private key';
   return isUsedAsSecret || isEnvFileName(path) ? 'secret or env file' : undefined;
 }
+
+/** Tells the redactor every value that the stack's services get from a private file, an env file or sops. */
+export function concealSecretsOf(
+  { git, project, stack, translate, rendered }: DeployPlan,
+  { conceal }: Redactor,
+): void {
+  const used = translate({ ...stack, ...pathsFrom(project.home, project), privateFiles: [] }).files;
+  for (const { path, bytes, isPrivate } of git.files) {
+    const role = used.get(path)?.role ?? 'content';
+    if (isSopsEncrypted(bytes))
+      for (const { environment } of Object.values(rendered.file.services)) conceal(stringsIn(environment));
+    else if (role === 'env' || role === 'secret' || (isPrivate && secretReasonOf(path, bytes, false)))
+      conceal(secretValuesOf(path, { role, bytes }));
+  }
+  conceal(rendered.values);
+}
+
+const stringsIn = (values: unknown) =>
+  Object.fromEntries(Object.entries(values ?? {}).map(([name, value]) => [name, String(value ?? '')]));
 
 /** With a strict umask, every file has such a mode, and it means nothing. */
 function modeReasonOf(path: string, project: LocatedProject): string | undefined {

@@ -13,13 +13,12 @@ export function projectWarnings(
   copy: CopyPlan | null,
   { env }: Caller,
 ): readonly string[] {
-  const { home, compose, found, existing, isFromElsewhere, name } = draft.project;
+  const { home, found, existing, isFromElsewhere, name } = draft.project;
   const show = (path: string): string => relative(home, path);
   const variablesFile = draft.project.env === null ? '.env' : show(draft.project.env);
   const shell = shellVariablesOf(draft, env);
-  const isNew = (path: string): boolean => !existing || !copy || copy.write.some((file) => file.path === path);
-  const override = compose.slice(1).find((path) => isDefaultOverride(path) && isNew(path));
-  const rest = compose.flatMap((path) => (path === override ? [] : `--file ${show(path)}`)).join(' ');
+  const isNew = (path: string): boolean =>
+    !existing || (copy ? copy.write.some((file) => file.path === path) : !draft.running?.files.has(path));
   const defaultEnv = join(draft.loaded.directory, '.env');
   const readsBoth =
     draft.project.env !== defaultEnv && files.some(({ path }) => path === defaultEnv) && isNew(defaultEnv);
@@ -27,15 +26,21 @@ export function projectWarnings(
   return [
     shell.length > 0 &&
       `your shell sets ${nameList(shell)} differently, and skep uses no shell variables: ${draft.loaded.variableAdvice}`,
-    override &&
-      draft.request.files.length === 0 &&
-      `${show(override)} is usually a development override, and is deployed too. To leave it out, add ${rest}`,
+    overrideWarningOf(draft),
     readsBoth && `a service also reads ${show(defaultEnv)}, although the stack's variables file is ${variablesFile}`,
     isEnvUnused &&
       `docker compose would read ${show(found.env)}, but the stack does not. To use it, add --name ${name} --env ${show(found.env)}`,
     isFromElsewhere &&
       `stack ${name} was last deployed from another directory. If this is another project, choose another name with --name`,
   ].filter((warning) => typeof warning === 'string');
+}
+
+/** Undefined unless the stack has an override that Compose reads by default, and that this run has not named. */
+export function overrideWarningOf({ project: { home, compose }, request }: DeployDraft): string | undefined {
+  const override = compose.slice(1).find(isDefaultOverride);
+  if (override === undefined || request.files.length > 0) return undefined;
+  const rest = compose.flatMap((path) => (path === override ? [] : `--file ${relative(home, path)}`)).join(' ');
+  return `${relative(home, override)} is usually a development override, and is deployed too. To leave it out, add ${rest}`;
 }
 
 /** Compose takes these from the shell too, although no file refers to them. */

@@ -4,6 +4,7 @@ import { badInput } from '../../base/exit.ts';
 import { appendTo, changeText } from '../../spec-files/change-spec.ts';
 import type { DeployDraft, EntryFields } from './deploy-plan.ts';
 import { pathsFrom } from './locate-project.ts';
+import { withoutResults } from './release/result-fields.ts';
 import { routesWith, withAcmeAccount } from './routes.ts';
 
 /** The stack's entry in the cluster spec. Pure. */
@@ -19,15 +20,14 @@ export function entryOf({
   builds,
   data,
   olderController,
+  release,
 }: Omit<DeployDraft, 'entry'>): EntryFields {
   const { name, existing } = project;
   const { compose, env } = pathsFrom(dirname(located.file.path), project);
   const profiles = request.profiles.length > 0 ? [...request.profiles] : existing?.profiles;
   const routes = routesWith(existing?.routes, request);
   if (request.edition !== undefined && olderController !== null)
-    throw badInput(
-      `--edition needs skep 0.9, but the controller of ${request.cluster} runs ${olderController}. Upgrade it first. Nothing was written.`,
-    );
+    throw badInput(`--edition needs skep 0.9. ${olderController} Nothing was written.`);
   // An existing entry keeps its defaults, because new ones restart services.
   const hasNewDefaults = !existing && olderController === null;
   const edition = request.edition ?? (hasNewDefaults ? CURRENT_EDITION : existing?.edition);
@@ -35,6 +35,7 @@ export function entryOf({
     name,
     format: 'Compose',
     ...(edition !== undefined && { edition }),
+    ...(release && { released: true }),
     compose,
     ...(env !== null && { env }),
     ...(profiles && { profiles }),
@@ -48,7 +49,8 @@ export function entryOf({
 }
 
 /** The text of the spec file with this entry. Leaves the entry's other fields, and all other entries, as they are. */
-export function specTextWith({ request, located, current }: DeployDraft, entry: EntryFields): string {
+export function specTextWith({ request, located, current, release }: DeployDraft, fields: EntryFields): string {
+  const entry = release ? withoutResults(fields) : fields;
   const stacks = current.spec.stacks ?? [];
   const index = stacks.findIndex(({ name }) => name === entry.name);
   const before: Readonly<Record<string, unknown>> | undefined = stacks[index];

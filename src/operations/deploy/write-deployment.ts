@@ -33,9 +33,10 @@ export async function writeDeployment(plan: DeployPlan, caller: Caller): Promise
 }
 
 export async function assertWritable(plan: DeployPlan, { signal }: Caller): Promise<void> {
-  const { path, shown, text } = plan.located.file;
+  const { path, shown, text } = (plan.release?.spec.local ?? plan.located).file;
   await assertSpecUnchanged(path, shown, text);
-  assertFilesUnchanged(plan);
+  // A release has the files as they were read, and replaces none on this computer.
+  if (!plan.release) assertFilesUnchanged(plan);
   assertNoOutsideLink(plan);
   if (signal.aborted) throw new CliError('Interrupted. Nothing was written.');
 }

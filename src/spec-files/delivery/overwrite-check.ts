@@ -10,6 +10,9 @@ import { filesAt, ignoredPaths } from './git/work-tree.ts';
 import { digestOf, readLastPush } from './last-push.ts';
 import { specOriginOf } from './spec-origin.ts';
 
+/** A push would replace files that this directory has not seen. */
+export class UnseenPush extends CliError {}
+
 /** How many commits are searched for the files of a push that had uncommitted changes. */
 const MAX_COMMITS = 20;
 
@@ -58,7 +61,7 @@ export async function assertNoUnseenPush(
         `git ignores ${specsPath(path)}: get the current version from whoever pushed it. If you remove your copy from the directory instead, the controller keeps its own.`,
     ),
   ];
-  throw new CliError(
+  throw new UnseenPush(
     [
       `The controller has files that did not come from this directory or its git history (last push: ${by}, ${dayAndTime(at)}). Your push would have:`,
       ...changes.map((line) => `  ${line}`),

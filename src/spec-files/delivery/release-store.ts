@@ -53,6 +53,11 @@ export interface ReleasePublication {
   readonly source: StackSource;
   /** From `filesToSend`. If omitted, the controller keeps its spec. */
   readonly project?: Files | undefined;
+  /**
+   * How the spec in `project` relates to the specs directory. `isCommitted`: it is the file as git sees it now. `isOwn`: it
+   * is the file as the run leaves it. Both default to true.
+   */
+  readonly spec?: { readonly isCommitted: boolean; readonly isOwn: boolean };
 }
 
 /** Where a controller keeps the releases of one cluster. */
@@ -100,7 +105,7 @@ export function fileSetReleaseStore(options: FileSetStoreOptions, caller: Caller
     return { located, read: entries, git, specOrigin: git ? null : origin, set, releaseOf };
   }
 
-  async function publish(base: ControllerFiles, { stack, source, project }: ReleasePublication) {
+  async function publish(base: ControllerFiles, { stack, source, project, spec }: ReleasePublication) {
     const { set } = base;
     if (!set?.pushed) throw new Error('the base was not read from this store');
     if (project && base.git) throw new Error('the spec of a controller that follows git is never sent');
@@ -118,7 +123,11 @@ export function fileSetReleaseStore(options: FileSetStoreOptions, caller: Caller
     const by = source.releasedBy;
     const files = { ...layer, ...specOriginFile(set.pushed, layer, base.located?.document.spec ?? null) };
     // The layer's commit stays that of the spec, against which the next push is checked.
-    const commit = project ? await cleanCommitOf(paths.specs, caller) : set.pushed.commit;
+    const commit = !project
+      ? set.pushed.commit
+      : spec?.isCommitted === false
+        ? null
+        : await cleanCommitOf(paths.specs, caller);
     try {
       const head = await publishLayer(destination, cluster, {
         layer: 'pushed',
@@ -127,7 +136,8 @@ export function fileSetReleaseStore(options: FileSetStoreOptions, caller: Caller
         by,
         base: set.pushed.digest,
       });
-      if (project) await rememberPush(cluster, { files, own: ownFilesOf(project, paths), head }, paths);
+      if (project && spec?.isOwn !== false)
+        await rememberPush(cluster, { files, own: ownFilesOf(project, paths), head }, paths);
       await rememberRelease(cluster, head, paths);
       return 'published';
     } catch (error) {

@@ -7,6 +7,7 @@ import { describe, expect, it } from 'vitest';
 import { STACK_LABEL } from '../../../src/model/stack.ts';
 import { aService, aSwarm } from '../../support/planner/builders.ts';
 import { aProject, specOf, WRITTEN } from '../support/compose-project.ts';
+import { aProjectWithController } from '../support/deploy-controller.ts';
 import { aStatus, putStatus } from '../support/status-builder.ts';
 
 const web = (more = '') => `services: {web: {image: "web:\${TAG:-latest}"${more}}}`;
@@ -48,6 +49,24 @@ describe('the files of a later skep deploy', () => {
     const [, flags = ''] = /usually a development override.* add (.*)/.exec(output()) ?? [];
     await deploy('shop', ...flags.split(' '));
     expect(entry().compose).toEqual([CHOSEN[0]]);
+  });
+
+  it('leave out a default override if the operator says so, and otherwise end with a warning', async () => {
+    const { harness, answers, entry } = await aWorkspace(LAYOUT);
+    Object.assign(harness.context, { isStdinTTY: true });
+    answers.push('n', 'y');
+    expect([await harness.run('deploy', 'prod', 'shop'), entry().compose]).toEqual([WRITTEN, [CHOSEN[0]]]);
+    const { deploy } = await aProjectWithController({ 'compose.yaml': web() });
+    expect((await deploy()).output).toMatch(/Warning: compose\.override\.yaml is usually a development override.*\n$/);
+    expect((await deploy()).output).toContain('usually a development override');
+  });
+
+  it('take --env, which the error for --env-file names', async () => {
+    const { deploy, output } = await aWorkspace(LAYOUT);
+    expect([await deploy('shop', '--env-file', 'a.env'), output()]).toEqual([
+      2,
+      expect.stringContaining('--env a.env'),
+    ]);
   });
 
   it('name the shell variables that Compose would use, without their values', async () => {

@@ -1,5 +1,6 @@
 // biome-ignore-all lint/suspicious/noTemplateCurlyInString: these are variables of Compose files
 import { describe, expect, it } from 'vitest';
+import { runCli } from '../../../src/cli/run-cli.ts';
 import { SKEP } from '../../../src/model/commands.ts';
 import { runAdvice } from '../../support/run-advice.ts';
 import { aProjectWithController } from '../support/deploy-controller.ts';
@@ -101,6 +102,16 @@ describe('the result of skep deploy', () => {
     expect(stack()?.rollback?.at).not.toBe(at);
   });
 
+  it('needs no answer if nothing changes, and says after an interrupt that the release continues', async () => {
+    const { deploy, run, put, harness, sim } = await aProjectWithController(FILES);
+    await deploy();
+    expect(await run('deploy', 'demo', 'My.Shop')).toMatchObject({ code: 0 });
+    await put('My.Shop', { '.env': 'TAG=2\nKEY=a' });
+    const clock = { ...sim.clock, sleep: async () => harness.stop.abort() };
+    expect(await runCli(['deploy', 'demo', 'My.Shop', '--yes'], { ...harness.context, clock })).not.toBe(0);
+    expect(harness.stderr.text()).toMatch(/the release continues.*skep rollback demo myshop/);
+  });
+
   it('is a failure while the cluster is paused', async () => {
     const { deploy, run, put, reconcile } = await aProjectWithController(FILES);
     await deploy();
@@ -129,7 +140,7 @@ describe('the result of skep deploy', () => {
     expect((await deploy('--timeout', '15m')).code).toBe(1);
     const failedAt = stack()?.since;
     const { output } = await deploy('--registry-auth', '--timeout', '15m');
-    expect(output).toMatch(/retry requested.*Deploying/s);
+    expect(output).toMatch(/retry requested/);
     expect([spec().stacks[0].registryAuth, stack()?.since === failedAt]).toEqual([true, false]);
 
     await put('My.Shop', { 'compose.yaml': BROKEN });

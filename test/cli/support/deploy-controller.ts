@@ -13,14 +13,14 @@ import { aProject, specOf } from './compose-project.ts';
 import { aController, put } from './status-builder.ts';
 
 /** A project, and the Ready cluster `demo`, whose controller reconciles the specs directory whenever a command sleeps. */
-export async function aProjectWithController(files: Readonly<Record<string, string>> = {}) {
+export async function aProjectWithController(files: Readonly<Record<string, string>> = {}, writer = '0.9') {
   const project = await aProject(files, specOf('demo'));
   const { dir, context } = project.harness;
   const sim = createSimulatedController();
   await mkdir(join(dir, '.skep'));
   const inbox = createInbox(join(dir, '.skep'), sim.ports.sink);
   const stacks = createStacks({ specs: join(dir, 'clusters'), state: join(dir, '.skep'), env: {}, run: runProgram });
-  Object.assign(sim.ports, { writer: '0.9', stacks, intentDone: inbox.remove });
+  Object.assign(sim.ports, { writer, stacks, intentDone: inbox.remove });
 
   async function reconcile(passes = 1): Promise<void> {
     for (let i = 0; i < passes; i++) {
@@ -31,7 +31,7 @@ export async function aProjectWithController(files: Readonly<Record<string, stri
       await sim.clock.step(2_000);
       await put(dir, 'status/demo.json', sim.status());
       const beatAt = new Date(sim.clock.now()).toISOString();
-      await put(dir, 'status/_controller.json', aController({ version: '0.9.0', beatAt }));
+      await put(dir, 'status/_controller.json', aController({ version: `${writer}.0`, beatAt }));
     }
   }
   do await reconcile();

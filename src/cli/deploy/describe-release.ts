@@ -1,0 +1,64 @@
+import { existsSync } from 'node:fs';
+import { join, relative } from 'node:path';
+import { type ImageLabels, imageLabelsOf } from '../../model/image-names.ts';
+import type { DeployPlan } from '../../operations/deploy/deploy-plan.ts';
+import { MANIFEST } from '../../operations/deploy/project-copy.ts';
+import { imageCommitsOf, sendsSpec } from '../../operations/deploy/release/publish.ts';
+
+/** What `skep deploy` says about a stack whose controller keeps its release. It never shows a secret's value. */
+
+/** The commits of the running images and of the new ones. */
+export function imageLabelsIn(plan: DeployPlan): ImageLabels {
+  const { release, stack, status } = plan;
+  const labelsOf = (built: Readonly<Record<string, string>> = {}, commits: ReturnType<typeof imageCommitsOf> = {}) =>
+    imageLabelsOf(Object.fromEntries(Object.entries(built).map(([key, image]) => [image, commits[key]])));
+  return {
+    ...status?.status.imageLabels,
+    ...labelsOf(release?.current?.entry.built, release?.current?.imageCommits),
+    ...(release && labelsOf(stack.built, imageCommitsOf(plan, release))),
+  };
+}
+
+/** For the plan. */
+export function describeRelease(plan: DeployPlan, show: (path: string) => string): readonly string[] {
+  const { release, project, request, text, located } = plan;
+  if (!release) return [];
+  const nameOf = (path: string): string => relative(project.home, path);
+  const secrets = [
+    ...release.sentFiles.map(({ path, variables }) =>
+      variables.length > 0 ? `${variables.join(', ')} in ${nameOf(path)}` : nameOf(path),
+    ),
+    ...release.setVariables.map(({ name, path }) => `${name} in ${nameOf(path)}`),
+  ];
+  const isOnlyRemote = release.spec.kind === 'older' && text !== located.file.text;
+  // The run that converts a stack sends the spec, and so says this once.
+  const hasCopy = project.source !== project.home && existsSync(join(project.home, MANIFEST));
+  const isConverted = sendsSpec(plan, release) || release.current?.releasedFrom === undefined;
+  return [
+    ...release.spec.lines,
+    ...(isOnlyRemote ? ['Only the controller gets the changes to the entry. Repeat them after you pull.'] : []),
+    ...(secrets.length > 0 ? [`Secrets to send: ${secrets.join('; ')}`] : []),
+    ...(request.isPrompted ? describeKeptSecrets(plan) : []),
+    ...(hasCopy && isConverted
+      ? [
+          `The release replaces the copy in ${show(project.home)}. Move any file that you added there into the project, and then delete that directory, including the files that git ignores.`,
+        ]
+      : []),
+  ];
+}
+
+function describeKeptSecrets({ release, project }: DeployPlan): readonly string[] {
+  return (release?.keptFiles ?? []).map(({ path, variables }) => {
+    const name = relative(project.home, path);
+    return variables.length > 0
+      ? `Production keeps its ${name}. Yours differs in ${variables.join(', ')}; --secret VARIABLE sends a value.`
+      : `Production keeps its ${name}. Yours differs; --secret ${name} sends it.`;
+  });
+}
+
+/** For the result. */
+export function describeSecretResults(plan: DeployPlan): readonly string[] {
+  const unsaved = new Set((plan.release?.setVariables ?? []).flatMap(({ name, isSaved }) => (isSaved ? [] : name)));
+  const warning = `No local file has ${[...unsaved].join(', ')}, and skep keeps no backup of secrets. Save each value in a password manager.`;
+  return [...describeKeptSecrets(plan), ...(unsaved.size > 0 ? [warning] : [])];
+}

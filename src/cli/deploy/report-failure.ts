@@ -1,0 +1,52 @@
+import { SKEP } from '../../model/commands.ts';
+import { newestFirst } from '../../model/service/inspection.ts';
+import type { DeployPlan } from '../../operations/deploy/deploy-plan.ts';
+import { concealSecretsOf } from '../../operations/deploy/private-files.ts';
+import type { Redactor } from '../../operations/deploy/redaction.ts';
+import { readFailureOutput, readStartingOutput } from '../../operations/services/logs.ts';
+import { printable } from '../../report/printable.ts';
+import { readStatus } from '../../report/status-files.ts';
+import { printStderr } from '../command.ts';
+import type { CliContext } from '../context.ts';
+import { withService } from '../services/with-service.ts';
+
+/** The last lines of a run whose stack is not deployed: the service that failed, its output, and one next step. */
+export async function reportFailure(plan: DeployPlan, redactor: Redactor, context: CliContext): Promise<void> {
+  const { request, paths, stack } = plan;
+  const { cluster } = request;
+  const say = (line: string): void => printStderr(context, printable(line));
+  if (context.signal.aborted)
+    return say(
+      `Interrupted, but the release continues. To follow it: ${SKEP.waitUntilDeployed(cluster)}. To undo it: ${SKEP.rollback(cluster, stack.name)}`,
+    );
+  const { stacks = [] } = (await readStatus(paths.status, cluster))?.status ?? {};
+  const { deployment, rollback, hash } = stacks.find(({ name }) => name === stack.name) ?? {};
+  const failed = [
+    ...(deployment?.services ?? []).flatMap(({ name, failure }) => (failure ? name : [])),
+    ...(rollback?.cancelSteps ?? []).flatMap(({ service, hasFailed }) => (hasFailed ? service : [])),
+  ];
+  // With another hash, those failures belong to other files.
+  const services = hash === plan.rendered.desired.hash ? [...new Set(failed)] : [];
+  const [first] = services;
+  if (first === undefined) return say(`For details: ${SKEP.explain(cluster)}`);
+
+  concealSecretsOf(plan, redactor);
+  let hasLog = false;
+  for (const service of services)
+    await withService({ cluster, service, paths }, context, async (details, access) => {
+      const output = await readStartingOutput(access, details, context.signal);
+      if (output !== null) say(`Last output of the health check of ${service}: ${redactor.redact(output)}`);
+      // A pipeline stores its output, and a log can have more secrets than skep knows.
+      if (!context.stderr.isTTY || service !== first) return 0;
+      const task = details.failingTask ?? newestFirst(details.tasks).find(({ exitCode }) => exitCode);
+      const { lines = [] } = task ? await readFailureOutput(access, task, context.signal) : {};
+      hasLog = lines.length > 0;
+      if (hasLog) say(`Last lines of the log of ${service}:`);
+      for (const { text } of lines) say(`  ${redactor.redact(text)}`);
+      return 0;
+    }).catch(() => {}); // the last line names a command that shows the output
+  // After a rollback, the running task is that of the old version.
+  const logs = `${SKEP.logs(cluster, first)}${rollback ? ' --previous' : ''}`;
+  const next = hasLog ? `For details: ${SKEP.explain(cluster, first)}` : `For its log: ${logs}`;
+  say(`${first} has failed. ${next}`);
+}

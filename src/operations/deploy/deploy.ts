@@ -1,0 +1,101 @@
+import { CliError } from '../../base/exit.ts';
+import { buildIn } from '../../compose/built-images.ts';
+import { canonicalJson } from '../../model/hash.ts';
+import type { Paths } from '../../model/paths.ts';
+import type { StackSource } from '../../model/stack-source.ts';
+import type { ReleaseStore } from '../../spec-files/delivery/release-store.ts';
+import { type BuiltImage, buildImages } from './build/build-images.ts';
+import { pushImages } from './build/push-images.ts';
+import { sendImages } from './build/send-images.ts';
+import { confirmPlan } from './confirm-plan.ts';
+import type { DeployContext } from './deploy-context.ts';
+import type { DeployDraft, DeployPlan, DeployRequest } from './deploy-plan.ts';
+import { draftDeployment } from './draft-deployment.ts';
+import { keepComposeData } from './keep-compose-data.ts';
+import type { Operator } from './operator.ts';
+import { planDeployment, withRendering } from './plan-deployment.ts';
+import type { StackPreview } from './preview.ts';
+import { inspectProject } from './inspect/inspect-project.ts';
+import { confirmEmptiedVolumes } from './inspect/new-volumes.ts';
+import type { Redactor } from './redaction.ts';
+import { guardRelease } from './release/guards.ts';
+import { publishRelease } from './release/publish.ts';
+import { writeDeployment } from './write-deployment.ts';
+
+/** The steps of `skep deploy` up to the wait: read, load, guard, build, plan, ask, send, and publish or write. */
+
+export interface DeploySession {
+  readonly store: ReleaseStore;
+  readonly operator: Operator;
+  readonly redactor: Redactor;
+  showPlan(plan: DeployPlan, preview: StackPreview | null): void;
+}
+
+export interface Deployment {
+  /** Its `spec` is the one that the controller gets. */
+  readonly plan: DeployPlan;
+  /** Null if the files were written to the specs directory instead, from where they must reach the controller. */
+  readonly published: StackSource | null;
+}
+
+/** Each lost race means that another run has published, so this many are not lost by chance. */
+const MAX_ATTEMPTS = 5;
+
+export async function runDeployment(
+  request: DeployRequest,
+  paths: Paths,
+  session: DeploySession,
+  context: DeployContext,
+): Promise<Deployment> {
+  const { store, operator } = session;
+  const yes = !request.isPrompted;
+  const read = async (current: DeployRequest) =>
+    draftDeployment(current, paths, context, { controller: await store.read(), operator });
+  const first = await keepComposeData(await read(request), yes, context);
+  await guardRelease(first, context);
+  // The planner loads while the images are built.
+  const [{ draft: built, images }, { previewStack }] = await Promise.all([
+    buildImages(first, withRedactedBuild(first, session.redactor, context)),
+    import('./preview.ts'),
+  ]);
+  let draft = built;
+  for (let attempt = 1; attempt <= MAX_ATTEMPTS; attempt++) {
+    const proposal = await planDeployment(await inspectProject(draft, images, context), context);
+    const preview = await previewStack(proposal, context);
+    session.showPlan(proposal, preview);
+    await confirmEmptiedVolumes(proposal, context);
+    await confirmPlan(proposal, preview, yes, context);
+    await sendImages(images, proposal, context);
+    const plan = await withRendering(await pushImages(images, proposal, context), proposal, context);
+    if (!plan.release) {
+      await writeDeployment(plan, context);
+      return { plan, published: null };
+    }
+    const result = await publishRelease(plan, plan.release, store, context);
+    if (result) return { plan: { ...plan, spec: result.spec }, published: result.source };
+    context.warn('Another run has changed the files of the controller first. Checking this release again.');
+    draft = withImages(await read(first.request), built, images);
+    await guardRelease(draft, context);
+  }
+  throw new CliError('Other runs keep changing the files of the controller. Nothing was released: try again.');
+}
+
+const buildSectionsOf = ({ builds, loaded }: DeployDraft): string =>
+  canonicalJson(builds.targets.map((target) => ({ ...target, build: { ...buildIn(loaded, target.key) } })));
+
+/** BuildKit prints the expanded arguments of a build. Its output is left alone, in color, if no secret can be in it. */
+function withRedactedBuild(draft: DeployDraft, { redact }: Redactor, context: DeployContext): DeployContext {
+  const sections = buildSectionsOf(draft);
+  if (!draft.release || (redact(sections) === sections && !sections.includes('"secrets"'))) return context;
+  return { ...context, stderr: { write: (text) => context.stderr.write(redact(text)), isTTY: false } };
+}
+
+/** Gives a new draft the images of the first one. Throws if it would build others. */
+function withImages(draft: DeployDraft, built: DeployDraft, images: readonly BuiltImage[]): DeployDraft {
+  const isSame =
+    draft.release?.commit?.commit === built.release?.commit?.commit &&
+    buildSectionsOf(draft) === buildSectionsOf(built);
+  if (!draft.release || !isSame)
+    throw new CliError('What this run has built is no longer what the stack needs. Nothing was released: try again.');
+  return images.length === 0 ? draft : { ...draft, entry: { ...draft.entry, built: { ...built.entry.built } } };
+}

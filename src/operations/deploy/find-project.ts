@@ -1,0 +1,115 @@
+import { existsSync, realpathSync, statSync } from 'node:fs';
+import { basename, dirname, join, relative, resolve } from 'node:path';
+import type { Caller } from '../../base/caller.ts';
+import { badInput } from '../../base/exit.ts';
+import { diskEntries, isWithin, type ReadEntry } from '../../compose/project/entries.ts';
+import type { StackDeclaration } from '../../model/cluster-spec/stacks-schema.ts';
+import { isReleased, releaseFilesIn, type StackSource } from '../../model/stack-source.ts';
+import { type FileChoice, findFiles } from '../../spec-files/default-files.ts';
+import type { ControllerFiles } from '../../spec-files/delivery/release-store.ts';
+import type { LocatedSpec } from '../../spec-files/spec-files.ts';
+import { type CopiedStack, chooseName, onlyNameOf, projectNameOf } from './choose-name.ts';
+import { copyDirectoriesOf, type FoundProject, listedFilesOf, moved, type ProjectRequest } from './locate-project.ts';
+import { MANIFEST, readManifest } from './project-copy.ts';
+import { originOf } from './project-origin.ts';
+
+/** Finds a project's files and name as Compose does, unless an earlier run has chosen them. */
+export async function findProject(
+  request: ProjectRequest,
+  located: LocatedSpec,
+  controller: ControllerFiles,
+  specs: string,
+  caller: Caller,
+): Promise<FoundProject> {
+  if (!existsSync(request.directory)) throw badInput(`${request.directory} does not exist`);
+  if (!statSync(request.directory).isDirectory())
+    throw badInput(
+      `${request.directory} is a file. Name its directory, and add --file ${basename(request.directory)}.`,
+    );
+  const real = realpathSync(request.directory);
+  const realSpecs = realpathSync(specs);
+  const isInPlace = isWithin(realSpecs, real);
+  const source = isInPlace ? join(specs, relative(realSpecs, real)) : real;
+  const read = diskEntries(isInPlace ? specs : source);
+  const named = {
+    ...(request.files.length > 0 && { compose: request.files.map((file) => resolve(source, file)) }),
+    ...(request.envFile && { env: resolve(source, request.envFile) }),
+  };
+  const found = findFiles(source, named, read);
+  const stacks = stacksOf(located, controller);
+  const origin = isInPlace ? {} : await originOf(source, specs, caller);
+  const copies = isInPlace ? [] : await copiedStacksOf(stacks, located, controller, { source, read });
+  const name =
+    request.name ??
+    (isInPlace
+      ? (inPlaceNameOf(stacks, located, source, found) ?? projectNameOf(found, read))
+      : chooseName({ found, named, origin, copies, read }));
+  return {
+    name,
+    source,
+    isInPlace,
+    read,
+    named,
+    found,
+    origin,
+    earlierOrigin: copies.find((copy) => copy.name === name)?.origin,
+    entry: stacks.find((stack) => stack.name === name),
+  };
+}
+
+/** The local entries. A released stack counts even if this clone lacks its entry, or the field. */
+function stacksOf(located: LocatedSpec, controller: ControllerFiles): readonly StackDeclaration[] {
+  const local = located.document.spec?.spec.stacks ?? [];
+  const released = (controller.located?.document.spec?.spec.stacks ?? []).filter(isReleased);
+  const isAmong = (list: readonly StackDeclaration[], { name }: StackDeclaration) =>
+    list.some((other) => other.name === name);
+  return [
+    ...local.map((stack) => (isAmong(released, stack) ? { ...stack, released: stack.released ?? true } : stack)),
+    ...released.filter((stack) => !isAmong(local, stack)),
+  ];
+}
+
+function inPlaceNameOf(
+  stacks: readonly StackDeclaration[],
+  located: LocatedSpec,
+  source: string,
+  found: FileChoice,
+): string | undefined {
+  return onlyNameOf(
+    stacks.filter((stack) => {
+      const [first = ''] = listedFilesOf(located, stack).compose;
+      return dirname(first) === source || (found.compose[0] ? first === found.compose[0] : isWithin(source, first));
+    }),
+  );
+}
+
+async function copiedStacksOf(
+  stacks: readonly StackDeclaration[],
+  located: LocatedSpec,
+  controller: ControllerFiles,
+  { source, read }: { readonly source: string; readonly read: ReadEntry },
+): Promise<readonly CopiedStack[]> {
+  const copies: CopiedStack[] = [];
+  for (const stack of stacks) {
+    const listed = listedFilesOf(located, stack);
+    const home = copyDirectoriesOf(stack.name, located).find((path) => isWithin(path, listed.compose[0] ?? ''));
+    if (!home || !(isReleased(stack) || existsSync(join(home, MANIFEST)))) continue;
+    const files = moved(listed, home, source);
+    const release = isReleased(stack) ? readableRelease(controller, stack.name) : null;
+    const origin = release?.origin.directory ? release.origin : (await readManifest(home)).origin;
+    // Production's env file may name the project, and this clone may have another one, or none.
+    const env = release && listed.env && releaseFilesIn(dirname(located.file.path), release).get(listed.env);
+    const withEnv: ReadEntry = (path) => (env && path === files.env ? { kind: 'file', bytes: env } : read(path));
+    copies.push({ name: stack.name, ...files, origin, read: withEnv });
+  }
+  return copies;
+}
+
+/** The damaged release of one stack must not block the others. */
+function readableRelease(controller: ControllerFiles, stack: string): StackSource | null {
+  try {
+    return controller.releaseOf(stack);
+  } catch {
+    return null;
+  }
+}

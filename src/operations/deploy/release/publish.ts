@@ -1,0 +1,113 @@
+import { dirname, relative } from 'node:path';
+import { isDeepStrictEqual } from 'node:util';
+import { replaceFile } from '../../../base/replace-file.ts';
+import type { ClusterSpec } from '../../../model/cluster-spec/schema.ts';
+import { describeSourceCommit } from '../../../model/image-names.ts';
+import { isReleased, releasedFieldsOf, type SourceCommit, type StackSource } from '../../../model/stack-source.ts';
+import { changeText } from '../../../spec-files/change-spec.ts';
+import { encodeFile } from '../../../spec-files/delivery/cluster-files.ts';
+import { filesToSend, type ReleaseStore } from '../../../spec-files/delivery/release-store.ts';
+import { entryIn } from '../../../spec-files/delivery/releases.ts';
+import { saveSpec } from '../../../spec-files/save-spec.ts';
+import type { DeployContext } from '../deploy-context.ts';
+import type { DeployPlan } from '../deploy-plan.ts';
+import { relativePath, sourcePathOf } from '../locate-project.ts';
+import { assertWritable } from '../write-deployment.ts';
+import { withText } from './choose-spec.ts';
+import type { ReleaseDraft } from './release-draft.ts';
+import { RESULT_FIELDS } from './result-fields.ts';
+import { writeSentSecrets } from './sent-secrets.ts';
+
+/** Whether the run edits the spec in the specs directory. An older spec must not look like the controller's successor. */
+export const editsLocalSpec = ({ text, located }: DeployPlan, { spec }: ReleaseDraft): boolean =>
+  text !== located.file.text && spec.kind !== 'older';
+
+export function sendsSpec({ text, located, project, controller }: DeployPlan, { spec }: ReleaseDraft): boolean {
+  if (spec.kind === 'local' || spec.kind === 'git') return false;
+  return spec.kind === 'newer' || text !== located.file.text || !isReleased(entryIn(controller.located, project.name));
+}
+
+/** By Compose service. An image that a build has reproduced keeps its commit. */
+export function imageCommitsOf({ stack, builds }: DeployPlan, { current, commit }: ReleaseDraft) {
+  const commits = Object.entries(stack.built ?? {}).flatMap(([key, image]): [string, SourceCommit][] => {
+    const earlier = Object.entries(current?.entry.built ?? {}).find(([, other]) => other === image)?.[0];
+    const isBuilt = builds.targets.some(({ services }) => services.includes(key));
+    const known = (earlier === undefined ? undefined : current?.imageCommits[earlier]) ?? (isBuilt ? commit : null);
+    return known ? [[key, known]] : [];
+  });
+  return Object.fromEntries(commits);
+}
+
+export function sourceOf(plan: DeployPlan, release: ReleaseDraft, now: number): StackSource {
+  const directory = dirname(plan.located.file.path);
+  return {
+    format: 1,
+    entry: releasedFieldsOf(plan.stack),
+    files: Object.fromEntries(
+      plan.git.files.map(({ path, bytes }) => [relativePath(directory, path), encodeFile(bytes)]),
+    ),
+    origin: plan.project.origin,
+    commit: release.commit,
+    imageCommits: imageCommitsOf(plan, release),
+    releasedBy: plan.request.releasedBy ?? 'an unnamed operator',
+    releasedAt: now,
+    releasedFrom: release.sent.id,
+  };
+}
+
+/**
+ * Returns the release, and the spec that the controller has with it. Null, with nothing changed, if another run has
+ * published since the plan read the controller's files.
+ */
+export async function publishRelease(
+  plan: DeployPlan,
+  release: ReleaseDraft,
+  store: ReleaseStore,
+  context: DeployContext,
+): Promise<{ readonly source: StackSource; readonly spec: ClusterSpec } | null> {
+  const { request, paths, project, controller, text } = plan;
+  const { file } = release.spec.local;
+  await assertWritable(plan, context);
+  const source = sourceOf(plan, release, context.clock.now());
+  const sentText = withOtherResults(plan);
+  const sent = sendsSpec(plan, release) ? withText(plan.located, sentText) : null;
+  const files = sent ? await filesToSend(sent, controller, paths, context) : undefined;
+  const isEdited = editsLocalSpec(plan, release);
+  const spec = { isCommitted: sentText === file.text, isOwn: sentText === (isEdited ? text : file.text) };
+  const result = await store.publish(controller, { stack: project.name, source, project: files, spec });
+  if (result === 'conflict') return null;
+  if (isEdited)
+    await saveSpec({ path: file.path, shown: file.shown, before: file.text, after: text, name: request.cluster });
+  if (request.takeover) await replaceFile(sourcePathOf(project, project.takeoverPath), request.takeover.text);
+  await writeSentSecrets(paths, request.cluster, project.name, release.sent).catch((error: Error) =>
+    context.warn(`Warning: cannot record this release in ${relative(context.cwd, paths.state)}: ${error.message}`),
+  );
+  const isPushed = release.spec.kind !== 'local' && release.spec.kind !== 'git';
+  return { source, spec: (isPushed ? (sent ?? controller.located)?.document.spec : null) ?? plan.spec };
+}
+
+/** Null while the controller still has the release, and if it cannot be asked. */
+export async function whyReplaced({ project }: DeployPlan, published: StackSource, store: ReleaseStore) {
+  const latest = await store
+    .read()
+    .then((files) => files.releaseOf(project.name))
+    .catch(() => null);
+  if (!latest || (latest.releasedFrom === published.releasedFrom && latest.releasedAt === published.releasedAt))
+    return null;
+  const commit = latest.commit ? `: ${describeSourceCommit(latest.commit)}` : '';
+  return `a later release by ${latest.releasedBy} has replaced this one${commit}`;
+}
+
+/** The spec to send. The other stacks keep the images that they have, which the local spec may lack. */
+function withOtherResults({ request, project, spec, text, controller }: DeployPlan): string {
+  const changes = (spec.spec.stacks ?? []).flatMap((entry, index) => {
+    const deployed = entry.name === project.name ? undefined : entryIn(controller.located, entry.name);
+    const fields = [...RESULT_FIELDS, ...(entry.released === undefined ? (['released'] as const) : [])];
+    return fields.flatMap((field) => {
+      const value = deployed?.[field];
+      const isKept = value === undefined || isDeepStrictEqual(value, entry[field]);
+      return isKept ? [] : { path: `spec.stacks[${index}].${field}`, value };
+    });
+  });
+  return changeText(text, request.cluster, changes).text;
+}

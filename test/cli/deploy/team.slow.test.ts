@@ -1,0 +1,244 @@
+// biome-ignore-all lint/suspicious/noTemplateCurlyInString: these are variables of Compose files
+import { existsSync, rmSync } from 'node:fs';
+import { join } from 'node:path';
+import { describe, expect, it } from 'vitest';
+import { filterFiles } from '../../../src/spec-files/delivery/cluster-files.ts';
+import { aProjectWithController } from '../support/deploy-controller.ts';
+import { aReleasedTeam, aTeam, composeWith, DEVELOPMENT_ENV, PRODUCTION_ENV, type Team } from '../support/team.ts';
+
+async function pushCode(author: Team['ana'], code: number): Promise<void> {
+  await author.commit(`Change ${code}`, { 'compose.yaml': composeWith(code) });
+  author.git('push');
+}
+const withTimeout = (text: string, minutes: number): string =>
+  text.replace(/ *timeout: .*\n/, '').replace(/^( *)released: true\n/m, `$&$1timeout: ${minutes}m\n`);
+
+describe('a stack whose controller keeps its release', () => {
+  it('is released by one shallow job after another, without secrets, and nothing is committed', async () => {
+    const { ana, runner, release, released, spec } = await aTeam();
+    const first = await ana.deploy();
+    expect(first.code, first.output).toBe(0);
+    expect(first.output).toMatch(/Secrets to send: \.env\n.*git add -- clusters\/demo\.yaml\n/s);
+    expect(spec().spec.stacks?.[0]).toMatchObject({ released: true });
+    expect([spec().spec.stacks?.[0]?.built, existsSync(join(ana.directory, 'clusters/stacks'))]).toEqual([
+      undefined,
+      false,
+    ]);
+    ana.git('checkout', '--', '.');
+    for (const codes of [[1], [2, 3]]) {
+      const before = ana.head().slice(0, 8);
+      for (const code of codes) await pushCode(ana, code);
+      const job = runner();
+      const { code, output } = await job.deploy();
+      const after = job.head().slice(0, 8);
+      expect([code, job.git('status', '--porcelain')], output).toEqual([0, '']);
+      expect(release()).toMatchObject({
+        releasedBy: 'ci',
+        commit: { commit: job.head(), author: 'ana', isDirty: false },
+      });
+      expect(output).toContain(`${after} “Change ${codes.at(-1)}” by ana, ${codes.length} commit`);
+      expect(output).toContain(`restart web: image ${before} → ${after}`);
+      expect(output).not.toMatch(/127\.0\.0\.1:0|swordfish/);
+      expect(output.trim().split('\n').length, output).toBeLessThanOrEqual(10);
+    }
+    expect(released('.env')).toBe(PRODUCTION_ENV);
+  });
+
+  it('keeps its secrets against a development .env, and replaces only what --secret names', async () => {
+    const { clone, released, sequence } = await aReleasedTeam();
+    const ben = clone('ben');
+    ben.write({ '.env': DEVELOPMENT_ENV });
+    await pushCode(ben, 1);
+    const kept = await ben.deploy();
+    expect([kept.code, released('.env')], kept.output).toEqual([0, PRODUCTION_ENV]);
+    expect(kept.output).toContain('Production keeps its .env. Yours differs in DATABASE_URL, STRIPE_KEY;');
+
+    const before = sequence();
+    expect([(await ben.deploy({ secrets: ['STRIPE_KEY'] })).code, sequence()]).toEqual([2, before]);
+    const value = 'sword "fish" $3';
+    const rotated = await ben.deploy({ secrets: ['STRIPE_KEY'], buildMode: 'none', env: { STRIPE_KEY: value } });
+    expect(released('.env')).toBe(PRODUCTION_ENV.replace('swordfish2', '"sword \\"fish\\" \\$3"'));
+    expect(rotated.output).toMatch(/restart web: variable STRIPE_KEY\n.*differs in DATABASE_URL;.*keeps no backup/s);
+    expect(rotated.output).not.toMatch(/sword |fish|minnow/);
+    await ben.deploy({ secrets: ['.env'] });
+    expect(released('.env')).toBe(DEVELOPMENT_ENV);
+  });
+
+  it('gets an edited variable from the directory that sent it, unless a colleague has changed it since', async () => {
+    const { ana, clone, released } = await aReleasedTeam();
+    ana.write({ '.env': PRODUCTION_ENV.replace('info', 'debug') });
+    const declined = await ana.deploy({ answers: ['n', 'y'] });
+    expect([released('.env'), declined.output]).toEqual([
+      PRODUCTION_ENV,
+      expect.stringContaining('edited LEVEL in .env'),
+    ]);
+    await ana.deploy();
+    expect(released('.env')).toContain('LEVEL=debug');
+
+    await clone('ben').deploy({ secrets: ['STRIPE_KEY'], answers: ['rotated1', 'y'] });
+    ana.write({ '.env': PRODUCTION_ENV.replace('info', 'warn') });
+    await ana.deploy();
+    expect(released('.env')).toMatch(/STRIPE_KEY=rotated1\nLEVEL=debug/);
+    await ana.deploy();
+    expect(released('.env')).toMatch(/STRIPE_KEY=rotated1\nLEVEL=warn/);
+  });
+
+  it('needs --secret for a new secret, and keeps an ignored directory that a clone lacks', async () => {
+    const dist = '    volumes: ["./dist:/html:ro"]\n';
+    const team = await aReleasedTeam({ 'compose.yaml': composeWith(0, dist), 'dist/a.js': 'a' });
+    const { ana, runner, release } = team;
+    const names = () =>
+      Object.keys(release().files)
+        .map((path) => path.replace('stacks/shop/', ''))
+        .sort();
+    expect([(await runner().deploy()).code, names()]).toEqual([0, ['.env', 'compose.yaml', 'dist/a.js']]);
+    rmSync(join(ana.directory, 'dist/a.js'));
+    const compose = `${composeWith(0, dist)}    secrets: [token]\nsecrets: {token: {file: token}}\n`;
+    await ana.commit('Add a token', { 'compose.yaml': compose, 'dist/b.js': 'b' });
+    ana.write({ token: 'swordfish3' });
+    expect(await ana.deploy()).toMatchObject({ code: 2, output: expect.stringContaining('add --secret token.') });
+    const { code, output } = await ana.deploy({ secrets: ['token'] });
+    expect([code, names(), release().commit?.isDirty], output).toEqual([
+      0,
+      ['.env', 'compose.yaml', 'dist/b.js', 'token'],
+      false,
+    ]);
+    expect(output).toContain('git does not ignore token');
+  });
+
+  it("is not undone by a clone that is behind, except with consent or by the release's own directory", async () => {
+    const { ana, clone, release, sequence } = await aReleasedTeam();
+    const [ben, cyd] = [clone('ben'), clone('cyd')];
+    await pushCode(ana, 1);
+    await ana.deploy();
+    const before = sequence();
+    for (const options of [{}, { isForced: true }, { answers: ['y'] }]) {
+      const { code, output } = await ben.deploy(options);
+      expect([code, sequence()]).toEqual([1, before]);
+      expect(output).toMatch(/This undoes:\n.*“Change 1” by ana.*release of shop by ana.*--replace/s);
+      expect(output).not.toContain('Not built');
+    }
+    ana.git('checkout', 'HEAD~');
+    expect(await ana.deploy()).toMatchObject({ code: 0, output: expect.stringMatching(/This undoes:\n.*Change 1/) });
+    ana.git('checkout', 'main');
+    for (const [actor, options] of [
+      [ben, { isReplacing: true }],
+      [cyd, { answers: ['yes', 'y'] }],
+    ] as const) {
+      await ana.deploy();
+      expect([(await actor.deploy(options)).code, release().commit?.commit]).toEqual([0, actor.head()]);
+    }
+  });
+
+  it('moves on after a squash, and after an experiment, but not from a shallow clone that cannot fetch', async () => {
+    const { ana, clone, runner } = await aReleasedTeam();
+    const ben = clone('ben');
+    await ben.commit('On a branch', { 'compose.yaml': composeWith(1) });
+    await ben.deploy();
+    await pushCode(ana, 1);
+    await pushCode(ana, 2);
+    const offline = runner();
+    const url = offline.git('remote', 'get-url', 'origin');
+    offline.git('config', `url.${offline.directory}/nowhere.insteadOf`, url);
+    expect(await offline.deploy()).toMatchObject({ code: 1, output: expect.stringContaining('fetch-depth: 0') });
+    expect((await runner().deploy()).code).toBe(0);
+
+    ben.git('fetch');
+    ben.git('reset', '--hard', 'origin/main');
+    await ben.commit('Not pushed');
+    ben.write({ 'compose.yaml': composeWith('experiment') });
+    expect((await ben.deploy()).output).toContain(`${ben.head().slice(0, 8)}+dirty`);
+    expect((await ana.deploy()).code).toBe(1);
+    await pushCode(ana, 3);
+    expect(await runner().deploy()).toMatchObject({
+      code: 0,
+      output: expect.stringContaining('uncommitted changes by ben'),
+    });
+  });
+
+  it('checks a run again that has lost a race, and builds only once', async () => {
+    const { ana, runner, release } = await aReleasedTeam();
+    await pushCode(ana, 1);
+    const older = runner();
+    await pushCode(ana, 2);
+    const newer = runner();
+    const won = await newer.deploy({ beforePublish: () => older.deploy() });
+    expect([won.code, won.output.match(/Not built|first\. Checking/g)?.length], won.output).toEqual([0, 2]);
+    await pushCode(ana, 3);
+    const lost = await newer.deploy({ buildMode: 'none', beforePublish: () => ana.deploy() });
+    expect([lost.code, release().commit?.commit], lost.output).toEqual([1, ana.head()]);
+  });
+
+  it("sends a newer spec, keeps the controller's against an older one, and refuses two edits", async () => {
+    const { ana, clone, runner, spec } = await aReleasedTeam();
+    const timeout = () => spec().spec.stacks?.[0]?.timeout;
+    const edit = (actor: typeof ana, minutes: number) => ({
+      'clusters/demo.yaml': withTimeout(actor.read('clusters/demo.yaml'), minutes),
+    });
+    await ana.commit('Wait longer', edit(ana, 20));
+    ana.git('push');
+    const sent = await runner().deploy();
+    expect([sent.code, timeout()], sent.output).toEqual([0, '20m']);
+    expect(sent.output).toMatch(/Also sends demo\.yaml:\n {2}stacks\.shop\.timeout: .* → 20m/);
+
+    const ben = clone('ben');
+    ana.write(edit(ana, 30));
+    await ana.deploy();
+    await pushCode(ben, 1);
+    const kept = await ben.deploy({ registryAuth: true });
+    expect([kept.code, timeout(), ben.git('status', '--porcelain')], kept.output).toEqual([0, '30m', '']);
+    expect([(await ben.deploy()).code, timeout(), spec().spec.stacks?.[0]?.registryAuth]).toEqual([0, '30m', true]);
+    ben.write(edit(ben, 40));
+    const refused = await ben.deploy();
+    expect([refused.code, timeout()]).toEqual([1, '30m']);
+    expect(refused.output).toMatch(/Both .* have changed.*timeout: 30m → 40m/s);
+  });
+
+  it('refuses a run that builds nothing while it is rolled back, and ends a failure with the service', async () => {
+    const { ana, reconcile, stack } = await aReleasedTeam();
+    await reconcile(5);
+    await ana.commit('Break it', { 'compose.yaml': composeWith(1, '    deploy: {labels: {skep.simulated: fails}}\n') });
+    const failed = await ana.deploy();
+    expect([failed.code, failed.output.trim().split('\n').at(-1)], failed.output).toEqual([
+      1,
+      expect.stringMatching(/^shop_web has failed\. For its log: skep logs demo shop_web/),
+    ]);
+    await reconcile(15);
+    expect(stack()?.rollback).toBeDefined();
+    expect(await ana.deploy({ buildMode: 'none' })).toMatchObject({
+      code: 1,
+      output: expect.stringContaining('--cancel'),
+    });
+  });
+
+  it('needs its secrets named after the controller has lost the release', async () => {
+    const { clone, destination, released } = await aReleasedTeam();
+    const files = filterFiles((await destination.read())?.pushed?.files ?? {}, (path) => !path.startsWith('releases/'));
+    await destination.publish({ layer: 'pushed', files, commit: null, by: 'ana' });
+    const ben = clone('ben');
+    ben.write({ '.env': PRODUCTION_ENV });
+    expect(await ben.deploy()).toMatchObject({ code: 2, output: expect.stringMatching(/no release.*--secret \.env/) });
+    expect([(await ben.deploy({ secrets: ['.env'] })).code, released('.env')]).toEqual([0, PRODUCTION_ENV]);
+  });
+
+  it('is converted from a copy without a restart, on a controller on this computer', async () => {
+    const files = { 'compose.yaml': 'services: {web: {image: web, env_file: .env}}', 'compose.override.yaml': '{}' };
+    const { deploy, run, put, stack, sim, harness, path, read } = await aProjectWithController(files, '0.10');
+    await deploy();
+    expect(read('prod.yaml')).not.toContain('released');
+    const before = stack()?.hash;
+    await run('update', 'demo', '--set', 'spec.stacks[0].released=true');
+    rmSync(join(harness.dir, 'My.Shop/.env'));
+    const { code, output } = await deploy();
+    expect([code, stack()?.hash, sim.status().status.deployments?.length], output).toEqual([0, before, 1]);
+    expect(output).toContain('replaces the copy in clusters/stacks/myshop');
+    rmSync(path('stacks'), { recursive: true });
+    await put('My.Shop', { '.env': 'TAG=2' });
+    expect((await deploy()).output).toMatch(/None of them changes.*Yours differs in TAG/s);
+    expect((await deploy('--secret', '.env')).output).toContain('restart web: variable TAG');
+    expect(await deploy('--secret', 'TAG=swordfish')).toMatchObject({
+      code: 2,
+      output: expect.not.stringContaining('swordfish'),
+    });
+  });
+});

@@ -1,0 +1,206 @@
+// biome-ignore-all lint/suspicious/noTemplateCurlyInString: these are variables of Compose files
+import { execFileSync } from 'node:child_process';
+import { mkdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { dirname, join } from 'node:path';
+import { CliError } from '../../../src/base/exit.ts';
+import { runProgram } from '../../../src/base/run-program.ts';
+import type { CliContext } from '../../../src/cli/context.ts';
+import { deploy } from '../../../src/cli/deploy/deploy.ts';
+import { pathsOf } from '../../../src/cli/files/paths.ts';
+import { createStacks } from '../../../src/controller/stacks/stacks.ts';
+import { expand } from '../../../src/model/desired.ts';
+import { type FileSet, filesOf } from '../../../src/model/installed/file-set.ts';
+import { stackSourceSchema } from '../../../src/model/stack-source.ts';
+import type { DeployRequest } from '../../../src/operations/deploy/deploy-plan.ts';
+import { decodeFile, encodeFile } from '../../../src/spec-files/delivery/cluster-files.ts';
+import { type FileDestination, objectDestination } from '../../../src/spec-files/delivery/destination.ts';
+import { fileSetReleaseStore } from '../../../src/spec-files/delivery/release-store.ts';
+import { checkSpec } from '../../../src/spec-files/save-spec.ts';
+import { SOURCE } from '../../support/planner/builders.ts';
+import { createSimulatedController } from '../../support/planner/simulated-controller.ts';
+import { createCliHarness, createOutput } from './cli-context.ts';
+import { specOf } from './compose-project.ts';
+import { aController, put } from './status-builder.ts';
+
+/**
+ * A git repository with a built project and its spec, clones of it, and a simulated cluster whose controller receives
+ * its files as an installed one does. A simulated build depends on its arguments, so `CODE` stands for the source code.
+ */
+
+export const PRODUCTION_ENV = 'DATABASE_URL=postgres://app:swordfish1@db/app\nSTRIPE_KEY=swordfish2\nLEVEL=info\n';
+export const DEVELOPMENT_ENV = 'DATABASE_URL=postgres://app:minnow1@db/app\nSTRIPE_KEY=minnow2\nLEVEL=info\n';
+
+export const composeWith = (code: number | string, web = ''): string =>
+  `name: shop\nservices:\n  web:\n    build: {context: ., args: {CODE: "${code}"}}\n    env_file: .env\n${web}`;
+
+export interface RunOptions extends Partial<DeployRequest> {
+  /** Makes the run interactive. Each question takes the next answer. */
+  readonly answers?: readonly string[];
+  readonly env?: Readonly<Record<string, string>>;
+  /** Runs once, just before the publication. */
+  readonly beforePublish?: () => Promise<unknown>;
+}
+
+export async function aTeam(files: Readonly<Record<string, string>> = {}) {
+  const harness = await createCliHarness();
+  const root = harness.dir;
+  const sim = createSimulatedController();
+  const current = join(root, 'controller/files/current');
+  const stacks = createStacks({ specs: join(current, 'project'), state: root, env: {}, run: runProgram });
+  Object.assign(sim.ports, { writer: '0.10', stacks });
+
+  let stored: FileSet | null = null;
+  const destination = objectDestination(
+    {
+      name: 'm1',
+      get: async () => stored && { set: stored, etag: String(stored.sequence) },
+      async put(set, etag) {
+        if (etag !== (stored && String(stored.sequence))) return false;
+        stored = set;
+        rmSync(current, { recursive: true, force: true });
+        for (const [path, content] of Object.entries(filesOf(set)))
+          writeTo(current, path, Buffer.from(content, 'base64'));
+        return true;
+      },
+    },
+    sim.clock,
+  );
+  const controllerFile = (path: string): string => decodeFile(stored?.pushed?.files[path]);
+  const spec = () => checkSpec('demo.yaml', controllerFile('project/demo.yaml'), 'demo');
+
+  async function reconcile(passes = 1): Promise<void> {
+    for (let i = 0; i < passes; i++) {
+      sim.say({ kind: 'document', desired: expand(spec(), { ...SOURCE, path: 'demo.yaml' }) });
+      await sim.pass();
+      await sim.clock.step(2_000);
+      await put(root, 'status/demo.json', sim.status());
+      const beatAt = new Date(sim.clock.now()).toISOString();
+      await put(root, 'status/_controller.json', aController({ version: '0.10.0', beatAt }));
+    }
+  }
+
+  function git(directory: string, author: string, ...args: readonly string[]): string {
+    const date = new Date(sim.clock.now()).toISOString();
+    const env = { PATH: process.env.PATH, GIT_AUTHOR_DATE: date, GIT_COMMITTER_DATE: date };
+    const identity = ['-c', `user.name=${author}`, '-c', 'user.email=team@shop.test'];
+    return execFileSync('git', [...identity, ...args], { cwd: directory, env, encoding: 'utf8', stdio: 'pipe' }).trim();
+  }
+
+  let clones = 0;
+  function clone(user: string, ...flags: readonly string[]) {
+    const directory = join(root, `${user}-${clones++}`);
+    git(root, user, 'clone', ...flags, `file://${root}/origin.git`, directory);
+    const inClone = (...args: readonly string[]) => git(directory, user, ...args);
+    function write(contents: Readonly<Record<string, string>>): void {
+      for (const [path, text] of Object.entries(contents)) writeTo(directory, path, text);
+    }
+    return {
+      directory,
+      git: inClone,
+      write,
+      read: (path: string) => readFileSync(join(directory, path), 'utf8'),
+      head: () => inClone('rev-parse', 'HEAD'),
+      async commit(subject: string, contents: Readonly<Record<string, string>> = {}) {
+        await sim.clock.step(2_000);
+        write(contents);
+        inClone('add', '--all');
+        inClone('commit', '--allow-empty', '--message', subject);
+      },
+      deploy: (options: RunOptions = {}) => runDeploy(directory, user, options),
+    };
+  }
+
+  async function runDeploy(directory: string, user: string, { answers, env, beforePublish, ...fields }: RunOptions) {
+    const output = createOutput();
+    const remaining = [...(answers ?? [])];
+    const context: CliContext = {
+      ...harness.context,
+      cwd: directory,
+      env: { PATH: process.env.PATH, ...env },
+      stdout: output,
+      stderr: output,
+      clock: { ...sim.clock, sleep: () => reconcile() },
+      isStdinTTY: answers !== undefined,
+      async ask(question) {
+        output.write(`${question}\n`);
+        return remaining.shift() ?? null;
+      },
+      provider: async () => ({ ...sim.provider, close: async () => {} }),
+    };
+    const paths = pathsOf({ status: join(root, 'status') }, context);
+    let pending = beforePublish;
+    const raced: FileDestination = {
+      ...destination,
+      async publish(request) {
+        const other = pending;
+        pending = undefined;
+        await other?.();
+        return destination.publish(request);
+      },
+    };
+    const store = fileSetReleaseStore({ cluster: 'demo', destination: raced, paths }, context);
+    const defaults = { files: [], profiles: [], data: [], open: [], isEmptyAccepted: false, isForced: false };
+    const request = { cluster: 'demo', directory, ...defaults, isPrompted: !!answers, releasedBy: user, ...fields };
+    const code = await deploy(request, 900_000, paths, context, (_located, _paths, _context, use) => use(store)).catch(
+      (error) => {
+        if (!(error instanceof CliError)) throw error;
+        output.write(`${error.message}\n`);
+        return error.exitCode;
+      },
+    );
+    return { code, output: output.text() };
+  }
+
+  git(root, 'ana', 'init', '--bare', '--initial-branch=main', 'origin.git');
+  const ana = clone('ana');
+  ana.git('checkout', '-B', 'main');
+  await ana.commit('Start the shop', {
+    'compose.yaml': composeWith(0),
+    'clusters/demo.yaml': specOf('demo'),
+    '.gitignore': '.env\n/.skep/\n/dist/\n',
+    '.dockerignore': '/clusters\n/.skep\n/.git\n/.env\n',
+    '.env': PRODUCTION_ENV,
+    ...files,
+  });
+  ana.git('push', '--set-upstream', 'origin', 'main');
+  const project = { 'project/demo.yaml': encodeFile(ana.read('clusters/demo.yaml')) };
+  await destination.publish({ layer: 'pushed', files: project, commit: ana.head(), by: 'ana' });
+  do await reconcile();
+  while (sim.status().status.phase !== 'Ready');
+
+  const release = () => stackSourceSchema.parse(JSON.parse(controllerFile('releases/shop.json')));
+  return {
+    sim,
+    ana,
+    clone,
+    reconcile,
+    destination,
+    spec,
+    release,
+    /** A new shallow clone, as a pipeline has. */
+    runner: () => clone('ci', '--depth=1'),
+    /** The content of one of the release's files. */
+    released: (name: string) => decodeFile(release().files[`stacks/shop/${name}`]),
+    /** Changes with every publication. */
+    sequence: () => stored?.sequence,
+    stack: () => sim.status().status.stacks?.find(({ name }) => name === 'shop'),
+    isAncestor: (commit: string, of: ReturnType<typeof clone>) => of.git('rev-list', 'HEAD').includes(commit),
+  };
+}
+
+export type Team = Awaited<ReturnType<typeof aTeam>>;
+
+function writeTo(directory: string, path: string, content: string | Buffer): void {
+  mkdirSync(dirname(join(directory, path)), { recursive: true });
+  writeFileSync(join(directory, path), content);
+}
+
+/** A team whose first release is deployed, and whose entry is committed. */
+export async function aReleasedTeam(files: Readonly<Record<string, string>> = {}): Promise<Team> {
+  const team = await aTeam(files);
+  const { code, output } = await team.ana.deploy();
+  if (code !== 0) throw new Error(output);
+  await team.ana.commit('Deploy the shop');
+  team.ana.git('push');
+  return team;
+}
