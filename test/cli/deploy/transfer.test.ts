@@ -153,6 +153,13 @@ describe('a transfer that fails', () => {
   });
 });
 
+it('builds again if the nodes no longer have the architecture of the last build', async () => {
+  const { deploy, put, read, built } = await aProjectWithNodes();
+  await deploy('--yes', '--build');
+  await put('clusters', { 'prod.yaml': read('prod.yaml').replace('/amd64:', '/arm64:') });
+  expect([await deploy('--yes'), built()]).toEqual([WRITTEN, expect.stringContaining('/amd64:')]);
+});
+
 describe('skep deploy pushes', () => {
   it('only after its question, and in later runs without the flag', async () => {
     const { deploy, answers, pushes, built, output } = await aProjectWithNodes();

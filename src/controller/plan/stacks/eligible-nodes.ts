@@ -1,4 +1,5 @@
 import { nodesRunning } from '../../../model/data/volume-locations.ts';
+import { isShippedImage } from '../../../model/shipped-images.ts';
 import type { DesiredService, ImagePull } from '../../../model/stack.ts';
 import { meetsConstraints } from '../../../model/swarm/constraints.ts';
 import { type Member, PLAIN_SERVICE, type ServiceView } from '../../../model/swarm/swarm-view.ts';
@@ -54,6 +55,8 @@ export function imagePullsOf(services: readonly DesiredService[], stack: StackSi
     const service = liveServiceOf(declared, stack);
     if (!declared.image || declared.isIdle) return [];
     const binds = newBindsOf(declared, service);
+    // `imageGate` has found such an image on every node. Only a database's version and new paths remain to be read there.
+    if (isShippedImage(declared.image) && !declared.storage && !declared.data && binds.length === 0) return [];
     if (
       service &&
       binds.length === 0 &&

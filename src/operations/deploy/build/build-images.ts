@@ -1,9 +1,10 @@
+import { isDeepStrictEqual } from 'node:util';
 import { CliError } from '../../../base/exit.ts';
 import { buildIn } from '../../../compose/built-images.ts';
 import { runsOnInstance } from '../../../model/aws-controller.ts';
 import { canonicalJson, sha256 } from '../../../model/hash.ts';
 import { isSimulated } from '../../../model/provider-traits.ts';
-import { shippedImageName } from '../../../model/shipped-images.ts';
+import { shippedArchOf, shippedImageName } from '../../../model/shipped-images.ts';
 import { nameList } from '../../../report/words.ts';
 import { type BuildTarget, UNKNOWN_DIGEST } from '../choose-builds.ts';
 import type { DeployContext } from '../deploy-context.ts';
@@ -50,12 +51,12 @@ export async function buildImages(
   draft: DeployDraft,
   context: DeployContext,
 ): Promise<{ readonly draft: DeployDraft; readonly images: readonly BuiltImage[] }> {
-  const { builds, olderController, current, request } = draft;
+  const { builds, olderController, current } = draft;
   if (builds.targets.length === 0) return { draft, images: [] };
   const keys = builds.targets.map(({ key }) => key);
   if (olderController !== null)
     throw new CliError(
-      `The controller of ${request.cluster} is skep ${olderController}, which cannot run the images that skep builds (${nameList(keys)}). Upgrade it first. Nothing was written.`,
+      `The images that skep builds (${nameList(keys)}) need skep 0.9. ${olderController} Nothing was written.`,
     );
   // A mistake in the files should not cost a build.
   const plan = await planDeployment(draft, context);
@@ -90,14 +91,54 @@ async function runBuilds(
   sections: Sections,
   context: DeployContext,
 ): Promise<readonly BuiltImage[]> {
-  const { builds, project, request, current } = draft;
+  const { builds, project, current } = draft;
   const limit = runsOnInstance(current) ? NODES_OF_INSTANCE_CONTROLLER : Number.POSITIVE_INFINITY;
-  const [nodes] = await Promise.all([findNodes(draft, limit, context), assertBuildx(context)]);
+  const keys = builds.targets.map(({ key }) => key);
+  const lastArchs = keys.flatMap((key) => shippedArchOf(project.existing?.built?.[key]) ?? []);
+  const buildx = assertBuildx(context);
+  const early = new AbortController();
+  // The nodes almost always have the architecture of the last build, so the build need not wait for their answer.
+  const guess =
+    lastArchs.length === keys.length
+      ? buildx.then(() =>
+          bakeFor(lastArchs, draft, sections, { ...context, signal: AbortSignal.any([context.signal, early.signal]) }),
+        )
+      : null;
+  const guessEnded = guess?.catch(() => {});
+  async function cancelGuess(): Promise<void> {
+    early.abort();
+    await guessEnded;
+  }
+  const { nodes, archs } = await Promise.all([findNodes(draft, limit, context), buildx])
+    .then(([found]) => ({ nodes: found, archs: keys.map((key) => archFor(key, found, draft)) }))
+    .catch(async (error) => {
+      await cancelGuess();
+      throw error;
+    });
+  const { targets, results } = await (guess && isDeepStrictEqual(archs, lastArchs)
+    ? guess
+    : cancelGuess().then(() => bakeFor(archs, draft, sections, context)));
+  const nodesOf = (arch: string) => nodes.filter((node) => node.arch === arch).slice(0, limit);
+  return withHeartbeat(
+    context,
+    () => ['Reading the built images'],
+    () => identifyImages(targets, results, nodesOf, draft, context),
+  );
+}
+
+/** @param archs in the order of the draft's targets */
+async function bakeFor(
+  archs: readonly string[],
+  { builds, project, request }: DeployDraft,
+  sections: Sections,
+  context: DeployContext,
+) {
+  context.signal.throwIfAborted();
   const localRepository = `skep-build/${`${request.cluster}-${project.name}`.toLowerCase().replace(/[^a-z\d]+/g, '-')}`;
-  const targets = builds.targets.map((target) => ({
+  const targets = builds.targets.map((target, index) => ({
     ...target,
     tag: `${localRepository}:${target.key.replace(/^\W/, '_')}`,
-    arch: archFor(target.key, nodes, draft),
+    arch: archs[index] ?? '',
   }));
   context.print([...describeBuild(targets), ...describePrivileges(sections, project.source)]);
   const all = [...sections.values()];
@@ -114,12 +155,7 @@ async function runBuilds(
     },
     context,
   );
-  const nodesOf = (arch: string) => nodes.filter((node) => node.arch === arch).slice(0, limit);
-  return withHeartbeat(
-    context,
-    () => ['Reading the built images'],
-    () => identifyImages(targets, results, nodesOf, draft, context),
-  );
+  return { targets, results };
 }
 
 /** Names the images by their content. Services whose builds had the same result share one. */

@@ -1,5 +1,6 @@
-import { describe, expect, it } from 'vitest';
+import { describe, expect, it, vi } from 'vitest';
 import { fail, ok } from '../../../../src/base/result.ts';
+import type { Stacks } from '../../../../src/controller/stacks/stacks.ts';
 import type { MachineId } from '../../../../src/model/ids.ts';
 import { shippedImageName } from '../../../../src/model/shipped-images.ts';
 import { rollbackRequestOf } from '../../../../src/model/stack.ts';
@@ -68,6 +69,17 @@ describe('a deployment of a built image', () => {
     await cluster.release(V2);
     expect([cluster.stack()?.state, await cluster.images(), [...cluster.stranded]]).toEqual(['Healthy', [V2], []]);
     expect(cluster.holders(V2)).toEqual(await namesOf(cluster.sim));
+  });
+
+  it('is not checked on the nodes again, unless its service has data', async () => {
+    const cluster = await aBuiltCluster();
+    const start = vi.spyOn(Reflect.get(cluster.sim.ports, 'stacks') as Stacks, 'start');
+    const checks = () => start.mock.calls.filter(([, , { kind }]) => kind === 'check-deployment').length;
+    await cluster.release(V2);
+    expect([await cluster.images(), checks()]).toEqual([[V2], 0]);
+    await cluster.setOn(await namesOf(cluster.sim), V3, true);
+    await cluster.deploy({ web: { image: V3, volumes: ['data:/data'], deploy: { mode: 'global' } } }, 60_000);
+    expect(checks()).toBe(1);
   });
 
   it('is held while no node has it, and continues when it arrives', async () => {
