@@ -2,16 +2,21 @@
 // on another engine, as an operator's computer would, and sends the image. The baseline builds on the node, with buildx followed by
 // `docker compose up`, because Compose refuses the unversioned buildx of conda-forge.
 //
-// Usage: npm run bench -- deploy-build [PAIRS [SECONDS]]     default 3 pairs, and a build of 20 s; needs root and micromamba
+// Usage: npm run bench -- deploy-build [PAIRS [SECONDS]] [health] [installed]     default 5 pairs, and a build of 20 s; needs root and micromamba
+//   health: the service has a health check, so skep starts the new task first. installed: the controller runs on the node.
 import { execFile, execFileSync } from 'node:child_process';
 import { mkdirSync, mkdtempSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { delimiter, join } from 'node:path';
 import { promisify } from 'node:util';
 import { comparePairs, image, printTimeline, program, root, timeOfUptime } from './place.mjs';
-import { CLUSTER, openSingleNode, SERVICE_IMAGE } from './single-node.mjs';
+import { CLUSTER, openInstalledNode, openSingleNode, SERVICE_IMAGE } from './single-node.mjs';
 
-const [PAIRS, BUILD_SECONDS] = [Number(process.argv[2] ?? 3), Number(process.argv[3] ?? 20)];
+const words = process.argv.slice(2);
+const [PAIRS = 5, BUILD_SECONDS = 20] = words.map(Number).filter((number) => !Number.isNaN(number));
+const HEALTH_CHECK = words.includes('health') && {
+  healthcheck: { test: ['CMD', 'wget', '-qO', '/dev/null', 'http://127.0.0.1:8080/'], interval: '1s' },
+};
 const PORTS = { skep: 18_001, compose: 18_002 };
 /** The flags of a test node, and the capability with which BuildKit runs a step. */
 const BUILDER_FLAGS = [
@@ -24,7 +29,7 @@ const run = promisify(execFile);
 const [compose, buildx] = ['compose-5', 'buildx'].map((name) =>
   execFileSync(`${root}/test/env/${name}`, { encoding: 'utf8' }).trim(),
 );
-const place = await openSingleNode('bench-db');
+const place = await (words.includes('installed') ? openInstalledNode : openSingleNode)('bench-db');
 const base = mkdtempSync(join(tmpdir(), 'skep-bench-build-'));
 const [project, bin, config] = ['shop', 'bin', 'config'].map((name) => join(base, name));
 const env = { ...place.env, PATH: `${bin}${delimiter}${process.env.PATH}`, DOCKER_CONFIG: config };
@@ -32,7 +37,7 @@ const env = { ...place.env, PATH: `${bin}${delimiter}${process.env.PATH}`, DOCKE
 /** The test engines' kernel has no IPVS, which virtual IPs need. */
 const filesOf = (port, version) => ({
   'compose.yaml': JSON.stringify({
-    services: { web: { build: '.', ports: [`${port}:8080`], deploy: { endpoint_mode: 'dnsrr' } } },
+    services: { web: { build: '.', ports: [`${port}:8080`], deploy: { endpoint_mode: 'dnsrr' }, ...HEALTH_CHECK } },
   }),
   Dockerfile: [
     `FROM ${SERVICE_IMAGE}`,
@@ -49,7 +54,16 @@ async function startBuilder() {
   const client = execFileSync('sh', ['-c', 'command -v docker'], { encoding: 'utf8' }).trim();
   const socket = `unix://${base}/docker.sock`;
   writeFileSync(join(bin, 'docker'), `#!/bin/sh\nDOCKER_HOST=${socket} exec ${client} "$@"\n`, { mode: 0o755 });
-  place.docker('run', '-d', ...BUILDER_FLAGS, `--volume=${base}:${base}`, image, 'dockerd', '-H', socket);
+  place.docker(
+    'run',
+    '-d',
+    ...BUILDER_FLAGS,
+    `--volume=${base}:${base}`,
+    '--entrypoint=dockerd',
+    place.image ?? image,
+    '-H',
+    socket,
+  );
   const load = `until docker -H "$0" version; do sleep 1; done; docker save "$1" | docker -H "$0" load`;
   await run('sh', ['-c', load, socket, SERVICE_IMAGE], { env: place.env, timeout: 120_000 });
 }
@@ -65,8 +79,8 @@ async function withSkep() {
   command.child.stdout.on('data', (text) => {
     for (const [line, label] of Object.entries({
       'Building ': 'build starts',
-      'Its entry': 'built',
-      'skep commits': 'sent',
+      'Changes:': 'planned',
+      'Sent ': 'sent',
     }))
       if (String(text).includes(line)) phases.push([Date.now(), label]);
   });

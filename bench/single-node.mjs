@@ -1,9 +1,11 @@
 // Shared by the benchmarks that need one node: a local cluster whose only manager runs the tasks.
-import { execFile } from 'node:child_process';
+import { execFile, execFileSync } from 'node:child_process';
 import { get } from 'node:http';
+import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { promisify } from 'node:util';
-import { document, image, openPlace } from './place.mjs';
+import { runnerImport } from 'vite';
+import { document, image, openPlace, root } from './place.mjs';
 
 export const SERVICE_IMAGE = 'skep-test-service:1';
 export const CLUSTER = 'one';
@@ -48,47 +50,81 @@ export async function openSingleNode(name, options = {}) {
     return {
       ...place,
       declare,
-      address,
-      /** Returns the time at which a port of the node first answers with this text. */
-      async firstAnswer(port, text) {
-        for (const end = Date.now() + ANSWER_TIMEOUT_MS; Date.now() < end; await sleep(POLL_MS))
-          if ((await request(address, port)) === text) return Date.now();
-        throw new Error(`port ${port} did not answer with ${text}`);
-      },
-      /** The node's events about a project's services and containers, each as `[time, label]`. */
-      async eventsOf(project, began, ended) {
-        const [since, until] = [began, ended].map((ms) => (ms / 1_000).toFixed(3));
-        const lines = await docker(
-          'exec',
-          node,
-          'docker',
-          'events',
-          '--since',
-          since,
-          '--until',
-          until,
-          '--format=json',
-        );
-        return lines
-          .split('\n')
-          .flatMap((line) => (line ? JSON.parse(line) : []))
-          .flatMap(({ Type, Action, Actor, timeNano }) => {
-            const service = new RegExp(`^${project}[-_]([a-z]+)`).exec(Actor.Attributes?.name ?? '')?.[1];
-            const label = EVENT_LABELS[Type]?.[Action];
-            return service && label ? [[timeNano / 1e6, `${service} ${label}`]] : [];
-          });
-      },
-      /** Installs a plugin of the docker client on the node. */
-      async installPlugin(name, source) {
-        await docker('exec', node, 'mkdir', '-p', PLUGINS);
-        await docker('cp', '--follow-link', source, `${node}:${PLUGINS}/docker-${name}`);
-      },
-      /** Runs a shell script on the node, and returns its output. */
-      onNode: (script, ...args) => docker('exec', node, 'sh', '-ec', script, ...args),
-      copyToNode: (source, target) => docker('cp', '--follow-link', source, `${node}:${target}`),
+      ...nodeTools(docker, node, address),
     };
   } catch (error) {
     await place.close();
     throw error;
   }
+}
+
+/** Like `openSingleNode`, for a server that `skep init` has set up, and that runs the controller. */
+export async function openInstalledNode(name) {
+  const { startManagersSite, MANAGERS_SERVICE_IMAGE } = (
+    await runnerImport(join(root, 'test/support/hosts/managers.ts'))
+  ).module;
+  const site = await startManagersSite(name, ['s1'], { managers: 0 });
+  const { engine, hosts, laptop } = site;
+  const address = hosts.addressOf('s1');
+  const env = { ...process.env, DOCKER_HOST: engine.dockerHost };
+  try {
+    await hosts.docker('s1', 'tag', MANAGERS_SERVICE_IMAGE, SERVICE_IMAGE);
+    const flags = [
+      '-F',
+      hosts.sshConfig,
+      '--archive',
+      await site.archive(),
+      '--name',
+      CLUSTER,
+      '--yes-i-know',
+      CLUSTER,
+    ];
+    const { code, text } = await site.skep('init', `root@${address}`, ...flags);
+    if (code !== 0) throw new Error(text);
+  } catch (error) {
+    await site.down();
+    throw error;
+  }
+  return {
+    env,
+    image: 'skep-manager:28.5',
+    paths: ['--specs', join(laptop, 'clusters'), '--status', join(laptop, 'status'), '--state', join(laptop, '.skep')],
+    docker: (...args) => execFileSync('docker', args, { env, encoding: 'utf8' }).trim(),
+    close: site.down,
+    ...nodeTools(engine.docker, 's1', address),
+  };
+}
+
+/** @param docker runs the client of the engine on which the node's container runs */
+function nodeTools(docker, node, address) {
+  return {
+    address,
+    /** Returns the time at which a port of the node first answers with this text. */
+    async firstAnswer(port, text) {
+      for (const end = Date.now() + ANSWER_TIMEOUT_MS; Date.now() < end; await sleep(POLL_MS))
+        if ((await request(address, port)) === text) return Date.now();
+      throw new Error(`port ${port} did not answer with ${text}`);
+    },
+    /** The node's events about a project's services and containers, each as `[time, label]`. */
+    async eventsOf(project, began, ended) {
+      const [since, until] = [began, ended].map((ms) => (ms / 1_000).toFixed(3));
+      const lines = await docker('exec', node, 'docker', 'events', '--since', since, '--until', until, '--format=json');
+      return lines
+        .split('\n')
+        .flatMap((line) => (line ? JSON.parse(line) : []))
+        .flatMap(({ Type, Action, Actor, timeNano }) => {
+          const service = new RegExp(`^${project}[-_]([a-z]+)`).exec(Actor.Attributes?.name ?? '')?.[1];
+          const label = EVENT_LABELS[Type]?.[Action];
+          return service && label ? [[timeNano / 1e6, `${service} ${label}`]] : [];
+        });
+    },
+    /** Installs a plugin of the docker client on the node. */
+    async installPlugin(name, source) {
+      await docker('exec', node, 'mkdir', '-p', PLUGINS);
+      await docker('cp', '--follow-link', source, `${node}:${PLUGINS}/docker-${name}`);
+    },
+    /** Runs a shell script on the node, and returns its output. */
+    onNode: (script, ...args) => docker('exec', node, 'sh', '-ec', script, ...args),
+    copyToNode: (source, target) => docker('cp', '--follow-link', source, `${node}:${target}`),
+  };
 }
