@@ -1,0 +1,19 @@
+#!/bin/sh
+# release.sh: builds the checked-out commit, releases it with skep deploy, and waits until the stack is healthy. The stack's
+# entry needs released: true. The runner needs Docker with buildx and access to the cluster, but none of production's secrets.
+#
+#   CLUSTER  the cluster, default the only one that the specs declare
+#   FILES    the Compose files, separated by spaces, default those of the last release
+#   SECRETS  the secrets to replace, separated by spaces: files that the job has written, or exported variables. Default none
+#   REPLACE  true: also undo a release that this commit does not contain, as a staging pipeline for branches must
+#   TIMEOUT  give up after this long, default 15m
+#   SKEP     the skep command, default skep
+#
+# Exit 0: the commit runs; 1: the release was refused, has failed or is held; 2: bad input.
+set -euf
+
+set -- --yes --timeout "${TIMEOUT:-15m}"
+for file in ${FILES:-}; do set -- "$@" --file "$file"; done
+for secret in ${SECRETS:-}; do set -- "$@" --secret "$secret"; done
+if [ "${REPLACE:-}" = true ]; then set -- "$@" --replace; fi
+exec ${SKEP:-skep} deploy ${CLUSTER:+"$CLUSTER"} "$@"

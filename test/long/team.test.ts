@@ -1,0 +1,104 @@
+import { readFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { afterAll, beforeAll, expect, it } from 'vitest';
+import { parse, parseDocument } from 'yaml';
+import { DEFAULT_RESTIC_IMAGE } from '../../src/model/cluster-spec/backups-schema.ts';
+import { buildOnce } from '../support/engine/build-once.ts';
+import { PRODUCTION_ENV, startTeamSite, type TeamSite } from '../support/hosts/team-site.ts';
+
+/** A team and its pipeline on one server with an installed controller, under a writing client. Each test continues the one before. */
+
+let site: TeamSite;
+let ben: Awaited<ReturnType<TeamSite['clone']>>;
+let stopWriting: () => Promise<readonly string[]>;
+let rows: readonly string[] = [];
+
+beforeAll(async () => {
+  site = await startTeamSite('team-long', ['s1', 's2']);
+  await site.ana.type('skep deploy --yes && git commit -qam "Deploy the shop" && git push -q');
+  stopWriting = site.startWriting();
+});
+afterAll(async () => {
+  await stopWriting?.();
+  await site?.down();
+});
+
+it('releases from two new shallow clones, and names their commits in the history', async () => {
+  for (const version of ['2', '3']) {
+    await site.ana.pushVersion(version);
+    const { code, text, changes } = await site.job({ FILES: 'compose.yaml' });
+    expect([code, changes, await site.page()], text).toEqual([0, '', `${version} swordfish1`]);
+    expect(text).not.toContain('swordfish');
+  }
+  const history = await site.ana.type('skep deployments prod');
+  expect(history).toContain((await site.ana.type('git rev-parse HEAD')).slice(0, 7));
+});
+
+it('lets a colleague without .env release, and rotate a secret', async () => {
+  ben = await site.clone('ben');
+  await ben.pushVersion('4');
+  await ben.type('skep deploy --yes');
+  expect(await site.page()).toBe('4 swordfish1');
+  const rotation = await ben.type('skep deploy --yes --no-build --secret KEY', { KEY: 'swordfish3' });
+  expect([await site.page(), rotation]).toEqual(['4 swordfish3', expect.stringContaining('keeps no backup')]);
+});
+
+it('refuses a stale clone before it builds, and keeps the rotated secret once it has pulled', async () => {
+  const { code, text } = await site.ana.attempt('skep deploy --yes');
+  expect([code, text.includes('Building')], text).toEqual([1, false]);
+  expect(await site.ana.type('git pull -q && skep deploy --yes')).toContain('Yours differs in KEY');
+  expect(await site.page()).toBe('4 swordfish3');
+});
+
+it('ends with the newer of two runs at once', async () => {
+  await site.ana.pushVersion('5');
+  await ben.type('git pull -q');
+  await ben.pushVersion('6');
+  const [, newer] = await Promise.all([site.ana, ben].map((actor) => actor.attempt('skep deploy --yes')));
+  expect([newer?.code, await site.page()], newer?.text).toEqual([0, '6 swordfish3']);
+});
+
+it('stays rolled back until a run builds, and has lost no acknowledged write', async () => {
+  await ben.type('skep rollback prod --yes-i-know prod');
+  const rolledBack = await site.page();
+  expect(rolledBack).toMatch(/^[45] /);
+  expect([(await ben.attempt('skep deploy --yes --no-build')).code, await site.page()]).toEqual([1, rolledBack]);
+  await ben.pushVersion('7');
+  await ben.type('skep deploy --yes');
+  expect(await site.page()).toBe('7 swordfish3');
+  rows = await stopWriting();
+  expect(rows.length).toBeGreaterThan(0);
+  expect(await site.rowsOn('s1')).toEqual(expect.arrayContaining([...rows]));
+});
+
+it('is rebuilt by the guide, from git and the two saved files alone', async () => {
+  const { engine, hosts } = site;
+  const tar = await buildOnce('data-image', 'restic');
+  const store = hosts.addressOf('s1').replace(/\d+$/, '200');
+  const entrypoint = ['--change', 'ENTRYPOINT ["/entry"]'];
+  await engine.docker('import', ...entrypoint, tar, 'store');
+  const serve = ['store', 'rclone', 'serve', 'restic', '--addr', ':8000', '/data'];
+  await engine.docker('run', '-d', '--name', 'store', '--network', 'hosts-1', '--ip', store, ...serve);
+  for (const server of hosts.names) {
+    await engine.docker('cp', tar, `${server}:/restic.tar`);
+    await hosts.docker(server, 'import', ...entrypoint, '/restic.tar', DEFAULT_RESTIC_IMAGE);
+  }
+  await ben.type(`skep backup prod --to rest:http://${store}:8000/ --backup-password-saved`);
+  await ben.type('git add . && git commit -qm "Back up" && git push -q');
+  const backupEnv = readFileSync(join(ben.directory, 'clusters/prod-backup.env'), 'utf8');
+  await site.powerOff('s1');
+
+  const cyd = await site.clone('cyd');
+  const lost = parse(await cyd.type('cat clusters/prod.yaml && rm clusters/prod.yaml')).spec;
+  await cyd.init('s2');
+  const spec = parseDocument(await cyd.type('cat clusters/prod.yaml'));
+  for (const field of ['stacks', 'backups']) spec.setIn(['spec', field], lost[field]);
+  cyd.write('clusters/prod.yaml', spec.toString());
+  cyd.write('clusters/prod-backup.env', backupEnv);
+  cyd.write('.env', PRODUCTION_ENV);
+  const waiting = await cyd.attempt('skep deploy --secret .env --yes');
+  expect(waiting, waiting.text).toMatchObject({ code: 1, text: expect.stringContaining('skep restore prod') });
+  await cyd.type('skep restore prod --yes-i-know prod && skep wait prod --for Deployed');
+  expect(await site.page('s2')).toBe('7 swordfish1');
+  expect(await site.rowsOn('s2')).toEqual(expect.arrayContaining([...rows]));
+});
