@@ -102,7 +102,7 @@ export async function waitFor(
     const isHealthy = stability.healthySince !== null;
     const goal = isHealthy ? ` for the next ${describeDuration(wellForMs)}` : '';
     const progress = `${file ? labelOf(file.status, result.reason, target) : 'waiting'}  ${result.reason}${goal}`;
-    if (shouldPrint(progress, polledAt)) report(progress);
+    if (shouldPrint(progress, polledAt) || (quietMs > 0 && signal.aborted)) report(progress);
     if (polls === 0) await warnIfNoController(statusDir, context);
     if (signal.aborted) return EXIT.failure;
     if (!isHealthy && remainingMs <= 0) {

@@ -11,12 +11,12 @@ import { confirmPlan } from './confirm-plan.ts';
 import type { DeployContext } from './deploy-context.ts';
 import type { DeployDraft, DeployPlan, DeployRequest } from './deploy-plan.ts';
 import { draftDeployment } from './draft-deployment.ts';
+import { inspectProject } from './inspect/inspect-project.ts';
+import { confirmEmptiedVolumes } from './inspect/new-volumes.ts';
 import { keepComposeData } from './keep-compose-data.ts';
 import type { Operator } from './operator.ts';
 import { planDeployment, withRendering } from './plan-deployment.ts';
 import type { StackPreview } from './preview.ts';
-import { inspectProject } from './inspect/inspect-project.ts';
-import { confirmEmptiedVolumes } from './inspect/new-volumes.ts';
 import type { Redactor } from './redaction.ts';
 import { guardRelease } from './release/guards.ts';
 import { publishRelease } from './release/publish.ts';
@@ -80,8 +80,12 @@ export async function runDeployment(
   throw new CliError('Other runs keep changing the files of the controller. Nothing was released: try again.');
 }
 
-const buildSectionsOf = ({ builds, loaded }: DeployDraft): string =>
-  canonicalJson(builds.targets.map((target) => ({ ...target, build: { ...buildIn(loaded, target.key) } })));
+/** The targets and every `build` section, with the variables that they name: an argument without a value inherits one. */
+function buildSectionsOf({ builds, loaded }: DeployDraft): string {
+  const sections = canonicalJson([...loaded.services.keys()].map((key) => ({ ...buildIn(loaded, key) })));
+  const inherited = Object.entries(loaded.values).filter(([name]) => sections.includes(name));
+  return JSON.stringify([builds.targets, inherited]) + sections;
+}
 
 /** BuildKit prints the expanded arguments of a build. Its output is left alone, in color, if no secret can be in it. */
 function withRedactedBuild(draft: DeployDraft, { redact }: Redactor, context: DeployContext): DeployContext {

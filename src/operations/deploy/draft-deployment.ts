@@ -167,7 +167,12 @@ async function loadProject(
     });
   }
   const profiles = request.profiles.length > 0 ? [...request.profiles] : existing?.profiles;
-  const declaration = { name, ...pathsFrom(home, project), ...(profiles && { profiles }), isEnvTracked: await isEnvTracked(project, caller) };
+  const declaration = {
+    name,
+    ...pathsFrom(home, project),
+    ...(profiles && { profiles }),
+    isEnvTracked: await isEnvTracked(project, caller),
+  };
   const { project: loaded, translate } = await loadDecryptedProject(declaration, home, read, decrypt);
   const builds = chooseBuilds(loaded, isRebuilt ? { name, existing: undefined } : project, request.buildMode);
   // The bind of a build context is source code, however much it looks like data.

@@ -165,7 +165,7 @@ describe('skep deploy pushes', () => {
     const { deploy, answers, pushes, built, output } = await aProjectWithNodes();
     answers.push('n', 'y');
     await deploy('--push');
-    expect([pushes(), output()]).toEqual([[], expect.stringContaining(`${IMAGE}@NEW_DIGEST`)]);
+    expect([pushes(), output()]).toEqual([[], expect.stringContaining(`new digest:\n  ${IMAGE}`)]);
     expect([await deploy('--push'), built()]).toEqual([WRITTEN, `${IMAGE}@${DIGEST}`]);
     await deploy('--yes', '--no-build');
     await deploy('--yes');

@@ -112,7 +112,7 @@ export async function startTeamSite(name: string, servers: readonly string[]) {
     rmSync(join(laptop, 'clusters'), { recursive: true });
     for (const [file, text] of Object.entries(FILES)) ana.write(file, text);
     copyFileSync(await buildOnce('service-image', '--tar'), join(laptop, 'base.tar'));
-    builder = await startBuilder(site.engine, 'containerd', 'skep-manager:28.5');
+    builder = await startBuilder(site.engine, 'classic', 'skep-manager:28.5');
     await ana.init(first);
     await ana.type(`git init -q --bare -b main ${origin}; git init -q -b main; git remote add origin file://${origin}`);
     await ana.type('git add . && git commit -qm "Version 1" && git push -qu origin main');
