@@ -44,7 +44,7 @@ export function describePlan(
       'Images to push. A service restarts for its image only if the push yields a new digest:',
       plan.builds.targets.flatMap(({ pushTo }) => pushTo ?? []),
     ),
-    ...section(`Files in ${show(plan.release ? project.source : project.home)}:`, describeFiles(plan)),
+    ...section(`Files in ${show(plan.release ? project.source : project.home)}:`, describeFiles(plan, preview)),
     ...section(
       'These directories become new, empty volumes on one node. If a server already has their data, follow docs/guides/from-compose.md:',
       data.added,
@@ -102,7 +102,7 @@ function describeEntry({ entry, release, project: { existing } }: DeployPlan): r
     .split('\n');
 }
 
-function describeFiles({ project, entry, git, copy, release }: DeployPlan): readonly string[] {
+function describeFiles({ project, git, copy, release }: DeployPlan, preview: StackPreview | null): readonly string[] {
   const nameOf = (path: string): string => relative(project.home, path);
   const listed = (label: string, names: readonly string[] = [], limit = Number.POSITIVE_INFINITY) =>
     names.length === 0 ? [] : [`${label}: ${nameList(names, limit)}`];
@@ -110,8 +110,8 @@ function describeFiles({ project, entry, git, copy, release }: DeployPlan): read
   const ignored = [...git.ignored].filter(
     ([path]) => !release && (!project.existing || isWritten(path) || !project.manifest.has(path)),
   );
-  const isChosenNow = !isDeepStrictEqual(project.existing?.compose, entry.compose);
-  const unused = project.found.compose.filter((path) => isChosenNow && !project.compose.includes(path));
+  // An unused file may be why nothing changes.
+  const unused = preview?.changes.length ? [] : project.found.compose.filter((path) => !project.compose.includes(path));
   const isEncrypted = copy?.edited.some((path) => isSopsEncrypted(copy.seen.get(path) ?? Buffer.alloc(0)));
   return [
     ...listed(

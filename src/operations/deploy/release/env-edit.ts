@@ -50,7 +50,7 @@ export function withAssignment(bytes: Buffer, name: string, assignment: string |
 
 /** A plain value gets no quotes, which `format: raw` would keep. */
 export function assignmentOf(name: string, value: string): string {
-  if (/^[\w.,:@%+/=-]*$/.test(value)) return `${name}=${value}`;
+  if (/^[\w.,:@%+/=-]+$/.test(value)) return `${name}=${value}`;
   const escaped = value
     .replace(/[\\"$]/g, '\\$&')
     .replaceAll('\n', '\\n')
