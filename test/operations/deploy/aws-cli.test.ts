@@ -2,7 +2,7 @@ import { chmodSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, expect, it } from 'vitest';
 import { awsCliProblem } from '../../../src/install/aws/aws-cli.ts';
-import { recordImageVolumes } from '../../../src/operations/deploy/record-volumes.ts';
+import { recordImageVolumes } from '../../../src/operations/deploy/inspect/record-volumes.ts';
 import { aProject } from '../../cli/support/compose-project.ts';
 
 const { signal } = new AbortController();
@@ -44,7 +44,7 @@ describe('a deployment that cannot reach the nodes of a cluster on AWS', () => {
     };
     await recordImageVolumes(
       { project, current, entry: { edition: 2 }, translate, loaded } as never,
-      [],
+      new Map(),
       context as never,
     );
     return warnings.join();
