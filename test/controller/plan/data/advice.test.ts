@@ -163,7 +163,7 @@ describe('a cache that a renamed stack labels skep.data: discard', () => {
   ])('on its %s is asked about once, without advice to mount it', async (_, files) => {
     const cluster = await aDataCluster(shop({ web: web('thumbs') }));
     const stack = await cluster.commit({ store: files }, 6);
-    expect(stack?.dataHold?.advice).toEqual([expect.stringMatching(/^if that data is unrelated, confirm/)]);
+    expect(stack?.dataHold?.advice).toEqual([expect.stringMatching(/^if store_web is unrelated to shop_web, confirm/)]);
     expect(await cluster.confirm('store')).toMatchObject(HEALTHY);
   });
 });
