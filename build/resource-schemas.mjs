@@ -34,12 +34,9 @@ function shapeOf(schema, isWhole, definitions) {
   return { object: 'map', integer: 'integer', number: 'number', boolean: 'boolean', string: 'text' }[type[0]] ?? 'any';
 }
 
-function objectOf(
-  { properties, required = [], requiredXor, requiredOr, readOnlyProperties = [] },
-  isWhole,
-  definitions,
-) {
-  const own = Object.entries(properties).filter(([name]) => !readOnlyProperties.includes(`/properties/${name}`));
+function objectOf({ properties, required = [], requiredXor, requiredOr }, isWhole, definitions) {
+  // Read-only properties are included, because cfn-lint accepts them too, and public templates set them.
+  const own = Object.entries(properties);
   return {
     has: Object.fromEntries(own.map(([name, schema]) => [name, shapeOf(schema, isWhole, definitions)])),
     ...(required.length > 0 && { needs: required }),

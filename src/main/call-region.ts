@@ -4,12 +4,13 @@ import type { Region } from '../local-aws/client/region.ts';
 /** The access key that commands send to the emulator. It is not valid on AWS. */
 export const ACCESS_KEY = 'skep';
 
-/** Creates a client for a region's CloudFormation API. */
+/** Creates a client for a region's CloudFormation API, and for the one Auto Scaling action that commands use. */
 export const cloudFormationCaller =
   (send: (request: RequestInit) => Promise<Response>, region: string): Region['call'] =>
   async (action, input) => {
-    const scope = `${ACCESS_KEY}/20260101/${region}/cloudformation/aws4_request`;
-    const headers = { authorization: `Credential=${scope}`, 'x-amz-target': `CloudFormation.${action}` };
+    const service = action === 'DescribeAutoScalingGroups' ? 'autoscaling' : 'cloudformation';
+    const scope = `${ACCESS_KEY}/20260101/${region}/${service}/aws4_request`;
+    const headers = { authorization: `Credential=${scope}`, 'x-amz-target': `${service}.${action}` };
     const response = await send({ method: 'POST', headers, body: JSON.stringify(input) });
     const text = await response.text();
     if (response.status >= 500) throw new CliError(`internal skep error in ${action}: ${text}`);

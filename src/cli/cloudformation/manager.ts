@@ -1,15 +1,15 @@
-import type { StackResource } from '../../local-aws/client/region.ts';
+import type { Region, StackResource } from '../../local-aws/client/region.ts';
 import type { CliContext } from '../context.ts';
 import { captureDocker } from '../swarm/docker-context.ts';
 
 /**
- * Prints `manager` on a swarm manager, and otherwise nothing while the user data is running. After that, prints `ended`
+ * Prints `manager` on a swarm manager, and otherwise `runs` while the user data is running. After that, prints `ended`
  * if the user data does not mention a swarm, `swarm` if it does but the engine is not a manager, and `starts` if that
- * is not known yet, e.g. after a restart.
+ * is not known yet, e.g. after a restart. An instance that is not running prints nothing.
  */
 const PROBE_SCRIPT = `
 docker node ls -q >/dev/null 2>&1 && echo manager && exit
-cd /var/lib/cloud/instance && [ -e boot-finished ] || exit
+cd /var/lib/cloud/instance && [ -e boot-finished ] || { echo runs; exit; }
 grep -q "docker swarm" user-data.txt || { echo ended; exit; }
 case $(docker info --format "{{.Swarm.LocalNodeState}} {{.Swarm.ControlAvailable}}" 2>/dev/null) in
   inactive*|locked*|error*|"active false") echo swarm;;
@@ -33,38 +33,50 @@ interface ManagerSearch {
 
 /** Maps probe output to a state, in order of priority. */
 const PROBE_STATES = [
+  ['runs', 'runs'],
   ['', 'runs'],
   ['starts', 'starts'],
   ['swarm', 'no swarm'],
 ] as const;
 
-/** Finds an instance that is a swarm manager. Keeps polling while user data is running or engines are starting. */
-export async function findManager(resources: readonly StackResource[], context: CliContext): Promise<ManagerSearch> {
+/**
+ * Finds an instance that is a swarm manager. Keeps polling while engines are starting, and while any user data is
+ * running, which may need the region's API.
+ */
+export async function findManager(
+  resources: readonly StackResource[],
+  region: Region,
+  context: CliContext,
+): Promise<ManagerSearch> {
   const { clock, signal } = context;
   for (const deadline = clock.monotonic() + MANAGER_TIMEOUT_MS; ; ) {
-    const ids = await instancesOf(resources, context);
+    const ids = await instancesOf(resources, region);
     const probes = await Promise.all(ids.map((id) => captureDocker(['exec', id, 'sh', '-c', PROBE_SCRIPT], context)));
     const instanceWithOutput = (output: string): string | null =>
       ids[probes.findIndex(({ stdout }) => stdout.trim() === output)] ?? null;
     const manager = instanceWithOutput('manager');
-    const other = PROBE_STATES.map(([output, problem]) => ({ suspect: instanceWithOutput(output), problem })).find(
-      ({ suspect: other }) => other,
-    );
+    // Once there is a manager, an instance that is stopped or no member is no reason to wait.
+    const states = manager === null ? PROBE_STATES : PROBE_STATES.slice(0, 1);
+    const other = states
+      .map(([output, problem]) => ({ suspect: instanceWithOutput(output), problem }))
+      .find(({ suspect: other }) => other);
     const isDecided = other?.problem !== 'runs' && other?.problem !== 'starts';
-    if (manager !== null || isDecided || clock.monotonic() > deadline || signal.aborted)
+    if (isDecided || clock.monotonic() > deadline || signal.aborted)
       return { manager, ...(other ?? { suspect: ids[0] ?? null, problem: null }) };
     await clock.sleep(POLL_MS, signal).catch(() => {}); // if interrupted, poll once more
   }
 }
 
-/** The containers of all instances, including those in Auto Scaling groups. */
-async function instancesOf(resources: readonly StackResource[], context: CliContext): Promise<readonly string[]> {
+/** The IDs of all instances, including those in Auto Scaling groups. They are also the names of their containers. */
+async function instancesOf(resources: readonly StackResource[], region: Region): Promise<readonly string[]> {
   const physicalIdsOf = (type: string): readonly string[] =>
     resources.filter(({ ResourceType }) => ResourceType === type).map(({ PhysicalResourceId }) => PhysicalResourceId);
-  const groups = physicalIdsOf('AWS::AutoScaling::AutoScalingGroup');
-  const format = '{{.Label "skep.group"}} {{.Label "skep.instance"}}';
-  const { stdout } = await captureDocker(['ps', '--filter', 'label=skep.group', '--format', format], context);
-  const members = stdout.split('\n').map((line) => line.split(' '));
-  const inGroups = members.flatMap(([group = '', id = '']) => (groups.includes(group) ? id : []));
-  return [...new Set([...physicalIdsOf('AWS::EC2::Instance'), ...inGroups])];
+  const instances = physicalIdsOf('AWS::EC2::Instance');
+  const AutoScalingGroupNames = physicalIdsOf('AWS::AutoScaling::AutoScalingGroup');
+  if (AutoScalingGroupNames.length === 0) return instances;
+  const { AutoScalingGroups } = await region.call('DescribeAutoScalingGroups', { AutoScalingGroupNames });
+  const members = AutoScalingGroups.flatMap(({ Instances }) => Instances).filter(
+    ({ LifecycleState }) => !LifecycleState.startsWith('Terminat'),
+  );
+  return [...instances, ...members.map(({ InstanceId }) => InstanceId)];
 }

@@ -48,7 +48,7 @@ export async function showResult(
     if (rows.length > 0) print(context, drawTable(['OUTPUT', 'VALUE'], rows, Number.POSITIVE_INFINITY));
   }
   const resources = await resourcesOf(name, region);
-  const { manager, suspect, problem } = await findManager(resources, context).catch((error: Error) => {
+  const { manager, suspect, problem } = await findManager(resources, region, context).catch((error: Error) => {
     report(error.message); // e.g. no docker client; the stack itself is fine
     return { manager: null, suspect: null, problem: null };
   });
@@ -56,6 +56,10 @@ export async function showResult(
   else if (suspect !== null)
     report(
       `${problem === null ? '' : NO_MANAGER_MESSAGES[problem]}To see the boot log of ${suspect}: ${ON_CONTROLLER_HOST.showBoot(suspect)}`,
+    );
+  if (region.isInProcess && problem === 'runs')
+    report(
+      `The user data of ${suspect} may still call cfn-init or aws, which fail unless this command runs. Start it now: ${SKEP.serveStacks()}`,
     );
   if (region.isInProcess && resources.some(({ ResourceType }) => NEEDS_RUNNING_REGION.test(ResourceType)))
     report(

@@ -3,7 +3,7 @@ import { badInput, CliError } from '../../base/exit.ts';
 import { findStack } from '../../local-aws/client/find-stack.ts';
 import { chooseParameters } from '../../local-aws/client/parameters.ts';
 import type { Region, Stack } from '../../local-aws/client/region.ts';
-import { imageTag } from '../../local-aws/template/image-tags.ts';
+import { imageTag, isImageTag } from '../../local-aws/template/image-tags.ts';
 import { printable } from '../../report/printable.ts';
 import { printStderr } from '../command.ts';
 import { confirm } from '../confirm.ts';
@@ -31,6 +31,13 @@ export interface UpOptions {
 /** Statuses of a failed stack that CloudFormation cannot update, so it is deleted first. */
 const MUST_DELETE_FIRST = ['CREATE_FAILED', 'DELETE_FAILED', 'ROLLBACK_COMPLETE', 'ROLLBACK_FAILED'];
 
+const YUM_WARNING =
+  'Warning: the template uses yum or dnf, but the default instance image is Debian, which has neither. Choose another with --image IMAGE: see docs/guides/cloudformation.md#instance-images';
+
+/** A template that also mentions apt is taken to choose between the two. */
+const needsOtherImage = (template: string, tags: readonly { readonly Key: string }[]): boolean =>
+  /\b(yum|dnf)\b/.test(template) && !/\bapt\b/.test(template) && !tags.some(isImageTag);
+
 /** Creates or updates a stack from its template. Returns null if there was nothing to change. */
 export async function runStackUp(
   options: UpOptions,
@@ -55,6 +62,7 @@ export async function runStackUp(
   const change = { StackName, ChangeSetType: current ? 'UPDATE' : 'CREATE', TemplateURL, Parameters, ...tags } as const;
   const proposal = await withErrorLocations(options, proposeChangeSet(change, region, context));
   if (proposal === null) return null;
+  if (needsOtherImage(options.text, [...otherTags, ...imageTags])) printStderr(context, YUM_WARNING);
   const { id: ChangeSetName, stackId, changes } = proposal;
   if (current) {
     for (const change of changes) printStderr(context, printable(changeLine(change)));

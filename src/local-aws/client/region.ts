@@ -8,7 +8,7 @@ export interface Region {
   readonly accessKey: string;
   /** Whether this process serves the region. If so, the region stops when the command exits. */
   readonly isInProcess: boolean;
-  /** Calls CloudFormation. Rejects with a `Refusal` whose name is the AWS error code. */
+  /** Calls CloudFormation or Auto Scaling. Rejects with a `Refusal` whose name is the AWS error code. */
   call<A extends keyof Actions>(action: A, input: Actions[A]['input']): Promise<Actions[A]['output']>;
   close(): Promise<void>;
 }
@@ -22,7 +22,7 @@ export interface OpenRegionOptions {
   readonly port: number;
 }
 
-/** The subset of the CloudFormation API that commands use. */
+/** The subset of the CloudFormation and Auto Scaling APIs that commands use. */
 interface Actions {
   GetTemplateSummary: {
     input: { TemplateURL: string };
@@ -37,6 +37,10 @@ interface Actions {
   DeleteChangeSet: { input: ChangeSetNameInput; output: unknown };
   DeleteStack: { input: StackNameInput & { readonly RetainResources?: readonly string[] }; output: unknown };
   ContinueUpdateRollback: { input: StackNameInput; output: unknown };
+  DescribeAutoScalingGroups: {
+    input: { AutoScalingGroupNames: readonly string[] };
+    output: { AutoScalingGroups: readonly { Instances: readonly { InstanceId: string; LifecycleState: string }[] }[] };
+  };
 }
 
 /** A paginated request or response. */

@@ -17,3 +17,5 @@ export function imageTag(image: string): { readonly Key: string; readonly Value:
 export function taggedImage(imageId: string, tags: Readonly<Record<string, string>>): string | undefined {
   return tags[`${IMAGE_TAG}:${imageId}`] ?? (/^(ami-|\/|$)/.test(imageId) ? tags[IMAGE_TAG] : undefined);
 }
+
+export const isImageTag = ({ Key }: { readonly Key: string }): boolean => Key.startsWith(IMAGE_TAG);
