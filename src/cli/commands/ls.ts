@@ -87,7 +87,10 @@ function listRows(files: readonly SpecFile[], fleet: Fleet): readonly Row[] {
   const undeclared = fleet.clusters
     .filter(({ metadata }) => !declaredNames.has(metadata.name as Row['name']))
     .map(({ metadata: { name }, status: { provider, phase }, status }): Row => {
-      return { name, provider, phase, status: headlineOf(status).code, nodes: nodesReady(status), declared: null };
+      // A controller that follows git has the specs in a checkout of its own.
+      const source = fleet.controller?.git && status.specHash !== null ? status.source : null;
+      const declared = source && `${source.path}:${source.line}`;
+      return { name, provider, phase, status: headlineOf(status).code, nodes: nodesReady(status), declared };
     });
   return [...declared, ...undeclared].sort((a, b) => (a.name < b.name ? -1 : 1));
 }

@@ -52,6 +52,11 @@ export async function withTableMirror(
 ): Promise<number> {
   const local = await readController(paths.status);
   const owner = local?.owner ?? context.env.SKEP_OWNER;
+  if (!owner)
+    printStderr(
+      context,
+      `Warning: skep cannot read the table ${table} without an owner name, and uses only ${printable(paths.status)}. Set SKEP_OWNER to the controller's --owner.`,
+    );
   if (!owner || isAlive(local, context.clock.now())) return use(paths.status);
   const source = tableSource(await context.sharedState(table, owner), table);
   const first = local && (await source.fetch());

@@ -49,7 +49,7 @@ interface Finding {
 
 /** The only error reported for a document that is not a ClusterSpec. Others would be irrelevant. */
 const NOT_A_CLUSTER_SPEC =
-  'this is not a ClusterSpec, so skep ignores it (expected apiVersion skep/v1alpha1 and kind ClusterSpec)';
+  'this is not a ClusterSpec (expected apiVersion skep/v1alpha1 and kind ClusterSpec): other YAML files belong below a directory named stacks';
 
 /** The maximum number of errors listed per document. The rest are only counted. */
 const MAX_ERRORS_PER_DOCUMENT = 100;

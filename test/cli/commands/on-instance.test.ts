@@ -97,3 +97,10 @@ it('skep status reads the table of a controller on another host, given its table
   expect(await run('retry', 'prod'), stderr.text()).toBe(0);
   expect([...opened]).toEqual(['skep ops undefined']);
 });
+
+it('a command with state in a table warns at once if it has no owner', async () => {
+  const { run, stderr, opened } = await laptop('ops', { SKEP_STATE: 'dynamodb://skep' });
+  await run('status', 'prod');
+  expect(stderr.text()).toMatch(/^Warning: .* Set SKEP_OWNER/);
+  expect([...opened]).toEqual([]);
+});

@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import { evaluateWait } from '../../../src/operations/wait/evaluate-wait.ts';
 import { createCliHarness } from '../support/cli-context.ts';
-import { aStatus, put, putStatus } from '../support/status-builder.ts';
+import { aStatus, put, putController, putStatus } from '../support/status-builder.ts';
 
 describe('a command that sees only an outdated status', () => {
   it('skep rm confirms no deletion while the spec file exists with errors', async () => {
@@ -24,4 +24,13 @@ describe('a command that sees only an outdated status', () => {
     expect(evaluateWait(aStatus('demo'), target).kind).toBe('done');
     expect(evaluateWait(aStatus('demo', { staleSince: '2026-01-01T00:00:00Z' }), target).kind).toBe('waiting');
   });
+});
+
+it('skep ls takes the location of a spec from the status if the controller follows git', async () => {
+  const { dir, run, stdout } = await createCliHarness();
+  await putStatus(dir, aStatus('demo', { specHash: 'h', source: { path: 'demo.yaml', line: 1, commit: null } }));
+  await putStatus(dir, aStatus('gone', { specHash: null, source: { path: 'gone.yaml', line: 1, commit: null } }));
+  await putController(dir, { git: { branch: 'main', commit: null, fetchedAt: null } });
+  await run('ls');
+  expect(stdout.text()).toMatch(/^demo .* demo\.yaml:1\ngone .* spec missing$/m);
 });

@@ -106,6 +106,9 @@ export interface Triage {
 /** Polling interval for an unhealthy node. Matches the rate at which swarm states change. */
 const UNHEALTHY_RECHECK_MS = 1_000;
 
+/** A promoted manager counts as unreachable until its first contact, which normally takes about a second. */
+const FIRST_CONTACT_MS = 5_000;
+
 export function triage(situation: Situation): Triage {
   const { record, now, nodes } = situation;
   const unhealthyNodes: UnhealthyNode[] = [];
@@ -236,10 +239,17 @@ function wasCircuitOpen(
  *   what to do
  */
 function waitFor(
-  { node: { machine }, symptom, pool, since }: UnhealthyNode,
+  { node: { machine, member }, symptom, pool, since }: UnhealthyNode,
   { record, now }: Situation,
   isReplaced: boolean,
 ): Wait {
+  const mayBeNewManager = member?.state === 'ready' && member.manager?.reachability === 'unreachable';
+  if (
+    symptom.kind === 'sick' &&
+    mayBeNewManager &&
+    now - since < Math.min(FIRST_CONTACT_MS, pool.health.unhealthyAfterMs)
+  )
+    return { what: `${machine.id} has not been reached by the other managers yet`, recheckMs: UNHEALTHY_RECHECK_MS };
   const until = (ms: number, what: string): Wait => ({
     what: `${machine.id}: ${symptom.what}, ${what} ${formatUtcTime(ms)}`,
     recheckMs: Math.max(50, Math.min(UNHEALTHY_RECHECK_MS, ms - now)),
