@@ -8,7 +8,7 @@
 #   SKEP    the skep command, default skep
 #
 # On GitHub the output `pending` is true or false. Exit 0: planned, whether or not there are changes; 1: the cluster could not
-# be observed when its status was written; 2: bad input.
+# be observed when its status was written; 2: bad input, such as a spec that the controller would refuse.
 set -eu
 
 plan=${PLAN:-skep-plan.md}

@@ -100,11 +100,20 @@ export interface ForecastEstimate {
   readonly basis: 'seen' | 'defaults';
 }
 
+export interface ForecastStop {
+  /** What skep waits for after the last predicted batch. */
+  readonly waits: readonly string[];
+  /** The machines that are then still to be replaced or upgraded. */
+  readonly remainingNodes: readonly string[];
+}
+
 /** All predicted steps, batch by batch. */
 export interface Forecast {
   readonly batches: readonly (readonly ForecastStep[])[];
-  /** True if the forecast was truncated. The estimate covers only the included part. */
+  /** True if the forecast was truncated or stops at a wait. The estimate covers only the included part. */
   readonly isCut: boolean;
+  /** Set if the forecast stops at a wait whose end it cannot predict. */
+  readonly stop?: ForecastStop;
   readonly estimate: ForecastEstimate;
   readonly holds: readonly ForecastHold[];
   readonly differences: readonly Difference[];

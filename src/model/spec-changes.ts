@@ -1,40 +1,112 @@
 import type { ClusterSpec } from './cluster-spec/schema.ts';
+import type { Difference } from './plan.ts';
 import { isSameJson } from './same-json.ts';
 
-/** Longer values are not shown, because they would fill a line. */
-const MAX_VALUE_LENGTH = 40;
+/** A status does not show longer values, because they would fill a line. */
+const MAX_STATUS_VALUE_LENGTH = 40;
+/** Shown in place of a value that may be a secret. */
+export const HIDDEN_VALUE = '(not shown)';
 /** Fields that may contain passwords. Changes are reported without values. */
-const SECRET = /(^|\.)(config|userData)(\.|$)/;
+const SECRET_FIELD = /^spec\.(engine\.config|aws\.(userData|externalId|parameters))(\.|$)/;
+/** In maps whose keys the user chooses, only the key can tell. */
+const SECRET_KEY =
+  /^(spec\.cloud\.(machine|pools)|metadata\.annotations)\..*(secret|passw|token|credential|key$|user.?data)/i;
 
-/** The differences between two versions of a spec, one field per line: `engine.version: 28.5.2 → 29.1.2`. */
-export const changesOf = (before: ClusterSpec, after: ClusterSpec): readonly string[] => [
-  ...diffValues(before.spec, after.spec, ''),
-  ...diffValues(before.metadata.labels, after.metadata.labels, 'labels'),
-];
+/** Whether this copy of a spec comes from a status, and lacks the strings of `engine.config`. */
+export const isRedacted = ({ spec }: ClusterSpec): boolean => JSON.stringify(spec.engine.config).includes(HIDDEN_VALUE);
 
-function diffValues(before: unknown, after: unknown, path: string): readonly string[] {
-  if (isSameJson(before, after)) return [];
-  const [oldParts, newParts] = [partsOf(before), partsOf(after)];
-  if (oldParts && newParts) {
-    const keys = new Set([...Object.keys(oldParts), ...Object.keys(newParts)]);
-    return [...keys].flatMap((key) => diffValues(oldParts[key], newParts[key], path === '' ? key : `${path}.${key}`));
+/** One field that differs. A missing side is undefined. */
+interface FieldChange {
+  /** E.g. `spec.workers.web.count`. The entries of a list are identified by their names. */
+  readonly path: string;
+  readonly before: unknown;
+  readonly after: unknown;
+}
+
+/** The differences between two versions of a spec as the status lists them: `engine.version: 28.5.2 → 29.1.2`. */
+export const changesOf = (before: ClusterSpec, after: ClusterSpec): readonly string[] =>
+  [
+    ...fieldChanges(before.spec, after.spec, 'spec'),
+    ...fieldChanges(before.metadata.labels, after.metadata.labels, 'metadata.labels'),
+  ].map((change) => `${change.path.replace(/^\w+\./, '')}: ${summaryOf(change)}`);
+
+function summaryOf(change: FieldChange): string {
+  const { before, after } = change;
+  if (before === undefined && partsOf(after)) return 'added';
+  if (after === undefined && partsOf(before)) return 'removed';
+  const texts = textsOf(change);
+  return texts === null || texts.some((text) => text.length > MAX_STATUS_VALUE_LENGTH) ? 'changed' : texts.join(' → ');
+}
+
+/** The same differences as a plan lists them: with the full path of each field, and all values that are not secret. */
+export const specDifferences = (before: ClusterSpec, after: ClusterSpec): readonly Difference[] =>
+  [
+    ...fieldChanges(before.metadata, after.metadata, 'metadata'),
+    ...fieldChanges(before.spec, after.spec, 'spec'),
+  ].flatMap(differencesOf);
+
+function differencesOf(change: FieldChange): readonly Difference[] {
+  const { path: subject, before, after } = change;
+  const added = (value: unknown): Difference => ({ sign: '+', subject, change: textOf(value, subject) });
+  const removed = (value: unknown): Difference => ({ sign: '-', subject, change: textOf(value, subject) });
+  if (before === undefined) return [added(after)];
+  if (after === undefined) return [removed(before)];
+  if (Array.isArray(before) && Array.isArray(after) && [...before, ...after].some(isObject)) {
+    const entries = [...missingFrom(after, before).map(removed), ...missingFrom(before, after).map(added)];
+    if (entries.length > 0) return entries;
   }
-  if (before === undefined && newParts) return [`${path}: added`];
-  if (after === undefined && oldParts) return [`${path}: removed`];
-  const texts = SECRET.test(path) ? [null] : [textOf(before), textOf(after)];
-  return [texts.includes(null) ? `${path}: changed` : `${path}: ${texts.join(' → ')}`];
+  return [{ sign: '~', subject, change: textsOf(change)?.join(' → ') ?? `changed ${HIDDEN_VALUE}` }];
 }
 
-/** An object's fields, or a list's entries by name. Null if the value is shown whole. */
-function partsOf(value: unknown): Readonly<Record<string, unknown>> | null {
-  if (typeof value !== 'object' || value === null) return null;
-  if (!Array.isArray(value)) return value as Readonly<Record<string, unknown>>;
-  const names = value.map((item) => (typeof item?.name === 'string' ? item.name : null));
-  return names.includes(null) ? null : Object.fromEntries(value.map((item, i) => [names[i], item]));
+const missingFrom = (list: readonly unknown[], candidates: readonly unknown[]): readonly unknown[] =>
+  candidates.filter((candidate) => !list.some((item) => isSameJson(item, candidate)));
+
+function fieldChanges(before: unknown, after: unknown, path: string): readonly FieldChange[] {
+  if (isSameJson(before, after)) return [];
+  const oldParts = partsOf(before);
+  const newParts = partsOf(after);
+  if (!oldParts || !newParts) return [{ path, before, after }];
+  const keys = new Set([...oldParts.keys(), ...newParts.keys()]);
+  const changes = [...keys].flatMap((key) => fieldChanges(oldParts.get(key), newParts.get(key), `${path}.${key}`));
+  // The order of a list can matter: servers are assigned to pools in it.
+  const oldOrder = [...oldParts.keys()].filter((key) => newParts.has(key));
+  const newOrder = [...newParts.keys()].filter((key) => oldParts.has(key));
+  const isReordered = Array.isArray(before) && !isSameJson(oldOrder, newOrder);
+  return isReordered ? [...changes, { path, before: oldOrder, after: newOrder }] : changes;
 }
 
-function textOf(value: unknown): string | null {
+const isObject = (value: unknown): value is object => typeof value === 'object' && value !== null;
+
+/** An object's fields, or a list's entries by name. Null if the value is compared whole. */
+function partsOf(value: unknown): ReadonlyMap<string, unknown> | null {
+  if (!isObject(value)) return null;
+  if (!Array.isArray(value)) return new Map(Object.entries(value));
+  const byName = new Map(value.flatMap((item) => (typeof item?.name === 'string' ? [[item.name, item] as const] : [])));
+  return byName.size === value.length ? byName : null;
+}
+
+/** The old and the new value. Null if they differ only in what is not shown. */
+function textsOf({ path, before, after }: FieldChange): readonly string[] | null {
+  const texts = [textOf(before, path), textOf(after, path)];
+  return isSecret(path) || texts[0] === texts[1] ? null : texts;
+}
+
+const isSecret = (path: string): boolean => SECRET_FIELD.test(path) || SECRET_KEY.test(path);
+
+/** A value on one line, similar to YAML's flow style, without secrets and empty fields. */
+function textOf(value: unknown, path: string): string {
   if (value === undefined || value === null) return 'none';
-  const text = typeof value === 'string' ? value : JSON.stringify(value);
-  return text.length > MAX_VALUE_LENGTH || text.includes('\n') ? null : text;
+  if (isSecret(path)) return HIDDEN_VALUE;
+  if (typeof value === 'string') return withoutUrlSecrets(/^$|\n/.test(value) ? JSON.stringify(value) : value);
+  if (!isObject(value)) return String(value);
+  if (Array.isArray(value)) return `[${value.map((item) => textOf(item, path)).join(', ')}]`;
+  const fields = Object.entries(value).filter(([, field]) => !isEmpty(field));
+  return `{${fields.map(([key, field]) => `${key}: ${textOf(field, `${path}.${key}`)}`).join(', ')}}`;
 }
+
+const isEmpty = (value: unknown): boolean =>
+  value === undefined || value === null || (isObject(value) && Object.values(value).every(isEmpty));
+
+/** A URL's login and its query may be secrets, as in a presigned URL. */
+const withoutUrlSecrets = (text: string): string =>
+  text.replace(/(:\/\/)[^/\s]*@/g, '$1…@').replace(/(:\/\/[^\s?]*\?)\S+/g, '$1…');

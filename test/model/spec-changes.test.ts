@@ -1,5 +1,6 @@
 import { describe, expect, it } from 'vitest';
-import { changesOf } from '../../src/model/spec-changes.ts';
+import { changesOf, specDifferences } from '../../src/model/spec-changes.ts';
+import { anAwsSpec } from '../support/aws/an-aws-spec.ts';
 import { aSpec } from '../support/planner/builders.ts';
 
 describe('the summary of a spec change', () => {
@@ -23,5 +24,42 @@ describe('the summary of a spec change', () => {
     ['a long text', engine({ version: 'x'.repeat(50) }), ['engine.version: changed']],
   ])('names %s', (_, after, lines) => {
     expect(changesOf(plain, after)).toEqual(lines);
+  });
+});
+
+describe('the spec changes of a plan', () => {
+  const lines = (...specs: Parameters<typeof specDifferences>) =>
+    specDifferences(...specs).map(({ sign, subject, change }) => `${sign} ${subject} ${change}`);
+
+  it('show a firewall rule that was added, whole', () => {
+    const https = { port: 443, from: ['0.0.0.0/0'] };
+    const before = anAwsSpec({ network: { allow: [https] } });
+    const after = anAwsSpec({ network: { allow: [https, { port: 5432, from: ['0.0.0.0/0'] }] } });
+    expect(lines(before, after)).toEqual([
+      expect.stringMatching(/^\+ spec\.aws\.network\.allow \{.*port: 5432.*from: \[0\.0\.0\.0\/0\]/),
+    ]);
+  });
+
+  it('show an added pool with its fields, and a new order', () => {
+    expect(lines(aSpec({ workers: { a: 1, b: 1 } }), aSpec({ workers: { b: 1, a: 1, db: 2 } }))).toEqual([
+      '+ spec.workers.db {name: db, count: 2, localData: Protect}',
+      '~ spec.workers [a, b] → [b, a]',
+    ]);
+  });
+
+  it('show no secret, not even within a block that is added or removed whole', () => {
+    const stack = { name: 'shop', compose: ['a.yaml'], httpChecks: [{ url: 'https://a.example/up?token=hunter2' }] };
+    const secrets = anAwsSpec(
+      { userData: { before: '#!/bin/sh\necho hunter2' }, externalId: 'hunter2' },
+      {
+        stacks: [stack],
+        engine: { config: { proxies: { 'http-proxy': 'ada:hunter2@proxy' } } },
+        cloud: { program: 'x', machine: { apiToken: 'hunter2' } },
+      },
+    );
+    const text = [...lines(aSpec(), secrets), ...lines(secrets, aSpec()), ...lines(anAwsSpec(), secrets)].join('\n');
+    expect(text).toContain('https://a.example/up?…');
+    expect(text).toContain('~ spec.aws.userData.before changed (not shown)');
+    expect(text).not.toContain('hunter2');
   });
 });

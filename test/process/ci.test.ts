@@ -241,11 +241,17 @@ describe.each(process.env.SKEP_TEST_LONG ? (['github', 'gitlab'] as const) : (['
       );
       const grown = await run(lines.plan);
       expect(grown.code).toBe(0);
-      expect(grown.stdout).toMatch(/^### skep plan: 1 to create/);
+      expect(grown.stdout).toMatch(/^### skep plan: at least 1 to create/);
+      expect(grown.stdout).toMatch(/^~ spec\.workers\.\S+\.count {2}1 → 2$/m);
       const late = await run(lines.wait, { TIMEOUT: '1s' });
       expect(late.code).toBe(1);
       expect(late.stderr).toContain('has not seen this version');
       expect(late.stderr).toContain('commit and push them if it follows git');
+
+      await edit((text) => text.replace('provider: simulated', 'provider: local'));
+      const refused = await run(lines.plan);
+      expect(refused.code).toBe(2);
+      expect(refused.stdout).toMatch(/^### skep plan: the controller would refuse the spec of /);
 
       await rename(path('clusters/simulated.yaml'), path('kept.yaml'));
       const gone = await run(lines.plan);

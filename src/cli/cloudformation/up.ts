@@ -35,8 +35,11 @@ const YUM_WARNING =
   'Warning: the template uses yum or dnf, but the default instance image is Debian, which has neither. Choose another with --image IMAGE: see docs/guides/cloudformation.md#instance-images';
 
 /** A template that also mentions apt is taken to choose between the two. */
-const needsOtherImage = (template: string, tags: readonly { readonly Key: string }[]): boolean =>
-  /\b(yum|dnf)\b/.test(template) && !/\bapt\b/.test(template) && !tags.some(isImageTag);
+function needsOtherImage(template: string, tags: readonly { readonly Key: string }[]): boolean {
+  // In a quoted script, a command follows an escaped line break.
+  const text = template.replaceAll(/\\[nt]/g, ' ');
+  return /\b(yum|dnf)\b/.test(text) && !/\bapt\b/.test(text) && !tags.some(isImageTag);
+}
 
 /** Creates or updates a stack from its template. Returns null if there was nothing to change. */
 export async function runStackUp(

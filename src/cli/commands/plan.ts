@@ -1,5 +1,6 @@
 import { badInput, EXIT } from '../../base/exit.ts';
-import { isPending, type Planned } from '../../operations/preview/planned.ts';
+import { isPending, type Planned, refusalOf } from '../../operations/preview/planned.ts';
+import { printable, printableJson } from '../../report/printable.ts';
 import { formatValidationErrors } from '../../spec-files/spec-files.ts';
 import { type AddCommand, print, printStderr } from '../command.ts';
 import type { CliContext } from '../context.ts';
@@ -42,7 +43,10 @@ export const addPlan: AddCommand = ({ program, context, action }) => {
       const errorLines = formatValidationErrors(complaints);
       for (const line of errorLines) printStderr(context, line);
       await printPlans(plans, errorLines, flags.output, context);
-      if (complaints.length > 0) return EXIT.badInput;
+      const refused = plans.filter((plan) => refusalOf(plan) !== null);
+      for (const plan of refused)
+        printStderr(context, printable(`${plan.location}: the controller would refuse this spec: ${refusalOf(plan)}`));
+      if (complaints.length > 0 || refused.length > 0) return EXIT.badInput;
       if (plans.some(({ observationErrors }) => observationErrors.length > 0)) {
         printStderr(
           context,
@@ -65,10 +69,7 @@ async function printPlans(
 ): Promise<void> {
   const { stdout, env } = context;
   if (output === 'json') {
-    const [{ planJson }, { printableJson }] = await Promise.all([
-      import('../render/plan-json.ts'),
-      import('../../report/printable.ts'),
-    ]);
+    const { planJson } = await import('../render/plan-json.ts');
     return print(context, printableJson(planJson(plans)));
   }
   if (output === 'markdown') {

@@ -1,9 +1,11 @@
 import { describeDuration } from '../../model/cluster-spec/duration.ts';
-import type { Forecast, ForecastStep } from '../../model/plan.ts';
+import type { Forecast, ForecastStep, ForecastStop } from '../../model/plan.ts';
 import { nameList, plural } from '../../report/words.ts';
 
 /** Maximum number of disrupted services to name per batch. */
 const MAX_SERVICES_NAMED = 4;
+/** Maximum number of remaining nodes to name. */
+const MAX_NODES_NAMED = 10;
 /** Shorter durations are not printed. */
 const MIN_SHOWN_MS = 2_000;
 
@@ -45,6 +47,16 @@ export function describeEstimate({ estimate, isCut }: Pick<Forecast, 'estimate' 
     `${formatEstimate(withoutToleranceMs)} of that without fault tolerance: if a manager fails then, quorum is lost`,
   ];
 }
+
+/** The nodes that a forecast leaves outdated when it stops at a wait. Null if there are none. */
+export const describeRemaining = ({ remainingNodes }: ForecastStop): string | null =>
+  remainingNodes.length === 0
+    ? null
+    : `${plural(remainingNodes.length, 'node')} still to replace or upgrade: ${nameList(remainingNodes, MAX_NODES_NAMED)}`;
+
+/** The current waits and other deviations from the spec, without the waits at which the forecast stops. */
+export const deviationsOf = ({ meanwhile, stop }: Forecast): readonly string[] =>
+  meanwhile.filter((text) => !stop?.waits.some((wait) => text.endsWith(wait)));
 
 /** The length of a forecast: `8 batches`, `12 batches and more`. */
 export const describeLength = ({ batches, isCut }: Pick<Forecast, 'batches' | 'isCut'>): string =>

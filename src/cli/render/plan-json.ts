@@ -17,6 +17,7 @@ export function planJson(plans: readonly Planned[]): PlanList {
       place: plan.location,
       pending: isPending(plan),
       summary: summarize(plan.forecast),
+      specChanges: [...plan.specChanges],
       differences: [...plan.forecast.differences],
       batches: plan.forecast.batches.map((batch) =>
         batch.map((step) => ({
@@ -28,6 +29,9 @@ export function planJson(plans: readonly Planned[]): PlanList {
         })),
       ),
       isCut: plan.forecast.isCut,
+      ...(plan.forecast.stop && {
+        stop: { waits: [...plan.forecast.stop.waits], remainingNodes: [...plan.forecast.stop.remainingNodes] },
+      }),
       estimate: plan.forecast.estimate,
       holds: plan.forecast.holds.map(({ reason, what, why, release, change, ask }) => ({
         reason,
@@ -41,6 +45,7 @@ export function planJson(plans: readonly Planned[]): PlanList {
       ...(plan.changeSets && { changeSets: [...plan.changeSets] }),
       warnings: [...plan.warnings],
       couldNotLook: [...plan.observationErrors],
+      notCompared: [...plan.notCompared],
       digest: plan.forecast.digest,
       observedAt: new Date(plan.observedAt).toISOString(),
     })),

@@ -1,6 +1,6 @@
 import { SKEP } from '../../model/commands.ts';
 import { holdPage } from '../../model/hold.ts';
-import type { Forecast } from '../../model/plan.ts';
+import type { Difference, Forecast, ForecastStop } from '../../model/plan.ts';
 import { plannedCostText } from '../../model/planned-cost.ts';
 import { isSimulated } from '../../model/provider-traits.ts';
 import type { Planned } from '../../operations/preview/planned.ts';
@@ -9,7 +9,7 @@ import { printable } from '../../report/printable.ts';
 import { visibleForecast } from '../../report/shown-forecast.ts';
 import { dayAndTime } from '../../report/time.ts';
 import { plural } from '../../report/words.ts';
-import { describeBatch, describeEstimate, describeLength } from './forecast-notes.ts';
+import { describeBatch, describeEstimate, describeLength, describeRemaining, deviationsOf } from './forecast-notes.ts';
 import { foldSteps, truncateLines } from './plan-text.ts';
 import { describeOutcome, NO_CHANGES } from './summary.ts';
 
@@ -66,10 +66,11 @@ function clusterHeading({ name, provider, location }: Planned): string {
 function clusterMarkdown(plan: Planned, withForecast: boolean): string[] {
   const forecast = visibleForecast(plan.forecast);
   const lines = ['', `#### ${clusterHeading(plan)}`];
+  if (plan.specChanges.length > 0) lines.push('', 'Spec changes:', '', ...diffMarkdown(plan.specChanges));
+  for (const text of plan.notCompared) lines.push('', `**Not compared:** ${text}.`);
   for (const error of plan.observationErrors) lines.push('', `**Could not observe:** ${code(error)}`);
   for (const warning of plan.warnings) lines.push('', `**Warning:** ${code(warning)}`);
-  const diff = forecast.differences.map(({ sign, subject, change }) => `${sign} ${subject}  ${change}`);
-  if (diff.length > 0) lines.push('', ...fenced('diff', diff));
+  if (forecast.differences.length > 0) lines.push('', ...diffMarkdown(forecast.differences));
   if (plan.cost) lines.push('', plannedCostText(plan.cost));
   const changes = plan.changeSets ?? [];
   if (changes.length > 0) lines.push('', 'Change sets:', '', ...fenced('', changes));
@@ -88,6 +89,7 @@ function clusterMarkdown(plan: Planned, withForecast: boolean): string[] {
     else lines.push('', `Forecast: ${size}`);
     for (const text of describeEstimate(forecast)) lines.push('', `* ${text}`);
   }
+  if (forecast.stop) lines.push('', ...stopMarkdown(forecast.stop));
   for (const hold of forecast.holds) {
     lines.push(
       '',
@@ -98,11 +100,26 @@ function clusterMarkdown(plan: Planned, withForecast: boolean): string[] {
       `* see ${code(holdPage(hold.reason))}`,
     );
   }
-  if (describeOutcome([plan]) === NO_CHANGES) {
-    const meanwhile = truncateLines(plan.forecast.meanwhile);
-    lines.push('', ...(meanwhile.length > 0 ? meanwhile.map((text) => `* ${code(text)}`) : ['As declared.']));
-  }
+  const deviations = truncateLines(deviationsOf(forecast));
+  if (deviations.length > 0) lines.push('', ...deviations.map((text) => `* ${code(text)}`));
+  else if (describeOutcome([plan]) === NO_CHANGES) lines.push('', 'As declared.');
   return [...lines, '', `Digest ${code(forecast.digest)}, observed ${dayAndTime(plan.observedAt, 0)}.`];
+}
+
+const diffMarkdown = (differences: readonly Difference[]): string[] =>
+  fenced(
+    'diff',
+    differences.map(({ sign, subject, change }) => `${sign} ${subject}  ${change}`),
+  );
+
+function stopMarkdown(stop: ForecastStop): string[] {
+  const remaining = describeRemaining(stop);
+  const items = [...truncateLines(stop.waits), ...(remaining === null ? [] : [remaining])];
+  return [
+    '**The forecast stops at a wait, so later steps are unknown:**',
+    '',
+    ...items.map((text) => `* ${code(text)}`),
+  ];
 }
 
 function forecastMarkdown(forecast: Forecast): string[] {

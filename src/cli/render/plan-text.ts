@@ -1,5 +1,5 @@
 import { holdPage } from '../../model/hold.ts';
-import type { Difference, ForecastHold, ForecastStep } from '../../model/plan.ts';
+import type { Difference, ForecastHold, ForecastStep, ForecastStop } from '../../model/plan.ts';
 import { plannedCostText } from '../../model/planned-cost.ts';
 import { isSimulated } from '../../model/provider-traits.ts';
 import { describeStepPresent, type Step } from '../../model/step.ts';
@@ -10,7 +10,7 @@ import { printable } from '../../report/printable.ts';
 import { visibleForecast } from '../../report/shown-forecast.ts';
 import { dayAndTime } from '../../report/time.ts';
 import { columnsOf, wrap } from '../../report/wrap.ts';
-import { describeBatch, describeEstimate, describeLength } from './forecast-notes.ts';
+import { describeBatch, describeEstimate, describeLength, describeRemaining, deviationsOf } from './forecast-notes.ts';
 import { describeOutcome, NO_CHANGES } from './summary.ts';
 
 const SIGN_TONE: Record<Difference['sign'], Tone> = { '+': 'good', '-': 'bad', '~': 'warn', '!': 'bad' };
@@ -18,7 +18,7 @@ const SIGN_TONE: Record<Difference['sign'], Tone> = { '+': 'good', '-': 'bad', '
 const MAX_SIMILAR_SHOWN = 6;
 
 /**
- * The output of `skep plan`: each cluster's diff, forecast, holds and digest, followed by the totals.
+ * The output of `skep plan`: each cluster's changed fields, diff, forecast, holds and digest, followed by the totals.
  * @param isPartial some files have errors, so the plan may not cover everything that is declared
  */
 export function planText(plans: readonly Planned[], width: number, paint: Paint, isPartial = false): readonly string[] {
@@ -40,10 +40,10 @@ function clusterText(plan: Planned, width: number, paint: Paint): string[] {
     );
   const providerLabel = isSimulated(plan.provider) ? SIMULATED : plan.provider;
   const lines = fold('', `${plan.name}  ${providerLabel}  ${plan.location ?? 'spec removed'}`);
+  if (plan.specChanges.length > 0) lines.push('  Spec changes:', ...differencesText(plan.specChanges, fold), '');
+  for (const text of plan.notCompared) lines.push(...fold('  ? ', `not compared: ${text}`, 'warn'));
   for (const error of plan.observationErrors) lines.push(...fold('  ✗ ', `could not observe: ${error}`, 'bad'));
-  for (const { sign, subject, change } of forecast.differences) {
-    lines.push(...fold(`  ${sign} `, `${subject}  ${change}`, SIGN_TONE[sign]));
-  }
+  lines.push(...differencesText(forecast.differences, fold));
   for (const text of plan.changeSets ?? []) lines.push(...fold('  Δ ', text));
   if (plan.cost) lines.push(...fold('  ', plannedCostText(plan.cost)));
   for (const warning of plan.warnings) lines.push(...fold('  ! ', warning, 'warn'));
@@ -52,15 +52,13 @@ function clusterText(plan: Planned, width: number, paint: Paint): string[] {
     for (const [i, batch] of forecast.batches.entries()) lines.push(...batchText(batch, i + 1, fold));
     for (const text of describeEstimate(forecast)) lines.push(...fold('  ', text));
   }
+  if (forecast.stop) lines.push('', ...stopText(forecast.stop, fold));
   if (forecast.holds.length > 0) lines.push('', '  Held:', ...forecast.holds.flatMap((hold) => holdText(hold, fold)));
-  if (describeOutcome([plan]) === NO_CHANGES) {
-    const meanwhile = truncateLines(plan.forecast.meanwhile);
-    lines.push(
-      ...(meanwhile.length > 0 ? meanwhile.flatMap((text) => fold('  ! ', text, 'warn')) : ['  As declared.']),
-    );
-  }
+  const deviations = truncateLines(deviationsOf(forecast));
+  lines.push(...deviations.flatMap((text) => fold('  ! ', text, 'warn')));
+  if (deviations.length === 0 && describeOutcome([plan]) === NO_CHANGES) lines.push('  As declared.');
   lines.push('', ...fold('  ', `digest ${forecast.digest}, observed ${dayAndTime(plan.observedAt)}`));
-  return lines;
+  return lines.filter((line, i) => line !== '' || lines[i - 1] !== '');
 }
 
 /** Truncates a long list of lines and adds the number omitted. */
@@ -70,6 +68,18 @@ export function truncateLines(lines: readonly string[]): readonly string[] {
 }
 
 type Fold = (prefix: string, text: string, tone?: Tone) => string[];
+
+const differencesText = (differences: readonly Difference[], fold: Fold): string[] =>
+  differences.flatMap(({ sign, subject, change }) => fold(`  ${sign} `, `${subject}  ${change}`, SIGN_TONE[sign]));
+
+function stopText(stop: ForecastStop, fold: Fold): string[] {
+  const remaining = describeRemaining(stop);
+  return [
+    '  The forecast stops at a wait, so later steps are unknown:',
+    ...truncateLines(stop.waits).flatMap((wait) => fold('  ? ', wait, 'warn')),
+    ...(remaining === null ? [] : fold('  ', remaining)),
+  ];
+}
 
 function batchText(batch: readonly ForecastStep[], number: number, fold: Fold): string[] {
   const label = `${String(number).padStart(3)}. `;

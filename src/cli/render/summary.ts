@@ -2,7 +2,8 @@ import { never } from '../../base/result.ts';
 import type { Forecast } from '../../model/plan.ts';
 import { PROXY_SERVICE } from '../../model/sites/route.ts';
 import type { Step } from '../../model/step.ts';
-import { isPending, type Planned } from '../../operations/preview/planned.ts';
+import { isPending, type Planned, refusalOf } from '../../operations/preview/planned.ts';
+import { nameList } from '../../report/words.ts';
 
 /** How many nodes and stack services a forecast creates, changes and removes. */
 export interface Summary {
@@ -117,16 +118,27 @@ export function sumSummaries(summaries: readonly Summary[]): Summary {
   return { make: sum((s) => s.make), change: sum((s) => s.change), takeAway: sum((s) => s.takeAway) };
 }
 
-const describeSummary = ({ make, change, takeAway }: Summary): string =>
-  `${make} to create, ${change} to change, ${takeAway} to remove`;
-
 export const NO_CHANGES = 'no changes';
 
-/** Summarizes the plans in a few words. */
+/** Summarizes the plans in a few words. Totals of zero appear only if they are known. */
 export function describeOutcome(plans: readonly Planned[]): string {
-  if (plans.some(isPending)) return describeSummary(sumSummaries(plans.map(({ forecast }) => summarize(forecast))));
-  if (plans.some(({ observationErrors }) => observationErrors.length > 0))
-    return 'unknown, because skep could not observe everything';
+  const refused = plans.filter((plan) => refusalOf(plan) !== null).map(({ name }) => name);
+  if (refused.length > 0) return `the controller would refuse the spec of ${nameList(refused)}`;
+  const gap = gapOf(plans);
+  const isAnyPending = plans.some(isPending);
+  const { make, change, takeAway } = sumSummaries(plans.map(({ forecast }) => summarize(forecast)));
+  const totals = [`${make} to create`, `${change} to change`, `${takeAway} to remove`];
+  const known = isAnyPending ? totals.filter((total) => !total.startsWith('0 ')) : [];
+  if (gap !== null) return known.length > 0 ? `at least ${known.join(', ')} (${gap})` : `unknown, because ${gap}`;
+  if (known.length > 0) return totals.join(', ');
   if (plans.some(({ forecast }) => forecast.holds.length > 0)) return 'nothing until the holds are cleared';
-  return NO_CHANGES;
+  return isAnyPending ? 'no steps, although there are differences' : NO_CHANGES;
+}
+
+/** Why the plans may lack steps. Null if they are complete. */
+function gapOf(plans: readonly Planned[]): string | null {
+  if (plans.some(({ observationErrors }) => observationErrors.length > 0)) return 'skep could not observe everything';
+  if (plans.some(({ forecast }) => forecast.stop)) return 'the forecast stops at a wait';
+  if (plans.some(({ forecast }) => forecast.isCut)) return 'the forecast is truncated';
+  return plans.some(({ notCompared }) => notCompared.length > 0) ? 'not everything could be compared' : null;
 }

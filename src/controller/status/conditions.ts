@@ -1,6 +1,7 @@
 import { formatUtcTime, fromIsoTime, isoTime } from '../../model/iso-time.ts';
-import { describeHealth, type HealthProblem } from '../../model/status/health.ts';
+import { AS_DECLARED, describeHealth, type HealthProblem } from '../../model/status/health.ts';
 import type { ClusterStatus, Condition } from '../../model/status/status.ts';
+import type { Notice } from './notices.ts';
 import { readinessOf } from './stacks.ts';
 import type { StatusInput } from './status-input.ts';
 import type { Verdict } from './verdict.ts';
@@ -13,7 +14,11 @@ export function conditionsOf(
   input: StatusInput,
 ): Condition[] {
   const { reason, message } = verdict;
-  const conditions = [readyCondition(verdict, input)];
+  // The problems of workloads belong to Healthy.
+  const hasOnlyWorkloadProblems = verdict.reason === 'AsDeclared' && problems.length > 0;
+  const conditions = [
+    readyCondition(hasOnlyWorkloadProblems ? { ...verdict, message: 'the nodes match the spec' } : verdict, input),
+  ];
   if (verdict.reconciling)
     conditions.push(withTransitionTime({ type: 'Reconciling', status: 'True', reason, message }, input));
   if (verdict.stalled) conditions.push(withTransitionTime({ type: 'Stalled', status: 'True', reason, message }, input));
@@ -52,7 +57,13 @@ const SOON_MS = 2_000;
  * The one-sentence summary that every command shows for a cluster: what skep is doing or waiting for, since when, and
  * when it reconciles next.
  */
-export function messagesOf(verdict: Verdict, input: StatusInput): Pick<ClusterStatus, 'because' | 'summary'> {
+export function messagesOf(
+  verdict: Verdict,
+  notices: readonly Notice[],
+  input: StatusInput,
+): Pick<ClusterStatus, 'because' | 'summary'> {
+  const otherEngine = notices.find(({ kind }) => kind === 'OtherEngine');
+  if (verdict.ready && otherEngine && verdict.message === AS_DECLARED) return { because: `${otherEngine.what}.` };
   if (verdict.ready) return { because: `${verdict.message}.` };
   const since = formatUtcTime(fromIsoTime(readyCondition(verdict, input).lastTransitionTime));
   const because = `${verdict.message}; not Ready since ${since}; next check ${describeNextReconcile(input)}.`;

@@ -3,7 +3,6 @@ import { recordedCopies } from '../../model/data/legacy-volumes.ts';
 import { withDisplacements } from '../../model/data/volume-locations.ts';
 import type { Desired } from '../../model/desired.ts';
 import { isDiskLow, isInotifyLow } from '../../model/hosts/host-limits.ts';
-import { engineVersionMismatch } from '../../model/hosts/stale-engine.ts';
 import { MANAGERS } from '../../model/ids.ts';
 import { formatUtcTime } from '../../model/iso-time.ts';
 import { unknownHash } from '../../model/machine-hash.ts';
@@ -13,11 +12,11 @@ import { traitsOf } from '../../model/provider-traits.ts';
 import type { ClusterRecord } from '../../model/record.ts';
 import { diagnose } from '../../model/service/diagnosis.ts';
 import type { ClusterStatus } from '../../model/status/status.ts';
-import { engineBugOf } from '../../model/swarm/engine-bugs.ts';
 import { forwardedPortsOf } from '../../model/swarm/published-ports.ts';
 import { raftOf } from '../../model/swarm/quorum.ts';
 import { diskRetentionReason, unusedDisks } from '../plan/drains/local-data.ts';
 import { balancerNotices } from './balancer-notices.ts';
+import { engineBugNotices, engineVersionNotices } from './engine-notices.ts';
 import { instanceNotices } from './instance-notices.ts';
 import { networkNotices } from './network-notices.ts';
 import { proxyNotices } from './proxy-notices.ts';
@@ -36,9 +35,6 @@ export type Notice = NonNullable<ClusterStatus['notices']>[number];
  */
 const ROOT_NOTICE_MS = 90 * 24 * 3_600_000;
 
-/** Maximum number of nodes named in a message. */
-const MAX_NAMES_LISTED = 5;
-
 /** Lists conditions that may become problems. Messages contain no numbers that change with every observation. */
 export function noticesOf(observed: Observed, desired: Desired | null, record: ClusterRecord | null): Notice[] {
   return [
@@ -47,7 +43,7 @@ export function noticesOf(observed: Observed, desired: Desired | null, record: C
     ...autolockNotices(observed),
     ...newerImageNotices(observed, record),
     ...proxyNotices(observed, desired),
-    ...engineVersionNotices(observed, desired),
+    ...engineVersionNotices(observed, desired, record),
     ...engineBugNotices(observed, desired),
     ...disconnectedNodeNotices(observed, desired),
     ...networkNotices(observed),
@@ -139,46 +135,6 @@ function newerImageNotices({ infrastructure }: Observed, record: ClusterRecord |
         ...traitsOf(record.spec).newerImage(name, { recordedId, latestId }, record.spec),
       },
     ];
-  });
-}
-
-/** Nodes run the engine version of their image, regardless of the declared version. */
-function engineVersionNotices(observed: Observed, desired: Desired | null): Notice[] {
-  const declaredVersion = desired?.spec.spec.engine.version ?? null;
-  const image = desired && traitsOf(desired.spec).engineOf(desired.spec);
-  const members = swarmOf(observed)?.members ?? [];
-  if (
-    !image ||
-    !members.some(({ engineVersion }) => engineVersionMismatch({ version: engineVersion }, declaredVersion))
-  )
-    return [];
-  const message = `the spec declares Docker ${declaredVersion}, but the nodes run the version in their image, ${image}`;
-  return [
-    {
-      kind: 'OtherEngine',
-      what: message,
-      cure: `use an image with that version: spec.local.image: docker:${declaredVersion}-dind`,
-    },
-  ];
-}
-
-function engineBugNotices(observed: Observed, desired: Desired | null): Notice[] {
-  const members = swarmOf(observed)?.members ?? [];
-  const isLocal = desired !== null && traitsOf(desired.spec).engineOf(desired.spec) !== null;
-  return [...new Set(members.map(({ engineVersion }) => engineVersion))].sort().flatMap((version): Notice[] => {
-    const bug = engineBugOf(version);
-    const affected = members.filter(
-      (member) => member.engineVersion === version && (member.manager !== null || !bug?.isOfManagers),
-    );
-    if (bug === null || affected.length === 0) return [];
-    const recommendedVersion = bug.better ?? bug.until;
-    const hostnames = affected.slice(0, MAX_NAMES_LISTED).map(({ hostname }) => hostname);
-    const omittedCount = affected.length - hostnames.length;
-    const message = `Docker ${version} ${bug.description}; affected nodes: ${hostnames.join(', ')}${omittedCount > 0 ? ` and ${omittedCount} more` : ''}`;
-    const remediation = isLocal
-      ? `spec.local.image: docker:${recommendedVersion}-dind`
-      : `spec.engine.version: ${recommendedVersion}`;
-    return [{ kind: 'HarmfulEngine', what: message, cure: `set ${remediation}, or a newer version` }];
   });
 }
 

@@ -108,7 +108,7 @@ function statusFileOf(input: StatusInput): StatusFile {
       provider,
       ...(isSimulated(provider) ? { simulated: true as const } : {}),
       phase: verdict.phase,
-      ...messagesOf(verdict, input),
+      ...messagesOf(verdict, notices, input),
       ...(verdict.released && { released: true as const }),
       conditions: conditionsOf(verdict, stacks, problems, input),
       holds: holdsOf(input),

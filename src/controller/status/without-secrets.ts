@@ -1,8 +1,7 @@
 import type { Result } from '../../base/result.ts';
 import type { Problem } from '../../model/problem.ts';
 import type { ClusterRecord } from '../../model/record.ts';
-
-const HIDDEN = '(not shown)';
+import { HIDDEN_VALUE } from '../../model/spec-changes.ts';
 
 /**
  * Redacts the record for readers of the status. A daemon.json may contain passwords (for a proxy or a log driver), so
@@ -25,8 +24,9 @@ export function withoutSecrets(result: Result<ClusterRecord | null, Problem>): R
 const hasConfig = (inputs: unknown): boolean =>
   typeof inputs === 'object' && inputs !== null && 'engineConfig' in inputs;
 
-function redactStrings(value: unknown): unknown {
-  if (typeof value === 'string') return HIDDEN;
+/** Replaces every string in a JSON value. */
+export function redactStrings(value: unknown): unknown {
+  if (typeof value === 'string') return HIDDEN_VALUE;
   if (Array.isArray(value)) return value.map(redactStrings);
   if (typeof value !== 'object' || value === null) return value;
   return Object.fromEntries(Object.entries(value).map(([key, inner]) => [key, redactStrings(inner)]));

@@ -27,10 +27,12 @@ export function crashLoopsOf(status: WorkloadInputs) {
   );
 }
 
+export const AS_DECLARED = 'everything is as declared';
+
 /** The sentence for a cluster whose nodes are ready. */
 export function describeHealth(problems: readonly HealthProblem[]): string {
   const [worst] = problems;
-  if (!worst) return 'everything is as declared';
+  if (!worst) return AS_DECLARED;
   const isCounted = ({ isSummary, severity }: HealthProblem): boolean =>
     !isSummary && (severity !== 'progress' || worst.severity === 'progress');
   const others = problems.filter(isCounted).length - 1;

@@ -11,6 +11,12 @@ const summary = z.strictObject({
   takeAway: z.int().describe('Nodes removed'),
 });
 
+const difference = z.strictObject({
+  sign: z.enum(['+', '-', '~', '!']).describe('+ created, - removed, ~ changed, ! cannot be changed'),
+  subject: z.string().describe('The resource or field, e.g. pool web or spec.engine.version'),
+  change: z.string().describe('Old and new value'),
+});
+
 const clusterPlan = z.strictObject({
   name: z.string().describe("The cluster's name"),
   provider: z.enum(PROVIDER_KINDS).describe("The cluster's provider"),
@@ -20,19 +26,21 @@ const clusterPlan = z.strictObject({
     .boolean()
     .describe('True: skep would change something, or the spec requests something that skep cannot do'),
   summary,
-  differences: z
-    .array(
-      z.strictObject({
-        sign: z.enum(['+', '-', '~', '!']).describe('+ created, - removed, ~ changed, ! cannot be changed'),
-        subject: z.string().describe('The resource, e.g. pool web'),
-        change: z.string().describe('Old and new value'),
-      }),
-    )
-    .describe('Differences between the desired and the actual state'),
+  specChanges: z
+    .array(difference)
+    .describe('The fields that differ from the last accepted spec, without secret values. Empty for a new cluster'),
+  differences: z.array(difference).describe('Differences between the desired and the actual state'),
   batches: z
     .array(z.array(forecastStep.required()))
     .describe('What skep will do: steps of one batch run at the same time'),
-  isCut: z.boolean().describe('True: the forecast is truncated'),
+  isCut: z.boolean().describe('True: the forecast is truncated or stops at a wait, so summary counts only a part'),
+  stop: z
+    .strictObject({
+      waits: z.array(z.string()).describe('What skep waits for after the last batch'),
+      remainingNodes: z.array(z.string()).describe('Nodes that are then still to be replaced or upgraded'),
+    })
+    .optional()
+    .describe('If present: the forecast stops at a wait whose end it cannot predict'),
   estimate: forecastEstimate.omit({ isCut: true }).describe('How long these steps take'),
   holds: z
     .array(
@@ -56,6 +64,7 @@ const clusterPlan = z.strictObject({
     .describe('Changes that CloudFormation would make. Only with --change-sets'),
   warnings: z.array(z.string()).describe('Spec settings that are valid but discouraged'),
   couldNotLook: z.array(z.string()).describe('What could not be observed: if not empty, the plan is unreliable'),
+  notCompared: z.array(z.string()).describe('What a plan from a saved status could not compare with the spec'),
   digest: z.string().describe('Identical plans have the same digest'),
   observedAt: time('When skep observed the cluster'),
 });

@@ -146,17 +146,19 @@ async function planOne(
   { changeSets = false }: PlanOptions,
   deps: PreviewDeps,
 ): Promise<Planned | null> {
-  const [{ makeForecast }, { asAdopted }, { expand }, { plannedCost }] = await Promise.all([
-    import('../../controller/plan/forecast/forecast.ts'),
-    import('../../controller/plan/lifecycle/adoption.ts'),
-    import('../../model/desired.ts'),
-    import('../../model/planned-cost.ts'),
-  ]);
+  const { makeForecast } = await import('../../controller/plan/forecast/forecast.ts');
+  const { asAdopted } = await import('../../controller/plan/lifecycle/adoption.ts');
+  const { engineVersionNotices } = await import('../../controller/status/engine-notices.ts');
+  const { expand } = await import('../../model/desired.ts');
+  const { plannedCost } = await import('../../model/planned-cost.ts');
+  const { compareSpecs, withHiddenValues } = await import('./compare-specs.ts');
   const input = await source.observe(subject);
   if (input === null) return null;
-  const { observed, owner, status = null, unmanaged = null } = input;
+  const { owner, status = null, unmanaged = null, isSaved = false } = input;
   const { name, located, duplicates = [] } = subject;
-  const spec = located?.document.spec ?? recordOf(observed)?.spec;
+  const observed = withHiddenValues(input.observed, located?.document.spec);
+  const record = recordOf(observed);
+  const spec = located?.document.spec ?? record?.spec;
   if (!spec) return null;
   const declared: Declared = !located?.document.spec
     ? declaredAsAbsent(status)
@@ -175,16 +177,24 @@ async function planOne(
   const changes = changeSets && located !== null ? await source.preview?.(subject, observed, deps.signal) : null;
   const { infrastructure } = observed;
   const cost = infrastructure.ok ? plannedCost(forecast, infrastructure.value, spec.spec.cloud) : null;
+  // A saved status tells what the provider would do about the engines only for the previous version.
+  const knowsEngines = !isSaved || spec.spec.engine.version === record?.spec.spec.engine.version;
+  const engineNotices =
+    declared.kind === 'document' && knowsEngines ? engineVersionNotices(observed, declared.desired, record) : [];
   return {
     name,
     provider: spec.spec.provider,
     location: located === null ? null : [located, ...duplicates].map(describeSpecLocation).join(', '),
+    ...compareSpecs(spec, located && record, isSaved),
     warnings: [
       ...(adopted ? [notAdoptedWarning(observed)] : []),
       ...(located?.document.warnings ?? deletionWarnings),
       ...stackNoticesOf(observed),
     ],
-    forecast,
+    forecast: {
+      ...forecast,
+      meanwhile: [...forecast.meanwhile, ...engineNotices.map(({ what, cure }) => `${what}; ${cure}`)],
+    },
     ...(cost && { cost }),
     ...(changes?.ok && { changeSets: changes.value }),
     observedAt: observed.now,

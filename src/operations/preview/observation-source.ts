@@ -1,3 +1,4 @@
+import { join } from 'node:path';
 import { fail, type Result } from '../../base/result.ts';
 import { NO_CLIENT } from '../../base/run-program.ts';
 import { ownerOf } from '../../controller/store/owner.ts';
@@ -15,7 +16,13 @@ import type { ClusterRef } from '../../providers/refs.ts';
 import { readStatus } from '../../report/status-files.ts';
 import type { LocatedSpec } from '../../spec-files/spec-files.ts';
 import type { PreviewDeps } from './deps.ts';
-import { observeForCommand, observeUnmanagedSwarm, readDeclaredStacks, recordOf } from './observe-cluster.ts';
+import {
+  observeForCommand,
+  observeUnmanagedSwarm,
+  readDeclaredStacks,
+  readObserved,
+  recordOf,
+} from './observe-cluster.ts';
 import { emptyObservation, type SavedObservations } from './saved-observations.ts';
 
 /** One cluster to be planned. */
@@ -34,6 +41,8 @@ interface PlanInput {
   readonly status?: StatusFile | null;
   /** The swarm that the spec describes, if it is not managed yet. */
   readonly unmanaged?: Observed | null;
+  /** The observation comes from a status file. */
+  readonly isSaved?: true;
 }
 
 /** The source of the observed state for a plan. */
@@ -67,7 +76,7 @@ export function createSavedSource(
           ? { ...stack, desired: fail(NOT_COMPARED) }
           : stack,
       );
-      return { observed: { ...observed, stacks }, owner: recordOf(observed)?.owner ?? 'nobody' };
+      return { observed: { ...observed, stacks }, owner: recordOf(observed)?.owner ?? 'nobody', isSaved: true };
     },
     close: async () => {},
   };
@@ -88,8 +97,11 @@ export function createLiveSource(paths: Paths, deps: PreviewDeps): ObservationSo
       const kind = located?.document.spec?.spec.provider ?? status?.status.provider;
       if (!kind) return null;
       const owner = await ownerOf(status, paths, deps);
-      const [document, provider] = [validSpecOf(located), await providerFor(kind, owner)];
-      const observed = await observeForCommand(name, document, provider, deps);
+      const document = validSpecOf(located);
+      const elsewhere = await observationOnOtherProvider(status, kind, paths);
+      if (elsewhere) return { observed: elsewhere, owner, status, isSaved: true };
+      const provider = await providerFor(kind, owner);
+      const observed = await observeEffectiveSpec(name, document, provider, deps);
       if (observed === null) return null;
       const unmanaged = document && (await observeUnmanagedSwarm(name, document, observed, provider, deps));
       const { withLastKnownState } = await import('../../controller/last-known-state.ts');
@@ -122,6 +134,36 @@ export function createLiveSource(paths: Paths, deps: PreviewDeps): ObservationSo
       }
     },
   };
+}
+
+/**
+ * The last observation of a cluster whose spec now names another provider. That provider has no record, so it would
+ * show a new cluster where the controller refuses the spec. Null in every other case.
+ */
+async function observationOnOtherProvider(
+  file: StatusFile | null,
+  kind: ProviderKind,
+  paths: Paths,
+): Promise<Observed | null> {
+  if (!file?.status.observation || file.status.provider === kind || file.status.phase === 'Deleted') return null;
+  const { observed } = await readObserved(join(paths.status, `${file.metadata.name}.json`));
+  return recordOf(observed) ? observed : null;
+}
+
+/** Like the controller, compares the infrastructure with the last accepted spec if the new one is refused. */
+async function observeEffectiveSpec(
+  name: ClusterName,
+  document: Pick<ClusterRef, 'spec' | 'path'> | null,
+  provider: Provider,
+  deps: PreviewDeps,
+): Promise<Observed | null> {
+  const observed = await observeForCommand(name, document, provider, deps);
+  const record = observed && recordOf(observed);
+  if (!document || !record) return observed;
+  const { effectiveSpec } = await import('../../controller/plan/lifecycle/effective-spec.ts');
+  const { expand } = await import('../../model/desired.ts');
+  const { holds } = effectiveSpec({ kind: 'document', desired: expand(document.spec, record.source) }, record);
+  return holds.length === 0 ? observed : observeForCommand(name, { ...document, spec: record.spec }, provider, deps);
 }
 
 /** The stacks that have services that skep did not deploy. */

@@ -9,6 +9,7 @@ import type { Observed } from '../../model/observed.ts';
 import { describeProblem } from '../../model/problem.ts';
 import { readRecord } from '../../model/read-record.ts';
 import type { ClusterRecord } from '../../model/record.ts';
+import { isRedacted } from '../../model/spec-changes.ts';
 import type { ObservedStack } from '../../model/stack.ts';
 import type { StatusFile } from '../../model/status/status.ts';
 import { fromStoredInfrastructure, type StoredInfrastructure } from '../../model/status/stored-infrastructure.ts';
@@ -116,9 +117,17 @@ export async function readObserved(path: string): Promise<{ readonly file: Statu
     ? ok(fromStoredInfrastructure(storedInfrastructure.value as unknown as StoredInfrastructure))
     : storedInfrastructure;
   const cluster = file.metadata.name as ClusterName;
-  const record = rest.record.ok && rest.record.value !== null ? readRecord(cluster, rest.record.value) : rest.record;
+  const record =
+    rest.record.ok && rest.record.value !== null ? readSavedRecord(cluster, rest.record.value) : rest.record;
   const swarm = rest.swarm.ok && rest.swarm.value ? ok(readSwarmView(rest.swarm.value)) : rest.swarm;
   return { file, observed: { cluster, now, record, infrastructure, swarm } };
+}
+
+/** Retains the saved hashes of a spec that the status has redacted, because they cannot be computed from it. */
+function readSavedRecord(cluster: ClusterName, saved: ClusterRecord): Observed['record'] {
+  const record = readRecord(cluster, saved);
+  if (!record.ok || !isRedacted(record.value.spec)) return record;
+  return ok({ ...record.value, specHash: saved.specHash, applied: saved.applied ?? record.value.applied });
 }
 
 function isResult(value: unknown): boolean {

@@ -1,5 +1,5 @@
 import type { ProviderKind } from '../../model/ids.ts';
-import type { Forecast } from '../../model/plan.ts';
+import type { Difference, Forecast } from '../../model/plan.ts';
 import type { PlannedCost } from '../../model/planned-cost.ts';
 import { visibleForecast } from '../../report/shown-forecast.ts';
 
@@ -9,6 +9,10 @@ export interface Planned {
   readonly provider: ProviderKind;
   /** The location of the spec as `path:line`, or null if the spec was removed. */
   readonly location: string | null;
+  /** The fields that differ from the spec that the controller last accepted. Empty for a new cluster. */
+  readonly specChanges: readonly Difference[];
+  /** What a plan from a saved status could not compare with the spec. */
+  readonly notCompared: readonly string[];
   readonly warnings: readonly string[];
   readonly forecast: Forecast;
   /** The provider's own preview of its changes. Undefined if not requested. */
@@ -24,3 +28,7 @@ export interface Planned {
 /** Whether skep would run any step, or there is a difference that it cannot resolve now. */
 export const isPending = ({ forecast }: Planned): boolean =>
   visibleForecast(forecast).batches.length > 0 || forecast.differences.length > 0;
+
+/** Why the controller would refuse the spec. Null if it would not. */
+export const refusalOf = ({ forecast }: Planned): string | null =>
+  forecast.holds.find(({ reason }) => reason === 'SpecInvalid')?.why ?? null;

@@ -42,6 +42,8 @@ function planned(batches: Forecast['batches'], estimate: Partial<ForecastEstimat
     name: 'demo',
     provider: 'local',
     location: 'demo.yaml:1',
+    specChanges: [],
+    notCompared: [],
     warnings: [],
     forecast,
     observedAt: 0,

@@ -128,17 +128,6 @@ describe('notices', () => {
     expect(kinds({ host: { disk: null, inotify: { instances, watches } } })).toEqual(is ? ['InotifyLow'] : []);
   });
 
-  it('OtherEngine when local nodes run the version in their image and the spec declares another', () => {
-    const told = (provider: 'local' | 'simulated', version: string | null): string[] => {
-      const observed = anObserved({ swarm: { ok: true, value: aSwarm({ members: managers(3) }) } });
-      return noticesOf(observed, aDesired({ spec: { provider, engine: { version } } }), null).map(({ what }) => what);
-    };
-    expect(told('local', '27.5')).toEqual([expect.stringContaining('the spec declares Docker 27.5')]);
-    expect(told('local', '28.5')).toEqual([]);
-    expect(told('local', null)).toEqual([]);
-    expect(told('simulated', '27.5')).toEqual([]);
-  });
-
   it.each<[string, 'local' | 'hosts', readonly string[]]>([
     ['29.4.3', 'local', ['m0, m1, m2', 'set spec.local.image: docker:29.7.0-dind']],
     ['29.6.1+dfsg1', 'hosts', ['m0, m1, m2, w1', 'set spec.engine.version: 29.7.0']],

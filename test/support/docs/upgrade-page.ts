@@ -5,6 +5,7 @@ import { observe } from '../../../src/controller/observe.ts';
 import { makeForecast } from '../../../src/controller/plan/forecast/forecast.ts';
 import { planCluster } from '../../../src/controller/plan/plan-cluster.ts';
 import { type Planner, reconcile } from '../../../src/controller/reconcile.ts';
+import { compareSpecs } from '../../../src/operations/preview/compare-specs.ts';
 import type { Planned } from '../../../src/operations/preview/planned.ts';
 import { drawTree } from '../../../src/report/branch.ts';
 import { fleetTree } from '../../../src/report/fleet-tree.ts';
@@ -70,6 +71,7 @@ async function upgrade() {
     name: sim.cluster,
     provider: 'simulated',
     location: 'demo.yaml:1',
+    ...compareSpecs(desired.spec, record, false),
     warnings: [],
     forecast: makeForecast({ kind: 'document', desired }, observed, FACTS),
     observedAt: sim.clock.now(),

@@ -3,6 +3,7 @@ import type { Declared } from '../../../model/declared.ts';
 import type { Desired } from '../../../model/desired.ts';
 import type { Hold } from '../../../model/hold.ts';
 import type { NodeId } from '../../../model/ids.ts';
+import { isOutdated } from '../../../model/machine-hash.ts';
 import type { Observed } from '../../../model/observed.ts';
 import {
   DATA_HOLD,
@@ -10,6 +11,7 @@ import {
   type ForecastEstimate,
   type ForecastHold,
   type ForecastStep,
+  type ForecastStop,
   MAJOR_UPGRADE_HOLD,
   type Plan,
   type StepImpact,
@@ -194,9 +196,12 @@ export function makeForecast(
     work += Math.max(machinesIn(state).length, maxWork / MAX_PLANS);
     plan = planCluster(declared, state, facts);
   }
+  const isTruncated = plan.batch.length > 0 || timeUntilProgressMs(plan, state, declared) !== null;
+  const stop = isTruncated ? null : stopOf(plan, state, declared);
   return {
     batches,
-    isCut: plan.batch.length > 0 || timeUntilProgressMs(plan, state, declared) !== null,
+    isCut: isTruncated || stop !== null,
+    ...(stop && { stop }),
     estimate: estimateOf(batches, durations, marginOf(observed)),
     // Include holds that appear later, after those of the first plan.
     holds: [...unique([...held, ...plan.holds]), ...majorUpgradeHolds(plan, state), ...dataHolds(plan)],
@@ -207,6 +212,17 @@ export function makeForecast(
     ],
     digest: digestOf(batches),
   };
+}
+
+/** Null if the last plan of a forecast waits for nothing. */
+function stopOf({ waits }: Plan, state: Observed, declared: Declared): ForecastStop | null {
+  if (waits.length === 0) return null;
+  const record = state.record.ok ? state.record.value : null;
+  const pools = record ? desiredOf(declared, state).pools : [];
+  const remaining = machinesIn(state).filter(
+    (machine) => machine.stale || pools.some((pool) => pool.name === machine.pool && isOutdated(machine, pool, record)),
+  );
+  return { waits: [...new Set(waits.map(({ what }) => what))], remainingNodes: remaining.map(({ id }) => id).sort() };
 }
 
 function majorUpgradeHolds({ stacks = [] }: Plan, { record, cluster }: Observed): readonly ForecastHold[] {

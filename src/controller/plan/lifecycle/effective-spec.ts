@@ -3,6 +3,7 @@ import { ON_CONTROLLER_HOST, SKEP, UNMANAGE_AUTHOR } from '../../../model/comman
 import type { Declared } from '../../../model/declared.ts';
 import { type Desired, expand, withSizes } from '../../../model/desired.ts';
 import type { Hold } from '../../../model/hold.ts';
+import { MANAGERS } from '../../../model/ids.ts';
 import { formatUtcTime } from '../../../model/iso-time.ts';
 import { isOutdated } from '../../../model/machine-hash.ts';
 import type { InfrastructureView, Observed } from '../../../model/observed.ts';
@@ -153,23 +154,7 @@ export function differencesOf(
   if (record === null)
     differences.push({ sign: '+', subject: `cluster ${desired.cluster}`, change: desired.spec.spec.provider });
   const names = new Set([...desired.pools.map((p) => p.name), ...infrastructure.machines.map((m) => m.pool)]);
-  for (const name of names) {
-    const pool = desired.pools.find((p) => p.name === name);
-    const machines = infrastructure.machines.filter((m) => m.pool === name);
-    const from = machines.length;
-    const to = pool?.count ?? 0;
-    if (from !== to) {
-      const sign = from === 0 ? '+' : to === 0 ? '-' : '~';
-      differences.push({ sign, subject: `pool ${name}`, change: `${from} → ${to} nodes` });
-    }
-    const outdated = pool ? machines.filter((m) => isOutdated(m, pool, record)).length : 0;
-    if (outdated > 0)
-      differences.push({
-        sign: '~',
-        subject: `pool ${name}`,
-        change: `${outdated} of ${from} nodes created from another machine spec`,
-      });
-  }
+  for (const name of names) differences.push(...poolDifferences(name, desired, infrastructure, record));
   for (const text of infrastructure.shared.differences)
     differences.push({ sign: '~', subject: 'infrastructure', change: text });
   if (situation && isLive(situation)) differences.push(...liveDifferences(situation));
@@ -177,6 +162,42 @@ export function differencesOf(
   else if (!record?.firstReadyAt) differences.push(...serviceDifferences(stacks, null));
   const routes = routeDifferences(desired.spec, record?.spec, situation?.swarm?.services);
   return [...differences, ...routes, ...immutableDifferences(desired, record)];
+}
+
+function poolDifferences(
+  name: string,
+  desired: Desired,
+  infrastructure: InfrastructureView,
+  record: ClusterRecord | null,
+): readonly Difference[] {
+  const subject = `pool ${name}`;
+  const pool = desired.pools.find((p) => p.name === name);
+  const machines = infrastructure.machines.filter((m) => m.pool === name);
+  const to = pool?.count ?? 0;
+  const outdated = pool ? machines.filter((m) => isOutdated(m, pool, record)).length : 0;
+  // A surge node is an up-to-date machine beyond the pool's size, next to the outdated one that it replaces.
+  const excess = machines.length - Math.max(to, acceptedCountOf(name, record));
+  const surge = Math.max(0, Math.min(excess, outdated, machines.length - outdated));
+  const from = machines.length - surge;
+  const differences: Difference[] = [];
+  if (from !== to)
+    differences.push({ sign: from === 0 ? '+' : to === 0 ? '-' : '~', subject, change: `${from} → ${to} nodes` });
+  if (outdated > 0) {
+    const surgeText = surge > 0 ? `, and ${surge} more added to replace them` : '';
+    differences.push({
+      sign: '~',
+      subject,
+      change: `${outdated} of ${from} nodes created from another machine spec${surgeText}`,
+    });
+  }
+  return differences;
+}
+
+/** The fixed size of a pool in the last accepted spec. 0 if it has none. */
+function acceptedCountOf(pool: string, record: ClusterRecord | null): number {
+  const { managers, workers = [] } = record?.spec.spec ?? {};
+  const { count } = (pool === MANAGERS ? managers : workers.find(({ name }) => name === pool)) ?? {};
+  return typeof count === 'number' ? count : 0;
 }
 
 /** Differences that are corrected in place, without creating or removing anything. */

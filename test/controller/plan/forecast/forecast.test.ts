@@ -126,7 +126,7 @@ describe('simulated time in a forecast', () => {
     const kept = withMember(base, W1, { labels });
     const at = withMore(withMachine(withRecord(kept, { rollout: WELL }), W1, { hash: 'v1:old' }), ghost);
     const upgrade = forecast(document(2), at);
-    expect(upgrade).toMatchObject({ isCut: false, batches: [], holds: [{ reason: 'Paused' }] });
+    expect(upgrade).toMatchObject({ stop: { remainingNodes: [W1] }, batches: [], holds: [{ reason: 'Paused' }] });
   });
 
   it('does not advance while the cluster is unhealthy', () => {

@@ -514,6 +514,7 @@ describe('the forecast of a recovery', () => {
       seen(at, at.machines.some((m) => m.pool === 'managers') ? {} : silent),
       FACTS,
     );
-    expect([forecast.isCut, forecast.batches.at(-1)?.map((s) => s.kind)]).toEqual([false, ['stop-machine']]);
+    expect([forecast.isCut, forecast.batches.at(-1)?.map((s) => s.kind)]).toEqual([true, ['stop-machine']]);
+    expect(forecast.stop?.waits).toHaveLength(1);
   });
 });

@@ -44,6 +44,13 @@ describe('the diff between desired and observed state', () => {
 
   it('is empty when the cluster matches its spec', () => expect(found(base)).toEqual([]));
 
+  it('shows a surge node as such, and a scale-down during a rollout as a scale-down', () => {
+    const surging = outdatedIn(aSituation({ managers: 1, web: 3 }, two), W1, W2);
+    const replacing = '~ pool web: 2 of 2 nodes created from another machine spec, and 1 more added to replace them';
+    expect(found(surging)).toEqual([replacing]);
+    expect(found(surging, { workers: { web: 1 } })).toEqual(['~ pool web: 2 → 1 nodes', replacing]);
+  });
+
   it('includes the node count of each pool, including undeclared pools', () => {
     const at = aSituation({ managers: 1, web: 2, none: 1, old: 3 }, two);
     expect(found(at, { managers: 3, workers: { web: 1, none: 0, next: 1 } })).toEqual([

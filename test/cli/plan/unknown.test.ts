@@ -1,0 +1,82 @@
+import { describe, expect, it } from 'vitest';
+import { planListSchema } from '../../../src/model/status/plan-list.ts';
+import type { Provider } from '../../../src/providers/provider.ts';
+import { aSpec, type SpecOptions } from '../../support/planner/builders.ts';
+import { createSimulatedController } from '../../support/planner/simulated-controller.ts';
+import { createCliHarness } from '../support/cli-context.ts';
+import { put } from '../support/status-builder.ts';
+
+const onVersion = (version: string): SpecOptions => ({
+  workers: { web: 2 },
+  spec: { engine: { version }, simulated: { bootTime: '1m' } },
+});
+
+async function cluster(options: SpecOptions, over = (world: Provider) => world) {
+  const sim = createSimulatedController(1, { over });
+  sim.declare(options);
+  await sim.keep(600_000);
+  async function plan(next: SpecOptions, ...flags: string[]) {
+    const harness = await createCliHarness({
+      clock: sim.clock,
+      provider: async () => ({ ...sim.provider, close: async () => {} }),
+    });
+    await put(harness.dir, 'clusters/demo.yaml', aSpec(next));
+    await put(harness.dir, 'status/demo.json', sim.status());
+    const code = await harness.run('plan', ...flags);
+    return { code, text: harness.stdout.text().replace(/\s+/g, ' ') };
+  }
+  return { sim, plan };
+}
+
+describe('a plan', () => {
+  it('names the wait and the remaining nodes while a surge node boots, without totals or a scale-down', async () => {
+    const { sim, plan } = await cluster(onVersion('28.5.2'));
+    const outdated = (await sim.world()).machines.map(({ id }) => id).sort();
+    sim.declare(onVersion('29.7.2'));
+    for (let pass = 0; pass < 6; pass++) await sim.pass();
+    const booting = (await sim.world()).machines.find(({ state }) => state === 'booting');
+    expect(booting).toBeDefined();
+    for (const flags of [[], ['-o', 'markdown'], ['--observed', 'status']]) {
+      const { code, text } = await plan(onVersion('29.7.2'), '--detailed-exitcode', ...flags);
+      expect(code).toBe(3);
+      expect(text).toMatch(/lan: unknown, because the forecast stops at a wait/);
+      expect(text).toContain(booting?.id);
+      expect(text).toContain(`3 nodes still to replace or upgrade: ${outdated[0]}`);
+      expect(text).not.toMatch(/0 to |→ \d nodes/);
+    }
+    const { plans } = planListSchema.parse(JSON.parse((await plan(onVersion('29.7.2'), '-o', 'json')).text));
+    expect(plans).toMatchObject([{ isCut: true, stop: { remainingNodes: outdated } }]);
+  });
+
+  it('does not say that everything is as declared after an upgrade that changed no engine', async () => {
+    const withOldEngines = (world: Provider): Provider => ({
+      ...world,
+      infrastructure: {
+        ...world.infrastructure,
+        async observe(...request) {
+          const result = await world.infrastructure.observe(...request);
+          if (!result.ok) return result;
+          const machines = result.value.machines.map((machine) => ({
+            ...machine,
+            engine: machine.engine && { ...machine.engine, version: '27.5.1' },
+          }));
+          return { ok: true, value: { ...result.value, machines } };
+        },
+      },
+    });
+    const { sim, plan } = await cluster(onVersion('28.5.2'), withOldEngines);
+    const { status } = sim.status();
+    expect(status.notices).toMatchObject([{ kind: 'OtherEngine' }]);
+    expect(status.because).toContain('runs 27.5.1');
+    expect(status.conditions.map((condition) => condition.status)).toEqual(['True', 'True', 'True']);
+    const { code, text } = await plan(onVersion('28.5.2'), '--detailed-exitcode');
+    expect([code, text]).toEqual([0, expect.stringContaining('runs 27.5.1')]);
+    expect(text).not.toMatch(/as declared/i);
+  });
+
+  it('finds no change in an engine configuration whose values the status hides', async () => {
+    const options = { spec: { engine: { config: { 'log-driver': 'local' } } } };
+    const { plan } = await cluster(options);
+    expect((await plan(options, '--observed', 'status')).text).toContain('No changes: everything is as declared.');
+  });
+});
