@@ -150,7 +150,7 @@ function holdPollDelayMs({ holds }: Plan, { now }: Observed, previousStatus: Sta
  * A failure that repeats from the previous reconciliation is no longer treated as a write conflict
  * (docs/contributing/safety.md, S12).
  */
-function isRepeatedFailure({ step, problem }: FailedSteps[number], previousStatus: StatusFile | null): boolean {
+export function isRepeatedFailure({ step, problem }: FailedSteps[number], previousStatus: StatusFile | null): boolean {
   const last = previousStatus?.status.lastFailure;
   return last?.problem === problem.kind && isSameStep(last.step, step);
 }

@@ -10,6 +10,7 @@ import type { StatusFile } from '../model/status/status.ts';
 import { phaseLabelOf, untimedMessageOf } from '../model/status/summary.ts';
 import { describeStep } from '../model/step.ts';
 import type { StepResult } from './execute.ts';
+import { isRepeatedFailure } from './next-reconcile.ts';
 import { emitUpgradeEvents } from './upgrade-events.ts';
 
 /** Drift that recurs this many times is unlikely to be accidental. */
@@ -36,6 +37,9 @@ export function emitReconcileEvents(
   for (const { step, result, durationMs } of results) {
     const description = `${describeStep(step)} (${step.why})`;
     if (result.ok) sink.emit(step.kind === 'write-record' ? 'SKP301' : 'SKP302', { what: description, durationMs });
+    // Docker updates its own objects all the time, so only a conflict that repeats is a fault.
+    else if (result.problem.kind === 'conflict' && !isRepeatedFailure({ step, problem: result.problem }, before))
+      sink.emit('SKP308', { what: describeStep(step) });
     else
       sink.emit('SKP303', {
         what: `${describeStep(step)}: ${describeProblem(result.problem)}`,

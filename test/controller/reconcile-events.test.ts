@@ -1,6 +1,9 @@
 import { describe, expect, it } from 'vitest';
+import { fail } from '../../src/base/result.ts';
 import { emitReconcileEvents } from '../../src/controller/reconcile-events.ts';
 import type { StackState } from '../../src/model/stack.ts';
+import type { StatusFile } from '../../src/model/status/status.ts';
+import { type Step, stepKeyOf } from '../../src/model/step.ts';
 import { aStatus } from '../cli/support/status-builder.ts';
 import { collectEvents } from './loop/support/collect-events.ts';
 
@@ -32,4 +35,17 @@ describe('reconciliation events', () => {
     emitReconcileEvents(sink, withStack(before), withStack(after), { results: [] });
     expect(sink.events.filter(({ code }) => code === 'SKP211').map(({ data }) => data?.what)).toEqual(told);
   });
+});
+
+it('a version conflict is a warning only when it repeats', () => {
+  const step = { kind: 'remove-machine', machine: 'w1', why: '' } as Step;
+  const results = [{ step, result: fail({ kind: 'conflict', what: 'w1' } as const), durationMs: 1 }];
+  const codesAfter = (before: StatusFile) => {
+    const sink = collectEvents();
+    emitReconcileEvents(sink, before, aStatus('demo'), { results });
+    return sink.events.map(({ code }) => code);
+  };
+  expect(codesAfter(aStatus('demo'))).toEqual(['SKP308']);
+  const lastFailure = { step: stepKeyOf(step), problem: 'conflict' } as const;
+  expect(codesAfter(aStatus('demo', { lastFailure }))).toEqual(['SKP303']);
 });
