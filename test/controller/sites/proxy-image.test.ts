@@ -5,7 +5,9 @@ import { proxyNotices } from '../../../src/controller/status/proxy-notices.ts';
 import { SKEP } from '../../../src/model/commands.ts';
 import { expand } from '../../../src/model/desired.ts';
 import { DEFAULT_PROXY_IMAGE } from '../../../src/model/sites/proxy-image.ts';
+import { aProject, specOf as specText } from '../../cli/support/compose-project.ts';
 import { aDesired, anObserved, aService, aSpec, aSwarm as aSwarmView } from '../../support/planner/builders.ts';
+import { runAdvice } from '../../support/run-advice.ts';
 import { aSwarm, DAY, MINUTE } from './fake-swarm.ts';
 
 it('the default image is the release of Caddy that the real tests run', () => {
@@ -115,5 +117,14 @@ describe('a former default image', () => {
     const command = SKEP.update(observed.cluster, 'spec.https.image', DEFAULT_PROXY_IMAGE);
     const notices = proxyNotices(observed, expand(specOf(ROUTE, { image }), aDesired().source));
     expect(notices.map(({ cure }) => cure?.endsWith(command))).toEqual(hasNotice ? [true] : []);
+  });
+
+  it("is replaced in the spec by the notice's command", async () => {
+    const observed = anObserved({ swarm: { ok: true, value: aSwarmView({ services: servicesWith('caddy:2.11') }) } });
+    const [{ cure = '' } = {}] = proxyNotices(observed, aDesired());
+    const { harness, spec } = await aProject({}, specText(observed.cluster, 'provider: local'));
+    const command = SKEP.update(observed.cluster, 'spec.https.image', DEFAULT_PROXY_IMAGE);
+    const code = await runAdvice(cure, command, (line) => harness.run(...line.split(' ').slice(1)));
+    expect([code, spec().https]).toEqual([0, { image: DEFAULT_PROXY_IMAGE }]);
   });
 });
