@@ -52,7 +52,11 @@ function risksOf(key: string, file: StackFile, stack: string, completedJobs: rea
 }
 
 /** What happens if the new version of a service in edition 2 fails before its stack is healthy. */
-export function failedReleaseOf(key: string, file: StackFile, stack: StackDeclaration): FailedRelease {
+export function failedReleaseOf(
+  key: string,
+  file: StackFile,
+  stack: Pick<StackDeclaration, 'name' | 'format' | 'order' | 'routes' | 'onFailure'>,
+): FailedRelease {
   if (gapOf(key, file, stack) === null) return { outcome: 'Keep' };
   const jobs = Object.keys(file.services).filter((other) => isOneShot(file.services[other]?.deploy ?? {}));
   const awaited = orderOf(stack) === 'DependsOn' ? allDependenciesOf(key, file) : [];

@@ -5,7 +5,7 @@ import { isDeclaredDatabase, isJob } from './update-order.ts';
 
 /** Applies the `plainFiles` of a stack's entry. Pure. */
 
-export interface WritableMount {
+interface WritableMount {
   /** The volume's key, or the path on the node, as `plainFiles` names it. */
   readonly source: string;
   readonly target: string;

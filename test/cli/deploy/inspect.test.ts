@@ -76,9 +76,12 @@ describe("a built image's HEALTHCHECK", () => {
     expect(entry().imageChecks).toEqual({});
   });
 
-  it('is gained by a running service whose failed release would be withdrawn', async () => {
+  it.each([
+    ['keep its old task', ROUTE],
+    ['restart its old version', []],
+  ])('is gained by a running service whose failed release would %s', async (_, flags) => {
     const { build, run, entry } = await aBuiltProject({ web: APP });
-    await run('--yes', ...ROUTE);
+    await run('--yes', ...flags);
     await build(CHECKED);
     await run('--yes');
     expect(entry().imageChecks).toEqual({ web: CHECK });

@@ -9,7 +9,7 @@ import { mayBeRunning } from './proposed-stack.ts';
 
 /** A running service that gets a named volume for an image's `VOLUME` loses the files that its task has there. */
 
-export interface ImageVolume {
+interface ImageVolume {
   readonly key: string;
   readonly path: string;
   /** The volume's name in Docker. */

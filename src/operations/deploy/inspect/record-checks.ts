@@ -1,9 +1,10 @@
 import { overridesImageCheck } from '../../../compose/built-images.ts';
+import { failedReleaseOf } from '../../../compose/failed-releases.ts';
 import type { Service } from '../../../compose/project/schema.ts';
 import { withoutRoutedPorts } from '../../../compose/routed-ports.ts';
 import type { ComposeService } from '../../../compose/stack-file.ts';
 import { durationOf } from '../../../compose/translate/translation.ts';
-import { gapOf, isJob } from '../../../compose/translate/update-order.ts';
+import { isJob } from '../../../compose/translate/update-order.ts';
 import type { ImageCheck } from '../../../model/cluster-spec/stacks-schema.ts';
 import type { DeployContext } from '../deploy-context.ts';
 import type { DeployDraft } from '../deploy-plan.ts';
@@ -68,14 +69,18 @@ function isOwnCheck(key: string, translated: ComposeService, draft: DeployDraft)
   return isRouted || hasPorts || (!service.command && !service.entrypoint);
 }
 
+const hasNewImage = (key: string, draft: DeployDraft): boolean =>
+  proposedEntryOf(draft).built?.[key] !== draft.project.existing?.built?.[key];
+
 /** Why the check cannot be recorded in this run. Completes "is off". */
 function obstacleOf(key: string, draft: DeployDraft, olderController: string | null): string | null {
-  const { edition = 1, built } = proposedEntryOf(draft);
+  const { edition = 1 } = proposedEntryOf(draft);
   if (edition < 2) return 'until the stack has edition 2';
   if (olderController !== null)
     return `until you upgrade the controller of ${draft.request.cluster} from skep ${olderController}`;
-  const isUnchanged = built?.[key] === draft.project.existing?.built?.[key];
-  return isUnchanged && mayBeRunning(draft, key) ? 'until its next image, because a new check restarts it' : null;
+  return !hasNewImage(key, draft) && mayBeRunning(draft, key)
+    ? 'until its next image, because a new check restarts it'
+    : null;
 }
 
 /** A check that has always failed unnoticed would take a running service down, unless its release is withdrawn. */
@@ -84,7 +89,9 @@ async function objectionTo(key: string, check: ImageCheck, draft: DeployDraft, c
   const entry = proposedEntryOf(draft);
   const { file } = translateDraft(draft, { imageChecks: { ...entry.imageChecks, [key]: check } });
   if (file.services[key]?.healthcheck?.disable) return null;
-  if (gapOf(key, withoutRoutedPorts(file, entry), entry) === null) return null;
+  const { outcome, job } = failedReleaseOf(key, withoutRoutedPorts(file, entry), entry);
+  // A job makes a restart safe only in a release that runs it.
+  if (outcome !== 'Down' && (job === undefined || hasNewImage(job, draft))) return null;
   const question = `The image of ${key} has a HEALTHCHECK, which has been off so far: ${commandOf(check)}\nIf it fails, ${key} is down until you roll back. Turn it on? [y/N] `;
   const answer = draft.request.isPrompted ? await context.ask(question) : null;
   return /^y(es)?$/i.test(answer?.trim() ?? '')
