@@ -13,7 +13,8 @@ if [ ! -f "$tar" ]; then
   micromamba create --quiet --yes --no-rc --no-deps --root-prefix "$work/mamba" --prefix "$work/conda" \
     --override-channels --channel conda-forge traefik >&2
   install -D "$work/conda/bin/traefik" "$work/image/usr/bin/traefik"
-  for library in $(ldd "$work/image/usr/bin/traefik" | grep -o '/[^ ]*'); do install -D "$library" "$work/image$library"; done
+  # conda-forge's binary needs the dynamic loader, which ldd lists only for the system's programs.
+  for library in $(ldd "$work/image/usr/bin/traefik" /bin/sh | grep -v ':$' | grep -o '/[^ ]*'); do install -D "$library" "$work/image$library"; done
   tar -C "$work/image" --owner=0 --group=0 --mode=a+rX -cf "$work/traefik.tar" .
   mv "$work/traefik.tar" "$tar"
 fi
