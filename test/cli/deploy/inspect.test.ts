@@ -107,7 +107,7 @@ describe("a built image's HEALTHCHECK", () => {
     const { build, run, entry, harness } = project;
     await build(CHECKED);
     await runOlderController(project);
-    expect(await run('--yes', ...ROUTE)).toContain('is off until you upgrade the controller of prod from skep 0.9.0');
+    expect(await run('--yes', ...ROUTE)).toContain('is off until every controller of prod has run skep 0.10');
     await put(harness.dir, 'status/_controller.json', aController({ version: '0.10.0', beatAt: LONG_AGO }));
     expect(await run('--yes')).toContain('is off until its next image');
     expect(entry().imageChecks).toBeUndefined();

@@ -77,7 +77,7 @@ function obstacleOf(key: string, draft: DeployDraft, olderController: string | n
   const { edition = 1 } = proposedEntryOf(draft);
   if (edition < 2) return 'until the stack has edition 2';
   if (olderController !== null)
-    return `until you upgrade the controller of ${draft.request.cluster} from skep ${olderController}`;
+    return `until every controller of ${draft.request.cluster} has run skep 0.10 for ten minutes`;
   return !hasNewImage(key, draft) && mayBeRunning(draft, key)
     ? 'until its next image, because a new check restarts it'
     : null;
