@@ -164,11 +164,9 @@ async function saveImage(id: string, scratch: string, { env, signal }: Caller): 
   }
   return storeArchive(content(), scratch).catch((error: Error) => {
     signal.throwIfAborted();
-    // moby/moby#49473: the containerd store does not fetch a layer that it has already unpacked for another image.
-    const advice =
-      error instanceof IncompleteArchive
-        ? " Docker's image store lacks a layer of the base image: remove that image, run docker builder prune, and deploy again."
-        : '';
-    throw new CliError(`Cannot export the built image: ${error.message}.${advice} Nothing was written.`);
+    const bug =
+      " Docker's containerd image store can lack a layer that two base images share: https://github.com/moby/moby/issues/49473.";
+    const cause = error instanceof IncompleteArchive ? bug : '';
+    throw new CliError(`Cannot export the built image: ${error.message}.${cause} Nothing was written.`);
   });
 }
