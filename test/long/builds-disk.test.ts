@@ -92,7 +92,8 @@ it('changes nothing, and leaves nothing on the node, if a layer cannot be unpack
 it('retains only the images of the listed releases, after 15 that share no dependency layer', async () => {
   const first = await usedMegabytes();
   for (let version = 2; version <= 15; version += 1) {
-    await site.builder.docker('builder', 'prune', '--all', '--force');
+    // As on a hosted runner, the builder has neither images nor a cache.
+    await site.builder.docker('system', 'prune', '--all', '--force');
     await release(version);
   }
   await eventually('the older images are removed', 60_000, async () =>

@@ -28,6 +28,7 @@ const KEY_FILES = [
   'keys/deploy',
   'sub/keys/deploy',
   'key',
+  'sub/key',
   '../key',
   '../token',
   '../../token',

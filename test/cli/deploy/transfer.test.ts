@@ -1,6 +1,6 @@
 import { chmodSync, readFileSync, writeFileSync } from 'node:fs';
 import { createServer } from 'node:http';
-import { connect } from 'node:net';
+import { connect, type Socket } from 'node:net';
 import { delimiter, join } from 'node:path';
 import { describe, expect, it, onTestFinished } from 'vitest';
 import { ok } from '../../../src/base/result.ts';
@@ -41,12 +41,15 @@ async function aProjectWithNodes(build: unknown = '.') {
   writeFileSync(join(dir, 'bin/image.tar'), archive);
   /** The nodes whose disks are full. */
   const full = new Set<string>();
+  /** Called for each load. It may close the connection, or delay the response. */
+  const hooks = { onLoad: async (_node: string, _socket: Socket): Promise<unknown> => undefined };
   for (const node of ['w1', 'w2']) {
     const server = createServer((request, response) => {
       const path = new URL(request.url ?? '', 'http://engine').pathname;
       const send = (body: unknown, status = 200) =>
         void response.writeHead(status, { 'content-type': 'application/json' }).end(JSON.stringify(body));
-      request.resume().on('end', () => {
+      request.resume().on('end', async () => {
+        if (path.endsWith('/images/load')) await hooks.onLoad(node, request.socket);
         if (path.endsWith('/images/load'))
           return send(full.has(node) ? { error: 'no space left' } : { stream: `Loaded image ID: ${DIGEST}\n` });
         if (path.endsWith('/images/json')) return send([]);
@@ -62,7 +65,9 @@ async function aProjectWithNodes(build: unknown = '.') {
   Object.assign(context.env, { PATH: join(dir, 'bin') + delimiter + process.env.PATH });
   await putStatus(dir, aStatus('prod', { provider: 'local', nodes: [aNode('w1'), aNode('w2')] }));
   return {
-    ...{ ...project, full },
+    ...project,
+    full,
+    hooks,
     edit: () => project.put('My.Shop', { 'compose.yaml': compose('2') }),
     written: () => ['prod.yaml', 'stacks/myshop/compose.yaml', 'stacks/myshop/.skep-copied.json'].map(project.read),
     calls: () => readFileSync(join(dir, 'bin/calls'), 'utf8'),
@@ -75,6 +80,31 @@ it('exports an image once, although buildx reports no digest and two nodes need 
   const { deploy, calls, output } = await aProjectWithNodes();
   await deploy('--yes', '--build');
   expect([calls().match(/^save /gm)?.length, output().match(/^Sent /gm)?.length]).toEqual([1, 2]);
+});
+
+it('repeats a transfer whose connection has dropped', async () => {
+  const { deploy, hooks, harness, output } = await aProjectWithNodes();
+  const loads: string[] = [];
+  hooks.onLoad = async (node, socket) => node === 'w1' && loads.push(node) === 1 && socket.destroy();
+  // The pause before the second attempt passes at once.
+  const { clock } = harness;
+  const sleep = (ms: number, signal?: AbortSignal) =>
+    ms === 1_000 && loads.length === 1 ? Promise.resolve() : clock.sleep(ms, signal);
+  Object.assign(harness.context, { clock: { ...clock, sleep } });
+  await deploy('--yes', '--build');
+  expect([loads, output()]).toEqual([['w1', 'w1'], expect.stringContaining('Sent the image of web to w1')]);
+});
+
+it('reports on a terminal that a node is still unpacking an image', async () => {
+  const { deploy, hooks, harness, output } = await aProjectWithNodes();
+  Object.assign(harness.context.stderr, { isTTY: true });
+  hooks.onLoad = async (node) => {
+    if (node !== 'w1') return;
+    await expect.poll(output).toContain('Sent the image of web to w2');
+    await harness.clock.step(4_000);
+  };
+  await deploy('--yes', '--build');
+  expect(output()).toContain('Waiting for w1 to unpack the image of web');
 });
 
 describe('a build with privileges', () => {
