@@ -6,7 +6,6 @@ import { CliError } from '../base/exit.ts';
 import { isInRepository, runGit } from '../base/git.ts';
 import { replaceFile } from '../base/replace-file.ts';
 import { isWithin } from '../compose/project/entries.ts';
-import { type LocatedProject, sourcePathOf } from '../operations/deploy/locate-project.ts';
 import { runInEmptyRepository } from './ask-git.ts';
 
 /**
@@ -42,17 +41,6 @@ export async function ignoredByGit(
   const listed = result.code === 0 ? result.stdout.toString().split('\0').filter(Boolean) : [];
   const ignored = new Set(listed.map((path) => resolve(directory, path)));
   return new Set(inside.filter((path) => names.get(path)?.some((name) => ignored.has(name))));
-}
-
-/** Those of `paths`, which are under the project's `home`, that the project ignores. Rejects if git cannot tell. */
-export async function ignoredInProject(
-  project: LocatedProject,
-  paths: readonly string[],
-  caller: Caller,
-): Promise<ReadonlySet<string>> {
-  const inSource = (path: string): string => sourcePathOf(project, path);
-  const ignored = await ignoredByGit(project.source, paths.map(inSource), caller, true);
-  return new Set(paths.filter((path) => ignored.has(inSource(path))));
 }
 
 /** Whether `root`, or a directory between it and the path, has a `.gitignore`. */

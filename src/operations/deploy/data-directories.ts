@@ -6,8 +6,8 @@ import { filesUnder, isSqliteDatabase, projectPathOf } from '../../compose/trans
 import { databaseImageOf, isOtherDatabaseImage, isReplicatingImage } from '../../model/data/database-image.ts';
 import { nameList } from '../../report/words.ts';
 import { gitStatesOf, realPathOf } from '../../spec-files/ask-git.ts';
-import { ignoredInProject } from '../../spec-files/ignored-files.ts';
 import { type LocatedProject, sourcePathOf } from './locate-project.ts';
+import { ignoredInProject } from './project-ignores.ts';
 
 /** Tells the directories in which a project stores data from those that hold its configuration. */
 

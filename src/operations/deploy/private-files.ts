@@ -8,10 +8,11 @@ import { isSopsEncrypted } from '../../compose/sops.ts';
 import { hasPrivateKey, isEnvFileName } from '../../compose/translate/content.ts';
 import { ON_CONTROLLER_HOST } from '../../model/commands.ts';
 import { gitStatesOf, realPathOf, repositoryOf, stageableIn } from '../../spec-files/ask-git.ts';
-import { ignoredByGit, ignoredInProject, readIgnoreList } from '../../spec-files/ignored-files.ts';
+import { ignoredByGit, readIgnoreList } from '../../spec-files/ignored-files.ts';
 import type { DeployDraft, DeployPlan, GitPlan } from './deploy-plan.ts';
 import { isFromSource, type LocatedProject, pathsFrom, sourcePathOf } from './locate-project.ts';
 import { type CopiedFile, MANIFEST } from './project-copy.ts';
+import { ignoredInProject } from './project-ignores.ts';
 import { type Redactor, secretValuesOf } from './redaction.ts';
 
 /** Decides what must stay out of git. */
