@@ -58,6 +58,7 @@ export function withWithdrawals(
   const note = { ...plan.note, deployment: plan.note.deployment };
   if (plan.state === 'Healthy')
     return { ...plan, note: { ...note, deployment: without(note.deployment, 'withdrawal', 'servingState') } };
+  if (note.deployment.phase === 'check') return withEarlierWithdrawal(stack, note, plan);
   return withNextWithdrawal(stack, record, withWithdrawn(stack, note, plan));
 }
 
@@ -151,6 +152,29 @@ function withNextWithdrawal(
     }
   }
   return waiting;
+}
+
+/**
+ * Files that are held may have arrived before an earlier version failed. Its withdrawal is not recorded, because the held
+ * files have not been tried.
+ */
+function withEarlierWithdrawal(stack: StackSituation, record: Recorded, plan: StackPlan): StackPlan {
+  const { observed, declared, liveServices, situation } = stack;
+  if (plan.state === 'Deploying' || plan.steps?.length || observed.doing !== null) return plan;
+  const candidates = liveServices.flatMap((service) => {
+    const change = record.deployment.services[service.name];
+    const isUnfinished = change?.serving && change.serving !== service.labels[LABEL.deployed];
+    return isUnfinished && mayWithdraw(service, change, stack, record) ? { service, change } : [];
+  });
+  if (candidates.length === 0) return plan;
+  const isOverdue = situation.now - record.at >= durationMs(declared.timeout);
+  const due = candidates.find(
+    ({ service, change }) =>
+      (isOverdue || service.deployment?.stopped === 'paused') &&
+      remainingBackoffMs(observed.name, stepHashOf(change), situation) <= 0,
+  );
+  const steps = due ? [stepOf(due.service, due.change, stack, record, 'an earlier version has failed')] : [];
+  return { ...plan, steps, isAgain: true, recheckMs: STACK_RECHECK_MS };
 }
 
 function mayWithdraw(

@@ -141,7 +141,7 @@ describe('a new stack that has nothing in common with one that is being removed'
     const services = { saver: { image: 'busybox', volumes: [mount('exports', '/out')] } };
     const stack = await cluster.commit({ tools: { services } }, 4);
     expect(stack?.dataHold?.advice).toEqual(
-      [0, 1].map(() => expect.stringMatching(/^if that data is unrelated, confirm/)),
+      [0, 1].map(() => expect.stringMatching(/^if \S+ is unrelated to \S+, confirm/)),
     );
     expect(await cluster.confirm('tools', 10)).toMatchObject(HEALTHY);
     expect(await cluster.commit({ tools: { services: { ...services, more: app('more') } } }, 10)).toMatchObject(
@@ -376,7 +376,7 @@ describe('a partial rollback to a volume that an operator has called unrelated',
     const cluster = await aDataCluster(shop({ kv: app('data', { image: 'redis:7' }) }));
     const main = { image: 'valkey/valkey:8', volumes: [mount('other', '/store')] };
     const { hash = '' } = (await cluster.commit(shop({ main }), 4)) ?? {};
-    expect(cluster.stack()).toMatchObject(held('if that data is unrelated'));
+    expect(cluster.stack()).toMatchObject(held('is unrelated to'));
     expect(await cluster.confirm()).toMatchObject(HEALTHY);
     await cluster.ask('rollback', rollbackRequestOf({ name: 'shop', hash }), 6, { services: ['shop_kv'] });
     expect(cluster.stack()).toMatchObject(held('may have newer data'));

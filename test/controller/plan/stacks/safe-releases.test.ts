@@ -117,6 +117,16 @@ describe('a version that crashes', () => {
     expect([await cluster.images(), await cluster.tasks()]).toEqual([['postgres:17', 'web:2', 'worker:3'], serving]);
   });
 
+  it('is withdrawn while later files are held', async () => {
+    const cluster = await withRelease({ db, web: web('1') }, { timeout: '1m' });
+    await cluster.deploy({ db, web: web('not-listening') }, RELEASE_MS);
+    await cluster.deploy({ db: { ...db, image: 'postgres:16' }, web: web('3') }, 70_000);
+    expect([cluster.stack()?.state, await cluster.images()]).toEqual(['Held', ['postgres:17', 'web:1']]);
+    expect(await cluster.tasks()).toEqual(cluster.old);
+    await cluster.deploy({ db, web: web('3') }, 40_000);
+    expect([cluster.stack()?.state, await cluster.images()]).toEqual(['Healthy', ['postgres:17', 'web:3']]);
+  });
+
   it('is withdrawn although it raises the replicas', async () => {
     const cluster = await withRelease({ db, web: web('1') });
     await cluster.deploy({ db, web: web('fails', { deploy: { replicas: 2 } }) }, 40_000);

@@ -35,7 +35,7 @@ const COMMAND_MS = 60_000;
 const hasCommand = (trace: Trace, from: number, to: number, pattern: RegExp): boolean =>
   actsIn(trace, from - COMMAND_MS, to).some(({ what }) => pattern.test(what));
 
-/** Unless an operator has chosen which services return, or the stack is held before it can be evaluated. */
+/** Unless an operator has chosen which services return. */
 const I1: Invariant = (trace) =>
   (trace.end?.worlds ?? []).flatMap((world) => {
     const { rollback } = world.record?.deployments?.shop ?? {};
