@@ -127,6 +127,7 @@ const MENTIONS = [
   'Made by skep connect',
   'to opt out of skep backups',
   'skep release removes it.',
+  'a failed release stays down until skep rollback',
   'a key written by skep trust',
   'as it was running when skep adopt wrote this',
   'to the second: skep simulate now.yaml next.yaml',
