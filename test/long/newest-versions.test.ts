@@ -4,7 +4,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
 import { expect, it, onTestFinished } from 'vitest';
-import { DEFAULT_PROXY_IMAGE } from '../../src/model/sites/proxy-image.ts';
+import { DEFAULT_PROXY_IMAGE } from '../../src/model/cluster-spec/routes-schema.ts';
 import { DEFAULT_DOCKER_SERIES, seriesOf } from '../../src/model/swarm/engine-releases.ts';
 import { handlerPermissions, missingFromStackRole } from '../support/aws/handler-permissions.ts';
 

@@ -1,4 +1,5 @@
-import { DEFAULT_PROXY_IMAGE, isProxyImage, proxyImageChange } from '../../model/sites/proxy-image.ts';
+import { DEFAULT_PROXY_IMAGE } from '../../model/cluster-spec/routes-schema.ts';
+import { isProxyImage, proxyImageChange } from '../../model/sites/proxy-image.ts';
 import { readCaddyConfig } from './caddy-config.ts';
 import { currentConfigOf, imageNameOf, proxyOf } from './plan-proxy.ts';
 import type { ProxyImage } from './proxy-service.ts';

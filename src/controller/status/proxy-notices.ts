@@ -1,15 +1,13 @@
+import { DEFAULT_PROXY_IMAGE } from '../../model/cluster-spec/routes-schema.ts';
 import { SKEP } from '../../model/commands.ts';
 import type { Desired } from '../../model/desired.ts';
 import type { Observed } from '../../model/observed.ts';
 import { serviceSubject } from '../../model/problems/subject.ts';
-import {
-  DEFAULT_PROXY_IMAGE,
-  isFormerProxyImage,
-  isProxyImage,
-  runningProxyImage,
-} from '../../model/sites/proxy-image.ts';
+import { isFormerProxyImage, isProxyImage, runningProxyImage } from '../../model/sites/proxy-image.ts';
 import { PROXY_SERVICE } from '../../model/sites/route.ts';
-import type { Notice } from './notices.ts';
+import type { ClusterStatus } from '../../model/status/status.ts';
+
+type Notice = NonNullable<ClusterStatus['notices']>[number];
 
 /** skep never changes the image of a running proxy by itself, so it names the command that does. */
 export function proxyNotices({ cluster, swarm }: Observed, desired: Desired | null): Notice[] {

@@ -1,10 +1,14 @@
 import { z } from 'zod';
-import { DEFAULT_PROXY_IMAGE } from '../sites/proxy-image.ts';
 
 /** Lower case, at least two labels, and no IP address. A host becomes part of the proxy's configuration. */
 const HOST = /^(?=.{4,253}$)([a-z0-9]([a-z0-9-]{0,61}[a-z0-9])?\.)+[a-z]([a-z0-9-]{0,61}[a-z0-9])$/;
 
 export const LETS_ENCRYPT = 'https://acme-v02.api.letsencrypt.org/directory';
+/**
+ * The release that test/env/https-tools.sh builds. It has no digest, because the official image is rebuilt under the same
+ * tag. When you raise it, add the old name to `FORMER_PROXY_IMAGES` in sites/proxy-image.ts.
+ */
+export const DEFAULT_PROXY_IMAGE = 'caddy:2.11.9';
 
 export const routeSchema = z.strictObject({
   host: z

@@ -1,14 +1,10 @@
+import { DEFAULT_PROXY_IMAGE } from '../cluster-spec/routes-schema.ts';
 import { LABEL } from '../swarm/labels.ts';
 import type { ServiceView } from '../swarm/swarm-view.ts';
 import { PROXY_KIND } from './route.ts';
 
 /** Which image the proxy runs. It changes only together with a change of the spec, whose plan names it. */
 
-/**
- * The release that test/env/https-tools.sh builds. It has no digest, because the official image is rebuilt under the same
- * tag. When you raise it, add the old name to `FORMER_PROXY_IMAGES`.
- */
-export const DEFAULT_PROXY_IMAGE = 'caddy:2.11.9';
 /** skep 0.8 stored its default in the spec. */
 export const PROXY_IMAGE_OF_0_8 = 'caddy:2.10';
 const FORMER_PROXY_IMAGES = [PROXY_IMAGE_OF_0_8, 'caddy:2.11'];

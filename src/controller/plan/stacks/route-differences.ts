@@ -1,7 +1,8 @@
+import { DEFAULT_PROXY_IMAGE } from '../../../model/cluster-spec/routes-schema.ts';
 import type { ClusterSpec } from '../../../model/cluster-spec/schema.ts';
 import type { Difference } from '../../../model/plan.ts';
 import { isSimulated } from '../../../model/provider-traits.ts';
-import { DEFAULT_PROXY_IMAGE, proxyImageChange, runningProxyImage } from '../../../model/sites/proxy-image.ts';
+import { proxyImageChange, runningProxyImage } from '../../../model/sites/proxy-image.ts';
 import { PROXY_SERVICE, type Route, routesOf } from '../../../model/sites/route.ts';
 import type { ServiceView } from '../../../model/swarm/swarm-view.ts';
 
