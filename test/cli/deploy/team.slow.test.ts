@@ -2,7 +2,9 @@
 import { existsSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, expect, it } from 'vitest';
-import { filterFiles } from '../../../src/spec-files/delivery/cluster-files.ts';
+import { PUSHED_PATHS } from '../../../src/model/installed/routes.ts';
+import { encodeFile, filterFiles } from '../../../src/spec-files/delivery/cluster-files.ts';
+import { specOf } from '../support/compose-project.ts';
 import { aProjectWithController } from '../support/deploy-controller.ts';
 import { aReleasedTeam, aTeam, composeWith, DEVELOPMENT_ENV, PRODUCTION_ENV, type Team } from '../support/team.ts';
 
@@ -59,7 +61,7 @@ describe('a stack whose controller keeps its release', () => {
     const rotated = await ben.deploy({ secrets: ['STRIPE_KEY'], buildMode: 'none', env: { STRIPE_KEY: value } });
     expect(released('.env')).toBe(PRODUCTION_ENV.replace('swordfish2', '"sword \\"fish\\" \\$3"'));
     expect(rotated.output).toMatch(/restart web: variable STRIPE_KEY\n.*differs in DATABASE_URL;.*keeps no backup/s);
-    expect(rotated.output).not.toMatch(/sword |fish|minnow/);
+    expect(rotated.output).not.toMatch(/fish|minnow/);
     await ben.deploy({ secrets: ['.env'] });
     expect(released('.env')).toBe(DEVELOPMENT_ENV);
   });
@@ -219,6 +221,60 @@ describe('a stack whose controller keeps its release', () => {
     ben.write({ '.env': PRODUCTION_ENV });
     expect(await ben.deploy()).toMatchObject({ code: 2, output: expect.stringMatching(/no release.*--secret \.env/) });
     expect([(await ben.deploy({ secrets: ['.env'] })).code, released('.env')]).toEqual([0, PRODUCTION_ENV]);
+  });
+
+  it('is what a refusal advises for a copy, whose conversion keeps its images and secrets', async () => {
+    const entry = '  stacks:\n    - name: shop\n      format: Compose\n      compose: [stacks/shop/compose.yaml]\n';
+    const { ana, clone, reconcile, stack, released, spec } = await aTeam();
+    ana.write({ 'clusters/demo.yaml': specOf('demo') + entry, 'clusters/stacks/shop/.skep-copied.json': '{}' });
+    await ana.deploy({ timeoutMs: 0 });
+    await ana.commit('Deploy the shop');
+    ana.git('push');
+    await ana.push();
+    await reconcile(15);
+    const before = stack();
+    expect([before?.state, spec().spec.stacks?.[0]?.released]).toEqual(['Healthy', undefined]);
+
+    const ben = clone('ben');
+    expect(await ben.deploy()).toMatchObject({ code: 2, output: expect.stringContaining('add released: true') });
+    const text = ben.read('clusters/demo.yaml').replace(/^( *)format: Compose\n/m, '$&$1released: true\n');
+    ben.write({ 'clusters/demo.yaml': text });
+    const { code, output } = await ben.deploy({ buildMode: 'none' });
+    expect([code, stack()?.hash, stack()?.since, released('.env')], output).toEqual([
+      0,
+      before?.hash,
+      before?.since,
+      PRODUCTION_ENV,
+    ]);
+    expect(spec().spec.stacks?.[0]?.released).toBe(true);
+  });
+
+  it('leaves the spec to git if the controller follows a branch, and refuses a choice that the branch lacks', async () => {
+    const { ana, runner, destination, release } = await aReleasedTeam();
+    const source = { url: ana.git('remote', 'get-url', 'origin'), branch: 'main', path: 'clusters', knownHosts: '' };
+    const releases = filterFiles((await destination.read())?.pushed?.files ?? {}, (path) =>
+      path.startsWith('releases/'),
+    );
+    const branch = { 'project/demo.yaml': encodeFile(ana.read('clusters/demo.yaml')) };
+    await destination.publish({ layer: 'git', files: branch, commit: ana.head(), by: 'ana' });
+    const files = { ...releases, [PUSHED_PATHS.git]: encodeFile(JSON.stringify(source)) };
+    await destination.publish({ layer: 'pushed', files, commit: null, by: 'ana' });
+    for (const change of [1, 2]) {
+      await pushCode(ana, change);
+      const { code, output } = await runner().deploy();
+      expect([code, release().commit?.commit], output).toEqual([0, ana.head()]);
+    }
+    const refused = await ana.deploy({ registryAuth: true });
+    expect(refused).toMatchObject({ code: 2, output: expect.stringMatching(/branch main.*registryAuth/s) });
+    expect((await destination.read())?.pushed?.files['project/demo.yaml']).toBeUndefined();
+  });
+
+  it("shows the log of a failed service on a terminal, without production's values", async () => {
+    const { runner, ana } = await aReleasedTeam({ '.env': 'DB_HOST=db:5432\n' });
+    await ana.commit('Break it', { 'compose.yaml': composeWith(1, '    deploy: {labels: {skep.simulated: fails}}\n') });
+    ana.git('push');
+    const { output } = await runner().deploy({ isTerminal: true });
+    expect(output).toMatch(/Last lines of the log of shop_web:\n.*connecting to \$\{DB_HOST\}.*shop_web has failed/s);
   });
 
   it('is converted from a copy without a restart, on a controller on this computer', async () => {

@@ -14,7 +14,9 @@ import { stackSourceSchema } from '../../../src/model/stack-source.ts';
 import type { DeployRequest } from '../../../src/operations/deploy/deploy-plan.ts';
 import { decodeFile, encodeFile } from '../../../src/spec-files/delivery/cluster-files.ts';
 import { type FileDestination, objectDestination } from '../../../src/spec-files/delivery/destination.ts';
+import { pushFiles } from '../../../src/spec-files/delivery/push.ts';
 import { fileSetReleaseStore } from '../../../src/spec-files/delivery/release-store.ts';
+import { findClusterSpec } from '../../../src/spec-files/find-spec.ts';
 import { checkSpec } from '../../../src/spec-files/save-spec.ts';
 import { SOURCE } from '../../support/planner/builders.ts';
 import { createSimulatedController } from '../../support/planner/simulated-controller.ts';
@@ -37,6 +39,9 @@ export interface RunOptions extends Partial<DeployRequest> {
   /** Makes the run interactive. Each question takes the next answer. */
   readonly answers?: readonly string[];
   readonly env?: Readonly<Record<string, string>>;
+  readonly isTerminal?: boolean;
+  /** Default: 15 minutes. */
+  readonly timeoutMs?: number;
   /** Runs once, just before the publication. */
   readonly beforePublish?: () => Promise<unknown>;
 }
@@ -65,7 +70,7 @@ export async function aTeam(files: Readonly<Record<string, string>> = {}) {
     },
     sim.clock,
   );
-  const controllerFile = (path: string): string => decodeFile(stored?.pushed?.files[path]);
+  const controllerFile = (path: string): string => decodeFile(stored ? filesOf(stored)[path] : undefined);
   const spec = () => checkSpec('demo.yaml', controllerFile('project/demo.yaml'), 'demo');
 
   async function reconcile(passes = 1): Promise<void> {
@@ -107,11 +112,19 @@ export async function aTeam(files: Readonly<Record<string, string>> = {}) {
         inClone('commit', '--allow-empty', '--message', subject);
       },
       deploy: (options: RunOptions = {}) => runDeploy(directory, user, options),
+      /** As `skep push` does. */
+      async push(): Promise<void> {
+        const caller = { ...harness.context, cwd: directory, env: { PATH: process.env.PATH } };
+        const paths = pathsOf({}, caller);
+        const located = await findClusterSpec('demo', paths);
+        await pushFiles(destination, { cluster: 'demo', located, settings: {}, force: false, by: user }, paths, caller);
+      },
     };
   }
 
-  async function runDeploy(directory: string, user: string, { answers, env, beforePublish, ...fields }: RunOptions) {
-    const output = createOutput();
+  async function runDeploy(directory: string, user: string, options: RunOptions) {
+    const { answers, env, beforePublish, isTerminal, timeoutMs = 900_000, ...fields } = options;
+    const output = createOutput(isTerminal ? { columns: 200, rows: 50 } : null);
     const remaining = [...(answers ?? [])];
     const context: CliContext = {
       ...harness.context,
@@ -141,13 +154,13 @@ export async function aTeam(files: Readonly<Record<string, string>> = {}) {
     const store = fileSetReleaseStore({ cluster: 'demo', destination: raced, paths }, context);
     const defaults = { files: [], profiles: [], data: [], open: [], isEmptyAccepted: false, isForced: false };
     const request = { cluster: 'demo', directory, ...defaults, isPrompted: !!answers, releasedBy: user, ...fields };
-    const code = await deploy(request, 900_000, paths, context, (_located, _paths, _context, use) => use(store)).catch(
-      (error) => {
-        if (!(error instanceof CliError)) throw error;
-        output.write(`${error.message}\n`);
-        return error.exitCode;
-      },
-    );
+    const code = await deploy(request, timeoutMs, paths, context, (_located, _paths, _context, use) =>
+      use(store),
+    ).catch((error) => {
+      if (!(error instanceof CliError)) throw error;
+      output.write(`${error.message}\n`);
+      return error.exitCode;
+    });
     return { code, output: output.text() };
   }
 
