@@ -1,9 +1,7 @@
 import type { Clock } from '../base/clock.ts';
 import { describeError } from '../base/events.ts';
 import type { StatusStore } from '../controller/store/status-files.ts';
-import type { ClusterStatus } from '../model/status/status.ts';
-
-type Notice = NonNullable<ClusterStatus['notices']>[number];
+import type { Notice } from '../model/status/status.ts';
 
 /** A line of the notify file that does not work. Neither field contains a URL. */
 interface ReceiverFailure {

@@ -7,12 +7,11 @@ import { type KeptDisk, keptDiskAdvice } from '../../model/instance.ts';
 import { isoTime } from '../../model/iso-time.ts';
 import type { Observed } from '../../model/observed.ts';
 import { serviceSubject } from '../../model/problems/subject.ts';
-import type { ClusterStatus } from '../../model/status/status.ts';
+import type { ClusterStatus, Notice } from '../../model/status/status.ts';
 import { LABEL } from '../../model/swarm/labels.ts';
 import { isDiscarded } from '../../model/swarm/local-data-item.ts';
 import type { SwarmView } from '../../model/swarm/swarm-view.ts';
 import { lacksRepository, servicesNeedingBackup } from '../plan/backups/method.ts';
-import type { Notice } from './notices.ts';
 import type { StatusInput } from './status-input.ts';
 
 type Backups = NonNullable<ClusterStatus['backups']>;

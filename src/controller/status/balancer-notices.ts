@@ -1,9 +1,7 @@
 import { SKEP } from '../../model/commands.ts';
 import type { Desired } from '../../model/desired.ts';
 import type { Observed } from '../../model/observed.ts';
-import type { ClusterStatus } from '../../model/status/status.ts';
-
-type Notice = NonNullable<ClusterStatus['notices']>[number];
+import type { Notice } from '../../model/status/status.ts';
 
 /** Notices about an existing load balancer on AWS. */
 export function balancerNotices(

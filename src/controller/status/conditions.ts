@@ -1,7 +1,6 @@
 import { formatUtcTime, fromIsoTime, isoTime } from '../../model/iso-time.ts';
 import { AS_DECLARED, describeHealth, type HealthProblem } from '../../model/status/health.ts';
-import type { ClusterStatus, Condition } from '../../model/status/status.ts';
-import type { Notice } from './notices.ts';
+import type { ClusterStatus, Condition, Notice } from '../../model/status/status.ts';
 import { readinessOf } from './stacks.ts';
 import type { StatusInput } from './status-input.ts';
 import type { Verdict } from './verdict.ts';

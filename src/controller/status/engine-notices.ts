@@ -5,9 +5,9 @@ import { isOutdated } from '../../model/machine-hash.ts';
 import type { Observed } from '../../model/observed.ts';
 import { traitsOf, usesExistingMachines } from '../../model/provider-traits.ts';
 import type { ClusterRecord } from '../../model/record.ts';
+import type { Notice } from '../../model/status/status.ts';
 import { compareVersions, engineBugOf } from '../../model/swarm/engine-bugs.ts';
 import { nodesOf } from '../plan/nodes.ts';
-import type { Notice } from './notices.ts';
 
 /** Maximum number of nodes named in a message. */
 const MAX_NAMES_LISTED = 5;

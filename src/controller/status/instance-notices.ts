@@ -4,10 +4,8 @@ import { COPY_KEPT_DISK, deletionDigestOf, describeKeptDisk, type KeptDisk } fro
 import { formatUtcTime } from '../../model/iso-time.ts';
 import type { Machine, Observed } from '../../model/observed.ts';
 import { nodeSubject } from '../../model/problems/subject.ts';
-import type { ClusterStatus } from '../../model/status/status.ts';
+import type { Notice } from '../../model/status/status.ts';
 import { localDataHold } from '../plan/drains/local-data.ts';
-
-type Notice = NonNullable<ClusterStatus['notices']>[number];
 
 /** Notices about EC2 instances and their disks. */
 export function instanceNotices(observed: Observed, desired: Desired | null): readonly Notice[] {

@@ -2,8 +2,7 @@ import { SKEP } from '../../model/commands.ts';
 import { isoTime } from '../../model/iso-time.ts';
 import { serviceSubject } from '../../model/problems/subject.ts';
 import { legacySkippedRuns } from '../../model/status/legacy-text.ts';
-import type { ClusterStatus } from '../../model/status/status.ts';
-import type { Notice } from './notices.ts';
+import type { ClusterStatus, Notice } from '../../model/status/status.ts';
 import type { StatusInput } from './status-input.ts';
 
 type Jobs = NonNullable<ClusterStatus['jobs']>;

@@ -2,10 +2,8 @@ import { withName } from '../../model/commands.ts';
 import { isNetworkNotice } from '../../model/network.ts';
 import type { Observed } from '../../model/observed.ts';
 import { nodeSubject, serviceSubject } from '../../model/problems/subject.ts';
-import type { ClusterStatus } from '../../model/status/status.ts';
+import type { Notice } from '../../model/status/status.ts';
 import { confirmedFaults, remedyForFault } from '../plan/network-faults.ts';
-
-type Notice = NonNullable<ClusterStatus['notices']>[number];
 
 /** Early warnings for the swarm's networks: address exhaustion, and faults that are not outages. */
 export function networkNotices({ cluster, infrastructure, swarm, now }: Observed): readonly Notice[] {

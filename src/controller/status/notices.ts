@@ -11,7 +11,7 @@ import { nodeSubject, serviceSubject } from '../../model/problems/subject.ts';
 import { traitsOf } from '../../model/provider-traits.ts';
 import type { ClusterRecord } from '../../model/record.ts';
 import { diagnose } from '../../model/service/diagnosis.ts';
-import type { ClusterStatus } from '../../model/status/status.ts';
+import type { Notice } from '../../model/status/status.ts';
 import { forwardedPortsOf } from '../../model/swarm/published-ports.ts';
 import { raftOf } from '../../model/swarm/quorum.ts';
 import { diskRetentionReason, unusedDisks } from '../plan/drains/local-data.ts';
@@ -27,8 +27,6 @@ import { skippedNotices } from './skipped-notices.ts';
 import { unpinnedServiceNotices } from './unpinned-notices.ts';
 import { displacedVolumeNotices } from './volume-left.ts';
 import { zoneNotices } from './zone-notices.ts';
-
-export type Notice = NonNullable<ClusterStatus['notices']>[number];
 
 /**
  * Docker renews node certificates automatically, but never the root certificate. This leaves time to plan a rotation.

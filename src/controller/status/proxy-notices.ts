@@ -5,9 +5,7 @@ import type { Observed } from '../../model/observed.ts';
 import { serviceSubject } from '../../model/problems/subject.ts';
 import { isFormerProxyImage, isProxyImage, runningProxyImage } from '../../model/sites/proxy-image.ts';
 import { PROXY_SERVICE } from '../../model/sites/route.ts';
-import type { ClusterStatus } from '../../model/status/status.ts';
-
-type Notice = NonNullable<ClusterStatus['notices']>[number];
+import type { Notice } from '../../model/status/status.ts';
 
 /** skep never changes the image of a running proxy by itself, so it names the command that does. */
 export function proxyNotices({ cluster, swarm }: Observed, desired: Desired | null): Notice[] {

@@ -7,11 +7,9 @@ import { nodeSubject } from '../../model/problems/subject.ts';
 import { usesExistingMachines } from '../../model/provider-traits.ts';
 import type { ClusterRecord } from '../../model/record.ts';
 import { isRebootFutile } from '../../model/restart.ts';
-import type { ClusterStatus } from '../../model/status/status.ts';
+import type { Notice } from '../../model/status/status.ts';
 import { majority } from '../../model/swarm/quorum.ts';
 import { fullDisks } from '../plan/members/full-disks.ts';
-
-type Notice = NonNullable<ClusterStatus['notices']>[number];
 
 /** Maximum number of servers named in a message. */
 const MAX_NAMES_LISTED = 5;

@@ -4,7 +4,7 @@ import { isBind, isTemplate } from '../../model/data/volumes.ts';
 import { formatUtcTime } from '../../model/iso-time.ts';
 import type { Machine } from '../../model/observed.ts';
 import { serviceSubject } from '../../model/problems/subject.ts';
-import type { ClusterStatus } from '../../model/status/status.ts';
+import type { Notice } from '../../model/status/status.ts';
 import { LABEL } from '../../model/swarm/labels.ts';
 import { hasSharedBinds } from '../../model/swarm/local-data-item.ts';
 import type { ServiceView, SwarmView } from '../../model/swarm/swarm-view.ts';
@@ -13,8 +13,6 @@ import { hostnameOf } from '../plan/backups/disk-identity.ts';
 import { canShareNode } from '../plan/data/groups.ts';
 import { isRemote, itemsOf, servicesBySource } from '../plan/data/users.ts';
 import { type Node, nodesOf } from '../plan/nodes.ts';
-
-type Notice = NonNullable<ClusterStatus['notices']>[number];
 
 /** How long an overlap that has ended is reported. */
 const OVERLAP_REPORT_MS = 24 * 3_600_000;

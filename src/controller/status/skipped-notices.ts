@@ -1,9 +1,7 @@
 import { CHECK_NAMES, type SkippedCheck } from '../../model/hosts/skipped-check.ts';
 import { formatList } from '../../model/network/detect-faults.ts';
 import type { Observed } from '../../model/observed.ts';
-import type { ClusterStatus } from '../../model/status/status.ts';
-
-type Notice = NonNullable<ClusterStatus['notices']>[number];
+import type { Notice } from '../../model/status/status.ts';
 
 /** Why a check was skipped, and how to enable it. */
 const REASONS: Readonly<Record<SkippedCheck['reason'], (detail?: string) => readonly [string, string]>> = {

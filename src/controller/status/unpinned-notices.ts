@@ -4,12 +4,10 @@ import { needsOwnDisk, nodesWithOtherCopies } from '../../model/data/volume-loca
 import { isBind } from '../../model/data/volumes.ts';
 import type { Desired } from '../../model/desired.ts';
 import type { Observed } from '../../model/observed.ts';
-import type { ClusterStatus } from '../../model/status/status.ts';
+import type { Notice } from '../../model/status/status.ts';
 import { LABEL } from '../../model/swarm/labels.ts';
 import type { Member, ServiceView } from '../../model/swarm/swarm-view.ts';
 import { leftBehind } from '../plan/drains/left-behind.ts';
-
-type Notice = NonNullable<ClusterStatus['notices']>[number];
 
 /** Maximum number of services named in a message. */
 const MAX_NAMES_LISTED = 5;

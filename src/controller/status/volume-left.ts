@@ -2,11 +2,9 @@ import { REMEDIATION_COMMANDS, withName } from '../../model/commands.ts';
 import { describeDisplacement } from '../../model/data/volume-locations.ts';
 import { isBind } from '../../model/data/volumes.ts';
 import { serviceSubject } from '../../model/problems/subject.ts';
-import type { ClusterStatus } from '../../model/status/status.ts';
+import type { Notice } from '../../model/status/status.ts';
 import { LABEL } from '../../model/swarm/labels.ts';
 import type { ServiceView, SwarmView } from '../../model/swarm/swarm-view.ts';
-
-type Notice = NonNullable<ClusterStatus['notices']>[number];
 
 /** One notice for each service that now runs on a different node than its previous volume. */
 export const displacedVolumeNotices = (swarm: SwarmView, cluster: string): Notice[] =>

@@ -3,10 +3,8 @@ import type { Desired } from '../../model/desired.ts';
 import { MANAGERS } from '../../model/ids.ts';
 import type { Machine, Observed } from '../../model/observed.ts';
 import type { ClusterRecord } from '../../model/record.ts';
-import type { ClusterStatus } from '../../model/status/status.ts';
+import type { Notice } from '../../model/status/status.ts';
 import { majority } from '../../model/swarm/quorum.ts';
-
-type Notice = NonNullable<ClusterStatus['notices']>[number];
 
 /** Reports a zone whose loss would cost the quorum, if the cluster has enough zones to avoid that. */
 export function zoneNotices(

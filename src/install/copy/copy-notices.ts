@@ -1,10 +1,8 @@
 import { ON_SERVER, withName } from '../../model/commands.ts';
 import type { InstalledConfig } from '../../model/installed/layout.ts';
 import { nodeSubject } from '../../model/problems/subject.ts';
-import type { ClusterStatus } from '../../model/status/status.ts';
+import type { Notice } from '../../model/status/status.ts';
 import type { ControllerRun } from './copy-options.ts';
-
-export type Notice = NonNullable<ClusterStatus['notices']>[number];
 
 /** Problems of the installed copies themselves, for the cluster's status. */
 export function copyNotices(

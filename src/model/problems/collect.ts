@@ -1,6 +1,6 @@
 import { isSwarmWideHold } from '../hold.ts';
 import { DOCUMENT_MISSING } from '../status/pending-deletion.ts';
-import type { ClusterStatus } from '../status/status.ts';
+import type { ClusterStatus, Notice } from '../status/status.ts';
 import { isProblemReason, PROBLEM_REASONS, SEVERITIES } from './catalog.ts';
 import { type ClusterProblem, clusterProblem } from './cluster-problem.ts';
 import { type DataInputs, dataProblemsOf } from './data-problems.ts';

@@ -478,3 +478,4 @@ export const statusFileSchema = z.strictObject({
 });
 export type StatusFile = z.output<typeof statusFileSchema>;
 export type ClusterStatus = StatusFile['status'];
+export type Notice = NonNullable<ClusterStatus['notices']>[number];

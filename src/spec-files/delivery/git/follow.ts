@@ -2,7 +2,7 @@ import type { Clock } from '../../../base/clock.ts';
 import { describeError, type EventSink } from '../../../base/events.ts';
 import type { ClusterName } from '../../../model/ids.ts';
 import type { GitStatus } from '../../../model/status/fleet-status.ts';
-import type { ClusterStatus } from '../../../model/status/status.ts';
+import type { Notice } from '../../../model/status/status.ts';
 import type { Commit, GitClone } from './clone.ts';
 import { diagnose, GitProblem, UnusableCommit } from './failure.ts';
 
@@ -22,8 +22,6 @@ interface GitPoll {
 
 /** Prepares a poll. Resolves to null if no repository is configured. */
 export type GitTarget = (signal: AbortSignal) => Promise<GitPoll | null>;
-
-type Notice = NonNullable<ClusterStatus['notices']>[number];
 
 /** Applies each new commit of a branch. If that fails, the last good commit stays in effect. */
 export interface GitFollower {
