@@ -40,7 +40,7 @@ jobs:
         with:
           fetch-depth: 0 # upgrade tests build earlier releases
       - run: git config --global --add safe.directory "$GITHUB_WORKSPACE"
-      - uses: mamba-org/setup-micromamba@v2 # for MySQL
+      - uses: mamba-org/setup-micromamba@v2 # for MySQL, Go and Docker 29's client
       - run: test/env/setup
       - run: npm ci
       - run: npm run test:long -- "$SUITE"

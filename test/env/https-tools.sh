@@ -12,16 +12,16 @@ set -euo pipefail
 version=2.11.9
 root=${SKEP_TEST_CACHE:-${HOME:-/root}/.cache/skep-test}/https-tools-$version
 if [ ! -d "$root" ]; then
-  command -v go >/dev/null || { echo 'Caddy is built from its Go module: install Go' >&2; exit 1; }
   mkdir -p "${root%/*}"
   work=$(mktemp -d "$root.XXXXXX")
   trap 'rm -rf "$work"' EXIT
   (cd "$work" && apt-get -qq -o APT::Sandbox::User=root download caddy pebble) >&2
   for deb in "$work"/*.deb; do dpkg-deb -x "$deb" "$work"; done
-  CGO_ENABLED=0 GOBIN=$work/bin go install -ldflags='-s -w' "github.com/caddyserver/caddy/v2/cmd/caddy@v$version" >&2
+  command -v go >/dev/null || micromamba create --quiet --yes --prefix "$work/conda" --channel conda-forge go-nocgo >&2
+  PATH=$PATH:$work/conda/bin GOTOOLCHAIN=auto CGO_ENABLED=0 GOBIN=$work/bin go install -ldflags='-s -w' "github.com/caddyserver/caddy/v2/cmd/caddy@v$version" >&2
   install -D "$work/bin/caddy" "$work/image/usr/bin/caddy"
   tar -C "$work/image" --owner=0 --group=0 --mode=a+rX -cf "$work/proxy.tar" .
-  rm -rf "$work"/{image,*.deb}
+  rm -rf "$work"/{conda,image,*.deb}
   # Another test may have finished first.
   mv -T "$work" "$root" 2>/dev/null || [ -d "$root" ]
 fi
