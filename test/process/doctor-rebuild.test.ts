@@ -32,14 +32,14 @@ const SPEC = {
 };
 
 /** The findings of `skep doctor prod` about a rebuild. `ignored`: the content of .gitignore, or null for no repository. */
-async function doctor(services: readonly ServiceView[], compose: string, ignored: string | null) {
+async function doctor(services: readonly ServiceView[], compose: string, ignored: string | null, spec: object = SPEC) {
   const seen = aSwarmInspection({ swarm: { ...aSwarmInspection().swarm, services, tasks: [] } });
   const provider = { inspectSwarm: async () => ok(seen), close: async () => {} } as unknown as Provider;
   const { dir, run, stdout } = await createCliHarness({
     provider: async () => provider,
     env: { PATH: process.env.PATH },
   });
-  await put(dir, 'clusters/prod.yaml', SPEC);
+  await put(dir, 'clusters/prod.yaml', spec);
   await put(dir, 'clusters/stacks/shop.yaml', `services:\n  db:\n    image: postgres:17\n${compose}`);
   for (const file of ['backup.env', 'stacks/db.env', 'stacks/key']) await put(dir, `clusters/${file}`, 'A=1\n');
   const unsaved = aBackup('shop_wiki', { state: 'Failed', lastGoodAt: null, snapshot: undefined });
@@ -56,6 +56,13 @@ async function doctor(services: readonly ServiceView[], compose: string, ignored
 
 describe('skep doctor with a cluster', () => {
   const db = inStack('shop_db', { localData: ['shop_data'] });
+
+  it('needs no files of a released stack, and reports an entry that is not committed', async () => {
+    const stacks = [{ name: 'shop', format: 'Compose', released: true, compose: ['stacks/shop/compose.yaml'] }];
+    expect(await doctor([db], '', '', { ...SPEC, spec: { ...SPEC.spec, stacks } })).toEqual([
+      'warning: a rebuild would lack the uncommitted entries of stacks: shop',
+    ]);
+  });
 
   it('lists what a rebuild would lack', async () => {
     const services = [

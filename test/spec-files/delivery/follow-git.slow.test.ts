@@ -68,7 +68,8 @@ async function followIntoFileSet() {
     status: join(dir, 'status'),
   };
   const read = async (path: string) => decodeFile((stored ? filesOf(stored) : {})[`project/${path}`]);
-  return { dir, origin, first, read, ...(await follow(fileSetTarget({ ...options, env }))) };
+  const release = () => decodeFile(stored?.pushed?.files['releases/shop.json']);
+  return { dir, origin, first, read, release, ...(await follow(fileSetTarget({ ...options, env }))) };
 }
 
 function openCheckout(dir: string, url: string, env: Record<string, string | undefined>) {
@@ -287,5 +288,21 @@ describe('the script of skep-sync.timer', () => {
     const read = (name: string) => readFile(join(dir, 'repository/clusters', name), 'utf8');
     expect([await read('pw.txt'), await read('key.secret')]).toEqual(['two', 'ignored']);
     expect([await read('shop.yaml'), await read('staging.yaml').catch(() => null)]).toEqual([COMPOSE, null]);
+  });
+});
+
+describe('a commit that adds `released: true` and removes the copy', () => {
+  it('gives the stack a release with the files and images that it runs', async () => {
+    const { origin, poll, release } = await followIntoFileSet();
+    const specWith = (fields: string) => SPEC.replace('compose:', `format: Compose, ${fields}, compose:`);
+    const compose = `services: {web: {build: ., secrets: [pw, key]}}\n${COMPOSE}`;
+    await origin.commit({ 'prod.yaml': specWith('built: {web: "web:1"}'), 'shop.yaml': compose });
+    expect([await poll(), release()]).toEqual(['', '']);
+    await origin.commit({ 'prod.yaml': specWith('released: true'), 'shop.yaml': null, 'pw.txt': null });
+    expect(await poll()).toBe('');
+    expect(JSON.parse(release())).toMatchObject({
+      entry: { built: { web: 'web:1' } },
+      files: { 'shop.yaml': encodeFile(compose), 'pw.txt': encodeFile('one'), 'key.secret': encodeFile('ignored') },
+    });
   });
 });
