@@ -8,7 +8,7 @@ import { isShippedImage } from './shipped-images.ts';
  * contains secrets. The code's `Release` is something else, a rollback target.
  */
 
-export const sourceCommitSchema = z.object({
+const sourceCommitSchema = z.object({
   /** The full hash. */
   commit: z.string(),
   subject: z.string(),
@@ -35,7 +35,7 @@ const releasedFieldsSchema = z.object({
   imageChecks: z.record(z.string(), z.object(imageCheckSchema.shape)).optional(),
   privateFiles: z.array(z.string()).optional(),
 });
-export type ReleasedFields = z.infer<typeof releasedFieldsSchema>;
+type ReleasedFields = z.infer<typeof releasedFieldsSchema>;
 
 /** `releases/STACK.json`. Unknown keys are ignored, so that a downgraded controller can read it. */
 export const stackSourceSchema = z.object({

@@ -3,12 +3,17 @@ import { encodeFile } from '../../src/spec-files/delivery/cluster-files.ts';
 
 /** Releases of the stack `shop`, which builds the service `web`. */
 
-export const SHOP_FILES = 'compose: [stacks/shop/compose.yaml], env: stacks/shop/.env';
+const SHOP_FILES = 'compose: [stacks/shop/compose.yaml], env: stacks/shop/.env';
 
 export const shopEntry = (more = 'released: true'): string => `{name: shop, format: Compose, ${SHOP_FILES}, ${more}}`;
 
-export const shopCompose = (version: number): string => `services:
-  web: {build: ., environment: {VERSION: "${version}", KEY: $KEY}, secrets: [token], healthcheck: {test: [CMD, check]}}
+const shopCompose = (version: number): string => `services:
+  web:
+    build: .
+    environment: {VERSION: "${version}", KEY: $KEY}
+    secrets: [token]
+    healthcheck: {test: [CMD, check]}
+    deploy: {replicas: 2}
   cache: {image: "memcached:1"}
 secrets: {token: {file: token.txt}}
 `;

@@ -72,7 +72,7 @@ export interface ReleaseStore {
   publish(base: ControllerFiles, publication: ReleasePublication): Promise<'published' | 'conflict'>;
 }
 
-export interface FileSetStoreOptions {
+interface FileSetStoreOptions {
   readonly cluster: string;
   readonly destination: FileDestination;
   readonly paths: Paths;

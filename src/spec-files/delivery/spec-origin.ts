@@ -6,7 +6,7 @@ import { type FileSet, type Files, layerDigest } from '../../model/installed/fil
 import { decodeFile, encodeFile, filterFiles, isProjectPath } from './cluster-files.ts';
 
 /** A release replaces the pushed layer, but not its project files. This file records where those came from. */
-export const SPEC_ORIGIN_PATH = 'spec-origin.json';
+const SPEC_ORIGIN_PATH = 'spec-origin.json';
 const MAX_EARLIER_SPECS = 20;
 
 const specOriginSchema = z.object({

@@ -120,6 +120,7 @@ describe('a released stack', () => {
     await until('Healthy');
     const { code, output } = await run('rollback', 'demo');
     expect([code, output]).toEqual([0, expect.stringMatching(/11111111 “Version 1” by Ben.*skep deploy/s)]);
+    // Edition 2 changes the order of web's updates, and so its hash.
     await declare(shopEntry('released: true, edition: 2'));
     await until('Held');
     expect(stack()?.because).toContain('rolled back');
