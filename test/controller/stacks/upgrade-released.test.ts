@@ -41,7 +41,7 @@ describe('a built stack of skep 0.9', () => {
     const store = await openFileSets(join(home, 'files'));
     let set: FileSet = fileSetSchema.parse(readFixture('file-set.json'));
     const workload = () => {
-      const { services, tasks } = worlds.read(sim.cluster) ?? {};
+      const { services, tasks } = worlds.read(sim.cluster)?.swarms[0] ?? {};
       return structuredClone({ services, tasks });
     };
     const before = workload();
