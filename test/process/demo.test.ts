@@ -11,7 +11,8 @@ const stateOf = ({ stacks }: StatusFile['status'], stack: string) => stacks?.fin
 const isDeployed = ({ status }: StatusFile): boolean =>
   status.phase === 'Ready' && stateOf(status, 'shop') === 'Healthy';
 const namesOf = (file: StatusFile | null): string[] => file?.status.nodes.map(({ name }) => name) ?? [];
-const suggestionsIn = (output: string): string[] => /second terminal:\n(.*?)\n\n/s.exec(output)?.[1]?.split('\n') ?? [];
+const suggestionsIn = (output: string): string[] =>
+  /second terminal:\n((?: {2}.*\n)+)/.exec(output)?.[1]?.trimEnd().split('\n') ?? [];
 
 describe('the suggestions of the simulated demo', () => {
   let workspace: Workspace;
@@ -89,14 +90,14 @@ describe('the suggestions of the simulated demo', () => {
   it("pass the manual's jq check, which fails once the controller is dead", async () => {
     const manual = await readFile(new URL('../../docs/reference/status.md', import.meta.url), 'utf8');
     const recipe = /```sh\n(jq .*?)```/s.exec(manual)?.[1]?.replaceAll('status/', `${workspace.status}/`) ?? 'false';
-    const isHealthy = async () => (await type.said(`${recipe}echo "exit $?"`)).includes('exit 0');
-    expect(await isHealthy()).toBe(true);
+    const check = () => type.said(`${recipe}echo "exit $?"`);
+    expect(await check(), await type('skep status demo')).toContain('exit 0');
     const heartbeatFile = join(workspace.status, '_controller.json');
     const heartbeat = JSON.parse(await readFile(heartbeatFile, 'utf8'));
     await demo.end();
-    expect(await isHealthy()).toBe(false);
+    expect(await check()).toContain('exit 1');
     // A killed controller leaves its last heartbeat behind.
     await writeFile(heartbeatFile, JSON.stringify({ ...heartbeat, beatAt: new Date(Date.now() - 20_000) }));
-    expect(await isHealthy()).toBe(false);
+    expect(await check()).toContain('exit 1');
   });
 });
