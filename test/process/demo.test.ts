@@ -89,7 +89,11 @@ describe('the suggestions of the simulated demo', () => {
 
   it("pass the manual's jq check, which fails once the controller is dead", async () => {
     const manual = await readFile(new URL('../../docs/reference/status.md', import.meta.url), 'utf8');
-    const recipe = /```sh\n(jq .*?)```/s.exec(manual)?.[1]?.replaceAll('status/', `${workspace.status}/`) ?? 'false';
+    const recipe =
+      /```sh\n(jq .*?)```/s
+        .exec(manual)?.[1]
+        ?.replace('prod.json', 'demo.json')
+        .replaceAll('status/', `${workspace.status}/`) ?? 'false';
     const check = () => type.said(`${recipe}echo "exit $?"`);
     expect(await check(), await type('skep status demo')).toContain('exit 0');
     const heartbeatFile = join(workspace.status, '_controller.json');
