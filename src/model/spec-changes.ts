@@ -108,5 +108,5 @@ const isEmpty = (value: unknown): boolean =>
   value === undefined || value === null || (isObject(value) && Object.values(value).every(isEmpty));
 
 /** A URL's login and its query may be secrets, as in a presigned URL. */
-const withoutUrlSecrets = (text: string): string =>
+export const withoutUrlSecrets = (text: string): string =>
   text.replace(/(:\/\/)[^/\s]*@/g, '$1…@').replace(/(:\/\/[^\s?]*\?)\S+/g, '$1…');

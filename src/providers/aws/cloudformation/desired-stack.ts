@@ -1,4 +1,5 @@
 import { canonicalJson, sha256 } from '../../../model/hash.ts';
+import { withoutUrlSecrets } from '../../../model/spec-changes.ts';
 import { digestTag } from '../names.ts';
 import type { Stack } from './stacks.ts';
 
@@ -58,7 +59,8 @@ export function differencesFrom(stack: Stack, desired: DesiredStack): readonly s
     Object.entries(actual)
       .filter(([key, value]) => key in expected && expected[key] !== value && value !== HIDDEN)
       .map(
-        ([key, value]) => `${stack.name}: ${kind} ${key} is ${value || 'empty'}, declared ${expected[key] || 'empty'}`,
+        ([key, value]) =>
+          `${stack.name}: ${kind} ${key} is ${withoutUrlSecrets(value || 'empty')}, declared ${withoutUrlSecrets(expected[key] || 'empty')}`,
       );
   const missing = Object.keys(tags).filter((key) => !(key in stack.tags));
   const surplus = Object.keys(stack.tags).filter((key) => !(key in desired.tags) && !key.startsWith('aws:'));
