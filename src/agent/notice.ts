@@ -1,7 +1,6 @@
 import { z } from 'zod';
 import { fail, ok, type Result } from '../base/result.ts';
 import type { Problem } from '../model/problem.ts';
-import type { Notice } from '../model/status/status.ts';
 import type { Report } from '../providers/aws/table/report.ts';
 import type { Metadata } from './metadata.ts';
 

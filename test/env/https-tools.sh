@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # Prints a directory with Caddy and Pebble, an ACME test server. They are unpacked into the cache on first use, not installed.
 #
-#   bin/caddy         the release of the default image, built from its Go module, which requires Go and about 8 CPU minutes
+#   bin/caddy         the release of the default image, built from its Go module, which takes Go or micromamba, and about 8 CPU minutes
 #   usr/bin/caddy     Debian's, which is the oldest version that skep supports
 #   usr/bin/pebble*   Debian's
 #   proxy.tar         the file tree of an image with bin/caddy

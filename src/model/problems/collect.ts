@@ -56,7 +56,6 @@ function specWarning(message: string): ClusterProblem {
 }
 
 export type WorkloadInputs = ServiceInputs & SiteInputs & DataInputs & Pick<ClusterStatus, 'notices'>;
-type Notice = NonNullable<WorkloadInputs['notices']>[number];
 
 /** The part of `problemsOf` that does not depend on the phase. The controller needs it to word the phase's message. */
 export function workloadProblemsOf(status: WorkloadInputs): readonly ClusterProblem[] {

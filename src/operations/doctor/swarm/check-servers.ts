@@ -1,4 +1,4 @@
-import { type Notice, noticesOf } from '../../../controller/status/notices.ts';
+import { noticesOf } from '../../../controller/status/notices.ts';
 import { skippedNotices } from '../../../controller/status/skipped-notices.ts';
 import { sshCommandArguments } from '../../../model/cluster-spec/ssh-destination.ts';
 import { ON_CONTROLLER_HOST } from '../../../model/commands.ts';
@@ -7,6 +7,7 @@ import type { CheckedServer, SwarmInspection } from '../../../model/hosts/swarm-
 import { type ClusterName, MANAGERS, type MachineId, type NodeId } from '../../../model/ids.ts';
 import { formatList } from '../../../model/network/detect-faults.ts';
 import type { Machine, Observed } from '../../../model/observed.ts';
+import type { Notice } from '../../../model/status/status.ts';
 import type { SwarmFinding } from './finding.ts';
 
 /** `skep doctor` reports these separately. */
