@@ -151,6 +151,7 @@ describe.each([
         if (isSaved) expect(text).toContain("the provider's infrastructure");
       }
       expect(harness.stdout.text() + harness.stderr.text()).not.toContain(SECRET);
+      expect(harness.stdout.text()).not.toMatch(/parameter (EngineConfig|UserData\w+) is/);
     }
 
     const fields = [...fieldsOf(spec.spec, 'spec'), ...fieldsOf(spec.metadata, 'metadata')];

@@ -44,6 +44,9 @@ export function isAsDesired(stack: Stack, { parameters, digests = {} }: DesiredS
   return stack.tags[digestTag(key)] === digest && (actual === HIDDEN || actual === parameters[key]);
 }
 
+/** Parameters of skep's templates that contain daemon.json and scripts in Base64, which may have passwords. */
+const SECRET_PARAMETERS = ['EngineConfig', 'UserDataBefore', 'UserDataAfter'];
+
 /** Describes how a stack differs from its desired state. Ignores parameters that the stack's current template lacks. */
 export function differencesFrom(stack: Stack, desired: DesiredStack): readonly string[] {
   const { parameters, digests = {} } = desired;
@@ -58,9 +61,10 @@ export function differencesFrom(stack: Stack, desired: DesiredStack): readonly s
   ) =>
     Object.entries(actual)
       .filter(([key, value]) => key in expected && expected[key] !== value && value !== HIDDEN)
-      .map(
-        ([key, value]) =>
-          `${stack.name}: ${kind} ${key} is ${withoutUrlSecrets(value || 'empty')}, declared ${withoutUrlSecrets(expected[key] || 'empty')}`,
+      .map(([key, value]) =>
+        SECRET_PARAMETERS.includes(key)
+          ? `${stack.name}: ${kind} ${key} differs from the declared value`
+          : `${stack.name}: ${kind} ${key} is ${withoutUrlSecrets(value || 'empty')}, declared ${withoutUrlSecrets(expected[key] || 'empty')}`,
       );
   const missing = Object.keys(tags).filter((key) => !(key in stack.tags));
   const surplus = Object.keys(stack.tags).filter((key) => !(key in desired.tags) && !key.startsWith('aws:'));
