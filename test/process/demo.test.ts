@@ -31,7 +31,7 @@ describe('the suggestions of the simulated demo', () => {
   });
 
   /** Types the next suggestion, which must be `command`. */
-  function follow(command: string): Promise<string> {
+  function runAdviceInOrder(command: string): Promise<string> {
     const next = suggestionsIn(demo.said())[typedCount++] ?? '';
     return runAdvice(next, command, type);
   }
@@ -41,13 +41,13 @@ describe('the suggestions of the simulated demo', () => {
   });
 
   it('scale a pool', async () => {
-    await follow(SKEP.scale('demo', 'web', 3));
+    await runAdviceInOrder(SKEP.scale('demo', 'web', 3));
     await workspace.until('demo', 'Ready with 4 nodes', (file) => isDeployed(file) && file.status.nodes.length === 4);
   });
 
   it('destroy a worker, which skep replaces', async () => {
     const before = namesOf(await workspace.statusOf('demo'));
-    const lost = /Destroyed (\S+)\./.exec(await follow(SKEP.crash('demo')))?.[1] ?? '';
+    const lost = /Destroyed (\S+)\./.exec(await runAdviceInOrder(SKEP.crash('demo')))?.[1] ?? '';
     expect(before).toContain(lost);
     await workspace.until(
       'demo',
@@ -58,7 +58,7 @@ describe('the suggestions of the simulated demo', () => {
   });
 
   it('upgrade every node, without a hold or an outage on the way', async () => {
-    await follow(SKEP.update('demo', 'engine.version', '29.7.2'));
+    await runAdviceInOrder(SKEP.update('demo', 'engine.version', '29.7.2'));
     await type('skep wait demo');
     const { status } = (await workspace.statusOf('demo')) as StatusFile;
     expect(status.nodes.map(({ engine }) => engine)).toEqual(Array(4).fill('29.7.2'));
@@ -66,16 +66,16 @@ describe('the suggestions of the simulated demo', () => {
   });
 
   it('ship a version, break it, diagnose it and go back', async () => {
-    expect(await follow(SKEP.ps('demo'))).toContain('shop_web');
-    await follow(SKEP.setImage('demo', 'shop_web', 'nginx:stable-alpine'));
+    expect(await runAdviceInOrder(SKEP.ps('demo'))).toContain('shop_web');
+    await runAdviceInOrder(SKEP.setImage('demo', 'shop_web', 'nginx:stable-alpine'));
     await type('skep wait demo --for Deployed');
-    await follow(SKEP.setImage('demo', 'shop_web', 'nginx:fails'));
+    await runAdviceInOrder(SKEP.setImage('demo', 'shop_web', 'nginx:fails'));
     await workspace.until('demo', 'failed', ({ status }) => stateOf(status, 'shop') === 'Failed');
-    expect(await follow(SKEP.explain('demo', 'shop_web'))).toContain('password');
-    expect(await follow(SKEP.rollback('demo'))).toContain('shop runs its last healthy deployment');
+    expect(await runAdviceInOrder(SKEP.explain('demo', 'shop_web'))).toContain('password');
+    expect(await runAdviceInOrder(SKEP.rollback('demo'))).toContain('shop runs its last healthy deployment');
     expect(await type('skep ps demo')).toMatch(/shop_web +Healthy +4\/4 +nginx:stable-alpine/);
     expect(await type('skep deployments demo')).toMatch(/shop +RolledBack/);
-    await follow(SKEP.setImage('demo', 'shop_web', 'nginx:stable-alpine'));
+    await runAdviceInOrder(SKEP.setImage('demo', 'shop_web', 'nginx:stable-alpine'));
     await type('skep wait demo --for Deployed');
   });
 
