@@ -184,10 +184,11 @@ function mayWithdraw(
   record: Recorded,
 ): boolean {
   const { name, id, image = '', deployment } = service;
-  const { replicas = service.replicas ?? 1, mayRestart, image: oldImage } = change.servingState ?? {};
-  const running = stack.situation.swarm.tasks.filter(
-    ({ serviceId, desired, state }) => serviceId === id && desired === 'running' && state === 'running',
-  );
+  const tasks = stack.situation.swarm.tasks.filter((task) => task.serviceId === id && task.desired !== 'shutdown');
+  const running = tasks.filter(({ desired, state }) => desired === 'running' && state === 'running');
+  // A global service needs a task on each of its nodes.
+  const nodes = new Set(tasks.map(({ nodeId }) => nodeId)).size + (deployment?.givenUp ?? 0);
+  const { replicas = service.replicas ?? nodes, mayRestart, image: oldImage } = change.servingState ?? {};
   if (runsOnlyOldTasks(service, stack) && running.length >= replicas) return true;
   // A version that has been running since the deployment has not failed by losing a task, although its stack is unhealthy.
   const isEarly = stack.situation.now - record.at < durationMs(stack.declared.timeout) + VERDICT_GRACE_MS;

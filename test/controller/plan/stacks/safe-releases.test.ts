@@ -133,12 +133,15 @@ describe('a version that crashes', () => {
     expect([await cluster.images(), await cluster.tasks()]).toEqual([['postgres:17', 'web:1'], cluster.old]);
   });
 
-  it('is not withdrawn if that would start a replica on files that it may have converted', async () => {
-    const placement = { constraints: ['node.role==manager'] };
-    const keys = { ...uploads, deploy: { placement, replicas: 2, update_config: { order: 'stop-first' } } };
+  it.each([
+    ['a replica', { placement: { constraints: ['node.role==manager'] }, replicas: 2 }],
+    ['a global task', { mode: 'global' }],
+  ])('is not withdrawn if that would start %s on files that it may have converted', async (_, deploy) => {
+    const keys = { ...uploads, deploy: { ...deploy, update_config: { order: 'stop-first' } } };
     const cluster = await withRelease({ web: web('1', keys) });
     await cluster.deploy({ web: web('fails', keys) }, 40_000);
-    expect(await cluster.tasks()).toHaveLength(1);
+    expect(cluster.old.length).toBeGreaterThan(1);
+    expect(await cluster.tasks()).toHaveLength(cluster.old.length - 1);
     expect([cluster.stack()?.state, await cluster.images()]).toEqual(['Failed', ['web:fails']]);
   });
 
