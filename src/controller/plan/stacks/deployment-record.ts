@@ -1,5 +1,5 @@
 import type { DeploymentRecord, ServiceChangeRecord } from '../../../model/deployment.ts';
-import type { StackRecord } from '../../../model/stack-record.ts';
+import type { Rollback, StackRecord } from '../../../model/stack-record.ts';
 import type { DeploymentStatus } from '../../../model/status/deployment-status.ts';
 import { LABEL } from '../../../model/swarm/labels.ts';
 import { isSameImage, servicePairsOf } from './comparison.ts';
@@ -48,6 +48,25 @@ function withServingVersions(stack: StackSituation, record: StackRecord, deploym
     return [[live.name, { ...change, ...servingOf(declared, live, stack, record) }] as const];
   });
   return { ...deployment, services: { ...deployment.services, ...Object.fromEntries(changes) } };
+}
+
+/**
+ * Splits off the serving versions of the services that a partial rollback leaves alone. A later withdrawal needs them, and
+ * so does the route of a service that is withdrawn already.
+ */
+export function splitAtRollback(record: StackRecord, { services: included }: Rollback) {
+  if (!record.deployment || !included) return { inside: record, outside: {} };
+  const changes = Object.entries(record.deployment.services);
+  const services = Object.fromEntries(changes.filter(([name]) => included.includes(name)));
+  const outside = changes.flatMap(([name, { serving, servingState, withdrawal }]): [string, ServiceChangeRecord][] =>
+    serving && !included.includes(name)
+      ? [[name, { serving, ...(servingState && { servingState }), ...(withdrawal && { withdrawal }) }]]
+      : [],
+  );
+  return {
+    inside: { ...record, deployment: { ...record.deployment, services } },
+    outside: Object.fromEntries(outside),
+  };
 }
 
 /** The phase that follows from what the last one has written. skep 0.7 stored only these fields. */

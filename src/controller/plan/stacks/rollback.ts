@@ -4,6 +4,7 @@ import { versionedMountsOf } from '../../../model/restart-risks.ts';
 import type { Release, Rollback, StackRecord } from '../../../model/stack-record.ts';
 import { confirmation } from '../confirmation.ts';
 import { imageDifference, servicePairsOf } from './comparison.ts';
+import { splitAtRollback } from './deployment-record.ts';
 import { changedServices } from './differences.ts';
 import { imageGate, lostImagesOf } from './image-gate.ts';
 import { releasesOf, withReleases } from './release-list.ts';
@@ -59,7 +60,8 @@ export function evaluateRollback(
     return { ...plan, ...wayBackStatusOf(stack, record, plan.note?.rollback) };
   }
 
-  const { plan, isComplete } = withRouteChecks(saved, rollback, release, advance(saved, record));
+  const { inside, outside } = splitAtRollback(record, rollback);
+  const { plan, isComplete } = withRouteChecks(saved, rollback, release, advance(saved, inside));
   // A later withdrawal may need the saved files of the services that the rollback leaves alone.
   const keep = [...releases.map(({ hash }) => hash), ...(rollback.services ? [rollback.from] : [])];
   const steps = (plan.steps ?? []).map((step) => {
@@ -72,7 +74,9 @@ export function evaluateRollback(
     ([name]) => stack.liveServices.some(isNamed(name)) && !saved.liveServices.some(isNamed(name)),
   );
   const { images, failedVersions } = record;
+  const { deployment } = note;
   const retained = {
+    ...(deployment && { deployment: { ...deployment, services: { ...outside, ...deployment.services } } }),
     ...(untouched.length > 0 && { verified: { ...Object.fromEntries(untouched), ...note.verified } }),
     ...(images && { images }),
     ...(failedVersions && { failedVersions }),
@@ -154,8 +158,12 @@ function start(stack: StackSituation, record: StackRecord, rollback: Rollback, r
     rollback.from,
     rollback.why ?? `${rollback.by} rolled it back`,
   );
+  const { outside: services } = splitAtRollback(record, rollback);
+  // Without a hash, it only holds these services until the rollback's own deployment starts.
+  const deployment = { hash: '', phase: 'submit', startedAt: situation.now, services } as const;
   const note: StackRecord = {
     ...undone,
+    ...(Object.keys(services).length > 0 && { deployment }),
     hash: '',
     verified: { ...record.verified, ...Object.fromEntries(digests) },
     attempt: { hash: desired.hash },

@@ -22,23 +22,27 @@ async function afterPortChange() {
   const stacks = [{ name: 'shop', compose: ['shop.yaml'], timeout: '2m', ...routeTo(3000) }];
   cluster.sim.declare({ workers: { web: 2 }, spec: { stacks } });
   await cluster.deploy(app('2'), 24_000);
-  function servedPort(): number | undefined {
-    const { spec, deployments } = cluster.sim.worlds.read(cluster.sim.cluster)?.record ?? {};
-    return withRestoredRoutes(spec as ClusterSpec, deployments).spec.stacks?.[0]?.routes?.[0]?.port;
-  }
-  return { ...cluster, site, servedPort };
+  return { ...cluster, site, servedPort: () => servedPortOf(cluster) };
 }
 
-it('a withdrawal that restarts the previous version returns the port of its route', async () => {
+function servedPortOf({ sim }: Awaited<ReturnType<typeof aReleaseCluster>>): number | undefined {
+  const { spec, deployments } = sim.worlds.read(sim.cluster)?.record ?? {};
+  return withRestoredRoutes(spec as ClusterSpec, deployments).spec.stacks?.[0]?.routes?.[0]?.port;
+}
+
+it('a withdrawal returns the port of its route, also through the rollback of another service', async () => {
   const entry = { format: 'Compose', edition: 2, onFailure: 'Rollback' };
   const cluster = await aReleaseCluster({ ...entry, ...routeTo(8080) });
-  await cluster.deploy({ web: { image: 'web:1' } }, 60_000);
+  // Its volume keeps skep from rolling the whole stack back.
+  const api = (tag: string) => ({ image: `api:${tag}`, volumes: ['data:/data'] });
+  await cluster.deploy({ web: { image: 'web:1' }, api: api('1') }, 60_000);
   const stacks = [{ name: 'shop', compose: ['shop.yaml'], timeout: '2m', ...entry, ...routeTo(3000) }];
   cluster.sim.declare({ workers: { web: 2 }, spec: { stacks } });
-  await cluster.deploy({ web: { image: 'web:fails' } }, 50_000);
-  const { spec, deployments } = cluster.sim.worlds.read(cluster.sim.cluster)?.record ?? {};
-  const [route] = withRestoredRoutes(spec as ClusterSpec, deployments).spec.stacks?.[0]?.routes ?? [];
-  expect([await cluster.images(), route?.port]).toEqual([['web:1'], 8080]);
+  await cluster.deploy({ web: { image: 'web:fails' }, api: api('2') }, 50_000);
+  expect([await cluster.images(), servedPortOf(cluster)]).toEqual([['api:2', 'web:1'], 8080]);
+  cluster.ask('rollback', { change: `shop.${cluster.stack()?.hash}`, services: ['shop_api'], agreed: ['shop_api'] });
+  await cluster.reconcileFor(40_000);
+  expect([await cluster.images(), servedPortOf(cluster)]).toEqual([['api:1', 'web:1'], 8080]);
 });
 
 describe('the rollback of a routed stack', () => {

@@ -127,6 +127,21 @@ describe('a version that crashes', () => {
     expect([cluster.stack()?.state, await cluster.images()]).toEqual(['Healthy', ['postgres:17', 'web:3']]);
   });
 
+  it.each(['new files', '--cancel'])('is withdrawn after the rollback of another service ends with %s', async (end) => {
+    const app = (tag: string, next: string) => ({ db, web: web(tag), worker: worker(next) });
+    const cluster = await withRelease(app('1', '1'));
+    await cluster.deploy(app('not-listening', '2'), RELEASE_MS);
+    const change = `shop.${cluster.stack()?.hash}`;
+    cluster.ask('rollback', { change, services: ['shop_worker'] });
+    await cluster.reconcileFor(40_000);
+    expect(await cluster.images()).toEqual(['postgres:17', 'web:not-listening', 'worker:1']);
+    cluster.restartController();
+    if (end === 'new files') await cluster.deploy(app('fails', '3'), 0);
+    else cluster.ask('rollback', { change, cancel: true });
+    await cluster.reconcileFor(200_000);
+    expect([(await cluster.service('shop_web')).image, await cluster.tasks()]).toEqual(['web:1', cluster.old]);
+  });
+
   it('is withdrawn although it raises the replicas', async () => {
     const cluster = await withRelease({ db, web: web('1') });
     await cluster.deploy({ db, web: web('fails', { deploy: { replicas: 2 } }) }, 40_000);
