@@ -1,5 +1,6 @@
 import { type DataUser, userOf } from './data/data-users.ts';
 import { isDatabase } from './data/plain-files.ts';
+import { isSameJson } from './same-json.ts';
 import { LABEL } from './swarm/labels.ts';
 
 /**
@@ -35,6 +36,13 @@ export const dataMountsOf = ({ kinds, readOnly, isDiscarded }: DataUser): readon
 /** Those that an older version may not read, or may damage, once a newer one has opened them. */
 export const versionedMountsOf = (user: DataUser): readonly string[] =>
   dataMountsOf(user).filter((source) => user.kinds[source] !== 'files');
+
+/** Other constraints may lead to the volume of the same name on another node. A database never qualifies. */
+export function hasSameMounts(old: DataUser, next: DataUser): boolean {
+  const mountsOf = ({ targets, devices, readOnly, sources, constraints }: DataUser) =>
+    sources.length === 0 ? [] : [targets, devices, readOnly.toSorted(), constraints.toSorted()];
+  return isSameJson(mountsOf(old), mountsOf(next)) && !dataMountsOf(old).some((one) => old.kinds[one] === 'exclusive');
+}
 
 export const isDeclaredCompatible = ({ labels }: Pick<Service, 'labels'>): boolean =>
   labels[LABEL.backwardCompatible] === 'true';

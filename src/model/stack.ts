@@ -106,10 +106,11 @@ export interface DesiredService {
 /** Many files state a few seconds, which only works because Compose stops no unhealthy container. */
 export const MIN_PATIENCE_MS = 30_000;
 
-/** The hash of a service's version → setting, such as `variable DB_HOST` → what the planner knows of its value. */
-export type ServiceVersions = Readonly<
-  Record<string, Readonly<Record<string, { readonly digest: string; readonly isSecret: boolean }>>>
->;
+/** Setting, such as `variable DB_HOST` → what the planner knows of its value. */
+export type ServiceSettings = Readonly<Record<string, { readonly digest: string; readonly isSecret: boolean }>>;
+
+/** By the hash of a service's version. */
+export type ServiceVersions = Readonly<Record<string, ServiceSettings>>;
 
 /** A service as the docker client translates it from its files. See `spec-fields.ts`. */
 export interface DeclaredSpec {

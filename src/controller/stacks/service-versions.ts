@@ -1,8 +1,6 @@
 import type { RenderedStack } from '../../compose/render.ts';
-import type { ComposeService, StackFile } from '../../compose/stack-file.ts';
-import { isEnvFileName } from '../../compose/translate/content.ts';
+import { settingsOf } from '../../compose/service-settings.ts';
 import type { ServiceVersions } from '../../model/stack.ts';
-import { digestOf } from '../../model/swarm/spec-fields.ts';
 import type { ReleaseResult } from './rollback-source.ts';
 
 /**
@@ -49,45 +47,5 @@ export function createServiceVersions(onLoaded: () => void) {
 
 const versionsIn = (stack: string, { file, desired }: RenderedStack): ServiceVersions =>
   Object.fromEntries(
-    desired.services.map(({ name, hash }) => [
-      hash,
-      settingsOf(stack, file.services[name.slice(stack.length + 1)] ?? {}, file),
-    ]),
+    desired.services.map(({ name, hash }) => [hash, settingsOf(stack, name.slice(stack.length + 1), file)]),
   );
-
-/** The image is shown separately, and Docker receives none of the others. */
-const isCompared = (field: string): boolean => !/^(image|build|env_file|depends_on|x-.*)$/.test(field);
-
-/** Compose projects often have their secrets in variables. */
-const SECRET_SETTING =
-  /^secret |^variable (.*_)?(\w*SECRET|\w*PASSW(OR)?D|PASS|TOKEN|(API)?KEY|CREDENTIALS?|DSN|DATABASE_URL)(_|$)/i;
-/** A login in a URL, or a password in a connection string, a query or an option. */
-const SECRET_VALUE = /:\/\/[^\s"/]*@|(pass(wd|word)?|pwd|secret|token|api[-_]?key)(=|\s|",")/i;
-
-const isSecret = (setting: string, value: unknown): boolean =>
-  SECRET_SETTING.test(setting) ||
-  (setting.startsWith('file ') ? isEnvFileName(setting.slice(5)) : SECRET_VALUE.test(JSON.stringify(value ?? null)));
-
-function settingsOf(
-  stack: string,
-  { environment, deploy, configs, secrets, ...others }: ComposeService,
-  file: StackFile,
-) {
-  const mounted = (kind: 'configs' | 'secrets', noun: string, references: unknown = []) =>
-    (references as readonly { readonly source: string; readonly target?: string }[]).map((reference) => {
-      const { source, target } = reference;
-      // The name of a config or secret includes the digest of its content.
-      const { name, external } = file[kind]?.[source] ?? {};
-      return [`${noun} ${target ?? source}`, [reference, name ?? (external ? source : `${stack}_${source}`)]] as const;
-    });
-  const settings = [
-    ...Object.entries(environment ?? {}).map(([name, value]) => [`variable ${name}`, value] as const),
-    ...mounted('secrets', 'secret', secrets),
-    ...mounted('configs', 'file', configs),
-    ...Object.entries(others).filter(([field]) => isCompared(field)),
-    ...Object.entries(deploy ?? {}).map(([field, value]) => [`deploy.${field}`, value] as const),
-  ];
-  return Object.fromEntries(
-    settings.map(([name, value]) => [name, { digest: digestOf(value ?? null), isSecret: isSecret(name, value) }]),
-  );
-}

@@ -1,9 +1,8 @@
-import { type DataUser, declaredUserOf, userOf } from '../../../model/data/data-users.ts';
+import { declaredUserOf, userOf } from '../../../model/data/data-users.ts';
 import type { DeploymentRecord, ServiceChangeRecord, Withdrawal } from '../../../model/deployment.ts';
 import { isScheduled } from '../../../model/jobs/schedule.ts';
 import { pinnedNodeFromLabels } from '../../../model/policy/pinned-node.ts';
-import { dataMountsOf } from '../../../model/restart-risks.ts';
-import { isSameJson } from '../../../model/same-json.ts';
+import { hasSameMounts } from '../../../model/restart-risks.ts';
 import type { DesiredService } from '../../../model/stack.ts';
 import type { StackRecord } from '../../../model/stack-record.ts';
 import { LABEL } from '../../../model/swarm/labels.ts';
@@ -50,13 +49,6 @@ export function servingOf(
 }
 
 export const withDigest = (image: string, digest = ''): string => (digest ? `${image.split('@')[0]}@${digest}` : image);
-
-/** Other constraints may lead to the volume of the same name on another node. A database never qualifies. */
-function hasSameMounts(old: DataUser, next: DataUser): boolean {
-  const mountsOf = ({ targets, devices, readOnly, sources, constraints }: DataUser) =>
-    sources.length === 0 ? [] : [targets, devices, readOnly.toSorted(), constraints.toSorted()];
-  return isSameJson(mountsOf(old), mountsOf(next)) && !dataMountsOf(old).some((one) => old.kinds[one] === 'exclusive');
-}
 
 /** Set while the service has the version to which skep has returned it from the stack's current files. */
 export function withdrawalOf(
