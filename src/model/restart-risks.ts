@@ -1,6 +1,7 @@
 import { type DataUser, userOf } from './data/data-users.ts';
 import { isDatabase } from './data/plain-files.ts';
 import { isSameJson } from './same-json.ts';
+import type { ServiceSettings } from './stack.ts';
 import { LABEL } from './swarm/labels.ts';
 
 /**
@@ -20,6 +21,8 @@ export interface RestartContext {
   readonly hasNewImage: boolean;
   /** The jobs that completed while the older version was running, which has therefore run on their changes. */
   readonly completedJobs?: readonly string[];
+  /** Those of the two versions, each undefined if it is unknown. Omitted if there is no particular older version. */
+  readonly settings?: { readonly older: ServiceSettings | undefined; readonly newer: ServiceSettings | undefined };
 }
 
 export interface RestartRisks {
@@ -27,6 +30,8 @@ export interface RestartRisks {
   readonly mounts: readonly string[];
   /** A database that the newer version may have migrated by itself. */
   readonly database: string | undefined;
+  /** The newer version may have rotated or removed a secret because it had leaked. */
+  readonly restoresSecret: boolean;
 }
 
 /** The sources that the service writes, and whose contents matter. */
@@ -53,8 +58,14 @@ export function restartRisksOf(service: Service | undefined, context: RestartCon
   return {
     mounts: service ? versionedMountsOf(userOf(service)) : [],
     database: mayHaveMigrated ? context.required.find(isDatabase)?.name : undefined,
+    restoresSecret: context.settings !== undefined && hasOlderSecret(context.settings),
   };
 }
+
+const hasOlderSecret = ({ older, newer }: NonNullable<RestartContext['settings']>): boolean =>
+  !older ||
+  !newer ||
+  Object.entries(older).some(([name, { digest, isSecret }]) => isSecret && newer[name]?.digest !== digest);
 
 /** Or nothing that the older version minds. The label also counts on a job that it depends on, or that has its image. */
 function migratesNothing(service: Service, { jobs, dependencies, completedJobs = [] }: RestartContext): boolean {

@@ -61,7 +61,7 @@ type StacksRef = Pick<ClusterRef, 'cluster' | 'spec' | 'path'> & {
 
 /** The stacks on the record, by name. */
 export type RecordedStacks = Readonly<
-  Record<string, Pick<StackRecord, 'images' | 'rollback' | 'releases' | 'olderReleases'>>
+  Record<string, Pick<StackRecord, 'images' | 'rollback' | 'releases' | 'olderReleases' | 'deployment'>>
 >;
 
 export interface StacksOptions {
@@ -212,12 +212,19 @@ export function createStacks(options: StacksOptions): Stacks {
   ) {
     const observe = versionReaders.get(keyOf(cluster, stack)) ?? createServiceVersions(() => hints.notify(cluster));
     versionReaders.set(keyOf(cluster, stack), observe);
-    const hashes = [...(record.releases ?? []), ...(record.olderReleases ?? [])].map(({ hash }) => hash);
+    const saved = [...(record.releases ?? []), ...(record.olderReleases ?? [])];
+    // The version that a withdrawal would restart may belong to no release.
+    const serving = Object.entries(record.deployment?.services ?? {}).flatMap(
+      ([service, { serving: hash, servingState }]) =>
+        hash && servingState?.mayRestart && !saved.some(({ services }) => services[service] === hash)
+          ? { hash, service }
+          : [],
+    );
     return observe(
       stack,
       files,
-      hashes,
-      provider ? (hash) => loadRelease(cluster, provider, { stack, hash }, AbortSignal.any([closed.signal])) : null,
+      [...saved.map(({ hash }) => ({ hash })), ...serving],
+      provider ? (one) => loadRelease(cluster, provider, { stack, ...one }, AbortSignal.any([closed.signal])) : null,
     );
   }
 

@@ -53,26 +53,29 @@ export function withImageDigests(step: ServiceStep, service: ServiceView, digest
   return { ...step, from: named(current), to: named(digest) };
 }
 
-/** The risks of starting an older version of the service, which the newer one may have removed. */
+/** The risks of starting the older version `hash` of the service, which the newer one may have removed. */
 export function restartRisksIn(
   name: string,
+  hash: string,
   stack: StackSituation,
   change: Pick<RestartContext, 'hasNewImage' | 'completedJobs'>,
 ): RestartRisks {
-  const { desired, liveServices } = stack;
+  const {
+    observed: { versions = {} },
+    desired,
+    liveServices,
+  } = stack;
   const service = liveServices.find((candidate) => candidate.name === name);
   const dependencies = dependenciesOf(name, desired.services).map((dependency) => dependency.name);
   const jobs = liveServices.filter(isJob);
-  return restartRisksOf(service, { ...change, required: requiredBy(name, stack), jobs, dependencies });
+  const settings = { older: versions[hash], newer: service ? versions[service.labels[LABEL.deployed] ?? ''] : {} };
+  return restartRisksOf(service, { ...change, required: requiredBy(name, stack), jobs, dependencies, settings });
 }
 
 /** Adds the risks that only edition 2 counts to the step back to version `hash`. */
 export function withEditionRisks(step: ServiceStep, hash: string, stack: StackSituation): ServiceStep {
   if (!hasSafeDefaults(stack)) return step;
-  const restored = stack.observed.versions?.[hash];
-  const isNew = step.action === 'create';
-  const settings = isNew ? restored && Object.keys(restored) : step.changes;
-  const restoresSecret = settings?.some((setting) => restored?.[setting]?.isSecret) ?? true;
-  const { database } = restartRisksIn(step.service, stack, { hasNewImage: isNew || step.to !== step.from });
+  const hasNewImage = step.action === 'create' || step.to !== step.from;
+  const { database, restoresSecret } = restartRisksIn(step.service, hash, stack, { hasNewImage });
   return { ...step, ...(restoresSecret && { restoresSecret }), ...(database && { database }) };
 }

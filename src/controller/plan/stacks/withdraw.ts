@@ -199,8 +199,8 @@ function mayWithdraw(
     job === 'complete' && isOrdered(stack) ? other : [],
   );
   const hasNewImage = oldImage !== withDigest(image, deployment?.spec?.digest);
-  const { mounts, database } = restartRisksIn(name, stack, { hasNewImage, completedJobs });
-  return mounts.length === 0 && database === undefined;
+  const risks = restartRisksIn(name, change.serving ?? '', stack, { hasNewImage, completedJobs });
+  return risks.mounts.length === 0 && risks.database === undefined && !risks.restoresSecret;
 }
 
 /** How the service itself has failed. A plan reports only its first problem, which may be that of another service. */

@@ -229,11 +229,25 @@ describe('a version that crashes after its old task has stopped', () => {
     expect([constraints, await cluster.tasks()]).toEqual([[expect.stringContaining('hostname')], [expect.anything()]]);
   });
 
+  it('is replaced by a version that belongs to no release, by a new controller, if only other variables differ', async () => {
+    const project = (tag: string, job: string, workerTag: string) => ({
+      ...app(tag, job, { ...afterJob, environment: { TOKEN: 'same', VERSION: tag } }),
+      worker: worker(workerTag),
+    });
+    const cluster = await withRelease(project('1', '1', '1'));
+    await cluster.deploy(project('2', '2', 'fails'), 70_000);
+    await cluster.deploy(project('fails', '3', '3'), 0);
+    cluster.restartController();
+    await cluster.reconcileFor(70_000);
+    expect([cluster.stack()?.state, (await cluster.service('shop_web')).image]).toEqual(['RolledBack', 'web:2']);
+  });
+
   it.each<[string, object, object, string, object?]>([
     ['may have SQLite on its volume', { ...uploads, ...afterJob }, {}, '2'],
     ['does not depend on the job', files, {}, '2'],
     ['depends on a job that did not run', { ...files, ...afterJob }, {}, '1'],
     ['has other mounts', { ...files, ...afterJob }, { volumes: ['data:/files'] }, '2'],
+    ['rotates a secret', { ...afterJob, environment: { TOKEN: 'a' } }, { environment: { TOKEN: 'b' } }, '2'],
     ['lacks onFailure', { ...files, ...afterJob }, {}, '2', { onFailure: undefined }],
   ])('stays down if it %s', async (_, keys, changed, job, fields) => {
     const cluster = await withRelease(app('1', '1', keys), fields);
