@@ -1,11 +1,19 @@
 import { groupedBy } from '../base/grouped-by.ts';
 import { orderOf, type StackDeclaration } from '../model/cluster-spec/stacks-schema.ts';
+import { userOf } from '../model/data/data-users.ts';
 import { isDatabase, PLAIN_FILES_ADVICE } from '../model/data/plain-files.ts';
 import { isOneShot } from '../model/jobs/one-shot.ts';
-import { isDeclaredCompatible, type RestartRisks, restartRisksOf } from '../model/restart-risks.ts';
+import {
+  hasSameMounts,
+  isDeclaredCompatible,
+  type RestartContext,
+  type RestartRisks,
+  restartRisksOf,
+} from '../model/restart-risks.ts';
 import { LABEL } from '../model/swarm/labels.ts';
 import { serviceFactsOf } from './service-data.ts';
 import { dependenciesOf } from './service-needs.ts';
+import { settingsOf } from './service-settings.ts';
 import type { StackFile } from './stack-file.ts';
 import { gapOf, isJob } from './translate/update-order.ts';
 
@@ -18,6 +26,8 @@ export interface FailedRelease {
   readonly because?: string;
   /** The job that makes a restart safe once it has run in the release. For `Down`: a job that the service could depend on. */
   readonly job?: string;
+  /** For `Restart`: what would leave the service down, and these files cannot rule out. Completes "unless". */
+  readonly unless?: string;
 }
 
 const COMPATIBLE_ADVICE = `if every migration works with the previous version, add ${LABEL.backwardCompatible}: "true" under deploy.labels`;
@@ -33,8 +43,13 @@ function allDependenciesOf(key: string, { services }: StackFile): readonly strin
 /** The controller asks about every service of the same file in each reconciliation. */
 const factsByFile = new WeakMap<StackFile, ReadonlyMap<string, ReturnType<typeof serviceFactsOf>>>();
 
-/** @param completedJobs by key */
-function risksOf(key: string, file: StackFile, stack: string, completedJobs: readonly string[] = []): RestartRisks {
+/** @param release its `completedJobs` are keys */
+function risksOf(
+  key: string,
+  file: StackFile,
+  stack: string,
+  release: Pick<RestartContext, 'completedJobs' | 'settings'> = {},
+): RestartRisks {
   const others = Object.entries(file.services).filter(([other]) => other !== key);
   const facts =
     factsByFile.get(file) ?? new Map(Object.keys(file.services).map((one) => [one, serviceFactsOf(stack, one, file)]));
@@ -47,30 +62,56 @@ function risksOf(key: string, file: StackFile, stack: string, completedJobs: rea
     jobs: factsOf(others.filter(([, service]) => isJob(service))),
     dependencies: dependencies.map((other) => `${stack}_${other}`),
     hasNewImage: true,
-    completedJobs: completedJobs.map((job) => `${stack}_${job}`),
+    ...release,
+    completedJobs: (release.completedJobs ?? []).map((job) => `${stack}_${job}`),
   });
 }
 
-/** What happens if the new version of a service in edition 2 fails before its stack is healthy. */
+/**
+ * What happens if the new version of a service in edition 2 fails before its stack is healthy.
+ * @param previous the stack's files before this release, rendered like `file`
+ */
 export function failedReleaseOf(
   key: string,
   file: StackFile,
-  stack: Pick<StackDeclaration, 'name' | 'format' | 'order' | 'routes' | 'onFailure'>,
+  stack: Pick<StackDeclaration, 'name' | 'format' | 'order' | 'routes' | 'onFailure'> & {
+    readonly after?: readonly string[] | undefined;
+  },
+  previous?: StackFile,
 ): FailedRelease {
   if (gapOf(key, file, stack) === null) return { outcome: 'Keep' };
   const jobs = Object.keys(file.services).filter((other) => isOneShot(file.services[other]?.deploy ?? {}));
   const awaited = orderOf(stack) === 'DependsOn' ? allDependenciesOf(key, file) : [];
   const job = jobs.find((other) => awaited.includes(other));
-  const { mounts, database } = risksOf(key, file, stack.name);
+  const { mounts, database, mayHaveMigrated } = risksOf(key, file, stack.name);
+  const afterJob = risksOf(key, file, stack.name, { completedJobs: job ? [job] : [] });
   const unawaited = database !== undefined && job === undefined && orderOf(stack) === 'DependsOn' ? jobs[0] : undefined;
   const causes = [
     ...(stack.onFailure === 'Rollback' ? [] : ["the stack's entry does not have onFailure: Rollback"]),
     ...(mounts.length > 0 ? [describeMounts(mounts, serviceFactsOf(stack.name, key, file), stack.name)] : []),
-    ...(risksOf(key, file, stack.name, job ? [job] : []).database ? [describeMigration(unawaited)] : []),
+    ...(afterJob.database ? [describeMigration(unawaited)] : []),
+    ...(previous?.services[key] && mounts.length === 0 ? describeChanges(key, previous, file, stack.name) : []),
   ];
   if (causes.length > 0)
     return { outcome: 'Down', because: causes.join('; and '), ...(unawaited && { job: unawaited }) };
-  return { outcome: 'Restart', ...(database && job && { job }) };
+  const hasSecrets = Object.values(settingsOf(stack.name, key, file)).some(({ isSecret }) => isSecret);
+  const earlier = stack.after?.join(' or ');
+  const unless = [
+    ...(hasSecrets ? ['the release changes one of its secrets'] : []),
+    ...(earlier && afterJob.mayHaveMigrated ? [`stack ${earlier} has a database`] : []),
+  ].join(', or ');
+  const needsJob = database !== undefined || (earlier && mayHaveMigrated);
+  return { outcome: 'Restart', ...(needsJob && job && { job }), ...(unless && { unless }) };
+}
+
+/** What this release changes about the service that keeps its previous version from restarting. */
+function describeChanges(key: string, previous: StackFile, file: StackFile, stack: string): readonly string[] {
+  const settings = { older: settingsOf(stack, key, previous), newer: settingsOf(stack, key, file) };
+  const userIn = (files: StackFile) => userOf(serviceFactsOf(stack, key, files));
+  return [
+    ...(risksOf(key, file, stack, { settings }).restoresSecret ? ['this release changes one of its secrets'] : []),
+    ...(hasSameMounts(userIn(previous), userIn(file)) ? [] : ['this release changes its mounts or its placement']),
+  ];
 }
 
 function describeMounts(sources: readonly string[], service: ReturnType<typeof serviceFactsOf>, stack: string): string {

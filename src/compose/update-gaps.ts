@@ -49,12 +49,13 @@ export function updateGapsIn(
 /**
  * For the plan of `skep deploy`: for each service that answers requests, whether its releases have a gap, and what happens
  * if one fails. A worker gets a line only if it lacks the `depends_on` that would let skep restart it.
+ * @param previous the stack's files before this release
  */
-export function describeReleases(stack: StackDeclaration, file: StackFile): readonly string[] {
+export function describeReleases(stack: StackDeclaration, file: StackFile, previous?: StackFile): readonly string[] {
   if ((stack.edition ?? 1) < 2) return [];
   return Object.entries(file.services).flatMap(([key, service]) => {
     if (isJob(service)) return [];
-    const failure = failedReleaseOf(key, file, stack);
+    const failure = failedReleaseOf(key, file, stack, previous);
     const isExposed = stack.routes?.some((route) => route.service === key) || (service.ports ?? []).length > 0;
     if (isExposed || (answersRequests(key, file, stack) && !isDeclaredDatabase(service, file)))
       return `${key}: ${describeGap(key, file, stack)}; ${describeFailure(failure)}`;
@@ -75,10 +76,10 @@ function describeGap(key: string, file: StackFile, stack: StackDeclaration): str
     : `no gap only if ${clients.join(', ')} resolves its name again, because dnsrr changes its address: nginx needs a resolver for that, see docs/guides/https.md`;
 }
 
-function describeFailure({ outcome, because, job }: FailedRelease): string {
+function describeFailure({ outcome, because, job, unless }: FailedRelease): string {
   if (outcome === 'Keep') return 'if a release fails, the old task keeps serving';
   if (outcome === 'Down') return `${STAYS_DOWN}, because ${because}`;
-  return `if a release fails${job ? ` after job ${job} has run` : ''}, the previous version restarts`;
+  return `if a release fails${job ? ` after job ${job} has run` : ''}, the previous version restarts${unless ? `, unless ${unless}` : ''}`;
 }
 
 function zeroDowntimeAdviceFor(service: ComposeService): readonly string[] {

@@ -28,6 +28,8 @@ export interface RestartContext {
 export interface RestartRisks {
   /** The sources that the newer version may have converted. */
   readonly mounts: readonly string[];
+  /** The newer version may have migrated a database by itself, if it has one. */
+  readonly mayHaveMigrated: boolean;
   /** A database that the newer version may have migrated by itself. */
   readonly database: string | undefined;
   /** The newer version may have rotated or removed a secret because it had leaked. */
@@ -57,6 +59,7 @@ export function restartRisksOf(service: Service | undefined, context: RestartCon
   const mayHaveMigrated = context.hasNewImage && !(service && migratesNothing(service, context));
   return {
     mounts: service ? versionedMountsOf(userOf(service)) : [],
+    mayHaveMigrated,
     database: mayHaveMigrated ? context.required.find(isDatabase)?.name : undefined,
     restoresSecret: context.settings !== undefined && hasOlderSecret(context.settings),
   };

@@ -118,6 +118,16 @@ describe('the plan for a failed release', () => {
     expect((await rendered(keys, fields, others)).plan).toEqual([expect.stringMatching(line)]);
   });
 
+  it('names the databases of earlier stacks as a condition', async () => {
+    const [, entry] = stacksSchema.parse([
+      { name: 'base', compose: ['base.yaml'] },
+      { name: 'shop', format: 'Compose', edition: 2, compose: ['compose.yaml'], after: ['base'], ...fields },
+    ]);
+    expect(entry && describeReleases(entry, { services: { web: { image: 'web' } } })).toEqual([
+      expect.stringMatching(/restarts, unless stack base has a database$/),
+    ]);
+  });
+
   it('says that nothing restarts without onFailure', async () => {
     expect((await rendered({})).plan).toEqual([expect.stringMatching(/stays down .*onFailure: Rollback/)]);
   });

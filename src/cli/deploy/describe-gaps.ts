@@ -7,7 +7,7 @@ import type { DeployPlan } from '../../operations/deploy/deploy-plan.ts';
  */
 export function describeGaps({ stack, project, rendered, previous }: DeployPlan): readonly string[] {
   const known = previous && project.existing ? describeReleases(project.existing, previous.file) : [];
-  const lines = describeReleases(stack, rendered.file).filter(
+  const lines = describeReleases(stack, rendered.file, previous?.file).filter(
     (line) => !known.includes(line) || line.includes(STAYS_DOWN),
   );
   return lines.length === 0 ? [] : ['Releases:', ...lines.map((line) => `  ${line}`), ''];

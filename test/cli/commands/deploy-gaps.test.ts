@@ -1,4 +1,5 @@
 import { expect, it } from 'vitest';
+import { aBuiltProject } from '../support/built-project.ts';
 import { aProject } from '../support/compose-project.ts';
 
 it('the plan of skep deploy says for each service that answers requests whether its releases have a gap, and what a failure does', async () => {
@@ -6,4 +7,17 @@ it('the plan of skep deploy says for each service that answers requests whether 
   await project.deploy();
   expect(project.output()).toMatch(/web: has a gap, because it has no health check.*stays down .*SQLite.*plainFiles/);
   expect(project.output()).toContain('db: has a gap, because a database must not run twice');
+});
+
+it.each<[string, object]>([
+  ['one of its secrets', { environment: { TOKEN: 'b' } }],
+  ['its mounts or its placement', { volumes: ['data:/tmp'] }],
+])('the plan says that a failed release stays down if it changes %s', async (what, keys) => {
+  const web = { image: 'web:1', ports: ['8000:80'], environment: { TOKEN: 'a' } };
+  const { run, edit } = await aBuiltProject({ web });
+  expect(await run('--yes')).toContain('the previous version restarts, unless the release changes one of its secrets');
+  await edit({ web: { ...web, image: 'web:2' } });
+  expect(await run('--yes')).not.toContain('stays down');
+  await edit({ web: { ...web, ...keys } });
+  expect(await run('--yes')).toContain(`stays down until skep rollback, because this release changes ${what}`);
 });

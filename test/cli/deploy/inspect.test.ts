@@ -102,6 +102,14 @@ describe("a built image's HEALTHCHECK", () => {
     expect(entry().imageChecks).toEqual({ web: CHECK });
   });
 
+  it('is off for one whose restart depends on its secrets', async () => {
+    const { build, run, entry } = await aBuiltProject({ web: { ...APP, environment: { TOKEN: 'a' } } });
+    await run('--yes');
+    await build(CHECKED);
+    expect(await run('--yes')).toContain('is off because a release that fails it may stay down');
+    expect(entry().imageChecks).toBeUndefined();
+  });
+
   it('is off under an older controller, and its upgrade restarts no unchanged service', async () => {
     const project = await aBuiltProject({ web: APP });
     const { build, run, entry, harness } = project;

@@ -89,14 +89,14 @@ async function objectionTo(key: string, check: ImageCheck, draft: DeployDraft, c
   const entry = proposedEntryOf(draft);
   const { file } = translateDraft(draft, { imageChecks: { ...entry.imageChecks, [key]: check } });
   if (file.services[key]?.healthcheck?.disable) return null;
-  const { outcome, job } = failedReleaseOf(key, withoutRoutedPorts(file, entry), entry);
+  const { outcome, job, unless } = failedReleaseOf(key, withoutRoutedPorts(file, entry), entry);
   // A job makes a restart safe only in a release that runs it.
-  if (outcome !== 'Down' && (job === undefined || hasNewImage(job, draft))) return null;
-  const question = `The image of ${key} has a HEALTHCHECK, which has been off so far: ${commandOf(check)}\nIf it fails, ${key} is down until you roll back. Turn it on? [y/N] `;
+  if (outcome !== 'Down' && unless === undefined && (job === undefined || hasNewImage(job, draft))) return null;
+  const question = `The image of ${key} has a HEALTHCHECK, which has been off so far: ${commandOf(check)}\nIf it fails, ${key} ${outcome === 'Down' ? 'is' : 'may be'} down until you roll back. Turn it on? [y/N] `;
   const answer = draft.request.isPrompted ? await context.ask(question) : null;
   return /^y(es)?$/i.test(answer?.trim() ?? '')
     ? null
-    : 'because a release that fails it would stay down. To turn it on, release without --yes, or copy it to healthcheck. To leave it off, set healthcheck.disable: true';
+    : `because a release that fails it ${outcome === 'Down' ? 'would' : 'may'} stay down. To turn it on, release without --yes, or copy it to healthcheck. To leave it off, set healthcheck.disable: true`;
 }
 
 const commandOf = ({ test }: ImageCheck): string => test.slice(1).join(' ').replace(/\s+/g, ' ');
