@@ -10,7 +10,7 @@ import { STACK_RECHECK_MS, type StackPlan, type StackSituation } from './verdict
 
 /** A stack's routes are part of its releases. See `model/sites/restored-routes.ts` for how the proxy follows a rollback. */
 
-export const routeChecksOf = ({ observed, situation }: StackSituation) =>
+const routeChecksOf = ({ observed, situation }: StackSituation) =>
   withoutCertificateFaults(situation.httpChecks).filter(({ stack, route }) => route && stack === observed.name);
 
 const upstreamsOf = ({ declared: { name, routes = [] } }: StackSituation) =>
@@ -41,6 +41,16 @@ export function routeChangesOf(release: Release, stack: StackSituation): Pick<Ro
   return routes.length > 0 ? { routes } : {};
 }
 
+/** The checks of the stack's routes that have not passed since `at`, and since the last start of a task. */
+export function unpassedChecksOf(stack: StackSituation, at = 0) {
+  const starts = stack.liveServices.map(({ deployment }) => deployment?.startedAt ?? 0);
+  // Ignore a future timestamp from a node whose clock is ahead.
+  const since = Math.max(at, ...starts.filter((start) => start <= stack.situation.now));
+  return routeChecksOf(stack).filter(
+    ({ state, checkedAt }) => state !== 'Passing' || !checkedAt || fromIsoTime(checkedAt) < since,
+  );
+}
+
 /** Healthy tasks do not show that clients reach them, so a rollback is complete only once its routes' checks have passed. */
 export function withRouteChecks(
   stack: StackSituation,
@@ -53,7 +63,7 @@ export function withRouteChecks(
   const because = [deployed.because, ...unserved.map((host) => `route ${host} has no service`)].join(', and ');
   const plan = { ...deployed, because };
   if (rollback.isChecked) return { plan, isComplete: true };
-  const { now, routes } = stack.situation;
+  const { routes } = stack.situation;
   const waiting = (reason: string) => ({
     plan: { ...plan, because: `${plan.because}, but ${reason}`, recheckMs: STACK_RECHECK_MS },
     isComplete: false,
@@ -63,13 +73,7 @@ export function withRouteChecks(
     routes?.filter(({ service }) => stack.liveServices.some(({ name }) => name === service)),
   );
   if (unready) return waiting(unready.message);
-  const starts = stack.liveServices.map(({ deployment }) => deployment?.startedAt ?? 0);
-  // Ignore a future timestamp from a node whose clock is ahead.
-  const since = Math.max(rollback.at, ...starts.filter((at) => at <= now));
-  const check = routeChecksOf(stack).find(
-    ({ url, state, checkedAt }) =>
-      !unserved.map(routeUrlOf).includes(url) && (state !== 'Passing' || !checkedAt || fromIsoTime(checkedAt) < since),
-  );
+  const check = unpassedChecksOf(stack, rollback.at).find(({ url }) => !unserved.map(routeUrlOf).includes(url));
   if (!check) return { plan, isComplete: true };
   const result = check.state === 'Passing' ? '' : `: ${check.because}`;
   return waiting(`the check of ${check.url} has not passed yet${result}`);

@@ -17,7 +17,7 @@ import { outageExplaining } from './outages.ts';
 import { MAX_REPORT_DELAY_MS } from './pending.ts';
 import { releasesOf, withReleases } from './release-list.ts';
 import { currentRelease } from './releases.ts';
-import { routeChecksOf } from './rollback-routes.ts';
+import { unpassedChecksOf } from './rollback-routes.ts';
 import { restartRisksIn } from './rollback-steps.ts';
 import { cancelStepsOf } from './rollback-targets.ts';
 import { awaitRoutes } from './route-starts.ts';
@@ -262,7 +262,7 @@ function withWithdrawn(stack: StackSituation, record: Recorded, plan: StackPlan)
     (one) =>
       one.failure === undefined && services.every((name) => one.services[name] === deployment.services[name]?.serving),
   );
-  const isComplete = problem === null && routeChecksOf(stack).every(({ state }) => state === 'Passing');
+  const isComplete = problem === null && unpassedChecksOf({ ...stack, liveServices: withdrawn }).length === 0;
   const cancelSteps = cancelStepsOf(stack, record);
   const rollback = {
     at: isoTime(at),

@@ -84,6 +84,16 @@ describe('a routed service without a health check', () => {
     expect([cluster.stack()?.state, await cluster.images()]).toEqual(['RolledBack', ['web:1']]);
   });
 
+  it('counts as restored only once its route has been checked after the restart', async () => {
+    const cluster = await withRelease(app('1'));
+    cluster.site.isChecked = false;
+    await cluster.deploy(app('fails'), 50_000);
+    expect(cluster.stack()).toMatchObject({ state: 'RolledBack', rollback: { isComplete: false } });
+    cluster.site.isChecked = true;
+    await cluster.reconcileFor(4_000);
+    expect(cluster.stack()?.rollback?.isComplete).toBe(true);
+  });
+
   it('is withdrawn after its second crash, although a job has run, and is never healthy in between', async () => {
     const project = (tag: string) => ({
       db: { image: 'postgres:17', volumes: ['data:/var/lib/postgresql/data'] },
