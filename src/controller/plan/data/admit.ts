@@ -82,13 +82,13 @@ export function admit(
   const isFinal = open.some((finding) => finding.isFinal);
   const result = { placements, findings: all, warnings: lostScratch(change) };
   if (open.length === 0 || (isConfirmed && !isFinal)) return { ...result, hold: null };
-  const text = open.map(({ problem, advice }) => `${problem}; ${advice}`).join('; ');
+  const text = [...new Set(open.map(({ problem, advice }) => `${problem}; ${advice}`))].join('; ');
   const effect = open.every(({ givesUp, dismisses, outcome }) => !outcome && (givesUp ?? dismisses))
     ? `deploys the stack${open.some(({ givesUp }) => givesUp) ? ' without the data, which' : ', and deletes nothing: the data'} stays in place`
     : 'deploys the files as they are';
   const outcome = open.every((one) => one.outcome) ? open.map((one) => one.outcome).join('; it also ') : effect;
   const details = {
-    problems: open.map(({ problem }) => problem),
+    problems: [...new Set(open.map(({ problem }) => problem))],
     advice: [...new Set(open.map(({ advice }) => advice))],
   };
   const hold = isFinal

@@ -91,12 +91,17 @@ export function describeLosses(losses: readonly Loss[], starts: readonly Start[]
   for (const { loss, volume, isLikely } of candidates)
     if (isLikely && !renames.has(volume) && ![...renames.values()].includes(loss.copies[0].source))
       renames.set(volume, loss.copies[0].source);
+  const candidatesFor = (loss: Loss) => candidates.filter((candidate) => candidate.loss === loss);
+  const matchOf = (loss: Loss) =>
+    candidatesFor(loss).find(({ volume }) => renames.get(volume) === loss.copies[0].source);
+  const bestOf = (loss: Loss) => matchOf(loss) ?? candidatesFor(loss)[0];
+  const editKeyOf = (loss: Loss) => loss.start && `${loss.copies.map(describeCopy)} ${bestOf(loss)?.volume}`;
   return losses.flatMap((loss): readonly Finding[] => {
     const { copies } = loss;
-    const { source, users, stack, backup } = copies[0];
-    const own = candidates.filter((candidate) => candidate.loss === loss);
-    const match = own.find(({ volume }) => renames.get(volume) === source);
-    const { next, volume = '' } = match ?? own[0] ?? {};
+    const { users, stack, backup } = copies[0];
+    const own = candidatesFor(loss);
+    const match = matchOf(loss);
+    const { next, volume = '' } = bestOf(loss) ?? {};
     if (!next) return [];
     const [data, writer = next.name] = [copies.map(describeCopy).join(', '), users[0]];
     const common = { subject: `leave ${data} ${loss.start?.next.name ?? next.stack}`, copies };
@@ -117,11 +122,14 @@ export function describeLosses(losses: readonly Loss[], starts: readonly Start[]
     const isNew = stack !== next.stack || (!isRenamed && !loss.start?.live);
     const awaitsRestore = backup && isNew && next.backup && next.backup !== 'none';
     const keepsRunning = situation.swarm.services.some((one) => one.name === writer && isRetained(one, situation));
-    const edit = editOf(copies[0], next, match?.canTakeName && isEmpty(volume, change) ? volume : '', change);
+    // The services that leave a shared volume together get one text, which the hold prints once.
+    const sharing = losses.filter((other) => other === loss || (loss.start && editKeyOf(other) === editKeyOf(loss)));
+    const leaving = sharing.map(({ start }) => start?.next ?? next);
+    const edit = editOf(copies[0], next, leaving, match?.canTakeName && isEmpty(volume, change) ? volume : '', change);
     return [
       {
         ...common,
-        problem: `its files would start ${next.name} ${volume ? `on ${volume} instead of` : 'without'} ${data}${isRenamed ? `, ${origin}` : ''}${volume && ', and Docker does not copy the data'}`,
+        problem: `its files would start ${leaving.map(({ name }) => name).join(' and ')} ${volume ? `on ${volume} instead of` : 'without'} ${data}${isRenamed ? `, ${origin}` : ''}${volume && ', and Docker does not copy the data'}`,
         advice: `${isRenamed ? `if ${next.name} replaces ${writer}` : 'to keep the data'}, ${edit}${awaitsRestore ? '; otherwise it waits for a restore after the confirmation' : ''}`,
         ...(keepsRunning ? { dismisses: true } : { givesUp: true, ...(volume && { replacedBy: volume }) }),
       },
@@ -145,16 +153,30 @@ function isHeldElsewhere({ source, users: [name = ''] }: Copy, change: Change): 
   );
 }
 
-/** @param volume the new volume that can take the copy's name. Empty if there is none. */
-function editOf(copy: Copy, next: DataUser, volume: string, { declared, situation }: Change): string {
+/**
+ * @param leaving the services that leave the copy in the same way, including `next`
+ * @param volume the new volume that can take the copy's name. Empty if there is none.
+ */
+function editOf(
+  copy: Copy,
+  next: DataUser,
+  leaving: readonly DataUser[],
+  volume: string,
+  { declared, situation }: Change,
+): string {
   const { source, device, users, database } = copy;
   if (isBind(source)) return `mount ${source} again`;
   const written = situation.swarm.services.map(userOf).filter((user) => users.includes(user.name));
   const name = `"name: ${source.replace('{{.Task.Slot}}', '1')}"`;
   // The files may never have had this name, as for a data directory or another stack's volume.
   if (volume === '' || isBind(volume)) {
-    const target = written.find((user) => user.targets[source])?.targets[source] ?? next.database?.directory;
-    return `mount ${source} again, as before or as a volume with ${name}${device ? ' and its earlier driver and driver_opts' : ''} under the top-level volumes, which ${next.name} mounts${target ? ` at ${target}` : ''}`;
+    const writers = written.filter(({ targets }) => targets[source]);
+    const mounts = leaving.map((user) => {
+      const writer = writers.find((one) => one.name === user.name) ?? writers[0];
+      const target = writer?.targets[source] ?? user.database?.directory;
+      return `${user.name} mounts${target ? ` at ${target}` : ''}`;
+    });
+    return `mount ${source} again, as before or as a volume with ${name}${device ? ' and its earlier driver and driver_opts' : ''} under the top-level volumes, which ${mounts.join(' and ')}`;
   }
   if (isTemplate(volume)) return `set the replicas of ${next.name} to 1, because each would get a new volume`;
   const options = device === next.devices?.[volume] ? '' : ', with its earlier driver and driver_opts';

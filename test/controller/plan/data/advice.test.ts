@@ -153,6 +153,17 @@ describe('a mount for a cache, logs or temporary files', () => {
   });
 });
 
+it('the hold for a removed volume names it once, with each service that has shared it', async () => {
+  const sharing = (target: string) => ({ image: 'app:1', volumes: [mount('uploads', target)], ...labelled(HOME) });
+  const cluster = await aDataCluster(shop({ web: sharing('/media'), worker: sharing('/files') }));
+  const stack = await cluster.commit(shop({ web: { image: 'app:1' }, worker: { image: 'app:1' } }), 4);
+  expect(stack?.dataHold).toMatchObject({
+    problems: [expect.stringContaining('shop_web and shop_worker without shop_uploads')],
+    advice: [expect.stringContaining('which shop_web mounts at /media and shop_worker mounts at /files')],
+  });
+  expect(stack?.because.match(/would start/g)).toHaveLength(1);
+});
+
 describe('a cache that a renamed stack labels skep.data: discard', () => {
   const DISCARD = { 'skep.data': 'discard' };
   const web = (...volumes: string[]) => ({ image: 'app:1', volumes: volumes.map((one) => mount(one, `/${one}`)) });
