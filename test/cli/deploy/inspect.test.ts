@@ -1,4 +1,10 @@
+import { join } from 'node:path';
 import { describe, expect, it } from 'vitest';
+import { parse, stringify } from 'yaml';
+import { runProgram } from '../../../src/base/run-program.ts';
+import { renderRelease } from '../../../src/compose/render-release.ts';
+import { stacksSchema } from '../../../src/model/cluster-spec/stacks-schema.ts';
+import { localReleaseStore } from '../../../src/spec-files/delivery/local-release-store.ts';
 import { aBuiltProject } from '../support/built-project.ts';
 import { aController, put } from '../support/status-builder.ts';
 
@@ -74,6 +80,31 @@ describe("a built image's HEALTHCHECK", () => {
     await build({ Healthcheck: { Test: ['NONE'] } });
     await run('--yes');
     expect(entry().imageChecks).toEqual({});
+  });
+
+  it("is stored in a released stack's release, which the controller renders, and stays without a build", async () => {
+    const { build, run, entry, put: write, read, path, harness } = await aBuiltProject({ web: APP });
+    await run('--yes', ...ROUTE);
+    const document = parse(read('prod.yaml'));
+    document.spec.stacks[0].released = true;
+    await write('clusters', { 'prod.yaml': stringify(document) });
+    const paths = { specs: path(''), status: join(harness.dir, 'status'), state: join(harness.dir, '.skep') };
+    async function renderedCheck() {
+      const [declared] = stacksSchema.parse([entry()]);
+      const release = (await localReleaseStore('prod', paths).read()).releaseOf(entry().name);
+      const access = { directory: paths.specs, run: runProgram, decrypt: () => Promise.reject(new Error('no key')) };
+      const result =
+        declared && (await renderRelease(declared, JSON.stringify(release), access, harness.context.signal));
+      return result?.ok ? result.value.file.services.web?.healthcheck : result?.problem;
+    }
+    await build(CHECKED);
+    expect(await run('--yes')).toContain('web: a release must now pass the HEALTHCHECK');
+    expect([entry().imageChecks, await renderedCheck()]).toMatchObject([undefined, { test: CHECK.test }]);
+    expect(await run('--yes', '--no-build')).not.toContain('HEALTHCHECK');
+    expect(await renderedCheck()).toMatchObject({ test: CHECK.test });
+    await build({});
+    await run('--yes');
+    expect(await renderedCheck()).toEqual({ disable: true });
   });
 
   it.each([
