@@ -1,8 +1,10 @@
 import { durationMs } from '../../../model/cluster-spec/duration.ts';
+import { userOf } from '../../../model/data/data-users.ts';
 import type { DeploymentRecord, ServiceChangeRecord } from '../../../model/deployment.ts';
 import { isoTime } from '../../../model/iso-time.ts';
 import { pinOf, withPin } from '../../../model/policy/pin.ts';
 import { pinnedNodeFromLabels, pinToNode } from '../../../model/policy/pinned-node.ts';
+import { versionedMountsOf } from '../../../model/restart-risks.ts';
 import type { StackRecord } from '../../../model/stack-record.ts';
 import type { StackStep } from '../../../model/step.ts';
 import { LABEL } from '../../../model/swarm/labels.ts';
@@ -177,19 +179,29 @@ function withEarlierWithdrawal(stack: StackSituation, record: Recorded, plan: St
   return { ...plan, steps, isAgain: true, recheckMs: STACK_RECHECK_MS };
 }
 
+/** Whether the new version has replaced none of the tasks that were serving. */
+function hasItsOldTasks(service: ServiceView, { servingState }: ServiceChangeRecord, stack: StackSituation): boolean {
+  const { id, deployment } = service;
+  const tasks = stack.situation.swarm.tasks.filter((task) => task.serviceId === id && task.desired !== 'shutdown');
+  const running = tasks.filter(({ desired, state }) => desired === 'running' && state === 'running');
+  // A global service needs a task on each of its nodes.
+  const declared = service.replicas ?? new Set(tasks.map(({ nodeId }) => nodeId)).size + (deployment?.givenUp ?? 0);
+  const { replicas: before = declared, mayRestart } = servingState ?? {};
+  // The replicas that the new version has removed start again, so no node may have files that it has converted.
+  const mayScaleUp = mayRestart && versionedMountsOf(userOf(service)).length === 0;
+  const replicas = mayScaleUp ? Math.min(before, declared) : before;
+  return runsOnlyOldTasks(service, stack) && running.length >= replicas;
+}
+
 function mayWithdraw(
   service: ServiceView,
   change: ServiceChangeRecord,
   stack: StackSituation,
   record: Recorded,
 ): boolean {
-  const { name, id, image = '', deployment } = service;
-  const tasks = stack.situation.swarm.tasks.filter((task) => task.serviceId === id && task.desired !== 'shutdown');
-  const running = tasks.filter(({ desired, state }) => desired === 'running' && state === 'running');
-  // A global service needs a task on each of its nodes.
-  const nodes = new Set(tasks.map(({ nodeId }) => nodeId)).size + (deployment?.givenUp ?? 0);
-  const { replicas = service.replicas ?? nodes, mayRestart, image: oldImage } = change.servingState ?? {};
-  if (runsOnlyOldTasks(service, stack) && running.length >= replicas) return true;
+  const { name, image = '', deployment } = service;
+  const { mayRestart, image: oldImage } = change.servingState ?? {};
+  if (hasItsOldTasks(service, change, stack)) return true;
   // A version that has been running since the deployment has not failed by losing a task, although its stack is unhealthy.
   const isEarly = stack.situation.now - record.at < durationMs(stack.declared.timeout) + VERDICT_GRACE_MS;
   const isUnfinished = isEarly || service.updating || deployment?.stopped === 'paused';

@@ -142,6 +142,14 @@ describe('a version that crashes', () => {
     expect([(await cluster.service('shop_web')).image, await cluster.tasks()]).toEqual(['web:1', cluster.old]);
   });
 
+  it('is withdrawn although it lowers the replicas', async () => {
+    const cluster = await withRelease({ db, web: web('1', { deploy: { replicas: 3 } }) });
+    await cluster.deploy({ db, web: web('fails', { deploy: { replicas: 2 } }) }, 40_000);
+    const tasks = await cluster.tasks();
+    expect([await cluster.images(), tasks.length]).toEqual([['postgres:17', 'web:1'], 3]);
+    expect(tasks.filter((id) => cluster.old.includes(id))).toHaveLength(2);
+  });
+
   it('is withdrawn although it raises the replicas', async () => {
     const cluster = await withRelease({ db, web: web('1') });
     await cluster.deploy({ db, web: web('fails', { deploy: { replicas: 2 } }) }, 40_000);
