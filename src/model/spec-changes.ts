@@ -1,19 +1,10 @@
 import type { ClusterSpec } from './cluster-spec/schema.ts';
 import type { Difference } from './plan.ts';
 import { isSameJson } from './same-json.ts';
+import { HIDDEN_VALUE, isSecretField, replaceUrlSecrets } from './spec-secrets.ts';
 
 /** A status does not show longer values, because they would fill a line. */
 const MAX_STATUS_VALUE_LENGTH = 40;
-/** Shown in place of a value that may be a secret. */
-export const HIDDEN_VALUE = '(not shown)';
-/** Fields that may contain passwords. Changes are reported without values. */
-const SECRET_FIELD = /^spec\.(engine\.config|aws\.(userData|externalId|parameters))(\.|$)/;
-/** In maps whose keys the user chooses, only the key can tell. */
-const SECRET_KEY =
-  /^(spec\.cloud\.(machine|pools)|metadata\.annotations)\..*(secret|passw|token|credential|key$|user.?data)/i;
-
-/** Whether this copy of a spec comes from a status, and lacks the strings of `engine.config`. */
-export const isRedacted = ({ spec }: ClusterSpec): boolean => JSON.stringify(spec.engine.config).includes(HIDDEN_VALUE);
 
 /** One field that differs. A missing side is undefined. */
 interface FieldChange {
@@ -88,15 +79,13 @@ function partsOf(value: unknown): ReadonlyMap<string, unknown> | null {
 /** The old and the new value. Null if they differ only in what is not shown. */
 function textsOf({ path, before, after }: FieldChange): readonly string[] | null {
   const texts = [textOf(before, path), textOf(after, path)];
-  return isSecret(path) || texts[0] === texts[1] ? null : texts;
+  return isSecretField(path) || texts[0] === texts[1] ? null : texts;
 }
-
-const isSecret = (path: string): boolean => SECRET_FIELD.test(path) || SECRET_KEY.test(path);
 
 /** A value on one line, similar to YAML's flow style, without secrets and empty fields. */
 function textOf(value: unknown, path: string): string {
   if (value === undefined || value === null) return 'none';
-  if (isSecret(path)) return HIDDEN_VALUE;
+  if (isSecretField(path)) return HIDDEN_VALUE;
   if (typeof value === 'string') return withoutUrlSecrets(/^$|\n/.test(value) ? JSON.stringify(value) : value);
   if (!isObject(value)) return String(value);
   if (Array.isArray(value)) return `[${value.map((item) => textOf(item, path)).join(', ')}]`;
@@ -107,6 +96,5 @@ function textOf(value: unknown, path: string): string {
 const isEmpty = (value: unknown): boolean =>
   value === undefined || value === null || (isObject(value) && Object.values(value).every(isEmpty));
 
-/** A URL's login and its query may be secrets, as in a presigned URL. */
-export const withoutUrlSecrets = (text: string): string =>
-  text.replace(/(:\/\/)[^/\s]*@/g, '$1…@').replace(/(:\/\/[^\s?]*\?)\S+/g, '$1…');
+/** The text as a message shows it. */
+export const withoutUrlSecrets = (text: string): string => replaceUrlSecrets(text, '…');

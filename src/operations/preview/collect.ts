@@ -151,12 +151,11 @@ async function planOne(
   const { engineVersionNotices } = await import('../../controller/status/engine-notices.ts');
   const { expand } = await import('../../model/desired.ts');
   const { plannedCost } = await import('../../model/planned-cost.ts');
-  const { compareSpecs, withHiddenValues } = await import('./compare-specs.ts');
+  const { compareSpecs } = await import('./compare-specs.ts');
   const input = await source.observe(subject);
   if (input === null) return null;
-  const { owner, status = null, unmanaged = null, isSaved = false } = input;
+  const { observed, owner, status = null, unmanaged = null, isSaved = false } = input;
   const { name, located, duplicates = [] } = subject;
-  const observed = withHiddenValues(input.observed, located?.document.spec);
   const record = recordOf(observed);
   const spec = located?.document.spec ?? record?.spec;
   if (!spec) return null;

@@ -1,11 +1,12 @@
 import { ok } from '../../base/result.ts';
-import { redactStrings } from '../../controller/status/without-secrets.ts';
 import type { ClusterSpec } from '../../model/cluster-spec/schema.ts';
 import { specHashOf } from '../../model/desired.ts';
+import { machineHashOf } from '../../model/machine-hash.ts';
 import type { Observed } from '../../model/observed.ts';
+import type { Difference } from '../../model/plan.ts';
 import type { ClusterRecord } from '../../model/record.ts';
-import { isSameJson } from '../../model/same-json.ts';
-import { HIDDEN_VALUE, isRedacted, specDifferences } from '../../model/spec-changes.ts';
+import { specDifferences } from '../../model/spec-changes.ts';
+import { HIDDEN_VALUE, hasHiddenValue, mapStrings, redactSpec } from '../../model/spec-secrets.ts';
 import type { Planned } from './planned.ts';
 
 type SpecComparison = Pick<Planned, 'specChanges' | 'notCompared'>;
@@ -13,7 +14,6 @@ type SpecComparison = Pick<Planned, 'specChanges' | 'notCompared'>;
 const INFRASTRUCTURE =
   "the provider's infrastructure, such as firewall rules, CloudFormation stacks and the engines of existing servers. The status compares it only with the previous spec, so steps may be missing";
 const TEMPLATE = 'the template file and the CloudFormation stack, so steps may be missing';
-const ENGINE_CONFIG = 'the text values in spec.engine.config, which a status file does not contain';
 
 /**
  * Compares a spec with the one that the controller last accepted.
@@ -22,35 +22,69 @@ const ENGINE_CONFIG = 'the text values in spec.engine.config, which a status fil
 export function compareSpecs(spec: ClusterSpec, record: ClusterRecord | null, isSaved: boolean): SpecComparison {
   if (record === null) return { specChanges: [], notCompared: [] };
   if (!isSaved) return { specChanges: specDifferences(record.spec, spec), notCompared: [] };
-  const { specChanges, notCompared } = compareWithRedacted(spec, record);
+  const { specChanges, notCompared } = isRedacted(record)
+    ? compareWithRedacted(spec, record.spec)
+    : { specChanges: specDifferences(record.spec, spec), notCompared: [] };
   if (specChanges.length > 0) return { specChanges, notCompared: [INFRASTRUCTURE, ...notCompared] };
   return { specChanges, notCompared: spec.spec.aws?.template ? [TEMPLATE] : [] };
 }
 
+/** A redacted record retains the hash of the whole spec. */
+const isRedacted = ({ spec, specHash }: ClusterRecord): boolean => specHashOf(spec) !== specHash;
+
 /**
- * A status hides the strings of `engine.config`. If the hash of the accepted spec proves that they are those of `spec`,
+ * A status hides the values that may be secrets. If the hash of the accepted spec proves that they are those of `spec`,
  * puts them back, so that neither the spec nor the machines appear changed.
+ * @param observed the observation in a status file
  */
 export function withHiddenValues(observed: Observed, spec: ClusterSpec | null | undefined): Observed {
   const record = observed.record.ok ? observed.record.value : null;
-  if (!spec || !record || !isRedacted(record.spec)) return observed;
-  const restored = withEngineConfig(record.spec, spec.spec.engine.config);
+  if (!record || !isRedacted(record)) return observed;
+  if (!spec) return asCreatedFromRedacted(observed, record);
+  const values = stringsOf(spec);
+  const restore = (text: string, path: string): string => (hasHiddenValue(text) ? (values.get(path) ?? text) : text);
+  const restored = { ...record.spec, spec: mapStrings(record.spec.spec, 'spec', restore) };
   return specHashOf(restored) === record.specHash
     ? { ...observed, record: ok({ ...record, spec: restored }) }
     : observed;
 }
 
-/** If `withHiddenValues` left the accepted spec redacted, its `engine.config` has changed. */
-function compareWithRedacted(spec: ClusterSpec, { spec: accepted }: ClusterRecord): SpecComparison {
-  if (!isRedacted(accepted)) return { specChanges: specDifferences(accepted, spec), notCompared: [] };
-  const redacted = redactStrings(spec.spec.engine.config) as typeof spec.spec.engine.config;
-  const specChanges = specDifferences(accepted, withEngineConfig(spec, redacted));
-  const hiddenChange = { sign: '~', subject: 'spec.engine.config', change: `changed ${HIDDEN_VALUE}` } as const;
-  const isNamed = !isSameJson(redacted, accepted.spec.engine.config);
-  return { specChanges: isNamed ? specChanges : [...specChanges, hiddenChange], notCompared: [ENGINE_CONFIG] };
+/** Without a spec file, the redacted spec is planned. Its hidden values must not make the machines appear outdated. */
+function asCreatedFromRedacted(observed: Observed, record: ClusterRecord): Observed {
+  if (!observed.infrastructure.ok) return observed;
+  const specHash = specHashOf(record.spec);
+  const { value } = observed.infrastructure;
+  const machines = value.machines.map((machine) => ({ ...machine, hash: machineHashOf(record.spec, machine.pool) }));
+  return {
+    ...observed,
+    record: ok({ ...record, specHash, applied: { ...record.applied, specHash } }),
+    infrastructure: ok({ ...value, machines }),
+  };
 }
 
-const withEngineConfig = (spec: ClusterSpec, config: ClusterSpec['spec']['engine']['config']): ClusterSpec => ({
-  ...spec,
-  spec: { ...spec.spec, engine: { ...spec.spec.engine, config } },
-});
+/** `withHiddenValues` left the accepted spec redacted, so at least one field with a hidden value has changed. */
+function compareWithRedacted(spec: ClusterSpec, accepted: ClusterSpec): SpecComparison {
+  const redacted = redactSpec(spec);
+  // A status of skep 0.9 hides fewer fields.
+  const visibleChanges = specDifferences(redactSpec(accepted), redacted);
+  const hidden = [...stringsOf(accepted)].filter(([, text]) => hasHiddenValue(text));
+  const fields = [...new Set(hidden.map(([path]) => path.replace(/^(spec\.engine\.config)\..*/s, '$1')))];
+  const values = stringsOf(redacted);
+  const isExplained = hidden.some(([path, text]) => values.get(path) !== text);
+  const change = `${fields.length > 1 ? 'may have changed' : 'changed'} ${HIDDEN_VALUE}`;
+  const hiddenChanges = isExplained ? [] : fields.map((subject): Difference => ({ sign: '~', subject, change }));
+  return {
+    specChanges: [...visibleChanges, ...hiddenChanges],
+    notCompared: [`the text values in ${fields.join(', ')}, which a status file does not contain`],
+  };
+}
+
+/** Every string of a spec, by its path. */
+function stringsOf({ spec }: ClusterSpec): ReadonlyMap<string, string> {
+  const strings = new Map<string, string>();
+  mapStrings(spec, 'spec', (text, path) => {
+    strings.set(path, text);
+    return text;
+  });
+  return strings;
+}

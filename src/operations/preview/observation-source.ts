@@ -68,7 +68,9 @@ export function createSavedSource(
 ): ObservationSource {
   return {
     async observe({ name, located }) {
-      const observed = observations.get(name) ?? emptyObservation(name, deps.clock.now());
+      const { withHiddenValues } = await import('./compare-specs.ts');
+      const saved = observations.get(name) ?? emptyObservation(name, deps.clock.now());
+      const observed = withHiddenValues(saved, located?.document.spec);
       const declared = await stacksOf(name, located, observed, paths, deps);
       // A pipeline may have no docker client. The plan for the nodes is still valid.
       const stacks = declared.map((stack) =>
@@ -99,7 +101,10 @@ export function createLiveSource(paths: Paths, deps: PreviewDeps): ObservationSo
       const owner = await ownerOf(status, paths, deps);
       const document = validSpecOf(located);
       const elsewhere = await observationOnOtherProvider(status, kind, paths);
-      if (elsewhere) return { observed: elsewhere, owner, status, isSaved: true };
+      if (elsewhere) {
+        const { withHiddenValues } = await import('./compare-specs.ts');
+        return { observed: withHiddenValues(elsewhere, document?.spec), owner, status, isSaved: true };
+      }
       const provider = await providerFor(kind, owner);
       const observed = await observeEffectiveSpec(name, document, provider, deps);
       if (observed === null) return null;

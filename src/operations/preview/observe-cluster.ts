@@ -9,7 +9,7 @@ import type { Observed } from '../../model/observed.ts';
 import { describeProblem } from '../../model/problem.ts';
 import { readRecord } from '../../model/read-record.ts';
 import type { ClusterRecord } from '../../model/record.ts';
-import { isRedacted } from '../../model/spec-changes.ts';
+import { hasHiddenValue } from '../../model/spec-secrets.ts';
 import type { ObservedStack } from '../../model/stack.ts';
 import type { StatusFile } from '../../model/status/status.ts';
 import { fromStoredInfrastructure, type StoredInfrastructure } from '../../model/status/stored-infrastructure.ts';
@@ -126,7 +126,7 @@ export async function readObserved(path: string): Promise<{ readonly file: Statu
 /** Retains the saved hashes of a spec that the status has redacted, because they cannot be computed from it. */
 function readSavedRecord(cluster: ClusterName, saved: ClusterRecord): Observed['record'] {
   const record = readRecord(cluster, saved);
-  if (!record.ok || !isRedacted(record.value.spec)) return record;
+  if (!record.ok || !hasHiddenValue(JSON.stringify(record.value.spec.spec))) return record;
   return ok({ ...record.value, specHash: saved.specHash, applied: saved.applied ?? record.value.applied });
 }
 

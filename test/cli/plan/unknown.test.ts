@@ -79,4 +79,30 @@ describe('a plan', () => {
     const { plan } = await cluster(options);
     expect((await plan(options, '--observed', 'status')).text).toContain('No changes: everything is as declared.');
   });
+
+  describe('from a status that hides several values', () => {
+    const withSecrets = (token: string, apiKey: string, spec: object = {}): SpecOptions => ({
+      spec: { engine: { config: { token } }, cloud: { program: 'x', machine: { apiKey } }, ...spec },
+    });
+
+    it('names only the visible change if they are unchanged, and otherwise each field that may have changed', async () => {
+      const { sim, plan } = await cluster(withSecrets('hunter2', 'hunter2'));
+      expect(JSON.stringify(sim.status())).not.toContain('hunter2');
+      const paused = await plan(withSecrets('hunter2', 'hunter2', { paused: true }), '--observed', 'status');
+      expect(paused.text).toMatch(/Spec changes: ~ spec.paused false → true \? not compared: the provider/);
+      const rotated = await plan(withSecrets('hunter2', 'hunter3'), '--observed', 'status');
+      expect(rotated.text).toContain('~ spec.cloud.machine.apiKey may have changed (not shown)');
+      expect(rotated.text).not.toMatch(/hunter|another machine spec/);
+    });
+
+    it('finds no outdated machine in a cluster whose spec was removed', async () => {
+      const { sim } = await cluster(withSecrets('a', 'b', { deletionPolicy: 'Confirm' }));
+      const harness = await createCliHarness();
+      await put(harness.dir, 'clusters/other.yaml', aSpec({ name: 'other' }));
+      await put(harness.dir, 'status/demo.json', sim.status());
+      expect(await harness.run('plan', '--observed', 'status')).toBe(0);
+      expect(harness.stdout.text()).toContain('spec removed');
+      expect(harness.stdout.text()).not.toContain('another machine spec');
+    });
+  });
 });
