@@ -1,5 +1,6 @@
 import type { z } from 'zod';
 import { shorten } from '../shorten.ts';
+import { HIDDEN_VALUE, isSecretField, replaceUrlSecrets } from '../spec-secrets.ts';
 import { allowedText, type Field, fieldAt, typeOf } from './allowed.ts';
 import { keyOffset, nodeAt, offsetAt, type Path, pathText } from './document-path.ts';
 import type { Located, ReportError } from './locate.ts';
@@ -53,7 +54,7 @@ function valueMessage(issue: z.core.$ZodIssue, path: Path, node: Located | null)
   const field = fieldAt(path, typeof node?.value === 'object' ? 'other' : 'scalar') ?? {};
   if (node === null) return `${name} is missing${inBrackets(allowedText(field))}`;
   if (!hasType(node.value, typeOf(field))) return `${name}: ${wrongType(node.value, field, path)}`;
-  const found = describe(node.value);
+  const found = describe(node.value, path);
   switch (issue.code) {
     case 'custom':
       return `${name}: ${issue.message}`;
@@ -68,7 +69,7 @@ function valueMessage(issue: z.core.$ZodIssue, path: Path, node: Located | null)
 
 function wrongType(value: unknown, field: Field, path: Path): string {
   const expected = TYPE_NAMES[typeOf(field)] ?? 'something else';
-  return `expected ${expected}, found ${describeWithType(value)}${inBrackets(allowedText(field), fixHint(value, field, path))}`;
+  return `expected ${expected}, found ${describeWithType(value, path)}${inBrackets(allowedText(field), fixHint(value, field, path))}`;
 }
 
 function fixHint(value: unknown, field: Field, path: Path): string {
@@ -95,16 +96,17 @@ function hasType(value: unknown, type: string): boolean {
   }
 }
 
-function describe(value: unknown): string {
+function describe(value: unknown, path: Path): string {
   if (value === null) return 'nothing';
-  if (typeof value === 'string') return JSON.stringify(shorten(value));
+  if (typeof value !== 'object' && isSecretField(path.join('.'))) return `the value ${HIDDEN_VALUE}`;
+  if (typeof value === 'string') return JSON.stringify(shorten(replaceUrlSecrets(value, '…')));
   if (Array.isArray(value)) return value.length === 0 ? 'an empty list' : 'a list';
   return typeof value === 'object' ? 'a mapping' : String(value);
 }
 
-function describeWithType(value: unknown): string {
-  if (typeof value === 'string') return `the string ${describe(value)}`;
-  return typeof value === 'number' ? `the number ${value}` : describe(value);
+function describeWithType(value: unknown, path: Path): string {
+  if (typeof value !== 'string' && typeof value !== 'number') return describe(value, path);
+  return `the ${typeof value} ${isSecretField(path.join('.')) ? HIDDEN_VALUE : describe(value, path)}`;
 }
 
 /** ` (allowed: …; hint)`, or empty if both parts are. */

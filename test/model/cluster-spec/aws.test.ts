@@ -31,6 +31,17 @@ function good(more = POOLS, aws = AWS) {
 }
 
 describe('an AWS spec', () => {
+  it.each([
+    'userData: {before: "PASSWORD=hunter2"}',
+    'userData: "#!/bin/sh hunter2"',
+    'externalId: "hunter2 !"',
+    'template: {url: "s3://ada:hunter2@b/c", pools: {}}',
+  ])('is rejected without quoting the secret in %s', (field) => {
+    const { said } = parse(POOLS, `${AWS}\n    ${field}`);
+    expect(said).toMatch(/\(not shown\)|…@/);
+    expect(said).not.toContain('hunter2');
+  });
+
   it('requires confirmation for deletion by default', () => {
     expect(good().spec.spec.deletionPolicy).toBe('Confirm');
     expect(good(`${POOLS}\n  deletionPolicy: Delete`).spec.spec.deletionPolicy).toBe('Delete');
