@@ -11,7 +11,7 @@ import { dayAndTime } from '../../report/time.ts';
 import { plural } from '../../report/words.ts';
 import { describeBatch, describeEstimate, describeLength, describeRemaining, deviationsOf } from './forecast-notes.ts';
 import { foldSteps, truncateLines } from './plan-text.ts';
-import { describeOutcome, NO_CHANGES } from './summary.ts';
+import { describeOutcome, describePartialOutcome, NO_CHANGES } from './summary.ts';
 
 const MAX_ERRORS_SHOWN = 20;
 /** GitHub allows 65,536 characters in a comment. The remainder is reserved for text that a pipeline adds. */
@@ -24,7 +24,9 @@ const MAX_COMMENT_CHARS = 60_000;
  *   is complete
  */
 export function planMarkdown(plans: readonly Planned[], errors: readonly string[] = []): readonly string[] {
-  const title = [`### skep plan: ${describeOutcome(plans)}`, ...validationErrorsMarkdown(errors)];
+  const outcome =
+    errors.length > 0 ? `${describePartialOutcome(plans)}. Some files have errors` : describeOutcome(plans);
+  const title = [`### skep plan: ${outcome}`, ...validationErrorsMarkdown(errors)];
   const truncatedHeader = (omission: string): string[] => [
     ...title,
     '',

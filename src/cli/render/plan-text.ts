@@ -11,7 +11,7 @@ import { visibleForecast } from '../../report/shown-forecast.ts';
 import { dayAndTime } from '../../report/time.ts';
 import { columnsOf, wrap } from '../../report/wrap.ts';
 import { describeBatch, describeEstimate, describeLength, describeRemaining, deviationsOf } from './forecast-notes.ts';
-import { describeOutcome, NO_CHANGES } from './summary.ts';
+import { describeOutcome, describePartialOutcome, NO_CHANGES } from './summary.ts';
 
 const SIGN_TONE: Record<Difference['sign'], Tone> = { '+': 'good', '-': 'bad', '~': 'warn', '!': 'bad' };
 /** Maximum number of lines for the steps of a batch that differ only in their subject. */
@@ -28,7 +28,9 @@ export function planText(plans: readonly Planned[], width: number, paint: Paint,
     ? 'No changes: everything is as declared.'
     : 'Nothing to do now, but the actual state differs from the spec: see above.';
   const fullSummary = outcome === NO_CHANGES ? noChangesText : `Plan: ${outcome}.`;
-  const summary = isPartial ? `Plan: ${outcome}. Some files have errors, see above.` : fullSummary;
+  const summary = isPartial
+    ? `Plan: ${describePartialOutcome(plans)}. Some files have errors, see above.`
+    : fullSummary;
   return [...plans.flatMap((plan) => [...clusterText(plan, width, paint), '']), ...wrap(summary, width)];
 }
 

@@ -135,6 +135,12 @@ export function describeOutcome(plans: readonly Planned[]): string {
   return isAnyPending ? 'no steps, although there are differences' : NO_CHANGES;
 }
 
+/** The same if some files have errors, so that the plans may not cover every cluster. */
+export function describePartialOutcome(plans: readonly Planned[]): string {
+  const outcome = describeOutcome(plans);
+  return outcome === NO_CHANGES ? 'unknown' : outcome;
+}
+
 /** Why the plans may lack steps. Null if they are complete. */
 function gapOf(plans: readonly Planned[]): string | null {
   if (plans.some(({ observationErrors }) => observationErrors.length > 0)) return 'skep could not observe everything';

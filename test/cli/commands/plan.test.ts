@@ -349,7 +349,9 @@ describe('skep plan', () => {
     const harness = await createCliHarness({ provider: async () => showing(anObserved()) });
     await put(harness.dir, 'clusters/bad.yaml', DEMO.replace('count: 1', 'cuont: 1'));
     expect(await harness.run('plan')).toBe(2);
-    expect(harness.stdout.text()).toBe('Plan: no changes. Some files have errors, see above.\n');
+    expect(harness.stdout.text()).toBe('Plan: unknown. Some files have errors, see above.\n');
+    await harness.run('plan', '-o', 'markdown');
+    expect(harness.stdout.text()).toContain('### skep plan: unknown. Some files have errors\n');
   });
 
   it('prints normalized specs with --show-spec', async () => {
