@@ -69,7 +69,7 @@ function clusterMarkdown(plan: Planned, withForecast: boolean): string[] {
   const forecast = visibleForecast(plan.forecast);
   const lines = ['', `#### ${clusterHeading(plan)}`];
   if (plan.specChanges.length > 0) lines.push('', 'Spec changes:', '', ...diffMarkdown(plan.specChanges));
-  for (const text of plan.notCompared) lines.push('', `**Not compared:** ${text}.`);
+  for (const text of plan.notCompared) lines.push('', `**Not compared:** ${code(text)}`);
   for (const error of plan.observationErrors) lines.push('', `**Could not observe:** ${code(error)}`);
   for (const warning of plan.warnings) lines.push('', `**Warning:** ${code(warning)}`);
   if (forecast.differences.length > 0) lines.push('', ...diffMarkdown(forecast.differences));

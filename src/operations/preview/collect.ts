@@ -9,6 +9,7 @@ import type { Paths } from '../../model/paths.ts';
 import { describeProblem } from '../../model/problem.ts';
 import { usesExistingMachines } from '../../model/provider-traits.ts';
 import { pendingDeletionMessage } from '../../model/status/pending-deletion.ts';
+import type { ClusterStatus } from '../../model/status/status.ts';
 import type { SpecValidationError } from '../../model/validation-error.ts';
 import { assertFleetComplete } from '../../report/complete-fleet.ts';
 import { readFleet } from '../../report/status-files.ts';
@@ -180,11 +181,13 @@ async function planOne(
   const knowsEngines = !isSaved || spec.spec.engine.version === record?.spec.spec.engine.version;
   const engineNotices =
     declared.kind === 'document' && knowsEngines ? engineVersionNotices(observed, declared.desired, record) : [];
+  const { specChanges, notCompared } = compareSpecs(spec, located && record, isSaved);
   return {
     name,
     provider: spec.spec.provider,
     location: located === null ? null : [located, ...duplicates].map(describeSpecLocation).join(', '),
-    ...compareSpecs(spec, located && record, isSaved),
+    specChanges,
+    notCompared: [...notCompared, ...unverifiedStacks(observed, input.reportedStacks ?? status?.status.stacks)],
     warnings: [
       ...(adopted ? [notAdoptedWarning(observed)] : []),
       ...(located?.document.warnings ?? deletionWarnings),
@@ -203,6 +206,14 @@ async function planOne(
     ],
   };
 }
+
+/** A released stack has no files here, so only its controller can report that it is as declared. */
+const unverifiedStacks = ({ stacks = [] }: Observed, reported: ClusterStatus['stacks'] = []): readonly string[] =>
+  stacks.flatMap(({ name, desired }) => {
+    const state = reported.find((stack) => stack.name === name)?.state;
+    if (!desired?.isWithheld || state === 'Healthy') return [];
+    return `stack ${name}, whose release only the controller has. Its state there is ${state ?? 'unknown'}`;
+  });
 
 const isRemoval = ({ kind }: { readonly kind: string }): boolean => kind === 'remove-machine';
 

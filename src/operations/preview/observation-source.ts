@@ -9,7 +9,7 @@ import type { Problem } from '../../model/problem.ts';
 import { isSimulated } from '../../model/provider-traits.ts';
 import { isSameJson } from '../../model/same-json.ts';
 import { type ObservedStack, STACK_LABEL } from '../../model/stack.ts';
-import type { StatusFile } from '../../model/status/status.ts';
+import type { ClusterStatus, StatusFile } from '../../model/status/status.ts';
 import { LABEL } from '../../model/swarm/labels.ts';
 import type { Provider } from '../../providers/provider.ts';
 import type { ClusterRef } from '../../providers/refs.ts';
@@ -39,6 +39,8 @@ interface PlanInput {
   readonly owner: string;
   /** The controller's latest status. Undefined if it was not read. */
   readonly status?: StatusFile | null;
+  /** The states of the stacks in a saved status. */
+  readonly reportedStacks?: ClusterStatus['stacks'];
   /** The swarm that the spec describes, if it is not managed yet. */
   readonly unmanaged?: Observed | null;
   /** The observation comes from a status file. */
@@ -62,7 +64,7 @@ export interface ObservationSource {
 
 /** Combines saved observations with the current compose files. */
 export function createSavedSource(
-  { observations }: SavedObservations,
+  { observations, reportedStacks }: SavedObservations,
   paths: Paths,
   deps: PreviewDeps,
 ): ObservationSource {
@@ -78,7 +80,8 @@ export function createSavedSource(
           ? { ...stack, desired: fail(NOT_COMPARED) }
           : stack,
       );
-      return { observed: { ...observed, stacks }, owner: recordOf(observed)?.owner ?? 'nobody', isSaved: true };
+      const owner = recordOf(observed)?.owner ?? 'nobody';
+      return { observed: { ...observed, stacks }, owner, reportedStacks: reportedStacks.get(name), isSaved: true };
     },
     close: async () => {},
   };

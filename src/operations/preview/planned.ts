@@ -11,7 +11,7 @@ export interface Planned {
   readonly location: string | null;
   /** The fields that differ from the spec that the controller last accepted. Empty for a new cluster. */
   readonly specChanges: readonly Difference[];
-  /** What a plan from a saved status could not compare with the spec. */
+  /** What the plan could not compare with the spec, mostly because it uses a saved status. */
   readonly notCompared: readonly string[];
   readonly warnings: readonly string[];
   readonly forecast: Forecast;

@@ -3,12 +3,15 @@ import { join } from 'node:path';
 import { badInput } from '../../base/exit.ts';
 import type { ClusterName } from '../../model/ids.ts';
 import type { Observed } from '../../model/observed.ts';
+import type { ClusterStatus } from '../../model/status/status.ts';
 import { readFleet } from '../../report/status-files.ts';
 import { readObserved } from './observe-cluster.ts';
 
 /** Observations saved in status files. */
 export interface SavedObservations {
   readonly observations: ReadonlyMap<string, Observed>;
+  /** The states of each cluster's stacks, as its controller reported them. */
+  readonly reportedStacks: ReadonlyMap<string, ClusterStatus['stacks']>;
   /**
    * True if read from a whole status directory. A spec without a status then declares a cluster that does not exist
    * yet.
@@ -20,8 +23,9 @@ export interface SavedObservations {
 export async function readSavedObservations(path: string): Promise<SavedObservations> {
   const isDirectory = (await stat(path).catch(() => null))?.isDirectory() ?? false;
   if (!isDirectory) {
-    const { observed } = await readObserved(path);
-    return { observations: new Map([[observed.cluster, observed]]), isDirectory };
+    const { file, observed } = await readObserved(path);
+    const reportedStacks = new Map([[observed.cluster, file.status.stacks]]);
+    return { observations: new Map([[observed.cluster, observed]]), reportedStacks, isDirectory };
   }
   const { clusters, unreadable } = await readFleet(path);
   if (unreadable.length > 0) throw badInput(unreadable.map((file) => join(path, file)).join('\n'));
@@ -31,7 +35,8 @@ export async function readSavedObservations(path: string): Promise<SavedObservat
     const { observed } = await readObserved(join(path, `${metadata.name}.json`));
     observations.set(metadata.name, observed);
   }
-  return { observations, isDirectory };
+  const reportedStacks = new Map(clusters.map(({ metadata, status }) => [metadata.name, status.stacks]));
+  return { observations, reportedStacks, isDirectory };
 }
 
 /** The observation of a cluster that does not exist. */

@@ -80,6 +80,26 @@ describe('a plan', () => {
     expect((await plan(options, '--observed', 'status')).text).toContain('No changes: everything is as declared.');
   });
 
+  it.each([
+    ['Failed', 'not compared: stack shop'],
+    ['Healthy', 'No changes: everything is as declared.'],
+  ])('relies on the controller for a released stack that is %s', async (state, expected) => {
+    const { sim } = await cluster({});
+    const spec = aSpec({
+      spec: { stacks: [{ name: 'shop', format: 'Compose', released: true, compose: ['a.yaml'] }] },
+    });
+    const file = sim.status();
+    const observation = file.status.observation as { record: { value: object } };
+    const record = { ok: true, value: { ...observation.record.value, spec } };
+    const stack = { name: 'shop', state, because: '', running: 1, declared: 1, hash: 'h', commit: null, since: '' };
+    const status = { ...file.status, stacks: [stack], observation: { ...observation, record } };
+    const harness = await createCliHarness();
+    await put(harness.dir, 'clusters/demo.yaml', spec);
+    await put(harness.dir, 'status/demo.json', { ...file, status });
+    expect(await harness.run('plan', '--observed', 'status', '--detailed-exitcode')).toBe(0);
+    expect(harness.stdout.text()).toContain(expected);
+  });
+
   describe('from a status that hides several values', () => {
     const withSecrets = (token: string, apiKey: string, spec: object = {}): SpecOptions => ({
       spec: { engine: { config: { token } }, cloud: { program: 'x', machine: { apiKey } }, ...spec },
