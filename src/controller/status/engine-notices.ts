@@ -55,10 +55,15 @@ function remediationOf({ cluster, spec }: Desired, newest: string): string {
   const image = traitsOf(spec).engineOf(spec);
   if (image !== null)
     return `nodes run the version in their image, ${image}. Use an image with the declared version: spec.local.image: docker:${declared}-dind`;
-  const edit = SKEP.update(cluster, 'engine.version', newest);
+  if (spec.spec.aws?.template)
+    return `the custom template decides the version. Install Docker ${declared} there, or remove spec.engine.version`;
+  // The controller refuses a version with a known bug.
+  const bug = engineBugOf(newest);
+  const edit = SKEP.update(cluster, 'engine.version', bug ? (bug.better ?? bug.until) : newest);
+  const target = bug ? `a version without the known bug of ${newest}` : 'the running version';
   if (usesExistingMachines(spec.spec.provider))
-    return `declare that version, which also upgrades servers with an older one: ${edit}; or remove spec.engine.version to manage Docker yourself`;
-  return `Docker came with the machine image, or was changed on the node. Use an image with Docker ${declared} or without Docker; or declare the running version, which replaces the machines: ${edit}`;
+    return `declare ${target}, which also upgrades servers with an older one: ${edit}; or remove spec.engine.version to manage Docker yourself`;
+  return `Docker came with the machine image, or was changed on the node. Use an image with Docker ${declared} or without Docker; or declare ${target}, which replaces the machines: ${edit}`;
 }
 
 export function engineBugNotices(observed: Observed, desired: Desired | null): Notice[] {

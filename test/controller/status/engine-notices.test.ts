@@ -1,4 +1,5 @@
 import { describe, expect, it } from 'vitest';
+import { harmfulEngineHold } from '../../../src/controller/plan/lifecycle/effective-spec.ts';
 import { engineVersionNotices } from '../../../src/controller/status/engine-notices.ts';
 import { SKEP } from '../../../src/model/commands.ts';
 import { expand } from '../../../src/model/desired.ts';
@@ -34,6 +35,14 @@ describe('the notice OtherEngine', () => {
         cure: expect.stringContaining(remediation),
       },
     ]);
+  });
+
+  it.each(['28.0.0', '28.2.2', '29.2.0', '29.6.1'])('advises a version that skep accepts instead of %s', (running) => {
+    const [{ cure = '' } = {}] = notices('hosts', '27.5.1', running);
+    const [, version] = /engine\.version[= ](\d[\d.]+)/.exec(cure) ?? [];
+    expect(version).toBeDefined();
+    const advised = expand(aSpec({ spec: { provider: 'hosts', engine: { version } } }), SOURCE);
+    expect(harmfulEngineHold(advised, null)).toBeNull();
   });
 
   it('is absent if the version matches, or none is declared', () => {
