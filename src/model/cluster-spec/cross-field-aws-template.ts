@@ -17,14 +17,18 @@ const BUNDLED_TEMPLATE_FIELDS = [
   'nodePolicies',
 ];
 
+/** `template: null` is the default, and means the bundled templates. */
+export const hasCustomTemplate = (root: Located): boolean => (nodeAt(root, TEMPLATE)?.value ?? null) !== null;
+
 /** With a custom template, the spec must bind every pool to it, and must not set fields of the bundled templates. */
 export function validateTemplateFields(root: Located, reportAt: ReportErrorAt): void {
   const block = nodeAt(root, AWS);
   if (block === null || block.entries === undefined) return;
-  if (nodeAt(root, TEMPLATE) === null) {
+  if (!hasCustomTemplate(root)) {
     for (const key of ['image', 'agent'])
       if (nodeAt(root, [...AWS, key]) === null) reportAt(AWS, `${key} is required unless template is set`);
-    if (nodeAt(root, [...AWS, 'parameters']) !== null) reportAt([...AWS, 'parameters'], 'requires spec.aws.template');
+    if (nodeAt(root, [...AWS, 'parameters'])?.entries?.size)
+      reportAt([...AWS, 'parameters'], 'requires spec.aws.template');
     return;
   }
   validateTemplateSource(root, reportAt);

@@ -3,7 +3,7 @@ import { CREATED_ZONE_COUNT, DEFAULT_CIDR, MAX_INGRESS, machinesPerZone } from '
 import { bytesOf, MAX_PARAMETER_BYTES, USER_DATA_BUDGET_BYTES } from './aws-schema.ts';
 import { validateBalancer } from './cross-field-aws-balancer.ts';
 import { validateTags } from './cross-field-aws-tags.ts';
-import { validateTemplateFields } from './cross-field-aws-template.ts';
+import { hasCustomTemplate, validateTemplateFields } from './cross-field-aws-template.ts';
 import { nodeAt, type Path } from './document-path.ts';
 import type { Located } from './locate.ts';
 import { validateNoOverlap } from './overlaps.ts';
@@ -29,7 +29,7 @@ export function validateAws(root: Located, reportAt: ReportErrorAt): void {
   validateControllerInstance(root, reportAt);
   validateTags(root, reportAt);
   validateTemplateFields(root, reportAt);
-  if (nodeAt(root, [...BLOCK, 'template']) !== null) return; // the template defines everything else
+  if (hasCustomTemplate(root)) return; // the template defines everything else
   if (textsAt(root, POLICIES).length > 0 && nodeAt(root, [...BLOCK, 'templateVersion'])?.value !== 2)
     reportAt(POLICIES, 'requires templateVersion: 2');
   validateImage(root, reportAt);

@@ -43,10 +43,6 @@ function fieldsOf(value: unknown, path: string): readonly string[] {
   return named.filter(([key]) => key !== 'name').flatMap(([key, part]) => fieldsOf(part, `${path}.${key}`));
 }
 
-/** Omits null fields and `parameters`, because the parser takes their mere presence for a custom template. */
-const fileOf = (spec: ClusterSpec): string =>
-  JSON.stringify(spec, (key, value) => (key === 'parameters' ? undefined : (value ?? undefined)));
-
 /** Null if the change makes no difference, or the spec invalid. */
 function withField(spec: ClusterSpec, field: string, value: unknown): ClusterSpec | null {
   const changed = structuredClone(spec);
@@ -56,7 +52,7 @@ function withField(spec: ClusterSpec, field: string, value: unknown): ClusterSpe
     Array.isArray(parent) ? parent.find(({ name }) => name === key) : Reflect.get(parent, key);
   Reflect.set(keys.reduce(childOf, changed), last, value);
   if (!clusterSpecSchema.safeParse(changed).success) return null;
-  const parsed = parseFile(SOURCE.path, fileOf(changed)).documents[0]?.spec;
+  const parsed = parseFile(SOURCE.path, JSON.stringify(changed)).documents[0]?.spec;
   return parsed && !isSameJson(parsed, spec) ? parsed : null;
 }
 
@@ -112,7 +108,7 @@ describe.each([
   it('names the one field that changed, shows no secret, and fails exactly when the controller refuses', async () => {
     const cluster = await create();
     const { spec, sim } = cluster;
-    expect(parseFile(SOURCE.path, fileOf(spec)).documents).toMatchObject([{ complaints: [] }]);
+    expect(parseFile(SOURCE.path, JSON.stringify(spec)).documents).toMatchObject([{ complaints: [] }]);
     // Another provider knows nothing of this cluster.
     const other = createSimulatedController().provider;
     const harness = await createCliHarness({
@@ -133,7 +129,7 @@ describe.each([
         null,
       );
       fc.pre(changed !== null);
-      await put(harness.dir, 'clusters/demo.yaml', fileOf(changed as ClusterSpec));
+      await put(harness.dir, 'clusters/demo.yaml', JSON.stringify(changed));
       const { conditions } = (await statusFor(cluster, changed as ClusterSpec)).status;
       const isRefused = conditions.some(({ type, status }) => type === 'SpecValid' && status === 'False');
       refusals.add(isRefused);

@@ -31,6 +31,11 @@ function good(more = POOLS, aws = AWS) {
 }
 
 describe('an AWS spec', () => {
+  it('is still valid with every default filled in', () => {
+    const { spec } = good();
+    expect(parseFile('a.yaml', JSON.stringify(spec)).documents).toMatchObject([{ complaints: [], spec }]);
+  });
+
   it.each([
     'userData: {before: "PASSWORD=hunter2"}',
     'userData: "#!/bin/sh hunter2"',
