@@ -24,7 +24,7 @@ export const addValidate: AddCommand = ({ program, context, action }) => {
   const command = program
     .command('validate')
     .description('Validate spec files and list all errors. Needs no controller and no provider.')
-    .argument('<path...>', 'files or directories');
+    .argument('[path...]', 'files or directories (default: all of --specs)');
   withPaths(command, 'specs').action(
     action(async (paths: readonly string[], flags: PathFlags) => {
       const { specs } = pathsOf(flags, context);
@@ -34,7 +34,7 @@ export const addValidate: AddCommand = ({ program, context, action }) => {
        * given as an argument.
        */
       const roots = new Map<SpecFile, string>();
-      for (const path of paths) {
+      for (const path of paths.length > 0 ? paths : [specs]) {
         const absolutePath = resolve(context.cwd, path);
         for (const file of await readSpecArgument(path, context.cwd)) {
           files.push(file);

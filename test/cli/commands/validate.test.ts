@@ -29,6 +29,16 @@ it('skep validate rejects an empty file that is named explicitly, but ignores on
   expect(await harness.run('validate', 'clusters')).toBe(0);
 });
 
+it('skep validate checks the specs directory by default', async () => {
+  const harness = await createCliHarness();
+  await mkdir(join(harness.dir, 'clusters'));
+  await writeFile(join(harness.dir, 'clusters', 'lyon.yaml'), await example());
+  expect(await harness.run('validate')).toBe(2);
+  expect(harness.stdout.text()).toMatch(/^clusters\/lyon\.yaml:\d+:1: Docker\.tmpl: the file does not exist/);
+  await writeFile(join(harness.dir, 'clusters', 'Docker.tmpl'), withParameters());
+  expect(await harness.run('validate')).toBe(0);
+});
+
 it('skep validate checks the given directory, which need not be the specs directory', async () => {
   const harness = await createCliHarness();
   await mkdir(join(harness.dir, 'pulled'));
