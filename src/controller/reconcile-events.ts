@@ -2,6 +2,7 @@ import type { EventData, EventSink } from '../base/events.ts';
 import type { Authorship } from '../model/authorship.ts';
 import { describeDuration } from '../model/cluster-spec/duration.ts';
 import { describeSourceCommit, withImageLabels } from '../model/image-names.ts';
+import type { Observed } from '../model/observed.ts';
 import { describeProblem } from '../model/problem.ts';
 import type { StackState } from '../model/stack.ts';
 import { parseConvergence } from '../model/status/history-change.ts';
@@ -55,9 +56,9 @@ export function emitReconcileEvents(
   if (pendingDeletion !== null && pendingDeletion !== pendingDeletionMessage(before))
     sink.emit('SKP210', { what: pendingDeletion });
   const { lastProblem } = after.status;
-  if (lastProblem && results.every((entry) => entry.result.ok) && lastProblem !== before?.status.lastProblem) {
+  const isNewProblem = results.every((entry) => entry.result.ok) && lastProblem !== before?.status.lastProblem;
+  if (lastProblem && isNewProblem && !isElectionAfterDemotion(before, after))
     sink.emit('SKP304', { what: lastProblem });
-  }
   // A forecast that only became shorter is not worth an event.
   if (after.status.plan && !before?.status.plan) {
     const { road, digest } = after.status.plan;
@@ -110,6 +111,15 @@ export function emitReconcileEvents(
         : commitOf(commit);
     sink.emit('SKP211', { what: `${name} is ${state}${source}: ${because}` });
   }
+}
+
+/** Demoting the leader leaves the swarm without one for about a second. */
+function isElectionAfterDemotion(before: StatusFile | null, after: StatusFile): boolean {
+  if (before === null || after.status.lastFailure?.problem !== 'no-leader') return false;
+  if (before.status.plan?.nextBatch.some(({ kind }) => kind === 'demote')) return true;
+  const { swarm } = (before.status.observation ?? {}) as Partial<Observed>;
+  const members = swarm?.ok ? (swarm.value?.members ?? []) : [];
+  return members.some(({ role, manager }) => role === 'worker' && manager !== null);
 }
 
 const holdsOnlyIn = (file: StatusFile | null, other: StatusFile | null): StatusFile['status']['holds'] =>

@@ -11,9 +11,5 @@ it('a normal promotion announces no replacement, and logs no warning', async () 
   const messages = (await sim.keep()).map(({ status }) => status.because).join('\n');
   expect(messages).toContain('has not been reached by the other managers yet');
   expect(messages).not.toContain('will be replaced');
-  // The later demotion of the leader does leave the swarm without one for a moment.
-  const warnings = sim.events.filter(
-    ({ code, data }) => EVENTS[code].level === 'warn' && !/no leader/.test(`${data?.what}`),
-  );
-  expect(warnings).toEqual([]);
+  expect(sim.events.filter(({ code }) => EVENTS[code].level === 'warn')).toEqual([]);
 });
