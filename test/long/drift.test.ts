@@ -1,10 +1,11 @@
 import { afterAll, beforeAll, beforeEach, describe, expect, it } from 'vitest';
-import { eventually } from '../support/engine/docker-oracle.ts';
+import { eventually, runningTasks } from '../support/engine/docker-oracle.ts';
 import { NODE_FLAGS, NODE_IMAGES, SERVICE_IMAGE } from '../support/engine/real-engine.ts';
 import { now, type RealCluster, SHORT_HEALTH, startRealCluster } from '../support/real-cluster/real-cluster.ts';
 
 /** What people and scripts change by hand: put right where it is ours, kept where it is theirs, told in any case. */
 describe('drift', () => {
+  const ENDPOINT = '127.0.0.1:18081';
   let c: RealCluster;
   let worker = '';
   const label = async (key: string): Promise<string> =>
@@ -13,7 +14,7 @@ describe('drift', () => {
     managers: 1 as const,
     workers: { web: { count: 2, nodeLabels: { tier: 'web' } } },
     spec,
-    local: { publish: ['127.0.0.1:18081:8080'] },
+    local: { publish: [`${ENDPOINT}:8080`] },
   });
 
   beforeAll(async () => {
@@ -117,6 +118,29 @@ describe('drift', () => {
     expect({ nodes: await c.nodes(), swarm: await c.swarmId() }).toEqual(before);
   });
 
+  it('a network that is deleted while its machines and the controller are stopped is recreated, with the same addresses', async () => {
+    const network = `skep-${c.name}`;
+    const onNetwork = async () =>
+      (await c.engine.docker('network', 'inspect', '-f', '{{range .Containers}}{{.Name}} {{end}}', network))
+        .split(' ')
+        .filter(Boolean);
+    const identity = async () => ({
+      swarm: await c.swarmId(),
+      nodes: await c.nodes(),
+      addresses: (await c.members()).map(({ hostname, address, status }) => ({ hostname, address, status })),
+    });
+    const before = await identity();
+    await c.controller.stop();
+    for (const name of await onNetwork()) await c.engine.docker('kill', name);
+    await c.engine.docker('network', 'rm', network);
+    const since = now();
+    c.restart();
+    await c.untilReady(3, since);
+    expect(await identity()).toEqual(before);
+    expect(await onNetwork()).toEqual(expect.arrayContaining([...before.nodes, `${network}-forwarder`]));
+    expect(c.controller.log()).toMatch(/SKP208/);
+  });
+
   it('an unmanaged container on the network is shown and left alone', async () => {
     await c.engine.docker(
       'run',
@@ -161,5 +185,20 @@ describe('drift', () => {
     await c.engine.inNode('visitor', 'swarm', 'leave');
     await c.engine.docker('rm', '-f', '-v', 'visitor');
     await eventually('it is taken out by its guest', 60_000, () => c.swarm('node', 'rm', 'visitor'));
+  });
+
+  it('the published port is in the status, and leads to no node that was removed', async () => {
+    const service = ['service', 'create', '--detach', '--no-resolve-image', '--name', 'web', '--mode', 'global'];
+    await c.swarm(...service, '--publish', 'mode=host,target=8080,published=8080', SERVICE_IMAGE, 'serve');
+    const request = async () => (await fetch(`http://${ENDPOINT}/`, { signal: AbortSignal.timeout(2_000) })).text();
+    await eventually('it responds', 30_000, request);
+    await c.commit({ ...overrides(), workers: { web: { count: 1, nodeLabels: { tier: 'web' } } } });
+    await c.untilReady(2);
+    await c.commit(overrides());
+    const { status } = await c.untilReady(3);
+    expect(status.endpoints.join()).toContain(ENDPOINT);
+    const manager = await c.node('managers');
+    await eventually('all tasks run', 30_000, async () => (await runningTasks(c.engine, manager, 'web')).length === 3);
+    for (let i = 0; i < 20; i++) expect((await request()).trim()).not.toBe('');
   });
 });
