@@ -240,11 +240,11 @@ describe('a cluster on AWS', { timeout: BUSY * LIMIT_MS }, () => {
     expect(await ids('managers')).toEqual(before[0]);
   });
 
-  it.runIf(LONG)('replaces a terminated worker', async () => {
+  it.runIf(LONG).each(['web', 'managers'])('replaces a terminated instance of the pool %s', async (pool) => {
     const since = now();
-    const [victim = ''] = await ids('web');
+    const [victim = ''] = await ids(pool);
     await account.aws('ec2', 'terminate-instances', '--instance-ids', victim);
-    await eventually('it is missed', LIMIT_MS, async () => !(await ids('web')).includes(victim));
+    await eventually('it is missed', LIMIT_MS, async () => !(await ids(pool)).includes(victim));
     await untilReady(NODES, since);
     await eventually('no trace of it', 60_000, () =>
       expectConverged({ managers: MANAGERS, web: WORKERS }).then(() => true),

@@ -31,8 +31,6 @@ export const arnOf = (_: string, machine: MachineId): string => `arn:aws:ec2:eu-
 export interface Instances {
   /** Everything that the agents said, one JSON line each. */
   log(): string;
-  /** Connections to nodes' engines that agents opened, and nothing else. */
-  dials(): number;
   /** Machines whose agent ended by itself, in that order. */
   killed(): readonly string[];
   /** What EC2 says of a machine that runs. */
@@ -68,12 +66,10 @@ export async function followInstances(engine: RealEngine, cluster: string, at: I
   const running = new Map<string, Promise<Instance>>();
   let text = '';
   const killed: string[] = [];
-  let dials = 0;
 
   async function boot(id: string, address: string): Promise<Instance> {
     const path = join(directory, `${id}.sock`);
     const socket = createServer((client) => {
-      dials += 1;
       dial(id as MachineId, stop.signal).then(
         (raw) => {
           client.pipe(raw).pipe(client);
@@ -175,7 +171,6 @@ export async function followInstances(engine: RealEngine, cluster: string, at: I
 
   return {
     log: () => text,
-    dials: () => dials,
     killed: () => killed,
     async metadataOf(machine) {
       const instance = await running.get(machine);

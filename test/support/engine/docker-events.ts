@@ -3,17 +3,10 @@ import { fileURLToPath } from 'node:url';
 import { eventually } from './docker-oracle.ts';
 
 /** Names of a cluster's containers that were created or destroyed, by Docker's own events. */
-export const followContainers = (engineName: string, cluster: string, event: 'create' | 'destroy') =>
-  follow(engineName, cluster, event, '{{.Actor.Attributes.name}}');
-
-/** Commands that were run in a cluster's containers, by Docker's own events: `exec_create: docker info`. */
-export const followExecs = (engineName: string, cluster: string) =>
-  follow(engineName, cluster, 'exec_create', '{{.Action}}');
-
-function follow(engineName: string, cluster: string, event: string, format: string) {
+export function followContainers(engineName: string, cluster: string, event: 'create' | 'destroy') {
   const script = fileURLToPath(new URL('../../env/engine', import.meta.url));
   const filters = [`event=${event}`, 'type=container', `label=skep.cluster=${cluster}`].flatMap((f) => ['--filter', f]);
-  const child = spawn(script, ['docker', engineName, 'events', ...filters, '--format', format]);
+  const child = spawn(script, ['docker', engineName, 'events', ...filters, '--format', '{{.Actor.Attributes.name}}']);
   let text = '';
   child.stdout.setEncoding('utf8').on('data', (chunk) => {
     text += chunk;
