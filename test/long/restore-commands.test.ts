@@ -19,8 +19,13 @@ const service = (volume: string, method: string, replicas = 1) => ({
   deploy: { replicas, labels: { 'skep.backup': method }, update_config: { monitor: '1s' } },
 });
 const COMPOSE = stringify({
-  services: { web: service('media', 'files', 2), worker: service('media', 'none'), notes: service('notes', 'freeze') },
-  volumes: { media: {}, notes: {} },
+  services: {
+    web: service('media', 'files', 2),
+    worker: service('media', 'none'),
+    notes: service('notes', 'freeze'),
+    queue: service('queue', 'stop'),
+  },
+  volumes: { media: {}, notes: {}, queue: {} },
 });
 
 describe('the backup commands, with a controller and a real repository', () => {
@@ -55,7 +60,7 @@ describe('the backup commands, with a controller and a real repository', () => {
     await writeFile(join(site.workspace.specs, 'stacks/shop.yaml'), COMPOSE);
     site.startController();
     await skep(0, 'wait', 'prod', '--for', 'Deployed');
-    for (const volume of ['shop_media', 'shop_notes']) await inVolume(volume, 'echo one >/v/a');
+    for (const volume of ['shop_media', 'shop_notes', 'shop_queue']) await inVolume(volume, 'echo one >/v/a');
   });
   afterAll(() => site?.down());
 
@@ -109,6 +114,16 @@ describe('the backup commands, with a controller and a real repository', () => {
     await skep(0, 'replaced', 'prod', before[0].id, '--remove', '--yes-i-know', 'prod');
     expect(await list()).toEqual(before.slice(1));
     expect(await inVolume('shop_media', 'cat /v/a')).toBe('live');
+  });
+
+  it('stop a service with skep.backup: stop for its backup, start it again, and restore its files', async () => {
+    const task = () => eventually('the service runs', 60_000, async () => (await tasksOf('shop_queue'))[0] || null);
+    const before = await task();
+    await skep(0, 'backup', 'prod', 'shop_queue');
+    expect(await task()).not.toBe(before);
+    await inVolume('shop_queue', 'echo two >/v/a');
+    await skep(0, 'restore', 'prod', 'shop_queue');
+    expect(await inVolume('shop_queue', 'cat /v/a')).toBe('one');
   });
 
   it('hold a service whose volume is gone, until it is started with --empty', async () => {
