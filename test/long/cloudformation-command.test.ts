@@ -1,9 +1,10 @@
-import { readFile, writeFile } from 'node:fs/promises';
+import { mkdir, readFile, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { FUNCTION_IMAGE } from '../../src/local-aws/services/ec2/images.ts';
-import { ON_CONTROLLER_HOST } from '../../src/model/commands.ts';
+import { ON_CONTROLLER_HOST, SKEP } from '../../src/model/commands.ts';
+import { openAwsTerminal } from '../support/aws/aws-terminal.ts';
 import { buildOnce } from '../support/engine/build-once.ts';
 import { type RealEngine, startEngine } from '../support/engine/real-engine.ts';
 import {
@@ -38,6 +39,29 @@ const BROKEN = `
               cfnresponse.send(event, context, "SUCCESS", {"Seen": f"nets {os.listdir('/sys/class/net')} of {os.getuid()}"})
 Outputs:`;
 
+const instance = (name: string, script: string): string => `
+  ${name}:
+    Type: AWS::EC2::Instance
+    CreationPolicy: {ResourceSignal: {Timeout: PT2M}}
+    Properties:
+      ImageId: instance:engine
+      SubnetId: !Ref Subnet
+      UserData:
+        Fn::Base64: !Sub |
+          #!/bin/sh -ex
+          ${script}`;
+/** It boots for so long that skep says where to look, is no swarm, and has something that needs looking after. */
+const SLOW_TEMPLATE = `Resources:
+  Vpc: {Type: AWS::EC2::VPC, Properties: {CidrBlock: 10.0.0.0/16}}
+  Subnet: {Type: AWS::EC2::Subnet, Properties: {VpcId: !Ref Vpc, CidrBlock: 10.0.0.0/24}}
+  Table:
+    Type: AWS::DynamoDB::Table
+    Properties:
+      BillingMode: PAY_PER_REQUEST
+      AttributeDefinitions: [{AttributeName: id, AttributeType: S}]
+      KeySchema: [{AttributeName: id, KeyType: HASH}]${instance('One', 'sleep 35; cfn-signal --stack $' + '{AWS::StackName} --resource One')}
+`;
+
 /** As people type it, with the template of docs/guides/cloudformation.md. */
 describe('skep cloudformation', () => {
   let engine: RealEngine;
@@ -46,6 +70,7 @@ describe('skep cloudformation', () => {
   beforeAll(async () => {
     const images = buildOnce('instance-image');
     [engine, workspace] = await Promise.all([startEngine('cfncmd', []), createWorkspace()]);
+    await mkdir(workspace.state, { recursive: true });
     const tar = join(await images, 'engine.tar');
     await engine.docker('import', '--change', 'CMD ["/sbin/init"]', tar, 'instance:engine');
     // It has Python, which is all that the function needs.
@@ -93,5 +118,57 @@ describe('skep cloudformation', () => {
       ['network', 'ls', '-q', '--filter', 'type=custom'],
     ];
     expect(await Promise.all(left.map((args) => engine.docker(...args)))).toEqual(['', '', '']);
+  });
+
+  it("the advised commands show an instance's log, serve the stacks, and delete a failed stack", async () => {
+    const type = await openTerminal(workspace, engine.dockerHost);
+    const one = join(workspace.state, 'one.yaml');
+    await writeFile(one, SLOW_TEMPLATE);
+    const output = await type(`skep cloudformation up ${one}`);
+    const [, id = ''] = /docker exec (i-\w+) cat/.exec(output) ?? [];
+    expect(await runAdvice(output, ON_CONTROLLER_HOST.showBoot(id), type)).toContain('sleep 35');
+    expect(await runAdvice(output, ON_CONTROLLER_HOST.tailBootLog(), (line) => type(line.replace('ID', id)))).toContain(
+      'cfn-signal',
+    );
+
+    const serving = await runAdvice(output, SKEP.serveStacks(), type.keep);
+    await expect.poll(serving.said, { timeout: 30_000 }).toContain('Run these lines');
+    const [, url = ''] = /AWS_ENDPOINT_URL=(\S+)/.exec(serving.said()) ?? [];
+    const aws = await openAwsTerminal(url);
+    const exports = serving.said().match(/^export .*/gm) ?? [];
+    const ending = [...exports, `aws ec2 terminate-instances --instance-ids ${id}`];
+    const refusal = await aws(ending.join('\n')).catch(String);
+    await runAdvice(refusal, ON_CONTROLLER_HOST.stop(id), type);
+    expect(await engine.docker('inspect', '-f', '{{.State.Running}}', id)).toBe('false');
+    await serving.end();
+
+    await writeFile(one, `${SLOW_TEMPLATE}${instance('Two', 'false')}\n`);
+    const failed = await type.said(`skep cloudformation up ${one} --keep-on-failure`);
+    await runAdvice(failed, SKEP.removeStack('one'), (line) => type(line, 'yes'));
+    expect(await engine.docker('ps', '-aq')).toBe('');
+  });
+
+  it('gives the swarm a larger manager, and starts it again after a restart with the shortest command', async () => {
+    async function succeed(...args: readonly string[]): Promise<string> {
+      const command = skep(...args);
+      expect(await command.ended, command.log()).toBe(0);
+      return command.log();
+    }
+    const resized = join(workspace.state, 'resized.yaml');
+    const deploy = () => succeed('up', resized, 'Workers=2', 'Image=instance:engine');
+    const text = await readFile(template, 'utf8');
+    await writeFile(resized, text);
+    await deploy();
+    // The launch template of the workers has the address of the manager.
+    await writeFile(resized, text.replace('t3.small', 't3.medium'));
+    expect(await deploy()).toContain('UPDATE_COMPLETE');
+
+    const running = async () => (await engine.docker('ps', '--format', '{{.Names}}')).split('\n').sort();
+    const before = await running();
+    await engine.restart();
+    await succeed('list');
+    expect(await running()).toEqual(before);
+    expect(await deploy()).toContain('The swarm is up');
+    await succeed('down', 'resized');
   });
 });
