@@ -1,7 +1,10 @@
+import { spawn } from 'node:child_process';
 import { randomBytes } from 'node:crypto';
+import { once } from 'node:events';
 import { existsSync, readdirSync, rmSync, statSync } from 'node:fs';
+import { type AddressInfo, createServer } from 'node:net';
 import { join } from 'node:path';
-import { afterAll, beforeAll, describe, expect, it } from 'vitest';
+import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vitest';
 import { SKEP } from '../../src/model/commands.ts';
 import { eventually } from '../support/engine/docker-oracle.ts';
 import {
@@ -13,11 +16,18 @@ import {
   UNIT,
   writeShop,
 } from '../support/hosts/installed.ts';
-import { type ManagersSite, startManagersSite } from '../support/hosts/managers.ts';
+import { MANAGERS_SERVICE_IMAGE, type ManagersSite, startManagersSite } from '../support/hosts/managers.ts';
 import { runAdvice } from '../support/run-advice.ts';
 
 const MANAGERS = ['m1', 'm2', 'm3'];
 const SERVERS = [...MANAGERS, 'w1'];
+/** A service that has a log. */
+const CLOCK = {
+  image: MANAGERS_SERVICE_IMAGE,
+  entrypoint: ['sh', '-c', 'while :; do echo tick; sleep 1; done'],
+  stop_grace_period: '1s',
+  deploy: { update_config: { monitor: '1s' }, placement: { constraints: ['node.role==manager'] } },
+};
 
 describe('the laptop, with skep on the managers', () => {
   let site: ManagersSite;
@@ -25,11 +35,12 @@ describe('the laptop, with skep on the managers', () => {
   let install: readonly string[];
   const footprints = () => Promise.all(SERVERS.map((name) => footprintOf(site, name)));
   const succeed = (...args: string[]) => typeOnLaptop(site, ...args)('skep');
+  const declare = (version: string) => writeShop(site, version, { services: { clock: CLOCK } });
 
   beforeAll(async () => {
     site = await startManagersSite('inst-laptop', SERVERS);
     await site.adopt('deploy');
-    writeShop(site, 'one');
+    declare('one');
     site.write('clusters/staging/secrets.env', 'PASSWORD=only-for-staging\n');
     await site.hosts.on(
       'w1',
@@ -126,13 +137,73 @@ describe('the laptop, with skep on the managers', () => {
   });
 
   it("refuses to overwrite a colleague's push", async () => {
-    writeShop(site, 'colleague');
+    declare('colleague');
     await succeed('push', '--force', '--state', 'colleague');
-    writeShop(site, 'two');
+    declare('two');
     const refused = await site.skep('push');
     expect(refused).toMatchObject({ code: 1, text: expect.stringContaining('changed shop.yaml') });
     await runAdvice(refused.text, SKEP.push('prod', { force: true }), typeOnLaptop(site));
     await eventually('it is deployed', 60_000, async () => (await shopEnvOn(site, 'm1')).includes('VERSION=two'));
+  });
+
+  describe('in the web UI', () => {
+    const PATIENT = { timeout: 90_000, interval: 1_000 };
+    const SERVICE = 'clusters/prod/services/shop_clock';
+    let web: ReturnType<ManagersSite['start']>;
+    let link: URL;
+
+    const request = (origin: string, path: string, init: RequestInit = {}) => {
+      const headers = { authorization: `Bearer ${link.searchParams.get('token')}`, 'content-type': 'application/json' };
+      return fetch(`${origin}/${path}`, { ...init, headers });
+    };
+    const textAt = async (origin: string, path: string): Promise<string> => (await request(origin, path)).text();
+
+    beforeAll(async () => {
+      await succeed('wait', 'prod', '--for', 'Deployed', '--timeout', '2m');
+      web = site.start(['web', '--port', '0']);
+      link = new URL(await eventually('it prints a link', 60_000, async () => /http\S+/.exec(web.text())?.[0] ?? null));
+    });
+    afterAll(async () => {
+      web?.child.kill('SIGINT');
+      await web?.result;
+    });
+
+    it("shows a service's tasks and follows its logs through the laptop's tunnel to the leader", async () => {
+      await expect.poll(() => textAt(link.origin, SERVICE), PATIENT).toMatch(/shop_clock\.1.* MiB/);
+      expect(await textAt(link.origin, '')).toContain('Succeeded');
+      let events = '';
+      for await (const chunk of (await request(link.origin, `api/${SERVICE}/logs/stream?tail=0`)).body ?? []) {
+        events += Buffer.from(chunk).toString();
+        if (events.includes('"tick"')) break;
+      }
+      expect(events).toContain('"tick"');
+    });
+
+    it('reads logs and restarts a service on a standby, and the leader has that in its history', async () => {
+      const leader = await leaderAmong(site, MANAGERS);
+      const standby = MANAGERS.find((name) => name !== leader) ?? '';
+      const probe = createServer().listen(0, '127.0.0.1');
+      await once(probe, 'listening');
+      const { port } = probe.address() as AddressInfo;
+      await once(probe.close(), 'close');
+      const forward = [
+        '-o',
+        'BatchMode=yes',
+        '-o',
+        'StrictHostKeyChecking=accept-new',
+        '-N',
+        '-L',
+        `127.0.0.1:${port}:127.0.0.1:7537`,
+      ];
+      const tunnel = spawn('ssh', ['-F', site.hosts.sshConfig, ...forward, site.hosts.addressOf(standby)], {
+        stdio: 'inherit',
+      });
+      onTestFinished(() => void tunnel.kill());
+      const origin = `http://127.0.0.1:${port}`;
+      await expect.poll(() => textAt(origin, `api/${SERVICE}/logs`), PATIENT).toContain('"tick"');
+      expect((await request(origin, `api/${SERVICE}/restart`, { method: 'POST', body: '{}' })).status).toBe(202);
+      await expect.poll(() => textAt(link.origin, 'history'), PATIENT).toContain('service restarted: shop_clock');
+    });
   });
 
   it('keeps the web UI on one local port across a failover', async () => {
@@ -182,7 +253,7 @@ describe('the laptop, with skep on the managers', () => {
     expect(readdirSync(join(site.laptop, '.skep')).join()).toContain('uninstalled-prod-');
     expect((await footprints()).join('\n')).not.toMatch(/skep-controller|skep:prod|skep-lease/);
     expect(await site.hosts.on('w1', 'cat', '/home/deploy/.ssh/authorized_keys')).toBe('ssh-ed25519 AAAA ada');
-    writeShop(site, 'three');
+    declare('three');
     await runAdvice(text, SKEP.run(), typeOnLaptop(site, '--once'));
     expect(await shopEnvOn(site, 'm1')).toContain('VERSION=three');
   });
