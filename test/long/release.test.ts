@@ -4,7 +4,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { promisify } from 'node:util';
-import { afterAll, beforeAll, describe, expect, it } from 'vitest';
+import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vitest';
 import { typedIn } from '../support/docs/typed-in.ts';
 import { IMAGES, NODE_IMAGES, type RealEngine, startEngine } from '../support/engine/real-engine.ts';
 import { type Hosts, startHosts } from '../support/hosts/hosts.ts';
@@ -83,6 +83,19 @@ it("a release is published by the pipeline's script, and is reproducible byte fo
   expect(said).toMatch(/gh release create .*--draft/);
   expect(said).toContain(`release/skep-${version}-linux-arm64.tgz`);
   expect(said.trim().split('\n').at(-1)).toBe(`gh release edit v${version} --draft=false`);
+});
+
+it('skep can be installed from a git repository that contains no build output', async () => {
+  const project = await mkdtemp(join(tmpdir(), 'skep-repository-'));
+  onTestFinished(() => removeFolder(project));
+  // People get better-sqlite3 prebuilt from its releases; here it comes from what was compiled for the project.
+  await run('node', ['test/env/prebuilt.mjs', project], { cwd: path('.') });
+  await writeFile(join(project, 'package.json'), '{"private": true, "allowScripts": {"better-sqlite3": true}}\n');
+  const env = { ...process.env, npm_config_better_sqlite3_local_prebuilds: project };
+  await run('npm', ['install', '--no-audit', '--no-fund', `git+file://${path('.')}`], { cwd: project, env });
+  const skep = (...args: string[]) => run(join(project, 'node_modules/.bin/skep'), args, { cwd: project });
+  await skep('create', 'one', '--provider', 'simulated');
+  expect((await skep('validate', 'clusters')).stdout).toContain('1 cluster spec in 1 file: valid.');
 });
 
 describe('the image', () => {
