@@ -1,7 +1,9 @@
-import { mkdtemp, stat, writeFile } from 'node:fs/promises';
+import { copyFile, mkdtemp, readFile, stat, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, it } from 'vitest';
+import { parse, stringify } from 'yaml';
+import type { StatusFile } from '../../src/model/status/status.ts';
 import { eventually, membersOf } from '../support/engine/docker-oracle.ts';
 import type { RealEngine } from '../support/engine/real-engine.ts';
 import type { Hosts } from '../support/hosts/hosts.ts';
@@ -19,6 +21,8 @@ import { removeFolder } from '../support/remove-folder.ts';
 
 const NAMES = ['alpha', 'bravo', 'charlie'];
 const LIMIT_MS = 120_000;
+/** `npm run test:long -- hosts` adds the faults that must not be taken for a loss of servers. */
+const LONG = process.env.SKEP_TEST_LONG === '1';
 
 let engine: RealEngine;
 let workspace: Workspace;
@@ -116,3 +120,74 @@ it('a backup is restored to the server that it was taken from', async () => {
   await workspace.untilPhase('prod', 'Ready', 240_000);
   await untilAllAreBack();
 });
+
+const moveKeys = (from: string, to: string) =>
+  Promise.all(NAMES.map((name) => hosts.on(name, 'sh', '-c', `mv /host/${from} /host/${to} && systemctl restart ssh`)));
+/** When each engine was started, and what keeps it off. */
+const engines = () =>
+  Promise.all(
+    NAMES.map(async (name) => [
+      await hosts.on(name, 'systemctl', 'show', '-p', 'ActiveEnterTimestampMonotonic', 'docker'),
+      await hosts.on(name, 'find', '/run/systemd', '/etc/systemd', '-name', 'skep-off.conf'),
+    ]),
+  );
+const heldWith = async (words: string) => {
+  const { status } = await workspace.until(
+    'prod',
+    words,
+    ({ status: now }) => now.holds.some(({ why }) => why.includes(words)),
+    LIMIT_MS,
+  );
+  return status.holds.find(({ why }) => why.includes(words))?.release;
+};
+
+it.runIf(LONG)(
+  'a refused login does not count as a lost server, so no engine stops even if an operator abandons the swarm',
+  async () => {
+    const before = await engines();
+    await moveKeys('authorized', 'away');
+    expect(await heldWith('skep cannot log in to alpha, bravo, charlie')).not.toContain('--lost');
+    const refused = await skep('recover', 'prod');
+    expect([refused.code, refused.said]).toEqual([1, expect.stringContaining('skep cannot log in to')]);
+    expect(refused.said).not.toContain('--lost');
+    const all = ['--start-over', '--lost', NAMES.join(','), '--yes-i-know', 'prod'];
+    const giving = skep('recover', 'prod', ...all);
+    await heldWith('skep discards its old swarm state once it is reachable');
+    const again = await skep('recover', 'prod');
+    expect([again.code, again.said]).toEqual([1, expect.stringContaining('skep resumes managing the old swarm')]);
+    await moveKeys('away', 'authorized');
+    await workspace.untilPhase('prod', 'Ready', LIMIT_MS);
+    const { code, said } = await giving;
+    expect([code, said]).toEqual([0, expect.stringContaining('A server is therefore still running at that address')]);
+    expect(await Promise.all(NAMES.map(swarmOf))).toEqual([swarm, swarm, swarm]);
+    expect(await engines()).toEqual(before);
+  },
+);
+
+it.runIf(LONG)(
+  'servers behind a bastion that is down do not count as lost, and another bastion reaches them',
+  async () => {
+    const document = parse(await readFile(join(workspace.specs, 'prod.yaml'), 'utf8'));
+    // The controller was started elsewhere: a relative path is found beside the document.
+    await copyFile(hosts.sshConfig, join(workspace.specs, 'ssh.conf'));
+    const through = (...names: string[]) => {
+      const [jump, ...more] = names.map((name) => `root@${hosts.addressOf(name)}`);
+      document.spec.hosts.ssh = { config: 'ssh.conf', jump: more.length > 0 ? [jump, ...more] : jump };
+      return workspace.commit('prod.yaml', stringify(document));
+    };
+    const before = (await workspace.statusOf('prod'))?.status.observedGeneration ?? 0;
+    await through('alpha');
+    const isNew = ({ status }: StatusFile) => status.phase === 'Ready' && status.observedGeneration > before;
+    await workspace.until('prod', 'reached through the bastion', isNew, LIMIT_MS);
+    await engine.docker('kill', 'alpha');
+    const release = await heldWith(
+      `alpha, bravo, charlie can be reached only through the bastion root@${hosts.addressOf('alpha')}`,
+    );
+    expect(release).toContain('set ssh.jump to another server in the cluster spec');
+    expect(release).not.toContain('--lost');
+    await through('alpha', 'bravo');
+    await workspace.until('prod', 'seen again', ({ status }) => status.managers?.reachable === 2, LIMIT_MS);
+    await engine.docker('start', 'alpha');
+    await workspace.untilPhase('prod', 'Ready', LIMIT_MS);
+  },
+);
