@@ -5,7 +5,7 @@ import { probeRequestFor } from '../../src/model/network/probe-requests.ts';
 import { networkScript } from '../../src/providers/swarm/network/network-script.ts';
 import { parseFindings } from '../../src/providers/swarm/network/parse-findings.ts';
 import { viewNetworks } from '../../src/providers/swarm/networks-view.ts';
-import { IMAGES, type RealEngine, startEngine } from '../support/engine/real-engine.ts';
+import { IMAGES, type RealEngine, SERVICE_IMAGE, startEngine } from '../support/engine/real-engine.ts';
 import { comeBackClosed } from '../support/hosts/come-back-closed.ts';
 import { ENTRY_FAULTS, type WatchedNetworks, watchNetworks } from '../support/hosts/watched-networks.ts';
 
@@ -97,6 +97,21 @@ it(`skep restores each of ${FAULTS} lost DNS records with one restart of the ser
   expect(await world.tasksOfApi()).toBe(Math.min(before + FAULTS, 5));
 });
 
+it('skep raises no alert while every service is updated', async () => {
+  const { hosts, look } = world;
+  let isOver = false;
+  const rolled = Promise.all(
+    ['web', 'api'].map((name) => hosts.docker('m1', 'service', 'update', '-q', '--force', name)),
+  );
+  rolled.then(
+    () => (isOver = true),
+    () => (isOver = true),
+  );
+  // Looks are 3 s apart: two pass while skep looks.
+  for (let after = 0; after < 3; after += isOver ? 1 : 0) expect((await look(1_000)).lost).toEqual([]);
+  await rolled;
+});
+
 it(`skep keeps each of ${FAULTS} servers drained that return with a closed port`, { timeout: 1_800_000 }, async () => {
   for (let i = 0; i < FAULTS; i += 1) await comeBackClosed(engine, world);
 });
@@ -142,4 +157,14 @@ it(`${LOOKS} network checks harm no engine while a service is updated repeatedly
     expect(stderr).toContain('API listen on');
     expect(stderr).not.toMatch(/panic|fatal error/);
   }
+});
+
+it('skep reports a network before it runs out of IP addresses', async () => {
+  const { hosts, until } = world;
+  await hosts.docker('m1', 'network', 'create', '-d', 'overlay', '--subnet', '10.99.0.0/29', 'tiny');
+  const how = ['--detach', '--no-resolve-image', '--network', 'tiny', '--name', 'many', '--replicas', '6'];
+  await hosts.docker('m1', 'service', 'create', ...how, SERVICE_IMAGE, 'sleep', '100000');
+  const tiny = { name: 'tiny', size: 5, isFull: true };
+  await until('full', ({ network }) => network?.low?.some((low) => `${low.name}` === 'tiny' && low.isFull) === true);
+  expect((await world.look()).network?.low).toEqual([tiny]);
 });
