@@ -113,6 +113,8 @@ export default defineConfig({
       // Real Docker engines. `long` has the suites that CI has no time for.
       { test: { ...REAL, name: 'real', include: ['test/real/**/*.test.ts'] } },
       { test: { ...REAL, ...SEEDED, name: 'long', include: ['test/long/**/*.test.ts'] } },
+      // Measurements that use the tests' support. Only `npm run bench` runs them.
+      { test: { ...REAL, name: 'bench', include: ['bench/*.test.ts'] } },
     ]),
   },
 });

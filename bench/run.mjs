@@ -30,15 +30,23 @@ const NAMES = [
   'web',
   'web-services',
 ];
+/** The benchmarks that vitest runs, with their project and file. */
+const VITEST_FILES = {
+  'outage-table': ['bench', 'bench/outage-table.test.ts'],
+  'proxy-gap': ['long', 'test/long/routes-one-node.test.ts'],
+  'vm-runbook': ['bench', 'bench/vm-runbook.test.ts'],
+};
 /** The memory benchmark collects garbage before each reading. */
 const NODE_FLAGS = { fleet: ['--expose-gc'] };
 
 const [name, ...args] = process.argv.slice(2);
-if (!NAMES.includes(name)) {
-  console.error(`Usage: npm run bench -- NAME [ARGS], where NAME is one of: ${NAMES.join(', ')}`);
+const names = [...NAMES, ...Object.keys(VITEST_FILES)].sort();
+if (!names.includes(name)) {
+  console.error(`Usage: npm run bench -- NAME [ARGS], where NAME is one of: ${names.join(', ')}`);
   process.exit(2);
 }
-const script = fileURLToPath(new URL(`${name}.mjs`, import.meta.url));
-process.exit(
-  spawnSync(process.execPath, [...(NODE_FLAGS[name] ?? []), script, ...args], { stdio: 'inherit' }).status ?? 1,
-);
+const path = (relative) => fileURLToPath(new URL(relative, import.meta.url));
+const command = VITEST_FILES[name]
+  ? [path('../node_modules/vitest/vitest.mjs'), 'run', '--project', ...VITEST_FILES[name]]
+  : [...(NODE_FLAGS[name] ?? []), path(`${name}.mjs`)];
+process.exit(spawnSync(process.execPath, [...command, ...args], { stdio: 'inherit' }).status ?? 1);

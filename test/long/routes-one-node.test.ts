@@ -11,7 +11,7 @@ import { startRegistry } from '../support/real-cluster/stand-in-registry.ts';
 
 /** Changes of routes, and what goes wrong with them, with real Caddy and Pebble on one node. */
 
-/** Two seconds need an idle machine. A run beside other tests sets a limit that is still below the proxy's grace period. */
+/** Two seconds need an idle machine, as in `npm run bench -- proxy-gap`. A run beside other tests sets a limit that is still below the proxy's grace period. */
 const MAX_GAP_MS = Number(process.env.SKEP_TEST_PROXY_GAP_MS ?? 2_000);
 
 let site: Awaited<ReturnType<typeof startRoutedCluster>>;
@@ -133,5 +133,6 @@ it('keeps the proxy running if its new image does not exist', async () => {
 });
 
 it(`has refused connections for at most ${MAX_GAP_MS} ms in each restart`, () => {
+  console.log(`Connections were refused for ${gaps.map(Math.round).join(' and ')} ms`);
   expect(gaps.map((gap) => Math.max(gap, MAX_GAP_MS))).toEqual([MAX_GAP_MS, MAX_GAP_MS]);
 });

@@ -1,7 +1,7 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { afterAll, beforeAll, expect, it } from 'vitest';
-import { eventually } from '../support/engine/docker-oracle.ts';
-import { type Stack, startReleaseCluster } from '../support/real-cluster/release-cluster.ts';
+import { eventually } from '../test/support/engine/docker-oracle.ts';
+import { type Stack, startReleaseCluster } from '../test/support/real-cluster/release-cluster.ts';
 
 /**
  * Measures the table "What a client sees of a release" in bench/README.md, and prints it at the end. The stack is the
