@@ -1,9 +1,13 @@
-# Runs every suite of test/env/tests.tsv once a week, each on a runner of its own. It has never been run on GitHub.
+# Runs the suites of test/env/tests.tsv once a week, each on a runner of its own. The suite cloudformation tests only the AWS
+# emulator, and runs when that changes instead. It has never been run on GitHub.
 name: long
 
 on:
   schedule:
     - cron: '17 2 * * 6'
+  push:
+    branches: [main]
+    paths: [src/local-aws/**, src/cli/cloudformation/**, manifests/instances/**, manifests/templates/**]
   workflow_dispatch:
 
 permissions:
@@ -17,7 +21,13 @@ jobs:
     steps:
       - uses: actions/checkout@v6
       - id: list
-        run: echo "suites=$(tail -n +2 test/env/tests.tsv | cut -f 4 | jq -cnR '[inputs] | unique - ["-"]')" >>"$GITHUB_OUTPUT"
+        run: |
+          case $GITHUB_EVENT_NAME in
+            push) filter='["cloudformation"]' ;;
+            schedule) filter='. - ["cloudformation"]' ;;
+            *) filter=. ;;
+          esac
+          echo "suites=$(tail -n +2 test/env/tests.tsv | cut -f 4 | jq -cnR "[inputs] | unique - [\"-\"] | $filter")" >>"$GITHUB_OUTPUT"
 
   suite:
     needs: list
