@@ -1,7 +1,7 @@
 import { readFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { afterAll, beforeAll, expect, it } from 'vitest';
+import { afterAll, beforeAll, expect, it, onTestFinished } from 'vitest';
 import type { StatusFile } from '../../src/model/status/status.ts';
 import { eventually, membersOf } from '../support/engine/docker-oracle.ts';
 import { type RealEngine, SERVICE_IMAGE } from '../support/engine/real-engine.ts';
@@ -126,13 +126,16 @@ it('engines are upgraded in place one at a time, despite a controller crash at e
   // As an installation that was cut off leaves it.
   await hosts.on('delta', 'sh', '-c', 'dpkg -s hostname >/var/lib/dpkg/updates/0001');
   const stop = watch();
+  onTestFinished(async () => void (await stop()));
   const left = new Set(POINTS);
   await killing(workspace, engine, left, async () => {
     const { status } = await workspace.until('swarm', 'told', (file) => file.status.phase === 'Held', 600_000);
     expect(status.holds).toMatchObject([{ why: expect.stringContaining('dpkg was interrupted') }]);
     expect((await membersOf(engine, 'alpha')).map(({ availability }) => availability)).not.toContain('drain');
     await hosts.on('delta', 'dpkg', '--configure', '-a');
-    await workspace.until('swarm', 'held for data', isHeldFor('LocalDataHeld'), 600_000);
+    const held = await workspace.until('swarm', 'held for data', isHeldFor('LocalDataHeld'), 600_000);
+    // The replacement of a manager whose engine stays down has the same reason. Failing here prints the controller's log.
+    expect(held.status.holds, held.status.because).toMatchObject([{ what: expect.stringMatching(/^upgrade delta\b/) }]);
   });
   expect([...left]).toEqual([]);
   controller = startController(workspace, engine.dockerHost, { SKEP_RESYNC: '5s' });
@@ -178,7 +181,7 @@ it('engines are upgraded in place one at a time, despite a controller crash at e
 it('a blocker on one host is reported before any host is changed', async () => {
   const document = await readFile(join(workspace.specs, 'swarm.yaml'), 'utf8');
   await workspace.commit('swarm.yaml', document.replace('28.5.2', '29.9.9'));
-  const told = await workspace.until('swarm', 'held', ({ status }) => status.holds.length > 0, 60_000);
+  const told = await workspace.until('swarm', 'held', isHeldFor('ReplacementHeld'), 60_000);
   expect(told.status.because).toContain('apt has no docker-ce 29.9.9; available: 5:28.5.2');
   expect((await membersOf(engine, 'alpha')).map(({ availability }) => availability)).not.toContain('drain');
 });
