@@ -10,7 +10,7 @@ const run = promisify(execFile);
 /** `nobody` exists on every Debian system, so no account has to be created. */
 const NOBODY = { uid: 65_534, gid: 65_534 };
 /** The end of the output while skep waits for an answer. */
-const QUESTION = /(?:Type yes[^\n]*: |\[y\/N\] )$/;
+const QUESTION = /(?:Type yes[^\n]*: |\[y\/[nN]\] )$/;
 
 export interface Typist {
   /** Does what a question asks for, before it is answered with yes. Gets the output so far. */
