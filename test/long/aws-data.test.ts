@@ -7,6 +7,7 @@ import { outputsOf } from '../../src/install/aws/launcher.ts';
 import type { ControllerOutputs } from '../../src/model/aws-controller.ts';
 import { SKEP } from '../../src/model/commands.ts';
 import type { ClusterStatus } from '../../src/model/status/status.ts';
+import { mockInstanceConnect } from '../support/aws/instance-connect.ts';
 import { openLaunchAccount } from '../support/aws/launched.ts';
 import { startOutsideServices } from '../support/aws/outside-services.ts';
 import { createPolicyJudge } from '../support/aws/recorded-calls.ts';
@@ -91,6 +92,8 @@ describe('PostgreSQL on a cluster that skep create launched on AWS', { timeout: 
   beforeAll(async () => {
     aws = await openLaunchAccount('aws-data');
     outside = await startOutsideServices(aws);
+    // A stack's first deployment needs the tunnel of the AWS CLI.
+    Object.assign(process.env, mockInstanceConnect(aws.directory).env);
   }, 2 * LIMIT_MS);
   afterEach(async ({ task }) => {
     const journal = ['journalctl', '--identifier', 'skep', '--output', 'cat', '--no-pager'];
