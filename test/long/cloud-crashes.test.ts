@@ -24,7 +24,7 @@ describe('a swarm on machines from a cloud plugin', () => {
 
   beforeAll(async () => {
     workspace = await createWorkspace();
-    cloudEngine = await startCloudEngine('cloud', CLUSTER, true);
+    cloudEngine = await startCloudEngine('cloud-crash', CLUSTER, true);
   });
   afterAll(async () => {
     await controller?.stop();
@@ -61,7 +61,7 @@ describe('a swarm on machines from a cloud plugin', () => {
   };
 
   it('is created from images with no Docker or another version, without duplicates, despite a controller crash', async () => {
-    const made = followContainers('cloud', CLUSTER, 'create');
+    const made = followContainers('cloud-crash', CLUSTER, 'create');
     await workspace.commit('rent.yaml', JSON.stringify(document()));
     const left = new Set(['ensure-carriers:during', 'grow-pool:during', 'grow-pool:after']);
     await killing(workspace, cloudEngine.engine, left, untilReady);
