@@ -3,7 +3,7 @@ import { type AlertPolicy, CATALOG_SECTIONS, type CatalogRow } from '../../../sr
 const NOTIFIED: Record<AlertPolicy, string> = {
   immediate: 'At once',
   urgent: 'Within 30 s',
-  delayed: 'After the delay',
+  delayed: 'Yes',
   never: 'No',
 };
 
@@ -13,8 +13,7 @@ const DETAILS: Record<keyof typeof CATALOG_SECTIONS, string> = {
   'Cluster and nodes': 'See [phases](status.md#phases) and [failure modes](../failure-modes.md).',
   Holds: 'See [holds](../holds.md). A hold that an operator requested is never notified.',
   'Network faults': 'See [network checks](../guides/networks.md#faults).',
-  'Host conditions':
-    'See [host conditions](../guides/monitoring.md#host-conditions). Each is a notice of the kind `HostSick`.',
+  'Host conditions': 'See [host conditions](../guides/host-conditions.md). Each is a notice of the kind `HostSick`.',
   Notices: 'See [notices](status.md#notices).',
 };
 
@@ -31,7 +30,7 @@ export function problemsPage(): string {
 
 Written by \`npm run docs\`; do not edit.
 
-This page lists every reason that skep reports, with its severity and whether it is [notified](../guides/monitoring.md#notifications).
+This page lists every reason that skep reports, with its severity and whether it is [notified](notifications.md). Yes means after the alert delay.
 
 | Severity | Meaning |
 |---|---|
