@@ -46,7 +46,9 @@ async function installed(versionOf: (n: number) => Record<string, string>) {
   const real = createStacks({ specs, state: join(home, 'state'), env: {}, run: runProgram });
   const observe: Stacks['observe'] = async (...args) => {
     await yieldNow();
-    return real.observe(...args).finally(yieldNow);
+    const observed = await real.observe(...args);
+    await yieldNow();
+    return observed;
   };
   const sim = createSimulatedController();
   Object.assign(sim.ports, { writer: '0.10', stacks: { ...real, observe } });
