@@ -10,13 +10,17 @@ import { type Values, valuesIn } from './release/env-edit.ts';
 /** A short word, such as `true` or a user name, would mangle the text around it. */
 const isWord = (value: string): boolean => /^[a-z]{1,7}$/.test(value);
 
+/** A driver's error may print the password of a connection string by itself. */
+const passwordsIn = (value: string): readonly string[] => /:\/\/[^\s:/@]*:([^\s/]+)@/.exec(value)?.slice(1) ?? [];
+
 export function createRedactor() {
   /** Each with the name that replaces it. Output arrives in lines, so each line of a value counts by itself. */
   const names = new Map<string, string>();
   return {
     conceal(values: Values): void {
       for (const [name, value] of Object.entries(values))
-        for (const line of value.split(/\r?\n/)) if (!isWord(line.trim())) names.set(line.trim(), name);
+        for (const line of [...value.split(/\r?\n/), ...passwordsIn(value)])
+          if (!isWord(line.trim())) names.set(line.trim(), name);
     },
     redact: (text: string): string =>
       [...names]

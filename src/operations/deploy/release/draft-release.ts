@@ -9,6 +9,7 @@ import { realPathOf } from '../../../spec-files/ask-git.ts';
 import type { DeployDraft, GitPlan } from '../deploy-plan.ts';
 import { sourcePathOf } from '../locate-project.ts';
 import { secretReasonOf } from '../private-files.ts';
+import { secretValuesOf } from '../redaction.ts';
 import type { SpecChoice } from './choose-spec.ts';
 import type { ReleaseDraft, SetVariable } from './release-draft.ts';
 import { ignoredIn, isSecret, isTrackedIn, type ProjectSecrets, type SecretInputs } from './secrets.ts';
@@ -31,7 +32,7 @@ export async function draftRelease(
   inputs: ReleaseInputs,
   caller: Caller,
 ): Promise<{ readonly release: ReleaseDraft; readonly releaseFiles: GitPlan }> {
-  const { place, tree, secrets, set, previous, sent, isNew } = inputs;
+  const { place, tree, secrets, set, previous, sent, isNew, operator } = inputs;
   const show = (path: string): string => relative(place.home, path);
   const inMemory = (path: string): boolean => secrets.fromProduction.has(path) || set.some((one) => one.path === path);
   const untracked = [...used.keys()].filter((path) => !inMemory(path) && !isTrackedIn(tree, place, path));
@@ -61,6 +62,10 @@ export async function draftRelease(
     inMemory(path) || ignored.has(path) || local.includes(path) || (path === takeoverPath && untracked.includes(path));
   const files = [...used].flatMap(([path, { bytes }]) => (bytes ? { path, bytes, isPrivate: isPrivate(path) } : []));
   const unversioned = files.flatMap(({ path }) => (isPrivate(path) ? path : []));
+  // Production's values are concealed already. These include the ones that this run sends, or has decrypted.
+  for (const [path, file] of used)
+    if (path === draft.project.env && file.bytes && isSopsEncrypted(file.bytes)) operator.conceal(loaded.values);
+    else if (isPrivate(path) && isSecretFile(path)) operator.conceal(secretValuesOf(path, file));
   const reasons = unversioned.filter(isSecretFile).map((path) => [path, 'secret'] as const);
   const exposed = local.filter(
     (path) =>

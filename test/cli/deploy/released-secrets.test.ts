@@ -1,0 +1,27 @@
+import { join } from 'node:path';
+import { expect, it } from 'vitest';
+import { pathsOf } from '../../../src/cli/files/paths.ts';
+import { draftDeployment } from '../../../src/operations/deploy/draft-deployment.ts';
+import { ABSENT_OPERATOR } from '../../../src/operations/deploy/operator.ts';
+import { createRedactor } from '../../../src/operations/deploy/redaction.ts';
+import { localReleaseStore } from '../../../src/spec-files/delivery/local-release-store.ts';
+import { aReleasedProject } from '../support/released-project.ts';
+
+/** What the output of a build, and every error, passes through once the project is loaded. */
+async function redactorOf({ harness }: Awaited<ReturnType<typeof aReleasedProject>>, secrets: readonly string[]) {
+  const paths = pathsOf({}, harness.context);
+  const { conceal, redact } = createRedactor();
+  const lists = { files: [], profiles: [], data: [], open: [], secrets };
+  const directory = join(harness.dir, 'My.Shop');
+  const request = { cluster: 'demo', directory, ...lists, isEmptyAccepted: false, isForced: false };
+  const controller = await localReleaseStore('demo', paths).read();
+  await draftDeployment(request, paths, harness.context, { controller, operator: { ...ABSENT_OPERATOR, conceal } });
+  return redact;
+}
+
+it('redacts the values that a run sends, by --secret or as its own edit, and the password in a URL', async () => {
+  const project = await aReleasedProject();
+  await project.put('My.Shop', { '.env': 'KEY=swordfish2\nURL=postgres://app:swordfish3@db/app\n' });
+  for (const secrets of [['.env'], []])
+    expect((await redactorOf(project, secrets))('swordfish1 swordfish2 swordfish3')).not.toContain('swordfish');
+});
