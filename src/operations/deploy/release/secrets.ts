@@ -77,6 +77,7 @@ export async function readSecrets(inputs: SecretInputs, caller: Caller): Promise
   const edited: ProjectSecrets['edited'][number][] = [];
   for (const [path, { role, bytes }] of secrets) {
     operator.conceal(secretValuesOf(path, { role, bytes }));
+    if (bytes && named.includes(path) && !request.isForced) assertNotEmptied(path, bytes, place);
     if (bytes === null || named.includes(path)) continue;
     fromProduction.set(path, bytes);
     const local = place.read(path);
@@ -101,6 +102,16 @@ export async function readSecrets(inputs: SecretInputs, caller: Caller): Promise
   }
   const read = overlay(place.read, fromProduction, isWithheld);
   return { read, fromProduction, named, variables, kept, edited, withheld };
+}
+
+/** A pipeline writes an empty file if its own secret is not set, and skep has no backup of the one that it replaces. */
+function assertNotEmptied(path: string, production: Buffer, place: ProjectPlace): void {
+  const isBlank = (bytes: Buffer): boolean => bytes.toString().trim() === '';
+  const local = place.read(path);
+  if (local.kind !== 'file' || !isBlank(local.bytes) || isBlank(production)) return;
+  throw badInput(
+    `--secret ${relative(place.home, path)}: the file is empty, and would replace production's, of which skep keeps no backup. To send it anyway, add --force. Nothing was written.`,
+  );
 }
 
 function parseNames({ request, place, previous }: SecretInputs) {
