@@ -31,6 +31,7 @@ import {
 import { ABSENT_OPERATOR, type Operator } from './operator.ts';
 import { loadPreviousStack } from './previous-stack.ts';
 import { isEnvTracked } from './private-files.ts';
+import { withoutPublicValues } from './redaction.ts';
 import { releaseAdvice } from './release/advice.ts';
 import { chooseSpec } from './release/choose-spec.ts';
 import { draftRelease, type ReleaseInputs } from './release/draft-release.ts';
@@ -99,7 +100,8 @@ export async function draftDeployment(
   if (earlyChoice || isEligible) {
     const tree = await readWorkTree(place.source, caller);
     const sent = await readSentSecrets(paths, cluster, name);
-    const known = { request, place, tree, previous: running, sent, operator };
+    const conceal: Operator['conceal'] = (values) => operator.conceal(withoutPublicValues(values, [cluster, name]));
+    const known = { request, place, tree, previous: running, sent, operator: { ...operator, conceal } };
     const secrets = await readSecrets(known, caller);
     const chosen = await withOverrideChoice(
       chooseFiles(request, found, { ...place, read: secrets.read }),

@@ -29,6 +29,21 @@ export function createRedactor() {
   };
 }
 
+/** Ordinary values of an env file that also occur in skep's messages, and in the names of images. */
+const PUBLIC_VALUE = /^(production|development|postgres|localhost)$/;
+
+/**
+ * Leaves out the values that the output shows anyway, such as a database that is named after its stack. Replacing them
+ * would garble the commands in an error.
+ */
+export const withoutPublicValues = (values: Values, names: readonly string[]): Values =>
+  Object.fromEntries(
+    Object.entries(values).filter(
+      ([variable, value]) =>
+        variable !== 'COMPOSE_FILE' && !PUBLIC_VALUE.test(value) && !names.some((name) => name.includes(value)),
+    ),
+  );
+
 export type Redactor = ReturnType<typeof createRedactor>;
 
 /** The variables of an env file, or else the whole text under the file's name. */

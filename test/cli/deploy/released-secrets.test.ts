@@ -3,7 +3,7 @@ import { expect, it } from 'vitest';
 import { pathsOf } from '../../../src/cli/files/paths.ts';
 import { draftDeployment } from '../../../src/operations/deploy/draft-deployment.ts';
 import { ABSENT_OPERATOR } from '../../../src/operations/deploy/operator.ts';
-import { createRedactor } from '../../../src/operations/deploy/redaction.ts';
+import { createRedactor, withoutPublicValues } from '../../../src/operations/deploy/redaction.ts';
 import { localReleaseStore } from '../../../src/spec-files/delivery/local-release-store.ts';
 import { aReleasedProject } from '../support/released-project.ts';
 
@@ -24,4 +24,11 @@ it('redacts the values that a run sends, by --secret or as its own edit, and the
   await project.put('My.Shop', { '.env': 'KEY=swordfish2\nURL=postgres://app:swordfish3@db/app\n' });
   for (const secrets of [['.env'], []])
     expect((await redactorOf(project, secrets))('swordfish1 swordfish2 swordfish3')).not.toContain('swordfish');
+});
+
+it('leaves the words of its own messages alone', async () => {
+  const project = await aReleasedProject('NODE_ENV=production\nCOMPOSE_FILE=compose.yaml\n');
+  const message = "To send production's version, add --file compose.yaml";
+  expect((await redactorOf(project, []))(message)).toBe(message);
+  expect(withoutPublicValues({ DB: 'web-shop', KEY: 'web-shop-key' }, ['web-shop'])).toEqual({ KEY: 'web-shop-key' });
 });

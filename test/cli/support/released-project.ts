@@ -4,7 +4,7 @@ import { stackSourceSchema } from '../../../src/model/stack-source.ts';
 import { decodeFile } from '../../../src/spec-files/delivery/cluster-files.ts';
 import { aProjectWithController } from './deploy-controller.ts';
 
-export const BUILT_COMPOSE = 'services: {web: {build: ., env_file: .env}, cache: {image: "memcached:1"}}';
+const BUILT_COMPOSE = 'services: {web: {build: ., env_file: .env}, cache: {image: "memcached:1"}}';
 
 /** A built project with `released: true`, which a controller on this computer runs. */
 export async function aReleasedProject(env = 'KEY=swordfish1\n') {
