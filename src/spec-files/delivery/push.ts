@@ -27,6 +27,7 @@ import { gitSourceIn } from './git/source.ts';
 import { cleanCommitOf, ignoredPaths } from './git/work-tree.ts';
 import { rememberPush } from './last-push.ts';
 import { assertNoUnseenPush } from './overwrite-check.ts';
+import { assertKeepsReleases } from './release-check.ts';
 import { convertedReleases, filesOfReleases, isReleasePath, releasesIn } from './releases.ts';
 import { specOriginFile } from './spec-origin.ts';
 
@@ -92,6 +93,7 @@ async function tryPush(
   const project = { ...pushedFilesOfBranch(current, cluster), ...local };
   const converted = git === null ? convertedReleases(current, located) : {};
   if (!force) {
+    if (git === null) await assertKeepsReleases(current, located, project, paths, caller);
     // The files of a converted stack leave the project, but are not lost.
     const moved = filesOfReleases(converted, located, paths.specs);
     await assertNoUnseenPush(cluster, current, { ...moved, ...project }, paths, caller);

@@ -149,6 +149,23 @@ describe('skep push', () => {
     expect([await current(), entryIn((await store.read()).located, 'shop')?.timeout]).toEqual([aRelease(2), '1m']);
   });
 
+  it('returns a released stack to its copy only with released: false, and to other secrets only with --force', async () => {
+    const { install, origin, push, publish, store } = await team({
+      'prod.yaml': specWith(shopEntry(BUILT)),
+      ...shopFiles(1),
+    });
+    await install();
+    await origin.commit({ 'prod.yaml': specWith(shopEntry()) });
+    await push();
+    await publish(aRelease(2, { files: { ...aRelease(2).files, 'stacks/shop/.env': encodeFile('KEY=rotated\n') } }));
+    await origin.commit({ 'prod.yaml': specWith(shopEntry(BUILT)) });
+    await expect(push()).rejects.toThrow('set released: false');
+    await origin.commit({ 'prod.yaml': specWith(shopEntry(`${BUILT}, released: false`)) });
+    await expect(push()).rejects.toThrow(/git ignores: stacks\/shop\/\.env\. .*--force/);
+    await push(true);
+    expect(entryIn((await store.read()).located, 'shop')?.released).toBe(false);
+  });
+
   it('converts an entry that gains the field, from a clone without the secrets', async () => {
     const { install, origin, push, destination, dir, controller, current } = await team({
       'prod.yaml': specWith(shopEntry(BUILT)),
