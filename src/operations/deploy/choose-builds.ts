@@ -1,7 +1,7 @@
 import { badInput } from '../../base/exit.ts';
 import { builderOf, buildIn } from '../../compose/built-images.ts';
 import type { Project } from '../../compose/project/load-project.ts';
-import { shippedImageName } from '../../model/shipped-images.ts';
+import { isShippedImage, shippedImageName } from '../../model/shipped-images.ts';
 import type { LocatedProject } from './locate-project.ts';
 
 /** Which services `skep deploy` builds. Pure. */
@@ -32,6 +32,26 @@ export interface BuildPlan {
 export const UNKNOWN_DIGEST = `sha256:${'0'.repeat(64)}`;
 
 const repositoryOf = (image: string): string => image.replace(/:[^/]+$/, '');
+
+/**
+ * Keeps the images that `skep set-image` gave to the pulled services of a release, unless their Compose image has changed.
+ * @param previous the project and the `built` of the current release
+ */
+export function withSetImages(
+  builds: BuildPlan,
+  project: Project,
+  previous: { readonly project: Project; readonly built: BuildPlan['built'] },
+): BuildPlan {
+  const isKept = ([key, image]: readonly [string, string]): boolean => {
+    const written = project.services.get(key)?.value.image;
+    const isSame = written !== undefined && written === previous.project.services.get(key)?.value.image;
+    return isSame && !isShippedImage(image);
+  };
+  return {
+    ...builds,
+    built: { ...Object.fromEntries(Object.entries(previous.built).filter(isKept)), ...builds.built },
+  };
+}
 
 export function chooseBuilds(
   project: Project,

@@ -16,7 +16,7 @@ import type { ControllerFiles } from '../../spec-files/delivery/release-store.ts
 import { entryIn } from '../../spec-files/delivery/releases.ts';
 import { findClusterSpec } from '../../spec-files/find-spec.ts';
 import { allLocatedSpecs, type LocatedSpec, readSpecDirectory } from '../../spec-files/spec-files.ts';
-import { chooseBuilds } from './choose-builds.ts';
+import { chooseBuilds, withSetImages } from './choose-builds.ts';
 import { planData } from './data-directories.ts';
 import type { DeployDraft, DeployRequest } from './deploy-plan.ts';
 import { findProject } from './find-project.ts';
@@ -131,6 +131,13 @@ export async function draftDeployment(
     running,
     project,
     ...parts,
+    builds:
+      spec && running && isReleased(deployed) && request.buildMode === 'none'
+        ? withSetImages(parts.builds, parts.loaded, {
+            project: running.project,
+            built: running.source.entry.built ?? {},
+          })
+        : parts.builds,
   };
   const used = () => parts.translate({ ...declaration, built: parts.builds.built, data: [...parts.data.paths] });
   const released = spec && inputs && (await draftRelease(base, used(), spec, inputs, caller));

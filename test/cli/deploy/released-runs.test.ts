@@ -8,3 +8,15 @@ it("replaces production's secret with an empty file only with --force", async ()
   expect([code, output, releasedEnv()]).toEqual([2, expect.stringContaining('add --force'), 'KEY=swordfish1\n']);
   expect([(await deploy('--secret', '.env', '--force')).code, releasedEnv()]).toEqual([0, '\n']);
 });
+
+it('keeps the image that skep set-image gave to a pulled service, in a run that builds nothing', async () => {
+  const { run, deploy, put, release } = await aReleasedProject();
+  await run('set-image', 'demo', 'myshop_cache', 'memcached:2');
+  await put('My.Shop', { '.env': 'KEY=swordfish2\n' });
+  const { code, output } = await deploy('--no-build', '--secret', '.env');
+  expect([code, release().entry.built?.cache], output).toEqual([0, 'memcached:2']);
+  await put('My.Shop', {
+    'compose.yaml': 'services: {web: {build: ., env_file: .env}, cache: {image: "memcached:3"}}',
+  });
+  expect([(await deploy('--no-build')).code, release().entry.built?.cache]).toEqual([0, undefined]);
+});
