@@ -7,7 +7,7 @@ import type { StackPreview } from './preview.ts';
 import { sendsSpec, sourceOf } from './release/publish.ts';
 
 /** Whether the stack is healthy, and the run would change neither its services, its files, the spec nor a registry. */
-function changesNothing(plan: DeployPlan, preview: StackPreview | null): boolean {
+export function changesNothing(plan: DeployPlan, preview: StackPreview | null): boolean {
   const { status, stack, rendered, release, copy, controller, builds } = plan;
   const { state, hash } = status?.status.stacks?.find(({ name }) => name === stack.name) ?? {};
   const isRunning = state === 'Healthy' && hash === rendered.desired.hash;

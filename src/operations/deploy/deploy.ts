@@ -7,7 +7,7 @@ import type { ReleaseStore } from '../../spec-files/delivery/release-store.ts';
 import { type BuiltImage, buildImages } from './build/build-images.ts';
 import { pushImages } from './build/push-images.ts';
 import { sendImages } from './build/send-images.ts';
-import { confirmPlan } from './confirm-plan.ts';
+import { changesNothing, confirmPlan } from './confirm-plan.ts';
 import type { DeployContext } from './deploy-context.ts';
 import type { DeployDraft, DeployPlan, DeployRequest } from './deploy-plan.ts';
 import { draftDeployment } from './draft-deployment.ts';
@@ -19,7 +19,7 @@ import { planDeployment, withRendering } from './plan-deployment.ts';
 import type { StackPreview } from './preview.ts';
 import type { Redactor } from './redaction.ts';
 import { guardRelease } from './release/guards.ts';
-import { publishRelease } from './release/publish.ts';
+import { controllerSpecOf, publishRelease } from './release/publish.ts';
 import { writeDeployment } from './write-deployment.ts';
 
 /** The steps of `skep deploy` up to the wait: read, load, guard, build, plan, ask, send, and publish or write. */
@@ -71,6 +71,10 @@ export async function runDeployment(
       await writeDeployment(plan, context);
       return { plan, published: null };
     }
+    // Nobody was asked. A publication would give this directory the rights of the one that made the release.
+    const { current } = plan.release;
+    if (!yes && current?.releasedFrom !== undefined && changesNothing(plan, preview))
+      return { plan: { ...plan, spec: controllerSpecOf(plan, plan.release) }, published: current };
     const result = await publishRelease(plan, plan.release, store, context);
     if (result) return { plan: { ...plan, spec: result.spec }, published: result.source };
     context.warn('Another run has changed the files of the controller first. Checking this release again.');

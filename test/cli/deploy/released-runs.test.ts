@@ -20,3 +20,11 @@ it('keeps the image that skep set-image gave to a pulled service, in a run that 
   });
   expect([(await deploy('--no-build')).code, release().entry.built?.cache]).toEqual([0, undefined]);
 });
+
+it('publishes nothing in a run that changes nothing, and so asks nothing', async () => {
+  const { run, reconcile, release } = await aReleasedProject();
+  const before = release();
+  await reconcile();
+  const { code, output } = await run('deploy', 'demo', 'My.Shop');
+  expect([code, output, release()]).toEqual([0, expect.stringContaining('Nothing changed'), before]);
+});

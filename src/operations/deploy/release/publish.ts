@@ -82,8 +82,13 @@ export async function publishRelease(
   await writeSentSecrets(paths, request.cluster, project.name, release.sent).catch((error: Error) =>
     context.warn(`Warning: cannot record this release in ${relative(context.cwd, paths.state)}: ${error.message}`),
   );
+  return { source, spec: sent?.document.spec ?? controllerSpecOf(plan, release) };
+}
+
+/** The spec that the controller has after a run that sends none. */
+export function controllerSpecOf({ controller, spec }: DeployPlan, release: ReleaseDraft): ClusterSpec {
   const isPushed = release.spec.kind !== 'local' && release.spec.kind !== 'git';
-  return { source, spec: (isPushed ? (sent ?? controller.located)?.document.spec : null) ?? plan.spec };
+  return (isPushed ? controller.located?.document.spec : null) ?? spec;
 }
 
 /** Null while the controller still has the release, and if it cannot be asked. */
