@@ -13,7 +13,7 @@ import { explainOlderController } from '../../report/older-controller.ts';
 import { readStatus } from '../../report/status-files.ts';
 import { isDefaultOverride } from '../../spec-files/default-files.ts';
 import type { ControllerFiles } from '../../spec-files/delivery/release-store.ts';
-import { entryIn } from '../../spec-files/delivery/releases.ts';
+import { DamagedRelease, entryIn } from '../../spec-files/delivery/releases.ts';
 import { findClusterSpec } from '../../spec-files/find-spec.ts';
 import { allLocatedSpecs, type LocatedSpec, readSpecDirectory } from '../../spec-files/spec-files.ts';
 import { chooseBuilds, withSetImages } from './choose-builds.ts';
@@ -87,7 +87,7 @@ export async function draftDeployment(
   const deployed = entryIn(controller.located, name);
   // A local controller reads a project in the specs directory itself, so it has no earlier version of it.
   const hasSource = found.entry && (earlyChoice || controller.set || !found.isInPlace);
-  const source = hasSource ? controller.releaseOf(name) : null;
+  const source = hasSource ? releaseToReplace(controller, name, request) : null;
   const release = earlyChoice || isReleased(deployed) ? source : null;
   const place = await placeProject(request, found, { located, others, specs: paths.specs, release });
   const entry = deployed ?? found.entry;
@@ -143,6 +143,16 @@ export async function draftDeployment(
   const released = spec && inputs && (await draftRelease(base, used(), spec, inputs, caller));
   const draft = { ...base, release: null, ...released };
   return { ...draft, entry: entryOf(draft) };
+}
+
+/** With `--replace`, a damaged release counts as a lost one. */
+function releaseToReplace(controller: ControllerFiles, stack: string, { isReplacing }: DeployRequest) {
+  try {
+    return controller.releaseOf(stack);
+  } catch (error) {
+    if (isReplacing && error instanceof DamagedRelease) return null;
+    throw error;
+  }
 }
 
 async function localStart(cluster: string, paths: Paths): Promise<DraftStart> {

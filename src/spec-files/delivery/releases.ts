@@ -1,4 +1,5 @@
 import { dirname, join, relative, sep } from 'node:path';
+import { z } from 'zod';
 import { CliError } from '../../base/exit.ts';
 import { parseJson } from '../../base/parse-json.ts';
 import type { ReadEntry } from '../../compose/project/entries.ts';
@@ -42,12 +43,20 @@ export const entryIn = (located: LocatedSpec | null, stack: string): StackDeclar
 export const releaseText = (source: StackSource, entry: StackDeclaration | undefined): string =>
   `${JSON.stringify({ ...source, supersedes: entry?.built } satisfies StackSource)}\n`;
 
+/** No version of skep can read the release, so only a new one repairs the stack. */
+export class DamagedRelease extends CliError {}
+
+const laterFormatSchema = z.object({ format: z.number().gt(1) });
+
 /** Never quotes the text, which has secrets. */
 export function parseRelease(stack: string, text: string, entry: StackDeclaration | undefined): StackSource {
   const source = parseJson(stackSourceSchema, text);
-  if (source === null)
-    throw new CliError(`The release of stack ${stack} is damaged, or was written by a newer version of skep.`);
-  return entry ? withEntryImages(source, entry) : source;
+  if (source) return entry ? withEntryImages(source, entry) : source;
+  if (parseJson(laterFormatSchema, text))
+    throw new CliError(`The release of stack ${stack} was written by a newer version of skep. Upgrade this one.`);
+  throw new DamagedRelease(
+    `The release of stack ${stack} is damaged. To make a new one, deploy with --replace from a directory that has production's secrets, and name each with --secret.`,
+  );
 }
 
 /**

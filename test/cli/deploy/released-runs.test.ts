@@ -1,3 +1,4 @@
+import { writeFileSync } from 'node:fs';
 import { expect, it } from 'vitest';
 import { aReleasedProject } from '../support/released-project.ts';
 
@@ -27,4 +28,14 @@ it('publishes nothing in a run that changes nothing, and so asks nothing', async
   await reconcile();
   const { code, output } = await run('deploy', 'demo', 'My.Shop');
   expect([code, output, release()]).toEqual([0, expect.stringContaining('Nothing changed'), before]);
+});
+
+it('replaces a damaged release as its error advises, but never one of a later format', async () => {
+  const { deploy, releaseFile, releasedEnv } = await aReleasedProject();
+  writeFileSync(releaseFile, '{"format":2}');
+  expect(await deploy('--replace')).toMatchObject({ code: 1, output: expect.stringContaining('Upgrade') });
+  writeFileSync(releaseFile, '{"format":1,"fil');
+  expect(await deploy()).toMatchObject({ code: 1, output: expect.stringMatching(/damaged.*--replace.*--secret/) });
+  const { code, output } = await deploy('--replace', '--secret', '.env');
+  expect([code, releasedEnv()], output).toEqual([0, 'KEY=swordfish1\n']);
 });
