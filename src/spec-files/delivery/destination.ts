@@ -11,6 +11,7 @@ import {
   type PublishRequest,
   type PublishResult,
 } from '../../model/installed/file-set.ts';
+import { FILE_SET_PATHS } from '../../model/installed/layout.ts';
 
 /** Where the file set of one cluster is stored for its controller. */
 export interface FileDestination {
@@ -62,8 +63,16 @@ export function objectDestination(object: FileSetObject, clock: Clock): FileDest
 
 /** The layer was replaced after the sender had read it. */
 export class ConcurrentPush extends CliError {}
-/** The swarm names a layer that the manager does not have, as after a recovery. No base matches it. */
-export class LostPush extends CliError {}
+/** The swarm names a layer that the manager does not have, as after a recovery. */
+export class LostPush extends CliError {
+  /** Of that layer. Null if the swarm names none. */
+  readonly digest: string | null;
+
+  constructor(message: string, digest: string | null) {
+    super(message);
+    this.digest = digest;
+  }
+}
 
 /** Publishes for a command: rejects with a message for the operator unless the layer is stored. */
 export async function publishLayer(
@@ -80,7 +89,12 @@ export async function publishLayer(
   const stored = (await destination.read())?.[request.layer];
   if (stored?.digest === result.current?.digest || (stored?.digest ?? null) !== request.base)
     throw new ConcurrentPush(`A push by ${author} arrived first. Nothing was sent: try again.`);
+  const hasReleases = Object.keys(stored?.files ?? {}).some((path) => path.startsWith(`${FILE_SET_PATHS.releases}/`));
+  const releases = hasReleases
+    ? `\nEach released stack then returns to the last release that ${destination.name} has, including its secrets. Afterwards, run ${SKEP.deploy(cluster)} for each.`
+    : '';
   throw new LostPush(
-    `${destination.name} lacks the files that ${author} pushed last. Nothing was sent. If the managers that stored those files are lost, replace them with yours: ${SKEP.push(cluster, { force: true })}`,
+    `${destination.name} lacks the files that ${author} pushed last. Nothing was sent. If the managers that stored those files are lost, replace them with yours: ${SKEP.push(cluster, { force: true })}${releases}`,
+    result.current?.digest ?? null,
   );
 }

@@ -62,23 +62,26 @@ export async function pushFiles(
   paths: Paths,
   caller: Caller,
 ): Promise<PushResult> {
-  let lostCount = 0;
+  let lost: LostPush | null = null;
+  let isConfirmed = false;
   for (let attempt = 1; ; attempt++) {
     try {
       // A forced push swaps too, or it could lose a concurrent release. A manager that only lags catches up in between.
-      return await tryPush(destination, { ...request, replacesLost: lostCount > 1 }, paths, caller);
+      return await tryPush(destination, { ...request, lost: isConfirmed ? lost : null }, paths, caller);
     } catch (error) {
       // A release also changes the pushed layer, and so does a commit that stops tracking a file. All checks run again.
       const isLost = request.force && error instanceof LostPush;
       if (!(isLost || error instanceof ConcurrentPush) || attempt === MAX_ATTEMPTS) throw error;
-      lostCount = isLost ? lostCount + 1 : 0;
+      const latest: LostPush | null = error instanceof LostPush ? error : null;
+      isConfirmed = latest !== null && latest.digest === lost?.digest;
+      lost = latest;
     }
   }
 }
 
 async function tryPush(
   destination: FileDestination,
-  { cluster, located, settings, force, by, extra, replacesLost }: PushRequest & { readonly replacesLost: boolean },
+  { cluster, located, settings, force, by, extra, lost }: PushRequest & { readonly lost: LostPush | null },
   paths: Paths,
   caller: Caller,
 ): Promise<PushResult> {
@@ -104,9 +107,9 @@ async function tryPush(
   const layer = { ...others, ...(await extra?.(before)), ...project };
   const files = { ...layer, ...originAfterPush(current, layer, cluster, paths) };
   const commit = git === null ? await cleanCommitOf(paths.specs, caller) : null;
-  // After a recovery, the swarm may name files that no surviving manager has. No base would match those.
-  const base = replacesLost ? {} : { base: current.pushed?.digest ?? null };
-  const head = await publishLayer(destination, cluster, { layer: 'pushed', files, commit, by, ...base });
+  // After a recovery, the swarm may name files that no surviving manager has. Only those are replaced unread.
+  const base = lost ? lost.digest : (current.pushed?.digest ?? null);
+  const head = await publishLayer(destination, cluster, { layer: 'pushed', files, commit, by, base });
   const own = filterFiles(local, (path) => existsSync(join(paths.specs, specsPath(path))));
   await rememberPush(cluster, { files, own, head }, paths);
   const overridden = Object.keys(own).filter((path) => current.git?.files[path] !== undefined);

@@ -139,7 +139,7 @@ export async function createInstalledHarness(more = '') {
   }
 
   function publish({ files, commit, by, base }: PublishRequest): string {
-    if (managers.lostDigest !== null && base !== undefined)
+    if (managers.lostDigest !== null && base !== undefined && base !== managers.lostDigest)
       return JSON.stringify({ kind: 'conflict', current: { by: 'bob', digest: managers.lostDigest } });
     const pushed = { files, commit, by, at: harness.clock.now(), digest: layerDigest(files) };
     managers.fileSet = { sequence: (managers.fileSet?.sequence ?? 0) + 1, git: null, pushed };

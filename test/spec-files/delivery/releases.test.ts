@@ -133,6 +133,23 @@ describe('the store of releases', () => {
 });
 
 describe('skep push', () => {
+  it('replaces only the layer that is lost with --force, and no release that arrives after it', async () => {
+    const { install, publish, origin, push, destination } = await team();
+    await install();
+    await publish(aRelease(1));
+    await origin.commit({ 'prod.yaml': specWith(shopEntry('released: true, timeout: 1m')) });
+    const named = ['lost', 'lost', 'later', 'latest'];
+    const lagging: FileDestination = {
+      ...destination,
+      async publish({ base, ...request }) {
+        const digest = named.shift() ?? '';
+        if (base === undefined || base === digest) return destination.publish(request);
+        return { kind: 'conflict', current: { digest, commit: null, by: 'ci', at: 0 } };
+      },
+    };
+    await expect(push(true, lagging)).rejects.toThrow('returns to the last release that m1 has');
+  });
+
   it('loses no release that arrives while it runs, even with --force', async () => {
     const { install, publish, origin, push, destination, current, store } = await team();
     await install();
