@@ -26,6 +26,8 @@ export interface ImageEdit {
   readonly file: { readonly path: string; readonly text: string } | null;
   /** Set if the service already has the image because of a variable in this env file. */
   readonly envPath?: string;
+  /** Replaces the usual line for an unchanged service, or follows that for an edit. */
+  readonly note?: string;
   /** The variable that is set in an env file, if any. */
   readonly variable: string | null;
   readonly sideEffects: SideEffects;
@@ -78,7 +80,11 @@ export function planReleasedEdit(
   const edit = { variable: null, sideEffects: NO_SIDE_EFFECTS };
   if (entry.built?.[key] === image) {
     const isDelivered = document.spec !== null && status?.observedSpecHash === specHashOf(document.spec);
-    if (!isDelivered || running === undefined || running === image) return { ...edit, before: image, file: null };
+    if (running === image) return { ...edit, before: image, file: null };
+    if (!isDelivered || running === undefined) {
+      const note = `${file.shown} already names this image for ${name}, but a later release may have replaced it. To see which image runs: ${SKEP.explain(cluster, name)}`;
+      return { ...edit, before: image, file: null, note };
+    }
     throw badInput(
       `${file.shown} already has this image for ${name}, but a later release has replaced it. To return to it: ${SKEP.rollback(cluster, entry.name)}`,
     );
@@ -86,7 +92,8 @@ export function planReleasedEdit(
   refuseBareVersion(image, running === undefined || isShippedImage(running) ? `registry.example.com/${key}` : running);
   const change = { path: `spec.stacks[${stacks.indexOf(entry)}].built.${key}`, value: image };
   const before = running === undefined ? 'the image of its release' : describeImage(running, status?.imageLabels);
-  return { ...edit, before, file: { path: file.path, text: changeText(file.text, cluster, [change]).text } };
+  const note = 'The next release that builds replaces this image with the one that the project builds or names.';
+  return { ...edit, before, note, file: { path: file.path, text: changeText(file.text, cluster, [change]).text } };
 }
 
 /** Computes the smallest edit after which the service has this image. Writes nothing. */

@@ -41,7 +41,7 @@ export async function setImage(
   if (place.document.spec === null)
     throw badInput(`the spec of ${cluster} has errors: ${SKEP.validate(place.file.path)}`);
   const status = (await readStatus(paths.status, cluster))?.status;
-  const { before, file, envPath, variable, sideEffects } =
+  const { before, file, envPath, variable, sideEffects, note } =
     planReleasedEdit(place, { cluster, service, image }, status) ??
     planBuiltEdit(place, cluster, service, image) ??
     (await planImageEdit(cluster, await readComposeServices(place, paths.specs), service, image));
@@ -50,7 +50,7 @@ export async function setImage(
     throw badInput(
       `${relative(cwd, source)} sets the image of ${service}, but git does not track that file, so a commit would omit the change. Set the image in a tracked file`,
     );
-  if (file === null) return [`${service} already has the image ${image}.`];
+  if (file === null) return [note ?? `${service} already has the image ${image}.`];
   const shown = relative(cwd, file.path);
   const users = await stacksUsing(file.path, paths);
   if (users.length > 1 && !shared)
@@ -61,6 +61,7 @@ export async function setImage(
   return [
     `${service}: ${describeImage(before)} → ${image} (${variable ? `${variable} in ` : ''}${shown})`,
     ...describeSideEffects(sideEffects),
+    ...(note ? [note] : []),
   ];
 }
 

@@ -110,6 +110,12 @@ describe('skep set-image', () => {
     ]);
   });
 
+  it('does not claim that a released service has an image, unless a status shows that', async () => {
+    const stack = 'format: Compose, compose: [shop.yml], released: true, built: {web: "web:1"}';
+    expect((await setImage({}, stack, 'shop_web', 'web:1')).output).toContain('a later release may have replaced it');
+    expect((await setImage({}, stack, 'shop_web', 'web:2')).output).toContain('The next release that builds');
+  });
+
   it('changes nothing if the service already has the image', async () => {
     const files = { 'shop.yml': withImage('web:$TAG'), 'shop.env': 'TAG=1\n' };
     expect(await setImage(files, WITH_ENV, 'shop_web', 'web:1')).toEqual({
