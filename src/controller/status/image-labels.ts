@@ -4,7 +4,17 @@ import type { ClusterStatus } from '../../model/status/status.ts';
 import type { StatusInput } from './status-input.ts';
 
 /** The parts of a status whose sentences may name a shipped image. A value that is only an image keeps its name. */
-const WITH_TEXT = ['because', 'conditions', 'stacks', 'services', 'deployments', 'plan', 'lastProblem'] as const;
+const WITH_TEXT = [
+  'because',
+  'conditions',
+  'stacks',
+  'services',
+  'deployments',
+  'plan',
+  'lastProblem',
+  'drift',
+  'notices',
+] as const;
 
 function mapTexts(value: unknown, change: (text: string) => string): unknown {
   if (typeof value === 'string') return isShippedImage(value) ? value : change(value);
@@ -24,9 +34,17 @@ export function withLabelledImages(status: ClusterStatus, { before, observed }: 
   const mentioned = new Set(shippedImagesIn(JSON.stringify(parts)));
   const labels = Object.entries(known).filter(([image]) => mentioned.has(image));
   const label = (text: string): string => (text.includes(SHIPPED_IMAGE_HOST) ? withImageLabels(text, known) : text);
+  const labelled = { ...status, ...(mapTexts(parts, label) as Partial<ClusterStatus>) };
+  // A drift is recognized by its text, which the previous status has only with labels.
+  const drift = labelled.drift.map((entry) => {
+    const previous = before?.status.drift.find(
+      ({ what, difference }) => what === entry.what && difference === entry.difference,
+    );
+    return { ...entry, since: previous?.since ?? entry.since };
+  });
   return {
-    ...status,
-    ...(mapTexts(parts, label) as Partial<ClusterStatus>),
+    ...labelled,
+    drift,
     ...(labels.length > 0 && { imageLabels: Object.fromEntries(labels) }),
   };
 }
