@@ -1,6 +1,6 @@
 import { existsSync } from 'node:fs';
 import { join, relative } from 'node:path';
-import { type ImageLabels, imageLabelsOf } from '../../model/image-names.ts';
+import { describeImage, type ImageLabels, imageLabelsOf, shortCommit } from '../../model/image-names.ts';
 import type { DeployPlan } from '../../operations/deploy/deploy-plan.ts';
 import { MANIFEST } from '../../operations/deploy/project-copy.ts';
 import { imageCommitsOf, sendsSpec } from '../../operations/deploy/release/publish.ts';
@@ -54,6 +54,19 @@ function describeKeptSecrets({ release, project }: DeployPlan): readonly string[
       ? `Production keeps its ${name}. Yours differs in ${variables.join(', ')}; --secret VARIABLE sends a value.`
       : `Production keeps its ${name}. Yours differs; --secret ${name} sends it.`;
   });
+}
+
+/** For the result, whose commit is otherwise taken for that of the running code. */
+export function describeOlderImages(plan: DeployPlan): readonly string[] {
+  const { release, builds, stack } = plan;
+  if (!release?.commit || builds.targets.length > 0) return [];
+  const commits = imageCommitsOf(plan, release);
+  const own = shortCommit(release.commit);
+  const kept = Object.entries(stack.built ?? {}).flatMap(([key, image]) => {
+    const label = commits[key] ? shortCommit(commits[key]) : describeImage(image);
+    return label === own ? [] : `${key} (${label})`;
+  });
+  return kept.length > 0 ? [`Nothing was built, so these services keep their images: ${kept.join(', ')}.`] : [];
 }
 
 /** For the result. */
