@@ -39,12 +39,23 @@ export function describeRelease(plan: DeployPlan, show: (path: string) => string
     ...(isOnlyRemote ? ['Only the controller gets the changes to the entry. Repeat them after you pull.'] : []),
     ...(secrets.length > 0 ? [`Secrets to send: ${secrets.join('; ')}`] : []),
     ...(request.isPrompted ? describeKeptSecrets(plan) : []),
+    ...describeDroppedSecrets(plan),
     ...(hasCopy && isConverted
       ? [
           `The release replaces the copy in ${show(project.home)}. Move any file that you added there into the project, and then delete that directory, including the files that git ignores.`,
         ]
       : []),
   ];
+}
+
+/** The controller may have the only copy, and neither `git revert` nor a later release brings it back. */
+function describeDroppedSecrets({ running, git, project }: DeployPlan): readonly string[] {
+  const dropped = (running?.privateFiles ?? []).filter((path) => {
+    const role = running?.files.get(path)?.role;
+    return (role === 'env' || role === 'secret') && !git.files.some((file) => file.path === path);
+  });
+  const names = dropped.map((path) => relative(project.home, path)).join(', ');
+  return names ? [`Secrets to delete, because the stack no longer reads them: ${names}. skep keeps no backup.`] : [];
 }
 
 function describeKeptSecrets({ release, project }: DeployPlan): readonly string[] {

@@ -39,3 +39,12 @@ it('replaces a damaged release as its error advises, but never one of a later fo
   const { code, output } = await deploy('--replace', '--secret', '.env');
   expect([code, releasedEnv()], output).toEqual([0, 'KEY=swordfish1\n']);
 });
+
+it('names a secret that the release deletes', async () => {
+  const { put, deploy } = await aReleasedProject();
+  const withToken = 'services: {web: {build: ., secrets: [token]}}\nsecrets: {token: {file: token.txt}}';
+  await put('My.Shop', { 'compose.yaml': withToken });
+  expect((await deploy('--secret', 'token.txt', '--timeout', '0s')).output).not.toContain('Secrets to delete');
+  await put('My.Shop', { 'compose.yaml': 'services: {web: {build: .}}' });
+  expect((await deploy('--timeout', '0s')).output).toMatch(/Secrets to delete.*: token\.txt\. /);
+});
