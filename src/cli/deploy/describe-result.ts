@@ -8,7 +8,7 @@ import type { DeployPlan } from '../../operations/deploy/deploy-plan.ts';
 import { overrideWarningOf } from '../../operations/deploy/project-warnings.ts';
 import { readStatus } from '../../report/status-files.ts';
 import { nameList } from '../../report/words.ts';
-import { describeOlderImages, describeSecretResults } from './describe-release.ts';
+import { describeOlderImages, describeSecretResults, describeUnsentImages } from './describe-release.ts';
 import { describeRenewal } from './describe-routes.ts';
 
 /** The last lines of a successful `skep deploy`. */
@@ -41,6 +41,7 @@ export async function describeResult(plan: DeployPlan): Promise<readonly string[
     ...(isUnchanged ? describeKeptTags(plan) : []),
     ...describeUnbuilt(plan),
     ...describeOlderImages(plan),
+    ...describeUnsentImages(plan),
     ...describeSecretResults(plan),
     ...(override ? [`Warning: ${override}`] : []),
   ];
