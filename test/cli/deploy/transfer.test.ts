@@ -21,7 +21,9 @@ const DOCKER = `#!/bin/sh
 here=\${0%/*}
 echo "$*" >>"$here/calls"
 case "$1 $2" in
-  'buildx bake') [ "$3" != --help ] || exec cat "$here/help"; cat >/dev/null; while [ "$1" != --metadata-file ]; do shift; done; echo '{}' >"$2" ;;
+  'buildx bake') [ "$3" != --help ] || exec cat "$here/help"; cat >/dev/null
+    for each; do case $each in --file=*) cat "\${each#*=}" >>"$here/calls" ;; esac; done
+    while [ "$1" != --metadata-file ]; do shift; done; echo '{}' >"$2" ;;
   'image inspect') case $3 in *json*) echo '{}' ;; *) echo built ;; esac ;;
   save*) cat "$here/image.tar" ;;
   push*) [ ! -e "$here/denied" ] || { echo denied >&2; exit 1; }; echo 'live: digest: ${DIGEST} size: 1' ;;
@@ -116,13 +118,17 @@ describe('a build with privileges', () => {
   });
 
   it.each([
-    [{ ssh: ['default'] }, 'Sent the image'],
-    [{ network: 'host' }, 'needs buildx 0.17'],
-  ])('such as %j is never done without them by a buildx that has no --allow', async (build, expected) => {
+    [{ ssh: ['default'] }, undefined, false],
+    [{ network: 'host' }, 'host', false],
+    [{ network: 'none' }, 'none', false],
+    [{ privileged: true }, undefined, true],
+  ])('such as %j runs as in skep 0.9 with a buildx that has no --allow', async (build, network, isWarned) => {
     const { deploy, put, calls, output } = await aProjectWithNodes(build);
     await put('bin', { help: '' });
-    await deploy('--yes', '--build');
-    expect([calls(), output()]).toEqual([expect.not.stringContaining('--allow'), expect.stringContaining(expected)]);
+    expect(await deploy('--yes', '--build')).toBe(WRITTEN);
+    expect(calls()).not.toContain('--allow');
+    expect(/"web":{"build":.*"network":"(\w+)"/.exec(calls())?.[1]).toBe(network);
+    expect(output().includes('this buildx ignores privileged')).toBe(isWarned);
   });
 });
 

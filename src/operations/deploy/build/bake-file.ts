@@ -21,6 +21,8 @@ export interface BakeFile {
   readonly text: string;
   /** The variables that carry the build secrets, which thus reach no file. */
   readonly env: Readonly<Record<string, string>>;
+  /** A Compose file with only the targets' `network`, which bake merges with `text`. Null if no target has one. */
+  readonly networks: string | null;
 }
 
 /** bake allows no dot in the name of a target. */
@@ -45,7 +47,14 @@ export function bakeFileOf(builds: ReadonlyMap<string, ResolvedBuild>, targets: 
   const target = JSON.stringify(Object.fromEntries(definitions)).replace(/([$%])\{/g, '$1$1{');
   // bake first tries to read its stdin as a Compose file, and would print the part of a value after a $, as the name of an
   // unset variable. A repeated key ends that attempt, because it is invalid YAML. In bake's format, this one is a comment.
-  return { text: `{"//":"","//":"","target":${target}}`, env };
+  return { text: `{"//":"","//":"","target":${target}}`, env, networks: networksFileOf(builds) };
+}
+
+function networksFileOf(builds: ReadonlyMap<string, ResolvedBuild>): string | null {
+  const services = [...builds].flatMap(([key, { network }]) =>
+    network && network !== 'default' ? [[targetNameOf(key), { build: { context: '.', network } }]] : [],
+  );
+  return services.length > 0 ? JSON.stringify({ services: Object.fromEntries(services) }) : null;
 }
 
 const mapValues = <T>(map: Readonly<Record<string, T>> = {}, convert: (value: T) => string) =>

@@ -148,10 +148,7 @@ async function bakeFor(
       targets: targets.map(({ key }) => key),
       directory: project.source,
       privileges: [...new Set(all.flatMap((build) => privilegesOf(build, project.source)))],
-      needsEntitlements: all.some(
-        ({ network = 'default', privileged, entitlements = [] }) =>
-          network !== 'default' || privileged || entitlements.length > 0,
-      ),
+      hasEntitlements: all.some(({ privileged, entitlements = [] }) => privileged || entitlements.length > 0),
     },
     context,
   );

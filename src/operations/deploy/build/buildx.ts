@@ -1,6 +1,6 @@
 import { execFile, spawn } from 'node:child_process';
 import { once } from 'node:events';
-import { mkdtemp, readFile, rm } from 'node:fs/promises';
+import { mkdtemp, readFile, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { createInterface } from 'node:readline';
@@ -40,27 +40,35 @@ export interface Bake {
   readonly directory: string;
   /** The values of `--allow`. bake cannot ask for them, because its stdin is the file. */
   readonly privileges: readonly string[];
-  /** True: a target has `network` or entitlements. */
-  readonly needsEntitlements: boolean;
+  /** True: a target has `privileged` or `entitlements`. */
+  readonly hasEntitlements: boolean;
 }
 
-/** Before 0.17, buildx has no `--allow`. It reads any file, and silently ignores `network` and entitlements. */
-async function privilegeFlags({ privileges, needsEntitlements }: Bake, { env, signal }: Caller) {
-  if (privileges.length === 0 && !needsEntitlements) return [];
+/**
+ * Before 0.17, buildx has no `--allow`. It reads any file, ignores entitlements, and takes `network` only from a Compose file.
+ * @param scratch the directory for that file
+ */
+async function privilegeFlags({ file, privileges, hasEntitlements }: Bake, scratch: string, builder: Builder) {
+  const { env, signal } = builder;
+  if (privileges.length === 0 && file.networks === null) return [];
   const { stdout } = await promisify(execFile)('docker', ['buildx', 'bake', '--help'], { env, signal });
   if (stdout.includes('--allow')) return privileges.map((privilege) => `--allow=${privilege}`);
-  if (!needsEntitlements) return [];
-  throw new CliError(
-    'A build with network, privileged or entitlements needs buildx 0.17 or later: install docker-buildx-plugin from Docker. Nothing was written.',
-  );
+  if (hasEntitlements)
+    builder.warn(
+      'Warning: this buildx ignores privileged and entitlements, which need 0.17 or later. If the build fails, install docker-buildx-plugin from Docker.',
+    );
+  if (file.networks === null) return [];
+  const path = join(scratch, 'networks.yaml');
+  await writeFile(path, file.networks);
+  return [`--file=${path}`];
 }
 
 export async function bake(request: Bake, builder: Builder): Promise<Readonly<Record<string, BakedImage>>> {
   const { file, targets, directory } = request;
   const { env, signal, stderr } = builder;
-  const allowed = await privilegeFlags(request, builder);
   const scratch = await mkdtemp(join(tmpdir(), 'skep-bake-'));
   try {
+    const allowed = await privilegeFlags(request, scratch, builder);
     const metadata = join(scratch, 'metadata.json');
     // With provenance, the containerd image store gives even a cached build a new ID.
     const flags = ['--file', '-', '--load', '--provenance=false', '--metadata-file', metadata, ...allowed];
