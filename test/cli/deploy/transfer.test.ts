@@ -21,7 +21,7 @@ const DOCKER = `#!/bin/sh
 here=\${0%/*}
 echo "$*" >>"$here/calls"
 case "$1 $2" in
-  'buildx bake') [ "$3" != --help ] || exec cat "$here/help"; cat >/dev/null
+  'buildx bake') [ "$3" != --help ] || exec cat "$here/help"; cat >/dev/null; cat "$here/log" >&2
     for each; do case $each in --file=*) cat "\${each#*=}" >>"$here/calls" ;; esac; done
     while [ "$1" != --metadata-file ]; do shift; done; echo '{}' >"$2" ;;
   'image inspect') case $3 in *json*) echo '{}' ;; *) echo built ;; esac ;;
@@ -31,12 +31,12 @@ esac
 `;
 
 /** A project with `build`, a docker client that only pretends, and the nodes w1 and w2. */
-async function aProjectWithNodes(build: unknown = '.') {
-  const compose = (user: string) => JSON.stringify({ services: { web: { build, image: IMAGE, user } } });
+async function aProjectWithNodes(build: unknown = '.', rest: object = {}) {
+  const compose = (user: string) => JSON.stringify({ services: { web: { build, image: IMAGE, user } }, ...rest });
   const files = { 'compose.yaml': compose('1'), 'compose.override.yaml': '{}' };
   const project = await aProject(files, specOf('prod', 'provider: local'));
   const { dir, context } = project.harness;
-  await project.put('bin', { docker: DOCKER, calls: '', help: '--allow' });
+  await project.put('bin', { docker: DOCKER, calls: '', log: '', help: '--allow' });
   chmodSync(join(dir, 'bin/docker'), 0o755);
   const manifest = JSON.stringify([{ Config: 'config', Layers: ['layer'] }]);
   const archive = tarOf({ config: CONFIG, layer: 'x', 'manifest.json': manifest });
@@ -107,6 +107,17 @@ it('reports on a terminal that a node is still unpacking an image', async () => 
   };
   await deploy('--yes', '--build');
   expect(output()).toContain('Waiting for w1 to unpack the image of web');
+});
+
+it("redacts build secrets from the shell and from a file in the build's output, also on a terminal", async () => {
+  const secrets = { token: { environment: 'TOKEN' }, key: { file: 'api.txt' } };
+  const { deploy, put, harness, output } = await aProjectWithNodes({ secrets: ['token', 'key'] }, { secrets });
+  await put('My.Shop', { 'api.txt': 'key-4711\n' });
+  await put('bin', { log: '#5 refused hunter2 and key-4711\n' });
+  Object.assign(harness.context.env, { TOKEN: 'hunter2' });
+  Object.assign(harness.context.stderr, { isTTY: true });
+  await deploy('--yes', '--build');
+  expect(output()).toMatch(/#5 refused \$\{token\} and \$\{api\.txt\}/);
 });
 
 describe('a build with privileges', () => {

@@ -15,6 +15,7 @@ import { type ResolvedBuild, resolveBuilds } from './build-sections.ts';
 import { assertBuildx, type BakedImage, bake, exportOf, type ImageExport, imageIdOf } from './buildx.ts';
 import { checkContexts } from './check-contexts.ts';
 import { withHeartbeat } from './heartbeat.ts';
+import { withRedactedSecrets } from './redact-secrets.ts';
 import { archFor, candidateNodes, queryNodes, type TargetNode } from './target-nodes.ts';
 
 /** The build step of `skep deploy`. It changes neither the specs directory, the cluster nor a registry. */
@@ -150,7 +151,7 @@ async function bakeFor(
       privileges: [...new Set(all.flatMap((build) => privilegesOf(build, project.source)))],
       hasEntitlements: all.some(({ privileged, entitlements = [] }) => privileged || entitlements.length > 0),
     },
-    context,
+    withRedactedSecrets(all, context),
   );
   return { targets, results };
 }

@@ -140,7 +140,7 @@ function secretOf(
   throw refusal(source, key, ['secrets'], `the build secret ${name} needs ${missing}`);
 }
 
-function readIfPresent(path: string): Buffer | undefined {
+export function readIfPresent(path: string): Buffer | undefined {
   try {
     return readFileSync(path);
   } catch {
