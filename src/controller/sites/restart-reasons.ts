@@ -35,7 +35,10 @@ interface RestartInputs extends ProxySettings {
 
 interface RestartReason {
   readonly text: string;
-  /** True: a person has changed the routes or the trusted proxies, and has seen the restart in the plan. */
+  /**
+   * True: a person has changed the hosts or the trusted proxies, and has seen the restart in the plan. A route's target does
+   * not count, because a rollback or a withdrawal changes it too.
+   */
   readonly isEdit?: true;
 }
 
@@ -59,7 +62,7 @@ export function restartReasonsOf(
     // The network of a service that does not exist yet would interrupt the other sites a second time.
     const awaitsService = config.upstreams.size > 0 && upstreamNetworksOf(state, route).length === 0;
     if (!served || !config.upstreams.has(host)) return !awaitsService && edit(`${host} was added`);
-    if (config.upstreams.get(host) !== upstream) return edit(`${host} now leads to ${upstream}`);
+    if (config.upstreams.get(host) !== upstream) return `${host} now leads to ${upstream}`;
     const next = objectsOf(state, 'certificate').find(({ id }) => id === secret.id);
     const isRenewal = served.issuer !== null && served.issuer === next?.issuer;
     const canWait = isRenewal && !inputs.isWindowOpen && now < renewalTimeOf(served, 'urgent');

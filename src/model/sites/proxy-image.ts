@@ -21,7 +21,7 @@ export const isProxyImage = (image: string, declared: string | undefined): boole
 
 /**
  * The image to which a running proxy moves. Undefined if it keeps its image.
- * @param isEdited whether the proxy restarts anyway because a person changed its routes or trusted proxies
+ * @param isEdited whether the proxy restarts anyway because a person changed its hosts or trusted proxies
  */
 export function proxyImageChange(running: string, declared: string | undefined, isEdited: boolean): string | undefined {
   const wanted = declared ?? DEFAULT_PROXY_IMAGE;

@@ -24,7 +24,7 @@ describe.each(['oneNode', 'severalNodes'] as const)('with %s, a proxy that skep 
     Object.assign(swarm.image, { running: 'sha256:old', pulled: 'sha256:newer', digest: 'sha256:new' });
     swarm.events.length = 0;
     const run = (ms: number, more = {}) => swarm.run(ms, Math.min(ms / 5, DAY), { topology, ...more });
-    const routes = swarm.deps.routes.map((route) => ({ ...route, port: 3000 }));
+    const routes = swarm.deps.routes.flatMap((route) => [route, { ...route, host: 'www.shop.test' }]);
     return { ...swarm, run, routes, imageOf: () => swarm.proxy().TaskTemplate.ContainerSpec.Image };
   }
 
@@ -40,12 +40,21 @@ describe.each(['oneNode', 'severalNodes'] as const)('with %s, a proxy that skep 
     },
   );
 
-  it('moves to the default image when a person changes a route, in the same restart', async () => {
+  it('moves to the default image when a person adds a host, in the same restart', async () => {
     const { run, restarts, imageOf, routes } = await aProxy();
     await run(5 * MINUTE, { routes });
     expect([restarts(), imageOf()]).toEqual([
-      ['proxy restarts: shop.test now leads to shop_web:3000; its image changed to caddy:2.11.9'],
+      ['proxy restarts: www.shop.test was added; its image changed to caddy:2.11.9'],
       'caddy:2.11.9@sha256:new',
+    ]);
+  });
+
+  it("keeps its image when a route's target changes, as it does in a rollback", async () => {
+    const { run, restarts, imageOf, deps } = await aProxy();
+    await run(5 * MINUTE, { routes: deps.routes.map((route) => ({ ...route, port: 3000 })) });
+    expect([restarts(), imageOf()]).toEqual([
+      ['proxy restarts: shop.test now leads to shop_web:3000'],
+      'caddy:2.11@sha256:old',
     ]);
   });
 
@@ -55,10 +64,10 @@ describe.each(['oneNode', 'severalNodes'] as const)('with %s, a proxy that skep 
     expect([restarts().length, imageOf()]).toEqual([1, 'caddy:2.11.9@sha256:new']);
   });
 
-  it('gets a changed route with its old image if the pull fails', async () => {
+  it('gets a new host with its old image if the pull fails', async () => {
     const { run, restarts, proxy, image, routes } = await aProxy();
     image.digest = undefined;
-    expect(await run(5 * MINUTE, { routes })).toMatchObject([{ state: 'Configured' }]);
+    expect(await run(5 * MINUTE, { routes })).toMatchObject([{ state: 'Configured' }, { state: 'Configured' }]);
     expect([restarts().length, proxy().Labels['skep.image']]).toEqual([1, 'caddy:2.11']);
   });
 
@@ -98,7 +107,8 @@ describe('a former default image', () => {
   it.each([
     ['no change', specOf(ROUTE), false],
     ['a certificate file', specOf({ ...ROUTE, certificate: 'own.pem' }), false],
-    ['another port', specOf({ ...ROUTE, port: 3000 }), true],
+    ['another port', specOf({ ...ROUTE, port: 3000 }), false],
+    ['another host', specOf({ ...ROUTE, host: 'www.shop.test' }), true],
     ['trusted proxies', specOf(ROUTE, { trustedProxies: ['10.0.0.1'] }), true],
     ['the advised image', specOf(ROUTE, { image: DEFAULT_PROXY_IMAGE }), true],
   ])('is in the plan exactly if the proxy leaves it: %s', (_, next, isListed) => {

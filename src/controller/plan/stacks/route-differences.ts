@@ -42,16 +42,16 @@ function settingChanges(next: ClusterSpec, previous: ClusterSpec, services?: rea
   const from = previous.spec.https;
   const to = next.spec.https;
   const trustsOthers = String(from?.trustedProxies ?? []) !== String(to?.trustedProxies ?? []);
-  const isEdited = trustsOthers || upstreamsOf(previous) !== upstreamsOf(next);
+  const isEdited = trustsOthers || hostsOf(previous) !== hostsOf(next);
   const running = from?.image ?? runningProxyImage(services) ?? DEFAULT_PROXY_IMAGE;
   const image = proxyImageChange(running, to?.image, isEdited);
   return [...(image ? [`image: ${running} → ${image}`] : []), ...(trustsOthers ? ['trustedProxies'] : [])];
 }
 
-const upstreamsOf = (spec: ClusterSpec): string =>
+const hostsOf = (spec: ClusterSpec): string =>
   String(
     routesOf(spec)
-      .map(({ host, service, port }) => `${host} ${service}:${port}`)
+      .map(({ host }) => host)
       .sort(),
   );
 
