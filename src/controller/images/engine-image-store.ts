@@ -1,16 +1,13 @@
 import type { Clock } from '../../base/clock.ts';
 import { mapLimit } from '../../base/concurrency.ts';
-import { createEngine, type Engine, segment } from '../../docker/engine.ts';
+import { type Engine, segment } from '../../docker/engine.ts';
 import type { ImageArchive } from '../../docker/image-archive.ts';
 import { exportImage, inspectImage, listImages, MAX_PARALLEL_SHIPMENTS, shipImage } from '../../docker/ship-image.ts';
 import type { ClusterName, MachineId } from '../../model/ids.ts';
-import { describeProblem } from '../../model/problem.ts';
 import { type ImageCopy, isShippedImage, SHIPPED_IMAGE_HOST } from '../../model/shipped-images.ts';
 import type { Provider } from '../../providers/provider.ts';
+import { nodeEngineOf } from '../node-engine.ts';
 import type { ImageStore } from './image-store.ts';
-
-/** On AWS, reaching a node takes a few seconds. */
-const NODE_TIMEOUT_MS = 20_000;
 
 /** @param scratch the directory for an image on its way between two nodes */
 export function engineImageStore(
@@ -20,12 +17,7 @@ export function engineImageStore(
   scratch: string,
 ): ImageStore {
   function onEngine<T>(machine: MachineId, use: (engine: Engine) => Promise<T>): Promise<T> {
-    async function connect(signal: AbortSignal) {
-      const connection = await provider.reach(cluster, machine, null, signal);
-      if (connection.ok) return connection.value;
-      throw new Error(describeProblem(connection.problem));
-    }
-    const engine = createEngine({ clock, connect, poolSize: 1, limitMs: NODE_TIMEOUT_MS });
+    const engine = nodeEngineOf(cluster, machine, provider, clock);
     return use(engine).finally(engine.close);
   }
   /** An image whose time is unknown counts as new. */

@@ -2,7 +2,7 @@ import type { Clock } from '../../base/clock.ts';
 import type { EventSink } from '../../base/events.ts';
 import { caddyConfigOf, type ServedCertificate } from './caddy-config.ts';
 import { generatePlaceholder, parseCertificate } from './certificates.ts';
-import { pullChangedImage, unchangedImageOf } from './next-image.ts';
+import { type NodeImageStore, pullChangedImage, unchangedImageOf } from './next-image.ts';
 import {
   closesPorts,
   isPaused,
@@ -23,6 +23,8 @@ import type { RouteWork } from './route-status.ts';
 
 export interface ApplyDeps extends ProxySettings {
   readonly store: ProxyStore;
+  /** The nodes that run the proxy, if the cluster has several. */
+  readonly nodes: readonly NodeImageStore[];
   readonly clock: Clock;
   readonly sink: EventSink;
   /** Whether the proxy runs on every node that is ready for it. */

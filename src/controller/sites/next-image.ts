@@ -11,8 +11,22 @@ import type { ProxySettings } from './restart-reasons.ts';
  * also shortens the restart: the new task is only prepared once the old one has released the ports.
  */
 
+/** The images of one node's engine. */
+export type NodeImageStore = Pick<ProxyStore, 'pullImage' | 'pinnedNameOf' | 'runningImageId'>;
+
 interface ImageDeps extends Pick<ProxySettings, 'image' | 'topology'> {
   readonly store: ProxyStore;
+  /** The nodes that run the proxy, if the cluster has several. */
+  readonly nodes: readonly NodeImageStore[];
+}
+
+/** A worker may lack the manager's access to the registry. One that does not respond counts as ready. */
+async function startsOnEveryNode(image: string, nodes: ImageDeps['nodes']): Promise<boolean> {
+  async function startsOn(node: NodeImageStore): Promise<boolean> {
+    const local = await node.pinnedNameOf(image).catch(() => undefined);
+    return local !== null || !(await node.pullImage(image));
+  }
+  return (await Promise.all(nodes.map(startsOn))).every(Boolean);
 }
 
 /**
@@ -23,42 +37,50 @@ interface ImageDeps extends Pick<ProxySettings, 'image' | 'topology'> {
 export async function pullChangedImage(
   state: ProxyState,
   isEdited: boolean,
-  { store, topology, image: declared }: ImageDeps,
+  { store, nodes, topology, image: declared }: ImageDeps,
 ): Promise<ProxyImage | Error | null> {
   const running = imageNameOf(state);
   const name = running && proxyImageChange(running, declared, isEdited);
   if (!running || !name) return null;
   const failure = await store.pullImage(name);
-  if (failure && isProxyImage(running, declared)) return null;
+  if (isProxyImage(running, declared) && (failure || !(await startsOnEveryNode(name, nodes)))) return null;
   const pinned = await store.pinnedNameOf(name);
   if (pinned === null) return new Error(`the image ${name} cannot be pulled: ${failure?.message ?? 'it is missing'}`);
+  if (topology === 'oneNode') return { name, pinned };
   // An image that was loaded may have another ID and digest on each node.
-  return topology === 'oneNode' || (!failure && pinned.includes('@')) ? { name, pinned } : { name };
+  return !failure && pinned.includes('@') && (await startsOnEveryNode(pinned, nodes)) ? { name, pinned } : { name };
 }
 
 /** The image that the proxy runs, whatever its tag refers to now. For a new proxy, the image that the spec names. */
 export async function unchangedImageOf(state: ProxyState, deps: ImageDeps): Promise<ProxyImage> {
-  const { store, topology } = deps;
+  const { store, nodes, topology } = deps;
   const reference = proxyOf(state)?.Spec.TaskTemplate.ContainerSpec?.Image;
   if (reference === undefined) return { name: deps.image ?? DEFAULT_PROXY_IMAGE };
   const name = nameOf(imageNameOf(state) ?? reference, deps.image);
   const isPinned = reference.includes('sha256:');
   const wasOneNode = !readCaddyConfig(currentConfigOf(state)?.data).drains;
   if (isPinned && (topology === 'oneNode' || !wasOneNode)) return { name, pinned: reference };
-  const pinned = isPinned ? reference : await pinRunningImage(name, store);
+  const pinned = isPinned ? reference : await pinRunningImage(name, deps);
   if (pinned === null) return { name };
   if (topology === 'oneNode') return { name, pinned };
   // The other nodes can only get an image that a registry has.
-  return pinned.includes('@') && !(await store.pullImage(pinned)) ? { name, pinned } : { name };
+  const isInRegistry = pinned.includes('@') && !(await store.pullImage(pinned));
+  return isInRegistry && (await startsOnEveryNode(pinned, nodes)) ? { name, pinned } : { name };
 }
 
 /** Without the digest, unless the spec names it. */
 const nameOf = (image: string, declared: string | undefined): string =>
   image === declared ? image : image.replace(/@.*/, '');
 
-/** A drained manager has never had the image, and can only ask the registry. */
-async function pinRunningImage(name: string, store: ProxyStore): Promise<string | null> {
-  const local = await store.pinnedNameOf(name, await store.runningImageId());
+/** A drained manager runs no proxy, so the other nodes are asked. If none runs it, only the tag is known. */
+async function pinRunningImage(name: string, { store, nodes }: ImageDeps): Promise<string | null> {
+  async function runningOn(node: NodeImageStore): Promise<string | null> {
+    const id = await node.runningImageId();
+    return id === undefined ? null : node.pinnedNameOf(name, id);
+  }
+  const onOtherNodes = async () =>
+    (await Promise.all(nodes.map((node) => runningOn(node).catch(() => null)))).find((one) => one !== null);
+  const local = (await runningOn(store)) ?? (await onOtherNodes()) ?? (await store.pinnedNameOf(name));
   if (local !== null) return local;
   return (await store.pullImage(name)) ? null : store.pinnedNameOf(name);
 }

@@ -125,8 +125,9 @@ export function syncSites(
   const intents = record.value?.intents ?? [];
   const restarts = { topology: topologyOf(desired), maintenance: desired.maintenance };
   const withdrawn = withdrawnReleasesOf(record.value?.deployments);
+  const machines = proxyMachinesOf(observed, null);
   routes?.sync(
-    { ref, provider, swarm: swarm.value, intents, stacks, withdrawn, ...restarts, sink, mayWrite: mayStart },
+    { ref, provider, machines, swarm: swarm.value, intents, stacks, withdrawn, ...restarts, sink, mayWrite: mayStart },
     signal,
   );
 }

@@ -4,7 +4,7 @@ import { describeError, type EventSink } from '../../base/events.ts';
 import { createHints } from '../../base/hints.ts';
 import { fail, ok, type Result } from '../../base/result.ts';
 import { canonicalJson } from '../../model/hash.ts';
-import type { ClusterName } from '../../model/ids.ts';
+import type { ClusterName, MachineId } from '../../model/ids.ts';
 import { type Maintenance, windowAt } from '../../model/policy/maintenance.ts';
 import type { RetryIntent } from '../../model/retry.ts';
 import { diagnose } from '../../model/service/diagnosis.ts';
@@ -48,7 +48,9 @@ type RoutesRef = Pick<ClusterRef, 'cluster' | 'spec' | 'path'>;
 
 interface SyncRequest {
   readonly ref: RoutesRef;
-  readonly provider: Pick<Provider, 'dial'>;
+  readonly provider: Pick<Provider, 'dial' | 'reach'>;
+  /** The machines that run the proxy. */
+  readonly machines?: readonly MachineId[];
   readonly swarm: SwarmView;
   readonly intents: readonly RetryIntent[];
   readonly stacks: readonly ObservedStack[];
@@ -127,28 +129,34 @@ export function createRoutes(options: BackupStoresOptions, clock: Clock): Routes
   }
 
   async function pass(request: SyncRequest, health: ProxyHealth, signal: AbortSignal) {
-    const { ref, provider, intents, mayWrite, topology, sink } = request;
+    const { ref, provider, machines = [], intents, mayWrite, topology, sink } = request;
     // Loaded lazily, because most clusters have no routes.
-    const [{ managerEngineOf }, { createProxyStore }, { syncRoutes }, { selfCheck }] = await Promise.all([
-      import('../stacks/manager-client.ts'),
-      import('./proxy-store.ts'),
-      import('./sync-routes.ts'),
-      import('./self-check.ts'),
-    ]);
+    const [{ managerEngineOf }, { nodeEngineOf }, { createProxyStore }, { syncRoutes }, { selfCheck }] =
+      await Promise.all([
+        import('../stacks/manager-client.ts'),
+        import('../node-engine.ts'),
+        import('./proxy-store.ts'),
+        import('./sync-routes.ts'),
+        import('./self-check.ts'),
+      ]);
     const { image, acme, trustedProxies = [] } = ref.spec.spec.https ?? {};
     const engine = managerEngineOf(ref.cluster, provider, ENGINE_TIMEOUT_MS);
+    const nodes = topology === 'oneNode' ? [] : machines.map((id) => nodeEngineOf(ref.cluster, id, provider, clock));
     return syncRoutes(
       {
         ...{ cluster: ref.cluster, routes: routesToSync(request), image, acme, intents, clock, sink },
         ...{ ...health, topology, trustedProxies, isWindowOpen: windowAt(request.maintenance, clock.now()).open },
         stacks: (ref.spec.spec.stacks ?? []).map(({ name }) => name),
         store: createProxyStore(engine, mayWrite, signal),
+        nodes: nodes.map((node) => createProxyStore(node, mayWrite, signal)),
         readFile: (name) => readFile(ref, name, signal),
         selfCheck: (host, thumbprint) => selfCheck(host, { thumbprint, nameserver: acme?.nameserver, clock }, signal),
         loadAcme: () => import('./acme.ts'),
       },
       signal,
-    ).finally(() => engine.close());
+    ).finally(() => {
+      for (const each of [engine, ...nodes]) each.close();
+    });
   }
 
   async function run(request: SyncRequest, state: ClusterRoutes, health: ProxyHealth, signal: AbortSignal) {

@@ -1,6 +1,7 @@
 import { readFileSync } from 'node:fs';
 import { describe, expect, it } from 'vitest';
 import { routeDifferences } from '../../../src/controller/plan/stacks/route-differences.ts';
+import type { NodeImageStore } from '../../../src/controller/sites/next-image.ts';
 import { proxyNotices } from '../../../src/controller/status/proxy-notices.ts';
 import { DEFAULT_PROXY_IMAGE } from '../../../src/model/cluster-spec/routes-schema.ts';
 import { SKEP } from '../../../src/model/commands.ts';
@@ -82,6 +83,44 @@ describe.each(['oneNode', 'severalNodes'] as const)('with %s, a proxy that skep 
       ['proxy restarts: shop.test has a new certificate'],
       'caddy:2.11',
     ]);
+  });
+});
+
+describe('a proxy of skep 0.9 on a worker', () => {
+  const trusting = { trustedProxies: ['10.0.0.1'] };
+  /** The worker has only `caddy:2.11`. The manager can pull, and the tag has moved. */
+  async function aProxy(worker: Partial<NodeImageStore>, onManager: string | undefined) {
+    const swarm = aSwarm('shop.test');
+    await swarm.run(5 * MINUTE, MINUTE, { image: 'caddy:2.11' });
+    Object.assign(swarm.image, { running: onManager, pulled: 'sha256:newer', digest: 'sha256:newer' });
+    const node: NodeImageStore = {
+      runningImageId: async () => 'sha256:id',
+      pinnedNameOf: async (name) => (name === 'caddy:2.11' ? `${name}@sha256:old` : null),
+      pullImage: async () => undefined,
+      ...worker,
+    };
+    return async (ms: number, more = {}) => {
+      swarm.events.length = 0;
+      await swarm.run(ms, Math.min(ms, DAY), { nodes: [node], ...more });
+      expect(swarm.restarts()).toHaveLength(1);
+      return swarm.proxy().TaskTemplate.ContainerSpec.Image;
+    };
+  }
+
+  it('keeps its image through a renewal although the manager is drained', async () => {
+    const imageAfter = await aProxy({}, undefined);
+    expect(await imageAfter(61 * DAY)).toBe('caddy:2.11@sha256:old');
+  });
+
+  it('gets neither a digest nor a new default if the worker reaches no registry', async () => {
+    const imageAfter = await aProxy({ pullImage: async () => new Error('no such host') }, 'sha256:old');
+    expect([await imageAfter(61 * DAY), await imageAfter(MINUTE, trusting)]).toEqual(['caddy:2.11', 'caddy:2.11']);
+  });
+
+  it('is renewed although the worker does not respond', async () => {
+    const fail = () => Promise.reject(new Error('timed out'));
+    const imageAfter = await aProxy({ runningImageId: fail, pinnedNameOf: fail }, 'sha256:old');
+    expect(await imageAfter(61 * DAY)).toBe('caddy:2.11@sha256:old');
   });
 });
 
