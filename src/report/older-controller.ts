@@ -1,5 +1,6 @@
 import { isNewerMinor, VERSION_PROBATION_MS } from '../model/installed/writer-version.ts';
 import { formatUtcTime, fromIsoTime } from '../model/iso-time.ts';
+import { SCOPED_REQUESTS_VERSION } from '../model/status/scoped-requests.ts';
 import { readController, readStatus } from './status-files.ts';
 
 /**
@@ -29,6 +30,12 @@ export async function explainOlderController(
   const earliest = fromIsoTime(leader.startedAt) + VERSION_PROBATION_MS;
   const time = earliest > fromIsoTime(leader.beatAt) ? `, at ${formatUtcTime(earliest)} at the earliest` : '';
   return `The controller of ${cluster} is upgraded to skep ${leader.version}, but stays compatible with ${older} until every manager has run the new version for ${VERSION_PROBATION_MS / 60_000} minutes, so that the upgrade can be rolled back. Try again then${time}.`;
+}
+
+/** Why an option of `skep retry` or `skep rollback` is refused. */
+export async function describeOlderController(cluster: string, option: string, statusDir: string): Promise<string> {
+  const remedy = await explainOlderController(SCOPED_REQUESTS_VERSION, cluster, statusDir);
+  return `${option} needs skep ${SCOPED_REQUESTS_VERSION} on every controller of ${cluster}, because an older one would ignore the option. ${remedy ?? 'Upgrade the controller.'} Nothing was done.`;
 }
 
 export const olderControllerHint = (cluster: string, version: string): string =>

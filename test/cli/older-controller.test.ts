@@ -36,4 +36,16 @@ describe('a command that the controller lacks', () => {
     expect(stderr.text()).toContain('at 2026-12-01 10:10:00 UTC at the earliest');
     expect(stderr.text()).not.toContain('To upgrade it');
   });
+
+  it.each([
+    ['0.7.0', 'To upgrade it', 'Try again then'],
+    ['0.10.0', 'Try again then', 'pgrade the controller'],
+  ])('has the remedy for a leader that runs %s, also if it is only an option', async (version, remedy, other) => {
+    const { run, dir, stderr } = await createCliHarness();
+    await putStatus(dir, aStatus('prod', { controller: { owner: 'owner', id: 'c1', term: 3, writer: '0.7' } }));
+    await putController(dir, { version });
+    expect(await run('rollback', 'prod', '--cancel')).toBe(1);
+    expect(stderr.text()).toContain(remedy);
+    expect(stderr.text()).not.toContain(other);
+  });
 });

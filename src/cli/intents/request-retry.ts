@@ -2,8 +2,9 @@ import { badInput, CliError, EXIT } from '../../base/exit.ts';
 import { SKEP } from '../../model/commands.ts';
 import type { Paths } from '../../model/paths.ts';
 import { RETRY_EFFECTS, type RetrySubject } from '../../model/retry.ts';
-import { acceptsScopedRequests, describeOlderController } from '../../model/status/scoped-requests.ts';
+import { acceptsScopedRequests } from '../../model/status/scoped-requests.ts';
 import type { ClusterStatus } from '../../model/status/status.ts';
+import { describeOlderController } from '../../report/older-controller.ts';
 import { printable } from '../../report/printable.ts';
 import { print } from '../command.ts';
 import type { CliContext } from '../context.ts';
@@ -26,7 +27,8 @@ export async function requestRetry(
   const [kind, ...name] = subject?.split('/') ?? [];
   if (subject) {
     const { status } = await expectStatus(cluster, paths);
-    if (!acceptsScopedRequests(status)) throw new CliError(describeOlderController(cluster, `--${kind}`));
+    if (!acceptsScopedRequests(status))
+      throw new CliError(await describeOlderController(cluster, `--${kind}`, paths.status));
     const job = name.join('/');
     if (rerun && kind === 'job' && status.services?.some((service) => service.name === job && service.isCompleted)) {
       const { rerunJob } = await import('../releases/rerun-job.ts');

@@ -6,9 +6,10 @@ import { limitedTo, risksOf, unservedHostsOf } from '../../model/rollback-risks.
 import { unpassedCheckOf } from '../../model/sites/http-check.ts';
 import { routeUrlOf } from '../../model/sites/route.ts';
 import { rollbackRequestOf } from '../../model/stack.ts';
-import { acceptsScopedRequests, describeOlderController } from '../../model/status/scoped-requests.ts';
+import { acceptsScopedRequests } from '../../model/status/scoped-requests.ts';
 import type { ClusterStatus, StatusFile } from '../../model/status/status.ts';
 import type { IntentRequest } from '../../operations/dialog.ts';
+import { describeOlderController } from '../../report/older-controller.ts';
 import { printable } from '../../report/printable.ts';
 import { describeLastHealthy, describeTarget, revertAdvice, type StackStatus } from '../../report/releases.ts';
 import { describeChanges, describeJobsSince, describeRisks } from '../../report/rollback-preview.ts';
@@ -46,7 +47,8 @@ export async function runRollback(request: RollbackRequest, paths: Paths, contex
     throw badInput(`--yes-i-know ${confirmation} does not match ${cluster}. Nothing was done.`);
   const { status } = await expectStatus(cluster, paths);
   const option = isCancel ? '--cancel' : to !== undefined ? '--to' : services && '--service';
-  if (option && !acceptsScopedRequests(status)) throw new CliError(describeOlderController(cluster, option));
+  if (option && !acceptsScopedRequests(status))
+    throw new CliError(await describeOlderController(cluster, option, paths.status));
   const isRolledBack = ({ rollback }: StackStatus): boolean => rollback !== undefined;
   const stack = chooseStack(cluster, status.stacks ?? [], request.stack, isCancel ? isRolledBack : undefined);
   if (isCancel ? !stack.rollback : !stack.lastHealthy) {

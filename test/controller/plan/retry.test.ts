@@ -59,7 +59,7 @@ describe('a retry', () => {
     old.sim.ports.writer = '0.7';
     await old.deploy({ migrate: migration('1') });
     const refused = await old.operate('retry', 'demo', '--stack', 'shop');
-    expect(refused).toMatchObject({ code: 1, queued: [], stderr: expect.stringContaining('Upgrade the controller') });
+    expect(refused).toMatchObject({ code: 1, queued: [], stderr: expect.stringContaining('needs skep 0.8') });
     const plain = await old.operate('retry', 'demo');
     expect(plain).toMatchObject({ code: 0, stdout: expect.stringContaining('resumes an aborted rollout') });
     expect(plain.queued[0]).not.toHaveProperty('subject');
