@@ -1,3 +1,4 @@
+import { isDeepStrictEqual } from 'node:util';
 import { managerDestination } from '../../install/managers/manager-files.ts';
 import { routeFiles, routesIn } from '../../install/managers/routes.ts';
 import { updateRoutes } from '../../install/managers/update-routes.ts';
@@ -36,7 +37,9 @@ export async function withReleaseStore<T>(
   return withServers(cluster, paths, context, async (opened) => {
     const { machine } = await waitForCopy(opened, context);
     /** The spec may add a server, to which the managers need access. */
-    async function extra(before: Files): Promise<Files> {
+    async function extra(before: Files, sent: LocatedSpec | null): Promise<Files> {
+      // A clone that is behind sends the controller's spec, and does not know which servers that lists.
+      if (!isDeepStrictEqual(sent?.document.spec?.spec.hosts?.machines, opened.machines)) return {};
       const { routes, failures } = await updateRoutes(opened, routesIn(before), context);
       for (const failure of failures) printStderr(context, printable(failure));
       if (failures.length > 0)

@@ -76,8 +76,8 @@ interface FileSetStoreOptions {
   readonly cluster: string;
   readonly destination: FileDestination;
   readonly paths: Paths;
-  /** Returns more files outside of the project, given the pushed layer. Called only if the spec is sent. */
-  readonly extra?: (before: Files) => Promise<Files>;
+  /** Returns more files outside of the project, given the pushed layer. Called only if a spec is sent. */
+  readonly extra?: (before: Files, sent: LocatedSpec | null) => Promise<Files>;
 }
 
 /** The store of a controller on the managers, or on its own instance. */
@@ -114,7 +114,7 @@ export function fileSetReleaseStore(options: FileSetStoreOptions, caller: Caller
     const others = filterFiles(before, (path) => !project || !isProjectPath(path));
     const layer = {
       ...others,
-      ...(project && (await extra?.(before))),
+      ...(project && (await extra?.(before, next))),
       ...project,
       ...(project && next && convertedReleases(set, next)),
       [releasePath(stack)]: encodeFile(releaseText(source, entryIn(next, stack))),

@@ -1,13 +1,17 @@
 import { readdir, rm } from 'node:fs/promises';
 import { join } from 'node:path';
 import { describe, expect, it } from 'vitest';
+import { pathsOf } from '../../../src/cli/files/paths.ts';
+import { withReleaseStore } from '../../../src/cli/install/open-release-store.ts';
 import { enqueueIntent } from '../../../src/controller/store/inbox.ts';
-import { routeFiles } from '../../../src/install/managers/routes.ts';
+import { routeFiles, routesIn } from '../../../src/install/managers/routes.ts';
 import { ON_SERVER } from '../../../src/model/commands.ts';
 import type { ClusterName } from '../../../src/model/ids.ts';
 import { layerDigest } from '../../../src/model/installed/file-set.ts';
 import type { Intent } from '../../../src/model/record.ts';
 import { decodeFile, encodeFile } from '../../../src/spec-files/delivery/cluster-files.ts';
+import { findClusterSpec } from '../../../src/spec-files/find-spec.ts';
+import { aRelease } from '../../support/releases.ts';
 import { aRoute, createInstalledHarness, MANAGERS, RUNS_ON, specOf } from '../support/fake-managers.ts';
 import { put } from '../support/status-builder.ts';
 
@@ -42,6 +46,26 @@ async function shopHarness() {
   const stored = () => harness.managers.fileSet?.pushed?.files ?? {};
   return { ...harness, stored, storedText: (path: string) => decodeFile(stored()[path]) };
 }
+
+const withoutServers = (spec: string): string => spec.replace('count: 3', 'count: 1').replace(/.*name: m[23].*\n/g, '');
+
+/** Publishes a release with this spec, as `skep deploy` does, from a clone whose own spec lists only m1. */
+async function releaseWith({ dir, context }: Awaited<ReturnType<typeof shopHarness>>, sent: string): Promise<void> {
+  await put(dir, 'clusters/prod.yaml', withoutServers(specOf('prod', RUNS_ON + STACK)));
+  const paths = pathsOf({}, context);
+  const publication = { stack: 'shop', source: aRelease(1), project: { 'project/prod.yaml': encodeFile(sent) } };
+  await withReleaseStore(await findClusterSpec('prod', paths), paths, context, async (store) =>
+    store.publish(await store.read(), publication),
+  );
+}
+
+describe('a release that sends a spec', () => {
+  it("retires no server that only the clone's own, older spec lacks", async () => {
+    const harness = await shopHarness();
+    await releaseWith(harness, specOf('prod', RUNS_ON + STACK));
+    expect(routesIn(harness.stored())).toEqual(MANAGERS.map((name) => aRoute(name)));
+  });
+});
 
 describe('skep push', () => {
   it("sends the files that the spec refers to, and nothing of another cluster's", async () => {
