@@ -2,9 +2,8 @@ import { managerDestination } from '../../install/managers/manager-files.ts';
 import { deliverQueuedRequests } from '../../install/managers/queued-requests.ts';
 import { routeFiles, routesIn } from '../../install/managers/routes.ts';
 import { updateRoutes } from '../../install/managers/update-routes.ts';
-import { ON_SERVER, SKEP } from '../../model/commands.ts';
+import { SKEP } from '../../model/commands.ts';
 import type { Files } from '../../model/installed/file-set.ts';
-import type { Route } from '../../model/installed/routes.ts';
 import type { Paths } from '../../model/paths.ts';
 import { printable } from '../../report/printable.ts';
 import { type PushResult, pushFiles } from '../../spec-files/delivery/push.ts';
@@ -13,6 +12,7 @@ import { print, printStderr } from '../command.ts';
 import type { CliContext } from '../context.ts';
 import { operatorOf } from '../operator.ts';
 import { waitForCopy } from '../remote/find-leader.ts';
+import { firewallReminder, type RouteChange } from './firewall-reminder.ts';
 import type { OpenServers } from './open-servers.ts';
 
 export interface PushOptions {
@@ -31,37 +31,23 @@ export async function push(
   const { cluster } = opened;
   const { machine } = await waitForCopy(opened, context);
   let failures: readonly string[] = [];
-  let reminder: readonly string[] = [];
+  let change: RouteChange = { before: [], after: [] };
   async function extra(before: Files): Promise<Files> {
     const updated = await updateRoutes(opened, routesIn(before), context);
     failures = updated.failures;
-    reminder = firewallReminder(opened, routesIn(before), updated.routes);
+    change = { before: routesIn(before), after: updated.routes };
     return routeFiles(updated.routes);
   }
   const request = { cluster, located: opened.located, settings: settings.files, force, by: operatorOf(context), extra };
   const result = await pushFiles(managerDestination(opened, machine), request, paths, context);
   await deliverQueuedRequests(opened, machine, paths, context);
   printPushResult(cluster, result, context);
-  if (reminder.length > 0) print(context, reminder.map(printable));
+  const reminder = await firewallReminder(opened, machine, change);
+  if (reminder.length > 0) print(context, reminder);
   for (const failure of failures) printStderr(context, printable(failure));
   if (failures.length > 0)
     printStderr(context, `The managers cannot use these servers yet. Retry with: ${SKEP.push(cluster)}`);
   return failures.length === 0;
-}
-
-/** A provider gives the address of a deleted server to another customer. */
-function firewallReminder(
-  { cluster, spec }: OpenServers,
-  before: readonly Route[],
-  after: readonly Route[],
-): readonly string[] {
-  const remaining = after.filter(({ removedAt }) => removedAt === undefined).map(({ address }) => address);
-  const removed = before.filter(({ address, removedAt }) => removedAt === undefined && !remaining.includes(address));
-  if (removed.length === 0) return [];
-  return [
-    `Your firewall may still admit ${removed.map(({ name }) => name).join(', ')} to the swarm's ports. After ${SKEP.waitUntilReady(cluster)} has succeeded, update it, or run as root on each remaining server:`,
-    `  ${ON_SERVER.limitSwarmPorts(remaining, spec.spec.swarm.dataPathPort)}`,
-  ];
 }
 
 export function printPushResult(

@@ -5,6 +5,7 @@ import { pathsOf } from '../../../src/cli/files/paths.ts';
 import { withReleaseStore } from '../../../src/cli/install/open-release-store.ts';
 import { enqueueIntent } from '../../../src/controller/store/inbox.ts';
 import { routeFiles, routesIn } from '../../../src/install/managers/routes.ts';
+import { scriptText } from '../../../src/install/managers/server-scripts.ts';
 import { ON_SERVER } from '../../../src/model/commands.ts';
 import type { ClusterName } from '../../../src/model/ids.ts';
 import { layerDigest } from '../../../src/model/installed/file-set.ts';
@@ -47,6 +48,18 @@ async function shopHarness() {
   return { ...harness, stored, storedText: (path: string) => decodeFile(stored()[path]) };
 }
 
+/** Lets the managers list the swarm's nodes, of which w9 is not in the spec. */
+function reportNodes({ servers }: Awaited<ReturnType<typeof shopHarness>>): void {
+  const { run } = servers;
+  const members = [...MANAGERS, 'w9'].map((name) => `member=${name} ${name} worker 29.8.1 10.0.0.${name.slice(1)}`);
+  servers.run = async (machine, request, signal) => {
+    if (request.script.endsWith(scriptText('survey'))) return 'user=root\nconnection=10.0.1.1 50000 10.0.0.2 22';
+    return request.script.endsWith(scriptText('inspect')) ? members.join('\n') : run(machine, request, signal);
+  };
+}
+
+const FIREWALL = ON_SERVER.limitSwarmPorts(['10.0.0.1', '10.0.0.9'], 4789);
+
 const withoutServers = (spec: string): string => spec.replace('count: 3', 'count: 1').replace(/.*name: m[23].*\n/g, '');
 
 /** Publishes a release with this spec, as `skep deploy` does, from a clone whose own spec lists only m1. */
@@ -64,6 +77,13 @@ describe('a release that sends a spec', () => {
     const harness = await shopHarness();
     await releaseWith(harness, specOf('prod', RUNS_ON + STACK));
     expect(routesIn(harness.stored())).toEqual(MANAGERS.map((name) => aRoute(name)));
+  });
+
+  it('gives the firewall rules for the remaining nodes if it removes a server', async () => {
+    const harness = await shopHarness();
+    reportNodes(harness);
+    await releaseWith(harness, withoutServers(specOf('prod', RUNS_ON + STACK)));
+    expect(harness.output()).toContain(FIREWALL);
   });
 });
 
@@ -93,16 +113,23 @@ describe('skep push', () => {
     );
   });
 
-  it('reaches a leader whose entry was deleted, and gives the firewall rules for the remaining servers once', async () => {
-    const { run, dir, managers, stdout, storedText } = await shopHarness();
+  it('reaches a leader whose entry was deleted, and gives the firewall rules for the remaining nodes once', async () => {
+    const harness = await shopHarness();
+    const { run, dir, managers, stdout, storedText } = harness;
+    reportNodes(harness);
     managers.unlisted = ['m2', 'm3'];
-    const spec = specOf('prod', RUNS_ON)
-      .replace('count: 3', 'count: 1')
-      .replace(/.*name: m[23].*\n/g, '');
+    const spec = withoutServers(specOf('prod', RUNS_ON));
     await put(dir, 'clusters/prod.yaml', spec);
     expect([await run('push'), await run('push')]).toEqual([0, 0]);
     expect([storedText('project/prod.yaml'), [...managers.added]]).toEqual([spec, [['m2', 'm2.prod.example.com']]]);
-    expect(stdout.text().split(ON_SERVER.limitSwarmPorts(['10.0.0.1'], 4789))).toHaveLength(2);
+    expect(stdout.text().split(FIREWALL)).toHaveLength(2);
+  });
+
+  it("prints no firewall rules if it cannot list the swarm's nodes", async () => {
+    const { run, dir, stdout } = await shopHarness();
+    await put(dir, 'clusters/prod.yaml', withoutServers(specOf('prod', RUNS_ON)));
+    expect(await run('push')).toBe(0);
+    expect(stdout.text()).toMatch(/may still admit m2, m3 .* update it\.\n$/);
   });
 
   it('keeps a secret that this clone lacks, and the settings of earlier pushes', async () => {
