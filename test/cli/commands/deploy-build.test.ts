@@ -97,6 +97,19 @@ describe('the input of buildx', () => {
     return { source: project.source, builds, text, env, target: JSON.parse(text).target };
   }
 
+  it.each([
+    ['text', { value: 'text' }],
+    ['key\0store', { file: expect.stringMatching(/key\.bin$/) }],
+  ])("carries production's secret %j in a variable only if it is text", async (content, expected) => {
+    const rest = { secrets: { key: { file: 'key.bin' } } };
+    const project = await aBuiltProject({ web: { build: { secrets: ['key'] } } }, undefined, rest);
+    await project.put('My.Shop', { 'key.bin': 'local' });
+    const draft = await project.draft();
+    const read = () => ({ kind: 'file', bytes: Buffer.from(content) }) as never;
+    const builds = resolveBuilds({ ...draft, project: { ...draft.project, read } }, ['web'], {});
+    expect(builds.get('web')?.secrets).toEqual([{ id: 'key', ...expected }]);
+  });
+
   it("has the project's paths and variables, the nodes' platform, and no secret or other destination", async () => {
     const build = {
       context: 'conf',

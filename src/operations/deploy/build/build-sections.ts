@@ -1,3 +1,4 @@
+import { isUtf8 } from 'node:buffer';
 import { readFileSync } from 'node:fs';
 import { isAbsolute, join, resolve } from 'node:path';
 import { badInput } from '../../../base/exit.ts';
@@ -132,7 +133,8 @@ function secretOf(
     // The project may get a secret from production, which is not on this computer's disk.
     const entry = source.project.read(loadedPath);
     const isInMemory = entry.kind === 'file' && !isAbsolute(written.path) && !readIfPresent(file)?.equals(entry.bytes);
-    return isInMemory ? { value: entry.bytes.toString() } : { file };
+    // A variable can carry only text, and Node.js quotes one that it rejects.
+    return isInMemory && isUtf8(entry.bytes) && !entry.bytes.includes(0) ? { value: entry.bytes.toString() } : { file };
   }
   const value = environment === undefined ? undefined : variable(environment);
   if (value !== undefined) return { value };
