@@ -14,7 +14,7 @@ import type { Member } from '../../../model/swarm/swarm-view.ts';
 import { keepsWaiting } from '../backups/awaiting.ts';
 import { acceptsTasks } from '../drains/placement.ts';
 import { type Change, type Finding, isScratch, liveServiceOf } from './change.ts';
-import { chooseNode, groupOf, isPermanentlyPinned } from './groups.ts';
+import { chooseNode, type Group, groupOf, isPermanentlyPinned } from './groups.ts';
 import { apart, displacement, spread, stranded } from './left-data.ts';
 import { allows, dataNodesFor, type Location, locate, permanentPinOf } from './locate.ts';
 import { stateNodeFor } from './state-node.ts';
@@ -32,6 +32,16 @@ export interface Placement {
   readonly pin?: readonly string[];
 }
 
+/** Where the data of a service is. */
+interface DataNodes {
+  readonly group: Group;
+  readonly locations: readonly Location[];
+  /** The host names of the nodes that have data of any member of the group. */
+  readonly groupNodes: readonly string[];
+  /** The host names of the nodes to keep the service on. */
+  readonly nodes: readonly string[];
+}
+
 const ANYWHERE: Placement = { findings: [], nodes: [] };
 
 /** @param keepsTasks the deployment replaces no task of the service, so it cannot move one away from its data */
@@ -42,33 +52,45 @@ export function placementOf(declared: DesiredService, user: DataUser, change: Ch
   if (user.isGlobal && !user.isDiscarded)
     return { ...ANYWHERE, findings: [...stranded(user, locate(user, change), change), ...spread(user, change)] };
   const group = groupOf(user, change);
-  const isInGroup = group.members.length > 1;
-  if (!declared.data && !isInGroup) return ANYWHERE;
-  const { situation } = change;
-  const locations = user.isDiscarded
-    ? locate(user, change).filter(({ source }) => group.shared.includes(source))
-    : locate(user, change);
+  if (!declared.data && !hasSharers(group)) return ANYWHERE;
+  const data = dataNodesOf(user, group, change);
+  const placement =
+    permanentPlacement(user, data, change) ??
+    (keepsTasks ? ANYWHERE : temporaryPlacement(declared, user, data, change));
   const findings = [
     ...displacement(user, change),
-    ...stranded(user, locations, change),
-    ...apart(user, locations, group, change),
+    ...stranded(user, data.locations, change),
+    ...apart(user, data.locations, group, change),
+    ...placement.findings,
   ];
+  return { ...placement, findings };
+}
+
+const hasSharers = ({ members }: Group): boolean => members.length > 1;
+
+/** A service stays with its own data, else with that of its group. If neither exists, skep may choose a node for it. */
+function dataNodesOf(user: DataUser, group: Group, change: Change): DataNodes {
+  const { situation } = change;
+  const locations = locate(user, change).filter(({ source }) => !user.isDiscarded || group.shared.includes(source));
   // If the files exclude the data's node for one member, a confirmation gives that copy up for all of them.
   const suitsGroup = (node: string): boolean =>
     group.members.every((member) => member.stack !== user.stack || allows(member, node, situation));
   const groupNodes = [
     ...new Set(group.members.flatMap((member) => nodesOf(member, locate(member, change), change))),
   ].filter(suitsGroup);
+  const service = liveServiceOf(user, change);
   const mounted = service ? userOf(service).sources : [];
   const hasOwnData = locations.some(({ source }) => mounted.includes(source) || !group.shared.includes(source));
   const own = nodesOf(user, locations, change).filter((node) => hasOwnData || suitsGroup(node));
-  const newNode = () => stateNodeFor(user, change) ?? (isInGroup ? chooseNode(group, change) : undefined);
-  const nodes =
-    own.length > 0
-      ? own
-      : groupNodes.length === 0
-        ? [newNode()?.hostname ?? []].flat()
-        : groupNodes.filter((node) => allows(user, node, situation));
+  const on = (nodes: readonly string[]): DataNodes => ({ group, locations, groupNodes, nodes });
+  if (own.length > 0) return on(own);
+  if (groupNodes.length > 0) return on(groupNodes.filter((node) => allows(user, node, situation)));
+  const chosen = stateNodeFor(user, change) ?? (hasSharers(group) ? chooseNode(group, change) : undefined);
+  return on(chosen ? [chosen.hostname] : []);
+}
+
+function needsPermanentPin(user: DataUser, { group, groupNodes, nodes }: DataNodes, change: Change): boolean {
+  const service = liveServiceOf(user, change);
   const isPinnedByGroup =
     groupNodes.length <= 1 &&
     group.members.some((member) => isPermanentlyPinned(member, liveServiceOf(member, change)));
@@ -81,28 +103,36 @@ export function placementOf(declared: DesiredService, user: DataUser, change: Ch
     copiesOfSources(change.copies, user.writes).some(
       (copy) => isCurrent(copy) && copy.isPinned && !change.future.some(({ name }) => copy.users.includes(name)),
     );
-  if (isPinnedByGroup || inheritsPin || isPermanentlyPinned(user, service)) {
-    // Replicas may each have their own cache, unless the user's own label asks for one node.
-    const isCache = user.isHomeImplied && user.sources.every((source) => user.kinds[source] === 'scratch');
-    if (isCache && nodes.length > 1) return { findings, nodes: [] };
-    const hasNoData = locations.length === 0 && groupNodes.length === 0;
-    const obstacle = homeObstacle(user, nodes, hasNoData, change);
-    if (obstacle) return { findings: [...findings, obstacle], nodes: [] };
-    // Docker chooses the first node, but not the next one after an operator has given the data up.
-    const home = nodes[0] ?? (locations.length > 0 ? chooseNode(group, change)?.hostname : undefined);
-    if (home !== undefined) return { findings, nodes: [home], home };
-  }
+  return isPinnedByGroup || inheritsPin || isPermanentlyPinned(user, service);
+}
+
+/** Null if the service needs no permanent pin, or has no node to be pinned to yet. */
+function permanentPlacement(user: DataUser, data: DataNodes, change: Change): Placement | null {
+  if (!needsPermanentPin(user, data, change)) return null;
+  const { group, locations, groupNodes, nodes } = data;
+  // Replicas may each have their own cache, unless the user's own label asks for one node.
+  const isCache = user.isHomeImplied && user.sources.every((source) => user.kinds[source] === 'scratch');
+  if (isCache && nodes.length > 1) return ANYWHERE;
+  const hasNoData = locations.length === 0 && groupNodes.length === 0;
+  const obstacle = homeObstacle(user, nodes, hasNoData, change);
+  if (obstacle) return { findings: [obstacle], nodes: [] };
+  // Docker chooses the first node, but not the next one after an operator has given the data up.
+  const home = nodes[0] ?? (locations.length > 0 ? chooseNode(group, change)?.hostname : undefined);
+  return home === undefined ? null : { findings: [], nodes: [home], home };
+}
+
+/** Keeps the tasks that the deployment starts on the nodes with their data. */
+function temporaryPlacement(declared: DesiredService, user: DataUser, data: DataNodes, change: Change): Placement {
+  const isAlone = !hasSharers(data.group);
   // A deployment starts no task of a scheduled job, or of a service without replicas.
   const startsNoTask =
-    (declared.job !== undefined && !isInGroup) || (user.replicas === 0 && !declared.isLive && !declared.job);
-  if (keepsTasks || startsNoTask || keepsWaiting(declared, situation)) return { findings, nodes: [] };
+    (declared.job !== undefined && isAlone) || (user.replicas === 0 && !declared.isLive && !declared.job);
+  if (startsNoTask || keepsWaiting(declared, change.situation)) return ANYWHERE;
   // A path that no task uses may be shared storage.
-  const isUncertain = locations.every(
+  const isUncertain = data.locations.every(
     ({ source, isUsed }) => isBind(source) && !isUsed && copiesOfSources(change.copies, [source]).length === 0,
   );
-  return isUncertain && !isInGroup
-    ? { findings, nodes: [] }
-    : withTemporaryPin(declared, user, nodes, findings, change);
+  return isUncertain && isAlone ? ANYWHERE : withTemporaryPin(declared, user, data.nodes, change);
 }
 
 /** The nodes that the files allow, and that have all of the service's data. If none has, those that have some. */
@@ -168,7 +198,6 @@ function withTemporaryPin(
   declared: DesiredService,
   user: DataUser,
   hostnames: readonly string[],
-  findings: readonly Finding[],
   change: Change,
 ): Placement {
   const eligible = change.situation.swarm.members.filter((member) => meetsConstraints(user.constraints, member));
@@ -178,14 +207,14 @@ function withTemporaryPin(
   const added = user.isOnePerNode ? spare.slice(0, Math.max(0, user.replicas - nodes.length)) : [];
   const others = eligible.filter((member) => !nodes.includes(member) && !added.includes(member));
   const [first, ...more] = nodes.length > 0 ? [...nodes, ...added] : [];
-  if (first === undefined) return { findings, nodes: [] };
-  if (others.length === 0 && (more.length === 0 || user.replicas > 1)) return { findings, nodes: hostnames };
+  if (first === undefined) return ANYWHERE;
+  if (others.length === 0 && (more.length === 0 || user.replicas > 1)) return { findings: [], nodes: hostnames };
   const obstacle = pinObstacle(declared, user, nodes, change);
-  if (obstacle) return { findings: [...findings, obstacle], nodes: [] };
+  if (obstacle) return { findings: [obstacle], nodes: [] };
   // Moves and restores treat `node.hostname==` as permanent. A scheduled job keeps its pin, also when its node rejoins.
   const single = declared.job ? `node.hostname==${first.hostname}` : `node.id==${first.id}`;
   const pin = more.length === 0 ? [single] : [...new Set(others.map(({ hostname }) => `node.hostname!=${hostname}`))];
-  return { findings, nodes: hostnames, pin };
+  return { findings: [], nodes: hostnames, pin };
 }
 
 /** Why a pin would stop the service or could choose the wrong copy. Null if the pin is safe. */
