@@ -62,64 +62,88 @@ export function locate(user: DataUser, change: Change): readonly Location[] {
   const { situation } = change;
   const service = liveServiceOf(user, change);
   const isGlobal = user.isGlobal || (service !== undefined && userOf(service).isGlobal);
-  if (isGlobal || (service && isJobLeftBehind(service, situation))) {
-    // A global service has its own copy wherever it runs, apart from those of the services that stay.
-    const retained = situation.swarm.services.flatMap((other) => (isRetained(other, situation) ? other.name : []));
-    const isTaken = ({ users }: Copy) =>
-      change.future.some(({ name }) => name !== user.name && users.includes(name) && !retained.includes(name));
-    return (user.isGlobal ? user.writes : user.sources).flatMap((source) => {
-      const current = copiesOfSources(change.copies, [source]).filter(isCurrent);
-      const nodes = nodesOfCopies(
-        current.filter((copy) => !user.isGlobal || !isTaken(copy) || copy.users.includes(user.name)),
-      );
-      return nodes.length > 0 ? { source, nodes, isUsed: user.isGlobal } : [];
-    });
-  }
-  const nodes = dataNodesFor(user, situation);
-  const hostnames = (list: readonly MemberNode[]) => list.map(({ member }) => member.hostname);
-  // A task may have started after its engine was queried.
-  const nodesUsing = ({ id }: ServiceView, source: string) =>
-    nodes.filter(
-      (node) =>
-        !itemsOf(node, source).some(({ kind }) => kind === 'free') &&
-        tasksOn(node.member.id, situation.swarm).some(
-          (task) => task.serviceId === id && task.desired === 'running' && occupiesNode(task),
-        ),
-    );
-  const pin = permanentPinOf(user, service);
+  if (isGlobal || (service && isJobLeftBehind(service, situation))) return locateByRecord(user, change);
   return user.sources.flatMap((source): readonly Location[] => {
     if (isRemote(source, [user], situation)) return [];
-    const at = (list: readonly string[], isUsed = false) =>
-      list.length > 0 ? [{ source, nodes: [...new Set(list)], isUsed }] : [];
     const copies = copiesOfSources(change.copies, [source]);
     const own = nodesOfCopies(copies.filter((copy) => isCurrent(copy) && copy.users.includes(user.name)));
-    const services = liveServicesBySource(situation).get(source) ?? [];
-    if (service && services.includes(service)) {
-      const running = hostnames(nodesUsing(service, source));
-      // A replica that is down right now still has its data.
-      const down = running.length > 0 && own.length > 1 && !service.displaced ? own : [];
-      // The label of a pin whose constraint was removed does not show where the service has run since.
-      const strayed = lacksPinConstraint(service) ? own : [];
-      if (running.length > 0 || pin !== null)
-        return at([...running, ...(pin === null ? down : [...strayed, pin])], running.length > 0);
-    }
-    if (own.length > 0) return at(own);
-    const others = services.filter((other) => other !== service && !userOf(other).isGlobal);
-    const isShared = !isBind(source) || user.hasHome || others.every((other) => userOf(other).stack === user.stack);
-    const recorded = nodesOfCopies(copies.filter((copy) => isCurrent(copy) && isShared));
-    const inUse =
-      isBind(source) || isTemplate(source) ? [] : others.flatMap((other) => hostnames(nodesUsing(other, source)));
-    const emptied = nodesWithEmptyCopies(copies);
-    const listed = hostnames(nodes.filter((node) => hasLocally(node, source))).filter(
-      (node) => !emptied.includes(node),
-    );
-    const found =
-      [recorded, inUse, isBind(source) && !user.hasHome && !service ? [] : listed].find((list) => list.length > 0) ??
-      [];
-    // Services whose constraints exclude each other are meant to have a copy each.
-    const apart = change.future.filter(
-      (other) => other.name !== user.name && other.sources.includes(source) && !canShareNode([user, other], situation),
-    );
-    return at(found.filter((node) => !apart.some((other) => allows(other, node, situation))));
+    const byTasks = locateByTasks(user, source, own, change);
+    if (byTasks) return [byTasks];
+    const nodes = own.length > 0 ? own : nodesWithOthersData(user, source, change);
+    return nodes.length > 0 ? [{ source, nodes: [...new Set(nodes)], isUsed: false }] : [];
   });
+}
+
+/** For a service whose tasks do not show where its data is: a global service, or a job that its data has left. */
+function locateByRecord(user: DataUser, { situation, future, copies }: Change): readonly Location[] {
+  // A global service has its own copy wherever it runs, apart from those of the services that stay.
+  const retained = situation.swarm.services.flatMap((other) => (isRetained(other, situation) ? other.name : []));
+  const isTaken = ({ users }: Copy) =>
+    future.some(({ name }) => name !== user.name && users.includes(name) && !retained.includes(name));
+  return (user.isGlobal ? user.writes : user.sources).flatMap((source) => {
+    const current = copiesOfSources(copies, [source]).filter(isCurrent);
+    const nodes = nodesOfCopies(
+      current.filter((copy) => !user.isGlobal || !isTaken(copy) || copy.users.includes(user.name)),
+    );
+    return nodes.length > 0 ? { source, nodes, isUsed: user.isGlobal } : [];
+  });
+}
+
+/**
+ * Null unless the live service mounts the source, and runs or is pinned.
+ * @param recorded the nodes of the service's current copies
+ */
+function locateByTasks(user: DataUser, source: string, recorded: readonly string[], change: Change): Location | null {
+  const { situation } = change;
+  const service = liveServiceOf(user, change);
+  if (!service || !liveServicesBySource(situation).get(source)?.includes(service)) return null;
+  const running = nodesUsing(service, source, dataNodesFor(user, situation), situation);
+  const pin = permanentPinOf(user, service);
+  if (running.length === 0 && pin === null) return null;
+  // A replica that is down right now still has its data.
+  const down = running.length > 0 && recorded.length > 1 && !service.displaced ? recorded : [];
+  // The label of a pin whose constraint was removed does not show where the service has run since.
+  const strayed = lacksPinConstraint(service) ? recorded : [];
+  const idle = pin === null ? down : [...strayed, pin];
+  return { source, nodes: [...new Set([...running, ...idle])], isUsed: running.length > 0 };
+}
+
+/** Where a source is that the service has no copy of: by the record, else by other services' tasks, else by the listings. */
+function nodesWithOthersData(user: DataUser, source: string, change: Change): readonly string[] {
+  const { situation } = change;
+  const service = liveServiceOf(user, change);
+  const nodes = dataNodesFor(user, situation);
+  const copies = copiesOfSources(change.copies, [source]);
+  const services = liveServicesBySource(situation).get(source) ?? [];
+  const others = services.filter((other) => other !== service && !userOf(other).isGlobal);
+  const isShared = !isBind(source) || user.hasHome || others.every((other) => userOf(other).stack === user.stack);
+  const recorded = isShared ? nodesOfCopies(copies.filter(isCurrent)) : [];
+  const inUse =
+    isBind(source) || isTemplate(source) ? [] : others.flatMap((other) => nodesUsing(other, source, nodes, situation));
+  const emptied = nodesWithEmptyCopies(copies);
+  const listed = hostnamesOf(nodes.filter((node) => hasLocally(node, source))).filter(
+    (node) => !emptied.includes(node),
+  );
+  const ignoresListings = isBind(source) && !user.hasHome && !service;
+  const found = [recorded, inUse, ignoresListings ? [] : listed].find((list) => list.length > 0) ?? [];
+  // Services whose constraints exclude each other are meant to have a copy each.
+  const apart = change.future.filter(
+    (other) => other.name !== user.name && other.sources.includes(source) && !canShareNode([user, other], situation),
+  );
+  return found.filter((node) => !apart.some((other) => allows(other, node, situation)));
+}
+
+const hostnamesOf = (nodes: readonly MemberNode[]): readonly string[] => nodes.map(({ member }) => member.hostname);
+
+/** The nodes on which a task uses the source. They need not list it: a task may have started after its engine was queried. */
+function nodesUsing(
+  { id }: ServiceView,
+  source: string,
+  nodes: readonly MemberNode[],
+  { swarm }: LiveSituation,
+): readonly string[] {
+  const isFreeOn = (node: MemberNode): boolean => itemsOf(node, source).some(({ kind }) => kind === 'free');
+  const runsOn = ({ member }: MemberNode): boolean =>
+    tasksOn(member.id, swarm).some((task) => task.serviceId === id && task.desired === 'running' && occupiesNode(task));
+  return hostnamesOf(nodes.filter((node) => !isFreeOn(node) && runsOn(node)));
 }
