@@ -70,7 +70,9 @@ function withLoss(copy: Copy, held: DataDisk | undefined): Copy {
   const { volumes: _, missing, ...disk } = held;
   const { isPinned: __, ...rest } = copy;
   return {
-    ...{ ...rest, disk, mark: 'lost' },
+    ...rest,
+    disk,
+    mark: 'lost',
     ...(missing.wasPinned && { isPinned: true }),
     ...(missing.isAccepted && { isGivenUp: true }),
   } as Copy;
@@ -81,6 +83,44 @@ function withoutLoss(copy: Copy): Copy {
   const { mark: _, ...rest } = copy;
   const { hasSameEngine: __, hasNewHostKey: ___, ...disk } = copy.disk;
   return { ...rest, disk };
+}
+
+/** How one service relates to the recorded copies of a source. */
+interface Usage {
+  readonly service: ServiceView;
+  /** The host names of the nodes that run it. */
+  readonly running: readonly string[];
+  /** Its current copies, or those that it takes over. */
+  readonly own: readonly Copy[];
+  /** Those of `own` on whose nodes it runs. */
+  readonly retained: readonly Copy[];
+  /** The copies that another service uses. */
+  readonly shared: readonly Copy[];
+  /** It is a user of a current copy. */
+  readonly hasUsedCopy: boolean;
+  /** It is pinned, or its tasks have outlasted the monitoring period of its update. */
+  readonly isSettled: boolean;
+  /** All of its replicas run, and only on its own copies. */
+  readonly isScaledDown: boolean;
+}
+
+function usageOf(
+  service: ServiceView,
+  copies: readonly Copy[],
+  holders: readonly ServiceView[],
+  situation: LiveSituation,
+): Usage {
+  const { name } = service;
+  const shared = copies.filter(({ users }) => holders.some((other) => other !== service && users.includes(other.name)));
+  const used = copies.filter((copy) => isCurrent(copy) && copy.users.includes(name));
+  const hasUsedCopy = used.length > 0;
+  const hasReadersCopy = copies.some(({ isUnwritten, users }) => isUnwritten && users.includes(name));
+  const own = hasUsedCopy || hasReadersCopy ? used : copies.filter((copy) => isCurrent(copy) && !shared.includes(copy));
+  const running = nodesRunning(service, situation.swarm);
+  const isSettled = hasSettled(service, situation) || pinOf(service) !== null;
+  const retained = own.filter(({ disk }) => running.includes(disk?.node ?? ''));
+  const isScaledDown = retained.length > 0 && retained.length === running.length && runsAllReplicas(service, situation);
+  return { service, running, own, retained, shared, hasUsedCopy, isSettled, isScaledDown };
 }
 
 /**
@@ -96,51 +136,53 @@ function followService(
   holders: readonly ServiceView[],
   situation: LiveSituation,
 ): readonly Copy[] {
-  const { name } = service;
-  const hasOtherUser = ({ users }: Copy) => holders.some((other) => other !== service && users.includes(other.name));
-  const used = copies.filter((copy) => isCurrent(copy) && copy.users.includes(name));
-  const hasReadersCopy = copies.some(({ isUnwritten, users }) => isUnwritten && users.includes(name));
-  const own =
-    used.length > 0 || hasReadersCopy ? used : copies.filter((copy) => isCurrent(copy) && !hasOtherUser(copy));
-  const running = nodesRunning(service, situation.swarm);
-  const isSettled = hasSettled(service, situation) || pinOf(service) !== null;
-  const retained = own.filter(({ disk }) => running.includes(disk?.node ?? ''));
-  const isScaledDown = retained.length > 0 && retained.length === running.length && runsAllReplicas(service, situation);
-  const vacated = own.filter((copy) => {
-    if (retained.includes(copy) || isScaledDown) return false;
-    const node = nodeNamed(copy.disk?.node, situation);
-    if (node && discardsData(node)) return false;
-    // A lost node is worth a report only if it had the only copy.
-    const mayHaveData = node ? !isGoneFrom(node, copy) : own.length === 1;
-    if (running.length === 0) return mayHaveData || (own.length === 1 && isGuarded(copy));
-    if (!mayHaveData || copy.isGivenUp) return false;
-    // The same path on another node may have nothing to do with a service that never used this one.
-    if (isBind(source) && (used.length === 0 || !needsOwnDisk(service, source))) return false;
-    return !isSettled || mayReturnTo(copy.disk?.node ?? '', service, situation);
-  });
-  const reached = running.flatMap((hostname) => {
+  const usage = usageOf(service, copies, holders, situation);
+  const vacated = usage.own.filter((copy) => isVacated(source, copy, usage, situation));
+  const reached = usage.running.flatMap((hostname) => {
     const node = nodeNamed(hostname, situation);
-    const isOwn = retained.some(({ disk }) => disk?.node === hostname);
-    return node && !discardsData(node) && (isOwn || (isSettled && vacated.length === 0)) ? [node] : [];
+    const isOwn = usage.retained.some(({ disk }) => disk?.node === hostname);
+    return node && !discardsData(node) && (isOwn || (usage.isSettled && vacated.length === 0)) ? [node] : [];
   });
-  const withUser = (copy: Copy): Copy => ({ ...copy, users: [...new Set([...copy.users, name])] });
   const elsewhere = copies.flatMap((copy): readonly Copy[] => {
     if (reached.some((node) => diskOf(node).node === copy.disk?.node)) return [];
-    if (!own.includes(copy)) return [copy];
+    if (!usage.own.includes(copy)) return [copy];
     // The swarm lists the tasks of a machine for a while after it has vanished.
-    const hasVanished = retained.includes(copy) && !nodeNamed(copy.disk?.node, situation);
-    if (vacated.includes(copy) || hasVanished) return [withUser(copy)];
-    if (hasOtherUser(copy)) return [{ ...copy, users: copy.users.filter((user) => user !== name) }];
-    return isBind(source) ? [] : [{ ...copy, mark: copy.isGivenUp || isScaledDown ? 'abandoned' : 'superseded' }];
+    const hasVanished = usage.retained.includes(copy) && !nodeNamed(copy.disk?.node, situation);
+    return vacated.includes(copy) || hasVanished ? [withUser(copy, service)] : afterLeaving(source, copy, usage);
   });
-  const inUse = reached.map((node): Copy => {
-    const existing = copies.find(({ disk }) => disk?.node === diskOf(node).node);
-    const { mark: _, ...copy }: Copy = existing ?? { source, users: [] };
-    // Only a responding engine identifies its disk.
-    return withUser({ ...copy, disk: node.machine.engine === null && existing?.disk ? existing.disk : diskOf(node) });
-  });
-  return [...elsewhere, ...inUse];
+  return [...elsewhere, ...reached.map((node) => withUser(currentCopyOn(node, source, copies), service))];
 }
+
+/** Whether the service no longer runs on its copy, although that may still have the data that it needs. */
+function isVacated(source: string, copy: Copy, usage: Usage, situation: LiveSituation): boolean {
+  const { service, running, own, retained, hasUsedCopy, isSettled, isScaledDown } = usage;
+  if (retained.includes(copy) || isScaledDown) return false;
+  const node = nodeNamed(copy.disk?.node, situation);
+  if (node && discardsData(node)) return false;
+  // A lost node is worth a report only if it had the only copy.
+  const mayHaveData = node ? !isGoneFrom(node, copy) : own.length === 1;
+  if (running.length === 0) return mayHaveData || (own.length === 1 && isGuarded(copy));
+  if (!mayHaveData || copy.isGivenUp) return false;
+  // The same path on another node may have nothing to do with a service that never used this one.
+  if (isBind(source) && (!hasUsedCopy || !needsOwnDisk(service, source))) return false;
+  return !isSettled || mayReturnTo(copy.disk?.node ?? '', service, situation);
+}
+
+/** What the record keeps of a copy that the service has left permanently. */
+function afterLeaving(source: string, copy: Copy, { service, shared, isScaledDown }: Usage): readonly Copy[] {
+  if (shared.includes(copy)) return [{ ...copy, users: copy.users.filter((user) => user !== service.name) }];
+  return isBind(source) ? [] : [{ ...copy, mark: copy.isGivenUp || isScaledDown ? 'abandoned' : 'superseded' }];
+}
+
+/** The node's recorded copy without its mark, or a new one. */
+function currentCopyOn(node: Node, source: string, copies: readonly Copy[]): Copy {
+  const existing = copies.find(({ disk }) => disk?.node === diskOf(node).node);
+  const { mark: _, ...copy }: Copy = existing ?? { source, users: [] };
+  // Only a responding engine identifies its disk.
+  return { ...copy, disk: node.machine.engine === null && existing?.disk ? existing.disk : diskOf(node) };
+}
+
+const withUser = (copy: Copy, { name }: ServiceView): Copy => ({ ...copy, users: [...new Set([...copy.users, name])] });
 
 /** Whether the node is known not to have the copy. A listing may be missing, or cut off after 200 items. */
 export function isGoneFrom(node: Node, { source, disk, mark }: Copy): boolean {
