@@ -1,7 +1,8 @@
+import { composeKeyOf } from '../../../model/compose-key.ts';
 import { type DataUser, isServerOn, nameOfPlace, placeOf, userOf } from '../../../model/data/data-users.ts';
 import { nameAndTagOf } from '../../../model/data/database-image.ts';
 import { isSamePlace } from '../../../model/data/device.ts';
-import { copiesOfSources, describeCopy, isTemplate } from '../../../model/data/volumes.ts';
+import { type Copy, copiesOfSources, describeCopy, isTemplate } from '../../../model/data/volumes.ts';
 import { LABEL } from '../../../model/swarm/labels.ts';
 import type { ServiceView } from '../../../model/swarm/swarm-view.ts';
 import { hostnameOf } from '../backups/disk-identity.ts';
@@ -9,7 +10,6 @@ import { isStoppedBySkep } from '../backups/missing-data.ts';
 import type { Node } from '../nodes.ts';
 import { type Change, type Finding, isPrecious, isScratch, liveServiceOf, liveUserOf } from './change.ts';
 import { canShareNode, isPermanentlyPinned } from './groups.ts';
-import { composeKeyOf } from './rename-advice.ts';
 import { holdsData, isRemote, itemsOf } from './users.ts';
 
 /** One server writes a directory at a time. PostgreSQL's own lock does not work across containers. */
@@ -44,13 +44,48 @@ function secondReplica(next: DataUser, source: string, change: Change): Finding 
   };
 }
 
+/** Another service that will write a directory. */
+interface Writer {
+  readonly user: DataUser;
+  /** The source under which it mounts the directory. */
+  readonly name: string;
+}
+
 function secondService(next: DataUser, source: string, change: Change): Finding | null {
-  const { situation, observed, declared } = change;
-  const place = placeOf(next, source);
+  if (isWriterAlready(next, source, change)) return null;
+  const others = otherWritersOf(next, source, change);
+  const servers = others.filter(({ user, name }) => isServerOn(next, source) && isServerOn(user, name));
+  const server = servers.find(({ user }) => overlaps(user.database?.location?.path, next.database?.location?.path));
+  if (server)
+    return {
+      subject: `servers ${[next.name, server.user.name].sort()}`,
+      problem: `its files would run ${next.name} on the data directory of ${server.user.name} in ${describeData(source, change)}, and two servers corrupt it`,
+      advice: `give ${next.name} its own ${server.name === source ? 'volume' : `directory in place of ${placeOf(next, source).device ?? source}`}, remove ${server.user.name}, or add ${LABEL.database}: client to the deploy.labels of the one that is no server`,
+      isFinal: true,
+    };
+  const rival = others.find((other) => !servers.includes(other) && isRival(other, next, source, change))?.user;
+  if (!rival) return null;
+  const data = describeData(source, change);
+  return {
+    subject: `writers ${[next.name, rival.name].sort()} ${data}`,
+    problem: `its files would start ${next.name} next to ${rival.name}, which also writes ${data}`,
+    advice: `if only one may write it, ${change.observed.rollback && rival.stack === next.stack ? `roll back ${rival.name} too` : `remove ${rival.name} first`}`,
+  };
+}
+
+/** Whether the live service writes the directory, and the deployment does not make its mount exclusive. */
+function isWriterAlready(next: DataUser, source: string, change: Change): boolean {
   const live = liveUserOf(next, change);
-  const liveSource = live && live.replicas > 0 && nameOfPlace(live, live.writes, place);
-  if (live && liveSource && (live.kinds[liveSource] === 'exclusive' || next.kinds[source] !== 'exclusive')) return null;
-  const others = change.future.flatMap((user) => {
+  const liveSource = live && live.replicas > 0 && nameOfPlace(live, live.writes, placeOf(next, source));
+  if (!live || !liveSource) return false;
+  return live.kinds[liveSource] === 'exclusive' || next.kinds[source] !== 'exclusive';
+}
+
+/** The other services that will write the same directory, and can reach the same copy of it. */
+function otherWritersOf(next: DataUser, source: string, change: Change): readonly Writer[] {
+  const { situation, future } = change;
+  const place = placeOf(next, source);
+  return future.flatMap((user) => {
     const name = nameOfPlace(user, user.writes, place);
     if (!name || user.name === next.name || user.isJob || user.replicas === 0) return [];
     // Another stack may be held before its service has moved.
@@ -59,41 +94,29 @@ function secondService(next: DataUser, source: string, change: Change): Finding 
       !isRemote(source, [next], situation) && ![user, running].some((one) => canShareNode([one, next], situation));
     return isApart || (user.isDiscarded && next.isDiscarded) ? [] : { user, name };
   });
-  const data = describeData(source, change);
-  const servers = others.filter(({ user, name }) => isServerOn(next, source) && isServerOn(user, name));
-  const server = servers.find(({ user }) => overlaps(user.database?.location?.path, next.database?.location?.path));
-  if (server)
-    return {
-      subject: `servers ${[next.name, server.user.name].sort()}`,
-      problem: `its files would run ${next.name} on the data directory of ${server.user.name} in ${data}, and two servers corrupt it`,
-      advice: `give ${next.name} its own ${server.name === source ? 'volume' : `directory in place of ${place.device ?? source}`}, remove ${server.user.name}, or add ${LABEL.database}: client to the deploy.labels of the one that is no server`,
-      isFinal: true,
-    };
-  // The files of one stack say that its services belong together. A rollback, or the files of another stack, do not.
-  const release = observed.desired?.ok ? observed.desired.value.services : declared;
-  const isUnintended = ({ name, stack, image }: DataUser): boolean =>
-    observed.rollback
-      ? !release.some((service) => service.name === name)
-      : stack !== next.stack && nameAndTagOf(image).name === nameAndTagOf(next.image).name;
+}
+
+/** Whether both need the directory for themselves, or a new service would join the other one by mistake. */
+function isRival({ user, name }: Writer, next: DataUser, source: string, change: Change): boolean {
+  if (next.kinds[source] === 'exclusive' && user.kinds[name] === 'exclusive') return true;
+  if (liveUserOf(next, change) || user.isGlobal) return false;
   const isRecorded = copiesOfSources(change.known, [source]).some((copy) => isPrecious(copy, change));
-  // The same service in two stacks is a mistake even on a bind mount or a network volume, which have no record.
-  const isDuplicate = (user: DataUser): boolean =>
-    [user, next].every((one) => holdsData(one) && one.writes.includes(source)) &&
-    composeKeyOf(user.name, user.stack) === composeKeyOf(next.name, next.stack) &&
-    liveUserOf(user, change) !== undefined &&
-    !isScratch(source, change);
-  const rival = others.find(
-    (other) =>
-      !servers.includes(other) &&
-      ((next.kinds[source] === 'exclusive' && other.user.kinds[other.name] === 'exclusive') ||
-        (!live && (isRecorded || isDuplicate(other.user)) && !other.user.isGlobal && isUnintended(other.user))),
-  )?.user;
-  if (!rival) return null;
-  return {
-    subject: `writers ${[next.name, rival.name].sort()} ${data}`,
-    problem: `its files would start ${next.name} next to ${rival.name}, which also writes ${data}`,
-    advice: `if only one may write it, ${observed.rollback && rival.stack === next.stack ? `roll back ${rival.name} too` : `remove ${rival.name} first`}`,
-  };
+  return (isRecorded || isDuplicate(user, next, source, change)) && isUnintended(user, next, change);
+}
+
+/** The same service in two stacks is a mistake even on a bind mount or a network volume, which have no record. */
+const isDuplicate = (other: DataUser, next: DataUser, source: string, change: Change): boolean =>
+  [other, next].every((one) => holdsData(one) && one.writes.includes(source)) &&
+  composeKeyOf(other.name, other.stack) === composeKeyOf(next.name, next.stack) &&
+  liveUserOf(other, change) !== undefined &&
+  !isScratch(source, change);
+
+/** The files of one stack say that its services belong together. A rollback, or the files of another stack, do not. */
+function isUnintended(other: DataUser, next: DataUser, { observed, declared }: Change): boolean {
+  if (!observed.rollback)
+    return other.stack !== next.stack && nameAndTagOf(other.image).name === nameAndTagOf(next.image).name;
+  const release = observed.desired?.ok ? observed.desired.value.services : declared;
+  return !release.some(({ name }) => name === other.name);
 }
 
 /** Whether two data directories on one volume are the same, or one contains the other. An unknown one may be any. */
@@ -127,62 +150,99 @@ export function handOverOf(
   wave: readonly string[],
   nodesOf: (name: string) => readonly string[],
 ): HandOver {
-  const { situation, declared, observed } = change;
-  const stopFirst = new Set<string>();
-  const [blockers, silences, exits]: [string[], string[], string[]] = [[], [], []];
-  for (const next of declared) {
-    if (
-      !wave.includes(next.name) ||
-      next.isJob ||
-      next.replicas === 0 ||
-      (next.isGlobal && !next.database && !next.otherDatabase)
-    )
-      continue;
-    const live = liveUserOf(next, change);
-    for (const source of next.writes) {
-      const place = placeOf(next, source);
-      const isWriting = live !== undefined && live.replicas > 0 && nameOfPlace(live, live.writes, place);
-      if (isWriting || PER_SERVICE_TEMPLATE.test(source) || (next.isDiscarded && !isServerOn(next, source))) continue;
-      const { services } = situation.swarm;
-      const writers = services.map(userOf).filter((user) => nameOfPlace(user, user.writes, place));
-      const predecessors = services.filter((service) => isPredecessor(service, next, source, change)).map(userOf);
-      const copies = change.known.filter((copy) => isSamePlace(copy, place));
-      const names = [...new Set([source, ...copies.map((copy) => copy.source)])];
-      for (const { name, stack } of predecessors) {
-        if (stack === observed.name) stopFirst.add(name);
-        else
-          blockers.push(
-            `${next.name} takes over ${source} once ${name} of stack ${stack} has stopped using it; if that stack waits for this one, remove that service by hand`,
-          );
-      }
-      const isShared = isRemote(source, [next], situation);
-      const targets = isShared ? [] : nodesOf(next.name);
-      const nodes = situation.nodes.filter((node) => targets.length === 0 || targets.includes(hostnameOf(node)));
-      const released = copies.filter(({ releasedAt }) => releasedAt !== undefined);
-      const idleMs = situation.now - Math.max(...released.map(({ releasedAt = 0 }) => releasedAt));
-      const mayBeInUse = predecessors.length > 0 || (isShared ? idleMs < RECENT_MS : released.length > 0);
-      const isSilent = ({ machine, member }: Node): boolean =>
-        (machine.engine === null || machine.things === null) &&
-        (isShared ? member?.state === 'ready' : targets.length > 0);
-      const silent = nodes.find((node) => mayBeInUse && isSilent(node));
-      if (silent) silences.push(`${hostnameOf(silent)} has not reported whether a container still writes ${source}`);
-      const isStaying = (name: string) => writers.some((user) => user.name === name && user.replicas > 0);
-      for (const node of nodes) {
-        const items = names.flatMap((name) => itemsOf(node, name));
-        const [stopping] = items
-          .flatMap((item) => item.writers ?? [])
-          .filter((name) => !isStaying(name) && !isJobNamed(name, change));
-        const isUnreported = items.some((item) => !item.writers) && idleMs >= 0 && idleMs < UNREPORTED_STOP_MS;
-        if (stopping !== undefined || isUnreported)
-          exits.push(
-            `waiting for the container of ${stopping ?? released[0]?.users[0]} on ${hostnameOf(node)} to exit, because ${next.name} takes over ${source}`,
-          );
-      }
-    }
-  }
-  const waitsFor = blockers.length > 0 ? 'Stacks' : silences.length > 0 && 'Cluster';
-  const wait = blockers[0] ?? silences[0] ?? (stopFirst.size > 0 ? null : (exits[0] ?? null));
-  return { stopFirst: wait === null ? [...stopFirst] : [], wait, ...(waitsFor && { waitsFor }) };
+  const obstacles = change.declared
+    .filter((next) => wave.includes(next.name))
+    .flatMap((next) =>
+      sourcesTakenOverBy(next, change).map((source) => obstaclesTo(next, source, nodesOf(next.name), change)),
+    );
+  const [blocker] = obstacles.flatMap(({ blockers }) => blockers);
+  if (blocker !== undefined) return { stopFirst: [], wait: blocker, waitsFor: 'Stacks' };
+  const [silence] = obstacles.flatMap(({ silences }) => silences);
+  if (silence !== undefined) return { stopFirst: [], wait: silence, waitsFor: 'Cluster' };
+  const stopFirst = [...new Set(obstacles.flatMap(({ toRemove }) => toRemove))];
+  if (stopFirst.length > 0) return { stopFirst, wait: null };
+  const [exit = null] = obstacles.flatMap(({ exits }) => exits);
+  return { stopFirst: [], wait: exit };
+}
+
+/** The sources that the service starts to write, and that another service may have written. */
+function sourcesTakenOverBy(next: DataUser, change: Change): readonly string[] {
+  if (next.isJob || next.replicas === 0 || (next.isGlobal && !next.database && !next.otherDatabase)) return [];
+  const live = liveUserOf(next, change);
+  return next.writes.filter((source) => {
+    const isWriting = live !== undefined && live.replicas > 0 && nameOfPlace(live, live.writes, placeOf(next, source));
+    const isDisposable = next.isDiscarded && !isServerOn(next, source);
+    return !isWriting && !isDisposable && !PER_SERVICE_TEMPLATE.test(source);
+  });
+}
+
+/** What keeps one service from writing one source. All but `toRemove` are descriptions of waits. */
+interface Obstacles {
+  /** The names of its predecessors in the same stack. */
+  readonly toRemove: readonly string[];
+  /** For its predecessors in other stacks. */
+  readonly blockers: readonly string[];
+  /** For the nodes that do not report their containers. */
+  readonly silences: readonly string[];
+  /** For the containers that are still stopping. */
+  readonly exits: readonly string[];
+}
+
+/** @param pinnedTo the host names of the nodes that the service is pinned to */
+function obstaclesTo(next: DataUser, source: string, pinnedTo: readonly string[], change: Change): Obstacles {
+  const { situation, observed } = change;
+  const { services } = situation.swarm;
+  const predecessors = services.filter((service) => isPredecessor(service, next, source, change)).map(userOf);
+  const inOtherStacks = predecessors.filter(({ stack }) => stack !== observed.name);
+  const copies = change.known.filter((copy) => isSamePlace(copy, placeOf(next, source)));
+  const isShared = isRemote(source, [next], situation);
+  const targets = isShared ? [] : pinnedTo;
+  const nodes = situation.nodes.filter((node) => targets.length === 0 || targets.includes(hostnameOf(node)));
+  const mayBeInUse =
+    predecessors.length > 0 || (isShared ? idleMsOf(copies, change) < RECENT_MS : copies.some(isReleased));
+  const isSilent = ({ machine, member }: Node): boolean =>
+    (machine.engine === null || machine.things === null) && (isShared ? member?.state === 'ready' : targets.length > 0);
+  const silent = mayBeInUse ? nodes.filter(isSilent) : [];
+  return {
+    toRemove: predecessors.filter(({ stack }) => stack === observed.name).map(({ name }) => name),
+    blockers: inOtherStacks.map(
+      ({ name, stack }) =>
+        `${next.name} takes over ${source} once ${name} of stack ${stack} has stopped using it; if that stack waits for this one, remove that service by hand`,
+    ),
+    silences: silent.map((node) => `${hostnameOf(node)} has not reported whether a container still writes ${source}`),
+    exits: pendingExits(next, source, copies, nodes, change),
+  };
+}
+
+const isReleased = ({ releasedAt }: Copy): boolean => releasedAt !== undefined;
+
+/** The time since the last of the copies was released. Infinite if none is. */
+const idleMsOf = (copies: readonly Copy[], { situation }: Change): number =>
+  situation.now - Math.max(...copies.flatMap(({ releasedAt }) => releasedAt ?? []));
+
+/** A wait for each node on which the container of a removed or stopped service may still write the source. */
+function pendingExits(
+  next: DataUser,
+  source: string,
+  copies: readonly Copy[],
+  nodes: readonly Node[],
+  change: Change,
+): readonly string[] {
+  const place = placeOf(next, source);
+  const writers = change.situation.swarm.services.map(userOf).filter((user) => nameOfPlace(user, user.writes, place));
+  const isStaying = (name: string) => writers.some((user) => user.name === name && user.replicas > 0);
+  const names = [...new Set([source, ...copies.map((copy) => copy.source)])];
+  const idleMs = idleMsOf(copies, change);
+  return nodes.flatMap((node) => {
+    const items = names.flatMap((name) => itemsOf(node, name));
+    const [stopping] = items
+      .flatMap((item) => item.writers ?? [])
+      .filter((name) => !isStaying(name) && !isJobNamed(name, change));
+    const isUnreported = items.some((item) => !item.writers) && idleMs >= 0 && idleMs < UNREPORTED_STOP_MS;
+    return stopping !== undefined || isUnreported
+      ? `waiting for the container of ${stopping ?? copies.find(isReleased)?.users[0]} on ${hostnameOf(node)} to exit, because ${next.name} takes over ${source}`
+      : [];
+  });
 }
 
 /** Whether a live service must be gone before `next` may write the source. */

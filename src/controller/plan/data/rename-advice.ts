@@ -33,7 +33,7 @@ export interface Loss {
 const RENAME_MS = 24 * 3_600_000;
 
 /** The name of a service or a volume in its compose file. */
-export const composeKeyOf = (name: string, stack: string | undefined): string => name.replace(`${stack}_`, '');
+const composeKeyOf = (name: string, stack: string | undefined): string => name.replace(`${stack}_`, '');
 const volumeKeyOf = (volume: string, { volumeKeys, stack }: DataUser): string =>
   volumeKeys[volume] ?? composeKeyOf(volume, stack);
 const softwareOf = (image = '') => nameAndTagOf(image).name.split('/').at(-1);
