@@ -6,7 +6,8 @@ import type { DeclaredStack, ObservedStack } from '../../../model/stack.ts';
 import { meetsConstraints } from '../../../model/swarm/constraints.ts';
 import type { ServiceView } from '../../../model/swarm/swarm-view.ts';
 import type { LiveSituation } from '../situation.ts';
-import { currentCopies, hasVanished, withFacts } from './current-copies.ts';
+import { withFacts } from './copy-facts.ts';
+import { currentCopies, hasVanished } from './current-copies.ts';
 import { futureUsers, hasLocally, liveServicesBySource, nodeNamed } from './users.ts';
 
 /** The deployment of one stack, from its files or from a saved release. */
