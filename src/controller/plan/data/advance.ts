@@ -7,7 +7,7 @@ import type { LiveSituation } from '../situation.ts';
 import { admit, keyOf } from './admit.ts';
 import { changeOf, type Finding } from './change.ts';
 import { currentCopies } from './current-copies.ts';
-import { futureUsers, nodeNamed } from './users.ts';
+import { futureUsers, nodeNamed, willBeMounted } from './users.ts';
 
 /**
  * The only writer of `data` in the record: what the swarm shows, and what operators have decided.
@@ -37,40 +37,54 @@ function confirmedCopies(situation: LiveSituation, stacks: Readonly<Record<strin
   const isFirst = (copy: Copy): boolean =>
     [...copies, ...abandoned].find(({ source, disk }) => source === copy.source && disk?.node === copy.disk?.node) ===
     copy;
-  return [...copies, ...abandoned.filter(isFirst)].map((copy): Copy => {
-    const { allowed: before = [], isGivenUp: wasGivenUp, ...facts } = copy;
-    const about = findings.filter((finding) => finding.copies?.includes(copy));
-    const accepted = about.filter((finding) => confirmed.includes(keyOf(finding)));
-    const replacedBy = accepted.flatMap((finding) => finding.replacedBy ?? []);
-    const rest = { ...facts, ...(replacedBy.length > 0 && { replacedBy }) };
-    // The confirmation of one stack does not end the hold of another.
-    const isDisputed = about.some(
-      (finding) => (finding.givesUp ?? finding.dismisses) && !confirmed.includes(keyOf(finding)),
-    );
-    const own = isDisputed ? [] : accepted;
-    if (own.length > 0 && own.every(({ dismisses }) => dismisses) && !wasGivenUp) return { ...rest, wasAsked: true };
-    const allowed = own.length > 0 && { allowed: [...new Set(own.map(keyOf))] };
-    if (own.some(({ givesUp }) => givesUp)) return { ...rest, ...allowed, isGivenUp: true };
-    if (!wasGivenUp || !isCurrent(copy) || (isDisputed && copy.mark !== 'lost')) return { ...rest, ...allowed };
-    // The finding is gone: the change has happened, or the files were reverted.
-    const isWanted = futureUsers(situation).some(({ sources }) => sources.includes(copy.source));
-    // A service that awaits a restore has not replaced the data yet.
-    const isWaiting = situation.swarm.services.some((one) => copy.users.includes(one.name) && isAwaitingRestore(one));
-    if (copy.releasedAt !== undefined && !isWanted && !isWaiting) return { ...rest, mark: 'abandoned' };
-    const isPending = copy.mark === 'lost' ? before.length === 0 : !isWanted;
-    // A database's volume that is still mounted, but that no server opens any more, must not hold each new server.
-    const isUnopened =
-      isWanted &&
-      copy.database &&
-      futureUsers(situation).every(
-        (user) => !user.writes.includes(copy.source) || (user.database && !isServerOn(user, copy.source)),
-      );
-    const { replacedBy: _, ...kept } = rest;
-    return isPending
-      ? { ...rest, ...allowed, isGivenUp: true }
-      : { ...kept, ...allowed, ...(isUnopened && { wasAsked: true }) };
-  });
+  return [...copies, ...abandoned.filter(isFirst)].map((copy) => withDecision(copy, findings, confirmed, situation));
 }
+
+/**
+ * The copy with what operators have decided about it.
+ * @param confirmed the keys of the confirmed findings
+ */
+function withDecision(
+  copy: Copy,
+  findings: readonly Finding[],
+  confirmed: readonly string[],
+  situation: LiveSituation,
+): Copy {
+  const { allowed: _, isGivenUp: wasGivenUp, ...facts } = copy;
+  const about = findings.filter((finding) => finding.copies?.includes(copy));
+  const accepted = about.filter((finding) => confirmed.includes(keyOf(finding)));
+  const replacedBy = accepted.flatMap((finding) => finding.replacedBy ?? []);
+  const undecided = { ...facts, ...(replacedBy.length > 0 && { replacedBy }) };
+  // The confirmation of one stack does not end the hold of another.
+  const isDisputed = about.some((finding) => (finding.givesUp ?? finding.dismisses) && !accepted.includes(finding));
+  const effective = isDisputed ? [] : accepted;
+  const isDismissed = effective.length > 0 && effective.every(({ dismisses }) => dismisses);
+  if (isDismissed && !wasGivenUp) return { ...undecided, wasAsked: true };
+  const decided = { ...undecided, ...(effective.length > 0 && { allowed: [...new Set(effective.map(keyOf))] }) };
+  if (effective.some(({ givesUp }) => givesUp)) return { ...decided, isGivenUp: true };
+  if (!wasGivenUp || !isCurrent(copy) || (isDisputed && copy.mark !== 'lost')) return decided;
+  // The copy was given up, and that finding is gone: the change has happened, is under way, or was reverted.
+  if (isReplacementOver(copy, situation)) return { ...undecided, mark: 'abandoned' };
+  if (isReplacementPending(copy, situation)) return { ...decided, isGivenUp: true };
+  const { replacedBy: __, ...kept } = decided;
+  return isUnopenedDatabase(copy, situation) ? { ...kept, wasAsked: true } : kept;
+}
+
+function isReplacementOver({ source, users, releasedAt }: Copy, situation: LiveSituation): boolean {
+  // A service that awaits a restore has not replaced the data yet.
+  const isWaiting = situation.swarm.services.some((one) => users.includes(one.name) && isAwaitingRestore(one));
+  return releasedAt !== undefined && !willBeMounted(source, situation) && !isWaiting;
+}
+
+/** A lost copy without `allowed` was given up by accepting the loss, and not for a deployment that could be reverted. */
+const isReplacementPending = ({ source, mark, allowed = [] }: Copy, situation: LiveSituation): boolean =>
+  mark === 'lost' ? allowed.length === 0 : !willBeMounted(source, situation);
+
+/** A database's volume that is still mounted, but that no server opens any more, must not hold each new server. */
+const isUnopenedDatabase = ({ source, database }: Copy, situation: LiveSituation): boolean =>
+  database !== undefined &&
+  willBeMounted(source, situation) &&
+  futureUsers(situation).every((user) => !user.writes.includes(source) || (user.database && !isServerOn(user, source)));
 
 /** What the gate would find if every service were deployed now. */
 const findingsOf = (situation: LiveSituation): readonly Finding[] =>

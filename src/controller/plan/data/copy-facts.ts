@@ -9,125 +9,190 @@ import { pinOf } from '../backups/data-nodes.ts';
 import { diskOf } from '../backups/disk-identity.ts';
 import type { LiveSituation } from '../situation.ts';
 import { hasSettled } from './follow.ts';
-import { futureUsers, hasLocally, holdsData, isRemote, isRetained, nodeNamed } from './users.ts';
+import { futureUsers, hasLocally, holdsData, isRemote, isRetained, nodeNamed, willBeMounted } from './users.ts';
 
 /** What the live services say about a copy that is in use: who writes it, what it contains, and how it is protected. */
-
-/** How the copy's users mount it. */
-function mountFactsOf(copy: Copy, services: readonly ServiceView[], situation: LiveSituation): Partial<Copy> {
-  const { source } = copy;
-  const all = services.map(userOf);
-  const own = all.filter(({ name }) => copy.users.includes(name));
-  const placedWriters = all.filter((user) => holdsData(user) && user.writes.includes(source));
-  // A job or a global service writes the copy of its readers.
-  const writers = (placedWriters.length > 0 ? own : all).filter(({ writes }) => writes.includes(source));
-  const isLabelled = (user: DataUser): boolean => {
-    const declared = futureUsers(situation).find(({ name, sources }) => name === user.name && sources.includes(source));
-    // Only files tell who set the label. A service whose stack is retained or unreadable has none.
-    return (
-      user.hasHome && (declared && declared !== user ? declared.hasHome && !declared.isHomeImplied : !copy.isScratch)
-    );
-  };
-  const isScratch =
-    writers.length > 0
-      ? writers.every(({ kinds }) => kinds[source] === 'scratch') &&
-        !all.some((user) => isLabelled(user) || backsUp(user, source))
-      : copy.isScratch;
-  const reported = own.filter(({ devices }) => devices !== null);
-  const [device] = reported.length > 0 ? reported.flatMap(({ devices }) => devices?.[source] ?? []) : [copy.device];
-  const isOtherDatabase =
-    writers.length > 0
-      ? writers.some((user) => user.otherDatabase && user.kinds[source] === 'exclusive')
-      : copy.isOtherDatabase;
-  const isUnplaced = writers.length > 0 ? placedWriters.length === 0 : copy.isUnplaced;
-  const opensData = (user: DataUser): boolean =>
-    writers.includes(user) && !(copy.database && user.database && !isServerOn(user, source));
-  const isWanted = () => futureUsers(situation).some(({ sources }) => sources.includes(source));
-  // A job runs where the data is, and not where only a reader has a copy.
-  const isWrittenElsewhere =
-    writers.every(({ isJob }) => isJob) &&
-    copiesOfSources(situation.copies, [source]).some(
-      (other) => isCurrent(other) && !other.isUnwritten && other.disk?.node !== copy.disk?.node,
-    );
-  const { isUnwritten, wasAsked, replacedBy } = copy;
-  return {
-    ...(isUnplaced && { isUnplaced }),
-    ...{ ...(device && { device }), ...(isScratch && { isScratch }), ...(isOtherDatabase && { isOtherDatabase }) },
-    ...(isUnwritten && (writers.length === 0 || isWrittenElsewhere) && { isUnwritten }),
-    ...(wasAsked &&
-      (!isWanted() || services.every((one) => !opensData(userOf(one)) || isRetained(one, situation))) && { wasAsked }),
-    ...(replacedBy && (copy.isGivenUp || !isWanted()) && { replacedBy }),
-  };
-}
 
 /**
  * The copy with what its live users say about it.
  * @param services all live services that mount the source
  */
 export function withFacts(copy: Copy, services: readonly ServiceView[], situation: LiveSituation): Copy {
-  const { source, users: names, isPinned: wasPinned, backup: lastBackup, disk, mark, allowed, isGivenUp } = copy;
-  const { stack: lastStack, image: lastImage, database: lastDatabase } = copy;
-  const own = services.filter(({ name }) => names.includes(name));
-  const future = futureUsers(situation).filter(({ sources }) => sources.includes(source));
-  const hasBackups = situation.desired.spec.spec.backups !== undefined;
-  const backer = services.map(userOf).find((user) => hasBackups && backsUp(user, source));
-  const awaitsBacker = hasBackups && !backer && lastBackup && future.some((user) => backsUp(user, source));
-  const backup = backer?.backup !== 'none' && (backer?.backup ?? (awaitsBacker && lastBackup));
-  const hasPin = own.some((service) => pinOf(service) !== null) && !isRemote(source, own.map(userOf), situation);
-  const isPinned = copy.mark === 'lost' || own.some(isAwaitingRestore) ? wasPinned : hasPin;
-
-  const server = own.find((service) => isServerOn(userOf(service), source));
-  const [lastWriter = ''] = names;
-  const isNoServerNow = future.some(
-    (user) => user.name === lastWriter && !isServerOn(user, source) && user.database?.location !== null,
-  );
-  // The data of a removed server is still a database, and its successor inherits its backups.
-  const isOrphaned =
-    !server && (lastDatabase ? !isNoServerNow || !own.some(({ name }) => name === lastWriter) : awaitsBacker);
-  const rank = (service: ServiceView): number =>
-    [service === server, userOf(service) === backer, userOf(service).writes.includes(source), true].indexOf(true);
-  const sorted = [...own].sort((a, b) => rank(a) - rank(b) || (a.name < b.name ? -1 : 1)).map(userOf);
-  const written = isOrphaned
-    ? { stack: lastStack, image: lastImage, database: lastDatabase }
-    : {
-        stack: sorted[0]?.stack,
-        ...(server ? writtenBy(server, copy, situation) : { image: nameAndTagOf(sorted[0]?.image ?? '').name }),
-      };
-  const { stack, image, database } = { database: undefined, ...written };
-  const node = nodeNamed(copy.disk?.node, situation);
-  const isIdentified = node && !copy.disk?.nodeId && !copy.mark && hasLocally(node, source);
+  const { source, disk, mark, allowed, isGivenUp } = copy;
+  const own = services.filter(({ name }) => copy.users.includes(name));
+  const backups = backupsOf(copy, services, situation);
+  const { users, stack, image, database } = writerFactsOf(copy, own, backups, situation);
+  const isPinned = isPinnedNow(copy, own, situation);
+  const node = nodeNamed(disk?.node, situation);
+  const isIdentified = node && !disk?.nodeId && !mark && hasLocally(node, source);
   return {
-    ...{ ...(disk && { disk }), ...(mark && { mark }), ...(allowed && { allowed }), ...(isGivenUp && { isGivenUp }) },
+    ...(disk && { disk }),
+    ...(mark && { mark }),
+    ...(allowed && { allowed }),
+    ...(isGivenUp && { isGivenUp }),
     ...mountFactsOf(copy, services, situation),
     source,
-    users: [...new Set([...(isOrphaned ? [lastWriter] : []), ...sorted.map(({ name }) => name)])],
+    users,
     ...(isIdentified && { disk: diskOf(node) }),
     ...(isPinned && { isPinned }),
-    ...(backup && { backup }),
+    ...(backups.method && { backup: backups.method }),
     ...(database && { database }),
     ...(stack && { stack }),
     ...(image && { image }),
   };
 }
 
+interface Backups {
+  readonly method?: Copy['backup'];
+  /** The live service whose label covers the source. */
+  readonly backer?: DataUser;
+  /** No live service has such a label, but a declared one will, so the recorded method stays. */
+  readonly awaitsBacker?: true;
+}
+
+function backupsOf({ source, backup }: Copy, services: readonly ServiceView[], situation: LiveSituation): Backups {
+  if (situation.desired.spec.spec.backups === undefined) return {};
+  const backer = services.map(userOf).find((user) => backsUp(user, source));
+  if (backer) return { backer, ...(backer.backup && backer.backup !== 'none' && { method: backer.backup }) };
+  const hasSuccessor = futureUsers(situation).some((user) => user.sources.includes(source) && backsUp(user, source));
+  return backup && hasSuccessor ? { method: backup, awaitsBacker: true } : {};
+}
+
+/** While the data is missing, the services' constraints do not show their pin, so the recorded fact stays. */
+function isPinnedNow(copy: Copy, own: readonly ServiceView[], situation: LiveSituation): boolean {
+  if (copy.mark === 'lost' || own.some(isAwaitingRestore)) return copy.isPinned === true;
+  return own.some((service) => pinOf(service) !== null) && !isRemote(copy.source, own.map(userOf), situation);
+}
+
+interface WriterFacts {
+  readonly users: readonly string[];
+  readonly stack: Copy['stack'];
+  readonly image?: Copy['image'];
+  readonly database?: Copy['database'];
+}
+
+/**
+ * The copy's users, and the facts of the main one: the database server, else the service with the backups, else a writer.
+ * @param own the live services that use this copy
+ */
+function writerFactsOf(
+  copy: Copy,
+  own: readonly ServiceView[],
+  { backer, awaitsBacker }: Backups,
+  situation: LiveSituation,
+): WriterFacts {
+  const { source, stack, image, database } = copy;
+  const server = own.find((service) => isServerOn(userOf(service), source));
+  const rank = (service: ServiceView): number =>
+    [service === server, userOf(service) === backer, userOf(service).writes.includes(source), true].indexOf(true);
+  const sorted = [...own].sort((a, b) => rank(a) - rank(b) || (a.name < b.name ? -1 : 1)).map(userOf);
+  const users = [...new Set(sorted.map(({ name }) => name))];
+  const [main] = sorted;
+  if (server) return { users, stack: main?.stack, ...writtenBy(server, copy, situation) };
+  // The data of a removed server is still a database, and its successor inherits its backups.
+  const [lastWriter = ''] = copy.users;
+  const isOrphaned = database ? !isNoLongerServer(lastWriter, source, own, situation) : awaitsBacker;
+  if (isOrphaned) return { users: [...new Set([lastWriter, ...users])], stack, image, database };
+  return { users, stack: main?.stack, image: nameAndTagOf(main?.image ?? '').name };
+}
+
+/** Whether the service still uses the copy, but its files no longer make it a database server on it. */
+const isNoLongerServer = (
+  name: string,
+  source: string,
+  own: readonly ServiceView[],
+  situation: LiveSituation,
+): boolean =>
+  own.some((service) => service.name === name) &&
+  futureUsers(situation).some(
+    (user) =>
+      user.name === name &&
+      user.sources.includes(source) &&
+      !isServerOn(user, source) &&
+      user.database?.location !== null,
+  );
+
+/** How the copy's users mount it. Without a writer, the recorded facts stay. */
+function mountFactsOf(copy: Copy, services: readonly ServiceView[], situation: LiveSituation): Partial<Copy> {
+  const { source } = copy;
+  const all = services.map(userOf);
+  const own = all.filter(({ name }) => copy.users.includes(name));
+  const hasPlacedWriter = all.some((user) => holdsData(user) && user.writes.includes(source));
+  // A job or a global service writes the copy of its readers.
+  const writers = (hasPlacedWriter ? own : all).filter(({ writes }) => writes.includes(source));
+  const { isUnplaced, isScratch, isOtherDatabase } =
+    writers.length === 0
+      ? copy
+      : {
+          isUnplaced: !hasPlacedWriter,
+          isScratch:
+            writers.every(({ kinds }) => kinds[source] === 'scratch') &&
+            !all.some((user) => isLabelledHome(user, copy, situation) || backsUp(user, source)),
+          isOtherDatabase: writers.some((user) => user.otherDatabase && user.kinds[source] === 'exclusive'),
+        };
+  const device = deviceOf(copy, own);
+  const isUnwritten = staysUnwritten(copy, writers, situation);
+  const wasAsked = staysAsked(copy, writers, services, situation);
+  const { replacedBy } = copy;
+  const staysReplaced = replacedBy && (copy.isGivenUp || !willBeMounted(source, situation));
+  return {
+    ...(isUnplaced && { isUnplaced }),
+    ...(device && { device }),
+    ...(isScratch && { isScratch }),
+    ...(isOtherDatabase && { isOtherDatabase }),
+    ...(isUnwritten && { isUnwritten }),
+    ...(wasAsked && { wasAsked }),
+    ...(staysReplaced && { replacedBy }),
+  };
+}
+
+/** Whether the service's author asked for a pin. Only files tell that, and a retained or unreadable stack has none. */
+function isLabelledHome(user: DataUser, { source, isScratch }: Copy, situation: LiveSituation): boolean {
+  if (!user.hasHome) return false;
+  const declared = futureUsers(situation).find(({ name, sources }) => name === user.name && sources.includes(source));
+  return declared && declared !== user ? declared.hasHome && !declared.isHomeImplied : !isScratch;
+}
+
+/** The recorded device stays if no user reports its devices. */
+function deviceOf({ source, device }: Copy, own: readonly DataUser[]): string | undefined {
+  const reported = own.filter(({ devices }) => devices !== null);
+  return reported.length > 0 ? reported.flatMap(({ devices }) => devices?.[source] ?? [])[0] : device;
+}
+
+function staysUnwritten(copy: Copy, writers: readonly DataUser[], situation: LiveSituation): boolean {
+  if (!copy.isUnwritten) return false;
+  if (writers.length === 0) return true;
+  // A job runs where the data is, and not where only a reader has a copy.
+  return (
+    writers.every(({ isJob }) => isJob) &&
+    copiesOfSources(situation.copies, [copy.source]).some(
+      (other) => isCurrent(other) && !other.isUnwritten && other.disk?.node !== copy.disk?.node,
+    )
+  );
+}
+
+/** An operator's answer holds until a service that stays opens the data again. */
+function staysAsked(
+  { source, database, wasAsked }: Copy,
+  writers: readonly DataUser[],
+  services: readonly ServiceView[],
+  situation: LiveSituation,
+): boolean {
+  if (!wasAsked) return false;
+  if (!willBeMounted(source, situation)) return true;
+  const opensData = (user: DataUser): boolean =>
+    writers.includes(user) && !(database && user.database && !isServerOn(user, source));
+  return services.every((service) => !opensData(userOf(service)) || isRetained(service, situation));
+}
+
 /** The recorded contents change only once a task of the new version has run on the data. A request alone changes nothing. */
 function writtenBy(server: ServiceView, copy: Copy, situation: LiveSituation): Pick<Copy, 'image' | 'database'> {
-  const { swarm, record, stacks } = situation;
   const user = userOf(server);
-  const running = nodesRunning(server, swarm);
-  const { operation } = record.backups ?? {};
+  const { operation } = situation.record.backups ?? {};
   const isRestored = operation?.kind === 'restore' && operation.service === server.name;
-  const hasRun =
-    hasSettled(server, situation) &&
-    !server.runningImages &&
-    (copy.disk ? running.includes(copy.disk.node) : running.length > 0);
-  if (copy.database && !hasRun && !isRestored)
+  if (copy.database && !hasRunOn(copy, server, situation) && !isRestored)
     return { database: copy.database, ...(copy.image && { image: copy.image }) };
-  const { desired, pulled } = stacks.find(({ name }) => name === user.stack) ?? {};
-  const declared = desired?.ok && desired.value.hash === pulled?.hash ? desired.value.services : [];
-  const isDeployed = declared.some(({ name, hash }) => name === server.name && hash === server.labels[LABEL.deployed]);
-  const env = pulled?.env[server.name]?.[isDeployed ? 'pulled' : 'current'];
-  const contents = contentsWrittenBy(user, declared.length > 0 && !isRestored ? env : undefined);
+  const contents = contentsWrittenBy(user, isRestored ? undefined : imageEnvOf(server, situation));
   if (!contents) return {};
   // skep reverts a data directory that was changed by hand.
   const { path } = copy.database ?? {};
@@ -139,4 +204,21 @@ function writtenBy(server: ServiceView, copy: Copy, situation: LiveSituation): P
     image: user.image,
     database: { ...known, ...contents, ...(isDrift && !isRestored && path !== undefined && { path }) },
   };
+}
+
+/** Whether the server's present version has settled on the copy. */
+function hasRunOn({ disk }: Copy, server: ServiceView, situation: LiveSituation): boolean {
+  const running = nodesRunning(server, situation.swarm);
+  return (
+    hasSettled(server, situation) && !server.runningImages && (disk ? running.includes(disk.node) : running.length > 0)
+  );
+}
+
+/** The environment of the image that the server runs. Undefined unless skep has pulled the images of its stack's files. */
+function imageEnvOf(server: ServiceView, { stacks }: LiveSituation) {
+  const { desired, pulled } = stacks.find(({ name }) => name === userOf(server).stack) ?? {};
+  const declared = desired?.ok && desired.value.hash === pulled?.hash ? desired.value.services : [];
+  if (declared.length === 0) return undefined;
+  const isDeployed = declared.some(({ name, hash }) => name === server.name && hash === server.labels[LABEL.deployed]);
+  return pulled?.env[server.name]?.[isDeployed ? 'pulled' : 'current'];
 }

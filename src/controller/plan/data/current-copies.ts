@@ -61,11 +61,16 @@ function copiesOf(source: string, services: readonly ServiceView[], situation: L
     const next = isInUse
       ? withFacts({ ...copy, ...(isNew && { isUnwritten: true }) }, services, situation)
       : unused(copy, situation);
-    // Such a source has no disk that skep could keep a service on, or has a cache on each node.
-    const isPlain = next?.disk && !isBind(source) && !(isUnplaced && isInUse && followed.filter(isCurrent).length > 1);
-    return next && (isGuarded(next) || isPlain || (next.mark && !next.disk)) ? [next] : [];
+    const isCacheOnEachNode = isUnplaced && isInUse && followed.filter(isCurrent).length > 1;
+    return next && isWorthRecording(next, isCacheOnEachNode) ? [next] : [];
   });
   return withoutReadersCopies(copies, writers, placed);
+}
+
+/** Unguarded data is recorded only on a disk that skep could keep a service on. A network volume also keeps its mark. */
+function isWorthRecording(copy: Copy, isCacheOnEachNode: boolean): boolean {
+  if (isGuarded(copy)) return true;
+  return copy.disk ? !isBind(copy.source) && !isCacheOnEachNode : copy.mark !== undefined;
 }
 
 /** Whether a job or a global service only accompanies the copy's writer. The copy is released when that writer is removed. */
@@ -136,7 +141,12 @@ function unused({ backup, ...copy }: Copy, situation: LiveSituation): Copy | nul
     };
   const { source, disk, users, mark, database, image, isUnwritten, replacedBy } = copy;
   return {
-    ...{ source, users, ...(disk && { disk }), ...(mark && { mark }), ...(database && image && { database, image }) },
-    ...{ ...(isUnwritten && { isUnwritten }), ...(replacedBy && { replacedBy }) },
+    source,
+    users,
+    ...(disk && { disk }),
+    ...(mark && { mark }),
+    ...(database && image && { database, image }),
+    ...(isUnwritten && { isUnwritten }),
+    ...(replacedBy && { replacedBy }),
   };
 }

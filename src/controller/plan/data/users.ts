@@ -44,6 +44,10 @@ export const futureUsers = oncePerSituation(({ stacks, swarm, desired }): readon
   ].filter(({ mounts, database }) => mounts.length > 0 || database);
 });
 
+/** Whether any service mounts the source once every stack is deployed. */
+export const willBeMounted = (source: string, situation: LiveSituation): boolean =>
+  futureUsers(situation).some(({ sources }) => sources.includes(source));
+
 /** Whether skep deployed the service, and only `deletionPolicy: Retain` keeps it running. */
 export const isRetained = ({ labels }: ServiceView, { desired: { spec } }: LiveSituation): boolean =>
   spec.spec.deletionPolicy === 'Retain' &&
