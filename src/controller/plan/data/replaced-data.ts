@@ -4,7 +4,8 @@ import { describeDisplacement } from '../../../model/data/volume-locations.ts';
 import { type Copy, copiesOfSources, describeCopy, isGuarded } from '../../../model/data/volumes.ts';
 import { type Change, type Finding, isEmpty, isPrecious, liveUserOf } from './change.ts';
 import { allows } from './locate.ts';
-import { describeLosses, type Loss, type Start } from './rename-advice.ts';
+import type { Loss, Start } from './rename-candidates.ts';
+import { findingsForLosses } from './rename-findings.ts';
 import { holdsData, isRetained, liveServicesBySource, nodeNamed } from './users.ts';
 
 /** A service never starts on empty, older or another service's data in place of its own. */
@@ -20,7 +21,7 @@ export function replacedData(change: Change): readonly Finding[] {
     ? withoutWriter(precious, change).filter((copy) => !isDropped(copy))
     : [];
   return [
-    ...describeLosses([...dropped, ...bySource(left)], starts, change),
+    ...findingsForLosses([...dropped, ...bySource(left)], starts, change),
     ...starts.flatMap((start) => [...olderData(start, change), ...dismissedData(start, change)]),
   ];
 }
@@ -54,7 +55,10 @@ function startOf(next: DataUser, change: Change): Start {
   const isLabelled = next.hasHome && !next.isHomeImplied;
   const stored = opened.filter((source) => isLabelled || next.kinds[source] !== 'scratch');
   return {
-    ...{ next, live, opened, added: opened.filter((source) => !isOwn(source)) },
+    next,
+    live,
+    opened,
+    added: opened.filter((source) => !isOwn(source)),
     empty: stored.filter((source) => isEmpty(source, change) || isOutdated(source) || isElsewhere(source)),
     foreign: live ? [] : stored.filter((source) => copiesOfSources(known, [source]).some(isForeign)),
     isEmptyServer: !live && next.database?.location === null,
@@ -171,7 +175,8 @@ export function unresolvedPredecessors(change: Change): readonly Finding[] {
           subject: `vanished ${describeCopy(copy)}`,
           problem: `${describeCopy(copy)} has left the swarm with its node, and its files would start ${next.name} on an empty volume`,
           advice: `to keep the data, let ${copy.disk?.node} join the swarm again`,
-          ...{ copies: [copy], givesUp: true },
+          copies: [copy],
+          givesUp: true,
         }),
       );
       const leaving = (liveServicesBySource(situation).get(source) ?? []).filter(

@@ -1,0 +1,127 @@
+import { composeKeyOf } from '../../../model/compose-key.ts';
+import { type DataUser, isServerOn, nameOfPlace, userOf } from '../../../model/data/data-users.ts';
+import { nameAndTagOf } from '../../../model/data/database-image.ts';
+import type { Copy } from '../../../model/data/volumes.ts';
+import type { Change } from './change.ts';
+
+/** Names, images and mount targets suggest which service and volume take the place of data that a deployment leaves. */
+
+/** What a declared service mounts that it does not mount now. */
+export interface Start {
+  readonly next: DataUser;
+  readonly live: DataUser | undefined;
+  readonly opened: readonly string[];
+  /** Those that it has never used. */
+  readonly added: readonly string[];
+  /** Those that are new, or that an operator has given up. */
+  readonly empty: readonly string[];
+  /** Those that other software continues to write. */
+  readonly foreign: readonly string[];
+  /** It is new, and has the image of a database, but no volume at its data directory. */
+  readonly isEmptyServer: boolean;
+}
+
+export interface Loss {
+  /** The copies of one source. */
+  readonly copies: readonly [Copy, ...Copy[]];
+  /** The service that leaves them, if it keeps its name. */
+  readonly start: Start | undefined;
+}
+
+/** One way in which a service, with one of its new volumes, could be meant to have the data. */
+export interface Candidate {
+  readonly loss: Loss;
+  readonly next: DataUser;
+  /** Empty if the service gets no volume for the data. */
+  readonly volume: string;
+  /** It is probably a rename. */
+  readonly isLikely: boolean;
+  /** Giving the volume the copy's name would keep the data. */
+  readonly canTakeName: boolean;
+  /** Higher is more likely. */
+  readonly score: number;
+}
+
+/** The two commits of a rename are at most this far apart. Later, a similar service is probably another one. */
+const RENAME_MS = 24 * 3_600_000;
+
+/** Unlike `composeKeyOf`, this also finds the stack's name within a path or a custom name, such as `/srv/shop_data`. */
+const withoutStackName = (name: string, stack: string | undefined): string => name.replace(`${stack}_`, '');
+
+export const volumeKeyOf = (volume: string, { volumeKeys, stack }: DataUser): string =>
+  volumeKeys[volume] ?? withoutStackName(volume, stack);
+
+const softwareOf = (image = '') => nameAndTagOf(image).name.split('/').at(-1);
+
+/** Whether the files have a volume with the copy's name or key, and allow its data to be lost. */
+const isDiscardedNow = ({ source, stack }: Copy, { desired, declared, observed }: Change): boolean =>
+  [
+    ...desired.services.flatMap(({ storage }) => storage?.discardedData ?? []),
+    ...declared.flatMap(({ isDiscarded, writes }) => (isDiscarded ? writes : [])),
+  ].some((volume) => volume === source || withoutStackName(volume, observed.name) === withoutStackName(source, stack));
+
+const runsSameSoftware = (next: DataUser, { database, image }: Copy): boolean =>
+  database ? database.product === next.database?.product : softwareOf(image) === softwareOf(next.image);
+
+export function candidatesOf(loss: Loss, starts: readonly Start[], change: Change): readonly Candidate[] {
+  const [copy] = loss.copies;
+  const isCache = isDiscardedNow(copy, change);
+  const writer = change.situation.swarm.services
+    .map(userOf)
+    .find(
+      (user) =>
+        copy.users.includes(user.name) && nameOfPlace(user, copy.isUnwritten ? user.sources : user.writes, copy),
+    );
+  return (loss.start ? [loss.start] : starts).flatMap((start) =>
+    volumesInPlaceOf(loss, start).map((volume) => rate({ loss, writer, isCache }, start, volume, change)),
+  );
+}
+
+/** The service's new volumes that could replace the data. An empty name stands for no volume at all. */
+function volumesInPlaceOf(loss: Loss, { next, added, empty, foreign, isEmptyServer }: Start): readonly string[] {
+  if (loss.start) return added.length > 0 ? added : [''];
+  const [copy] = loss.copies;
+  const volumes = runsSameSoftware(next, copy) ? [...empty, ...foreign] : empty;
+  return isEmptyServer && copy.database !== undefined ? [...volumes, ''] : volumes;
+}
+
+interface LeftData {
+  readonly loss: Loss;
+  /** The live service that still writes it. */
+  readonly writer: DataUser | undefined;
+  /** The files now allow it to be lost. */
+  readonly isCache: boolean;
+}
+
+function rate(data: LeftData, { next, live }: Start, volume: string, { situation }: Change): Candidate {
+  const { loss, writer, isCache } = data;
+  const { database, releasedAt = 0 } = loss.copies[0];
+  const { isSameKey, isSameSoftware, isSameVolumeKey, isSameTarget, isSimilar } = similaritiesOf(data, next, volume);
+  const isRecent = isSimilar && !live && situation.now - releasedAt < RENAME_MS;
+  // Another volume of a database server is not meant for a data directory, and no volume for what is a cache now.
+  const fits = isSameTarget || !(isCache || (database && next.database?.location));
+  const isSuccessor = writer !== undefined && (isSimilar || isSameSoftware || isSameTarget);
+  const keepsName = loss.start !== undefined;
+  const isLikely = keepsName || (fits && (isSuccessor || isRecent));
+  // Each criterion outweighs all later ones together.
+  const criteria = [isLikely, keepsName, isSameKey, isSameSoftware, isSuccessor, isSameTarget, isSameVolumeKey];
+  const score = criteria.reduce((sum, isMet) => 2 * sum + Number(isMet), 0);
+  // At the target of a cache, the data would be neither used nor guarded.
+  const canTakeName = isSameTarget || isSameVolumeKey || next.kinds[volume] !== 'scratch';
+  return { loss, next, volume, isLikely, canTakeName, score };
+}
+
+/** What the service and its volume have in common with the data and its last writer. */
+function similaritiesOf({ loss, writer }: LeftData, next: DataUser, volume: string) {
+  const [copy] = loss.copies;
+  const { source, users, stack, database } = copy;
+  const isSameKey = users.some((name) => withoutStackName(name, stack) === composeKeyOf(next.name, next.stack));
+  const isSameSoftware = runsSameSoftware(next, copy);
+  const isSameVolumeKey = volumeKeyOf(volume, next) === withoutStackName(source, stack);
+  const isSameTarget = database
+    ? isServerOn(next, volume)
+    : volume !== '' && writer?.targets[source] === next.targets[volume];
+  const isSimilar =
+    isSameKey || isSameVolumeKey || (isSameSoftware && (database !== undefined || stack !== next.stack));
+  return { isSameKey, isSameSoftware, isSameVolumeKey, isSameTarget, isSimilar };
+}

@@ -1,0 +1,93 @@
+import type { DataUser } from '../../../model/data/data-users.ts';
+import { type Copy, describeCopy } from '../../../model/data/volumes.ts';
+import { type Change, type Finding, isEmpty, liveUserOf } from './change.ts';
+import { describeReplacement, describeUnrelatedStart } from './rename-advice.ts';
+import { type Candidate, candidatesOf, type Loss, type Start } from './rename-candidates.ts';
+import { isRetained, liveServicesBySource } from './users.ts';
+
+/** Decides whether data that a deployment leaves behind holds it, and what a confirmation does to that data. */
+
+/** @returns no finding for a loss that none of the services could be mistaken about */
+export function findingsForLosses(
+  losses: readonly Loss[],
+  starts: readonly Start[],
+  change: Change,
+): readonly Finding[] {
+  const candidates = losses.flatMap((loss) => candidatesOf(loss, starts, change)).sort((a, b) => b.score - a.score);
+  const renames = matchRenames(candidates);
+  const choices = losses.flatMap((loss) => {
+    const own = candidates.filter((candidate) => candidate.loss === loss);
+    const match = own.find(({ volume }) => renames.get(volume) === loss.copies[0].source);
+    const best = match ?? own[0];
+    return best ? { loss, own, match, best } : [];
+  });
+  const chosen = choices.map(({ best }) => best);
+  return choices.flatMap(({ loss, own, match, best }) => {
+    if (loss.start || match?.isLikely)
+      return replacementFinding(best, leavingWith(best, chosen), best === match, change);
+    const isAskedElsewhere = !own.some(({ isLikely }) => isLikely) && isHeldElsewhere(loss.copies[0], change);
+    return isAskedElsewhere ? [] : unrelatedFinding(best, change);
+  });
+}
+
+/**
+ * Pairs each new volume with at most one source that it replaces, and each source with at most one volume.
+ * @param candidates the most likely first
+ */
+function matchRenames(candidates: readonly Candidate[]): ReadonlyMap<string, string> {
+  const renames = new Map<string, string>();
+  for (const { loss, volume, isLikely } of candidates) {
+    const [{ source }] = loss.copies;
+    if (isLikely && !renames.has(volume) && ![...renames.values()].includes(source)) renames.set(volume, source);
+  }
+  return renames;
+}
+
+/** The services that leave a shared volume together get one text, which the hold prints once. */
+function leavingWith(candidate: Candidate, chosen: readonly Candidate[]): readonly DataUser[] {
+  const editKeyOf = ({ loss, volume }: Candidate) => loss.start && `${loss.copies.map(describeCopy)} ${volume}`;
+  const key = editKeyOf(candidate);
+  return chosen.filter((other) => other === candidate || (key && editKeyOf(other) === key)).map(({ next }) => next);
+}
+
+const subjectOf = ({ loss, next }: Candidate): string =>
+  `leave ${loss.copies.map(describeCopy).join(', ')} ${loss.start?.next.name ?? next.stack}`;
+
+/** A service takes the place of the data's writer. A confirmation gives the data up, unless that writer keeps running. */
+function replacementFinding(
+  candidate: Candidate,
+  leaving: readonly DataUser[],
+  isMatched: boolean,
+  change: Change,
+): Finding {
+  const { situation } = change;
+  const { loss, next, volume } = candidate;
+  const [writer = next.name] = loss.copies[0].users;
+  const keepsRunning = situation.swarm.services.some((one) => one.name === writer && isRetained(one, situation));
+  const canRenameVolume = isMatched && candidate.canTakeName && isEmpty(volume, change);
+  return {
+    subject: subjectOf(candidate),
+    copies: loss.copies,
+    ...describeReplacement(candidate, leaving, canRenameVolume, change),
+    ...(keepsRunning ? { dismisses: true } : { givesUp: true, ...(volume && { replacedBy: volume }) }),
+  };
+}
+
+/** Nothing suggests a rename, but skep cannot rule one out. A confirmation only ends the questions about the data. */
+const unrelatedFinding = (candidate: Candidate, change: Change): Finding => ({
+  subject: subjectOf(candidate),
+  copies: candidate.loss.copies,
+  ...describeUnrelatedStart(candidate, change),
+  dismisses: true,
+});
+
+/** Whether the copy's writer still runs in another stack, which gets a new volume and so is asked about the copy itself. */
+function isHeldElsewhere({ source, users: [name = ''] }: Copy, change: Change): boolean {
+  const writer = liveUserOf({ name }, change);
+  if (!writer?.writes.includes(source) || writer.stack === change.observed.name) return false;
+  const isNew = (volume: string) => !liveServicesBySource(change.situation).has(volume) && isEmpty(volume, change);
+  return change.future.some(
+    ({ stack, isDiscarded, writes, kinds }) =>
+      stack === writer.stack && !isDiscarded && writes.some((volume) => kinds[volume] !== 'scratch' && isNew(volume)),
+  );
+}
