@@ -11,6 +11,7 @@ import {
 } from '../../../model/data/volumes.ts';
 import { pinnedNodeFromConstraints } from '../../../model/policy/pinned-node.ts';
 import { meetsConstraints } from '../../../model/swarm/constraints.ts';
+import type { ServiceView } from '../../../model/swarm/swarm-view.ts';
 import { diskOf } from '../backups/disk-identity.ts';
 import { type Change, type Finding, isPrecious, isScratch, liveServiceOf, liveUserOf } from './change.ts';
 import type { Group } from './groups.ts';
@@ -71,52 +72,76 @@ export function stranded(user: DataUser, locations: readonly Location[], change:
     (copy) => isCurrent(copy) && left.some(({ source, node }) => source === copy.source && node === copy.disk?.node),
   );
   const finding = { subject: `strand ${description} ${user.constraints}`, copies, givesUp: true } as const;
+  const stranding = { user, left, nodes, description };
   const { displaced } = liveServiceOf(user, change) ?? {};
-  // The volume left behind may be an empty copy, so do not advise staying on that node.
-  if (displaced) {
-    const [from, to] = [displaced.from.join(', '), nodes.join(', ')];
-    const isReturning = displaced.from.every((node) => allows(user, node, situation));
-    const abandons = left.flatMap(({ source, node: hostname }) => {
-      const node = displaced.volumes.includes(source) && nodeNamed(hostname, situation);
-      return node ? ({ source, disk: diskOf(node), users: [user.name], mark: 'abandoned' } as const) : [];
-    });
-    return [
-      {
-        ...{ ...finding, abandons },
-        problem: `${describeDisplacement(user.name, displaced)}, and its files would start ${description}`,
-        advice: `if you need what ${user.name} has written on ${to}, copy it from there`,
-        ...(isReturning && {
-          outcome: `returns ${user.name} to its data on ${from}, and leaves the copy on ${to} in place`,
-        }),
-      },
-    ];
-  }
+  const details = displaced
+    ? strandedWhileDisplaced(stranding, displaced, change)
+    : describeStranding(stranding, change);
+  return [{ ...finding, ...details }];
+}
+
+interface Stranding {
+  readonly user: DataUser;
+  /** Each source that the service leaves, with its node. */
+  readonly left: readonly { readonly source: string; readonly node: string }[];
+  /** The host names in `left`. */
+  readonly nodes: readonly string[];
+  /** `shop_db without shop_data of w1`. */
+  readonly description: string;
+}
+
+/** The volume left behind may be an empty copy, so do not advise staying on that node. */
+function strandedWhileDisplaced(
+  { user, left, nodes, description }: Stranding,
+  displaced: NonNullable<ServiceView['displaced']>,
+  { situation }: Change,
+): Pick<Finding, 'abandons' | 'problem' | 'advice' | 'outcome'> {
+  const from = displaced.from.join(', ');
+  const to = nodes.join(', ');
+  const isReturning = displaced.from.every((node) => allows(user, node, situation));
+  const abandons = left.flatMap(({ source, node: hostname }) => {
+    const node = displaced.volumes.includes(source) && nodeNamed(hostname, situation);
+    return node ? ({ source, disk: diskOf(node), users: [user.name], mark: 'abandoned' } as const) : [];
+  });
+  return {
+    abandons,
+    problem: `${describeDisplacement(user.name, displaced)}, and its files would start ${description}`,
+    advice: `if you need what ${user.name} has written on ${to}, copy it from there`,
+    ...(isReturning && {
+      outcome: `returns ${user.name} to its data on ${from}, and leaves the copy on ${to} in place`,
+    }),
+  };
+}
+
+function describeStranding(
+  { user, left, nodes, description }: Stranding,
+  { situation, copies }: Change,
+): Pick<Finding, 'problem' | 'advice'> {
   const goal = pinnedNodeFromConstraints(user);
   const goalNode = nodeNamed(goal ?? undefined, situation);
   const isEmptied = (source: string): boolean =>
-    copiesOfSources(change.copies, [source]).some(({ mark, disk }) => mark === 'emptied' && disk?.node === goal);
+    copiesOfSources(copies, [source]).some(({ mark, disk }) => mark === 'emptied' && disk?.node === goal);
   const others = left.flatMap(({ source }) =>
     goalNode && hasLocally(goalNode, source) && !isEmptied(source) ? source : [],
   );
   const kept = situation.infrastructure.keptDisks?.find(({ machine }) => nodes.includes(machine));
   // That copy may be the one that the operator wants, and a move would replace it.
   if (others.length > 0)
-    return [
-      {
-        ...finding,
-        problem: `its files would start ${description}, on the other copy of ${[...new Set(others)].join(', ')} that ${goal} has`,
-        advice: kept
-          ? `${kept.machine} was terminated, so confirm only if you have copied the data from ${kept.volume} to ${goal}`
-          : `to keep the current data, let ${user.name} run on ${nodes.join(' and ')}`,
-      },
-    ];
+    return {
+      problem: `its files would start ${description}, on the other copy of ${[...new Set(others)].join(', ')} that ${goal} has`,
+      advice: kept
+        ? `${kept.machine} was terminated, so confirm only if you have copied the data from ${kept.volume} to ${goal}`
+        : `to keep the current data, let ${user.name} run on ${nodes.join(' and ')}`,
+    };
   // A move requires a backup repository.
   const move =
     goal && !user.isGlobal && situation.desired.spec.spec.backups
       ? `, or move the data: ${SKEP.move('NAME', user.name, goal)}`
       : '';
-  const advice = `to keep the data, let ${nodes.map((node) => `${user.name} run on ${node}`).join(' and ')}${move}`;
-  return [{ ...finding, problem: `its files would start ${description}`, advice }];
+  return {
+    problem: `its files would start ${description}`,
+    advice: `to keep the data, let ${nodes.map((node) => `${user.name} run on ${node}`).join(' and ')}${move}`,
+  };
 }
 
 /** A global service that takes over one node's volume, or may run on more nodes, gets an empty one on each of those. */
