@@ -94,7 +94,7 @@ export function admit(
   const hold = isFinal
     ? { because: text, dataHold: details }
     : {
-        because: `${text}; ${SKEP.confirm('NAME', digest)} ${outcome}`,
+        because: `${text}; ${SKEP.confirm(situation.desired.cluster, digest)} ${outcome}`,
         change: digest,
         covers,
         dataHold: { ...details, outcome },

@@ -136,7 +136,7 @@ function describeStranding(
   // A move requires a backup repository.
   const move =
     goal && !user.isGlobal && situation.desired.spec.spec.backups
-      ? `, or move the data: ${SKEP.move('NAME', user.name, goal)}`
+      ? `, or move the data: ${SKEP.move(situation.desired.cluster, user.name, goal)}`
       : '';
   return {
     problem: `its files would start ${description}`,
@@ -198,7 +198,9 @@ export function apart(
   const [mover] = copiesOfSources(change.known, away).flatMap(({ users }) => users);
   // A move requires a backup repository, and takes no bind mount.
   const canMove = mover && change.situation.desired.spec.spec.backups && !all.some(({ source }) => isBind(source));
-  const move = canMove ? `, or first bring the volumes to one node: ${SKEP.move('NAME', mover, goal)}` : '';
+  const move = canMove
+    ? `, or first bring the volumes to one node: ${SKEP.move(change.situation.desired.cluster, mover, goal)}`
+    : '';
   return [
     {
       subject: `apart ${names} ${places}`,

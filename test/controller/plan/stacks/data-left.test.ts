@@ -103,12 +103,12 @@ describe('the deployment of a service with data', () => {
     const held = plan();
     expect(held).toMatchObject(HELD);
     expect(held.because).toBe(
-      `its files would start shop_db without shop_db of ${W1}; to keep the data, let shop_db run on ${W1}; skep confirm NAME --change ${held.change} deploys the stack without the data, which stays in place`,
+      `its files would start shop_db without shop_db of ${W1}; to keep the data, let shop_db run on ${W1}; skep confirm demo --change ${held.change} deploys the stack without the data, which stays in place`,
     );
     expect(held.differences, 'the plan of a change says it before').toContainEqual({
       sign: '!',
       subject: 'stack shop',
-      change: `is held: ${held.because}`.replace('NAME', 'demo'),
+      change: `is held: ${held.because}`,
     });
     const intent = { id: 'c', by: 'me', at: START, reason: null, until: null, change: held.change } as const;
     const agreed = plan({ record: { intents: [{ ...intent, kind: 'confirm-change' }] } });
