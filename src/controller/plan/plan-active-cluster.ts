@@ -7,7 +7,6 @@ import type { PoolSizes } from '../../model/policy/pool-size.ts';
 import type { ClusterRecord } from '../../model/record.ts';
 import type { Step } from '../../model/step.ts';
 import { LABEL } from '../../model/swarm/labels.ts';
-import type { Member } from '../../model/swarm/swarm-view.ts';
 import { listingSteps } from './backups/awaiting.ts';
 import { planBackups } from './backups/backups.ts';
 import { planMissingData } from './backups/missing-data.ts';
@@ -25,26 +24,18 @@ import { planMembers } from './members/members.ts';
 import { networkOutagesOf } from './network/outages.ts';
 import { planNetworkRepair } from './network/repair.ts';
 import { faultRecheckMs } from './network-faults.ts';
-import {
-  describeUnreachableEngine,
-  holdLabelOf,
-  intentOf,
-  isAdmitted,
-  isJoining,
-  isManagedMember,
-  memberRemovalReason,
-  type Node,
-} from './nodes.ts';
+import { holdLabelOf, intentOf, isAdmitted, isJoining, type Node } from './nodes.ts';
 import { withInstanceSteps } from './pools/instances.ts';
 import { planMachines } from './pools/machines.ts';
 import { planSizes } from './pools/sizes.ts';
+import { progressOf } from './progress.ts';
 import { nextRecord, recordStep, recordWriteReason } from './record.ts';
 import { planForgotten, withoutForgotten } from './recovery/forgotten.ts';
 import { planRollout } from './rollout/rollout.ts';
 import { planDroppedTasks } from './services/dropped-tasks.ts';
 import { planPorts } from './services/ports.ts';
 import { planClusterRebalance } from './services/rebalance.ts';
-import { isEmpty, isLive, labelHold, merge, recheckAfter, type Situation, SLOW_RECHECK_MS } from './situation.ts';
+import { isEmpty, isLive, labelHold, merge, type Situation } from './situation.ts';
 import { planStacks } from './stacks/stacks.ts';
 
 /** Decides which nodes leave (unhealthy, outdated or surplus) and which stay. */
@@ -235,64 +226,6 @@ const infrastructureDrift = ({ differences, stuck, underWay }: SharedInfrastruct
   const answer = stuck ? 'not corrected while the infrastructure is held' : unlessHeld;
   return differences.map((difference) => ({ what: 'infrastructure', difference, answer, count: 0 }));
 };
-
-/** Polling interval for a booting machine. Hints provide low latency, and polling provides reliability. */
-const BOOT_RECHECK_MS = 400;
-
-/** Waits for changes that complete on their own. Anything that needs an operator is a hold instead. */
-export function progressOf(situation: Situation): readonly Wait[] {
-  const waits = situation.nodes.flatMap((node) => [
-    ...machineWaits(node, situation.now),
-    ...memberWaits(node, situation),
-  ]);
-  const orphanedMembers = situation.orphanedMembers.filter(
-    (member) =>
-      member.manager === null &&
-      isManagedMember(member, situation.record.spec) &&
-      (member.state !== 'down' || holdLabelOf(member) === null),
-  );
-  // skep drains a node before it removes the machine, so one that is still active was taken away by someone else.
-  const detachedHint = ({ state, availability }: Member): string =>
-    situation.desired.namedBy === 'provider' && state === 'ready' && availability === 'active'
-      ? '. If its instance was detached from its group, attach or terminate it'
-      : '';
-  const removalWaits = orphanedMembers.map((member) => ({
-    what: `${member.hostname} will be removed from the node list: ${memberRemovalReason(situation.record.spec)}, but the swarm still reports it as ${member.state}${detachedHint(member)}`,
-    recheckMs: SLOW_RECHECK_MS,
-  }));
-  return [...waits, ...removalWaits];
-}
-
-function machineWaits({ machine }: Node, now: number): readonly Wait[] {
-  const { id, state, engine, detail } = machine;
-  const recheckMs = recheckAfter(now - machine.createdAt);
-  if (state === 'booting')
-    return [
-      { what: detail ? `${id}: ${detail}` : `${id} is booting`, recheckMs: Math.max(BOOT_RECHECK_MS, recheckMs) },
-    ];
-  if (state === 'unknown')
-    return [{ what: `${id} could not be observed${detail ? `: ${detail}` : ''}`, recheckMs: SLOW_RECHECK_MS }];
-  if (state === 'running' && engine === null)
-    return [{ what: describeUnreachableEngine(machine), recheckMs: SLOW_RECHECK_MS }];
-  return engine?.swarm === 'pending' ? [{ what: `${id} is joining`, recheckMs }] : [];
-}
-
-function memberWaits({ machine, member, pool }: Node, { record, now }: Situation): readonly Wait[] {
-  if (!pool || !member || machine.state !== 'running' || machine.engine === null) return [];
-  const { id } = machine;
-  const { rollout } = record;
-  const isNew = isJoining(member) || record.firstReadyAt === null;
-  const rolloutRecheckMs = rollout?.state === 'moving' ? recheckAfter(now - rollout.since) : SLOW_RECHECK_MS;
-  const recheckMs = isNew ? recheckAfter(now - machine.createdAt) : rolloutRecheckMs;
-  if (member.state === 'unknown') return [{ what: `the swarm has no heartbeat from ${id} yet`, recheckMs }];
-  if (member.state !== 'ready') return [];
-  if (member.role === 'manager' && member.manager?.reachability !== 'reachable')
-    return [{ what: `${id} is becoming a reachable manager`, recheckMs }];
-  if (member.role === 'worker' && member.manager !== null) return [{ what: `${id} is being demoted`, recheckMs }];
-  if (pool.role === 'manager' && member.role === 'worker' && isJoining(member))
-    return [{ what: `${id} is awaiting promotion`, recheckMs: SLOW_RECHECK_MS }];
-  return [];
-}
 
 /**
  * Duration samples that complete in this reconciliation: startups of nodes being admitted or promoted, and drains of

@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { progressOf } from '../../../src/controller/plan/plan-active-cluster.ts';
+import { progressOf } from '../../../src/controller/plan/progress.ts';
 import type { Member } from '../../../src/model/swarm/swarm-view.ts';
 import { aMember, START } from '../../support/planner/builders.ts';
 import { withMore, withRecord } from '../../support/planner/guard-rows.ts';
