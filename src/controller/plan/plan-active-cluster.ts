@@ -29,7 +29,7 @@ import { withInstanceSteps } from './pools/instances.ts';
 import { planMachines } from './pools/machines.ts';
 import { planSizes } from './pools/sizes.ts';
 import { progressOf } from './progress.ts';
-import { nextRecord, recordStep, recordWriteReason } from './record.ts';
+import { nextRecord, type RecordUpdates, recordStep, recordWriteReason } from './record.ts';
 import { planForgotten, withoutForgotten } from './recovery/forgotten.ts';
 import { planRollout } from './rollout/rollout.ts';
 import { planDroppedTasks } from './services/dropped-tasks.ts';
@@ -54,9 +54,9 @@ function decideNodes(situation: Situation) {
   const leaving = new Set(removals.map((removal) => removal.node));
   const replaced = new Set(removals.flatMap((removal) => (removal.replaced ? [removal.node] : [])));
   return {
-    sick: triageResult,
-    turnover: rolloutPlan,
-    leavers: removals,
+    triageResult,
+    rolloutPlan,
+    removals,
     staying: nodes.filter((node) => !leaving.has(node)),
     counted: nodes.filter((node) => !replaced.has(node)),
   };
@@ -76,29 +76,89 @@ const INCOMPLETE_WAIT: Wait = {
  */
 export function planActiveCluster(fullSituation: Situation): Omit<Plan, 'differences'> {
   const situation = withoutForgotten(fullSituation);
+  const nodes = planNodes(situation, fullSituation);
+  const swarm = planSwarm(situation, nodes);
+  const workloads = planWorkloads(fullSituation, swarm.ready, nodes.missingDataSteps);
+  const { networkRepair } = swarm;
+  const { stacks, jobs, backups } = workloads;
+  const next = nextRecord(situation, recordUpdatesOf(situation, fullSituation, nodes, swarm, workloads));
+  const ports = planPorts(situation);
+  const outages = networkOutagesOf(situation);
+  const steps = [
+    ...withInstanceSteps(swarm.steps, situation),
+    ...ports.steps,
+    ...workloads.steps,
+    ...networkRepair.steps,
+    ...planDroppedTasks(fullSituation),
+    ...planImagePruning(situation),
+    ...planImageSupply(situation),
+  ];
   const { desired, record, infrastructure } = situation;
-  const { sick, turnover, leavers, staying, counted } = decideNodes(situation);
-  const startPlan = planStarts(sick, staying, situation);
-  const machinePlan = planMachines(situation, { counted, surge: turnover?.surge ?? NO_SURGE });
+  return {
+    batch: withRecordWriteFirst(steps, situation, next),
+    holds: [...swarm.holds.filter(isSwarmWideHold), ...swarm.holds.filter((hold) => !isSwarmWideHold(hold))],
+    waits: [...swarm.waits, ...ports.waits],
+    asDeclared: swarm.ready,
+    drift: [
+      ...(isApplied(record, desired) ? infrastructureDrift(infrastructure.shared) : []),
+      ...(nodes.corrections?.drift ?? []),
+      ...stacks.drift,
+    ],
+    stacks: stacks.states,
+    ...(record.firstReadyAt !== null && { mayChangeRoutes: true }),
+    ...(jobs && { jobs: jobs.states }),
+    ...(backups && { backups: backups.states }),
+    ...(outages.length > 0 && { unreached: outages }),
+    sizes: nodes.sizePlan.statusByPool,
+    ...earliestRequeue(
+      nodes.sizePlan.requeueAfterMs,
+      backups?.requeueAfterMs ?? null,
+      jobs?.requeueAfterMs ?? null,
+      networkRepair.requeueAfterMs,
+      faultRecheckMs(situation, outages),
+    ),
+  };
+}
+
+/** Heals, replaces, creates and admits nodes, and sizes their pools. */
+function planNodes(situation: Situation, fullSituation: Situation) {
+  const { desired, record, infrastructure } = situation;
+  const { triageResult, rolloutPlan, removals, staying, counted } = decideNodes(situation);
+  const startPlan = planStarts(triageResult, staying, situation);
+  const machinePlan = planMachines(situation, { counted, surge: rolloutPlan?.surge ?? NO_SURGE });
   const missingData = planMissingData(situation);
-  const memberPlan = planMembers(situation, leavers, turnover, missingData.unsafe);
-  const { corrections } = memberPlan;
+  const memberPlan = planMembers(situation, removals, rolloutPlan, missingData.unsafe);
   const work = merge(
     { steps: startPlan.steps },
     planForgotten(fullSituation),
     machinePlan,
     withFences(memberPlan, situation),
-    { holds: [...sick.holds, ...missingData.holds] },
-    { ...turnover, steps: [] },
-    { holds: labelHoldsOf(staying), waits: [...sick.waits, ...startPlan.waits, ...progressOf(situation)] },
+    { holds: [...triageResult.holds, ...missingData.holds] },
+    { ...rolloutPlan, steps: [] },
+    { holds: labelHoldsOf(staying), waits: [...triageResult.waits, ...startPlan.waits, ...progressOf(situation)] },
   );
-  const rollout = turnover ? turnover.rollout : record.rollout;
+  const rollout = rolloutPlan ? rolloutPlan.rollout : record.rollout;
   const sizePlan = planSizes(situation, counted, rollout !== null);
   const isComplete =
     record.swarmId !== null &&
     staying.every(isAdmitted) &&
     hasDesiredMachineCount(desired, infrastructure) &&
     !isResized(desired, sizePlan.sizes);
+  return {
+    work,
+    isComplete,
+    rollout,
+    sizePlan,
+    restarts: rolloutPlan?.restarts,
+    health: startPlan.notes,
+    corrections: memberPlan.corrections,
+    missingDataSteps: missingData.steps,
+  };
+}
+type NodesPlan = ReturnType<typeof planNodes>;
+
+/** Adds the maintenance that waits for idle nodes, and decides whether the cluster is ready. */
+function planSwarm(situation: Situation, { work, isComplete, rollout }: NodesPlan) {
   const isIdle = isComplete && situation.mayShrink && isEmpty(work);
   const rebalancePlan = planClusterRebalance(situation, rollout, isIdle);
   const networkRepair = planNetworkRepair(situation, isIdle && isEmpty(rebalancePlan));
@@ -106,21 +166,49 @@ export function planActiveCluster(fullSituation: Situation): Omit<Plan, 'differe
     steps: isIdle ? planLeftDisks(situation) : [],
   });
   const hasNoWork = isEmpty({ steps, holds, waits });
-  const ready = hasNoWork && isComplete;
-  const { shared } = infrastructure;
-  const drift = [...(isApplied(record, desired) ? infrastructureDrift(shared) : []), ...(corrections?.drift ?? [])];
+  return {
+    steps,
+    holds,
+    waits: hasNoWork && !isComplete ? [INCOMPLETE_WAIT] : waits,
+    ready: hasNoWork && isComplete,
+    rebalancePlan,
+    networkRepair,
+  };
+}
+type SwarmPlan = ReturnType<typeof planSwarm>;
+
+/** Plans the stacks, scheduled jobs and backups. */
+function planWorkloads(fullSituation: Situation, ready: boolean, missingDataSteps: readonly Step[]) {
   const backups = planBackups(fullSituation);
-  const dataSteps = [...missingData.steps, ...(backups?.steps ?? [])];
-  const stacks = planStacks(fullSituation, ready || record.firstReadyAt !== null, dataSteps);
+  const dataSteps = [...missingDataSteps, ...(backups?.steps ?? [])];
+  const stacks = planStacks(fullSituation, ready || fullSituation.record.firstReadyAt !== null, dataSteps);
   const jobs = planJobs(fullSituation, stacks);
-  const next = nextRecord(situation, {
+  const steps = [
+    ...stacks.steps,
+    ...(jobs?.steps ?? []),
+    ...dataSteps,
+    ...(isLive(fullSituation) ? listingSteps(stacks.needsListing, fullSituation) : []),
+  ];
+  return { steps, stacks, jobs, backups };
+}
+type WorkloadsPlan = ReturnType<typeof planWorkloads>;
+
+/** What the parts of the plan persist in the record. */
+function recordUpdatesOf(
+  situation: Situation,
+  fullSituation: Situation,
+  { corrections, health, rollout, restarts, sizePlan }: NodesPlan,
+  { ready, steps, rebalancePlan, networkRepair }: SwarmPlan,
+  { stacks, jobs, backups }: WorkloadsPlan,
+): RecordUpdates {
+  const { record, infrastructure } = situation;
+  const isCorrected = corrections !== null && isEmpty(corrections) && infrastructure.shared.state === 'ready';
+  return {
     ready,
     // Until the cluster is first Ready, this is persisted together with readiness, in one write.
-    applied:
-      ready ||
-      (record.firstReadyAt !== null && corrections !== null && isEmpty(corrections) && shared.state === 'ready'),
+    applied: ready || (record.firstReadyAt !== null && isCorrected),
     corrected: [...(corrections?.corrected ?? []), ...networkRepair.corrected, ...stacks.corrected],
-    health: startPlan.notes,
+    health,
     rollout,
     rebalance: rebalancePlan.next,
     ...(fullSituation.stacks.length > 0 && { stacks: stacks.records }),
@@ -129,47 +217,10 @@ export function planActiveCluster(fullSituation: Situation): Omit<Plan, 'differe
     ...(backups && { backups: backups.note }),
     ...(jobs && { jobs: jobs.notes }),
     isSpread: rebalancePlan.isFinished,
-    ...(turnover?.restarts && { restarts: turnover.restarts }),
+    ...(restarts && { restarts }),
     renewals: networkRepair.renewals,
     samples: durationSamplesOf(situation, steps),
     sizes: sizePlan.sizes,
-  });
-  const ports = planPorts(situation);
-  const outages = networkOutagesOf(situation);
-  return {
-    batch: withRecordWriteFirst(
-      [
-        ...withInstanceSteps(steps, situation),
-        ...ports.steps,
-        ...stacks.steps,
-        ...(jobs?.steps ?? []),
-        ...dataSteps,
-        ...(isLive(fullSituation) ? listingSteps(stacks.needsListing, fullSituation) : []),
-        ...networkRepair.steps,
-        ...planDroppedTasks(fullSituation),
-        ...planImagePruning(situation),
-        ...planImageSupply(situation),
-      ],
-      situation,
-      next,
-    ),
-    holds: [...holds.filter(isSwarmWideHold), ...holds.filter((hold) => !isSwarmWideHold(hold))],
-    waits: [...(hasNoWork && !isComplete ? [INCOMPLETE_WAIT] : waits), ...ports.waits],
-    asDeclared: ready,
-    drift: [...drift, ...stacks.drift],
-    stacks: stacks.states,
-    ...(record.firstReadyAt !== null && { mayChangeRoutes: true }),
-    ...(jobs && { jobs: jobs.states }),
-    ...(backups && { backups: backups.states }),
-    ...(outages.length > 0 && { unreached: outages }),
-    sizes: sizePlan.statusByPool,
-    ...earliestRequeue(
-      sizePlan.requeueAfterMs,
-      backups?.requeueAfterMs ?? null,
-      jobs?.requeueAfterMs ?? null,
-      networkRepair.requeueAfterMs,
-      faultRecheckMs(situation, outages),
-    ),
   };
 }
 
