@@ -56,10 +56,7 @@ const copySchema = z.object({
   isUnplaced: flag,
   backup: optional(z.enum(BACKUP_METHODS)),
   database: optional(databaseSchema),
-  /**
-   * `lost`: the disk is missing, and the users must not start. `superseded`: another copy has newer data. `emptied`: a move
-   * took the data, and left an empty volume. `abandoned`: an operator gave the copy up.
-   */
+  /** See the table at `Copy`. */
   mark: optional(z.enum(['lost', 'superseded', 'emptied', 'abandoned'])),
   /** The keys of the confirmed findings about this copy, until the change has happened or is reverted. */
   allowed: optional(z.array(z.string())),
@@ -82,7 +79,67 @@ export const dataRecordSchema = z.object({
 });
 export type DataRecord = Stored<typeof dataRecordSchema>;
 
-/** A source on one disk. */
+/**
+ * A source on one disk.
+ *
+ * The table lists its states, and the functions in `controller/plan/data` that change them. A copy has at most one `mark`,
+ * and the other states can combine. It leaves the record when its source becomes disposable, or when it is unused and its
+ * node no longer has it (`unused`).
+ *
+ * State           | Meaning                  | Set when                                   | Cleared when
+ * ----------------+--------------------------+--------------------------------------------+----------------------------
+ * In use: no      | It has the data of its   | A task settles on the node                 | It is released or marked.
+ * `mark` or       | live users.              | (`followService`), a job or global service |
+ * `releasedAt`    |                          | has written there (`copiesWrittenBy`), or  |
+ *                 |                          | a restore or move ends there               |
+ *                 |                          | (`relocated`).                             |
+ * ----------------+--------------------------+--------------------------------------------+----------------------------
+ * Released:       | It is current, but no    | Its last user is removed, or stops         | A service uses it again
+ * `releasedAt`    | live service uses it.    | mounting it (`unused`).                    | (`withFacts`).
+ * ----------------+--------------------------+--------------------------------------------+----------------------------
+ * Unwritten:      | Only readers have        | It is first recorded, and has no writer    | It gets a writer
+ * `isUnwritten`   | mounted it, so it may be | (`copiesOf`).                              | (`staysUnwritten`), or a
+ *                 | empty.                   |                                            | restore or move ends there.
+ * ----------------+--------------------------+--------------------------------------------+----------------------------
+ * Confirmed:      | An operator has          | A confirmation, unless another stack is    | The findings are gone.
+ * `allowed`       | confirmed findings about | still held for it (`withDecision`).        |
+ *                 | it.                      |                                            |
+ * ----------------+--------------------------+--------------------------------------------+----------------------------
+ * Asked:          | Its lack of a writer     | A confirmed finding `dismisses` it, or it  | A service that stays opens
+ * `wasAsked`      | holds no new service.    | is a given-up database that stays mounted  | the data again
+ *                 |                          | without a server (`withDecision`).         | (`staysAsked`).
+ * ----------------+--------------------------+--------------------------------------------+----------------------------
+ * Given up:       | It is still current, but | A confirmed finding `givesUp` the copy     | It gets a mark other than
+ * `isGivenUp`     | its users may continue   | (`withDecision`), or an operator accepts   | `lost`, the files are
+ *                 | without it. `replacedBy` | its loss (`withLoss`).                     | reverted (`withDecision`),
+ *                 | has their new source.    |                                            | or a restore or move
+ *                 |                          |                                            | replaces it.
+ * ----------------+--------------------------+--------------------------------------------+----------------------------
+ * Lost: `mark`    | It is current, but its   | `planDisk` finds the disk missing          | `planDisk` no longer holds
+ *                 | disk is missing. Its     | (`withLoss`).                              | its users (`withoutLoss`),
+ *                 | users must not start.    |                                            | or a restore replaces it.
+ * ----------------+--------------------------+--------------------------------------------+----------------------------
+ * Superseded:     | Another copy has newer   | A restore or move ends on another node     | It is in use again.
+ * `mark`          | data.                    | (`relocated`), or its user settles         |
+ *                 |                          | elsewhere and cannot return                |
+ *                 |                          | (`afterLeaving`).                          |
+ * ----------------+--------------------------+--------------------------------------------+----------------------------
+ * Emptied: `mark` | A move took the data,    | The move reports the node as emptied       | It is in use again.
+ *                 | and left an empty        | (`withEmptied`).                           |
+ *                 | volume.                  |                                            |
+ * ----------------+--------------------------+--------------------------------------------+----------------------------
+ * Abandoned:      | No service needs its     | Its users leave a given-up copy            | It is in use again.
+ * `mark`          | data.                    | (`withDecision`, `afterLeaving`,           |
+ *                 |                          | `copiesWrittenBy`), a scale-down leaves    |
+ *                 |                          | it, a confirmed finding `abandons` it, or  |
+ *                 |                          | it is unwritten while another copy is      |
+ *                 |                          | written (`withoutReadersCopies`).          |
+ * ----------------+--------------------------+--------------------------------------------+----------------------------
+ * Left behind:    | It is outdated, so skep  | An operator gives it up, or a restore      | The engine responds, or the
+ * `isLeftBehind`  | does not start its EC2   | replaces it, while its engine is           | copy is current again.
+ *                 | instance, unless that    | unreachable (`withLeftBehind`).            |
+ *                 | has other current data.  |                                            |
+ */
 export interface Copy extends Omit<Stored<typeof copySchema>, 'disk'> {
   readonly source: string;
   readonly disk?: Disk;
