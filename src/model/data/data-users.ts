@@ -20,7 +20,7 @@ import { type DatabaseContents, isBind, normalizeSource } from './volumes.ts';
  * - `files`: plain files, by the label `skep.plain-files`. Two versions may share them.
  * - `unknown`: anything else, which may be an embedded database such as SQLite.
  */
-export type MountKind = 'exclusive' | 'scratch' | 'files' | 'unknown';
+type MountKind = 'exclusive' | 'scratch' | 'files' | 'unknown';
 
 /** A service as the rules for data see it. Live and declared services have the same form, so that they can be compared. */
 export interface DataUser {

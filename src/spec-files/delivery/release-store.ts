@@ -48,7 +48,7 @@ export interface ControllerFiles {
   releaseOf(stack: string): StackSource | null;
 }
 
-export interface ReleasePublication {
+interface ReleasePublication {
   readonly stack: string;
   readonly source: StackSource;
   /** From `filesToSend`. If omitted, the controller keeps its spec. */

@@ -25,7 +25,7 @@ export type BuildSource = Pick<DeployDraft, 'loaded'> & {
 };
 
 /** A file on this computer, or a value in memory. */
-export type BuildSecret = { readonly id: string } & ({ readonly file: string } | { readonly value: string });
+type BuildSecret = { readonly id: string } & ({ readonly file: string } | { readonly value: string });
 
 /** Its paths are those of the project itself, and not of its copy. */
 export interface ResolvedBuild extends Omit<BuildSection, 'args' | 'secrets' | 'ssh'> {
