@@ -26,10 +26,10 @@ import { gitLines, searchHistory } from './work-tree.ts';
 
 export interface SpecChoice {
   /**
-   * `local`: the controller reads the specs directory. `git`: it follows a branch. Otherwise its spec is pushed, and the
+   * `directory`: the controller reads the specs directory. `git`: it follows a branch. Otherwise its spec is pushed, and the
    * local one is the `same`, `newer` or `older`.
    */
-  readonly kind: 'local' | 'git' | 'same' | 'newer' | 'older';
+  readonly kind: 'directory' | 'git' | 'same' | 'newer' | 'older';
   /** The spec that the release starts from. */
   readonly base: LocatedSpec;
   /** The spec as the specs directory has it. */
@@ -50,7 +50,7 @@ export async function chooseSpec(
   caller: Caller,
 ): Promise<SpecChoice> {
   const { located: remote, set, specOrigin: origin } = controller;
-  if (set === null) return { kind: 'local', base: local, local, lines: [] };
+  if (set === null) return { kind: 'directory', base: local, local, lines: [] };
   if (!remote?.document.spec) return { kind: controller.git ? 'git' : 'newer', base: local, local, lines: [] };
   if (origin === null) return chooseBranchSpec(local, remote, stack, controller, paths, caller);
 

@@ -23,7 +23,7 @@ export const editsLocalSpec = ({ text, located }: DeployPlan, { spec }: ReleaseD
   text !== located.file.text && spec.kind !== 'older';
 
 export function sendsSpec({ text, located, project, controller }: DeployPlan, { spec }: ReleaseDraft): boolean {
-  if (spec.kind === 'local' || spec.kind === 'git') return false;
+  if (spec.kind === 'directory' || spec.kind === 'git') return false;
   return spec.kind === 'newer' || text !== located.file.text || !isReleased(entryIn(controller.located, project.name));
 }
 
@@ -87,7 +87,7 @@ export async function publishRelease(
 
 /** The spec that the controller has after a run that sends none. */
 export function controllerSpecOf({ controller, spec }: DeployPlan, release: ReleaseDraft): ClusterSpec {
-  const isPushed = release.spec.kind !== 'local' && release.spec.kind !== 'git';
+  const isPushed = release.spec.kind !== 'directory' && release.spec.kind !== 'git';
   return (isPushed ? controller.located?.document.spec : null) ?? spec;
 }
 
