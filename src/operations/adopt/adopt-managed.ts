@@ -3,9 +3,9 @@ import { badInput, EXIT } from '../../base/exit.ts';
 import type { Paths } from '../../model/paths.ts';
 import type { Provider } from '../../providers/provider.ts';
 import { findClusterSpec } from '../../spec-files/find-spec.ts';
-import { writeStacks } from '../../spec-files/place-stacks.ts';
 import { saveSpec } from '../../spec-files/save-spec.ts';
 import type { DialogDeps } from '../dialog.ts';
+import { writeStacks } from './place-stacks.ts';
 import {
   confirmTakeovers,
   printNextSteps,

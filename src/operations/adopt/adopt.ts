@@ -20,11 +20,11 @@ import { isAlive, readController } from '../../report/status-files.ts';
 import { plural } from '../../report/words.ts';
 import { type Change, changeText } from '../../spec-files/change-spec.ts';
 import { adoptionBlockersOf, describeSwarm } from '../../spec-files/describe-swarm.ts';
-import { writeStacks } from '../../spec-files/place-stacks.ts';
 import { checkSpec, saveSpec } from '../../spec-files/save-spec.ts';
 import { describeSpecLocation, readSpecDirectory, specsNamed } from '../../spec-files/spec-files.ts';
 import type { DialogDeps } from '../dialog.ts';
 import { adoptStacksOfManagedCluster } from './adopt-managed.ts';
+import { writeStacks } from './place-stacks.ts';
 import { type AdoptedSwarm, changeLabels, observeOrThrow, valueOrThrow } from './swarm-labels.ts';
 import {
   confirmTakeovers,

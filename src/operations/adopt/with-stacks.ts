@@ -6,8 +6,8 @@ import type { Provider } from '../../providers/provider.ts';
 import { printable } from '../../report/printable.ts';
 import { nameList } from '../../report/words.ts';
 import { appendTo } from '../../spec-files/change-spec.ts';
-import { declarationOf, describeFiles, type PlacedStack, placeStack } from '../../spec-files/place-stacks.ts';
 import type { DialogDeps } from '../dialog.ts';
+import { declarationOf, describeFiles, type PlacedStack, placeStack } from './place-stacks.ts';
 import { findStacks } from './stacks/find-stacks.ts';
 import { fetchLiveSwarm } from './stacks/live-swarm.ts';
 

@@ -1,8 +1,8 @@
 import { readFile } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
-import { createFile, replaceFile } from '../base/replace-file.ts';
-import type { FoundStack } from '../operations/adopt/stacks/find-stacks.ts';
-import { plural } from '../report/words.ts';
+import { createFile, replaceFile } from '../../base/replace-file.ts';
+import { plural } from '../../report/words.ts';
+import type { FoundStack } from './stacks/find-stacks.ts';
 
 /** Writes stack files next to the cluster spec that references them. Never overwrites existing files. */
 
