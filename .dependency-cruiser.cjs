@@ -45,6 +45,7 @@ module.exports = {
       '^src/(?!base|model|report|operations/services|providers/(provider|refs|swarm-control|services|swarm/engine-services)[.])',
       'commands and the web UI both use them',
     ),
+    never('spec-files-are-below', '^src/spec-files', '^src/operations', 'operations use the files, not the reverse'),
     never(
       'delivery-is-shared',
       '^src/spec-files/delivery',
