@@ -35,7 +35,7 @@ import {
 /**
  * In edition 2, a service whose new version fails before its stack is healthy returns to the version that was serving, if
  * that has already run on the data as it is now. A withdrawal starts no task or changes no mount, so it needs no gate. It
- * is decided anew until the service has that version, so it needs no cancellation either.
+ * is decided again until the service has that version, so it needs no cancellation either.
  */
 
 type Recorded = StackRecord & { readonly deployment: DeploymentRecord };
