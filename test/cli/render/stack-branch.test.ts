@@ -21,14 +21,13 @@ describe('a stack in skep status', () => {
   it('counts the warnings about its files, except those about data, and skep explain lists them all', async () => {
     const cluster = await aReleaseCluster({ format: 'Compose' });
     await cluster.deploy({
-      web: { image: 'web:1', security_opt: ['no-new-privileges'] },
-      api: { image: 'api:1', security_opt: ['no-new-privileges'] },
+      web: { image: 'web:1', security_opt: ['no-new-privileges'], cpu_shares: 512 },
       db: { image: 'postgres:17', volumes: ['data:/var/lib/postgresql'] },
     });
     const notices = cluster.stack()?.notices ?? [];
     const [status, explanation] = [await cluster.skep('status', 'demo'), await cluster.skep('explain', 'demo')];
     expect(notices.filter((notice) => countIn(status.stdout, notice) === 0)).toEqual([
-      expect.stringContaining('no-new-privileges'),
+      expect.stringContaining('cpu_shares'),
       expect.stringContaining('no-new-privileges'),
     ]);
     expect(notices.length).toBeGreaterThan(2);
