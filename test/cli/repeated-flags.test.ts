@@ -32,7 +32,7 @@ describe('a repeated flag', () => {
 
   it('is merged if the command takes a list', async () => {
     expect(await optionsOf('recover', '--lost', 'm1,m2', '--lost', 'm3')).toMatchObject({ lost: ['m1', 'm2', 'm3'] });
-    expect(await optionsOf('create', '--archive', 'a', '--archive', 'b')).toMatchObject({ archive: ['a', 'b'] });
+    expect(await optionsOf('create', '--archive', 'a', '--archive', 'b')).toMatchObject({ archive: ['b', 'a'] });
   });
 
   it('has its last value if it is a setting', async () => {

@@ -26,7 +26,8 @@ export const withLaunchOptions = (command: Command): Command =>
     .option(
       '--archive <file>',
       'on aws: install this release, such as skep-0.10.0-linux-x64.tgz, instead of the running skep',
-      (file: string, before: readonly string[] = []) => [...before, file],
+      // The first archive that fits the processor is used, and a later flag overrides an earlier one.
+      (file: string, before: readonly string[] = []) => [file, ...before],
     )
     .option('--yes-i-know <name>', 'on aws: skip the prompt by repeating the cluster name');
 
