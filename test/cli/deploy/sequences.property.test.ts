@@ -80,9 +80,7 @@ interface Entry {
   readonly [field: string]: unknown;
 }
 
-it('changes no choice that the operator did not change, and stages no secret', {
-  timeout: SEQUENCES * 15_000,
-}, async () => {
+it('changes no choice that the operator did not change, and stages no secret', async () => {
   let laterRuns = 0;
   await fc.assert(
     fc.asyncProperty(fc.array(step, { minLength: 3, maxLength: 5 }), async (steps) => {

@@ -111,9 +111,7 @@ async function checkRun(
   return true;
 }
 
-it('changes images, secrets, the commit and the spec only as each run was told to', {
-  timeout: SEQUENCES * 120_000,
-}, async () => {
+it('changes images, secrets, the commit and the spec only as each run was told to', async () => {
   let releases = 0;
   await fc.assert(
     fc.asyncProperty(fc.array(round, { minLength: 4, maxLength: 6 }), async (rounds) => {
