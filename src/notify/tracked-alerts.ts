@@ -1,9 +1,9 @@
 import { fromIsoTime } from '../model/iso-time.ts';
 import { DEFAULT_ALERT_DELAY_MS } from '../model/problems/alert-policy.ts';
 import { lacksCertificate, routeUrlOf } from '../model/sites/route.ts';
+import { troubleDelayMs } from '../model/status/alert-reasons.ts';
 import type { IndexFile, IndexProblem, SentAlert } from '../model/status/fleet-status.ts';
 import { DOCUMENT_MISSING } from '../model/status/pending-deletion.ts';
-import { troubleDelayMs } from '../model/status/troubles.ts';
 
 /** Tracks which problems a receiver knows of. Pure. Times are monotonic, so that a wall clock jump cannot age a problem. */
 

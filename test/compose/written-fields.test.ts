@@ -2,7 +2,7 @@ import { describe, expect, it } from 'vitest';
 import { ok } from '../../src/base/result.ts';
 import { readCompose } from '../../src/compose/compose-text.ts';
 import { desiredFrom, fileToDeploy, type StackFile } from '../../src/compose/stack-file.ts';
-import { describeChangedServices, serviceDifferences } from '../../src/controller/plan/stacks/differences.ts';
+import { describeChangedServices, serviceDifferences } from '../../src/controller/plan/stacks/diff/differences.ts';
 import type { SwarmView } from '../../src/model/swarm/swarm-view.ts';
 import { aService } from '../support/planner/builders.ts';
 

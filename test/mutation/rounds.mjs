@@ -3,7 +3,7 @@
 /** The tests of the planner and the model, and those of a whole reconciliation. */
 const RELEVANT = /^test\/(controller\/plan\/.*|controller\/[^/]*|model\/[^/]*)\.test\.ts$/;
 /** Properties and whole cluster lifecycles take seconds each, and longer if a mutant prevents convergence. */
-const LIVES = /\.property\.test\.ts$|^test\/controller\/(?!holds)[^/]*$|\/(held-changes|forecast-notes)\.test\.ts$/;
+const LIVES = /\.property\.test\.ts$|^test\/controller\/(?!holds)[^/]*$|\/(held-changes|forecast-impact)\.test\.ts$/;
 /** These compare files, use git or the CLI, import JSX, or step through a clock minute by minute. */
 const NEITHER = /^test\/(model\/(commands|maintenance|problems|status-schema)|controller\/source-guards.*)\.test\.ts$/;
 

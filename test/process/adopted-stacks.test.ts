@@ -3,7 +3,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vitest';
 import { runProgram } from '../../src/base/run-program.ts';
-import { serviceDifferences } from '../../src/controller/plan/stacks/differences.ts';
+import { serviceDifferences } from '../../src/controller/plan/stacks/diff/differences.ts';
 import { dialFakeManager } from '../../src/docker/fake-manager.ts';
 import { openManagerSocket } from '../../src/docker/manager-socket.ts';
 import type { SwarmView } from '../../src/model/swarm/swarm-view.ts';

@@ -1,4 +1,4 @@
-import { PROXY_RESTART, routeDifferences } from '../../controller/plan/stacks/route-differences.ts';
+import { PROXY_RESTART, routeDifferences } from '../../controller/plan/stacks/diff/route-differences.ts';
 import { renewalTimeOf } from '../../controller/sites/order-schedule.ts';
 import { runsOnInstance } from '../../model/aws-controller.ts';
 import type { ClusterSpec } from '../../model/cluster-spec/schema.ts';

@@ -16,7 +16,7 @@ import { isBookkeepingStep } from '../../report/shown-forecast.ts';
 import { ago, span } from '../../report/time.ts';
 import { nameList } from '../../report/words.ts';
 import { wrap } from '../../report/wrap.ts';
-import { describeEstimate } from './forecast-notes.ts';
+import { describeEstimate } from './forecast-impact.ts';
 
 export interface ExplainFacts {
   /** ms since the epoch */

@@ -9,7 +9,7 @@ import { printable } from '../../report/printable.ts';
 import { visibleForecast } from '../../report/shown-forecast.ts';
 import { dayAndTime } from '../../report/time.ts';
 import { plural } from '../../report/words.ts';
-import { describeBatch, describeEstimate, describeLength, describeRemaining, deviationsOf } from './forecast-notes.ts';
+import { describeBatch, describeEstimate, describeLength, describeRemaining, deviationsOf } from './forecast-impact.ts';
 import { foldSteps, truncateLines } from './plan-text.ts';
 import { describeOutcome, describePartialOutcome, NO_CHANGES } from './summary.ts';
 

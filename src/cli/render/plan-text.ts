@@ -10,7 +10,7 @@ import { printable } from '../../report/printable.ts';
 import { visibleForecast } from '../../report/shown-forecast.ts';
 import { dayAndTime } from '../../report/time.ts';
 import { columnsOf, wrap } from '../../report/wrap.ts';
-import { describeBatch, describeEstimate, describeLength, describeRemaining, deviationsOf } from './forecast-notes.ts';
+import { describeBatch, describeEstimate, describeLength, describeRemaining, deviationsOf } from './forecast-impact.ts';
 import { describeOutcome, describePartialOutcome, NO_CHANGES } from './summary.ts';
 
 const SIGN_TONE: Record<Difference['sign'], Tone> = { '+': 'good', '-': 'bad', '~': 'warn', '!': 'bad' };

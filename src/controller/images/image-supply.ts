@@ -7,7 +7,7 @@ import { isShippedImage, type NodeImages, type ObservedImages } from '../../mode
 import { shorten } from '../../model/shorten.ts';
 import type { Step } from '../../model/step.ts';
 import type { Provider } from '../../providers/provider.ts';
-import { releasesOf } from '../plan/stacks/release-list.ts';
+import { releasesOf } from '../plan/stacks/rollback/release-list.ts';
 import { type ImageStore, simulatedImageStore } from './image-store.ts';
 
 /**

@@ -13,7 +13,7 @@ export function confirmation(
   return { change, isConfirmed: isRequested || stacks.some((stack) => confirmedOf(stack, situation).includes(change)) };
 }
 
-/** What operators have confirmed for the stack's present files. See `stacks/confirmations.ts`. */
+/** What operators have confirmed for the stack's present files. See `stacks/checks/confirmations.ts`. */
 export function confirmedOf({ name, desired }: ObservedStack, { record }: Situation): readonly string[] {
   const { allowed = [], allowedFor } = record.deployments?.[name] ?? {};
   return allowedFor === undefined || (desired?.ok && desired.value.hash === allowedFor) ? allowed : [];

@@ -11,8 +11,8 @@ import type { Step } from '../../model/step.ts';
 import { isJoining, isLeaving, type Node } from './nodes.ts';
 import { registryArch } from './pools/pending-tasks.ts';
 import { isLive, type LiveSituation, type PartialPlan, type Situation, SLOW_RECHECK_MS } from './situation.ts';
-import { releasesOf } from './stacks/release-list.ts';
-import { targetsOf } from './stacks/releases.ts';
+import { releasesOf } from './stacks/rollback/release-list.ts';
+import { targetsOf } from './stacks/rollback/releases.ts';
 
 /** Copies the images that `skep deploy` has shipped to the nodes that lack them, and removes those that are unused. */
 

@@ -1,8 +1,8 @@
 import { blockedCause, isBlockable } from '../../model/service/blocked.ts';
 import type { ServiceStatus } from '../../model/status/service-status.ts';
 import type { ClusterStatus } from '../../model/status/status.ts';
-import { servicesOf } from '../plan/stacks/differences.ts';
-import { requiredBy } from '../plan/stacks/outages.ts';
+import { servicesOf } from '../plan/stacks/diff/differences.ts';
+import { requiredBy } from '../plan/stacks/health/outages.ts';
 import type { StatusInput } from './status-input.ts';
 
 const isUnavailable = ({ running, declared, isHanging }: ServiceStatus): boolean =>

@@ -15,7 +15,7 @@ import type { SwarmView } from '../../model/swarm/swarm-view.ts';
 import { isJob } from '../plan/drains/placement.ts';
 import { describePartition } from '../plan/healing/partition.ts';
 import { intentOf, isManagedMember, membersWithoutMachine, type Node, nodesOf, type Stage } from '../plan/nodes.ts';
-import { taskCountsOf } from '../plan/stacks/health.ts';
+import { taskCountsOf } from '../plan/stacks/health/health.ts';
 import { type NodeWorkload, servicesOf, workloadsByNode } from './workloads.ts';
 
 /** The status fields that are derived from the observed state. */

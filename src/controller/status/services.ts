@@ -4,7 +4,7 @@ import type { DeclaredService, ServiceChange } from '../../model/status/service-
 import type { ClusterStatus } from '../../model/status/status.ts';
 import { LABEL } from '../../model/swarm/labels.ts';
 import type { ServiceView } from '../../model/swarm/swarm-view.ts';
-import { changedFields, ONLY_VALUES_CHANGED } from '../plan/stacks/changed-fields.ts';
+import { changedFields, ONLY_VALUES_CHANGED } from '../plan/stacks/diff/changed-fields.ts';
 import type { StatusInput } from './status-input.ts';
 
 /** The services that a stack's files declare, each with its last change. The previous list if the files are unreadable. */

@@ -1,11 +1,11 @@
 import { alertPolicyOf, delayOfPolicy, notificationOf } from '../problems/alert-policy.ts';
 import type { ClusterProblem } from '../problems/cluster-problem.ts';
+import { appliesTo } from './alert-reasons.ts';
 import { alertWordingOf } from './alert-wording.ts';
 import type { IndexProblem } from './fleet-status.ts';
 import { managesWorkloads } from './health.ts';
 import { DOCUMENT_MISSING } from './pending-deletion.ts';
 import type { ClusterStatus } from './status.ts';
-import { appliesTo } from './troubles.ts';
 
 /** The view of a cluster's problems that notifications and `skep_problem` read. Only with `cluster` is it worded. */
 export function indexProblemsOf(

@@ -1,11 +1,11 @@
 import { problemsOf } from '../problems/collect.ts';
+import { troublesOf } from './alert-reasons.ts';
 import { countReadyNodes } from './count-ready-nodes.ts';
 import type { IndexFile } from './fleet-status.ts';
 import { headlineProblemOf } from './health.ts';
 import { indexProblemsOf } from './index-problems.ts';
 import type { StatusFile } from './status.ts';
 import { isReleased, summaryOf } from './summary.ts';
-import { troublesOf } from './troubles.ts';
 
 /** The entry of a cluster in `index.json`. */
 export function indexRowOf({ metadata: { name }, status }: StatusFile): IndexFile['clusters'][number] {

@@ -1,7 +1,7 @@
 import { isDeepStrictEqual } from 'node:util';
 import type { RenderedStack } from '../../compose/rendered-stack.ts';
 import { desiredFrom } from '../../compose/stack-file.ts';
-import { ONLY_VALUES_CHANGED } from '../../controller/plan/stacks/changed-fields.ts';
+import { ONLY_VALUES_CHANGED } from '../../controller/plan/stacks/diff/changed-fields.ts';
 import type { Difference } from '../../model/plan.ts';
 import { STACK_LABEL } from '../../model/stack.ts';
 import { LABEL } from '../../model/swarm/labels.ts';

@@ -1,6 +1,6 @@
+import { troubleDelayMs, troublesOf } from '../../model/status/alert-reasons.ts';
 import { crashLoopsOf } from '../../model/status/health.ts';
 import type { StatusFile } from '../../model/status/status.ts';
-import { troubleDelayMs, troublesOf } from '../../model/status/troubles.ts';
 import { evaluateWait, failed, type WaitResult, type WaitTarget, waiting } from './evaluate-wait.ts';
 
 /** Tracks how long a cluster has been healthy. Times are in ms on the monotonic clock. */

@@ -2,7 +2,7 @@ import { once } from 'node:events';
 import { type AddressInfo, createServer } from 'node:net';
 import { afterAll, afterEach, beforeAll, describe, expect, it } from 'vitest';
 import { ok } from '../../../src/base/result.ts';
-import { routeDifferences } from '../../../src/controller/plan/stacks/route-differences.ts';
+import { routeDifferences } from '../../../src/controller/plan/stacks/diff/route-differences.ts';
 import type { Provider } from '../../../src/providers/provider.ts';
 import { simulateCluster } from '../../../src/simulation/fault-tolerance/simulate-cluster.ts';
 import { runScenario } from '../../../src/simulation/run-schedule.ts';

@@ -1,6 +1,6 @@
 import { readFileSync } from 'node:fs';
 import { describe, expect, it } from 'vitest';
-import { routeDifferences } from '../../../src/controller/plan/stacks/route-differences.ts';
+import { routeDifferences } from '../../../src/controller/plan/stacks/diff/route-differences.ts';
 import type { NodeImageStore } from '../../../src/controller/sites/next-image.ts';
 import { proxyNotices } from '../../../src/controller/status/proxy-notices.ts';
 import { DEFAULT_PROXY_IMAGE } from '../../../src/model/cluster-spec/routes-schema.ts';

@@ -1,6 +1,6 @@
 import { describe, expect, it, onTestFinished, vi } from 'vitest';
 import { ok } from '../../../src/base/result.ts';
-import { failedChecks } from '../../../src/controller/plan/stacks/http-checks.ts';
+import { failedChecks } from '../../../src/controller/plan/stacks/health/http-checks.ts';
 import { createHttpChecks } from '../../../src/controller/sites/http-checks.ts';
 import { createRoutes, proxyFailureOf } from '../../../src/controller/sites/routes.ts';
 import * as managerClient from '../../../src/controller/stacks/manager-client.ts';

@@ -16,10 +16,10 @@ import { formatValidationError, type SpecValidationError } from '../../../model/
 import { isSettled, nodeChanges, optionChanges } from '../drift-correction.ts';
 import { jobTakeoverDifferences } from '../schedules/job-takeover.ts';
 import { isLive, type LiveSituation, type PlanFacts, type Situation } from '../situation.ts';
-import { firstDeploymentWarnings } from '../stacks/checks.ts';
-import { serviceDifferences } from '../stacks/differences.ts';
-import { driftDifferences } from '../stacks/drift.ts';
-import { routeDifferences } from '../stacks/route-differences.ts';
+import { firstDeploymentWarnings } from '../stacks/checks/checks.ts';
+import { serviceDifferences } from '../stacks/diff/differences.ts';
+import { routeDifferences } from '../stacks/diff/route-differences.ts';
+import { driftDifferences } from '../stacks/drift/drift.ts';
 import { activePauses } from './deletion-due.ts';
 import { evaluateDeletion } from './may-be-deleted.ts';
 

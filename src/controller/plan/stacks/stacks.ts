@@ -10,22 +10,22 @@ import { stateNodeNotices } from '../data/state-node.ts';
 import { jobsInMove } from '../moves/may-move.ts';
 import { isStoppedByMove } from '../moves/move.ts';
 import { isLive, type LiveSituation, type Situation } from '../situation.ts';
-import { withBackupResults } from './backup-first.ts';
-import { withConfirmations } from './confirmations.ts';
-import { advanceDeployment } from './deployment.ts';
-import { deploymentStatusOf } from './deployment-record.ts';
-import { servicesOf } from './differences.ts';
-import { taskCountsOf } from './health.ts';
-import { imageNoticesOf, withLostImages } from './image-gate.ts';
-import { withRecordedResult } from './one-shot.ts';
-import { undoneReleaseHold, unusableFilesPlan, withUndoneRelease } from './release-hold.ts';
-import { withEventsSince } from './releases.ts';
+import { withConfirmations } from './checks/confirmations.ts';
+import { imageNoticesOf, withLostImages } from './checks/image-gate.ts';
+import { undoneReleaseHold, unusableFilesPlan, withUndoneRelease } from './checks/release-hold.ts';
+import { advanceDeployment } from './deployment/deployment.ts';
+import { deploymentStatusOf } from './deployment/deployment-record.ts';
+import { servicesOf } from './diff/differences.ts';
+import { taskCountsOf } from './health/health.ts';
+import { withBackupResults } from './jobs/backup-first.ts';
+import { withRecordedResult } from './jobs/one-shot.ts';
 import { evaluateRemovedStack } from './removed.ts';
-import { evaluateRollback } from './rollback.ts';
-import { afterRollback, applyRollbackRequest } from './rollback-requests.ts';
-import { backoffKeyOf, causeOf, STACK_RECHECK_MS, type StackPlan, type StackSituation } from './verdict.ts';
-import { withWayBack } from './way-back.ts';
-import { withWithdrawals } from './withdraw.ts';
+import { withWayBack } from './rollback/automatic-rollback.ts';
+import { withEventsSince } from './rollback/releases.ts';
+import { evaluateRollback } from './rollback/rollback.ts';
+import { afterRollback, applyRollbackRequest } from './rollback/rollback-requests.ts';
+import { withWithdrawals } from './rollback/withdraw.ts';
+import { backoffKeyOf, causeOf, STACK_RECHECK_MS, type StackPlan, type StackSituation } from './stack-plan.ts';
 
 /** The steps and states of a cluster's stacks. */
 export interface StacksPlan {

@@ -19,7 +19,7 @@ import {
   withMember,
 } from '../../../support/planner/worlds.ts';
 
-/** How far a forecast is foreseen, and what is told of it. Its notes: forecast-notes.test.ts. */
+/** How far a forecast is foreseen, and what is told of it. The impact of its steps: forecast-impact.test.ts. */
 
 const W1 = 'demo-web-0001';
 const base = aSituation({ managers: 1, web: 2 }, { workers: { web: 2 } });

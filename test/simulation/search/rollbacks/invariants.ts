@@ -1,4 +1,4 @@
-import { releasesOf } from '../../../../src/controller/plan/stacks/release-list.ts';
+import { releasesOf } from '../../../../src/controller/plan/stacks/rollback/release-list.ts';
 import { SKEP } from '../../../../src/model/commands.ts';
 import { LABEL } from '../../../../src/model/swarm/labels.ts';
 import type { World } from '../../../../src/providers/simulated/world.ts';

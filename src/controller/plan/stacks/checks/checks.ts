@@ -1,0 +1,180 @@
+import { SKEP } from '../../../../model/commands.ts';
+import type { Difference } from '../../../../model/plan.ts';
+import type { ImagePull } from '../../../../model/stack.ts';
+import type { DeploymentCheck, StackRecord } from '../../../../model/stack-record.ts';
+import { legacyRefusedService } from '../../../../model/status/legacy-text.ts';
+import { LABEL } from '../../../../model/swarm/labels.ts';
+import { confirmation } from '../../confirmation.ts';
+import { opensKnownDatabase } from '../../data/contents.ts';
+import type { Stage } from '../../nodes.ts';
+import type { LiveSituation } from '../../situation.ts';
+import { parseImageReference } from '../diff/comparison.ts';
+import { servicesOf } from '../diff/differences.ts';
+import { explainTaskError } from '../health/health.ts';
+import {
+  emptyRecord,
+  remainingBackoffMs,
+  retryRequestedAt,
+  STACK_RECHECK_MS,
+  type StackPlan,
+  type StackSituation,
+} from '../stack-plan.ts';
+import { composeHold } from './compose-holds.ts';
+import { firstUnplaceable, imagePullsOf } from './eligible-nodes.ts';
+
+/**
+ * The first phase of a deployment, which changes no service: every changed service must fit on a node, and a node on
+ * which it may run must have its image.
+ */
+
+export type CheckResult =
+  | { readonly plan: StackPlan }
+  /** The deployment may start. `record` includes an operator's override. */
+  | { readonly record: StackRecord | undefined; readonly warnings: readonly string[] };
+
+/** @param reason what the deployment changes */
+export function checkDeployment(stack: StackSituation, previous: StackRecord | undefined, reason: string): CheckResult {
+  const { observed, declared, desired, liveServices, situation } = stack;
+  const hold = composeHold(stack, previous);
+  if (hold) return { plan: hold };
+  const { hash } = desired;
+  const { check } = previous ?? {};
+  // `registryAuth` is not part of the hash, but it changes what the nodes can pull.
+  const known = check?.hash === hash && (check.hasLogin ?? false) === !!declared.registryAuth ? check : undefined;
+  // A new stack has no task to protect, and repairs and retries deploy files that were checked before.
+  const isNew = liveServices.length === 0 && !opensKnownDatabase(stack);
+  const isExempt = isNew || previous?.hash === hash || previous?.attempt?.hash === hash;
+  if (isExempt || known?.isOverridden) return { record: previous, warnings: [] };
+  const changed = desired.services.filter(
+    (declared) => liveServices.find(({ name }) => name === declared.name)?.labels[LABEL.deployed] !== declared.hash,
+  );
+  const unplaceable = firstUnplaceable(changed, stack);
+  // A refusal also stands while no node is eligible, as during a reboot.
+  const pulls = (unplaceable === null ? imagePullsOf(changed, stack) : []).filter(
+    ({ service, nodes }) => nodes.length > 0 || service === refusedServiceOf(known),
+  );
+  if (unplaceable === null && pulls.length === 0) return { record: previous, warnings: [] };
+
+  const withCheck = (fields: Partial<DeploymentCheck> = {}): StackRecord => ({
+    ...(previous ?? emptyRecord(situation)),
+    check: { hash, at: known?.at ?? situation.now, ...(declared.registryAuth && { hasLogin: true }), ...fields },
+  });
+  const { change, isConfirmed } = confirmation(situation, `deploy ${observed.name} ${hash} unchecked`);
+  if (isConfirmed) return { record: withCheck({ isOverridden: true }), warnings: [] };
+  const refused = (problem: string): StackPlan => ({
+    state: 'Failed',
+    because: `${problem}; no service was changed; correct the files, or run ${SKEP.confirm('NAME', change)} to deploy anyway`,
+    cause: problem,
+    change,
+  });
+  const services = pulls.map(({ service }) => service);
+  const step = { kind: 'check-deployment', stack: observed.name, hash, services, pulls, why: reason } as const;
+
+  if (unplaceable !== null) {
+    const plan = isAddingCapacity(situation)
+      ? ({
+          ...refused(`waiting for new nodes, because ${unplaceable}`),
+          state: 'Waiting',
+          waitsFor: 'Cluster',
+        } as const)
+      : refused(unplaceable);
+    // The step has nothing to pull, but it starts the deployment's entry in the history.
+    return { plan: { ...plan, note: withCheck(), steps: known ? [] : [step] } };
+  }
+  const isRetry = known?.refusal !== undefined && retryRequestedAt(stack) > known.at;
+  const lastRefusal = isRetry ? undefined : known?.refusal;
+  const pulling: StackPlan = {
+    ...(lastRefusal
+      ? refused(lastRefusal)
+      : { state: 'Deploying', because: `nodes are pulling the images of ${services.join(', ')}` }),
+    recheckMs: STACK_RECHECK_MS,
+  };
+  if (observed.doing?.kind === 'check-deployment' && observed.doing.hash === hash) return { plan: pulling };
+  const start = (refusal: string | undefined, refusedService: string | undefined): StackPlan => ({
+    ...(refusal ? refused(refusal) : pulling),
+    recheckMs: STACK_RECHECK_MS,
+    steps: [step],
+    isAgain: refusal !== undefined,
+    note: withCheck({ at: situation.now, ...(refusal && { refusal, ...(refusedService && { refusedService }) }) }),
+  });
+  const isLast = observed.last?.kind === 'check-deployment' && observed.last.hash === hash;
+  const error = isLast ? observed.last?.problem : null;
+  // A check that a placement problem cut short has pulled nothing.
+  const isComplete = observed.pulled?.hash === hash && !(isLast && observed.last?.services?.length === 0);
+  if (!known || isRetry || !(error || isComplete)) return { plan: start(lastRefusal, refusedServiceOf(known)) };
+  const { refusal = error, refusedService, warnings } = evaluatePulls(pulls, known, stack);
+  if (!refusal) return { record: previous, warnings };
+  // A pipeline may push the image after the commit, so the check is repeated.
+  const dueMs = known.refusal === undefined ? STACK_RECHECK_MS : remainingBackoffMs(observed.name, hash, situation);
+  if (dueMs <= 0) return { plan: start(refusal, refusedService) };
+  return {
+    plan: {
+      ...refused(refusal),
+      recheckMs: dueMs,
+      note: withCheck({ refusal, ...(refusedService && { refusedService }) }),
+    },
+  };
+}
+
+/** A new stack is deployed without checks, so that one service cannot block a rebuild. The diff warns instead. */
+export function firstDeploymentWarnings(situation: LiveSituation): readonly Difference[] {
+  return situation.stacks.flatMap((observed): readonly Difference[] => {
+    const declared = situation.desired.spec.spec.stacks?.find(({ name }) => name === observed.name);
+    const liveServices = servicesOf(observed.name, situation.swarm);
+    if (!declared || !observed.desired?.ok || liveServices.length > 0 || isAddingCapacity(situation)) return [];
+    const desired = observed.desired.value;
+    const problem = firstUnplaceable(desired.services, { observed, declared, desired, liveServices, situation });
+    return problem === null ? [] : [{ sign: '!', subject: `stack ${observed.name}`, change: problem }];
+  });
+}
+
+const NEEDS_LOGIN = /denied|unauthorized|no basic auth credentials|authorization failed|\b40[13] /i;
+
+const refusedServiceOf = (check: DeploymentCheck | undefined): string | undefined =>
+  check?.refusedService ?? legacyRefusedService(check?.refusal ?? '');
+
+/**
+ * Once a node has failed to pull an image, only another node's success lets the deployment start. A node that did not
+ * respond, or became eligible after the check, proves nothing.
+ */
+function evaluatePulls(
+  pulls: readonly ImagePull[],
+  last: DeploymentCheck,
+  { declared, observed }: StackSituation,
+): { readonly refusal?: string; readonly refusedService?: string; readonly warnings: readonly string[] } {
+  const { successes = [], failures = [] } = observed.pulled ?? {};
+  const warnings: string[] = [];
+  const hostnames = (list: typeof failures): string => list.map(({ hostname }) => hostname).join(', ');
+  for (const { service, image, current, nodes } of pulls) {
+    // Docker keeps the login that a service was once deployed with, and skep cannot read it.
+    const mayHaveLogin =
+      !declared.registryAuth &&
+      current !== undefined &&
+      parseImageReference(current).repository === parseImageReference(image).repository;
+    const own = failures
+      .filter((failure) => failure.service === service)
+      .map((failure) =>
+        mayHaveLogin && NEEDS_LOGIN.test(failure.problem) ? { ...failure, isUnknown: true as const } : failure,
+      );
+    const [failed, unknown] = [own.filter(({ isUnknown }) => !isUnknown), own.filter(({ isUnknown }) => isUnknown)];
+    const cause = explainTaskError(failed[0]?.problem ?? '', declared);
+    const canRun = successes.some(
+      (success) => success.service === service && nodes.some(({ hostname }) => hostname === success.hostname),
+    );
+    if (!canRun && failed.length > 0)
+      return { refusal: `no node can run the image of ${service}: ${cause}`, refusedService: service, warnings };
+    if (!canRun && last.refusal && service === refusedServiceOf(last))
+      return { refusal: last.refusal, refusedService: service, warnings };
+    if (failed.length > 0) warnings.push(`${hostnames(failed)} cannot run the image of ${service}: ${cause}`);
+    if (unknown.length > 0)
+      warnings.push(`the image of ${service} was not checked on ${hostnames(unknown)}: ${unknown[0]?.problem}`);
+  }
+  return { warnings };
+}
+
+const STARTING_STAGES: readonly Stage[] = ['booting', 'outside', 'joining', 'unsettled'];
+
+/** One commit may add a pool or a node label together with the service that needs it. */
+const isAddingCapacity = ({ desired, nodes }: LiveSituation): boolean =>
+  nodes.some(({ stage }) => STARTING_STAGES.includes(stage)) ||
+  desired.pools.some(({ name, count }) => nodes.filter(({ machine }) => machine.pool === name).length < count);

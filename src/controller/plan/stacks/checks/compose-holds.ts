@@ -1,0 +1,263 @@
+import { posix } from 'node:path';
+import { SKEP } from '../../../../model/commands.ts';
+import { composeKeyOf } from '../../../../model/compose-key.ts';
+import { composeProjectsOf, hasNamedProject } from '../../../../model/compose-project.ts';
+import { declaredUserOf } from '../../../../model/data/data-users.ts';
+import { masksSource } from '../../../../model/data/source-mask.ts';
+import { volumeKeyOfPath } from '../../../../model/data/storage.ts';
+import { type DesiredService, FORMAT_FIELD, requiredPortsOf } from '../../../../model/stack.ts';
+import type { DeploymentCheck, StackRecord } from '../../../../model/stack-record.ts';
+import { LABEL } from '../../../../model/swarm/labels.ts';
+import type { LocalDataItem } from '../../../../model/swarm/local-data-item.ts';
+import type { ServiceView } from '../../../../model/swarm/swarm-view.ts';
+import { confirmation } from '../../confirmation.ts';
+import { liveServicesBySource } from '../../data/users.ts';
+import { emptyRecord, STACK_RECHECK_MS, type StackPlan, type StackSituation } from '../stack-plan.ts';
+
+/** The holds that belong to `format: Compose`. Each applies only before a deployment has changed any service. */
+
+const GUIDE = 'docs/guides/from-compose.md';
+
+/** Null if the deployment may continue. */
+export function composeHold(stack: StackSituation, previous: StackRecord | undefined): StackPlan | null {
+  const { observed, declared, desired, liveServices } = stack;
+  const hasStarted = previous?.hash === desired.hash || previous?.attempt?.hash === desired.hash;
+  if (hasStarted || observed.rollback) return null;
+  if (declared.format !== 'Compose') return formatHold(stack);
+  const isFirst = liveServices.length === 0;
+  return (
+    (isFirst ? (emptyStartHold(stack, previous) ?? runningProjectHold(stack)) : formatHold(stack)) ??
+    externalVolumeHold(stack)
+  );
+}
+
+/** @param subject identifies what an operator confirms, together with the stack's files */
+function held(stack: StackSituation, subject: string, reason: string, outcome: string): StackPlan | null {
+  const { change, isConfirmed } = confirmation(
+    stack.situation,
+    `${subject} ${stack.observed.name} ${stack.desired.hash}`,
+  );
+  const because = `${reason}; ${SKEP.confirm(stack.situation.desired.cluster, change)} ${outcome}`;
+  return isConfirmed ? null : { state: 'Held', because, change, recheckMs: STACK_RECHECK_MS };
+}
+
+const hasComposeFormat = ({ labels }: ServiceView): boolean =>
+  labels[LABEL.fields]?.includes(`"${FORMAT_FIELD}":`) ?? false;
+
+function formatHold(stack: StackSituation): StackPlan | null {
+  const { declared, desired, liveServices } = stack;
+  const { format = 'Stack' } = declared;
+  const switched = desired.services.flatMap((service) => {
+    const live = liveServices.find(({ name }) => name === service.name);
+    const isSwitched = live?.labels[LABEL.deployed] !== undefined && hasComposeFormat(live) !== (format === 'Compose');
+    return live && isSwitched ? { service, live } : [];
+  });
+  if (switched.length === 0) return null;
+  const effects = [
+    `format: ${format} restarts ${switched.map(({ service }) => service.name).join(', ')}`,
+    ...switched.flatMap(({ service, live }) => describeSwitch(service, live)),
+  ];
+  return held(stack, 'switch format of', effects.join('; '), 'deploys it');
+}
+
+function describeSwitch(service: DesiredService, live: ServiceView): readonly string[] {
+  const [ports, livePorts] = [requiredPortsOf(service), [...(live.ports ?? []), ...live.hostPorts]];
+  const sources = (service.mountPoints ?? []).map(({ source }) => source);
+  const liveSources = [...live.localData, ...(live.readOnlyData ?? []), ...(live.pluginData ?? [])];
+  const [isPinned, wasPinned] = [service.data?.hasHome === true, live.labels[LABEL.data] === 'home'];
+  const listed = (verb: string, items: readonly string[], others: readonly string[]) => {
+    const changed = items.filter((item) => !others.includes(item));
+    return changed.length === 0 ? [] : [`${verb} ${changed.join(' ')}`];
+  };
+  const changes = [
+    ...[...listed('closes port', livePorts, ports), ...listed('opens port', ports, livePorts)],
+    ...[
+      ...listed('no longer mounts', liveSources, sources),
+      ...listed('mounts', service.data?.sources ?? [], liveSources),
+    ],
+    ...(isPinned === wasPinned ? [] : [isPinned ? 'is pinned to its node' : 'is no longer pinned']),
+  ];
+  return changes.length === 0 ? [] : [`${service.name} ${changes.join(', ')}`];
+}
+
+const itemsOf = ({ situation }: StackSituation): readonly (LocalDataItem & { readonly node: string })[] =>
+  situation.nodes.flatMap(({ machine, member }) =>
+    (machine.things ?? []).map((item) => ({ ...item, node: member?.hostname ?? machine.id })),
+  );
+
+const serviceByKey = (key: string | undefined, { observed, desired }: StackSituation): DesiredService | undefined =>
+  desired.services.find(({ name }) => name === `${observed.name}_${key}`);
+
+const sourcesOf = ({ desired }: StackSituation): readonly string[] =>
+  desired.services.flatMap(({ mountPoints = [] }) => mountPoints.map(({ source }) => source));
+
+/** The stack, and what Compose has created on the nodes, in the form that selects the stack's project. */
+function projectEvidenceOf(stack: StackSituation) {
+  const { name } = stack.observed;
+  const items = itemsOf(stack);
+  const containers = items.flatMap(({ kind, node, compose }) =>
+    kind === 'container' && compose ? { ...compose, service: compose.key, node } : [],
+  );
+  const volumes = items.flatMap((item) =>
+    item.kind !== 'container' && item.compose ? { project: item.compose.project, name: item.name } : [],
+  );
+  const services = stack.desired.services.map((service) => composeKeyOf(service.name, name));
+  return { declared: { name, services, volumes: sourcesOf(stack) }, found: { containers, volumes } };
+}
+
+/** The containers of the stack's application under Compose. */
+function projectContainersOf(stack: StackSituation) {
+  const { declared, found } = projectEvidenceOf(stack);
+  const projects = composeProjectsOf(declared, found);
+  return found.containers.filter(({ project }) => projects.includes(project));
+}
+
+/** Whether another stack or service has taken a volume over from Compose, which keeps its labels. */
+const isUsedElsewhere = (volume: string, { observed, situation }: StackSituation): boolean =>
+  liveServicesBySource(situation).has(volume) ||
+  situation.stacks.some(
+    ({ name, desired }) =>
+      name !== observed.name &&
+      desired?.ok &&
+      desired.value.services.some(({ mountPoints }) => mountPoints?.some(({ source }) => source === volume)),
+  );
+
+const EMPTY_START = 'the stack would start without the data of ';
+
+/** A record of skep 0.9 or earlier has only the text. */
+const isEmptyStart = (check: DeploymentCheck): boolean =>
+  check.isEmptyStart ?? check.refusal?.startsWith('the stack would start without the data of ') ?? false;
+
+/** The reason is persisted, because `docker compose down` removes the containers that show where the data is. */
+function emptyStartHold(stack: StackSituation, previous: StackRecord | undefined): StackPlan | null {
+  const { observed, desired, situation } = stack;
+  const items = itemsOf(stack);
+  const sources = sourcesOf(stack);
+  const leftByContainers = projectContainersOf(stack).flatMap(({ project, key, node, mounts = [] }) =>
+    mounts.flatMap(({ source, target }) => {
+      const service = serviceByKey(key, stack);
+      const mountAt = (path: string) => service?.mountPoints?.find((candidate) => candidate.target === path);
+      // A directory that the stack does not mount has become configs, or is in the image.
+      const droppedBinds = mounts.flatMap((bind) =>
+        bind.source.startsWith('/') && !mountAt(bind.target) ? bind.target : [],
+      );
+      const isReplaced = source.startsWith('/') || (ANONYMOUS_VOLUME.test(source) && masksSource(target, droppedBinds));
+      const mount = mountAt(target);
+      const isKept = mount ? mount.source === source : !service || isReplaced;
+      return isKept ? [] : { project, node, source };
+    }),
+  );
+  const { declared, found } = projectEvidenceOf(stack);
+  const candidates = hasNamedProject(declared, found)
+    ? items.filter(({ compose }) => compose?.project === observed.name)
+    : items;
+  const leftVolumes = candidates.flatMap(({ kind, name, node, compose }) => {
+    const successor = `${observed.name}_${compose?.key}`;
+    const isReplaced = sources.includes(successor) && !items.some((item) => item.name === successor);
+    return kind === 'volume' && compose && isReplaced && !sources.includes(name) && !isUsedElsewhere(name, stack)
+      ? { project: compose.project, node, source: name }
+      : [];
+  });
+  const left = [...leftByContainers, ...leftVolumes];
+  const places = [...new Set(left.map(({ source, node }) => `${source} on ${node}`))].sort().join(', ');
+  const check = previous?.check?.hash === desired.hash ? previous.check : undefined;
+  const remembered = check && isEmptyStart(check) ? check.refusal : undefined;
+  const refusal =
+    remembered ??
+    (left[0] && `${EMPTY_START}the Compose project ${left[0].project} (${places}): to keep it, follow ${GUIDE}`) ??
+    emptyDirectoriesReason(stack, sources);
+  const plan = refusal ? held(stack, 'start empty', refusal, 'starts it without that data') : null;
+  if (!refusal || !plan) return null;
+  const { hash } = desired;
+  return {
+    ...plan,
+    note: {
+      ...(previous ?? emptyRecord(situation)),
+      check: { hash, at: check?.at ?? situation.now, refusal, isEmptyStart: true },
+    },
+  };
+}
+
+/** After `docker compose down`, only its volumes show that a project ran on a node, where its directories have data too. */
+function emptyDirectoriesReason(stack: StackSituation, sources: readonly string[]): string | undefined {
+  const { observed, declared, desired } = stack;
+  const volumes = itemsOf(stack).filter(({ kind }) => kind === 'volume' || kind === 'free');
+  const found = volumes.find(
+    ({ name, compose }) =>
+      compose && (compose.project === observed.name || (sources.includes(name) && !isUsedElsewhere(name, stack))),
+  );
+  if (!found?.compose) return undefined;
+  // A directory inside a listed one gets a volume of its own.
+  const prefixes = (declared.data ?? []).map((path) => `${observed.name}_${volumeKeyOfPath(posix.join(path, '/'))}`);
+  const isEmpty = (source: string): boolean =>
+    prefixes.some((prefix) => `${source}_`.startsWith(prefix)) && !volumes.some(({ name }) => name === source);
+  const mounts = desired.services.flatMap((service) => {
+    const { name, generated, kinds, targets } = declaredUserOf(observed.name, service);
+    const empty = generated.filter((source) => isEmpty(source) && kinds[source] !== 'scratch');
+    return empty.map((source) => `${targets[source]} in ${name}`);
+  });
+  if (mounts.length === 0) return undefined;
+  const { node, name, compose } = found;
+  return `${EMPTY_START}the Compose project ${compose.project}, which left the volume ${name} on ${node}, because a data directory becomes an empty volume: to keep the data, mount the directory's absolute path on ${node} at ${mounts.join(' and at ')}, with the constraint node.hostname==${node} (${GUIDE})`;
+}
+
+function runningProjectHold(stack: StackSituation): StackPlan | null {
+  const sources = stack.desired.services.flatMap(({ data }) => data?.sources ?? []);
+  const replaced = projectContainersOf(stack).flatMap(({ key, mounts = [] }) => {
+    const service = serviceByKey(key, stack);
+    const isMounted = (target: string) => service?.mountPoints?.some((mount) => mount.target === target);
+    return mounts.flatMap(({ source, target }) =>
+      service && source.startsWith('/') && !isMounted(target) ? source : [],
+    );
+  });
+  const caution =
+    replaced.length === 0
+      ? ''
+      : `the stack gets only the project's files in place of ${[...new Set(replaced)].sort().join(', ')}, so mount any that holds data; then `;
+  const advice = `${caution}run docker compose down, without -v, in the project's directory on that node (${GUIDE})`;
+  for (const { name, node, compose } of itemsOf(stack)) {
+    const shared = compose?.isRunning && compose.mounts?.find(({ source }) => sources.includes(source));
+    // Two servers on one data directory corrupt it, so no confirmation ends this hold.
+    if (shared)
+      return {
+        state: 'Held',
+        because: `container ${name} on ${node} is using ${shared.source}: ${advice}`,
+        recheckMs: STACK_RECHECK_MS,
+      };
+  }
+  const [container] = projectContainersOf(stack);
+  if (!container) return null;
+  const reason = `${container.node} has containers of the Compose project ${container.project}: ${advice}`;
+  return held(stack, 'run beside', reason, 'deploys the stack beside them');
+}
+
+/** Nodes do not report these. */
+const ANONYMOUS_VOLUME = /^[0-9a-f]{64}$/;
+
+/** Compose refuses to start without an external volume, but Swarm creates an empty one. */
+function externalVolumeHold(stack: StackSituation): StackPlan | null {
+  const present = [
+    ...itemsOf(stack).flatMap(({ kind, name }) => (kind === 'volume' || kind === 'free' ? name : [])),
+    ...stack.liveServices.flatMap(({ localData, readOnlyData = [], pluginData = [], networkData = [] }) =>
+      [localData, readOnlyData, pluginData, networkData].flat(),
+    ),
+  ];
+  const external = stack.desired.services.flatMap(({ mountPoints = [] }) =>
+    mountPoints.filter(({ isExternal }) => isExternal),
+  );
+  const missing = [...new Set(external.map(({ source }) => source))].filter(
+    (name) => !present.includes(name) && !ANONYMOUS_VOLUME.test(name),
+  );
+  if (missing.length === 0) return null;
+  const problem = `no node has the external volume ${missing.join(', ')}`;
+  const isRestorable = stack.desired.services.some(
+    ({ data }) => data?.isBackedUp && data.sources.some((source) => missing.includes(source)),
+  );
+  // Restore before start applies only while the volume is missing.
+  if (isRestorable && stack.situation.desired.spec.spec.backups?.restoreBeforeStart) {
+    const outcome = 'lets its service wait for a restore if it has a backup, and otherwise start empty';
+    return held(stack, 'create volumes of', `${problem}: create it only together with its data`, outcome);
+  }
+  const reason = `${problem}: create it on one node`;
+  return held(stack, 'create volumes of', reason, 'starts with an empty one');
+}

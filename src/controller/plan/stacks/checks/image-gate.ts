@@ -1,0 +1,122 @@
+import { SKEP } from '../../../../model/commands.ts';
+import { isShippedImage } from '../../../../model/shipped-images.ts';
+import type { ObservedStack } from '../../../../model/stack.ts';
+import type { RollbackTarget } from '../../../../model/status/rollback-status.ts';
+import { confirmation } from '../../confirmation.ts';
+import { holdersOf, imagesOn, isListingImages, lastingProblemOf } from '../../image-supply.ts';
+import { isLive, type Situation, SLOW_RECHECK_MS } from '../../situation.ts';
+import { servicesOf } from '../diff/differences.ts';
+import { STACK_RECHECK_MS, type StackPlan, type StackSituation } from '../stack-plan.ts';
+import { eligibleNodesOf, eligibleUnmanagedOf } from './eligible-nodes.ts';
+
+/** A node cannot pull a shipped image, so no service is submitted until every node that may run it has its image. */
+
+const builtServicesOf = ({ desired }: StackSituation, names: readonly string[]) =>
+  desired.services.flatMap((service) =>
+    names.includes(service.name) && isShippedImage(service.image) ? { service, image: service.image } : [],
+  );
+
+const lostImageCause = (services: readonly string[]): string =>
+  `no reachable node has the built image of ${services.join(', ')}`;
+
+/** False for an image from a registry, and while a node may yet turn out to have it. */
+function isLost(image: string | undefined, situation: Situation): boolean {
+  const isListed = Object.values(situation.images?.nodes ?? {}).some(({ problem }) => problem === undefined);
+  return isShippedImage(image) && isListed && !isListingImages(situation) && holdersOf(image, situation).length === 0;
+}
+
+/** Why these services cannot be deployed, however long skep waits. Undefined if they can, or if that is not known yet. */
+export function lostImagesOf(stack: StackSituation, names: readonly string[]): string | undefined {
+  const lost = builtServicesOf(stack, names).filter(({ image }) => isLost(image, stack.situation));
+  return lost.length > 0 ? lostImageCause(lost.map(({ service }) => service.name)) : undefined;
+}
+
+const clusterOf = ({ desired }: Situation): string => desired.spec.metadata.name;
+
+const rebuildAdvice = (situation: Situation): string =>
+  `to return to that version, check out its source code and run ${SKEP.deploy(clusterOf(situation))}`;
+
+/** Marks the steps whose image no node has as refused, so that the status offers no rollback that cannot start. */
+export function withLostImages(targets: readonly RollbackTarget[], situation: Situation): RollbackTarget[] {
+  return targets.map((target) => ({
+    ...target,
+    steps: target.steps.map((step) =>
+      step.refusal === undefined && isLost(step.to, situation)
+        ? { ...step, refusal: `${lostImageCause([step.service])}; ${rebuildAdvice(situation)}` }
+        : step,
+    ),
+  }));
+}
+
+/** Null if these services may be submitted. */
+export function imageGate(stack: StackSituation, names: readonly string[]): StackPlan | null {
+  const { observed, desired, situation } = stack;
+  if (!situation.images) return null; // a forecast assumes that the nodes have them
+  const lost = lostImagesOf(stack, names);
+  if (lost !== undefined) {
+    const because = `${lost}; to build and send it, run ${SKEP.deploy(clusterOf(situation))} in the project's directory`;
+    return { state: 'Held', because, recheckMs: STACK_RECHECK_MS };
+  }
+  const lacking = builtServicesOf(stack, names).flatMap(({ service, image }) =>
+    eligibleNodesOf(service, stack).flatMap(({ machine, hostname }) => {
+      const listing = imagesOn(situation, machine);
+      // An unreachable node that had the image must not block a rollback.
+      if (listing && (listing.isCurrent || listing.problem) && image in listing.images) return [];
+      return { service: service.name, hostname, problem: listing && lastingProblemOf(listing, situation) };
+    }),
+  );
+  const { change, isConfirmed } = confirmation(situation, `deploy ${observed.name} ${desired.hash} unchecked`);
+  if (isConfirmed) return null;
+  const [unmanaged] = builtServicesOf(stack, names).flatMap(({ service }) =>
+    eligibleUnmanagedOf(service, stack).map((hostname) => ({ service: service.name, hostname })),
+  );
+  if (unmanaged) {
+    const drain = SKEP.docker(clusterOf(situation), `node update --availability drain ${unmanaged.hostname}`);
+    const because = `${unmanaged.hostname} may get tasks of ${unmanaged.service}, but cannot get its built image, because skep does not manage that node; exclude it with a placement constraint, run ${drain}, or run ${SKEP.confirm(clusterOf(situation), change)} to deploy anyway`;
+    return { state: 'Held', because, change, recheckMs: STACK_RECHECK_MS };
+  }
+  if (lacking.length === 0) return null;
+  const stuck = lacking.find(({ problem }) => problem !== undefined);
+  if (!stuck) {
+    const hostnames = [...new Set(lacking.map(({ hostname }) => hostname))].join(', ');
+    return { state: 'Deploying', because: `waiting for the built images on ${hostnames}`, recheckMs: SLOW_RECHECK_MS };
+  }
+  const because = `cannot bring the built image of ${stuck.service} to ${stuck.hostname}: ${stuck.problem}; repair or drain that node, or run ${SKEP.confirm(clusterOf(situation), change)} to deploy anyway`;
+  return { state: 'Held', because, change, recheckMs: STACK_RECHECK_MS };
+}
+
+/** The services of the running stack, and of its newest rollback target, whose image no node has. */
+function lostImageNotices(
+  built: readonly { readonly service: string; readonly image: string }[],
+  target: RollbackTarget | undefined,
+  situation: Situation,
+): readonly string[] {
+  const current = built.flatMap(({ service, image }) => (isLost(image, situation) ? service : []));
+  const previous = (target?.steps ?? []).flatMap(({ service, to }) => (isLost(to, situation) ? service : []));
+  const deploy = SKEP.deploy(clusterOf(situation));
+  const noTasks = `${lostImageCause(current)}, so no new task can start; to build and send it, run ${deploy} in the project's directory`;
+  const noRollback = `the stack cannot be rolled back, because ${lostImageCause(previous)} in the last healthy deployment; ${rebuildAdvice(situation)}`;
+  return [...(current.length > 0 ? [noTasks] : []), ...(previous.length > 0 ? [noRollback] : [])];
+}
+
+/** What could keep a running stack from starting its tasks again, or from being rolled back. */
+export function imageNoticesOf(
+  { name }: ObservedStack,
+  { rollbackTargets = [] }: Pick<StackPlan, 'rollbackTargets'>,
+  situation: Situation,
+): readonly string[] {
+  if (!isLive(situation) || !situation.images) return [];
+  const built = servicesOf(name, situation.swarm)
+    .flatMap(({ name: service, image }) => (isShippedImage(image) ? { service, image } : []))
+    .sort((a, b) => a.service.localeCompare(b.service));
+  const lost = lostImageNotices(built, rollbackTargets[0], situation);
+  if (built.length === 0) return lost;
+  const failures = Object.entries(situation.images.nodes).flatMap(([machine, listing]) => {
+    const problem = listing.failure && lastingProblemOf(listing, situation);
+    return problem && built.some(({ image }) => !(image in listing.images))
+      ? `cannot copy the built images to ${machine}, where their tasks cannot start: ${problem}`
+      : [];
+  });
+  const unsaved = `backups do not include the built images of ${built.map(({ service }) => service).join(', ')}: losing every node loses them, and only ${SKEP.deploy(clusterOf(situation))} with the source code brings them back; --push stores them in a registry`;
+  return [...lost, ...failures, ...(situation.desired.spec.spec.backups ? [unsaved] : [])];
+}

@@ -1,0 +1,41 @@
+import { SKEP } from '../../../../model/commands.ts';
+import type { ObservedStack } from '../../../../model/stack.ts';
+import type { StackRecord } from '../../../../model/stack-record.ts';
+import { confirmation } from '../../confirmation.ts';
+import type { StackPlan, StackSituation } from '../stack-plan.ts';
+
+/** A stack whose files cannot be used, and a released stack whose rollback only a new release may end. */
+
+/** @param hasServices whether the stack has services in the swarm */
+export function unusableFilesPlan(
+  desired: Extract<ObservedStack['desired'], { readonly ok: false }>,
+  cluster: string,
+  hasServices: boolean,
+): StackPlan {
+  const { problem } = desired;
+  const suffix = hasServices ? '; until then its services run unchanged' : '';
+  if (desired.isWithheld) return { state: 'Waiting', because: `${problem}${suffix}` };
+  if (desired.isReleaseMissing)
+    return { state: 'Held', because: `${problem}: run ${SKEP.deploy(cluster)} in the project's directory${suffix}` };
+  return desired.isEnvMissing
+    ? { state: 'Held', because: `${problem}; the file may be ignored by git: copy it to the controller host${suffix}` }
+    : { state: 'Failed', because: `invalid stack files: ${problem}; correct them to continue${suffix}` };
+}
+
+/** Notes the release from which the stack is rolled back. */
+export function withUndoneRelease({ observed: { release } }: StackSituation, record: StackRecord): StackRecord {
+  const { rollback } = record;
+  return rollback && release && rollback.source !== release.id
+    ? { ...record, rollback: { ...rollback, source: release.id } }
+    : record;
+}
+
+/** For a stack whose rendering has changed since its rollback. Null unless the spec alone has caused that. */
+export function undoneReleaseHold(stack: StackSituation, { rollback }: StackRecord): StackPlan | null {
+  const { observed, desired, situation } = stack;
+  if (rollback?.source === undefined || rollback.source !== observed.release?.id) return null;
+  const { cluster } = situation.record;
+  const { change, isConfirmed } = confirmation(situation, `deploy ${observed.name} ${desired.hash} after its rollback`);
+  const because = `the change of its entry would also deploy the release that was rolled back; no service was changed; undo that change, release a correction with ${SKEP.deploy(cluster)}, or run ${SKEP.confirm(cluster, change)} to deploy it anyway`;
+  return isConfirmed ? null : { state: 'Held', because, change };
+}

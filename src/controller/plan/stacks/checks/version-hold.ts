@@ -1,0 +1,80 @@
+import { SKEP } from '../../../../model/commands.ts';
+import type { ServiceBackupRecord } from '../../../../model/data/backups.ts';
+import { pendingRequests } from '../../../../model/data/requests.ts';
+import { describePhase } from '../../backups/outcome.ts';
+import { describeReplication } from '../../backups/upgrade-check.ts';
+import { type PendingChange, pendingChangesIn } from '../../backups/version-changes.ts';
+import { STACK_RECHECK_MS, type StackPlan, type StackSituation } from '../stack-plan.ts';
+
+/**
+ * Holds a deployment that changes the major version of a database, which cannot read its files or converts them
+ * irreversibly. The old version keeps running. Null if the deployment may start.
+ */
+export function versionHold({ observed, situation }: StackSituation, names: readonly string[]): StackPlan | null {
+  const { operation, services = {} } = situation.record.backups ?? {};
+  const isUpgrading = operation?.kind === 'restore' && operation.upgrade && names.includes(operation.service);
+  // Until the new version is seen running, the operation may return to the old one.
+  if (isUpgrading) return upgrading(`${operation.service} is changing its major version: ${describePhase(operation)}`);
+  const undo = pendingRequests(situation.record).find(
+    ({ ref, service }) => ref.kind === 'Undo' && names.includes(service) && services[service]?.aside?.setup,
+  );
+  if (undo) return upgrading(`the upgrade of ${undo.service} is about to be undone`);
+  const pending = pendingChangesIn(observed, situation).filter(
+    ({ service, change }) => names.includes(service.name) && change.decision?.action !== 'deploy',
+  );
+  const confirmed = pending.find(({ change }) => change.decision);
+  if (confirmed)
+    return upgrading(
+      `the upgrade of ${confirmed.service.name} to ${confirmed.change.to} starts with a ${confirmed.setup ? 'check' : 'backup'}`,
+    );
+  return pending[0] ? hold(pending[0], services[pending[0].service.name]) : null;
+}
+
+const upgrading = (because: string): StackPlan => ({ state: 'Deploying', because, recheckMs: STACK_RECHECK_MS });
+
+/** What the check of a PostgreSQL upgrade has found, as clauses of the hold. */
+function describeCheck({ change }: PendingChange, entry: ServiceBackupRecord | undefined): string {
+  const check = entry?.upgradeCheck?.hash === change.hash ? entry.upgradeCheck : undefined;
+  if (!check) return '; its extensions, replication slots and subscriptions have not been checked yet';
+  const dropped = describeReplication(check.replication);
+  const problem =
+    check.problem !== undefined && !change.failure
+      ? `; its check failed, and the upgrade repeats it before it stops the database: ${check.problem}`
+      : '';
+  return `${problem}${dropped === null ? '' : `; the upgrade ${dropped}`}`;
+}
+
+/** The recommended command comes last, where people copy from. */
+function hold(pending: PendingChange, entry: ServiceBackupRecord | undefined): StackPlan {
+  const { service, change, setup, obstacle, digests } = pending;
+  const { name } = service;
+  const { from, to, failure, isDowngrade } = change;
+  const cause = failure
+    ? `the upgrade of ${name} from ${from} to ${to} failed: ${failure.why}`
+    : `the files change the major version of ${name} from ${from} to ${to}`;
+  const effect =
+    to.startsWith('PostgreSQL') || isDowngrade
+      ? `${to} cannot read the existing data`
+      : 'it converts its files irreversibly';
+  const asItIs = `to deploy the files as they are, although ${effect}, run ${SKEP.confirmAsIs('NAME', digests.deploy)}`;
+  const revert = `to retain the data as it is, return the image to ${from}`;
+  if (obstacle !== null) {
+    // Without `change`, no command or page recommends the deployment that takes the database down.
+    const undo =
+      isDowngrade && entry?.aside?.setup
+        ? `; to undo the upgrade, and lose the writes since then, run ${SKEP.undoRestore('NAME', name)}`
+        : '';
+    return {
+      state: 'Held',
+      because: `${cause}; skep cannot convert the data: ${obstacle}; ${revert}; ${asItIs}${undo}`,
+      alternativeChange: digests.deploy,
+    };
+  }
+  const steps = setup ? `stop the database, and load a dump of its data into ${to}` : 'back it up, and then deploy';
+  return {
+    state: 'Held',
+    because: `${cause}${setup ? describeCheck(pending, entry) : ''}; ${failure ? `${revert}; ` : ''}${asItIs}; to ${failure ? 'try again once the cause is corrected' : steps}, run ${SKEP.confirmUpgrade('NAME', digests.upgrade)}`,
+    change: digests.upgrade,
+    alternativeChange: digests.deploy,
+  };
+}

@@ -1,0 +1,87 @@
+import { SKEP } from '../../../../model/commands.ts';
+import { dataDiskOf, describeMissingDisk } from '../../../../model/data/data-disks.ts';
+import { pendingRequests } from '../../../../model/data/requests.ts';
+import { AWAITING_RESTORE, isAwaitingRestore, withPinnedNode } from '../../../../model/policy/pinned-node.ts';
+import type { LiveSettings } from '../../../../model/stack.ts';
+import { servicesToHoldBack } from '../../backups/awaiting.ts';
+import { admit } from '../../data/admit.ts';
+import { changeOf } from '../../data/change.ts';
+import { STACK_RECHECK_MS, type StackPlan, type StackSituation } from '../stack-plan.ts';
+
+/**
+ * Applies restore-before-start to a stack: a deployment pins the services that await a restore, and the stack's state
+ * reports why.
+ */
+export function withRestoreGate(stack: StackSituation, plan: StackPlan): StackPlan {
+  const { steps = [] } = plan;
+  if (steps.some((step) => step.kind === 'clean-deployment' && step.services.length > 0)) {
+    // A commit that only removes services submits nothing, so it has not passed the gate yet.
+    const { hold } = admit(changeOf(stack), []);
+    if (hold) return { state: 'Held', ...hold };
+  }
+  if (!steps.some(({ kind }) => kind === 'deploy')) return { ...plan, ...waitingState(stack, plan) };
+  const heldServices = servicesToHoldBack(stack.observed.name, stack.desired, stack.situation);
+  if (heldServices === null) {
+    const reason = 'skep is checking the backup repository for the data of its new services';
+    return { state: 'Waiting', because: reason, recheckMs: STACK_RECHECK_MS, needsListing: true };
+  }
+  return {
+    ...plan,
+    steps: steps.map((step) => (step.kind === 'deploy' ? { ...step, kept: withPins(step.kept, heldServices) } : step)),
+  };
+}
+
+function withPins(settings: LiveSettings, heldServices: readonly string[]): LiveSettings {
+  const pinned = heldServices.map((name) => {
+    const current = settings[name] ?? { constraints: [], labels: {} };
+    return [name, { ...current, ...withPinnedNode(current, AWAITING_RESTORE) }] as const;
+  });
+  return { ...settings, ...Object.fromEntries(pinned) };
+}
+
+/** Other services of the stack fail while their database waits, so the wait is the cause to report. */
+function waitingState(
+  { liveServices, situation, observed, desired }: StackSituation,
+  { state }: StackPlan,
+): Partial<StackPlan> {
+  const { hash, attempt } = situation.record.deployments?.[observed.name] ?? {};
+  // In an ordered stack, later waves wait for a service that awaits its restore.
+  const isDeployed = hash === desired.hash || (attempt?.hash === desired.hash && attempt.queued !== undefined);
+  if (!isDeployed || state === 'Held') return {};
+  const { operation } = situation.record.backups ?? {};
+  const requested = [
+    ...(operation?.kind === 'restore' ? [operation.service] : []),
+    ...pendingRequests(situation.record).flatMap(({ ref, service }) => (ref.kind === 'Backup' ? [] : [service])),
+  ].filter((name) => liveServices.some((service) => service.name === name));
+  if (requested.length > 0 && state !== 'Healthy')
+    return { state: 'Waiting', because: `${requested[0]} is being restored`, recheckMs: STACK_RECHECK_MS };
+  const awaitingRestore = liveServices.filter(isAwaitingRestore).map(({ name }) => name);
+  if (awaitingRestore.length === 0) return {};
+  const { backups } = situation.record;
+  const diskOf = (name: string | undefined) => {
+    const service = liveServices.find((candidate) => candidate.name === name);
+    return service && dataDiskOf(service, situation.copies);
+  };
+  const lacksBackup = (name: string): boolean => diskOf(name)?.missing !== undefined && !backups?.services[name];
+  const withoutBackup = awaitingRestore.find(lacksBackup);
+  const disk = awaitingRestore.some((name) => backups?.services[name]) ? undefined : diskOf(withoutBackup);
+  if (disk)
+    return {
+      state: 'Held',
+      because: `${withoutBackup} will not start, because ${describeMissingDisk(disk)}: see the hold DataMissing in ${SKEP.status(situation.record.cluster)}`,
+    };
+  const remedy = situation.desired.spec.spec.backups
+    ? `run ${SKEP.restore(situation.record.cluster)}`
+    : 'add spec.backups to the cluster spec again';
+  const restorable = awaitingRestore.filter((name) => !lacksBackup(name));
+  return { state: 'Held', because: `${restorable.join(', ')} will not start without a restore: ${remedy}` };
+}
+
+/** When a service of the stack was last restored, which restarts the stack's timeout. */
+export const lastRestoredAt = ({ liveServices, situation }: StackSituation): number =>
+  Math.max(
+    0,
+    ...(situation.record.backups?.results ?? [])
+      .filter(({ kind, service }) => kind !== 'Backup' && liveServices.some(({ name }) => name === service))
+      .map(({ endedAt }) => endedAt),
+  );

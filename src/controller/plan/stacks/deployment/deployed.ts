@@ -1,0 +1,195 @@
+import { durationMs } from '../../../../model/cluster-spec/duration.ts';
+import { SKEP } from '../../../../model/commands.ts';
+import { isScheduled } from '../../../../model/jobs/schedule.ts';
+import type { StackRecord } from '../../../../model/stack-record.ts';
+import type { ServiceView } from '../../../../model/swarm/swarm-view.ts';
+import { recheckAfter, SLOW_RECHECK_MS } from '../../situation.ts';
+import { evaluateDrift } from '../drift/drift.ts';
+import { firstHealthProblem, firstJobProblem, mayLackLogin, needsForceUpdate, taskCountsOf } from '../health/health.ts';
+import { awaitRoutes } from '../health/route-starts.ts';
+import { evaluateStoppedUpdates, rollbackReasonsOf, timedOut } from '../health/stopped-updates.ts';
+import { firstFailedJob, firstRunningJob } from '../jobs/one-shot.ts';
+import { releasesOf } from '../rollback/release-list.ts';
+import { withCurrentRelease } from '../rollback/releases.ts';
+import {
+  isRetryRequested,
+  remainingBackoffMs,
+  STACK_RECHECK_MS,
+  type StackPlan,
+  type StackSituation,
+} from '../stack-plan.ts';
+import { lastRestoredAt } from './awaiting-data.ts';
+import { deployAtOnce } from './order.ts';
+import { servicesAwaitingPin } from './pinned-nodes.ts';
+import { withUnpinning } from './pins.ts';
+
+/** How often registry credentials are resent to nodes that cannot pull an image. Registry logins last a few hours. */
+const LOGIN_RENEWAL_MS = 3_600_000;
+
+/**
+ * Resends registry credentials, because a node that joins later cannot pull a private image once the credentials from
+ * the deployment have expired. Null if this is not needed or not due yet.
+ */
+export function renewLogin(stack: StackSituation, stackRecord: StackRecord): StackPlan | null {
+  const { observed, declared, liveServices, situation } = stack;
+  const services = liveServices.flatMap(({ name, deployment: { error, stopped } = {} }) =>
+    error && !stopped && mayLackLogin(error.why) ? name : [],
+  );
+  // A retry also covers stopped updates, which only a deployment fixes. A task that lacks its image spends half its
+  // time in the restart delay, which is no reason to restart the running ones.
+  const isRetry = isRetryRequested(stackRecord, stack);
+  const isStuck = (service: ServiceView) =>
+    services.includes(service.name) ? Boolean(service.deployment?.givenUp) : needsForceUpdate(service, situation.swarm);
+  if (isRetry && liveServices.some((service) => service.deployment?.stopped || isStuck(service))) return null;
+  const isDue = isRetry || situation.now - (stackRecord.loginAt ?? 0) >= LOGIN_RENEWAL_MS;
+  const usesRegistryAuth =
+    declared.registryAuth || liveServices.some(({ labels }) => labels['swarm.cronjob.registry-auth'] === 'true');
+  if (!usesRegistryAuth || services.length === 0 || !isDue || observed.doing !== null) return null;
+  const reason = `nodes have no image for ${services.join(', ')}; sending them the registry credentials from skep's host`;
+  return {
+    state: stackRecord.isClean ? 'Degraded' : 'Deploying',
+    because: reason,
+    recheckMs: STACK_RECHECK_MS,
+    steps: [{ kind: 'renew-login', stack: observed.name, hash: stackRecord.hash, services, why: reason }],
+    note: { ...stackRecord, at: situation.now, loginAt: situation.now },
+  };
+}
+
+/** Evaluates the health and drift of a stack whose current files have been deployed. */
+export function evaluateDeployedStack(stack: StackSituation, previous: StackRecord): StackPlan {
+  const { rolledBack: _, ...rest } = previous;
+  const rolledBack = rollbackReasonsOf(stack, previous);
+  const stackRecord = Object.keys(rolledBack).length > 0 ? { ...rest, rolledBack } : rest;
+  return { note: stackRecord, ...withUnpinning(stack, evaluateServices(stack, stackRecord)) };
+}
+
+function evaluateServices(stack: StackSituation, stackRecord: StackRecord): StackPlan {
+  const { observed, desired, liveServices, situation, declared } = stack;
+  const declaredServices = liveServices.filter(({ name }) => desired.services.some((service) => service.name === name));
+  const jobs = declaredServices.filter(({ labels }) => isScheduled(labels));
+  const longRunning = declaredServices.filter((service) => !jobs.includes(service));
+  const stoppedUpdatePlan = evaluateStoppedUpdates(stack, longRunning, stackRecord);
+  if (stoppedUpdatePlan !== null) return stoppedUpdatePlan;
+  const driftPlan = evaluateDrift(stack, stackRecord);
+  const failedJob = firstFailedJob(longRunning, declared);
+  if (failedJob !== null && !driftPlan?.steps) return { ...driftPlan, ...failedJob };
+  if (driftPlan !== null) return driftPlan;
+  const pinPlan = pinToFirstNode(stack, declaredServices, stackRecord);
+  if (pinPlan !== null) return pinPlan;
+  const routePlan = awaitRoutes(stack, stackRecord);
+  if (routePlan?.failure?.reason === 'Crashed') return routePlan;
+  const taskCounts = taskCountsOf(longRunning, situation.swarm);
+  const elapsedMs = situation.now - Math.max(stackRecord.at, lastRestoredAt(stack));
+  // A global job runs again on every new node, which does not affect a finished deployment.
+  const runningJob = stackRecord.isClean ? null : firstRunningJob(longRunning, declared, situation.swarm);
+  const healthProblem = firstHealthProblem(longRunning, stackRecord.at, stack) ?? runningJob;
+  if (healthProblem !== null) {
+    // Docker sends an event when an update ends. Faster polling would only compete with the new tasks for the CPU.
+    const recheckMs = longRunning.some(({ updating }) => updating) ? SLOW_RECHECK_MS : recheckAfter(elapsedMs);
+    const remediation = longRunning.some(({ deployment }) => deployment?.givenUp)
+      ? `; ${SKEP.retry('NAME', `stack/${observed.name}`)} starts them`
+      : '';
+    if (stackRecord.isClean)
+      return {
+        state: 'Degraded',
+        because: healthProblem + remediation,
+        recheckMs,
+        ...(remediation && { isRetryable: true }),
+      };
+    if (elapsedMs < durationMs(declared.timeout)) return { state: 'Deploying', because: healthProblem, recheckMs };
+    return { ...timedOut(healthProblem, stack), recheckMs };
+  }
+  const unfinished = replaceStaleTasks(stack, longRunning, stackRecord) ?? routePlan;
+  if (unfinished !== null) return unfinished;
+  const { running, declared: desiredCount } = taskCounts;
+  const summary =
+    desiredCount === 0 ? 'no long-running tasks are expected' : `${running} of ${desiredCount} tasks running`;
+  const jobProblem = firstJobProblem(jobs, stack);
+  const healthy =
+    jobProblem === null
+      ? ({ state: 'Healthy', because: summary } as const)
+      : ({ state: 'Degraded', because: jobProblem } as const);
+  if (stackRecord.isClean) return { ...healthy, ...saveInheritedDeployment(stack, stackRecord) };
+  const { last, doing } = observed;
+  const services = liveServices.filter((service) => !declaredServices.includes(service)).map(({ name }) => name);
+  // A rollback that is extended to more services has the same hash as before.
+  const isCovered = services.every((name) => last?.services?.includes(name) ?? true);
+  const lastCleanup = last?.kind === 'clean-deployment' && last.hash === desired.hash && isCovered ? last : null;
+  if (lastCleanup?.problem === null) {
+    const notices = [...(stackRecord.notices ?? []), ...(lastCleanup.notices ?? [])];
+    return { ...healthy, note: { ...stackRecord, ...(notices.length > 0 && { notices }), isClean: true } };
+  }
+  const dueMs = lastCleanup ? remainingBackoffMs(observed.name, desired.hash, situation) : 0;
+  const state = services.length > 0 ? awaitingRemoval(services, lastCleanup?.problem) : healthy;
+  if (doing !== null || dueMs > 0) return { ...state, recheckMs: doing ? STACK_RECHECK_MS : dueMs };
+  const reason =
+    services.length > 0 ? `the compose files no longer declare ${services.join(', ')}` : 'the stack is healthy';
+  // The step saves the release. It is recorded first, because the next deployment may start before the result is seen.
+  const note = withCurrentRelease(stack, stackRecord);
+  const step = {
+    kind: 'clean-deployment',
+    stack: observed.name,
+    hash: desired.hash,
+    services,
+    keep: releasesOf(note).map(({ hash }) => hash),
+    why: reason,
+  } as const;
+  return {
+    ...state,
+    recheckMs: STACK_RECHECK_MS,
+    steps: [step],
+    isAgain: lastCleanup !== null,
+    note,
+  };
+}
+
+/** Earlier versions of skep saved no releases. Without this, the first release after an upgrade could not be rolled back. */
+function saveInheritedDeployment(stack: StackSituation, stackRecord: StackRecord): Partial<StackPlan> {
+  const { observed, desired, situation } = stack;
+  if (stackRecord.releases || observed.doing !== null || situation.facts.isForecast) return {};
+  const { name, last } = observed;
+  const attempt = last?.kind === 'save-release' && last.hash === desired.hash ? last : null;
+  if (attempt?.problem === null) {
+    // Its watch period started with the deployment, not now.
+    const saved = withCurrentRelease(stack, stackRecord, stackRecord.at);
+    const notices = [...(stackRecord.notices ?? []), ...(attempt.notices ?? [])];
+    return { note: { ...saved, ...(notices.length > 0 && { notices }) } };
+  }
+  const dueMs = attempt ? remainingBackoffMs(name, desired.hash, situation) : 0;
+  if (dueMs > 0) return { recheckMs: dueMs };
+  const why = 'an earlier version of skep deployed it';
+  return { steps: [{ kind: 'save-release', stack: name, hash: desired.hash, why }], isAgain: attempt !== null };
+}
+
+/** A stack is not Healthy while it has services that its files no longer declare. */
+const awaitingRemoval = (services: readonly string[], problem?: string): StackPlan =>
+  problem === undefined
+    ? { state: 'Deploying', because: `removing ${services.join(', ')}, which the compose files no longer declare` }
+    : { state: 'Degraded', because: `could not remove ${services.join(', ')}: ${problem}` };
+
+/** The submission forces this update itself, unless the controller dies first. Null if no task has its old ports. */
+function replaceStaleTasks(stack: StackSituation, services: readonly ServiceView[], record: StackRecord) {
+  const { observed, desired, situation } = stack;
+  const names = services.flatMap(({ name, deployment }) => (deployment?.hasStalePorts && !deployment.job ? name : []));
+  if (record.isClean || names.length === 0) return null;
+  const because = `the tasks of ${names.join(', ')} still have their old ports`;
+  return observed.doing !== null || remainingBackoffMs(observed.name, desired.hash, situation) > 0
+    ? ({ state: 'Deploying', because, recheckMs: STACK_RECHECK_MS } as const)
+    : { ...deployAtOnce(stack, names, because, record), isAgain: true };
+}
+
+/** Pins services with `skep.data: home` to the node where they first started. Null if there is nothing to pin now. */
+function pinToFirstNode(
+  stack: StackSituation,
+  services: readonly ServiceView[],
+  stackRecord: StackRecord,
+): StackPlan | null {
+  const { observed, desired, situation } = stack;
+  const names = servicesAwaitingPin(stack);
+  const isBusy = observed.doing !== null || services.some(({ updating }) => updating);
+  if (names.length === 0 || isBusy || remainingBackoffMs(observed.name, desired.hash, situation) > 0) return null;
+  return {
+    ...deployAtOnce(stack, names, `pinning ${names.join(', ')} to the node with the data`, stackRecord),
+    isAgain: true,
+  };
+}

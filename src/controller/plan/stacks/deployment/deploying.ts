@@ -1,0 +1,203 @@
+import { isScheduled } from '../../../../model/jobs/schedule.ts';
+import { pinOf, withPin } from '../../../../model/policy/pin.ts';
+import { pinToNode } from '../../../../model/policy/pinned-node.ts';
+import { surgeOf } from '../../../../model/policy/surge.ts';
+import { takeoverDigest } from '../../../../model/policy/takeover.ts';
+import { type LiveSettings, requiredPortsOf } from '../../../../model/stack.ts';
+import type { StackRecord } from '../../../../model/stack-record.ts';
+import type { StackStep } from '../../../../model/step.ts';
+import { LABEL } from '../../../../model/swarm/labels.ts';
+import { admit } from '../../data/admit.ts';
+import { type Change, changeOf } from '../../data/change.ts';
+import { handOverOf } from '../../data/one-writer.ts';
+import type { Placement } from '../../data/placement.ts';
+import { isJob, occupiesNode } from '../../drains/placement.ts';
+import { imageGate } from '../checks/image-gate.ts';
+import { routeHold } from '../checks/route-hold.ts';
+import { versionHold } from '../checks/version-hold.ts';
+import { volatileTaskFindings } from '../checks/volatile-tasks.ts';
+import { advisedLabels } from '../diff/comparison.ts';
+import { changedServices, undeclaredServicesOf } from '../diff/differences.ts';
+import { baselineDuring, imagesToRestore, inheritedDrift, inheritedDriftHold } from '../drift/baseline.ts';
+import { needsForceUpdate } from '../health/health.ts';
+import { oldTaskHold } from '../health/old-tasks.ts';
+import { isRetryRequested, STACK_RECHECK_MS, type StackPlan, type StackSituation } from '../stack-plan.ts';
+import { isScaleUpOnly } from './pins.ts';
+
+/** Builds the step that submits services to Docker, unless that could lose data. */
+
+/** No event reports that a container has exited, and the service is down until skep sees it. */
+const EXIT_RECHECK_MS = 300;
+
+/** Whether `skep adopt` found that deploying these files over these services restarts no task, and the operator agreed. */
+export function isVerifiedTakeover({ desired, liveServices, situation: { record, now } }: StackSituation): boolean {
+  const digest = takeoverDigest(desired.hash, liveServices);
+  return record.intents.some(({ takeovers, until }) => takeovers?.includes(digest) && now < (until ?? 0));
+}
+
+/**
+ * A service that would lose its data holds the whole stack, because its services may depend on each other.
+ * @param wave those of the services that are submitted now
+ */
+export function deploy(
+  stack: StackSituation,
+  names: readonly string[],
+  reason: string,
+  previous: StackRecord | undefined,
+  wave: readonly string[] = names,
+): StackPlan {
+  const { observed, desired, liveServices, situation } = stack;
+  const inherited = inheritedDrift(stack, previous);
+  if (inherited && !inherited.isConfirmed && inherited.names.some((name) => names.includes(name)))
+    return inheritedDriftHold(inherited);
+  const imageWait = imageGate(stack, names);
+  if (imageWait !== null) return imageWait;
+  const versionPlan = versionHold(stack, names);
+  if (versionPlan !== null) return versionPlan;
+  const routePlan = routeHold(stack);
+  if (routePlan !== null) return routePlan;
+  const oldTaskPlan = oldTaskHold(stack, wave, previous);
+  if (oldTaskPlan !== null) return oldTaskPlan;
+  // A new registry login replaces tasks.
+  const isTakeover = isVerifiedTakeover(stack) && !stack.declared.registryAuth;
+  const change = changeOf(stack);
+  const keepsTasks = (name: string): boolean => isTakeover || isScaleUpOnly(name, stack, previous);
+  const { hold, placements, warnings } = admit(
+    change,
+    names,
+    keepsTasks,
+    volatileTaskFindings(
+      stack,
+      names.filter((name) => !keepsTasks(name)),
+      previous,
+    ),
+  );
+  if (hold) return { state: 'Held', ...hold };
+  const handOver = handOverOf(change, wave, (name) => placements.get(name)?.nodes ?? []);
+  if (handOver.wait !== null) {
+    const { wait: because, waitsFor } = handOver;
+    return waitsFor
+      ? { state: 'Waiting', because, waitsFor, recheckMs: STACK_RECHECK_MS }
+      : { state: 'Deploying', because, recheckMs: EXIT_RECHECK_MS };
+  }
+  const pinFirst = liveServices.filter(
+    (service) =>
+      placements.get(service.name)?.pin &&
+      pinOf(service.labels).length === 0 &&
+      desired.services.some(({ name, data }) => name === service.name && data?.rollsBack) &&
+      !isJob(service),
+  );
+  const desiredPorts = new Set(desired.services.flatMap(requiredPortsOf));
+  const changed = changedServices({ desired, liveServices }).map(({ name }) => name);
+  const forceUpdated = liveServices.filter(
+    (service) =>
+      !changed.includes(service.name) &&
+      names.includes(service.name) &&
+      (needsForceUpdate(service, situation.swarm) || service.deployment?.hasStalePorts),
+  );
+  const images = imagesToRestore(stack, names, previous);
+  const missing = names.filter(
+    (name) => previous?.verified?.[name] && !liveServices.some((service) => service.name === name),
+  );
+  const jobs = desired.services
+    .filter(({ name, isOneShot }) => isOneShot && names.includes(name))
+    .map(({ name }) => [name, liveServices.find((service) => service.name === name)?.version ?? 0] as const);
+  const step: StackStep & { readonly kind: 'deploy' } = {
+    kind: 'deploy',
+    stack: observed.name,
+    hash: desired.hash,
+    services: desired.services.flatMap(({ name }) => (names.includes(name) ? name : [])),
+    kept: withPlacements(preservedSettingsOf(stack), placements, change, keepsTasks),
+    first: undeclaredServicesOf({ desired, liveServices })
+      .filter(
+        ({ name, ports = [] }) => handOver.stopFirst.includes(name) || ports.some((port) => desiredPorts.has(port)),
+      )
+      .map(({ name }) => name),
+    ...(forceUpdated.length > 0 && { forceRestart: forceUpdated.map(({ name }) => name) }),
+    ...(pinFirst.length > 0 && { pinFirst: pinFirst.map(({ name }) => name) }),
+    ...(Object.keys(images).length > 0 && { images }),
+    ...(missing.length > 0 && { missing }),
+    ...(jobs.length > 0 && { jobs: Object.fromEntries(jobs) }),
+    why: reason,
+  };
+  // The record has no hash until the deployment finishes, so that everything is rechecked after a crash. An operator's
+  // retry request is preserved.
+  const isRetry = previous !== undefined && isRetryRequested(previous, stack);
+  const stackRecord: StackRecord = {
+    hash: '',
+    at: isRetry ? previous.at : situation.now,
+    commit: null,
+    ...baselineDuring(stack, previous, names, changed, isRetry),
+    isClean: false,
+    ...(previous?.images && { images: previous.images }),
+    attempt:
+      previous?.attempt?.hash === desired.hash
+        ? previous.attempt
+        : { hash: desired.hash, ...(warnings.length > 0 && { warnings }) },
+  };
+  const plan = { state: 'Deploying', because: reason, recheckMs: STACK_RECHECK_MS, note: stackRecord } as const;
+  // A forecast ends with a stack's first step, so that step stands for both.
+  if (handOver.stopFirst.length === 0 || situation.facts.isForecast) return { ...plan, steps: [step] };
+  const why = `${reason}; another service takes over the volumes of ${handOver.stopFirst.join(', ')}`;
+  const { kind, hash, kept } = step;
+  return { ...plan, steps: [{ kind, stack: observed.name, hash, kept, services: [], first: handOver.stopFirst, why }] };
+}
+
+/** The live settings that a deployment preserves. */
+export const preservedSettingsOf = ({ observed, desired, liveServices }: StackSituation): LiveSettings =>
+  Object.fromEntries(
+    liveServices.map((service) => {
+      const hasLiveReplicas = desired.services.some(({ name, isLive }) => name === service.name && isLive);
+      const replicas = hasLiveReplicas && service.replicas !== null ? { replicas: service.replicas } : {};
+      const { constraints, labels } = surgeOf(service);
+      const spec = observed.specs?.[service.name];
+      // After a change of the files, skep cannot tell an operator's label from one that the files no longer have.
+      const isUnchanged = desired.services.some(
+        ({ name, hash }) => name === service.name && hash === service.labels[LABEL.deployed],
+      );
+      const advised = spec && isUnchanged ? advisedLabels(spec, service) : {};
+      return [service.name, { ...replicas, constraints, labels: { ...advised, ...labels } }];
+    }),
+  );
+
+/** Adds the pins. A database is also updated stop-first, whatever its files say. */
+function withPlacements(
+  settings: LiveSettings,
+  placements: ReadonlyMap<string, Placement>,
+  { declared }: Change,
+  keepsTasks: (name: string) => boolean,
+): LiveSettings {
+  const placed = declared.flatMap(({ name, constraints: own, database, otherDatabase, isDiscarded }) => {
+    const placement = placements.get(name);
+    const isServer = database?.location ?? otherDatabase;
+    const isStopFirst = Boolean(placement && isServer && !isDiscarded && name in settings && !keepsTasks(name));
+    const { home, pin } = placement ?? {};
+    if (home === undefined && !pin && !isStopFirst) return [];
+    const current = settings[name] ?? { constraints: [], labels: {} };
+    const permanent = home === undefined ? undefined : pinToNode(home);
+    const rules = permanent
+      ? {
+          constraints: [...current.constraints, ...permanent.constraints],
+          labels: { ...current.labels, ...permanent.labels },
+        }
+      : withPin(
+          current,
+          (pin ?? []).filter((constraint) => !own.includes(constraint)),
+        );
+    return [[name, { ...current, ...rules, ...(isStopFirst && { isStopFirst }) }] as const];
+  });
+  return { ...settings, ...Object.fromEntries(placed) };
+}
+
+/** Whether a scheduled job is running. A deployment would interrupt it. */
+export function isScheduledJobRunning(
+  name: string,
+  { liveServices, situation }: Pick<StackSituation, 'liveServices' | 'situation'>,
+): boolean {
+  const service = liveServices.find((candidate) => candidate.name === name);
+  return (
+    service !== undefined &&
+    isScheduled(service.labels) &&
+    situation.swarm.tasks.some((task) => task.serviceId === service.id && occupiesNode(task))
+  );
+}

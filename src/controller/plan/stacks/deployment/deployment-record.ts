@@ -1,0 +1,135 @@
+import type { DeploymentRecord, ServiceChangeRecord } from '../../../../model/deployment.ts';
+import type { Rollback, StackRecord } from '../../../../model/stack-record.ts';
+import type { DeploymentStatus } from '../../../../model/status/deployment-status.ts';
+import { LABEL } from '../../../../model/swarm/labels.ts';
+import { isSameImage, servicePairsOf } from '../diff/comparison.ts';
+import { servingOf } from '../health/old-tasks.ts';
+import { watchOf } from '../health/outages.ts';
+import { releasesOf } from '../rollback/release-list.ts';
+import { currentRelease } from '../rollback/releases.ts';
+import type { StackPlan, StackSituation } from '../stack-plan.ts';
+import { attemptOf } from './order.ts';
+
+/** What the record says about a deployment: its phase, its changes and its result. */
+
+type Phase = DeploymentRecord['phase'];
+
+/** The deployment of `stack.desired`. A new one if the files have changed, or if skep 0.7 wrote the record. */
+export function deploymentOf(stack: StackSituation, record: StackRecord | undefined): DeploymentRecord {
+  const { desired, liveServices, situation } = stack;
+  if (record?.deployment?.hash === desired.hash) return withServingVersions(stack, record, record.deployment);
+  const isSubmitted = record?.hash === desired.hash;
+  const others = releasesOf(record).filter(({ hash }) => !isSubmitted || hash !== desired.hash);
+  const before = others.find(({ failure }) => failure === undefined) ?? others[0];
+  const changes = desired.services.flatMap((declared): [string, ServiceChangeRecord][] => {
+    const { name, hash, image } = declared;
+    const live = liveServices.find((service) => service.name === name);
+    if (!live) return [[name, { isNew: true }]];
+    if (live.labels[LABEL.deployed] === hash && before?.services[name] === hash) return [];
+    const isOtherImage = image && live.image && !isSameImage(image, live.image);
+    const serving = servingOf(declared, live, stack, record);
+    return [[name, { ...(isOtherImage && { image: { from: live.image, to: image } }), ...serving }]];
+  });
+  const deployment = {
+    hash: desired.hash,
+    phase: 'check',
+    startedAt: isSubmitted ? record.at : situation.now,
+    services: Object.fromEntries(changes),
+    ...(isSubmitted && record.isClean && ({ result: 'Succeeded' } as const)),
+  } as const;
+  return record ? { ...deployment, phase: phaseOf(stack, record, deployment) } : deployment;
+}
+
+/** The update of an earlier deployment may still complete while this one waits to submit the service. */
+function withServingVersions(stack: StackSituation, record: StackRecord, deployment: DeploymentRecord) {
+  const changes = servicePairsOf(stack).flatMap(([declared, live]) => {
+    const change = deployment.services[live.name];
+    if (!change?.serving || change.withdrawal || live.labels[LABEL.deployed] === declared.hash) return [];
+    return [[live.name, { ...change, ...servingOf(declared, live, stack, record) }] as const];
+  });
+  return { ...deployment, services: { ...deployment.services, ...Object.fromEntries(changes) } };
+}
+
+/**
+ * Splits off the serving versions of the services that a partial rollback leaves alone. A later withdrawal needs them, and
+ * so does the route of a service that is withdrawn already.
+ */
+export function splitAtRollback(record: StackRecord, { services: included }: Rollback) {
+  if (!record.deployment || !included) return { inside: record, outside: {} };
+  const changes = Object.entries(record.deployment.services);
+  const services = Object.fromEntries(changes.filter(([name]) => included.includes(name)));
+  const outside = changes.flatMap(([name, { serving, servingState, withdrawal }]): [string, ServiceChangeRecord][] =>
+    serving && !included.includes(name)
+      ? [[name, { serving, ...(servingState && { servingState }), ...(withdrawal && { withdrawal }) }]]
+      : [],
+  );
+  return {
+    inside: { ...record, deployment: { ...record.deployment, services } },
+    outside: Object.fromEntries(outside),
+  };
+}
+
+/** The phase that follows from what the last one has written. skep 0.7 stored only these fields. */
+export function phaseOf(stack: StackSituation, record: StackRecord, deployment: DeploymentRecord): Phase {
+  if (record.hash !== stack.desired.hash) return attemptOf(stack, record) ? 'submit' : 'check';
+  const release = currentRelease(stack, record);
+  if (!release) return record.isClean ? 'done' : 'settle';
+  const isUndecided = !deployment.failure && Object.values(deployment.services).some(({ failure }) => failure);
+  return isUndecided || stack.situation.now <= watchOf(stack, release, deployment).endsAt ? 'watch' : 'done';
+}
+
+export function withJobResults({ desired, liveServices }: StackSituation, deployment: DeploymentRecord) {
+  const services = { ...deployment.services };
+  for (const { name, labels, deployment: { job } = {} } of liveServices) {
+    if (!job || job.state === 'lost' || !services[name]) continue;
+    // A global job runs again on every new node, which does not affect a finished deployment.
+    if (services[name].job === 'complete') continue;
+    if (desired.services.some((declared) => declared.name === name && declared.hash === labels[LABEL.deployed]))
+      services[name] = { ...services[name], job: job.state };
+  }
+  return { ...deployment, services };
+}
+
+/**
+ * A failed deployment can still succeed, e.g. when its image is pushed later. A successful one can fail within its watch.
+ * @param previousPhase the phase in which `plan` was made
+ */
+export function withResult(
+  stack: StackSituation,
+  { state, note }: StackPlan,
+  { result: previous, ...deployment }: DeploymentRecord,
+  previousPhase: Phase,
+): DeploymentRecord {
+  const release = note ? currentRelease(stack, note) : undefined;
+  const hasBeenHealthy = previous === 'Succeeded' || previous === 'Unknown';
+  const result = ((): DeploymentRecord['result'] => {
+    if (release?.failure !== undefined) return 'Failed';
+    // A repair has a result of its own.
+    if (hasBeenHealthy && deployment.phase === 'submit') return undefined;
+    const isWatchOver = release && previousPhase === 'watch' && deployment.phase === 'done';
+    if (hasBeenHealthy) return isWatchOver && !watchOf(stack, release, deployment).isComplete ? 'Unknown' : previous;
+    if (state === 'Healthy') return 'Succeeded';
+    if (previous || state === 'Deploying' || state === 'Waiting') return previous;
+    return state === 'RolledBack' ? 'RolledBack' : 'Failed';
+  })();
+  return { ...deployment, ...(result && { result }) };
+}
+
+export function deploymentStatusOf(deployment: DeploymentRecord, outage: string | undefined): DeploymentStatus {
+  const { hash, phase, result } = deployment;
+  const services = Object.entries(deployment.services).flatMap(([name, { image, job, failure }]) => {
+    const facts = {
+      ...(image && { image }),
+      ...(job && { job }),
+      ...(failure && deployment.failure !== undefined && { failure: failure.reason }),
+    };
+    return Object.keys(facts).length > 0 ? { name, ...facts } : [];
+  });
+  return {
+    hash,
+    phase,
+    ...(result && { result }),
+    ...(services.length > 0 && { services }),
+    ...(outage && { outage }),
+  };
+}

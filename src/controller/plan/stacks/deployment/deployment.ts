@@ -1,0 +1,111 @@
+import type { DeploymentRecord } from '../../../../model/deployment.ts';
+import type { StackState } from '../../../../model/stack.ts';
+import type { StackRecord } from '../../../../model/stack-record.ts';
+import { unverifiedServiceNotices } from '../diff/comparison.ts';
+import { changedServices } from '../diff/differences.ts';
+import { refreshBaseline } from '../drift/baseline.ts';
+import { withCurrentOutage, withEarlyFailure, withLateFailure } from '../health/blame.ts';
+import { withCheckVerdict, withPassingChecks } from '../health/http-checks.ts';
+import { withOutages } from '../health/outages.ts';
+import { withSlowStarts } from '../health/slow-starts.ts';
+import { withForcedReruns, withJobRuns } from '../jobs/job-runs.ts';
+import { failedVersionHold, withoutSettledVersions } from '../rollback/failed-versions.ts';
+import {
+  type DeploymentPlan,
+  isRetryRequested,
+  retryRequestedAt,
+  type StackPlan,
+  type StackSituation,
+} from '../stack-plan.ts';
+import { withRestoreGate } from './awaiting-data.ts';
+import { evaluateDeployedStack, renewLogin } from './deployed.ts';
+import { deploymentOf, phaseOf, withJobResults, withResult } from './deployment-record.ts';
+import { evaluatePendingDeployment, servicesToRetry } from './pending.ts';
+
+/**
+ * A deployment is a state machine. Its phase is written to the record together with the steps that start it, so after a
+ * crash the next controller continues in that phase.
+ */
+
+/**
+ * Advances the deployment of `stack.desired`, which is the stack's files or, in a rollback, a saved release.
+ * @param earlierStacks the stacks before this one in the spec
+ */
+export function advanceDeployment(
+  stack: StackSituation,
+  recorded: StackRecord | undefined,
+  earlierStacks: readonly StackState[],
+): StackPlan {
+  const record =
+    recorded && withJobRuns(stack, refreshBaseline(stack, withoutStaleCheck(recorded, stack.desired.hash)));
+  const current = withOutages(
+    stack,
+    record,
+    withJobResults(stack, withPassingChecks(stack, deploymentOf(stack, record))),
+  );
+  const { deployment, ...plan } = withCheckVerdict(
+    stack,
+    withForcedReruns(stack, planPhase(stack, record, current, earlierStacks)),
+  );
+  const notices = unverifiedServiceNotices(stack);
+  if (!plan.note) return { ...plan, notices };
+  const next = withResult(stack, plan, { ...deployment, phase: phaseOf(stack, plan.note, deployment) }, current.phase);
+  return { ...plan, notices, note: withoutSettledVersions(stack, { ...plan.note, deployment: next }) };
+}
+
+function planPhase(
+  stack: StackSituation,
+  record: StackRecord | undefined,
+  deployment: DeploymentRecord,
+  earlierStacks: readonly StackState[],
+): DeploymentPlan {
+  const gated = (plan: StackPlan): DeploymentPlan => {
+    const { note = record, ...rest } = withRestoreGate(stack, plan);
+    return { ...rest, ...(note && { note: { ...historyOf(record), ...note } }), deployment };
+  };
+  if (!record) return gated(evaluatePendingDeployment(stack, record, earlierStacks));
+  switch (deployment.phase) {
+    case 'check':
+      return gated(failedVersionHold(stack, record) ?? evaluatePendingDeployment(stack, record, earlierStacks));
+    case 'submit':
+      return withEarlyFailure(
+        stack,
+        withSlowStarts(stack, gated(evaluatePendingDeployment(stack, record, earlierStacks))),
+      );
+    case 'settle':
+      return withEarlyFailure(stack, withSlowStarts(stack, gated(evaluateSubmitted(stack, record, earlierStacks))));
+    case 'watch':
+      return withLateFailure(stack, gated(evaluateSubmitted(stack, record, earlierStacks)));
+    case 'done':
+      return withCurrentOutage(stack, gated(evaluateSubmitted(stack, record, earlierStacks)));
+  }
+}
+
+/** The fields that outlast a deployment. The phases that write a new record need not know them. */
+function historyOf(record: Partial<StackRecord> = {}): Partial<StackRecord> {
+  const fields = ['releases', 'olderReleases', 'rollbackRequest', 'failedVersions', 'jobBackups', 'jobRuns'] as const;
+  return Object.fromEntries(fields.flatMap((field) => (record[field] ? [[field, record[field]]] : [])));
+}
+
+function withoutStaleCheck({ check, ...rest }: StackRecord, hash: string): StackRecord {
+  return check?.hash === hash ? { ...rest, check } : rest;
+}
+
+/** Plans a stack whose services Docker has all received. A retry redeploys the unhealthy ones. */
+function evaluateSubmitted(
+  stack: StackSituation,
+  stackRecord: StackRecord,
+  earlierStacks: readonly StackState[],
+): StackPlan {
+  const renewal = renewLogin(stack, stackRecord);
+  if (renewal !== null) return renewal;
+  if (!isRetryRequested(stackRecord, stack)) return evaluateDeployedStack(stack, stackRecord);
+  if (
+    stackRecord.mismatches ||
+    changedServices(stack, stackRecord.services).length > 0 ||
+    servicesToRetry(stack).length > 0
+  )
+    return evaluatePendingDeployment(stack, stackRecord, earlierStacks);
+  const plan = evaluateDeployedStack(stack, stackRecord);
+  return { ...plan, note: { ...(plan.note ?? stackRecord), askedAt: retryRequestedAt(stack) } };
+}

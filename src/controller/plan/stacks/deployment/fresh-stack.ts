@@ -1,0 +1,33 @@
+import { copiesOfSources } from '../../../../model/data/volumes.ts';
+import type { StackRecord } from '../../../../model/stack-record.ts';
+import type { ServiceView } from '../../../../model/swarm/swarm-view.ts';
+import { changeOf } from '../../data/change.ts';
+import { hasLocally } from '../../data/users.ts';
+import type { StackSituation } from '../stack-plan.ts';
+
+/**
+ * A wave waits for the monitor period of its dependencies, so that a release that fails at once changes no more than
+ * it must. A stack without services or data has nothing to protect, so its waves overlap those periods.
+ */
+
+export function isFreshStack(stack: StackSituation): boolean {
+  const { declared, liveServices, situation } = stack;
+  if ((declared.edition ?? 1) < 2 || liveServices.length > 0) return false;
+  const { declared: users, copies } = changeOf(stack);
+  const sources = users.flatMap((user) => user.sources);
+  const mayHaveData = situation.nodes.some(
+    (node) => node.machine.things === null || sources.some((source) => hasLocally(node, source)),
+  );
+  const mayRestore = situation.desired.spec.spec.backups?.restoreBeforeStart;
+  const hasRemoteData = users.some(({ remote }) => remote.length > 0);
+  return !mayHaveData && !mayRestore && !hasRemoteData && copiesOfSources(copies, sources).length === 0;
+}
+
+/** The dependency as the next wave judges it: in a fresh stack, it is up once its health check shows that it is ready. */
+export function asDependency(service: ServiceView, { desired }: StackSituation, { attempt }: StackRecord): ServiceView {
+  const isFresh = attempt?.hash === desired.hash && attempt.isFresh;
+  const isChecked = desired.services.some(({ name, hasReadinessCheck }) => name === service.name && hasReadinessCheck);
+  return isFresh && isChecked && service.deployment
+    ? { ...service, deployment: { ...service.deployment, monitorMs: 0 } }
+    : service;
+}

@@ -1,0 +1,240 @@
+import { durationMs } from '../../../../model/cluster-spec/duration.ts';
+import { orderOf } from '../../../../model/cluster-spec/stacks-schema.ts';
+import { isScheduled } from '../../../../model/jobs/schedule.ts';
+import { type DesiredService, requiredPortsOf } from '../../../../model/stack.ts';
+import type { DeploymentAttempt, StackRecord } from '../../../../model/stack-record.ts';
+import type { StackStep } from '../../../../model/step.ts';
+import { LABEL } from '../../../../model/swarm/labels.ts';
+import type { ServiceView } from '../../../../model/swarm/swarm-view.ts';
+import { servicesToHoldBack } from '../../backups/awaiting.ts';
+import { recheckAfter } from '../../situation.ts';
+import { firstHealthProblem } from '../health/health.ts';
+import { withdrawalOf } from '../health/old-tasks.ts';
+import { evaluateStoppedUpdates, rollbackReasonsOf, timedOut } from '../health/stopped-updates.ts';
+import { withBackupFirst } from '../jobs/backup-first.ts';
+import { firstFailedJob, firstRunningJob, isJobInProgress } from '../jobs/one-shot.ts';
+import { emptyRecord, retryRequestedAt, type StackPlan, type StackSituation } from '../stack-plan.ts';
+import { lastRestoredAt } from './awaiting-data.ts';
+import { deploy } from './deploying.ts';
+import { asDependency, isFreshStack } from './fresh-stack.ts';
+
+/**
+ * With `order: DependsOn`, a deployment runs in waves. Each wave has the queued services whose dependencies, direct or
+ * indirect, are healthy or complete.
+ */
+
+export const isOrdered = ({ declared }: StackSituation): boolean => orderOf(declared) === 'DependsOn';
+
+/** The attempt to deploy the current files, if it has started. */
+export const attemptOf = (
+  { desired }: StackSituation,
+  record: StackRecord | undefined,
+): DeploymentAttempt | undefined => (record?.attempt?.hash === desired.hash ? record.attempt : undefined);
+
+/** Whether the swarm shows that this attempt's update of the service has arrived, whatever became of it. */
+export function isSubmitted(name: string, stack: StackSituation, record: StackRecord | undefined): boolean {
+  const versionBefore = attemptOf(stack, record)?.submitted?.[name];
+  const service = stack.liveServices.find((candidate) => candidate.name === name);
+  if (service && withdrawalOf(service, stack, record?.deployment)) return true;
+  if (!service || versionBefore === undefined || service.version === versionBefore) return false;
+  return hasDesiredVersion(service, stack) || service.deployment?.stopped === 'rolled back';
+}
+
+const hasDesiredVersion = ({ name, labels }: ServiceView, { desired }: StackSituation): boolean =>
+  desired.services.some((declared) => declared.name === name && declared.hash === labels[LABEL.deployed]);
+
+/**
+ * The jobs among these services whose previous version is still at work. Docker would start the new version next to it
+ * and then kill it, which can leave a migration half applied. A job that hangs is replaced after the stack's timeout.
+ */
+export function unfinishedJobs(
+  stack: StackSituation,
+  names: readonly string[],
+  record: StackRecord | undefined,
+): readonly string[] {
+  const { declared, liveServices, situation } = stack;
+  if (!isOrdered(stack) || !record || situation.now - record.at >= durationMs(declared.timeout)) return [];
+  return names.filter((name) =>
+    liveServices.some((service) => service.name === name && isJobInProgress(service, situation.swarm)),
+  );
+}
+
+/** Queues these services again and marks the retry request as handled, so that each request reruns a job only once. */
+export function withRetryQueued(stack: StackSituation, record: StackRecord, names: readonly string[]): StackRecord {
+  const { queued = [], submitted = {}, ...attempt } = attemptOf(stack, record) ?? { hash: stack.desired.hash };
+  return {
+    ...record,
+    hash: '',
+    askedAt: retryRequestedAt(stack),
+    ...(record.mismatches && {
+      mismatches: Object.fromEntries(Object.keys(record.mismatches).map((name) => [name, 0])),
+    }),
+    attempt: {
+      ...attempt,
+      queued: [...new Set([...queued, ...names])],
+      submitted: Object.fromEntries(Object.entries(submitted).filter(([name]) => !names.includes(name))),
+    },
+  };
+}
+
+/**
+ * Deploys these services: all at once, or the next wave of an ordered stack.
+ * @param extras unhealthy services whose files did not change, which are redeployed with the first wave
+ */
+export const deployNextWave = (
+  stack: StackSituation,
+  names: readonly string[],
+  reason: string,
+  previous: StackRecord | undefined,
+  extras: readonly string[] = [],
+): StackPlan => withBackupFirst(stack, previous, nextWave(stack, names, reason, previous, extras));
+
+function nextWave(
+  stack: StackSituation,
+  names: readonly string[],
+  reason: string,
+  previous: StackRecord | undefined,
+  extras: readonly string[],
+): StackPlan {
+  if (!isOrdered(stack)) return deploy(stack, [...names, ...extras], reason, previous);
+  const { desired, liveServices, situation } = stack;
+  const record = previous ?? emptyRecord(situation);
+  const current = attemptOf(stack, record);
+  const liveOf = (name: string) => liveServices.find((service) => service.name === name);
+  // What a superseded attempt has submitted must still become healthy.
+  const inherited = Object.entries(record.attempt?.submitted ?? {}).filter(([name]) => {
+    const service = liveOf(name);
+    return service && hasDesiredVersion(service, stack) && !extras.includes(name);
+  });
+  const hasFailedBefore = (name: string) =>
+    liveOf(name)?.deployment?.stopped || record.attempt?.submitted?.[name] !== undefined;
+  const queued = current ? names : [...new Set([...names, ...extras.filter(hasFailedBefore)])];
+  const submitted = current?.submitted ?? Object.fromEntries(inherited);
+  const blocks = ({ name, job, isIdle }: DesiredService): boolean => {
+    if (job || isIdle) return false;
+    const service = liveOf(name);
+    if (!service || queued.includes(name)) return true;
+    const isWatched = name in submitted || service.deployment?.job !== undefined;
+    return isWatched && obstacleOf([service], stack, record) !== null;
+  };
+  const blockersOf = (name: string) => dependenciesOf(name, desired.services).filter(blocks);
+  // A service that awaits a restore has no task, so it needs no dependency yet. In a later wave, it would find the empty
+  // volume that a dependency has created meanwhile, and one `skep restore` would not cover it.
+  const awaiting = (servicesToHoldBack(stack.observed.name, desired, situation) ?? []).filter(
+    (name) => !liveOf(name) && desired.services.some((service) => service.name === name && service.data?.isBackedUp),
+  );
+  const wave = queued.filter((name) => blockersOf(name).length === 0 || awaiting.includes(name));
+  if (wave.length === 0) {
+    const blockers = queued.flatMap(blockersOf).map(({ name }) => name);
+    const services = liveServices.filter(({ name }) => blockers.includes(name) && !queued.includes(name));
+    const obstacle = obstacleOf(services, stack, record) ?? { state: 'Failed', because: `${blockers[0]} is missing` };
+    return { ...obstacle, because: `${obstacle.because}; not deployed yet: ${queued.join(', ')}` };
+  }
+  const selected = current ? wave : [...wave, ...extras.filter((name) => !queued.includes(name))];
+  // Holds apply to all queued services, so that none stops the deployment after a migration has run.
+  const plan = deploy(stack, [...queued, ...selected], reason, previous, selected);
+  // A step without services only removes those whose volumes the wave takes over.
+  if (!plan.steps?.some((step) => step.kind === 'deploy' && step.services.length > 0) || !plan.note) return plan;
+  // A forecast ends with a stack's first deployment step, so that step stands for all waves.
+  if (situation.facts.isForecast && wave.length < queued.length) {
+    const why = `${reason}; in the order ${inDependencyOrder(queued, desired.services).join(', ')}`;
+    return { ...plan, steps: plan.steps.map((step) => ({ ...step, why })) };
+  }
+  const why = wave.length < queued.length && `${reason}; starting with ${selected.join(', ')}`;
+  const steps = plan.steps.map((step) => limitTo(selected, { ...step, ...(why && { why }) }, stack));
+  const earlier = { queued: [...new Set([...(current?.queued ?? []), ...queued])], submitted };
+  // The submission of an unhealthy service may change its spec, which must not look like a change by hand.
+  const services = Object.entries(plan.note.services).filter(
+    ([name]) => wave.includes(name) || !selected.includes(name),
+  );
+  const note = { ...plan.note, services: Object.fromEntries(services) };
+  return { ...plan, steps, note: withWaveSubmitted(stack, note, wave, earlier) };
+}
+
+/** Deploys these services at once, whatever their dependencies. For changes that restart no task. */
+export function deployAtOnce(
+  stack: StackSituation,
+  names: readonly string[],
+  reason: string,
+  previous: StackRecord,
+): StackPlan {
+  const plan = deploy(stack, names, reason, previous);
+  if (!isOrdered(stack) || !plan.steps || !plan.note) return plan;
+  return { ...plan, note: withWaveSubmitted(stack, plan.note, names, { queued: names, submitted: {} }) };
+}
+
+function withWaveSubmitted(
+  stack: StackSituation,
+  record: StackRecord,
+  wave: readonly string[],
+  { queued, submitted }: Required<Pick<DeploymentAttempt, 'queued' | 'submitted'>>,
+): StackRecord {
+  const { desired, liveServices, situation } = stack;
+  const versions = wave.map((name) => [name, liveServices.find((service) => service.name === name)?.version ?? 0]);
+  const attempt: DeploymentAttempt = {
+    ...(record.attempt ?? { hash: desired.hash }),
+    queued,
+    submitted: { ...submitted, ...Object.fromEntries(versions) },
+    isSubmitting: true,
+    ...(isFreshStack(stack) && { isFresh: true }),
+  };
+  return { ...record, at: situation.now, attempt };
+}
+
+/** Direct and indirect. */
+export function dependenciesOf(name: string, services: readonly DesiredService[]): readonly DesiredService[] {
+  const found = new Set([name]);
+  for (const next of found)
+    for (const dependency of services.find((service) => service.name === next)?.dependsOn ?? []) found.add(dependency);
+  return services.filter((service) => service.name !== name && found.has(service.name));
+}
+
+const inDependencyOrder = (names: readonly string[], services: readonly DesiredService[]): readonly string[] =>
+  [...names].sort((a, b) => dependenciesOf(a, services).length - dependenciesOf(b, services).length);
+
+/** Why these dependencies are not healthy or complete, or null if they are. */
+export function obstacleOf(all: readonly ServiceView[], stack: StackSituation, record: StackRecord): StackPlan | null {
+  const { declared, situation } = stack;
+  const services = all.filter(({ labels }) => !isScheduled(labels));
+  const rolledBack = Object.entries(rollbackReasonsOf(stack, record)).filter(([name]) =>
+    services.some((service) => service.name === name),
+  );
+  const stopped = evaluateStoppedUpdates(stack, services, {
+    ...record,
+    rolledBack: Object.fromEntries(rolledBack),
+    services: Object.fromEntries(services.map(({ name, deployment }) => [name, deployment?.specHash ?? ''])),
+  });
+  if (stopped !== null) return stopped;
+  const failedJob = firstFailedJob(services, declared);
+  if (failedJob !== null) return failedJob;
+  // A job's result belongs to its current version, so there is no need to wait for Docker to start an update.
+  const others = services.flatMap((service) => (service.deployment?.job ? [] : asDependency(service, stack, record)));
+  const healthProblem = others.length > 0 ? firstHealthProblem(others, record.at, stack) : null;
+  const problem = healthProblem ?? firstRunningJob(services, declared, situation.swarm);
+  if (problem === null) return null;
+  const elapsedMs = situation.now - Math.max(record.at, lastRestoredAt(stack));
+  const monitoredMs = Math.max(
+    ...others.map(({ deployment }) => (deployment?.startedAt ?? 0) + (deployment?.monitorMs ?? 0) - situation.now),
+  );
+  // The next wave is due when the last monitor period ends, which no event reports.
+  const recheckMs = Math.min(recheckAfter(elapsedMs), monitoredMs > 0 ? monitoredMs : Number.POSITIVE_INFINITY);
+  if (elapsedMs < durationMs(declared.timeout)) return { state: 'Deploying', because: problem, recheckMs };
+  return { ...timedOut(problem, stack), recheckMs };
+}
+
+function limitTo(wave: readonly string[], step: StackStep, { desired, liveServices }: StackSituation): StackStep {
+  if (step.kind !== 'deploy') return step;
+  const inWave = (names: readonly string[] = []) => names.filter((name) => wave.includes(name));
+  const ports = desired.services.flatMap((service) => (wave.includes(service.name) ? requiredPortsOf(service) : []));
+  const holdsPort = (name: string): boolean =>
+    liveServices.some((service) => service.name === name && service.ports?.some((port) => ports.includes(port)));
+  const { services, forceRestart, pinFirst, missing, first } = step;
+  return {
+    ...step,
+    services: inWave(services),
+    forceRestart: inWave(forceRestart),
+    pinFirst: inWave(pinFirst),
+    missing: inWave(missing),
+    first: first.filter(holdsPort),
+  };
+}

@@ -1,0 +1,43 @@
+import { isScheduled } from '../../../../model/jobs/schedule.ts';
+import { lacksPinConstraint } from '../../../../model/policy/pinned-node.ts';
+import { changeOf } from '../../data/change.ts';
+import { isJobLeftBehind } from '../../data/jobs-on-data.ts';
+import { placementOf } from '../../data/placement.ts';
+import { isJob } from '../../drains/placement.ts';
+import type { StackSituation } from '../stack-plan.ts';
+
+/**
+ * The running services that should be pinned permanently but are not yet, or whose constraint was removed. Docker chooses
+ * the first node of a service with `skep.data: home`. Services that only share its volume are pinned during a deployment.
+ */
+export function servicesAwaitingPin(stack: StackSituation): readonly string[] {
+  const { observed, desired, liveServices, situation } = stack;
+  const isDeploying = situation.record.deployments?.[observed.name]?.isClean === false;
+  const hasHome = desired.services.some(({ data }) => data?.hasHome);
+  const unpinned = desired.services.filter(({ name, data }) => {
+    const service = liveServices.find((candidate) => candidate.name === name);
+    if (!service) return false;
+    const needsPin = data !== undefined && lacksPinConstraint(service) && (data.hasHome || (hasHome && isDeploying));
+    // A deployment would interrupt a running job, and run a one-shot job again.
+    if (isScheduled(service.labels))
+      return isJobLeftBehind(service, situation)
+        ? !service.deployment?.run?.open
+        : needsPin && service.deployment?.run?.open === 0;
+    return (
+      needsPin &&
+      !isJob(service) &&
+      situation.swarm.tasks.some(
+        (task) => task.serviceId === service.id && task.desired === 'running' && task.state === 'running',
+      )
+    );
+  });
+  if (unpinned.length === 0) return [];
+  const change = changeOf(stack);
+  return unpinned.flatMap((service) => {
+    const user = change.declared.find(({ name }) => name === service.name);
+    const placement = user && placementOf(service, user, change, true);
+    // No pin is needed if the engine reports that the volume is not local data.
+    const isUndecided = service.data?.hasHome && placement?.findings.some(({ isFinal }) => isFinal);
+    return placement?.home !== undefined || isUndecided ? service.name : [];
+  });
+}

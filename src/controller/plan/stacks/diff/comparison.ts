@@ -1,0 +1,158 @@
+import { isScheduled } from '../../../../model/jobs/schedule.ts';
+import { withoutPinnedNode } from '../../../../model/policy/pinned-node.ts';
+import { excludedNodesOf, withSurge } from '../../../../model/policy/surge.ts';
+import { isSimulated } from '../../../../model/provider-traits.ts';
+import type { DeclaredSpec, DesiredService } from '../../../../model/stack.ts';
+import type { VerifiedService } from '../../../../model/stack-record.ts';
+import { LABEL } from '../../../../model/swarm/labels.ts';
+import { digestOf, OPERATOR_LABELS, REPLICAS_FIELD } from '../../../../model/swarm/spec-fields.ts';
+import type { ServiceView } from '../../../../model/swarm/swarm-view.ts';
+import type { StackSituation } from '../stack-plan.ts';
+
+/** Compares a running service with the service that the stack's files declare. */
+
+type Stack = Pick<StackSituation, 'observed' | 'desired'>;
+
+/** The declared services that exist, each with its running counterpart. */
+export const servicePairsOf = ({
+  desired,
+  liveServices,
+}: StackSituation): readonly (readonly [DesiredService, ServiceView])[] =>
+  desired.services.flatMap((declared) => {
+    const service = liveServices.find(({ name }) => name === declared.name);
+    return service ? [[declared, service] as const] : [];
+  });
+
+/** If false, only the image can be compared. */
+export const isComparable = ({ name, deployment }: ServiceView, { observed }: Stack): boolean =>
+  deployment?.spec !== undefined && observed.specs?.[name] !== undefined;
+
+/** An agent of an earlier version reports no fields, and mistakes skep's temporary pin for a change. */
+export const isFromOlderAgent = ({ name, deployment }: ServiceView, { observed, situation }: StackSituation): boolean =>
+  deployment?.spec === undefined &&
+  observed.specs?.[name] !== undefined &&
+  !isSimulated(situation.desired.spec.spec.provider);
+
+/** Notices for services on real engines that skep could not compare. */
+export function unverifiedServiceNotices(stack: StackSituation): readonly string[] {
+  const services = servicePairsOf(stack).map(([, service]) => service);
+  const notice = (affected: readonly ServiceView[], reason: string): readonly string[] =>
+    affected.length === 0
+      ? []
+      : [`only the image of ${affected.map(({ name }) => name).join(', ')} is verified: ${reason}`];
+  const undeclared = services.filter((service) => service.deployment?.spec && !isComparable(service, stack));
+  const unreported = services.filter((service) => isFromOlderAgent(service, stack));
+  return [
+    ...notice(undeclared, 'the docker client did not translate the files'),
+    ...notice(unreported, 'the agent on the manager is too old to report other fields'),
+  ];
+}
+
+/**
+ * The fields in which the service differs, e.g. `environment`. Only image and replicas include their values, because
+ * others may be secret.
+ * @param verified the values that the files leave unspecified, as of the last deployment
+ */
+export function differingFields(
+  declared: DesiredService,
+  service: ServiceView,
+  stack: Stack,
+  verified?: VerifiedService,
+): readonly string[] {
+  const image = imageDifference(declared, service, stack, verified);
+  const images = image === null ? [] : [image];
+  const [declaredSpec, running] = [stack.observed.specs?.[declared.name], service.deployment?.spec];
+  if (!declaredSpec || !running) return images;
+  const names = new Set([...Object.keys(declaredSpec.fields), ...Object.keys(running.fields)]);
+  if (declared.isLive || isScheduled(service.labels)) names.delete(REPLICAS_FIELD);
+  const fields = [
+    ...[...names].filter((name) => declaredSpec.fields[name] !== running.fields[name]),
+    ...((verified?.networks ?? running.networks) === running.networks ? [] : ['networks']),
+    ...(hasOtherConstraints(declaredSpec, service) ? ['deploy.placement'] : []),
+    ...(hasOtherLabels(declaredSpec, service) ? ['deploy.labels'] : []),
+  ];
+  return [...images, ...[...new Set(fields)].sort()];
+}
+
+/** With the digest that `images: Follow` resolved. */
+export function declaredImage({ image = '' }: DesiredService, { desired }: Pick<Stack, 'desired'>): string {
+  const digest = desired.followed?.images[image];
+  return digest === undefined ? image : `${image}@${digest}`;
+}
+
+/** The digest that the declared tag resolved to at deployment. Empty if there was none, undefined if unknown. */
+export const deployedDigest = (
+  declared: DesiredService,
+  stack: Stack,
+  verified?: VerifiedService,
+): string | undefined => (verified?.of === digestOf(declaredImage(declared, stack)) ? verified.digest : undefined);
+
+/** Null if the service has the declared image. */
+export function imageDifference(
+  declared: DesiredService,
+  service: ServiceView,
+  stack: Stack,
+  verified?: VerifiedService,
+): string | null {
+  if (declared.image === undefined || service.image === undefined) return null;
+  const image = declaredImage(declared, stack);
+  // With this label, swarm-cronjob resolves the tag again at each run.
+  const isFloating = service.labels['swarm.cronjob.query-registry'] === 'true';
+  const expected =
+    parseImageReference(image).digest ?? (isFloating ? undefined : deployedDigest(declared, stack, verified));
+  const actual = service.deployment?.spec?.digest;
+  const isOtherDigest = expected !== undefined && actual !== undefined && expected !== actual;
+  const isOtherName = !isSameImage(image, service.image);
+  if (!isOtherName && !isOtherDigest) return null;
+  // A part of the name came from the stack's env file, which may be secret.
+  if ((declared.fields?.image ?? declared.image) !== declared.image) return 'image';
+  const formatImage = (name: string, digest = ''): string =>
+    isOtherName || digest === '' ? name : `${name.split('@')[0]}@${digest.slice(0, SHORT_DIGEST_LENGTH)}`;
+  return `image is ${formatImage(service.image, actual)} instead of ${formatImage(declared.image, expected)}`;
+}
+
+/** `sha256:` and 12 digits, as docker shows a digest. */
+export const SHORT_DIGEST_LENGTH = 19;
+
+/** Docker adds `:latest`, and removes `docker.io/` and `library/`. */
+export function parseImageReference(image: string): { repository: string; tag: string; digest: string | undefined } {
+  const normalized = image.replace(/^(index\.)?docker\.io\//, '').replace(/^library\/(?=[^/]+$)/, '');
+  const [, repository = normalized, tag = 'latest', digest] = /^(.+?)(?::([^/:@]+))?(?:@(.+))?$/.exec(normalized) ?? [];
+  return { repository, tag, digest };
+}
+
+/** Compares repositories and tags. Also true if either image is unknown. */
+export function isSameImage(declared: string | undefined, running: string | undefined): boolean {
+  if (declared === undefined || running === undefined) return true;
+  const [expected, actual] = [parseImageReference(declared), parseImageReference(running)];
+  return expected.repository === actual.repository && (expected.digest !== undefined || expected.tag === actual.tag);
+}
+
+/** Ignores skep's own constraints: permanent pins, deployment pins and surge constraints. */
+function hasOtherConstraints({ constraints }: DeclaredSpec, service: ServiceView): boolean {
+  const withoutSkepConstraints = excludedNodesOf(service.labels).reduce(
+    (rest, node) => withSurge(rest, node, false),
+    withoutPinnedNode(service),
+  );
+  return (
+    withoutSkepConstraints.constraints.some((constraint) => !constraints.includes(constraint)) ||
+    constraints.some((constraint) => !service.constraints.includes(constraint))
+  );
+}
+
+function hasOtherLabels(declaredSpec: DeclaredSpec, service: ServiceView): boolean {
+  const advised = advisedLabels(declaredSpec, service);
+  return OPERATOR_LABELS.some((name) => service.labels[name] !== (advised[name] ?? declaredSpec.labels[name]));
+}
+
+/** The labels that an operator added on skep's advice. No such label may switch off a backup that the files declare. */
+export function advisedLabels({ labels: declared }: DeclaredSpec, { labels }: ServiceView): ServiceView['labels'] {
+  const advice: Readonly<Record<string, readonly string[]>> = {
+    [LABEL.data]: ['discard'],
+    [LABEL.drain]: ['force', 'skip', 'surge'],
+    [LABEL.backup]: LABEL.backup in declared ? [] : ['none'],
+  };
+  return Object.fromEntries(
+    Object.entries(labels).filter(([name, value]) => advice[name]?.includes(value) && declared[name] !== value),
+  );
+}

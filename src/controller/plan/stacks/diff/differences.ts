@@ -1,0 +1,204 @@
+import { type DataUser, declaredUserOf, userOf } from '../../../../model/data/data-users.ts';
+import { isScheduled } from '../../../../model/jobs/schedule.ts';
+import type { Difference } from '../../../../model/plan.ts';
+import {
+  type DeclaredStack,
+  type DesiredService,
+  type ObservedStack,
+  STACK_IMAGE_LABEL,
+  STACK_LABEL,
+} from '../../../../model/stack.ts';
+import type { StackRecord } from '../../../../model/stack-record.ts';
+import { LABEL } from '../../../../model/swarm/labels.ts';
+import type { ServiceView, SwarmView } from '../../../../model/swarm/swarm-view.ts';
+import { describeJobSchedule } from '../../schedules/job-takeover.ts';
+import type { StackSituation } from '../stack-plan.ts';
+import { changedFields, hasOtherImage } from './changed-fields.ts';
+import { isSameImage, SHORT_DIGEST_LENGTH } from './comparison.ts';
+
+/** How a stack's services differ from their compose files or from the last deployment. */
+
+interface ChangedService {
+  readonly name: string;
+  readonly exists: boolean;
+}
+
+export const servicesOf = (stack: string, { services }: SwarmView): readonly ServiceView[] =>
+  services.filter(({ labels }) => labels[STACK_LABEL] === stack);
+
+/**
+ * The services that are missing or were not deployed from the current files.
+ * @param recordedHashes the recorded spec hashes. A service with a different hash was changed externally, and also differs
+ */
+export const changedServices = (
+  {
+    desired,
+    liveServices: seen,
+  }: { readonly desired: Pick<DeclaredStack, 'services'>; readonly liveServices: readonly ServiceView[] },
+  recordedHashes: StackRecord['services'] = {},
+): readonly ChangedService[] =>
+  desired.services.flatMap(({ name, hash }) => {
+    const service = seen.find((candidate) => candidate.name === name);
+    const specHash = service?.deployment?.specHash ?? '';
+    const isUnchanged = service?.labels[LABEL.deployed] === hash && (recordedHashes[name] ?? specHash) === specHash;
+    return isUnchanged ? [] : [{ name, exists: service !== undefined }];
+  });
+
+/** Services that the files do not declare. */
+export const undeclaredServicesOf = ({
+  desired,
+  liveServices,
+}: Pick<StackSituation, 'desired' | 'liveServices'>): readonly ServiceView[] =>
+  liveServices.filter(({ name }) => !desired.services.some((service) => service.name === name));
+
+/** @param previous the last deployment */
+export function describeChangedServices(
+  different: readonly ChangedService[],
+  { services, followed }: DeclaredStack,
+  seen: readonly ServiceView[],
+  previous: Pick<StackRecord, 'images'> = {},
+): string {
+  const retagged = different.flatMap(({ name }) => {
+    const { image = '' } = services.find((candidate) => candidate.name === name) ?? {};
+    const [previousDigest, currentDigest] = [previous.images?.[image], followed?.images[image]];
+    if (!previousDigest || !currentDigest || previousDigest === currentDigest) return [];
+    const tag = /:([^:/]+)$/.exec(image)?.[1] ?? 'latest';
+    return [{ name, why: `${name}: ${tag} is now ${currentDigest.slice(0, SHORT_DIGEST_LENGTH)}` }];
+  });
+  const others = different.filter(({ name }) => !retagged.some((candidate) => candidate.name === name));
+  const changed = others
+    .filter(({ exists }) => exists)
+    .map(({ name }) => {
+      const service = seen.find((candidate) => candidate.name === name);
+      const desired = services.find((candidate) => candidate.name === name);
+      if (service && service.labels[LABEL.deployed] === desired?.hash)
+        return `${name} (differs from its last deployment)`;
+      const fields = service && desired && changedFields(service, desired);
+      return fields ? `${name} (${fields})` : name;
+    });
+  const added = others.filter(({ exists }) => !exists).map(({ name }) => name);
+  return [
+    ...(added.length > 0 ? [`new: ${added.join(', ')}`] : []),
+    ...(changed.length > 0 ? [`changed: ${changed.join(', ')}`] : []),
+    ...retagged.map(({ why }) => why),
+  ].join('; ');
+}
+
+const rerunSuffix = ({ labels }: ServiceView, { isOneShot }: DesiredService): string =>
+  isOneShot && labels[LABEL.deployed] !== undefined ? '; the job runs again' : '';
+
+/** Describes the change to an existing service. */
+function describeServiceChange(
+  service: ServiceView,
+  desired: DesiredService,
+  followed: DeclaredStack['followed'],
+): string {
+  const { labels } = service;
+  if (labels[LABEL.deployed] === undefined) {
+    const reason = takeoverRestartReason(service, desired);
+    if (reason !== '') return `taken over and restarted: ${reason}`;
+    return desired.otherwise?.length === 0
+      ? 'taken over without a restart'
+      : 'taken over; restarted only if its files differ from the running service';
+  }
+  const previousImage = labels[LABEL.image] ?? labels[STACK_IMAGE_LABEL];
+  const { image } = desired;
+  const digest = followed?.images[image ?? ''];
+  const isSame = digest ? previousImage?.endsWith(digest) : previousImage === image;
+  const changed = changedFields(service, desired);
+  if (changed !== null && (!digest || isSame || hasOtherImage(service, desired))) return changed;
+  if (!previousImage || !image || isSame) return 'compose files changed';
+  const nextImage = digest ? `${image}@${digest}` : image;
+  return `image: ${previousImage} → ${nextImage}`.replaceAll(/(sha256:\w{12})\w+/g, '$1');
+}
+
+/**
+ * The known reasons why a takeover restarts a service: changed fields, a job, or configs and secrets that skep renames.
+ * If empty, only an undetected difference would restart it.
+ */
+function takeoverRestartReason(
+  { labels, mode, image: liveImage, digests = [] }: ServiceView,
+  { image, renamed = [], otherwise = [] }: DesiredService,
+): string {
+  const previousImage = labels[STACK_IMAGE_LABEL];
+  // The service may have been manually updated to the image that its files now declare.
+  const isSame =
+    (previousImage === image && isSameImage(image, liveImage)) ||
+    digests.some((digest) => image === `${liveImage}@${digest}`);
+  // Changed constraints leave tasks in place where they still match.
+  const alreadyReported = ['image', 'placement', ...renamed.map((entry) => `${entry.split(' ')[0]}s`)];
+  const fields = otherwise.filter((field) => !alreadyReported.includes(field));
+  return [
+    ...((previousImage !== undefined && !isSame) || otherwise.includes('image') ? ['different image'] : []),
+    ...(fields.length > 0 ? [`changes in ${fields.join(', ')}`] : []),
+    ...(mode.endsWith('-job') && !isScheduled(labels) ? ['Docker reruns jobs on every deployment'] : []),
+    ...(renamed.length > 0 ? [`new names for ${renamed.join(', ')}`] : []),
+  ].join(', ');
+}
+
+/** The unmanaged services that a takeover restarts, each with the reason. */
+export const takeoverRestartsOf = ({
+  desired,
+  liveServices,
+}: Pick<StackSituation, 'desired' | 'liveServices'>): readonly string[] =>
+  desired.services.flatMap((declared) => {
+    const service = liveServices.find(
+      ({ name, labels }) => name === declared.name && labels[LABEL.deployed] === undefined,
+    );
+    const reason = service ? takeoverRestartReason(service, declared) : '';
+    return reason === '' ? [] : [`${declared.name} (${reason})`];
+  });
+
+/** Names the removed services whose volumes a new one takes over, because that costs an outage. See `data/one-writer.ts`. */
+function describeHandOver(next: DataUser, removed: readonly ServiceView[]): string {
+  const isWriter = ({ isJob, isDiscarded }: DataUser): boolean => !isJob && !isDiscarded;
+  const handOvers = removed.map(userOf).flatMap((old) => {
+    const sources = old.writes.filter((source) => next.writes.includes(source));
+    if (sources.length === 0 || !isWriter(old) || !isWriter(next)) return [];
+    return `; takes over ${sources.join(', ')} from ${old.name}, which stops first`;
+  });
+  return handOvers.join('');
+}
+
+/**
+ * The services that a deployment would create, change or remove, for the user-facing diff.
+ * @param swarm null if the cluster does not exist yet
+ */
+export function serviceDifferences(stacks: readonly ObservedStack[], swarm: SwarmView | null): readonly Difference[] {
+  return stacks.flatMap(({ name, desired, rollback }): readonly Difference[] => {
+    if (rollback)
+      return [{ sign: '!', subject: `stack ${name}`, change: 'has a rollback, which lasts until its files change' }];
+    const seen = swarm ? servicesOf(name, swarm) : [];
+    if (desired?.isWithheld) return [];
+    if (desired?.ok === false) return [{ sign: '!', subject: `stack ${name}`, change: desired.problem }];
+    const services = desired?.value.services ?? [];
+    const removed = seen.filter((live) => !services.some((service) => service.name === live.name));
+    const differences = changedServices({ desired: { services }, liveServices: seen }).map(
+      ({ name: service }): Difference => {
+        const [liveService, declared] = [
+          seen.find((candidate) => candidate.name === service),
+          services.find((candidate) => candidate.name === service),
+        ];
+        return liveService && declared
+          ? {
+              sign: '~',
+              subject: `service ${service}`,
+              change:
+                describeServiceChange(liveService, declared, desired?.value.followed) +
+                rerunSuffix(liveService, declared),
+            }
+          : {
+              sign: '+',
+              subject: `service ${service}`,
+              change: `new in stack ${name}${declared ? describeJobSchedule(declared, swarm) + describeHandOver(declaredUserOf(name, declared), removed) : ''}`,
+            };
+      },
+    );
+    return [
+      ...differences,
+      ...removed.map(
+        (live): Difference => ({ sign: '-', subject: `service ${live.name}`, change: `no longer in stack ${name}` }),
+      ),
+    ];
+  });
+}

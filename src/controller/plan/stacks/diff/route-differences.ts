@@ -1,0 +1,59 @@
+import { DEFAULT_PROXY_IMAGE } from '../../../../model/cluster-spec/routes-schema.ts';
+import type { ClusterSpec } from '../../../../model/cluster-spec/schema.ts';
+import type { Difference } from '../../../../model/plan.ts';
+import { isSimulated } from '../../../../model/provider-traits.ts';
+import { proxyImageChange, runningProxyImage } from '../../../../model/sites/proxy-image.ts';
+import { PROXY_SERVICE, type Route, routesOf } from '../../../../model/sites/route.ts';
+import type { ServiceView } from '../../../../model/swarm/swarm-view.ts';
+
+/**
+ * What a spec changes about the routes and their proxy, for the user-facing diff. No step does this work.
+ * @param previous the spec that the controller accepted last. Undefined if the cluster does not exist yet
+ * @param services the cluster's services, if they are known
+ */
+export function routeDifferences(
+  next: ClusterSpec,
+  previous: ClusterSpec | undefined,
+  services?: readonly ServiceView[] | null,
+): readonly Difference[] {
+  if (isSimulated(next.spec.provider)) return [];
+  const before = previous ? routesOf(previous) : [];
+  const after = routesOf(next);
+  const routes = [...new Set([...after, ...before].map(({ host }) => host))].flatMap((host): Difference[] => {
+    const [from, to] = [before, after].map((all) => all.filter((route) => route.host === host).map(describeRoute)[0]);
+    if (from === to) return [];
+    const change = [from, to].filter(Boolean).join(' → ');
+    return [{ sign: !from ? '+' : !to ? '-' : '~', subject: `route ${host}`, change }];
+  });
+  const proxy = (sign: Difference['sign'], change: string) => [
+    ...routes,
+    { sign, subject: `service ${PROXY_SERVICE}`, change },
+  ];
+  if (before.length + after.length === 0) return [];
+  if (!previous || before.length === 0) return proxy('+', 'the proxy, on ports 80 and 443 of every node');
+  if (after.length === 0) return proxy('-', 'no route needs the proxy');
+  const settings = settingChanges(next, previous, services);
+  return settings.length + routes.length > 0 ? proxy('~', [...settings, PROXY_RESTART].join('; ')) : [];
+}
+
+export const PROXY_RESTART = 'restarts on one node at a time';
+
+function settingChanges(next: ClusterSpec, previous: ClusterSpec, services?: readonly ServiceView[] | null) {
+  const from = previous.spec.https;
+  const to = next.spec.https;
+  const trustsOthers = String(from?.trustedProxies ?? []) !== String(to?.trustedProxies ?? []);
+  const isEdited = trustsOthers || hostsOf(previous) !== hostsOf(next);
+  const running = from?.image ?? runningProxyImage(services) ?? DEFAULT_PROXY_IMAGE;
+  const image = proxyImageChange(running, to?.image, isEdited);
+  return [...(image ? [`image: ${running} → ${image}`] : []), ...(trustsOthers ? ['trustedProxies'] : [])];
+}
+
+const hostsOf = (spec: ClusterSpec): string =>
+  String(
+    routesOf(spec)
+      .map(({ host }) => host)
+      .sort(),
+  );
+
+const describeRoute = ({ service, port, certificate }: Route): string =>
+  `${service}:${port}${certificate === undefined ? '' : ` with ${certificate}`}`;

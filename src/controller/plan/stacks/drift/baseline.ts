@@ -1,0 +1,207 @@
+import { SKEP } from '../../../../model/commands.ts';
+import { type DesiredService, STACK_IMAGE_LABEL } from '../../../../model/stack.ts';
+import type { StackRecord, VerifiedService } from '../../../../model/stack-record.ts';
+import { LABEL } from '../../../../model/swarm/labels.ts';
+import { digestOf } from '../../../../model/swarm/spec-fields.ts';
+import type { ServiceView } from '../../../../model/swarm/swarm-view.ts';
+import { confirmation } from '../../confirmation.ts';
+import {
+  declaredImage,
+  deployedDigest,
+  differingFields,
+  imageDifference,
+  isComparable,
+  parseImageReference,
+  servicePairsOf,
+} from '../diff/comparison.ts';
+import type { StackPlan, StackSituation } from '../stack-plan.ts';
+
+/**
+ * The record holds a baseline for each service: the hash of its spec, by which skep notices a change. A service counts as
+ * deployed only after it was compared with its files; one that differs is listed in `mismatches`.
+ */
+
+type Baseline = Pick<StackRecord, 'services' | 'verified' | 'mismatches'>;
+
+const specHashOf = ({ deployment }: ServiceView): string => deployment?.specHash ?? '';
+
+const unverifiedEntry = (declared: DesiredService, stack: StackSituation): VerifiedService => ({
+  of: digestOf(declaredImage(declared, stack)),
+});
+
+function verifiedEntry(declared: DesiredService, { deployment }: ServiceView, stack: StackSituation): VerifiedService {
+  const { spec } = deployment ?? {};
+  return { ...unverifiedEntry(declared, stack), ...(spec && { digest: spec.digest, networks: spec.networks }) };
+}
+
+const withEntries = (
+  services: Baseline['services'],
+  verified: Baseline['verified'],
+  mismatches: Baseline['mismatches'],
+): Baseline => ({
+  services,
+  ...(verified && Object.keys(verified).length > 0 && { verified }),
+  ...(mismatches && Object.keys(mismatches).length > 0 && { mismatches }),
+});
+
+/** Verifies the services after a deployment. Unchanged services need only an image check. */
+export function baselineAfter(stack: StackSituation, previous: StackRecord | undefined): Baseline {
+  const verified: Record<string, VerifiedService> = {};
+  const mismatches: Record<string, number> = {};
+  for (const [declared, service] of servicePairsOf(stack)) {
+    const { name, hash } = declared;
+    const previousEntry = previous?.verified?.[name];
+    if (previousEntry) verified[name] = previousEntry;
+    // A service with a different version will be rolled back or redeployed anyway.
+    if (service.labels[LABEL.deployed] !== hash || isInherited(declared, service, stack, previous)) continue;
+    const failures = previous?.mismatches?.[name];
+    const isModified = failures !== undefined || previous?.services[name] !== specHashOf(service);
+    // The deployment may have created a network, or resolved a tag that had no digest before.
+    const expected = previousEntry && {
+      of: previousEntry.of,
+      ...(previousEntry.digest && { digest: previousEntry.digest }),
+    };
+    const differs = isModified
+      ? differingFields(declared, service, stack, expected).length > 0
+      : imageDifference(declared, service, stack, expected) !== null;
+    if (differs) mismatches[name] = (failures ?? 0) + 1;
+    else verified[name] = verifiedEntry(declared, service, stack);
+  }
+  const services = Object.fromEntries(stack.liveServices.map((service) => [service.name, specHashOf(service)]));
+  return withEntries(services, verified, mismatches);
+}
+
+/**
+ * The baseline during a deployment. It retains the services whose files did not change, so that their drift is still
+ * detected.
+ * @param changed the services that are missing, or whose files changed
+ * @param isRetry an operator requested the deployment, which resets the failure counts
+ */
+export function baselineDuring(
+  stack: StackSituation,
+  previous: StackRecord | undefined,
+  names: readonly string[],
+  changed: readonly string[],
+  isRetry: boolean,
+): Baseline {
+  const unchanged = <T>(entries: Readonly<Record<string, T>> = {}) =>
+    Object.entries(entries).filter(([name]) => !changed.includes(name));
+  const verified = { ...previous?.verified };
+  for (const declared of stack.desired.services.filter(({ name }) => names.includes(name))) {
+    const exists = stack.liveServices.some(({ name }) => name === declared.name);
+    if (!exists || deployedDigest(declared, stack, verified[declared.name]) === undefined)
+      verified[declared.name] = unverifiedEntry(declared, stack);
+  }
+  const mismatches = unchanged(previous?.mismatches).map(([name, count]) => [name, isRetry ? 0 : count] as const);
+  return withEntries(Object.fromEntries(unchanged(previous?.services)), verified, Object.fromEntries(mismatches));
+}
+
+/**
+ * Accepts changes after which a service still matches its files, such as a label that skep advised. Adds what earlier
+ * versions of skep did not record.
+ */
+export function refreshBaseline(stack: StackSituation, stackRecord: StackRecord): StackRecord {
+  const { services: hashes, verified: previousVerified, mismatches: previousMismatches, ...rest } = stackRecord;
+  const [services, verified, mismatches] = [{ ...hashes }, { ...previousVerified }, { ...previousMismatches }];
+  const isConfirmed = inheritedDrift(stack, stackRecord)?.isConfirmed;
+  for (const [declared, service] of servicePairsOf(stack)) {
+    const { name, hash } = declared;
+    const isUnchanged = hashes[name] === specHashOf(service);
+    if (isInherited(declared, service, stack, stackRecord)) {
+      if (!isConfirmed) continue;
+      verified[name] = unverifiedEntry(declared, stack);
+      mismatches[name] = 0;
+    } else if (stackRecord.hash !== '' && service.labels[LABEL.deployed] === hash) {
+      const isVerified = isUnchanged && !(name in mismatches);
+      // Without the networks' IDs, a change of networks would pass unnoticed.
+      const hasNetworks = previousVerified?.[name]?.networks !== undefined || name in mismatches;
+      const mayMatch = isUnchanged || (isComparable(service, stack) && hasNetworks);
+      if (
+        isVerified ||
+        (mayMatch && differingFields(declared, service, stack, previousVerified?.[name]).length === 0)
+      ) {
+        services[name] = specHashOf(service);
+        verified[name] = { ...previousVerified?.[name], ...verifiedEntry(declared, service, stack) };
+        delete mismatches[name];
+      } else verified[name] ??= unverifiedEntry(declared, stack);
+    }
+  }
+  return { ...rest, ...withEntries(services, verified, mismatches) };
+}
+
+/** Service → the image that a deployment must specify, because the Docker CLI would otherwise keep the running one. */
+export function imagesToRestore(
+  stack: StackSituation,
+  names: readonly string[],
+  previous: StackRecord | undefined,
+): Readonly<Record<string, string>> {
+  const entries = servicePairsOf(stack).flatMap(([declared, service]) => {
+    const verified = previous?.verified?.[declared.name];
+    if (!names.includes(declared.name) || imageDifference(declared, service, stack, verified) === null) return [];
+    const image = declaredImage(declared, stack);
+    const digest = image.includes('@') ? '' : deployedDigest(declared, stack, verified);
+    if (!digest && !wasDeployedWith(declared, service, stack)) return [];
+    const [name = '', pinnedDigest = digest] = image.split('@');
+    // The docker client adds `:latest` only to a name without a digest.
+    const tagged = /:[^/]+$/.test(name) || declared.image?.includes('@') ? name : `${name}:latest`;
+    return [[declared.name, pinnedDigest ? `${tagged}@${pinnedDigest}` : image] as const];
+  });
+  return Object.fromEntries(entries);
+}
+
+/** The files named the same image at the last deployment. */
+export function wasDeployedWith(declared: DesiredService, { labels }: ServiceView, stack: StackSituation): boolean {
+  const image = canonicalImage(declaredImage(declared, stack));
+  const labelledImages = [labels[LABEL.image], labels[STACK_IMAGE_LABEL]];
+  return (
+    labels[LABEL.deployed] === declared.hash ||
+    labelledImages.some((candidate) => candidate !== undefined && canonicalImage(candidate) === image)
+  );
+}
+
+const canonicalImage = (image: string): string => Object.values(parseImageReference(image)).join(' ');
+
+/** Earlier versions of skep did not revert a changed image, so the service may have run it for months. */
+const isInherited = (
+  declared: DesiredService,
+  service: ServiceView,
+  stack: StackSituation,
+  stackRecord: StackRecord | undefined,
+): boolean =>
+  stackRecord?.verified?.[declared.name] === undefined &&
+  LABEL.deployed in service.labels &&
+  imageDifference(declared, service, stack) !== null &&
+  wasDeployedWith(declared, service, stack);
+
+interface InheritedDrift extends ReturnType<typeof confirmation> {
+  readonly names: readonly string[];
+  /** E.g. `shop_db (image is postgres:17 instead of postgres:16)`. */
+  readonly description: string;
+}
+
+/** Images that already differed from the files when this version of skep first observed them, or null. */
+export function inheritedDrift(stack: StackSituation, stackRecord: StackRecord | undefined): InheritedDrift | null {
+  const driftedPairs = servicePairsOf(stack).filter(([declared, service]) =>
+    isInherited(declared, service, stack, stackRecord),
+  );
+  if (driftedPairs.length === 0) return null;
+  const descriptions = driftedPairs.map(
+    ([declared, service]) => `${service.name} (${imageDifference(declared, service, stack)})`,
+  );
+  const images = driftedPairs.map(
+    ([declared, { name, image }]) => `${name} ${image} ${declaredImage(declared, stack)}`,
+  );
+  const names = driftedPairs.map(([{ name }]) => name);
+  return {
+    ...confirmation(stack.situation, `revert ${images.join(' ')}`),
+    names,
+    description: descriptions.join(', '),
+  };
+}
+
+/** Reverting such an image could downgrade a database. */
+export const inheritedDriftHold = ({ description, change }: InheritedDrift): StackPlan => ({
+  state: 'Held',
+  because: `changed before skep verified images: ${description}; reverting could be a downgrade; set the running image in the compose file, or run ${SKEP.confirm('NAME', change)} to revert it`,
+  change,
+});

@@ -1,0 +1,112 @@
+import type { DeploymentRecord } from '../../../../model/deployment.ts';
+import { currentRelease, withFailure } from '../rollback/releases.ts';
+import { type DeploymentPlan, STACK_RECHECK_MS, type StackSituation } from '../stack-plan.ts';
+import { type Evidence, evidenceOf, LATE_FAILURES } from './evidence.ts';
+import { currentOutageOf, outageExplaining, requiredBy, watchOf } from './outages.ts';
+
+/** Decides whether a deployment has failed. It has only if a service that it changed fails, and no outage explains that. */
+
+/** A service crashes as soon as the node of its database fails, but Docker marks that node down only after 15 to 20 s. */
+const NODE_DETECTION_MS = 25_000;
+/** Docker never notices a shorter outage, although it can crash every replica that needs the node. */
+const UNNOTICED_OUTAGE_MS = 20_000;
+/** How long after the start of such a burst of crashes skep waits for the next one. */
+const BURST_PATIENCE_MS = 60_000;
+
+/** Evaluates a deployment that has not been healthy yet. Its failure lasts only as long as the evidence. */
+export function withEarlyFailure(stack: StackSituation, plan: DeploymentPlan): DeploymentPlan {
+  const { failure: known, ...deployment } = plan.deployment;
+  if (plan.note && currentRelease(stack, plan.note)?.failure !== undefined) return plan;
+  // A repair of a release that has been healthy says nothing about that release.
+  const isRepair = plan.note && currentRelease(stack, plan.note);
+  const hasFailed = !isRepair && plan.failure && (plan.state === 'Failed' || plan.state === 'RolledBack');
+  const evidence = hasFailed ? evidenceOf('early', stack, plan) : [];
+  // An outage that starts after the verdict does not undo it.
+  const isKnown = ({ service, reason }: Evidence): boolean =>
+    known !== undefined && deployment.services[service]?.failure?.reason === reason;
+  const counted = evidence.filter((one) => isKnown(one) || !outageExplaining(one, deployment, stack.situation.swarm));
+  const next = withSuspects(deployment, counted, stack);
+  if (!plan.failure || counted.length === 0) return withOutageNamed(stack, { ...plan, deployment: next }, evidence);
+  // Waiting prolongs the downtime of every failed update, so skep waits only if it cannot reach a node itself.
+  const isInDoubt = stack.situation.nodes.some(({ machine, member }) => !machine.engine && member?.state === 'ready');
+  if (known === undefined && isInDoubt && mayBeOutage(stack, next))
+    return { ...plan, deployment: next, isUndecided: true, recheckMs: STACK_RECHECK_MS };
+  return { ...plan, deployment: { ...next, failure: plan.failure.summary } };
+}
+
+/** Evaluates a deployment within its watch. A failure is final: the release is no longer a rollback target. */
+export function withLateFailure(stack: StackSituation, plan: DeploymentPlan): DeploymentPlan {
+  const { note } = plan;
+  const release = note && currentRelease(stack, note);
+  if (!release || release.failure !== undefined) return plan;
+  const { deployment } = plan;
+  const { endsAt } = watchOf(stack, release, deployment);
+  const evidence = evidenceOf('late', stack, plan).filter(({ at }) => at > release.at && at <= endsAt);
+  const counted = evidence.filter((one) => !outageExplaining(one, deployment, stack.situation.swarm));
+  const burstAt = startOfBurst(stack, deployment, counted);
+  const hasRecovered = burstAt !== null && stack.situation.now - burstAt >= BURST_PATIENCE_MS;
+  const isEnough = !hasRecovered && (counted.length > 1 || counted.some(({ isWeak }) => !isWeak));
+  const next = withSuspects(deployment, isEnough ? counted : [], stack);
+  const [first] = counted;
+  if (!first || !isEnough) return withOutageNamed(stack, { ...plan, deployment: next }, evidence);
+  const names = new Set(counted.flatMap(({ service, reason }) => (reason === first.reason ? service : [])));
+  const failure = `${LATE_FAILURES[first.reason]([...names].join(', '))} after the deployment`;
+  if (burstAt === null && !mayBeOutage(stack, next))
+    return { ...plan, note: withFailure(note, release.hash, failure), deployment: { ...next, failure } };
+  // Between two crashes all tasks run.
+  const state = plan.state === 'Healthy' ? ({ state: 'Degraded', because: failure } as const) : {};
+  return { ...plan, ...state, deployment: next, isUndecided: true, recheckMs: STACK_RECHECK_MS };
+}
+
+/** After its watch, a deployment cannot fail any more, but an outage must still not look like a reason to roll it back. */
+export function withCurrentOutage(stack: StackSituation, plan: DeploymentPlan): DeploymentPlan {
+  if (plan.state !== 'Degraded') return plan;
+  const [outage] = Object.keys(plan.deployment.services).flatMap(
+    (name) => currentOutageOf(name, stack, plan.deployment) ?? [],
+  );
+  return outage === undefined ? plan : { ...plan, outage };
+}
+
+/** When the crashes started, if one brief outage of a dependency can explain them all. Otherwise null. */
+function startOfBurst(stack: StackSituation, { services }: DeploymentRecord, evidence: readonly Evidence[]) {
+  if (evidence.length === 0 || !evidence.every(({ service, isWeak }) => isWeak && mayNeedOtherNode(service, stack)))
+    return null;
+  const times = evidence.map(({ at }) => at);
+  // Docker retains only the last few tasks of a crash loop.
+  const start = Math.min(...times, ...Object.values(services).flatMap(({ failure }) => failure?.at ?? []));
+  return Math.max(...times) - start < UNNOTICED_OUTAGE_MS ? start : null;
+}
+
+const mayNeedOtherNode = (name: string, stack: StackSituation): boolean =>
+  stack.situation.swarm.members.length > 1 && requiredBy(name, stack).length > 0;
+
+/** Marks exactly these services as failed. */
+function withSuspects(deployment: DeploymentRecord, evidence: readonly Evidence[], { situation }: StackSituation) {
+  const services = Object.entries(deployment.services).map(([name, { failure, ...change }]) => {
+    const reason = evidence.find(({ service }) => service === name)?.reason;
+    return [name, reason ? { ...change, failure: { reason, at: failure?.at ?? situation.now } } : change] as const;
+  });
+  return { ...deployment, services: Object.fromEntries(services) };
+}
+
+/** Whether each failed service has a dependency whose node may have failed without Docker having noticed yet. */
+const mayBeOutage = (stack: StackSituation, { services }: DeploymentRecord): boolean =>
+  stack.situation.swarm.members.length > 1 &&
+  Object.entries(services).every(
+    ([name, { failure }]) =>
+      !failure || (stack.situation.now - failure.at < NODE_DETECTION_MS && mayNeedOtherNode(name, stack)),
+  );
+
+/** Puts the root cause first in the message of a stack that is failing because of an outage. */
+function withOutageNamed(stack: StackSituation, plan: DeploymentPlan, evidence: readonly Evidence[]): DeploymentPlan {
+  const { deployment, state, because } = plan;
+  if (state !== 'Degraded' && state !== 'Failed' && state !== 'RolledBack') return plan;
+  const [outage] = [
+    ...Object.values(deployment.services).flatMap(({ outage: one }) =>
+      one && one.endedAt === undefined ? one.cause : [],
+    ),
+    ...evidence.flatMap((one) => outageExplaining(one, deployment, stack.situation.swarm) ?? []),
+  ];
+  if (outage === undefined) return plan;
+  return { ...plan, outage, because: `${outage}, so failures do not count against the deployment; ${because}` };
+}

@@ -1,0 +1,108 @@
+import type { FailureReason } from '../../../../model/deployment.ts';
+import { LABEL } from '../../../../model/swarm/labels.ts';
+import { dependenciesOf } from '../deployment/order.ts';
+import { hasJobFailed, isJobRunning } from '../jobs/one-shot.ts';
+import type { DeploymentPlan, StackSituation } from '../stack-plan.ts';
+import { firstHealthProblem } from './health.ts';
+import { failedChecks } from './http-checks.ts';
+import { withdrawalOf } from './old-tasks.ts';
+import { downNodesOf } from './outages.ts';
+import { rollbackReasonsOf } from './stopped-updates.ts';
+
+/** What shows that a service has failed. blame.ts decides whether that counts against the deployment. */
+
+export interface Evidence {
+  readonly service: string;
+  readonly reason: FailureReason;
+  /** When the service failed, in ms since the epoch. */
+  readonly at: number;
+  /** If one task failed: the ID of its node, or null if that is unknown. */
+  readonly node?: string | null;
+  /** True: it may be an accident, and counts only together with other evidence. */
+  readonly isWeak?: boolean;
+}
+
+type Source = (stack: StackSituation, plan: DeploymentPlan) => readonly Evidence[];
+
+/** Completes "… after the deployment", for a failure within the watch. */
+export const LATE_FAILURES: Readonly<Record<FailureReason, (services: string) => string>> = {
+  Crashed: (services) => `tasks of ${services} crashed`,
+  UpdateStopped: (services) => `${services} was rolled back`,
+  JobFailed: (services) => `job ${services} failed`,
+  CheckFailed: () => 'an HTTP check got error responses',
+  Timeout: (services) => `${services} became unhealthy`,
+};
+
+const crashes: Source = ({ liveServices }) =>
+  liveServices.flatMap(({ name, deployment: { crashedAt = [], crashedOn = [], givenUp } = {} }) =>
+    // Docker does not give a task that it has given up another chance to crash.
+    crashedAt.map((at, i) => ({ service: name, reason: 'Crashed', at, node: crashedOn[i] ?? null, isWeak: !givenUp })),
+  );
+
+/** Docker may have discarded the error of the last task, which is then at least as old as the submission. */
+const failedAt = (name: string, { liveServices }: StackSituation, { note }: DeploymentPlan): number =>
+  Math.max(liveServices.find((service) => service.name === name)?.deployment?.error?.at ?? 0, note?.at ?? 0);
+
+const dockerRollbacks: Source = (stack, { note }) =>
+  Object.keys(note?.rolledBack ?? {}).map((service) => ({ service, reason: 'UpdateStopped', at: stack.situation.now }));
+
+/** The services that Docker has received in this deployment. Those of later waves still have an earlier version. */
+const submittedServices = ({ desired, liveServices }: StackSituation) =>
+  liveServices.filter(({ name, labels }) =>
+    desired.services.some((declared) => declared.name === name && declared.hash === labels[LABEL.deployed]),
+  );
+
+const stoppedUpdates: Source = (stack, plan) => {
+  const { note } = plan;
+  const paused = submittedServices(stack).filter(({ deployment }) => deployment?.stopped === 'paused');
+  const rolledBack = Object.keys(note ? rollbackReasonsOf(stack, note) : {}).filter(
+    (name) => note?.hash === stack.desired.hash || note?.attempt?.submitted?.[name] !== undefined,
+  );
+  return [...paused.map(({ name }) => name), ...rolledBack].map((service) => ({
+    service,
+    reason: 'UpdateStopped',
+    at: failedAt(service, stack, plan),
+  }));
+};
+
+/** A withdrawn version has no task left that could show its failure. */
+const withdrawals: Source = (stack, { deployment }) =>
+  stack.liveServices.flatMap((service) => {
+    const { at } = withdrawalOf(service, stack, deployment) ?? {};
+    const { reason = 'UpdateStopped' } = deployment.services[service.name]?.failure ?? {};
+    return at === undefined ? [] : { service: service.name, reason, at };
+  });
+
+const failedJobs: Source = (stack, plan) =>
+  submittedServices(stack)
+    .filter(hasJobFailed)
+    .map(({ name }) => ({ service: name, reason: 'JobFailed', at: failedAt(name, stack, plan) }));
+
+/** An unhealthy service that the deployment did not change is evidence against the dependencies that it did change. */
+const timeouts: Source = (stack, { failure, note, deployment }) => {
+  const { desired, situation } = stack;
+  if (failure?.services)
+    return failure.services.map((service) => ({ service, reason: failure.reason, at: situation.now }));
+  if (failure?.reason !== 'Timeout') return [];
+  return submittedServices(stack)
+    .filter((service) => isJobRunning(service, situation.swarm) || firstHealthProblem([service], note?.at ?? 0, stack))
+    .flatMap(({ name }) => {
+      if (name in deployment.services) return [name];
+      const isNodeDown = downNodesOf(situation.swarm).length > 0;
+      return isNodeDown ? [] : dependenciesOf(name, desired.services).map((dependency) => dependency.name);
+    })
+    .map((service) => ({ service, reason: 'Timeout', at: situation.now }));
+};
+
+/**
+ * The sources of evidence in each phase. Crashes before the stack was healthy do not count: an application may exit until
+ * its database is up.
+ */
+const SOURCES = {
+  early: [withdrawals, stoppedUpdates, failedJobs, timeouts],
+  late: [crashes, dockerRollbacks, failedChecks],
+} satisfies Record<string, readonly Source[]>;
+
+/** The evidence against the services that the deployment changed. */
+export const evidenceOf = (when: keyof typeof SOURCES, stack: StackSituation, plan: DeploymentPlan): Evidence[] =>
+  SOURCES[when].flatMap((source) => source(stack, plan)).filter(({ service }) => service in plan.deployment.services);

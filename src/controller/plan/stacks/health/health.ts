@@ -1,0 +1,179 @@
+import type { StackDeclaration } from '../../../../model/cluster-spec/stacks-schema.ts';
+import { SKEP } from '../../../../model/commands.ts';
+import { keptDiskAdvice } from '../../../../model/instance.ts';
+import { pinOf } from '../../../../model/policy/pin.ts';
+import { pinnedNodeFromLabels } from '../../../../model/policy/pinned-node.ts';
+import {
+  PULL_DENIED,
+  REGISTRY_UNREACHABLE,
+  SHIPPED_IMAGE_ADVICE,
+  TAG_MISSING,
+} from '../../../../model/service/image-errors.ts';
+import { SHIPPED_IMAGE_HOST } from '../../../../model/shipped-images.ts';
+import { LABEL } from '../../../../model/swarm/labels.ts';
+import type { ServiceView, SwarmView, TaskView } from '../../../../model/swarm/swarm-view.ts';
+import { acceptsTasks, isJob, occupiesNode } from '../../drains/placement.ts';
+import type { LiveSituation } from '../../situation.ts';
+
+/** The health of a stack's services, as task counts and messages. */
+
+/** Docker may take this long to start an update, and the old tasks appear healthy meanwhile. */
+const UPDATE_START_DELAY_MS = 1_000;
+/** How long a job may take to pull its image before it is reported as waiting. */
+const JOB_START_TIMEOUT_MS = 120_000;
+
+/** Whether new registry credentials may fix this task error. */
+export const mayLackLogin = (error: string): boolean =>
+  PULL_DENIED.test(error) && !REGISTRY_UNREACHABLE.test(error) && !error.includes(`${SHIPPED_IMAGE_HOST}/`);
+
+interface HealthContext {
+  readonly declared: StackDeclaration;
+  readonly situation: LiveSituation;
+}
+
+/** Docker's error, with a remediation if an image pull failed. */
+export function explainTaskError(error: string, { name, registryAuth }: StackDeclaration): string {
+  if (error.includes(`${SHIPPED_IMAGE_HOST}/`) && (PULL_DENIED.test(error) || REGISTRY_UNREACHABLE.test(error)))
+    return `the node lacks the built image: ${SHIPPED_IMAGE_ADVICE}`;
+  if (REGISTRY_UNREACHABLE.test(error)) return `${error}: the node cannot reach the registry`;
+  if (TAG_MISSING.test(error))
+    return `${error.replace(/(: manifest unknown)+$/, '')}: check the tag, or push the image`;
+  if (!mayLackLogin(error)) return error;
+  const remediation = registryAuth
+    ? `run docker login on the controller host (for an installed controller, push a login with --registry-auth-file), then ${SKEP.retry('NAME', `stack/${name}`)}`
+    : 'set registryAuth: true';
+  return `${error}: the image is not in the registry, or the nodes are denied access; for a private image, ${remediation}`;
+}
+
+/** Describes the first unhealthy service, or returns null if the stack is healthy. */
+export function firstHealthProblem(
+  services: readonly ServiceView[],
+  since: number,
+  { declared: stack, situation }: HealthContext,
+): string | null {
+  const { swarm, now } = situation;
+  if (now >= since && now - since < UPDATE_START_DELAY_MS) return 'its services were updated';
+  // See `one-shot.ts` for the jobs whose result is known.
+  for (const service of services.filter(({ deployment }) => !deployment?.job)) {
+    const { startedAt = null, monitorMs = 0, error } = service.deployment ?? {};
+    // Ignore errors of tasks that were created from a different spec.
+    const failure = error && (error.at > since || error.isOfThis) ? explainTaskError(error.why, stack) : null;
+    if (isJob(service) && failure !== null) return `job ${service.name} failed (${failure})`;
+    if (isUnderReplicated(service, swarm)) {
+      const { running, declared } = taskCountsOf([service], swarm);
+      const pendingTask = swarm.tasks.find(
+        (task) => task.serviceId === service.id && task.desired === 'running' && task.state !== 'running',
+      );
+      const detail = describePinnedWait(service, situation) ?? failure ?? withPinNamed(pendingTask, service);
+      const suffix = service.deployment?.givenUp ? ', and Docker does not restart them' : '';
+      return `${service.name} has ${running} of ${declared} tasks running${detail ? ` (${detail})` : ''}${suffix}`;
+    }
+    if (service.updating) return `${service.name} is being updated`;
+    // Ignore a future timestamp from a node whose clock is ahead.
+    const ageMs = now - (startedAt ?? 0);
+    if (ageMs >= 0 && ageMs < monitorMs) return `${service.name} has only just started`;
+  }
+  return null;
+}
+
+/** Describes the first scheduled job whose last run failed or is stuck, or returns null. */
+export function firstJobProblem(
+  jobs: readonly ServiceView[],
+  { declared: stack, situation: { swarm, now, record } }: HealthContext,
+): string | null {
+  for (const { id, name, deployment } of jobs) {
+    const { run, error } = deployment ?? {};
+    // Docker may restart a failed task.
+    const failure = run?.why ?? (run && error && error.at >= run.madeAt ? error.why : undefined);
+    if (failure !== undefined) {
+      const jobRecord = record.jobs?.[name];
+      const isScheduledBySkep = jobRecord !== undefined && !jobRecord.byOthers;
+      const remediation = isScheduledBySkep && !run?.open ? `; ${SKEP.retry('NAME', `job/${name}`)} runs it now` : '';
+      return `job ${name} failed (${explainTaskError(failure, stack)})${remediation}`;
+    }
+    const pendingTask = swarm.tasks.find(
+      (task) => task.serviceId === id && occupiesNode(task) && task.state !== 'running',
+    );
+    if (run && pendingTask && now - run.madeAt > JOB_START_TIMEOUT_MS)
+      return `${name} is waiting to run${pendingTask.detail ? ` (${pendingTask.detail})` : ''}`;
+  }
+  return null;
+}
+
+/**
+ * Explains that a pinned service is waiting for the only node that has its data. Null if that node accepts tasks or the
+ * service is not pinned.
+ */
+function describePinnedWait(
+  { name, labels }: ServiceView,
+  { swarm: { members }, record, infrastructure }: LiveSituation,
+): string | null {
+  const pinnedNode = pinnedNodeFromLabels(labels);
+  const namesakes = members.filter(({ hostname }) => hostname === pinnedNode);
+  if (pinnedNode === null || namesakes.some(acceptsTasks)) return null;
+  const waiting = `it waits for ${pinnedNode}, where its data is`;
+  if (namesakes.some(({ state }) => state === 'ready')) return `${waiting}, to accept tasks again`;
+  const state = infrastructure.machines.find(({ id }) => id === pinnedNode)?.instance?.state;
+  if (state === 'stopping' || state === 'stopped') return `${waiting}; that instance is only stopped`;
+  const check = state === 'unknown' ? '; first check in EC2 whether that instance is only stopped' : '';
+  const entry = record.backups?.services[name];
+  const keptDisk = keptDiskAdvice(infrastructure.keptDisks, pinnedNode);
+  const ifLost = keptDisk
+    ? `${waiting}; ${keptDisk}; only if you give that disk up`
+    : `${waiting}${check}; if that node is permanently lost`;
+  if (entry?.good) return `${ifLost}, restore its backup: ${SKEP.restoreLostNode(record.cluster, pinnedNode)}`;
+  // The repository may have backups of an earlier swarm.
+  const search = entry ? `, look for a backup with ${SKEP.listBackups(record.cluster, name)}; without one` : '';
+  return `${ifLost}${search}, start with an empty volume on another: set node.hostname==NODE under deploy.placement.constraints in the compose file; for a cache, add ${LABEL.data}: discard under deploy.labels instead`;
+}
+
+/**
+ * Adds the pin to Docker's message, which reports only unmet constraints. The pin does not appear in the compose files.
+ */
+function withPinNamed(task: TaskView | undefined, { labels }: ServiceView): string | null | undefined {
+  if (task?.state !== 'pending' || pinOf(labels).length === 0) return task?.detail;
+  return `${task.detail ?? 'pending'}; skep pinned it to its data for this deployment: ${pinOf(labels).join(', ')}`;
+}
+
+/** Whether the service lacks tasks. */
+export function isUnderReplicated(service: ServiceView, swarm: SwarmView): boolean {
+  const { running, declared } = taskCountsOf([service], swarm);
+  return running < declared;
+}
+
+/**
+ * Whether missing tasks return only after a forced update, because Docker has stopped restarting them or is waiting out
+ * the restart delay.
+ */
+export const needsForceUpdate = (service: ServiceView, { tasks }: SwarmView): boolean =>
+  isJob(service)
+    ? service.deployment?.job?.state === 'failed' && service.deployment.job.isService === true
+    : (service.deployment?.givenUp ?? 0) > 0 ||
+      tasks.some(({ serviceId, desired }) => serviceId === service.id && desired === 'ready');
+
+/**
+ * Counts running and desired tasks, excluding finished jobs and completed tasks. A global service's desired count is
+ * its existing tasks, including those awaiting a restart and those that Docker no longer restarts.
+ */
+export function taskCountsOf(
+  services: readonly ServiceView[],
+  { tasks }: SwarmView,
+): { running: number; declared: number } {
+  let [running, declared] = [0, 0];
+  for (const service of services) {
+    const desiredTasks = tasks.filter((task) => task.serviceId === service.id && task.desired === 'running');
+    const runningCount = desiredTasks.filter((task) => task.state === 'running').length;
+    if (isJob(service)) {
+      declared += desiredTasks.length;
+      running += runningCount;
+      continue;
+    }
+    const { done = 0, givenUp = 0 } = service.deployment ?? {};
+    const restarting = tasks.filter((task) => task.serviceId === service.id && task.desired === 'ready').length;
+    const count =
+      service.replicas === null ? desiredTasks.length + restarting + givenUp : Math.max(0, service.replicas - done);
+    declared += count;
+    running += Math.min(runningCount, count);
+  }
+  return { running, declared };
+}

@@ -1,0 +1,104 @@
+import { declaredUserOf, userOf } from '../../../../model/data/data-users.ts';
+import type { DeploymentRecord, ServiceChangeRecord, Withdrawal } from '../../../../model/deployment.ts';
+import { isScheduled } from '../../../../model/jobs/schedule.ts';
+import { pinnedNodeFromLabels } from '../../../../model/policy/pinned-node.ts';
+import { hasSameMounts } from '../../../../model/restart-risks.ts';
+import type { DesiredService } from '../../../../model/stack.ts';
+import type { StackRecord } from '../../../../model/stack-record.ts';
+import { LABEL } from '../../../../model/swarm/labels.ts';
+import { REPLICAS_FIELD } from '../../../../model/swarm/spec-fields.ts';
+import type { ServiceView } from '../../../../model/swarm/swarm-view.ts';
+import { isJob } from '../../drains/placement.ts';
+import { differingFields, isComparable, servicePairsOf } from '../diff/comparison.ts';
+import { hasSafeDefaults, STACK_RECHECK_MS, type StackPlan, type StackSituation } from '../stack-plan.ts';
+import { isUnderReplicated } from './health.ts';
+
+/** The tasks that keep serving while a new version, which started first, is not healthy. Edition 2 only. */
+
+export const runsOnlyOldTasks = (service: ServiceView, stack: StackSituation): boolean =>
+  hasSafeDefaults(stack) && service.deployment?.runsOnlyOldTasks === true;
+
+type Serving = Pick<ServiceChangeRecord, 'serving' | 'servingState'>;
+
+/** The version that the service's running tasks have, as far as it is known, before `declared` is submitted. */
+export function servingOf(
+  declared: DesiredService,
+  service: ServiceView,
+  stack: StackSituation,
+  record: StackRecord | undefined,
+): Serving {
+  if (runsOnlyOldTasks(service, stack)) {
+    const { serving, servingState } = record?.deployment?.services[service.name] ?? {};
+    // The version in between may have migrated the data.
+    const { mayRestart: _, ...state } = servingState ?? {};
+    return { ...(serving && { serving }), ...(servingState && { servingState: state }) };
+  }
+  const { labels, image, replicas, deployment } = service;
+  const serving = labels[LABEL.deployed];
+  if (!hasSafeDefaults(stack) || !serving || isJob(service)) return {};
+  const pinnedNode = pinnedNodeFromLabels(labels);
+  const isRunning = deployment?.stopped !== 'paused' && !isUnderReplicated(service, stack.situation.swarm);
+  const mayRestart = isRunning && hasSameMounts(userOf(service), declaredUserOf(stack.observed.name, declared));
+  const servingState = {
+    ...(image && { image: withDigest(image, deployment?.spec?.digest) }),
+    ...(replicas !== null && { replicas }),
+    ...(pinnedNode && { pinnedNode }),
+    ...(mayRestart && { mayRestart }),
+  };
+  return { serving, servingState };
+}
+
+export const withDigest = (image: string, digest = ''): string => (digest ? `${image.split('@')[0]}@${digest}` : image);
+
+/** Set while the service has the version to which skep has returned it from the stack's current files. */
+export function withdrawalOf(
+  { name, labels }: ServiceView,
+  { desired }: StackSituation,
+  deployment: DeploymentRecord | undefined,
+): Withdrawal | undefined {
+  const change = deployment?.hash === desired.hash ? deployment.services[name] : undefined;
+  return change?.serving === labels[LABEL.deployed] ? change?.withdrawal : undefined;
+}
+
+/**
+ * Unhealthy services, which a retry or a new version of the stack redeploys. Excludes jobs, which would run again, and
+ * services that would lose their only healthy tasks (see `oldTaskHold`).
+ */
+export const unhealthyServices = (stack: StackSituation): readonly string[] =>
+  stack.liveServices
+    .filter((service) => !isJob(service) && !isScheduled(service.labels) && !runsOnlyOldTasks(service, stack))
+    .filter((service) => service.deployment?.stopped || isUnderReplicated(service, stack.situation.swarm))
+    .map(({ name }) => name);
+
+/** A change to these fields creates no task. */
+const SERVICE_FIELDS = [
+  REPLICAS_FIELD,
+  'deploy.labels',
+  'deploy.placement',
+  'deploy.update_config',
+  'deploy.rollback_config',
+];
+
+/**
+ * Docker handles an update that creates no task by keeping the replica's new task, healthy or not, and stopping its old
+ * one (swarmkit, orchestrator/update, useExistingTask). Null if the submission of these services would not do that.
+ */
+export function oldTaskHold(
+  stack: StackSituation,
+  names: readonly string[],
+  record: StackRecord | undefined,
+): StackPlan | null {
+  const [, service] =
+    servicePairsOf(stack).find(([declared, live]) => {
+      if (!names.includes(live.name) || !runsOnlyOldTasks(live, stack)) return false;
+      if (!isComparable(live, stack)) return live.labels[LABEL.deployed] === declared.hash;
+      const fields = differingFields(declared, live, stack, record?.verified?.[live.name]);
+      return fields.every((field) => SERVICE_FIELDS.includes(field));
+    }) ?? [];
+  if (!service) return null;
+  return {
+    state: service.deployment?.stopped ? 'Failed' : 'Deploying',
+    because: `${service.name} is not updated until its new task is healthy, because Docker would stop the old one; a version with another image or other settings replaces that task at once`,
+    recheckMs: STACK_RECHECK_MS,
+  };
+}

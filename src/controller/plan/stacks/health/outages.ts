@@ -1,0 +1,147 @@
+import { durationMs } from '../../../../model/cluster-spec/duration.ts';
+import { userOf } from '../../../../model/data/data-users.ts';
+import type { DeploymentRecord, ServiceChangeRecord } from '../../../../model/deployment.ts';
+import { pinnedNodeFromLabels } from '../../../../model/policy/pinned-node.ts';
+import type { Release, StackRecord } from '../../../../model/stack-record.ts';
+import type { Member, ServiceView, SwarmView } from '../../../../model/swarm/swarm-view.ts';
+import { isJob } from '../../drains/placement.ts';
+import { dependenciesOf } from '../deployment/order.ts';
+import { servicesOf } from '../diff/differences.ts';
+import { currentRelease } from '../rollback/releases.ts';
+import type { StackSituation } from '../stack-plan.ts';
+import { taskCountsOf } from './health.ts';
+
+/** Outages that a deployment did not cause, and that make its services fail: of a node, or of a dependency. */
+
+const DEFAULT_WATCH = '5m';
+/** Outages extend the watch by at most this much. */
+const MAX_EXTENSION_MS = 30 * 60_000;
+/** A service may still crash for this long after its dependency has returned. */
+const RECOVERY_MS = 30_000;
+
+/** When the watch of a release ends. It starts again after each outage, and is incomplete if it then reaches its bound. */
+export function watchOf({ declared }: StackSituation, { at }: Release, { services }: DeploymentRecord) {
+  const lengthMs = durationMs(declared.watch ?? DEFAULT_WATCH);
+  const restarts = Object.values(services).flatMap(({ outage }) =>
+    outage ? (outage.endedAt ?? Number.POSITIVE_INFINITY) : [],
+  );
+  const [wanted, bound] = [Math.max(at, ...restarts) + lengthMs, at + lengthMs + MAX_EXTENSION_MS];
+  return { endsAt: Math.min(wanted, bound), isComplete: wanted <= bound, bound };
+}
+
+/**
+ * The services without which this one may fail. Few files declare `depends_on` for Swarm, so they include the services
+ * with data in its own stack and in the stacks of `after`.
+ */
+export function requiredBy(
+  name: string,
+  stack: Pick<StackSituation, 'declared' | 'desired' | 'liveServices'> & { situation: { swarm: SwarmView } },
+): readonly ServiceView[] {
+  const { declared, desired, liveServices, situation } = stack;
+  const isDependency = (of: string, other: string): boolean =>
+    dependenciesOf(of, desired.services).some((service) => service.name === other);
+  const declaredDependencies = dependenciesOf(name, desired.services).map((service) => service.name);
+  const hasMounts = (service: ServiceView) =>
+    !userOf(service).isDiscarded && Object.keys(userOf(service).kinds).length > 0;
+  return [...liveServices, ...declared.after.flatMap((other) => servicesOf(other, situation.swarm))].filter(
+    (other) =>
+      other.name !== name &&
+      !isJob(other) &&
+      (declaredDependencies.includes(other.name) || (hasMounts(other) && !isDependency(other.name, name))),
+  );
+}
+
+/** `unknown` is normal after a change of the Raft leader. */
+export const downNodesOf = ({ members }: SwarmView): readonly Member[] =>
+  members.filter(({ state }) => state === 'down' || state === 'disconnected');
+
+/** Records the outages that are in progress, and the end of those that are over. */
+export function withOutages(
+  stack: StackSituation,
+  record: StackRecord | undefined,
+  deployment: DeploymentRecord,
+): DeploymentRecord {
+  const { swarm, now } = stack.situation;
+  if (!record || deployment.phase === 'check' || deployment.phase === 'done') return deployment;
+  const release = currentRelease(stack, record);
+  // A move or restore suspends the stack's planning, so the outage that it caused may be seen only after the watch.
+  if (release && now > watchOf(stack, release, deployment).bound) return deployment;
+  const downNodes = {
+    ...Object.fromEntries(Object.entries(deployment.downNodes ?? {}).map(([id, until]) => [id, until ?? now])),
+    ...Object.fromEntries(downNodesOf(swarm).map(({ id }) => [id, null])),
+  };
+  const services = Object.entries(deployment.services).map(([name, change]) => {
+    const outage = outageOf(name, stack, deployment);
+    return [name, outage ? { ...change, outage } : change] as const;
+  });
+  const hasDownNodes = Object.keys(downNodes).length > 0;
+  return { ...deployment, services: Object.fromEntries(services), ...(hasDownNodes && { downNodes }) };
+}
+
+/** The outage in progress of something that the service needs, or null. */
+export function currentOutageOf(name: string, stack: StackSituation, deployment: DeploymentRecord): string | null {
+  const { swarm } = stack.situation;
+  const required = requiredBy(name, stack);
+  const unchanged = required.filter((service) => !(service.name in deployment.services));
+  const isDown = (service: ServiceView): boolean => {
+    const { running, declared } = taskCountsOf([service], swarm);
+    return running === 0 && declared > 0;
+  };
+  const own = stack.liveServices.filter((service) => service.name === name);
+  for (const service of [...required.filter(isDown), ...own]) {
+    const nodes = nodesMissedBy(service, swarm).map(({ hostname }) => hostname);
+    if (nodes.length > 0) return `${service.name} lost its node ${nodes.join(' or ')}`;
+  }
+  const down = unchanged.find(isDown);
+  if (down) return `${down.name} went down`;
+  const hanging = unchanged.find(({ isHanging }) => isHanging);
+  return hanging ? `${hanging.name} fails its health check` : null;
+}
+
+function outageOf(name: string, stack: StackSituation, deployment: DeploymentRecord): ServiceChangeRecord['outage'] {
+  const { now } = stack.situation;
+  const cause = currentOutageOf(name, stack, deployment);
+  if (cause !== null) return { cause };
+  const unchanged = requiredBy(name, stack).filter((service) => !(service.name in deployment.services));
+  const previous = deployment.services[name]?.outage;
+  if (previous && previous.endedAt === undefined) return { ...previous, endedAt: now };
+  // A restart may have fallen between two observations.
+  const since = previous?.endedAt ?? deployment.startedAt;
+  for (const { name: other, replicas, deployment: facts } of unchanged) {
+    const startedAt = facts?.startedAt ?? 0;
+    if (replicas === 1 && startedAt > since && startedAt <= now)
+      return { cause: `${other} restarted`, endedAt: startedAt };
+  }
+  return previous;
+}
+
+/** The down nodes that may be the reason why the service lacks a task. */
+function nodesMissedBy({ id, labels }: ServiceView, swarm: SwarmView): readonly Member[] {
+  const down = downNodesOf(swarm);
+  if (down.length === 0) return [];
+  const tasks = swarm.tasks.filter(({ serviceId, desired }) => serviceId === id && desired !== 'shutdown');
+  const pinnedNode = pinnedNodeFromLabels(labels);
+  const isUnplaced = tasks.some(({ nodeId }) => nodeId === null);
+  return down.filter(
+    (member) =>
+      (isUnplaced && member.hostname === (pinnedNode ?? member.hostname)) ||
+      tasks.some(({ nodeId }) => nodeId === member.id),
+  );
+}
+
+/**
+ * The outage that explains a failure, or null.
+ * @param node the ID of the failed task's node, if the failure is that of one task. Null if it is unknown
+ */
+export function outageExplaining(
+  { service, at, node }: { readonly service: string; readonly at: number; readonly node?: string | null },
+  { services, downNodes = {} }: DeploymentRecord,
+  { members }: SwarmView,
+): string | null {
+  const covers = (endedAt: number | null | undefined): boolean => endedAt == null || at <= endedAt + RECOVERY_MS;
+  const { outage } = services[service] ?? {};
+  if (outage && covers(outage.endedAt)) return outage.cause;
+  const [id] =
+    Object.entries(downNodes).find(([other, until]) => (node === null || node === other) && covers(until)) ?? [];
+  return id === undefined ? null : `node ${members.find((member) => member.id === id)?.hostname ?? id} went down`;
+}

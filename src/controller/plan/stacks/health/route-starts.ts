@@ -1,0 +1,77 @@
+import { durationMs } from '../../../../model/cluster-spec/duration.ts';
+import { fromIsoTime } from '../../../../model/iso-time.ts';
+import { type HttpCheck, withoutCertificateFaults } from '../../../../model/sites/http-check.ts';
+import { routeUrlOf } from '../../../../model/sites/route.ts';
+import type { StackRecord } from '../../../../model/stack-record.ts';
+import type { ServiceView } from '../../../../model/swarm/swarm-view.ts';
+import { dependenciesOf } from '../deployment/order.ts';
+import { servicePairsOf } from '../diff/comparison.ts';
+import { releasesOf } from '../rollback/release-list.ts';
+import { hasSafeDefaults, STACK_RECHECK_MS, type StackPlan, type StackSituation } from '../stack-plan.ts';
+
+/** Docker reports a task without a health check as running before it listens. In edition 2, its route's check stands in. */
+
+/** The routed service and its dependencies. */
+export function servicesBehind({ service }: { readonly service: string }, { declared, desired }: StackSituation) {
+  const routed = `${declared.name}_${service}`;
+  return [routed, ...dependenciesOf(routed, desired.services).map(({ name }) => name)];
+}
+
+/**
+ * Keeps a deployment whose tasks all run from becoming healthy while a route that worked before responds with 502, for at
+ * most the stack's timeout, or until a service crashes twice. Null if there is nothing to wait for. Other errors count in the watch.
+ */
+export function awaitRoutes(stack: StackSituation, record: StackRecord): StackPlan | null {
+  const { observed, declared, desired, situation } = stack;
+  const { hash, services: changes = {}, passingChecks = [] } = record.deployment ?? {};
+  const hasBeenHealthy = record.isClean || releasesOf(record)[0]?.hash === desired.hash;
+  if (!hasSafeDefaults(stack) || observed.rollback || hash !== desired.hash || hasBeenHealthy) return null;
+  const unchecked = servicePairsOf(stack).flatMap(([{ name, startup, isOneShot, job }, live]) => {
+    const change = changes[name];
+    return startup || isOneShot || job || !change || change.isNew || change.withdrawal ? [] : live;
+  });
+  const checks = withoutCertificateFaults(situation.httpChecks);
+  for (const route of declared.routes ?? []) {
+    const url = routeUrlOf(route.host);
+    const check = checks.find((one) => one.route && one.url === url);
+    const starting = unchecked.filter(({ name }) => servicesBehind(route, stack).includes(name));
+    if (!check || starting.length === 0 || !passingChecks.includes(`route ${url}`)) continue;
+    const crashed = crashLoopOf(starting, check);
+    if (crashed) return crashed;
+    // Ignore a future timestamp from a node whose clock is ahead.
+    const starts = starting.map(({ deployment }) => deployment?.startedAt ?? 0).filter((at) => at <= situation.now);
+    const checkedAt = check.checkedAt ? fromIsoTime(check.checkedAt) : 0;
+    const waiting = { state: 'Deploying', recheckMs: STACK_RECHECK_MS } as const;
+    if (checkedAt < Math.max(record.at, ...starts)) return { ...waiting, because: `waiting for the check of ${url}` };
+    // Only a response with status 502 has an upstream, apart from a service that expects TLS.
+    if (check.state !== 'Failing' || !check.upstream) continue;
+    const services = starting.map(({ name }) => name);
+    const problem = `the check of ${url} fails: ${check.because}`;
+    if (checkedAt - record.at < durationMs(declared.timeout)) {
+      const because = `${problem}; skep waits up to ${declared.timeout}, because ${services.join(', ')} has no healthcheck and may still be starting`;
+      return { ...waiting, because };
+    }
+    const summary = `not healthy after ${declared.timeout}: ${problem}`;
+    const because = `${summary}; check that ${declared.name}_${route.service} listens on port ${route.port}`;
+    return { ...waiting, state: 'Failed', because, failure: { reason: 'CheckFailed', summary, services } };
+  }
+  return null;
+}
+
+/** Between two crashes all tasks run, so such a service would otherwise become healthy. Null if none crashes repeatedly. */
+function crashLoopOf(starting: readonly ServiceView[], { url, passedAt }: HttpCheck): StackPlan | null {
+  const crashing = starting.filter(({ deployment: { crashedAt = [], givenUp } = {} }) => {
+    const crashes = crashedAt.filter((at) => !passedAt || at >= fromIsoTime(passedAt));
+    return crashes.length >= (givenUp ? 1 : 2);
+  });
+  if (crashing.length === 0) return null;
+  const services = crashing.map(({ name }) => name);
+  const error = crashing[0]?.deployment?.error?.why;
+  const summary = `tasks of ${services.join(', ')} crashed before the check of ${url} passed${error ? `: ${error}` : ''}`;
+  return {
+    state: 'Failed',
+    because: summary,
+    recheckMs: STACK_RECHECK_MS,
+    failure: { reason: 'Crashed', summary, services },
+  };
+}

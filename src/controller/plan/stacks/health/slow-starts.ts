@@ -1,0 +1,71 @@
+import { describeDuration, durationMs } from '../../../../model/cluster-spec/duration.ts';
+import { SKEP } from '../../../../model/commands.ts';
+import type { DesiredService } from '../../../../model/stack.ts';
+import type { StackRecord } from '../../../../model/stack-record.ts';
+import { LABEL } from '../../../../model/swarm/labels.ts';
+import type { ServiceView } from '../../../../model/swarm/swarm-view.ts';
+import { servicePairsOf } from '../diff/comparison.ts';
+import { releasesOf } from '../rollback/release-list.ts';
+import { hasSafeDefaults, type StackPlan, type StackSituation } from '../stack-plan.ts';
+
+/** Updates whose new task has not passed its health check yet. Docker itself waits ten minutes. */
+
+/** Excludes a first start, and a version that has been healthy: either may be slow for reasons other than its release. */
+function startingUpdatesOf(stack: StackSituation, record: StackRecord | undefined) {
+  const isUpdate = ({ name, hash }: DesiredService, { labels, deployment }: ServiceView): boolean => {
+    const healthy = releasesOf(record).flatMap(({ services }) => services[name] ?? []);
+    return !deployment?.stopped && labels[LABEL.deployed] === hash && healthy.length > 0 && !healthy.includes(hash);
+  };
+  return servicePairsOf(stack).flatMap(([declared, service]) => {
+    const { starting } = service.deployment ?? {};
+    if (!starting || !isUpdate(declared, service)) return [];
+    // The node's clock may be behind.
+    const elapsedMs = stack.situation.now - Math.max(starting.since, record?.at ?? 0);
+    return { ...declared.startup, name: declared.name, elapsedMs, listening: starting.ports };
+  });
+}
+
+/** Reports the updates that have outlasted the patience of their files. In edition 2 they fail, until they are healthy. */
+export function withSlowStarts<Plan extends StackPlan>(stack: StackSituation, plan: Plan): Plan {
+  if (!plan.note || plan.steps?.length || (plan.state !== 'Deploying' && plan.failure?.reason !== 'Timeout'))
+    return plan;
+  const overdue = startingUpdatesOf(stack, plan.note).filter(
+    ({ elapsedMs, patienceMs }) => patienceMs !== undefined && elapsedMs >= patienceMs,
+  );
+  if (overdue.length === 0) return plan;
+  const summary = overdue
+    .map(
+      ({ name, patienceMs = 0 }) =>
+        `the new task of ${name} has not passed its health check within ${describeDuration(patienceMs)} (if it needs longer to start, raise healthcheck.start_period)`,
+    )
+    .join(', and ');
+  const because = `${summary}; for the check's last output, run ${SKEP.explain('NAME', overdue[0]?.name)}`;
+  if (plan.failure) return { ...plan, because: `${plan.because}; ${because}` };
+  if (!hasSafeDefaults(stack)) return { ...plan, because };
+  const failure = { reason: 'Timeout', summary, services: overdue.map(({ name }) => name) } as const;
+  return { ...plan, state: 'Failed', because, failure };
+}
+
+/**
+ * The services whose new task no automatic rollback may stop yet, because it may still be migrating its data.
+ * `until` completes "once the task …".
+ */
+export function possibleMigrationsOf(stack: StackSituation, record: StackRecord) {
+  const { declared, liveServices, situation } = stack;
+  if (!hasSafeDefaults(stack) || situation.now - record.at >= durationMs(declared.timeout)) return [];
+  const updates = startingUpdatesOf(stack, record).filter(
+    ({ ports = [], listening, elapsedMs, patienceMs = 0 }) =>
+      elapsedMs < patienceMs || !ports.some((port) => listening.includes(port)),
+  );
+  const firstStarts = liveServices.filter(
+    ({ id, name, deployment }) =>
+      !deployment?.job &&
+      !deployment?.error?.isOfThis &&
+      !releasesOf(record).some(({ services }) => name in services) &&
+      situation.swarm.tasks.some(({ serviceId, state }) => serviceId === id && state === 'starting'),
+  );
+  return [
+    ...updates.map(({ name }) => ({ name, until: 'listens on its port' })),
+    ...firstStarts.map(({ name }) => ({ name, until: 'is healthy' })),
+  ];
+}

@@ -1,0 +1,119 @@
+import { SKEP } from '../../../../model/commands.ts';
+import type { Withdrawal } from '../../../../model/deployment.ts';
+import type { StackRecord } from '../../../../model/stack-record.ts';
+import { LABEL } from '../../../../model/swarm/labels.ts';
+import type { ServiceView } from '../../../../model/swarm/swarm-view.ts';
+import { isJob } from '../../drains/placement.ts';
+import type { StackPlan, StackSituation } from '../stack-plan.ts';
+import { explainTaskError, isUnderReplicated, taskCountsOf } from './health.ts';
+import { runsOnlyOldTasks, unhealthyServices, withdrawalOf } from './old-tasks.ts';
+
+/** Updates that Docker paused or rolled back, or that skep withdrew. */
+
+/** The summary names this many services, and counts the rest. */
+const MAX_NAMED_SERVICES = 3;
+/** A version counts as failing for this long after one of its tasks failed. */
+const RECENT_FAILURE_MS = 3_600_000;
+
+/**
+ * Why Docker rolled back each service, by name. The reason is empty if no failed task is known. Persisted on the
+ * record, because Docker forgets a rollback on any later update, even scaling.
+ */
+export function rollbackReasonsOf(
+  { desired, liveServices, situation }: StackSituation,
+  stackRecord: StackRecord,
+): Readonly<Record<string, string>> {
+  const entries = desired.services.flatMap(({ name, hash }) => {
+    const { labels = {}, deployment } = liveServices.find((service) => service.name === name) ?? {};
+    const isAsDeclared =
+      labels[LABEL.deployed] === hash &&
+      deployment?.specHash === stackRecord.services[name] &&
+      !stackRecord.mismatches?.[name];
+    // A requested rollback is drift, unless it ends a deployment whose tasks failed: that one would fail again.
+    const { error } = deployment ?? {};
+    const isRecent = error && !error.isOfThis && error.at > Math.max(stackRecord.at, situation.now - RECENT_FAILURE_MS);
+    const isDrift = deployment?.isManualRollback && !(stackRecord.isClean ? isRecent : error);
+    const currentReason = deployment?.stopped === 'rolled back' && !isDrift ? (deployment.error?.why ?? '') : undefined;
+    const recordedReason = stackRecord.rolledBack?.[name];
+    const reason = (recordedReason || currentReason) ?? recordedReason;
+    return reason === undefined || isAsDeclared ? [] : [[name, reason] as const];
+  });
+  return Object.fromEntries(entries);
+}
+
+/**
+ * Reports paused updates and rollbacks, together with the other services that are failing, worst first. Null if no
+ * update has stopped.
+ */
+export function evaluateStoppedUpdates(
+  stack: StackSituation,
+  services: readonly ServiceView[],
+  { rolledBack = {}, services: specHashes, deployment: current }: StackRecord,
+): StackPlan | null {
+  const { declared, desired } = stack;
+  const { swarm } = stack.situation;
+  // A failed manual update is ordinary drift.
+  const isCorrected = ({ name, labels, deployment }: ServiceView): boolean =>
+    declared.drift === 'Correct' &&
+    deployment?.specHash !== specHashes[name] &&
+    desired.services.some((service) => service.name === name && service.hash === labels[LABEL.deployed]);
+  const paused = services.filter((service) => service.deployment?.stopped === 'paused' && !isCorrected(service));
+  const hasWithdrawals = services.some((service) => withdrawalOf(service, stack, current));
+  if (paused.length === 0 && Object.keys(rolledBack).length === 0 && !hasWithdrawals) return null;
+  const withCause = (summary: string, error = ''): string =>
+    error === '' ? summary : `${summary}: ${explainTaskError(error, declared)}`;
+  const problems = services.flatMap((service) => {
+    const { name, deployment } = service;
+    const { running, declared: wanted } = taskCountsOf([service], swarm);
+    const isShort = !isJob(service) && isUnderReplicated(service, swarm);
+    const share = isShort ? running / wanted : 1;
+    const counts = `${running} of ${wanted} tasks running`;
+    const withdrawal = withdrawalOf(service, stack, current);
+    if (withdrawal) return { share, text: describeWithdrawal(service, withdrawal, isShort) };
+    if (name in rolledBack) return { share, text: withCause(`${name} was rolled back`, rolledBack[name]) };
+    if (!paused.includes(service)) return isShort ? { share, text: `${name} has ${counts}` } : [];
+    // A task that started after the last failure may be about to crash too.
+    const hasSurvived = (deployment?.startedAt ?? Number.POSITIVE_INFINITY) < (deployment?.error?.at ?? 0);
+    const suffix = isShort ? `; it has ${counts}` : hasSurvived ? '; all its tasks are still running' : '';
+    return {
+      share,
+      text: withCause(`the update of ${name} stopped`, deployment?.error?.why ?? 'its tasks failed') + suffix,
+    };
+  });
+  const removed = Object.entries(rolledBack)
+    .filter(([name]) => !services.some((service) => service.name === name))
+    .map(([name, error]) => withCause(`${name} was rolled back`, error));
+  const texts = [...problems.sort((a, b) => a.share - b.share).map(({ text }) => text), ...removed];
+  const more = texts.length > MAX_NAMED_SERVICES ? [`${texts.length - MAX_NAMED_SERVICES} more affected`] : [];
+  const clauses = [...texts.slice(0, MAX_NAMED_SERVICES), ...more];
+  return {
+    state: paused.length > 0 ? 'Failed' : 'RolledBack',
+    ...withNextStep(clauses.join('; '), stack),
+    failure: { reason: 'UpdateStopped', summary: clauses.join(', ') },
+  };
+}
+
+function describeWithdrawal({ name, deployment }: ServiceView, { at, why }: Withdrawal, isShort: boolean): string {
+  const result =
+    (deployment?.startedAt ?? 0) > at ? 'the previous version was restarted' : 'the old tasks kept running';
+  return `skep withdrew the new version of ${name} (${why}), and ${isShort ? 'the previous version lacks tasks' : result}`;
+}
+
+/** The plan for a stack that still has this problem after its timeout. */
+export function timedOut(problem: string, stack: StackSituation): StackPlan {
+  const summary = `not healthy after ${stack.declared.timeout}: ${problem}`;
+  return { state: 'Failed', ...withNextStep(summary, stack), failure: { reason: 'Timeout', summary } };
+}
+
+/** A retry leaves a service alone while only its old tasks serve. */
+function withNextStep(problem: string, stack: StackSituation): Pick<StackPlan, 'because' | 'isRetryable'> {
+  const { name, images } = stack.declared;
+  const skipped = stack.liveServices.flatMap((service) => (runsOnlyOldTasks(service, stack) ? service.name : []));
+  if (skipped.length > 0 && unhealthyServices(stack).length === 0)
+    return {
+      because: `${problem}; the old tasks of ${skipped.join(', ')} serve until a new task is healthy: deploy a corrected version`,
+    };
+  const newImageHint = images === 'Follow' ? 'a new image for the tag, ' : '';
+  const because = `${problem}; ${newImageHint}a new commit or ${SKEP.retry('NAME', `stack/${name}`)} retries the deployment`;
+  return { because, isRetryable: true };
+}

@@ -1,0 +1,64 @@
+import type { StackDeclaration } from '../../../../model/cluster-spec/stacks-schema.ts';
+import { SKEP } from '../../../../model/commands.ts';
+import type { StackRecord } from '../../../../model/stack-record.ts';
+import { meetsConstraints } from '../../../../model/swarm/constraints.ts';
+import { LABEL } from '../../../../model/swarm/labels.ts';
+import type { ServiceView, SwarmView } from '../../../../model/swarm/swarm-view.ts';
+import { acceptsTasks, occupiesNode } from '../../drains/placement.ts';
+import { explainTaskError } from '../health/health.ts';
+import type { StackPlan } from '../stack-plan.ts';
+
+/** One-shot jobs, such as migrations, which must complete before their stack is deployed. */
+
+/**
+ * Gives a job whose result Docker has lost the result that the record implies: it completed if its stack has been healthy
+ * with this version. Earlier versions of skep recorded no releases, so a stack without any is not failed for this.
+ */
+export function withRecordedResult(service: ServiceView, record: StackRecord | undefined): ServiceView {
+  const { name, labels, deployment } = service;
+  if (deployment?.job?.state !== 'lost') return service;
+  const hasCompleted =
+    record?.isClean || (record?.releases?.some(({ services }) => services[name] === labels[LABEL.deployed]) ?? true);
+  const result = hasCompleted
+    ? ({ state: 'complete' } as const)
+    : ({ state: 'failed', why: 'Docker has lost its result, as when its node is removed' } as const);
+  return { ...service, deployment: { ...deployment, job: { ...deployment.job, ...result } } };
+}
+
+export const hasJobFailed = ({ deployment }: ServiceView): boolean => deployment?.job?.state === 'failed';
+
+/** A global job that no node is eligible for has nothing to run. */
+export const isJobRunning = ({ deployment, replicas, constraints }: ServiceView, { members }: SwarmView): boolean =>
+  deployment?.job?.state === 'running' &&
+  (replicas !== null || members.some((member) => acceptsTasks(member) && meetsConstraints(constraints, member)));
+
+/** Whether the job runs or is about to start. False once an attempt has failed, or if Docker finds no node for it. */
+export function isJobInProgress(service: ServiceView, swarm: SwarmView): boolean {
+  if (!isJobRunning(service, swarm) || service.deployment?.job?.why) return false;
+  const tasks = swarm.tasks.filter((task) => task.serviceId === service.id && occupiesNode(task));
+  return tasks.length === 0 || tasks.some(({ detail }) => !detail?.startsWith('no suitable node'));
+}
+
+/** Reports the first job that Docker no longer retries, or returns null. */
+export function firstFailedJob(services: readonly ServiceView[], declared: StackDeclaration): StackPlan | null {
+  const failed = services.find(hasJobFailed);
+  if (!failed) return null;
+  const cause = explainTaskError(failed.deployment?.job?.why ?? '', declared);
+  const summary = `job ${failed.name} failed (${cause})`;
+  const because = `${summary}; a change to the job or ${SKEP.retry('NAME', `stack/${declared.name}`)} runs it again`;
+  return { state: 'Failed', because, isRetryable: true, failure: { reason: 'JobFailed', summary } };
+}
+
+/** Describes the first job that has yet to complete, or returns null. */
+export function firstRunningJob(
+  services: readonly ServiceView[],
+  declared: StackDeclaration,
+  swarm: SwarmView,
+): string | null {
+  const job = services.find((service) => isJobRunning(service, swarm));
+  if (!job) return null;
+  const why = job.deployment?.job?.why;
+  if (why) return `job ${job.name} failed (${explainTaskError(why, declared)}), and Docker is retrying it`;
+  const pending = swarm.tasks.find((task) => task.serviceId === job.id && occupiesNode(task) && task.nodeId === null);
+  return `waiting for job ${job.name} to complete${pending?.detail ? ` (${pending.detail})` : ''}`;
+}

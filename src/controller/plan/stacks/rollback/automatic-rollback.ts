@@ -1,0 +1,91 @@
+import { SKEP } from '../../../../model/commands.ts';
+import { formatUtcTime, fromIsoTime } from '../../../../model/iso-time.ts';
+import { limitedTo, refusalOf, risksOf } from '../../../../model/rollback-risks.ts';
+import type { StackRecord } from '../../../../model/stack-record.ts';
+import type { RollbackTarget } from '../../../../model/status/rollback-status.ts';
+import { SLOW_RECHECK_MS } from '../../situation.ts';
+import { possibleMigrationsOf } from '../health/slow-starts.ts';
+import { causeOf, STACK_RECHECK_MS, type StackPlan, type StackSituation } from '../stack-plan.ts';
+import { currentRelease, describeRelease, targetsOf, withLastCommit } from './releases.ts';
+import { startRollback } from './rollback-requests.ts';
+import { withRoutesNoted } from './rollback-routes.ts';
+import { wayBackStatusOf } from './rollback-targets.ts';
+import { withoutSteps } from './withdraw.ts';
+
+/** Names the way back to the last healthy release after a failure, and takes it if the spec says so and it has no risk. */
+
+/** @param plan the plan for the stack's current files */
+export function withWayBack(stack: StackSituation, previous: StackRecord, plan: StackPlan): StackPlan {
+  if (!plan.note) return plan;
+  const note = withRoutesNoted(stack, withLastCommit(stack, plan.note), plan);
+  const { deployment } = note;
+  const current = currentRelease(stack, note);
+  const status = wayBackStatusOf(stack, note);
+  const described = {
+    ...withRecentCrashes(stack, note, plan),
+    cause: causeOf(plan),
+    note,
+    ...(current?.failure && { lateFailure: current.failure }),
+    ...status,
+  };
+  const [release] = targetsOf(note, stack.desired.hash);
+  const { lastHealthy, rollbackTargets: [target] = [] } = status;
+  if (!release || !target || !lastHealthy) return described;
+
+  const isAutomatic = stack.declared.onFailure === 'Rollback';
+  const hasFailed = current ? current.failure !== undefined : plan.state === 'Failed' || plan.state === 'RolledBack';
+  if (!hasFailed || plan.outage || plan.isUndecided)
+    return isAutomatic && deployment?.phase === 'watch' ? { recheckMs: STACK_RECHECK_MS, ...described } : described;
+  const withClauses = (...clauses: readonly string[]) => [described.because, ...clauses].join('; ');
+  if (target.steps.length === 0) {
+    const jobs = target.jobs.map(({ name }) => name).join(', ');
+    const since = jobs && `, but job ${jobs} has run since, and may have changed the data`;
+    const unchanged = release.commit || jobs ? [`the stack still has ${describeRelease(release)}${since}`] : [];
+    const because = withClauses(...unchanged, ...backupsOf(target));
+    return { ...described, lastHealthy: { ...lastHealthy, isRunning: true }, because };
+  }
+  const why = current?.failure ?? deployment?.failure;
+  const isDue = isAutomatic && why !== undefined && !plan.awaitsWithdrawal;
+  if (isDue && risksOf(target).length === 0) {
+    const migration = possibleMigrationsOf(stack, note).find(({ name }) =>
+      target.steps.some((step) => step.service === name),
+    );
+    if (migration) {
+      const wait = `skep rolls back once the new task of ${migration.name} ${migration.until}, or after ${stack.declared.timeout}, because it may be migrating data`;
+      const advice = adviceOf(target, describeRelease(release), stack.observed.name, false);
+      return { ...described, because: withClauses(wait, ...advice), recheckMs: SLOW_RECHECK_MS };
+    }
+    return startRollback(stack, withoutSteps({ ...plan, note }, previous), release, { by: null, why });
+  }
+  if (described.state === 'Healthy') return described;
+  const advice = adviceOf(target, describeRelease(release), stack.observed.name, isDue);
+  return { ...described, because: withClauses(...advice, ...backupsOf(target)) };
+}
+
+/** @param isDue skep would have rolled back by itself, if there were no risk */
+function adviceOf(target: RollbackTarget, release: string, stack: string, isDue: boolean): readonly string[] {
+  const refusal = refusalOf(target);
+  const refused = refusal ? [`the whole stack cannot be rolled back, because ${refusal.why}`] : [];
+  if (refusal?.others.length === 0) return refused;
+  const risks = risksOf(limitedTo(target, refusal?.others)).join(', and ');
+  const command = SKEP.rollback('NAME', stack, { services: refusal?.others });
+  const goal = `to return ${refusal ? 'the other services ' : ''}to ${release}`;
+  if (risks === '') return [...refused, `${goal}, run ${command}`];
+  return isDue && !refusal
+    ? [`not rolled back automatically, because ${risks}: ${goal} despite that, run ${command}`]
+    : [...refused, `${goal}, although ${risks}, run ${command}`];
+}
+
+const backupsOf = ({ backups }: RollbackTarget): readonly string[] =>
+  backups.map(
+    ({ service, id, at }) =>
+      `${service} was backed up before the job: snapshot ${id.slice(0, 8)} of ${formatUtcTime(fromIsoTime(at))}`,
+  );
+
+/** Between two crashes all tasks run. A failed release is not Healthy until its tasks have stopped crashing. */
+function withRecentCrashes(stack: StackSituation, record: StackRecord, plan: StackPlan): StackPlan {
+  const { failure, at: healthyAt = 0 } = currentRelease(stack, record) ?? {};
+  if (failure === undefined || plan.state !== 'Healthy') return plan;
+  const isCrashing = stack.liveServices.some(({ deployment }) => deployment?.crashedAt?.some((at) => at > healthyAt));
+  return isCrashing ? { ...plan, state: 'Degraded', because: failure, recheckMs: STACK_RECHECK_MS } : plan;
+}

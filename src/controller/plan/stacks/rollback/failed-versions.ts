@@ -1,0 +1,77 @@
+import { SKEP } from '../../../../model/commands.ts';
+import { canonicalJson, sha256 } from '../../../../model/hash.ts';
+import type { DesiredService } from '../../../../model/stack.ts';
+import type { StackRecord } from '../../../../model/stack-record.ts';
+import { LABEL } from '../../../../model/swarm/labels.ts';
+import { confirmation } from '../../confirmation.ts';
+import { changedFields, ONLY_VALUES_CHANGED } from '../diff/changed-fields.ts';
+import { declaredImage } from '../diff/comparison.ts';
+import { servicesBehind } from '../health/route-starts.ts';
+import type { StackPlan, StackSituation } from '../stack-plan.ts';
+
+/** Any change to a stack's files ends its rollback. That must not bring back a version that is known to fail. */
+
+/** The service as its compose files write it, with its image, but without the values of other variables. */
+const definitionOf = (service: DesiredService, stack: StackSituation): string =>
+  service.fields ? sha256(canonicalJson([declaredImage(service, stack), service.fields])).slice(0, 12) : service.hash;
+
+/** A variable that several services share may change for another reason. It may be the correction if nothing else had changed. */
+function hasFailed(service: DesiredService, stack: StackSituation, { failedVersions }: StackRecord): boolean {
+  const failed = failedVersions?.[service.name];
+  const live = stack.liveServices.find(({ name }) => name === service.name);
+  if (!failed || failed.inputs || live?.labels[LABEL.deployed] === service.hash) return false;
+  if (failed.hash === service.hash) return true;
+  const changed = live ? changedFields(live, service) : null;
+  return failed.definition === definitionOf(service, stack) && changed !== ONLY_VALUES_CHANGED;
+}
+
+/** Whether the files change one of the services that may have caused a failed check. That clears the others. */
+const correctsSuspect = (stack: StackSituation, record: StackRecord): boolean =>
+  Object.entries(record.failedVersions ?? {}).some(([name, { isSuspect, hash, definition }]) => {
+    const service = stack.desired.services.find((declared) => declared.name === name);
+    if (!isSuspect || service?.hash === hash) return false;
+    if (!service || definitionOf(service, stack) !== definition) return true;
+    // A job is not rolled back, so `hasFailed` cannot tell whether its definition had changed.
+    return !service.isOneShot && !hasFailed(service, stack, record);
+  });
+
+/** Notes the services that have failed in the deployment that is being rolled back. New files may retry a withdrawn one. */
+export function withFailedVersions(stack: StackSituation, record: StackRecord): StackRecord {
+  const { declared, desired } = stack;
+  const { hash, services = {} } = record.deployment ?? {};
+  const failed = desired.services.filter(
+    ({ name }) => hash === desired.hash && services[name]?.failure && !services[name].withdrawal,
+  );
+  if (failed.length === 0) return record;
+  // A failed check counts against every changed service, but those behind a route are the likely cause.
+  const routed = (declared.routes ?? []).flatMap((route) => servicesBehind(route, stack));
+  const isAnyRouted = failed.some(({ name, isOneShot }) => routed.includes(name) && !isOneShot);
+  const versions = failed.flatMap((service) => {
+    const isSuspect = services[service.name]?.failure?.reason === 'CheckFailed';
+    if (isSuspect && isAnyRouted && !routed.includes(service.name)) return [];
+    const version = { hash: service.hash, definition: definitionOf(service, stack), ...(isSuspect && { isSuspect }) };
+    return [[service.name, version] as const];
+  });
+  return { ...record, failedVersions: { ...record.failedVersions, ...Object.fromEntries(versions) } };
+}
+
+const approvalOf = ({ observed, desired, situation }: StackSituation) =>
+  confirmation(situation, `deploy ${observed.name} ${desired.hash} although it has failed`);
+
+/** Null if the files would deploy no such version, or an operator has confirmed them. */
+export function failedVersionHold(stack: StackSituation, record: StackRecord): StackPlan | null {
+  const isCleared = (name: string) => record.failedVersions?.[name]?.isSuspect && correctsSuspect(stack, record);
+  const names = stack.desired.services.flatMap((service) =>
+    hasFailed(service, stack, record) && !isCleared(service.name) ? service.name : [],
+  );
+  if (names.length === 0) return null;
+  const { change, isConfirmed } = approvalOf(stack);
+  const because = `the files still have the version of ${names.join(', ')} that failed and was rolled back; no service was changed; correct or revert that version, or run ${SKEP.confirm('NAME', change)} to deploy it anyway`;
+  return isConfirmed ? null : { state: 'Held', because, change };
+}
+
+/** The failed versions matter until other files start to deploy. A confirmation is consumed on use, so it ends them too. */
+export function withoutSettledVersions(stack: StackSituation, record: StackRecord): StackRecord {
+  const { failedVersions, ...rest } = record;
+  return failedVersions && record.deployment?.phase === 'check' && !approvalOf(stack).isConfirmed ? record : rest;
+}

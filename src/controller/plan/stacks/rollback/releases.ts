@@ -1,0 +1,110 @@
+import { isOneShot } from '../../../../model/jobs/one-shot.ts';
+import { isDeclaredCompatible } from '../../../../model/restart-risks.ts';
+import { isSameJson } from '../../../../model/same-json.ts';
+import type { Release, StackRecord } from '../../../../model/stack-record.ts';
+import { LABEL } from '../../../../model/swarm/labels.ts';
+import type { ServiceView } from '../../../../model/swarm/swarm-view.ts';
+import type { StackSituation } from '../stack-plan.ts';
+import { releasesOf, withReleases } from './release-list.ts';
+
+/** The healthy deployments to which a stack can return, and what has happened since each of them. */
+
+const MAX_TARGETS = 5;
+
+/** The commit of the stack's current files. A released stack has its own, which need not be the spec's. */
+export const commitOf = ({ observed: { release }, situation }: StackSituation): string | null =>
+  release ? (release.commit?.commit ?? null) : situation.desired.source.commit;
+
+/** The release of the current files, if they have become healthy. */
+export const currentRelease = ({ desired }: StackSituation, { releases: [latest] = [] }: StackRecord) =>
+  latest?.hash === desired.hash ? latest : undefined;
+
+/** The releases to which the files with this hash can be rolled back, newest first. */
+export const targetsOf = (record: StackRecord, filesHash: string): readonly Release[] =>
+  releasesOf(record)
+    .filter(({ hash, failure }) => hash !== filesHash && failure === undefined)
+    .slice(0, MAX_TARGETS);
+
+/** The record once the current files are healthy. A repair of the same files changes nothing. */
+export function withCurrentRelease(stack: StackSituation, record: StackRecord, at = stack.situation.now): StackRecord {
+  const { desired, liveServices } = stack;
+  if (currentRelease(stack, record)) return record;
+  const release: Release = {
+    hash: desired.hash,
+    at,
+    commit: record.commit,
+    services: Object.fromEntries(desired.services.map(({ name, hash }) => [name, hash])),
+    verified: record.verified ?? {},
+    jobs: liveServices.filter(hasRunOnce).map(({ name }) => name),
+  };
+  return withReleases(record, [release, ...targetsOf(record, desired.hash)]);
+}
+
+export function mapReleases(record: StackRecord, change: (release: Release) => Release): StackRecord {
+  const releases = releasesOf(record);
+  const changed = releases.map(change);
+  return changed.every((release, i) => release === releases[i]) ? record : withReleases(record, changed);
+}
+
+/** Files may be deployed before they are committed. The commit that then adds them must not be reverted after a rollback. */
+export function withLastCommit(stack: StackSituation, record: StackRecord): StackRecord {
+  const current = currentRelease(stack, record);
+  const commit = commitOf(stack);
+  if (!current || commit === null || commit === (current.lastCommit ?? current.commit)) return record;
+  return mapReleases(record, (release) => (release === current ? { ...release, lastCommit: commit } : release));
+}
+
+/**
+ * Adds to each release what the swarm will not show later: the images of services that are about to change, the jobs that
+ * have run, and the backups before them.
+ */
+export function withEventsSince({ desired, liveServices }: StackSituation, record: StackRecord): StackRecord {
+  const hashes = new Map(desired.services.map(({ name, hash }) => [name, hash]));
+  const changing = liveServices.filter(({ name, labels }) => labels[LABEL.deployed] !== hashes.get(name));
+  return mapReleases(record, (release) => {
+    const { images: knownImages, jobsSince: knownJobs = [], backups: knownBackups, ...rest } = release;
+    const running = changing.filter(({ name, labels }) => labels[LABEL.deployed] === release.services[name]);
+    const images = {
+      ...Object.fromEntries(running.flatMap(({ name, image }) => (image ? [[name, image]] : []))),
+      ...knownImages,
+    };
+    const undeclared = jobsRunSince(release, liveServices).filter((job) => !isDeclaredCompatible(job));
+    const jobsSince = [...new Set([...knownJobs, ...undeclared.map(({ name }) => name)])];
+    const taken = Object.entries(record.jobBackups ?? {}).flatMap(([service, { snapshot }]) =>
+      snapshot && snapshot.at > release.at ? [[service, snapshot] as const] : [],
+    );
+    const backups = { ...Object.fromEntries(taken), ...knownBackups };
+    // A release that runs again has nothing behind it.
+    const isRunning = release.hash === desired.hash && record.hash === desired.hash;
+    const next = {
+      ...rest,
+      ...((knownImages || running.length > 0) && { images }),
+      ...(!isRunning && jobsSince.length > 0 && { jobsSince }),
+      ...(!isRunning && Object.keys(backups).length > 0 && { backups }),
+    };
+    return isSameJson(next, release) ? release : next;
+  });
+}
+
+/** Includes migrations that are not declared as jobs. Erring here only keeps a rollback from touching a service. */
+const hasRunOnce = (service: ServiceView): boolean => isOneShot(service) || (service.deployment?.done ?? 0) > 0;
+
+export const isMigration = (service: ServiceView, { jobs }: Release): boolean =>
+  hasRunOnce(service) || jobs.includes(service.name);
+
+/** Excludes a job that the release no longer declared, and that was removed only after the release became healthy. */
+export const jobsRunSince = (release: Release, services: readonly ServiceView[]): readonly ServiceView[] =>
+  changedSince(release, services).filter(
+    (service) =>
+      isMigration(service, release) && (service.name in release.services || !release.jobs.includes(service.name)),
+  );
+
+/** The services that have another version than in the release, or are not part of it. */
+export const changedSince = (release: Release, services: readonly ServiceView[]): readonly ServiceView[] =>
+  services.filter(({ name, labels }) => labels[LABEL.deployed] !== release.services[name]);
+
+export const withFailure = (record: StackRecord, hash: string, failure: string): StackRecord =>
+  mapReleases(record, (release) => (release.hash === hash ? { failure, ...release } : release));
+
+export const describeRelease = ({ commit }: Release, isLatest = true): string =>
+  `${isLatest ? 'the last' : 'an earlier'} healthy deployment${commit ? ` (commit ${commit.slice(0, 8)})` : ''}`;

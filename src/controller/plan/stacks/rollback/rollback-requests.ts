@@ -1,0 +1,116 @@
+import { SKEP } from '../../../../model/commands.ts';
+import type { Intent } from '../../../../model/record.ts';
+import { limitedTo, refusalOf } from '../../../../model/rollback-risks.ts';
+import { filesHashOf, rollbackRequestOf } from '../../../../model/stack.ts';
+import type { Release, Rollback, StackRecord } from '../../../../model/stack-record.ts';
+import { REQUEUE_MS, type StackPlan, type StackSituation } from '../stack-plan.ts';
+import { withFailedVersions } from './failed-versions.ts';
+import { releasesOf, withReleases } from './release-list.ts';
+import { describeRelease, targetsOf, withFailure } from './releases.ts';
+import { targetOf, wayBackStatusOf } from './rollback-targets.ts';
+import { withWithdrawalsRetried } from './withdraw.ts';
+
+/** How a rollback starts and ends. These steps only change the record; the next observation reads the release. */
+
+/**
+ * Records an operator's request for the stack's current files. Returns a plan if that changes the rollback, and otherwise
+ * the record, which has the reason if the request was refused.
+ */
+export function applyRollbackRequest(
+  stack: StackSituation,
+  previous: StackRecord,
+): { readonly plan: StackPlan } | { readonly record: StackRecord } {
+  const { observed, desired, situation } = stack;
+  const change = rollbackRequestOf({ name: observed.name, hash: filesHashOf(desired) });
+  const intent = situation.record.intents.findLast((one) => one.kind === 'rollback' && one.change === change);
+  if (!intent || intent.id === previous.rollbackRequest?.id) return { record: previous };
+  const record = { ...previous, rollbackRequest: { id: intent.id } };
+  const outcome = intent.cancel ? cancel(stack, record) : begin(stack, record, intent);
+  if (typeof outcome === 'string')
+    return { record: { ...record, rollbackRequest: { id: intent.id, refusal: outcome } } };
+  return outcome ? { plan: outcome } : { record };
+}
+
+/** Returns why the request is refused, or null if the stack has this rollback already. */
+function begin(stack: StackSituation, record: StackRecord, intent: Intent): StackPlan | string | null {
+  const { rollback } = record;
+  const targets = targetsOf(record, rollback?.from ?? stack.desired.hash);
+  const wanted = intent.release ?? rollback?.to;
+  const target = targets.find(({ hash }) => hash === (wanted ?? hash));
+  if (!target) return 'it has no such healthy deployment to return to';
+  const current = inEffect(rollback);
+  const isSameTarget = current?.to === target.hash;
+  if (current && intent.services && !isSameTarget)
+    return `it is rolled back to another deployment; first run ${SKEP.rollback('NAME', stack.observed.name, { cancel: true })}`;
+  const isCovered = !current?.services || intent.services?.every((name) => current.services?.includes(name));
+  if (isSameTarget && isCovered) return null;
+  const services = intent.services && [...new Set([...(current?.services ?? []), ...intent.services])];
+  const refusal = refusalOf(limitedTo(targetOf(target, stack, record), services));
+  if (refusal) return refusal.why;
+  const { by, agreed } = intent;
+  return startRollback(stack, record, target, { by, ...(services && { services }), ...(agreed && { agreed }) });
+}
+
+/** The rollback that has changed the stack. One that is held before its start has not. */
+const inEffect = (rollback: Rollback | undefined): Rollback['replaces'] =>
+  rollback?.isStarted
+    ? { to: rollback.to, ...(rollback.services && { services: rollback.services }) }
+    : rollback?.replaces;
+
+export function startRollback(
+  stack: StackSituation,
+  record: StackRecord,
+  target: Release,
+  request: Pick<Rollback, 'by' | 'why' | 'services' | 'agreed'>,
+): StackPlan {
+  const { desired, situation } = stack;
+  const { rollback: current } = record;
+  const replaces = inEffect(current);
+  const from = current?.from ?? desired.hash;
+  const rollback: Rollback = { from, to: target.hash, at: situation.now, ...request, ...(replaces && { replaces }) };
+  // With these digests, the files have the same hash after a restart, before any registry has responded.
+  const fromFiles = {
+    ...withFailedVersions(stack, record),
+    ...(desired.followed && { images: desired.followed.images }),
+  };
+  const note = { ...(current ? record : fromFiles), rollback };
+  return {
+    state: 'Deploying',
+    because: `rolling back to ${describeTarget(note, rollback, target)}`,
+    recheckMs: REQUEUE_MS,
+    ...wayBackStatusOf(stack, note, rollback),
+    note,
+  };
+}
+
+export const describeTarget = (record: StackRecord, { from }: Rollback, release: Release): string =>
+  describeRelease(release, targetsOf(record, from)[0]?.hash === release.hash);
+
+/** The files are deployed like new ones, with a new watch, even if they have failed. */
+function cancel(stack: StackSituation, { rollback, failedVersions: _, ...record }: StackRecord): StackPlan | string {
+  const retried = withWithdrawalsRetried(stack, record);
+  if (!rollback && !retried) return 'it is not rolled back';
+  const others = releasesOf(record).filter(({ hash }) => hash !== rollback?.from);
+  const note = inEffect(rollback) ? withReleases(record, others) : (retried ?? record);
+  return { state: 'Deploying', because: 'the rollback was cancelled', recheckMs: REQUEUE_MS, note };
+}
+
+/** The record without a rollback that cannot start. The stack stays on the rollback that this one was to replace. */
+export function withoutRollback(record: StackRecord, { from, at, by, replaces, isStarted }: Rollback): StackRecord {
+  const { rollback: _, ...rest } = record;
+  return replaces && !isStarted ? { ...rest, rollback: { from, at, by, ...replaces, isStarted: true } } : rest;
+}
+
+/** The record once new files have ended a rollback. The releases that the operator went back past are no longer targets. */
+export function afterRollback({ rollback, ...record }: StackRecord): StackRecord {
+  if (!rollback?.isStarted || rollback.services) return record;
+  const targets = targetsOf(record, rollback.from);
+  const skipped = targets.slice(
+    0,
+    Math.max(
+      0,
+      targets.findIndex(({ hash }) => hash === rollback.to),
+    ),
+  );
+  return skipped.reduce((next, { hash }) => withFailure(next, hash, `${rollback.by} rolled back past it`), record);
+}

@@ -1,0 +1,80 @@
+import { fromIsoTime } from '../../../../model/iso-time.ts';
+import { NO_SERVICE, unservedHostsOf } from '../../../../model/rollback-risks.ts';
+import { isSameJson } from '../../../../model/same-json.ts';
+import { withoutCertificateFaults } from '../../../../model/sites/http-check.ts';
+import { routeUrlOf, unreadyRouteOf } from '../../../../model/sites/route.ts';
+import type { Release, Rollback, StackRecord } from '../../../../model/stack-record.ts';
+import type { RollbackTarget } from '../../../../model/status/rollback-status.ts';
+import { STACK_RECHECK_MS, type StackPlan, type StackSituation } from '../stack-plan.ts';
+import { currentRelease, mapReleases } from './releases.ts';
+
+/** A stack's routes are part of its releases. See `model/sites/restored-routes.ts` for how the proxy follows a rollback. */
+
+const routeChecksOf = ({ observed, situation }: StackSituation) =>
+  withoutCertificateFaults(situation.httpChecks).filter(({ stack, route }) => route && stack === observed.name);
+
+const upstreamsOf = ({ declared: { name, routes = [] } }: StackSituation) =>
+  routes.map(({ host, service, port }) => [host, { service: `${name}_${service}`, port }] as const);
+
+/** Notes on the healthy release where its routes lead. An edit of a route replaces that only once its check passes. */
+export function withRoutesNoted(stack: StackSituation, record: StackRecord, { state }: StackPlan): StackRecord {
+  const current = currentRelease(stack, record);
+  if (!current || !stack.declared.routes?.length || state !== 'Healthy') return record;
+  const works = (host: string): boolean =>
+    stack.situation.routes?.some(
+      (route) => route.host === host && route.state === 'Configured' && !route.isUpdating,
+    ) === true && routeChecksOf(stack).some((check) => check.url === routeUrlOf(host) && check.state === 'Passing');
+  const routes = Object.fromEntries(
+    upstreamsOf(stack).map(([host, upstream]) => [host, works(host) ? upstream : (current.routes?.[host] ?? upstream)]),
+  );
+  if (isSameJson(routes, current.routes ?? {})) return record;
+  return mapReleases(record, (release) => (release === current ? { ...release, routes } : release));
+}
+
+export function routeChangesOf(release: Release, stack: StackSituation): Pick<RollbackTarget, 'routes'> {
+  const routes = upstreamsOf(stack).flatMap(([host, current]) => {
+    const { service, port } = release.routes?.[host] ?? current;
+    const from = `${current.service}:${current.port}`;
+    const to = service in release.services ? `${service}:${port}` : NO_SERVICE;
+    return from === to ? [] : { host, service, from, to };
+  });
+  return routes.length > 0 ? { routes } : {};
+}
+
+/** The checks of the stack's routes that have not passed since `at`, and since the last start of a task. */
+export function unpassedChecksOf(stack: StackSituation, at = 0) {
+  const starts = stack.liveServices.map(({ deployment }) => deployment?.startedAt ?? 0);
+  // Ignore a future timestamp from a node whose clock is ahead.
+  const since = Math.max(at, ...starts.filter((start) => start <= stack.situation.now));
+  return routeChecksOf(stack).filter(
+    ({ state, checkedAt }) => state !== 'Passing' || !checkedAt || fromIsoTime(checkedAt) < since,
+  );
+}
+
+/** Healthy tasks do not show that clients reach them, so a rollback is complete only once its routes' checks have passed. */
+export function withRouteChecks(
+  stack: StackSituation,
+  rollback: Rollback,
+  release: Release,
+  deployed: StackPlan,
+): { readonly plan: StackPlan; readonly isComplete: boolean } {
+  if (deployed.state !== 'Healthy') return { plan: deployed, isComplete: false };
+  const unserved = unservedHostsOf(routeChangesOf(release, stack), rollback.services);
+  const because = [deployed.because, ...unserved.map((host) => `route ${host} has no service`)].join(', and ');
+  const plan = { ...deployed, because };
+  if (rollback.isChecked) return { plan, isComplete: true };
+  const { routes } = stack.situation;
+  const waiting = (reason: string) => ({
+    plan: { ...plan, because: `${plan.because}, but ${reason}`, recheckMs: STACK_RECHECK_MS },
+    isComplete: false,
+  });
+  // Until the proxy has a restored route, that route has no check, or one that still reaches the newer service.
+  const unready = unreadyRouteOf(
+    routes?.filter(({ service }) => stack.liveServices.some(({ name }) => name === service)),
+  );
+  if (unready) return waiting(unready.message);
+  const check = unpassedChecksOf(stack, rollback.at).find(({ url }) => !unserved.map(routeUrlOf).includes(url));
+  if (!check) return { plan, isComplete: true };
+  const result = check.state === 'Passing' ? '' : `: ${check.because}`;
+  return waiting(`the check of ${check.url} has not passed yet${result}`);
+}

@@ -1,0 +1,81 @@
+import { userOf } from '../../../../model/data/data-users.ts';
+import {
+  dataMountsOf,
+  type RestartContext,
+  type RestartRisks,
+  restartRisksOf,
+  versionedMountsOf,
+} from '../../../../model/restart-risks.ts';
+import type { ServiceStep } from '../../../../model/status/rollback-status.ts';
+import { LABEL } from '../../../../model/swarm/labels.ts';
+import type { ServiceView } from '../../../../model/swarm/swarm-view.ts';
+import { isJob } from '../../drains/placement.ts';
+import { dependenciesOf } from '../deployment/order.ts';
+import { isSameImage, SHORT_DIGEST_LENGTH } from '../diff/comparison.ts';
+import { requiredBy } from '../health/outages.ts';
+import { hasSafeDefaults, type StackSituation } from '../stack-plan.ts';
+
+/** What another version would change about one service, and the risks of that. */
+
+/** @param hash the version that the service would get. Undefined if it would be removed. */
+export function stepOf(
+  service: ServiceView,
+  { hash, image }: { readonly hash?: string | undefined; readonly image?: string | undefined },
+  stack: StackSituation,
+): ServiceStep {
+  const { name, image: from } = service;
+  const to = image && !image.includes('@') && isSameImage(image, from) ? (from ?? image) : image;
+  const [current, next] = [service.labels[LABEL.deployed], hash].map((one) => stack.observed.versions?.[one ?? '']);
+  const changes =
+    current &&
+    next &&
+    Object.keys({ ...current, ...next }).filter((setting) => current[setting]?.digest !== next[setting]?.digest);
+  const hasData = dataMountsOf(userOf(service)).length > 0;
+  return {
+    service: name,
+    action: hash === undefined ? 'remove' : 'update',
+    ...(from && { from }),
+    ...(to && { to }),
+    ...(changes && { changes: changes.sort() }),
+    ...(hasData && { hasData }),
+    ...(hasData && versionedMountsOf(userOf(service)).length === 0 && { hasPlainFiles: true }),
+  };
+}
+
+/**
+ * Tells apart two images with one name, as after `skep deploy --push` or with `images: Follow`.
+ * @param digest that of the image which the service would get
+ */
+export function withImageDigests(step: ServiceStep, service: ServiceView, digest: string | undefined): ServiceStep {
+  const current = service.deployment?.spec?.digest;
+  if (!current || !digest || current === digest || !step.from || step.to !== step.from) return step;
+  const named = (one: string): string => `${step.from}@${one.slice(0, SHORT_DIGEST_LENGTH)}`;
+  return { ...step, from: named(current), to: named(digest) };
+}
+
+/** The risks of starting the older version `hash` of the service, which the newer one may have removed. */
+export function restartRisksIn(
+  name: string,
+  hash: string,
+  stack: StackSituation,
+  change: Pick<RestartContext, 'hasNewImage' | 'completedJobs'>,
+): RestartRisks {
+  const {
+    observed: { versions = {} },
+    desired,
+    liveServices,
+  } = stack;
+  const service = liveServices.find((candidate) => candidate.name === name);
+  const dependencies = dependenciesOf(name, desired.services).map((dependency) => dependency.name);
+  const jobs = liveServices.filter(isJob);
+  const settings = { older: versions[hash], newer: service ? versions[service.labels[LABEL.deployed] ?? ''] : {} };
+  return restartRisksOf(service, { ...change, required: requiredBy(name, stack), jobs, dependencies, settings });
+}
+
+/** Adds the risks that only edition 2 counts to the step back to version `hash`. */
+export function withEditionRisks(step: ServiceStep, hash: string, stack: StackSituation): ServiceStep {
+  if (!hasSafeDefaults(stack)) return step;
+  const hasNewImage = step.action === 'create' || step.to !== step.from;
+  const { database, restoresSecret } = restartRisksIn(step.service, hash, stack, { hasNewImage });
+  return { ...step, ...(restoresSecret && { restoresSecret }), ...(database && { database }) };
+}

@@ -1,0 +1,195 @@
+import { SKEP } from '../../../../model/commands.ts';
+import { userOf } from '../../../../model/data/data-users.ts';
+import { versionedMountsOf } from '../../../../model/restart-risks.ts';
+import type { Release, Rollback, StackRecord } from '../../../../model/stack-record.ts';
+import { confirmation } from '../../confirmation.ts';
+import { imageGate, lostImagesOf } from '../checks/image-gate.ts';
+import { splitAtRollback } from '../deployment/deployment-record.ts';
+import { imageDifference, servicePairsOf } from '../diff/comparison.ts';
+import { changedServices } from '../diff/differences.ts';
+import { REQUEUE_MS, retryRequestedAt, STACK_RECHECK_MS, type StackPlan, type StackSituation } from '../stack-plan.ts';
+import { releasesOf, withReleases } from './release-list.ts';
+import { changedSince, isMigration, withFailure } from './releases.ts';
+import { describeTarget, withoutRollback } from './rollback-requests.ts';
+import { withRouteChecks } from './rollback-routes.ts';
+import { majorVersionRefusal, wayBackStatusOf } from './rollback-targets.ts';
+
+/**
+ * A rollback is an ordinary deployment of a saved release instead of the stack's files, so pins, live replica counts,
+ * holds and drift correction apply as usual. It skips the checks and the order, and leaves all jobs as they are.
+ */
+
+/**
+ * @param stack its `desired` is the saved release, unless that could not be read
+ * @param advance plans the deployment of `desired`
+ */
+export function evaluateRollback(
+  stack: StackSituation,
+  record: StackRecord,
+  rollback: Rollback,
+  advance: (stack: StackSituation, record: StackRecord) => StackPlan,
+): StackPlan {
+  // skep 0.9 withdrew a version through a rollback. One that has not started is decided again.
+  if (rollback.withdraws && !rollback.isStarted)
+    return {
+      state: 'Deploying',
+      because: 'a version has failed',
+      recheckMs: REQUEUE_MS,
+      note: withoutRollback(record, rollback),
+    };
+  const { problem, isGone } = stack.observed.rollback ?? { problem: 'it has not been read yet' };
+  const releases = releasesOf(record);
+  const release = releases.find(({ hash }) => hash === rollback.to);
+  if (!release || isGone) {
+    const others = releases.filter((other) => other !== release);
+    return abandon(
+      withReleases(record, others),
+      rollback,
+      `could not return to the last healthy deployment: ${problem}`,
+    );
+  }
+  const target = describeTarget(record, rollback, release);
+  if (problem !== undefined) {
+    const because = `cannot read ${target}, to which the stack is rolled back: ${problem}`;
+    const status = wayBackStatusOf(stack, record, rollback);
+    return { state: 'RolledBack', because, recheckMs: STACK_RECHECK_MS, note: record, ...status };
+  }
+  const saved = withinRollback(stack, rollback, release);
+  if (!rollback.isStarted) {
+    const plan = start(saved, record, rollback, release);
+    return { ...plan, ...wayBackStatusOf(stack, record, plan.note?.rollback) };
+  }
+
+  const { inside, outside } = splitAtRollback(record, rollback);
+  const { plan, isComplete } = withRouteChecks(saved, rollback, release, advance(saved, inside));
+  // A later withdrawal may need the saved files of the services that the rollback leaves alone.
+  const keep = [...releases.map(({ hash }) => hash), ...(rollback.services ? [rollback.from] : [])];
+  const steps = (plan.steps ?? []).map((step) => {
+    if (step.kind === 'clean-deployment') return { ...step, release: release.hash, keep };
+    return step.kind === 'deploy' ? { ...step, release: release.hash, why: `rollback; ${step.why}` } : step;
+  });
+  const { images: _, ...note } = plan.note ?? record;
+  // The services that the rollback leaves alone retain their digests.
+  const untouched = Object.entries(record.verified ?? {}).filter(
+    ([name]) => stack.liveServices.some(isNamed(name)) && !saved.liveServices.some(isNamed(name)),
+  );
+  const { images, failedVersions } = record;
+  const { deployment } = note;
+  const retained = {
+    ...(deployment && { deployment: { ...deployment, services: { ...outside, ...deployment.services } } }),
+    ...(untouched.length > 0 && { verified: { ...Object.fromEntries(untouched), ...note.verified } }),
+    ...(images && { images }),
+    ...(failedVersions && { failedVersions }),
+  };
+  const status = wayBackStatusOf(stack, record, rollback, isComplete);
+  const checked = isComplete && stack.declared.routes?.length ? ({ ...rollback, isChecked: true } as const) : rollback;
+  return {
+    ...plan,
+    ...describe(plan, rollback, target, saved),
+    ...status,
+    steps,
+    note: withReleases({ ...note, ...retained, rollback: checked }, releases),
+  };
+}
+
+const isNamed = (name: string) => (service: { readonly name: string }) => service.name === name;
+
+/** The stack without its jobs, and without the services to which the rollback does not apply. */
+function withinRollback(stack: StackSituation, { services }: Rollback, release: Release): StackSituation {
+  const { declared, desired, liveServices } = stack;
+  const jobs = [
+    ...release.jobs,
+    ...liveServices.filter((service) => isMigration(service, release)).map(({ name }) => name),
+  ];
+  const isIncluded = ({ name }: { readonly name: string }) =>
+    !jobs.includes(name) && (services?.includes(name) ?? true);
+  return {
+    ...stack,
+    declared: { ...declared, after: [], order: 'Parallel' },
+    desired: { ...desired, services: desired.services.filter(isIncluded) },
+    liveServices: liveServices.filter(isIncluded),
+  };
+}
+
+function abandon(record: StackRecord, rollback: Rollback, because: string): StackPlan {
+  const { rollbackRequest: request } = record;
+  const refused = request && rollback.by !== null && { rollbackRequest: { id: request.id, refusal: because } };
+  const note = { ...withoutRollback(record, rollback), ...refused, notices: [because] };
+  return { state: 'Failed', because, recheckMs: REQUEUE_MS, note };
+}
+
+/** An older image may not understand, or may damage, the data that a newer one has written. */
+function start(stack: StackSituation, record: StackRecord, rollback: Rollback, release: Release): StackPlan {
+  const { observed, desired, liveServices, situation } = stack;
+  const pairs = servicePairsOf(stack);
+  // The record may lack the images of a release that skep 0.7 saved, so the request could not be checked.
+  const [refusal] = pairs.flatMap(([{ image }, service]) => majorVersionRefusal(service, image, stack) ?? []);
+  if (refusal) return abandon(record, rollback, refusal);
+  const names = changedServices(stack).map(({ name }) => name);
+  const target = describeTarget(record, rollback, release);
+  const lost = lostImagesOf(stack, names);
+  // An automatic rollback would start again at once, so it is held instead.
+  if (lost && rollback.by !== null) return abandon(record, rollback, `cannot return to ${target}: ${lost}`);
+  const imageWait = imageGate(stack, names);
+  if (imageWait) return { ...imageWait, ...describe(imageWait, rollback, target, stack), note: record };
+  const downgraded = pairs.flatMap(([declared, service]) =>
+    versionedMountsOf(userOf(service)).length > 0 &&
+    imageDifference(declared, service, stack, release.verified[service.name])
+      ? service.name
+      : [],
+  );
+  const { change, isConfirmed } = confirmation(situation, `roll back ${observed.name} ${rollback.from} ${downgraded}`);
+  if (!isConfirmed && downgraded.some((name) => !rollback.agreed?.includes(name))) {
+    const askedAt = retryRequestedAt(stack);
+    if (askedAt > rollback.at) {
+      const note = { ...withoutRollback(record, rollback), askedAt };
+      return { state: 'Deploying', because: 'the rollback was cancelled', recheckMs: REQUEUE_MS, note };
+    }
+    const because = `the rollback would change the image of ${downgraded.join(', ')}, whose data a newer version may have converted; to roll back anyway, run ${SKEP.confirm('NAME', change)}; ${cancelHint(observed.name)}`;
+    return { state: 'Held', because, change, note: record };
+  }
+  // The tags of the release may have moved, so its services return to the digests that they had.
+  const digests = changedSince(release, liveServices).flatMap(({ name }) => {
+    const verified = release.verified[name];
+    return verified ? [[name, verified] as const] : [];
+  });
+  const { deployment: _, ...undone } = withFailure(
+    record,
+    rollback.from,
+    rollback.why ?? `${rollback.by} rolled it back`,
+  );
+  const { outside: services } = splitAtRollback(record, rollback);
+  // Without a hash, it only holds these services until the rollback's own deployment starts.
+  const deployment = { hash: '', phase: 'submit', startedAt: situation.now, services } as const;
+  const note: StackRecord = {
+    ...undone,
+    ...(Object.keys(services).length > 0 && { deployment }),
+    hash: '',
+    verified: { ...record.verified, ...Object.fromEntries(digests) },
+    attempt: { hash: desired.hash },
+    rollback: { ...rollback, isStarted: true },
+  };
+  const because = `rolling back to ${describeTarget(record, rollback, release)}`;
+  return { state: 'Deploying', because, recheckMs: REQUEUE_MS, note };
+}
+
+const cancelHint = (stack: string): string =>
+  `to return to the files instead, run ${SKEP.rollback('NAME', stack, { cancel: true })}`;
+
+/** A stack that is rolled back is never Healthy, so no pipeline and no other stack takes its files for deployed. */
+function describe(
+  { state, because }: StackPlan,
+  { by, why, services }: Rollback,
+  target: string,
+  { observed: { name: stack } }: StackSituation,
+): Pick<StackPlan, 'state' | 'because' | 'cause'> {
+  const subject = services ? `${services.join(', ')} ` : '';
+  if (state !== 'Healthy' && state !== 'Degraded' && state !== 'Drifted') {
+    const exit = state === 'Held' || state === 'Failed' ? `; ${cancelHint(stack)}` : '';
+    return { state, because: `rolling ${subject}back to ${target}: ${because}${exit}` };
+  }
+  const origin = by === null ? `automatically, because ${why}` : `at the request of ${by}`;
+  const cause = `returned ${subject}to ${target} ${origin}`;
+  const message = `${cause}; ${because}; the stack stays there until its files change${by === null ? `; ${cancelHint(stack)}` : ''}`;
+  return { state: 'RolledBack', because: message, cause };
+}

@@ -1,0 +1,89 @@
+import { describe, expect, it } from 'vitest';
+import type { HttpChecks } from '../../../../../src/controller/sites/http-checks.ts';
+import type { ClusterSpec } from '../../../../../src/model/cluster-spec/schema.ts';
+import { isoTime } from '../../../../../src/model/iso-time.ts';
+import { withRestoredRoutes } from '../../../../../src/model/sites/restored-routes.ts';
+import { aReleaseCluster } from '../release-cluster.ts';
+
+const routeTo = (port: number) => ({ routes: [{ host: 'shop.test', service: 'web', port }] });
+const app = (tag: string) => ({ web: { image: `web:${tag}` }, api: { image: `api:${tag}` } });
+
+/** The second release has moved `web` from port 8080 to 3000. A simulated cluster has no proxy, so the test gives the check's result. */
+async function afterPortChange() {
+  const cluster = await aReleaseCluster(routeTo(8080));
+  const site = { state: 'Passing' as 'Passing' | 'Failing' };
+  const observe: HttpChecks['observe'] = () => {
+    const at = isoTime(cluster.clock.now());
+    const because = `it responds with status ${site.state === 'Passing' ? 200 : 502}`;
+    return [{ stack: 'shop', url: 'https://shop.test/', route: true, ...site, because, since: at, checkedAt: at }];
+  };
+  Object.assign(cluster.sim.ports, { httpChecks: { observe, refresh() {} } });
+  await cluster.deploy(app('1'));
+  const stacks = [{ name: 'shop', compose: ['shop.yaml'], timeout: '2m', ...routeTo(3000) }];
+  cluster.sim.declare({ workers: { web: 2 }, spec: { stacks } });
+  await cluster.deploy(app('2'), 24_000);
+  return { ...cluster, site, servedPort: () => servedPortOf(cluster) };
+}
+
+function servedPortOf({ sim }: Awaited<ReturnType<typeof aReleaseCluster>>): number | undefined {
+  const { spec, deployments } = sim.worlds.read(sim.cluster)?.record ?? {};
+  return withRestoredRoutes(spec as ClusterSpec, deployments).spec.stacks?.[0]?.routes?.[0]?.port;
+}
+
+it('a withdrawal returns the port of its route, also through the rollback of another service', async () => {
+  const entry = { format: 'Compose', edition: 2, onFailure: 'Rollback' };
+  const cluster = await aReleaseCluster({ ...entry, ...routeTo(8080) });
+  // Its volume keeps skep from rolling the whole stack back.
+  const api = (tag: string) => ({ image: `api:${tag}`, volumes: ['data:/data'] });
+  await cluster.deploy({ web: { image: 'web:1' }, api: api('1') }, 60_000);
+  const stacks = [{ name: 'shop', compose: ['shop.yaml'], timeout: '2m', ...entry, ...routeTo(3000) }];
+  cluster.sim.declare({ workers: { web: 2 }, spec: { stacks } });
+  await cluster.deploy({ web: { image: 'web:fails' }, api: api('2') }, 50_000);
+  expect([await cluster.images(), servedPortOf(cluster)]).toEqual([['api:2', 'web:1'], 8080]);
+  cluster.ask('rollback', { change: `shop.${cluster.stack()?.hash}`, services: ['shop_api'], agreed: ['shop_api'] });
+  await cluster.reconcileFor(40_000);
+  expect([await cluster.images(), servedPortOf(cluster)]).toEqual([['api:1', 'web:1'], 8080]);
+});
+
+describe('the rollback of a routed stack', () => {
+  it("returns the route's port with its service, until it is cancelled", async () => {
+    const cluster = await afterPortChange();
+    const other = await cluster.operate('rollback', 'demo', '--service', 'api');
+    expect([other.stderr.includes('route shop.test'), cluster.servedPort()]).toEqual([false, 3000]);
+    const { stderr } = await cluster.operate('rollback', 'demo');
+    expect(stderr).toContain('route shop.test: shop_web:3000 → shop_web:8080');
+    expect(cluster.servedPort()).toBe(8080);
+    await cluster.operate('rollback', 'demo', '--cancel');
+    expect(cluster.servedPort()).toBe(3000);
+  });
+
+  it('does not wait for the route of a service that it removes, and says that the route has none', async () => {
+    const cluster = await aReleaseCluster();
+    const observe: HttpChecks['observe'] = () => {
+      const since = isoTime(cluster.clock.now());
+      const failing = { state: 'Failing', because: 'it responds with status 502', since, checkedAt: since } as const;
+      return [{ stack: 'shop', url: 'https://shop.test/', route: true, ...failing }];
+    };
+    await cluster.deploy({ api: app('1').api });
+    const stacks = [{ name: 'shop', compose: ['shop.yaml'], timeout: '2m', ...routeTo(3000) }];
+    cluster.sim.declare({ workers: { web: 2 }, spec: { stacks } });
+    await cluster.deploy(app('2'), 24_000);
+    Object.assign(cluster.sim.ports, { httpChecks: { observe, refresh() {} } });
+    const { code, stderr } = await cluster.operate('rollback', 'demo', '--timeout', '60s');
+    expect([code, stderr]).toEqual([0, expect.stringContaining('route shop.test: shop_web:3000 → no service')]);
+    expect(cluster.stack()?.because).toContain('shop.test has no service');
+  });
+
+  it("is complete only once the route's check has passed, and then stays so", async () => {
+    const cluster = await afterPortChange();
+    cluster.site.state = 'Failing';
+    expect((await cluster.operate('rollback', 'demo', '--timeout', '40s')).code).toBe(1);
+    expect(cluster.stack()).toMatchObject({ rollback: { isComplete: false }, because: expect.stringContaining('502') });
+    expect(cluster.status().deployments?.[0]?.result).not.toBe('RolledBack');
+    for (const state of ['Passing', 'Failing'] as const) {
+      cluster.site.state = state;
+      await cluster.reconcileFor(4_000);
+      expect(cluster.stack()?.rollback?.isComplete).toBe(true);
+    }
+  });
+});
