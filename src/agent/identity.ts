@@ -1,10 +1,10 @@
 import { z } from 'zod';
 import { fail, ok, type Result } from '../base/result.ts';
 import type { Problem } from '../model/problem.ts';
-import type { Metadata } from './metadata.ts';
+import type { MetadataClient } from './metadata.ts';
 
 /** This instance's identity, from EC2's instance metadata. */
-export interface Identity {
+export interface InstanceIdentity {
   readonly instanceId: string;
   /** IAM sees this ARN in every request signed with the instance's own credentials (`ec2:SourceInstanceARN`). */
   readonly arn: string;
@@ -32,7 +32,7 @@ const HASH_TAG = 'skep:machine-hash';
 export const GROUP_TAG = 'aws:autoscaling:groupName';
 const DOCUMENT = 'dynamic/instance-identity/document';
 
-export async function readIdentity(metadata: Metadata, signal: AbortSignal): Promise<Result<Identity, Problem>> {
+export async function readIdentity(metadata: MetadataClient, signal: AbortSignal): Promise<Result<InstanceIdentity, Problem>> {
   const document = await readRequired(metadata, DOCUMENT, signal);
   if (!document.ok) return document;
   const parsed = documentSchema.safeParse(parseJson(document.value));
@@ -61,10 +61,10 @@ export async function readIdentity(metadata: Metadata, signal: AbortSignal): Pro
  * not URL-encoded: the service is not documented to decode paths, and keys that need encoding are not allowed (EC2 User
  * Guide).
  */
-export const readTag = (metadata: Metadata, key: string, signal: AbortSignal) =>
+export const readTag = (metadata: MetadataClient, key: string, signal: AbortSignal) =>
   metadata.read(`meta-data/tags/instance/${key}`, signal);
 
-async function readRequired(metadata: Metadata, path: string, signal: AbortSignal): Promise<Result<string, Problem>> {
+async function readRequired(metadata: MetadataClient, path: string, signal: AbortSignal): Promise<Result<string, Problem>> {
   const read = await metadata.read(path, signal);
   if (!read.ok) return read;
   return read.value === null ? fail({ kind: 'gone', what: `${path} in the instance metadata` }) : ok(read.value);

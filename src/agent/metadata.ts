@@ -4,7 +4,7 @@ import { fail, ok, type Result } from '../base/result.ts';
 import type { Problem } from '../model/problem.ts';
 
 /** A client for this instance's metadata service. Uses only IMDSv2, so every request has a token. */
-export interface Metadata {
+export interface MetadataClient {
   /**
    * The text at `path`, e.g. `meta-data/instance-id`. Null if the path does not exist, which for a notice means that
    * there is none. Rejects only when `signal` is aborted.
@@ -32,7 +32,7 @@ type AttemptResult = Result<string | null, Problem> | { readonly again: string }
 
 export const metadataUrlOf = (endpoint = ENDPOINT): string => `${endpoint.replace(/\/+$/, '')}/latest`;
 
-export function createMetadata({ clock, endpoint }: MetadataOptions): Metadata {
+export function createMetadata({ clock, endpoint }: MetadataOptions): MetadataClient {
   const base = metadataUrlOf(endpoint);
   let token: string | null = null;
 

@@ -2,16 +2,16 @@ import { z } from 'zod';
 import { fail, ok, type Result } from '../base/result.ts';
 import type { Problem } from '../model/problem.ts';
 import type { Report } from '../providers/aws/table/report.ts';
-import type { Metadata } from './metadata.ts';
+import type { MetadataClient } from './metadata.ts';
 
 /** A termination notice for this instance, in the format of a report. */
-export type Notice = NonNullable<Report['leaving']> & { readonly cause: 'spot' | 'terminating' | 'rebalance' };
+export type TerminationNotice = NonNullable<Report['leaving']> & { readonly cause: 'spot' | 'terminating' | 'rebalance' };
 
 /**
  * Most urgent first: a spot interruption gives two minutes, a lifecycle hook its own timeout, and a rebalance
  * recommendation has no deadline.
  */
-const SOURCES: readonly { readonly path: string; readonly read: (text: string) => Notice | null }[] = [
+const SOURCES: readonly { readonly path: string; readonly read: (text: string) => TerminationNotice | null }[] = [
   { path: 'meta-data/spot/instance-action', read: (text) => ({ cause: 'spot', at: parseTimeField(text, 'time') }) },
   { path: 'meta-data/autoscaling/target-lifecycle-state', read: readTarget },
   {
@@ -24,7 +24,7 @@ const SOURCES: readonly { readonly path: string; readonly read: (text: string) =
  * Returns the most urgent notice, even if another source is unreadable. Returns null only if all sources were read and
  * none has a notice.
  */
-export async function readNotice(metadata: Metadata, signal: AbortSignal): Promise<Result<Notice | null, Problem>> {
+export async function readNotice(metadata: MetadataClient, signal: AbortSignal): Promise<Result<TerminationNotice | null, Problem>> {
   let problem: Problem | null = null;
   for (const { path, read } of SOURCES) {
     const response = await metadata.read(path, signal);
@@ -39,7 +39,7 @@ export async function readNotice(metadata: Metadata, signal: AbortSignal): Promi
  * Parses the instance's target state in Auto Scaling: `InService` or `Terminated` (Auto Scaling User Guide, "target
  * lifecycle state").
  */
-function readTarget(text: string): Notice | null {
+function readTarget(text: string): TerminationNotice | null {
   return text.trim() === 'Terminated' ? { cause: 'terminating', at: null } : null;
 }
 

@@ -1,12 +1,12 @@
 import { isIPv4 } from 'node:net';
 import type { Clock } from '../base/clock.ts';
-import type { Metadata } from './metadata.ts';
+import type { MetadataClient } from './metadata.ts';
 
 /** The address changes when someone associates an Elastic IP address with the instance. */
 const POLL_MS = 60_000;
 
 /** Follows the instance's public IPv4 address. While the metadata service fails, the last known address stands. */
-export function followPublicAddress(metadata: Metadata, clock: Clock) {
+export function followPublicAddress(metadata: MetadataClient, clock: Clock) {
   let address: string | undefined;
   return {
     current: (): string | undefined => address,

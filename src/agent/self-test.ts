@@ -16,14 +16,14 @@ import { isDenied } from '../providers/aws/self-test/requests.ts';
 import { joinKey, leaseKey, pollKey, reportKey } from '../providers/aws/table/keys.ts';
 import type { Table } from '../providers/aws/table/table.ts';
 import { GROUP_TAG, readTag } from './identity.ts';
-import { type Metadata, metadataUrlOf } from './metadata.ts';
+import { type MetadataClient, metadataUrlOf } from './metadata.ts';
 
-export interface SelfTestOptions {
+export interface AgentSelfTestOptions {
   readonly cluster: ClusterName;
   /** This instance's ARN. */
   readonly arn: string;
   readonly table: Pick<Table, 'read' | 'write'>;
-  readonly metadata: Metadata;
+  readonly metadata: MetadataClient;
   /** Requests an object's headers from the controller's bucket. Null if the cluster has none. */
   readonly headObject: ((key: string) => Promise<unknown>) | null;
   /** Returns the program's exit code. Its output may be secret, and is discarded. Rejects if it cannot be started. */
@@ -40,7 +40,7 @@ const CURL_TIMED_OUT = 28;
 /** Runs an instance's share of the self-test of `skep doctor`, with the instance's credentials. Changes nothing. */
 export async function runSelfTest(
   role: InstanceRole,
-  { cluster, arn, table, metadata, headObject, run, env }: SelfTestOptions,
+  { cluster, arn, table, metadata, headObject, run, env }: AgentSelfTestOptions,
   signal: AbortSignal,
 ): Promise<readonly CheckResult[]> {
   const endpoint = env.AWS_ENDPOINT_URL;

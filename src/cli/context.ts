@@ -1,6 +1,6 @@
 import type { Random } from '../base/random.ts';
-import type { Disk } from '../controller/store/disk.ts';
-import type { OpenRegionOptions, Region } from '../local-aws/client/region.ts';
+import type { DiskAccess } from '../controller/store/disk.ts';
+import type { OpenRegionOptions, RegionClient } from '../local-aws/client/region.ts';
 import type { ProviderKind } from '../model/ids.ts';
 import type { Paths } from '../model/paths.ts';
 import type { PluginTest, PluginTestRequest } from '../model/plugin-test.ts';
@@ -43,13 +43,13 @@ export interface CliContext extends DoctorDeps {
   /** Runs one node's agent until `signal` aborts. Returns the exit code. */
   runAgent(options: AgentRunOptions, signal: AbortSignal): Promise<number>;
   /** Opens this owner's state in a DynamoDB table. The region defaults to the SDK's. The caller closes it. */
-  sharedState(table: string, owner: string, region?: string): Promise<SharedState>;
+  sharedState(table: string, owner: string, region?: string): Promise<TableStateAccess>;
   /** Prepares the conformance test of a cloud provider plugin. Null if the plugin does not exist. */
   pluginTest(request: PluginTestRequest): Promise<PluginTest | null>;
   /**
    * Connects to the emulated region if another command already serves it, and opens it otherwise. The caller closes it.
    */
-  openRegion(options: OpenRegionOptions): Promise<Region>;
+  openRegion(options: OpenRegionOptions): Promise<RegionClient>;
   /** Simulates one cluster under fault schedules, in virtual time. Rejects when `signal` aborts. */
   simulate(
     request: SimulationRequest,
@@ -59,9 +59,9 @@ export interface CliContext extends DoctorDeps {
 }
 
 /** The state in a DynamoDB table, as commands access it. */
-export interface SharedState {
+export interface TableStateAccess {
   /** Holds the intents, under `/`. */
-  readonly disk: Disk;
+  readonly disk: DiskAccess;
   /** The text of the leader's status files, by name. */
   statuses(): Promise<ReadonlyMap<string, string>>;
   /** How far this computer's clock is ahead of the table's, in ms, as of the last response. */

@@ -8,7 +8,7 @@ import { type Build, buildOf } from './project/build.ts';
 import { isWithin } from './project/entries.ts';
 import type { Project } from './project/load-project.ts';
 import type { Reader } from './project/reader.ts';
-import type { Mount, Service } from './project/schema.ts';
+import type { ComposeMount, ProjectService } from './project/schema.ts';
 
 /** Applies the `built` and `imageChecks` of a stack's entry to its project. Pure. */
 
@@ -17,7 +17,7 @@ const withTag = (image: string): string => (/[:@][^/]*$/.test(image) ? image : `
 export const buildIn = ({ services }: Project, key: string): Build | undefined => buildOf(services.get(key)?.value);
 
 /** The names under which Compose may have tagged the image of a service with `build`. */
-export const builtNamesOf = (project: Project, stack: string, key: string, service?: Service): readonly string[] =>
+export const builtNamesOf = (project: Project, stack: string, key: string, service?: ProjectService): readonly string[] =>
   service?.image ? [service.image] : [`${project.name ?? stack}-${key}`, `${stack}-${key}`];
 
 /** The service whose `build` produces this service's image: itself, or one whose image it names. */
@@ -31,10 +31,10 @@ export function builderOf(project: Project, stack: string, key: string): string 
 }
 
 /** Whether the service's file replaces its image's `HEALTHCHECK`, or turns it off. */
-export const overridesImageCheck = ({ healthcheck }: Service): boolean =>
+export const overridesImageCheck = ({ healthcheck }: ProjectService): boolean =>
   healthcheck?.test !== undefined || healthcheck?.disable === true;
 
-const healthcheckOf = ({ test, interval, timeout, startPeriod, retries }: ImageCheck): Service['healthcheck'] => ({
+const healthcheckOf = ({ test, interval, timeout, startPeriod, retries }: ImageCheck): ProjectService['healthcheck'] => ({
   test,
   ...(interval && { interval: durationMs(interval) }),
   ...(timeout && { timeout: durationMs(timeout) }),
@@ -88,7 +88,7 @@ export function withBuiltImages(
         dataDirectory,
       );
     const dropped = sourceBinds.map(({ target }) => target);
-    const isMask = ({ type, source, target }: Mount): boolean =>
+    const isMask = ({ type, source, target }: ComposeMount): boolean =>
       type === 'volume' && !source && masksSource(target, dropped);
     const kept = volumes.filter((mount) => !sourceBinds.includes(mount) && !isMask(mount));
     for (const { type, source, target } of kept) {
@@ -109,7 +109,7 @@ export function withBuiltImages(
         );
     }
     const check = Object.hasOwn(imageChecks, key) ? imageChecks[key] : undefined;
-    const value: Service = {
+    const value: ProjectService = {
       ...rest,
       image,
       volumes: kept,

@@ -13,8 +13,8 @@ import { contentOf, fieldsOf, type WrittenService } from './written-fields.ts';
 /** The fields of the `docker stack config` output that skep reads. All others are passed through unchanged. Pure. */
 export interface StackFile {
   readonly services: Readonly<Record<string, ComposeService>>;
-  readonly configs?: Readonly<Record<string, ComposeFile>>;
-  readonly secrets?: Readonly<Record<string, ComposeFile>>;
+  readonly configs?: Readonly<Record<string, ComposeConfigOrSecret>>;
+  readonly secrets?: Readonly<Record<string, ComposeConfigOrSecret>>;
   readonly networks?: Readonly<Record<string, ComposeNetwork | null>>;
   readonly volumes?: Readonly<Record<string, ComposeVolume | null>>;
 }
@@ -54,7 +54,7 @@ interface ComposeDeploy {
 }
 
 /** A config or a secret. */
-export interface ComposeFile {
+export interface ComposeConfigOrSecret {
   readonly name?: string;
   /** Absolute. */
   readonly file?: string;
@@ -193,7 +193,7 @@ function usedBy(service: ComposeService, { networks = {}, volumes = {}, configs 
     ((service[kind] ?? []) as readonly { readonly source: string }[]).map(({ source }) => source);
   const pick = (resources: Readonly<Record<string, unknown>>, keys: readonly string[]) =>
     keys.map((key) => [key, resources[key] ?? null]);
-  const withoutPaths = (resources: Readonly<Record<string, ComposeFile>>) =>
+  const withoutPaths = (resources: Readonly<Record<string, ComposeConfigOrSecret>>) =>
     mapValues(resources, ({ file: _, ...rest }) => rest);
   return [
     pick(networks, Object.keys(service.networks ?? { default: null })),

@@ -1,7 +1,7 @@
 import { basename, join } from 'node:path';
 import type { ReadEntry } from './project/entries.ts';
 import type { Project } from './project/load-project.ts';
-import type { Service } from './project/schema.ts';
+import type { ProjectService } from './project/schema.ts';
 
 /** How a project's own Traefik finds its services. Pure. */
 
@@ -19,10 +19,10 @@ const CONFIG_FILES = ['traefik.yml', 'traefik.yaml', 'traefik.toml'];
 /** Traefik 3 has a provider of its own for Swarm. In earlier versions, it is a mode of the Docker provider. */
 const SWARM_PROVIDER = /providers[._]swarm(?!=false)|^[ \t]+swarm:|swarmmode(?![ \t]*[=:][ \t]*["']?false)/im;
 
-export const hasTraefikLabels = ({ labels = {} }: Service): boolean =>
+export const hasTraefikLabels = ({ labels = {} }: ProjectService): boolean =>
   Object.keys(labels).some((name) => name.startsWith('traefik.')) && labels['traefik.enable'] !== 'false';
 
-const bindsSocket = ({ volumes = [] }: Service): boolean =>
+const bindsSocket = ({ volumes = [] }: ProjectService): boolean =>
   volumes.some(({ source }) => source?.endsWith('docker.sock'));
 
 /** Null if the project has no Traefik, or one that does not read Docker. */
@@ -43,13 +43,13 @@ export function traefikSetupOf(project: Project, read: ReadEntry): TraefikSetup 
 }
 
 /** A built image has no telling name. */
-const isTraefik = (key: string, { image = '', command }: Service): boolean =>
+const isTraefik = (key: string, { image = '', command }: ProjectService): boolean =>
   key === 'traefik' ||
   /(^|\/)traefik([:@]|$)/.test(image) ||
   (command ?? []).some((word) => word.startsWith('--providers.'));
 
 /** The lines of its static configuration: arguments, variables and mounted files, without comments. */
-function settingsOf(service: Service, project: Project, read: ReadEntry): readonly string[] {
+function settingsOf(service: ProjectService, project: Project, read: ReadEntry): readonly string[] {
   const configs = (service.configs ?? []).flatMap(({ source = '' }) => project.configs.get(source)?.value ?? []);
   const bound = (service.volumes ?? []).flatMap(({ source = '', target, isRelative }) => {
     if (!isRelative) return [];

@@ -1,6 +1,6 @@
 import type { Clock } from '../base/clock.ts';
 import { fail, type Result } from '../base/result.ts';
-import type { Listing, ObservedListing } from '../model/data/data-work.ts';
+import type { SnapshotListing, ObservedListing } from '../model/data/data-work.ts';
 import type { MachineId } from '../model/ids.ts';
 import { describeProblem } from '../model/problem.ts';
 import type { ClusterRef } from '../providers/refs.ts';
@@ -35,7 +35,7 @@ export function createBackupListings(stores: BackupStores, clock: Clock): Backup
     machine: MachineId,
     data: ServiceData,
     signal: AbortSignal,
-  ): Promise<Result<Listing, string>> {
+  ): Promise<Result<SnapshotListing, string>> {
     const repository = await stores.read(ref, signal);
     if (!repository.ok) return repository;
     const listed = await data.list(ref, machine, ref.cluster, repository.value, signal);

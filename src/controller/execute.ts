@@ -12,7 +12,7 @@ import type { Provider } from '../providers/provider.ts';
 import type { ClusterRef } from '../providers/refs.ts';
 import type { BackupListings } from './backup-listings.ts';
 import type { BackupStores } from './backup-stores.ts';
-import type { Stacks } from './stacks/stacks.ts';
+import type { StackDeployer } from './stacks/stacks.ts';
 
 /** Maximum number of concurrent steps. A local engine gains nothing from more (two cores: five starts in 1.1 s). */
 const PARALLEL_STEPS = 16;
@@ -34,7 +34,7 @@ export interface Effects {
   readonly provider: Provider;
   /** The manager that receives swarm requests. Null if there is no swarm yet. */
   readonly via: MachineId | null;
-  readonly stacks: Stacks | undefined;
+  readonly stacks: StackDeployer | undefined;
   readonly stores: BackupStores | undefined;
   readonly listings?: BackupListings | undefined;
   readonly clock: Clock;

@@ -14,7 +14,7 @@ import type { Priority } from './loop/work-queue.ts';
 import type { HttpChecks } from './sites/http-checks.ts';
 import type { probeUrl } from './sites/probe.ts';
 import type { Routes } from './sites/routes.ts';
-import type { Stacks } from './stacks/stacks.ts';
+import type { StackDeployer } from './stacks/stacks.ts';
 import type { PendingIntent } from './store/inbox.ts';
 
 /** Dependencies shared by all reconciliations of one controller. */
@@ -28,7 +28,7 @@ export interface ReconcileDeps {
     lastOutageAt?(): number | null;
   };
   /** If omitted, Compose stacks are neither observed nor deployed. */
-  readonly stacks?: Stacks;
+  readonly stacks?: StackDeployer;
   /** If omitted, no HTTP check sends a request. */
   readonly httpChecks?: HttpChecks;
   /** If omitted, there is no proxy, and no certificate is ordered. */

@@ -4,7 +4,7 @@ import type { StackDeclaration } from '../model/cluster-spec/stacks-schema.ts';
 import type { Desired } from '../model/desired.ts';
 import type { ObservedStack } from '../model/stack.ts';
 import type { ClusterStatus } from '../model/status/status.ts';
-import type { Deployment } from '../model/status/trends.ts';
+import type { ReportedDeployment } from '../model/status/trends.ts';
 import { type Step, startsDeployment } from '../model/step.ts';
 import type { Reconciliation } from './reconcile-context.ts';
 
@@ -60,7 +60,7 @@ export async function stackAuthorsOf(
 }
 
 /** The hash of the stack's latest deployment, if no commit is known for these files. */
-function uncommittedHashOf(name: string, deployments: readonly Deployment[]): string | undefined {
+function uncommittedHashOf(name: string, deployments: readonly ReportedDeployment[]): string | undefined {
   const [latest, previous] = deployments.filter(({ stack }) => stack === name);
   return latest?.commit === undefined && latest?.hash !== previous?.hash ? latest?.hash : undefined;
 }

@@ -5,7 +5,7 @@ import { createExecStream } from './exec-stream.ts';
 
 /** The TCP ports on which the processes of a network namespace listen. */
 
-export interface Listener {
+export interface ListeningSocket {
   /** An IPv4 address, or `::1`. `0.0.0.0` stands for all addresses. */
   readonly address: string;
   readonly port: number;
@@ -22,7 +22,7 @@ export async function readListeners(
   engine: Engine,
   container: string,
   signal: AbortSignal,
-): Promise<readonly Listener[] | null> {
+): Promise<readonly ListeningSocket[] | null> {
   try {
     const raw = await execIn(engine, container, ['cat', '/proc/net/tcp', '/proc/net/tcp6'], signal);
     let text = '';
@@ -44,7 +44,7 @@ const LISTENING_ROW = /^ *\d+: ([\dA-F]+):([\dA-F]{4}) \S+ 0A /gm;
  * Parses /proc/net/tcp and tcp6, whose addresses are hexadecimal words in host byte order. An IPv6 wildcard address
  * counts as the IPv4 one, which holds unless IPV6_V6ONLY is set.
  */
-export const parseListeners = (text: string): readonly Listener[] =>
+export const parseListeners = (text: string): readonly ListeningSocket[] =>
   [...text.matchAll(LISTENING_ROW)].flatMap(([, hex = '', port = '']) => {
     const ipv4 = /^(?:0{24}(?=0{8})|0{16}FFFF0000)?(.{8})$/.exec(hex)?.[1];
     const address = ipv4 ? Buffer.from(ipv4, 'hex').reverse().join('.') : /^0{24}01000000$/.test(hex) && '::1';

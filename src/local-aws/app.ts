@@ -3,7 +3,7 @@ import { describeError } from '../base/events.ts';
 import type { Random } from '../base/random.ts';
 import { readScope } from './protocol/caller.ts';
 import { readQuery } from './protocol/query.ts';
-import { type OutputMap, type Service, ServiceError } from './protocol/service.ts';
+import { type OutputMap, type AwsService, ServiceError } from './protocol/service.ts';
 import { toXml } from './protocol/xml.ts';
 import type { JsonMap } from './template/json.ts';
 
@@ -12,7 +12,7 @@ type Protocol = 'query' | 'ec2' | 'json';
 
 export interface RegisteredService {
   readonly protocol: Protocol;
-  readonly service: Service;
+  readonly service: AwsService;
 }
 
 /** A request, decoded from its wire protocol. */

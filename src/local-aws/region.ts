@@ -9,7 +9,7 @@ import { decodeText } from '../base/text-file.ts';
 import type { Engine } from '../docker/engine.ts';
 import { createRegionApp, type RegisteredService } from './app.ts';
 import { keyOf } from './protocol/caller.ts';
-import type { Caller } from './protocol/service.ts';
+import type { AwsCaller } from './protocol/service.ts';
 import { openGroups } from './services/autoscaling/open-groups.ts';
 import { missingPrograms } from './services/cloudformation/custom/find-program.ts';
 import { customHandlers } from './services/cloudformation/custom/handler.ts';
@@ -96,11 +96,11 @@ export function openRegion(options: RegionOptions): Region {
       .find(({ stack }) =>
         stack?.resources.some(({ key, returnValues }) => key === resource || returnValues.ref === resource),
       )?.wanted.tags ?? {};
-  const resourcesIn = (owner: Caller): readonly StackResource[] =>
+  const resourcesIn = (owner: AwsCaller): readonly StackResource[] =>
     recordsOf(owner)
       .list()
       .flatMap(({ stack }) => stack?.resources ?? []);
-  const findIn = (owner: Caller) => recordsOf(owner).findResource;
+  const findIn = (owner: AwsCaller) => recordsOf(owner).findResource;
   const groups = openGroups({
     ...options,
     instances,

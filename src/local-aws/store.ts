@@ -2,7 +2,7 @@ import { closeSync, mkdirSync, openSync } from 'node:fs';
 import { dirname } from 'node:path';
 import Database from 'better-sqlite3';
 import type { Random } from '../base/random.ts';
-import type { Caller } from './protocol/service.ts';
+import type { AwsCaller } from './protocol/service.ts';
 
 /** JSON documents of one kind in one account and region, keyed by ID. */
 export interface Collection<T> {
@@ -18,9 +18,9 @@ export interface Collection<T> {
 
 /** The region's persistent state. A write survives even if the process is killed right after `put`. */
 export interface Store {
-  collection<T>(kind: string, caller: Caller): Collection<T>;
+  collection<T>(kind: string, caller: AwsCaller): Collection<T>;
   /** The accounts and regions that have documents of this kind. A new process uses them to find unfinished work. */
-  owners(kind: string): readonly Caller[];
+  owners(kind: string): readonly AwsCaller[];
   /** Commits all writes of `work` atomically. */
   transaction(work: () => void): void;
   /** The underlying database, for data that is not stored as documents. */
@@ -63,7 +63,7 @@ export function openStore(path: string): Store | null {
     .pluck();
   const owners = db.prepare('SELECT DISTINCT account, region FROM documents WHERE kind = ?');
   return {
-    collection<T>(kind: string, { account, region }: Caller): Collection<T> {
+    collection<T>(kind: string, { account, region }: AwsCaller): Collection<T> {
       const scope = [kind, account, region];
       return {
         get(id) {
@@ -77,7 +77,7 @@ export function openStore(path: string): Store | null {
         list: () => (list.all(...scope) as string[]).map((json) => JSON.parse(json)),
       };
     },
-    owners: (kind) => owners.all(kind) as Caller[],
+    owners: (kind) => owners.all(kind) as AwsCaller[],
     transaction: (work) => db.transaction(work)(),
     db,
     close: () => void db.close(),

@@ -1,6 +1,6 @@
 import type { Clock } from '../base/clock.ts';
 import { pageOf } from './protocol/page.ts';
-import { type Action, type OutputMap, type Service, ServiceError } from './protocol/service.ts';
+import { type Action, type OutputMap, type AwsService, ServiceError } from './protocol/service.ts';
 import { textAt } from './template/json.ts';
 
 /**
@@ -22,7 +22,7 @@ const OMIT_EVERY = 3;
 const HAS_OUTPUTS = /^(CREATE|UPDATE|UPDATE_ROLLBACK)_COMPLETE$/;
 const WRITES = ['CreateStack', 'UpdateStack', 'DeleteStack'];
 
-function throttled(service: Service): Service {
+function throttled(service: AwsService): AwsService {
   let reads = 0;
   const wrap =
     (action: Action): Action =>
@@ -45,7 +45,7 @@ function createOmitter() {
 }
 
 /** Only a request for several groups may lack one, so that reading that group again tells the truth. */
-export function strictAutoScaling(service: Service): Service {
+export function strictAutoScaling(service: AwsService): AwsService {
   const omit = createOmitter();
   return throttled({
     ...service,
@@ -57,7 +57,7 @@ export function strictAutoScaling(service: Service): Service {
   });
 }
 
-export function strictCloudFormation(service: Service, { operationMs }: Strictness, clock: Clock): Service {
+export function strictCloudFormation(service: AwsService, { operationMs }: Strictness, clock: Clock): AwsService {
   const omit = createOmitter();
   /** The response for a stack's name from before the last write, which the next read by that name gets. */
   const stale = new Map<string, () => OutputMap>();

@@ -1,6 +1,6 @@
 import { readFile } from 'node:fs/promises';
 import { CliError } from '../base/exit.ts';
-import type { OpenRegionOptions, Region } from '../local-aws/client/region.ts';
+import type { OpenRegionOptions, RegionClient } from '../local-aws/client/region.ts';
 import { ACCESS_KEY, cloudFormationCaller } from './call-region.ts';
 import { addressFile, type RegionDeps, serveRegion } from './run-region.ts';
 
@@ -9,7 +9,7 @@ const CONNECT_TIMEOUT_MS = 10_000;
 const RETRY_MS = 100;
 
 /** Connects to the region that another process is serving, or opens it. Takes over if that process exits. */
-export async function findRegion(options: OpenRegionOptions, deps: RegionDeps, signal: AbortSignal): Promise<Region> {
+export async function findRegion(options: OpenRegionOptions, deps: RegionDeps, signal: AbortSignal): Promise<RegionClient> {
   const { clock } = deps;
   let server = await serveRegion(options, deps, signal);
   let url = server?.url ?? (await readAddress(options));

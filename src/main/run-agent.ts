@@ -1,7 +1,7 @@
 import { runAgent } from '../agent/agent.ts';
 import type { AgentTimes } from '../agent/agent-options.ts';
-import { GROUP_TAG, type Identity, readIdentity, readTag } from '../agent/identity.ts';
-import { createMetadata, type Metadata } from '../agent/metadata.ts';
+import { GROUP_TAG, type InstanceIdentity, readIdentity, readTag } from '../agent/identity.ts';
+import { createMetadata, type MetadataClient } from '../agent/metadata.ts';
 import { createLocalNode } from '../agent/own-node.ts';
 import { followPublicAddress } from '../agent/public-address.ts';
 import { createTermination } from '../agent/termination/termination.ts';
@@ -78,11 +78,11 @@ export async function runSkepAgent(options: AgentRunOptions, deps: AgentRunDeps,
  * first.
  */
 async function waitForIdentity(
-  metadata: Metadata,
+  metadata: MetadataClient,
   { clock }: AgentRunDeps,
   sink: EventSink,
   signal: AbortSignal,
-): Promise<Identity | null> {
+): Promise<InstanceIdentity | null> {
   try {
     for (let hasLogged = false; ; hasLogged = true) {
       const result = await readIdentity(metadata, signal);

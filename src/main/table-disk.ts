@@ -1,9 +1,9 @@
 import { basename, dirname } from 'node:path';
-import type { Disk } from '../controller/store/disk.ts';
+import type { DiskAccess } from '../controller/store/disk.ts';
 import type { TableFiles } from '../providers/aws/table/files.ts';
 
 /** Implements `Disk` on a DynamoDB table. `/intents/x.json` maps to `x.json` in the folder `intents`. */
-export function createTableDisk(files: TableFiles): Disk {
+export function createTableDisk(files: TableFiles): DiskAccess {
   const folderOf = (path: string): string => path.replace(/^\//, '');
   async function readText(path: string): Promise<string> {
     const content = await files.read(folderOf(dirname(path)), basename(path));

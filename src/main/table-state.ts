@@ -1,7 +1,7 @@
 import { type Clock, SLEEP_CANCELLED } from '../base/clock.ts';
 import { describeError, describeEvent, EVENTS, type EventSink } from '../base/events.ts';
 import type { Random } from '../base/random.ts';
-import type { SharedState } from '../cli/context.ts';
+import type { TableStateAccess } from '../cli/context.ts';
 import type { LocatedLease } from '../model/lease.ts';
 import { createDynamoDb } from '../providers/aws/dynamodb.ts';
 import { createServerClock } from '../providers/aws/server-clock.ts';
@@ -12,7 +12,7 @@ import { createTable } from '../providers/aws/table/table.ts';
 import { STATUS_FOLDER } from './shared-statuses.ts';
 import { createTableDisk } from './table-disk.ts';
 
-export interface TableState extends SharedState {
+export interface TableState extends TableStateAccess {
   readonly lease: LocatedLease;
   readonly files: TableFiles;
   /** Stores events of level info and above. Errors go to `errorSink`, which must not write to this sink. */

@@ -20,7 +20,7 @@ const quoteShellWord = (word: string): string => (/^[\w@%+=:,./…-]+$/.test(wor
 const line = (...words: readonly (string | false | undefined)[]): string =>
   words.filter((word) => word !== false && word !== undefined && word !== '').join(' ');
 
-export interface RecoverOptions {
+export interface RecoverArguments {
   /** Servers that are permanently down. */
   readonly lost?: readonly string[];
   readonly survivor?: string | undefined;
@@ -102,7 +102,7 @@ export const SKEP = {
   push: (cluster: string, { force = false } = {}) => line('skep push', cluster, force && '--force'),
   /** @param server if omitted, all servers that need a reboot */
   reboot: (cluster: string, server?: string) => line('skep reboot', cluster, server),
-  recover: (cluster: string, options: RecoverOptions = {}) =>
+  recover: (cluster: string, options: RecoverArguments = {}) =>
     line(
       `skep recover ${cluster}`,
       option('--survivor', options.survivor),

@@ -1,5 +1,5 @@
 import { durationMs } from './cluster-spec/duration.ts';
-import { type Range, rangeOf } from './cluster-spec/pool-count.ts';
+import { type CountRange, rangeOf } from './cluster-spec/pool-count.ts';
 import type { ClusterSpec } from './cluster-spec/schema.ts';
 import { warningsOf } from './cluster-spec/warnings.ts';
 import { canonicalJson, sha256 } from './hash.ts';
@@ -36,7 +36,7 @@ export interface DesiredPool {
   /** The current target number of nodes. */
   readonly count: number;
   /** The autoscaling range for `count`. Null if the spec sets a fixed number. */
-  readonly range: (Range & { readonly idleAfterMs: number }) | null;
+  readonly range: (CountRange & { readonly idleAfterMs: number }) | null;
   readonly zones: readonly string[];
   /** The machines available to the pool, if the spec lists them. Otherwise empty. */
   readonly listed: readonly ListedMachine[];
@@ -127,7 +127,7 @@ export function expand(spec: ClusterSpec, source: Source, sizes: PoolSizes = {})
   };
 }
 
-export const clampToRange = ({ min, max }: Range, count: number): number => Math.min(max, Math.max(min, count));
+export const clampToRange = ({ min, max }: CountRange, count: number): number => Math.min(max, Math.max(min, count));
 
 /** Applies the pool sizes from the record. */
 export const withSizes = (desired: Desired, sizes: PoolSizes | undefined): Desired =>

@@ -47,7 +47,7 @@ const finding = z.strictObject({
     .optional()
     .describe('For the check aws: the assumption about AWS, and whether it holds'),
 });
-export type Finding = z.output<typeof finding>;
+export type DoctorFinding = z.output<typeof finding>;
 
 /** Output of `skep doctor -o json`. Stable: fields and checks may be added, but are never changed or removed. */
 export const doctorReportSchema = z.strictObject({
@@ -58,5 +58,5 @@ export const doctorReportSchema = z.strictObject({
 });
 
 /** The worst level among the findings, or `ok` if there are none. */
-export const worstLevel = (findings: readonly Finding[]): Finding['level'] =>
+export const worstLevel = (findings: readonly DoctorFinding[]): DoctorFinding['level'] =>
   LEVELS.findLast((level) => findings.some((entry) => entry.level === level)) ?? 'ok';

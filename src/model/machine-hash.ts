@@ -5,7 +5,7 @@ import { settingsOf } from './cluster-spec/cloud-schema.ts';
 import type { ClusterSpec } from './cluster-spec/schema.ts';
 import { canonicalJson, sha256 } from './hash.ts';
 import { MANAGERS, type ProviderKind } from './ids.ts';
-import { type Fields, withoutNewDefaults } from './policy/new-defaults.ts';
+import { type FieldTree, withoutNewDefaults } from './policy/new-defaults.ts';
 
 /** A pool's `machine`, with every default filled in. */
 export type AwsMachine = z.output<typeof workerMachineSchema>;
@@ -22,7 +22,7 @@ export const awsMachineOf = ({ machine }: DeclaredPool): AwsMachine => ({ ...AWS
  * The AWS machine fields that the first release hashed, even at their defaults. Never add to this list: skep would
  * replace every machine.
  */
-const FIRST_RELEASE_FIELDS: Fields = {
+const FIRST_RELEASE_FIELDS: FieldTree = {
   instanceType: true,
   disk: { sizeGiB: true, type: true },
   spot: true,

@@ -56,7 +56,7 @@ const releaseSchema = z.object({
   /** How it failed afterwards. skep never rolls back to such a release. */
   failure: optional(z.string()),
 });
-export type Release = Stored<typeof releaseSchema>;
+export type HealthyRelease = Stored<typeof releaseSchema>;
 
 const rollbackSchema = z.object({
   /** The hash of the desired deployment that is undone. The rollback lasts until that changes. */

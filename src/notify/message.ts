@@ -52,13 +52,13 @@ const MAX_NAMED_CLUSTERS = 10;
 const MAX_NAMED_RECOVERIES = 10;
 
 /** The fleet that a message is about. */
-export interface Fleet {
+export interface FleetIdentity {
   readonly rows: IndexFile['clusters'];
   readonly fleet: FleetName;
 }
 
 /** The first message to a receiver, which confirms that delivery works. */
-export function helloMessage({ rows, fleet }: Fleet): Message {
+export function helloMessage({ rows, fleet }: FleetIdentity): Message {
   const managedCount = rows.filter(({ phase }) => phase !== 'Deleted').length;
   // The first message may precede the first reconciliation.
   const count = managedCount > 0 ? `Managing ${plural(managedCount, 'cluster')}. ` : '';
@@ -81,7 +81,7 @@ const withFleetName = (message: Message, { name }: FleetName): Message =>
 export function messageOf(
   changes: AlertChanges,
   alerts: readonly TrackedAlert[],
-  context: Fleet,
+  context: FleetIdentity,
   fits: (message: Message) => boolean,
 ): Message {
   for (let detailCount = MAX_NAMED_CLUSTERS; ; detailCount -= 1) {
@@ -103,7 +103,7 @@ function buildMessage(
   detailCount: number,
   changes: AlertChanges,
   alerts: readonly TrackedAlert[],
-  { rows, fleet }: Fleet,
+  { rows, fleet }: FleetIdentity,
 ): Message {
   const { firing, resolved } = changes;
   const names = namesOf(firing);

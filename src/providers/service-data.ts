@@ -1,4 +1,4 @@
-import type { DataHelper, DataWork, Listing } from '../model/data/data-work.ts';
+import type { DataHelper, DataWork, SnapshotListing } from '../model/data/data-work.ts';
 import type { ReplacedData, ReplacedQuery } from '../model/data/replaced-data.ts';
 import type { MachineId, SwarmId } from '../model/ids.ts';
 import type { AsyncResult } from '../model/problem.ts';
@@ -59,7 +59,7 @@ export interface ServiceData {
     clusterName: string,
     repository: BackupRepository,
     signal: AbortSignal,
-  ): AsyncResult<Listing>;
+  ): AsyncResult<SnapshotListing>;
   /** What restores and moves have left on this machine. Like `list`, it uses a short-lived container. */
   listReplaced(
     ref: SwarmRef,

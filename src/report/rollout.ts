@@ -3,7 +3,7 @@ import { span } from './time.ts';
 import { plural } from './words.ts';
 
 /** The progress of replacing outdated nodes. */
-export interface Rollout {
+export interface RolloutProgress {
   readonly updated: number;
   readonly declared: number;
   /** `4 of 11 nodes renewed, about 6m left` */
@@ -21,7 +21,7 @@ export function rolloutOf({
   pools,
   plan,
   change,
-}: Pick<ClusterStatus, 'phase' | 'pools' | 'plan' | 'change'>): Rollout | null {
+}: Pick<ClusterStatus, 'phase' | 'pools' | 'plan' | 'change'>): RolloutProgress | null {
   const declared = pools.reduce((sum, pool) => sum + pool.declared, 0);
   const outdated = pools.reduce((sum, pool) => sum + pool.outdated, 0);
   if (outdated === 0 || !ROLLOUT_PHASES.includes(phase)) return null;
@@ -48,7 +48,7 @@ export const isRolloutProgressing = (
 ): boolean => status.phase === 'Updating' && status.holds.length === 0 && rolloutOf(status) !== null;
 
 /** Progress from the counts alone, as stored in the index. */
-export function rolloutProgress(declared: number, outdated: number): Omit<Rollout, 'changes'> {
+export function rolloutProgress(declared: number, outdated: number): Omit<RolloutProgress, 'changes'> {
   const updated = Math.max(0, declared - outdated);
   return { updated, declared, text: `${updated} of ${plural(declared, 'node')} updated` };
 }

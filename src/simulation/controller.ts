@@ -25,7 +25,7 @@ import type { SimulatedProcess } from './process.ts';
 import { count, PATHS, type PlannerFunction, type Simulation } from './simulation.ts';
 import { generatedComposeRenderer } from './stacks/compose.ts';
 import { clusterOfSite, siteStatusIn } from './stacks/site.ts';
-import type { Entry, ReconcileEntry } from './trace.ts';
+import type { TraceEntry, ReconcileEntry } from './trace.ts';
 import { type ActiveReconcile, type ActiveReconciles, tracedProvider } from './traced-provider.ts';
 
 /** The defaults of `skep run`. */
@@ -223,7 +223,7 @@ function busyLoopBreaker({ clock, entries }: Simulation, cluster: ClusterName): 
   return (plan) => (isLooping ? { ...plan, batch: [], waits: [wait] } : plan);
 }
 
-function countReconcilesAt(entries: readonly Entry[], cluster: ClusterName, now: number): number {
+function countReconcilesAt(entries: readonly TraceEntry[], cluster: ClusterName, now: number): number {
   const first = entries.findLastIndex(({ at }) => at < now) + 1;
   return entries.slice(first).filter((entry) => entry.kind === 'look' && entry.cluster === cluster).length;
 }

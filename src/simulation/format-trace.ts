@@ -1,7 +1,7 @@
 import { describeEvent } from '../base/events.ts';
 import { describeStep } from '../model/step.ts';
 import type { World } from '../providers/simulated/world.ts';
-import type { Entry, Trace, Violation } from './trace.ts';
+import type { TraceEntry, Trace, Violation } from './trace.ts';
 
 /**
  * Formats a trace as text: time, process, event and a summary of the world. Invariant violations appear in
@@ -23,7 +23,7 @@ export function formatTrace({ entries }: Trace, violations: readonly Violation[]
     .join('\n');
 }
 
-function lineOf(entry: Entry): string | null {
+function lineOf(entry: TraceEntry): string | null {
   switch (entry.kind) {
     case 'act':
       return `        ${entry.what}`;

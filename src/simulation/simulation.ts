@@ -9,7 +9,7 @@ import { createPendingFaults, type PendingFaults } from './call-faults.ts';
 import { createFileTree, type FileTree } from './in-memory/file-tree.ts';
 import { createSharedLease, type SharedLease } from './in-memory/lease.ts';
 import type { SimulatedProcess } from './process.ts';
-import type { Entry } from './trace.ts';
+import type { TraceEntry } from './trace.ts';
 
 /** The planner, or a variant with a deliberate bug. */
 export type PlannerFunction = typeof planCluster;
@@ -51,7 +51,7 @@ export interface Simulation {
    * third of the run time.
    */
   readonly withForecasts: boolean;
-  readonly entries: Entry[];
+  readonly entries: TraceEntry[];
   /** The number of upcoming boots to delay or hang. */
   readonly boots: { how: 'slowly' | 'never'; left: number };
   /** The number of upcoming joins to hang. */
@@ -62,7 +62,7 @@ export interface Simulation {
   readonly watchers: Set<() => void>;
   /** The history of the specs directory: each commit's parent, or null for the root. */
   readonly commits: Map<string, string | null>;
-  record(entry: Entry): void;
+  record(entry: TraceEntry): void;
 }
 
 /** One schedule in this many plans the forecast. */
@@ -82,7 +82,7 @@ export function createSimulation(seed: number, decide: PlannerFunction, options:
   const clock = hasPeople ? createVirtualClock(START, () => whenIdle(people)) : createVirtualClock(START);
   const random = seededRandom(seed * 7_919 + 1);
   const injectedFaults = new Map<string, number>();
-  const entries: Entry[] = [];
+  const entries: TraceEntry[] = [];
   const tree = createFileTree();
   for (const path of [PATHS.status, PATHS.state]) void tree.disk.mkdir(path);
   return {

@@ -8,18 +8,18 @@ import type { StepKind } from '../model/step.ts';
 import type { World, WorldMachine } from '../providers/simulated/world.ts';
 
 /** An entry in a schedule's trace, used by the invariants and for display. `at` is virtual time in ms. */
-export type Entry =
+export type TraceEntry =
   | ReconcileEntry
-  | Change
+  | TracedChange
   | ActionEntry
   | Harm
   | FollowedAdvice
   | StaleFormEntry
-  | Call
+  | TracedCall
   | LogEntry
   | Status
   | LifecycleEntry
-  | Files;
+  | TracedFiles;
 
 /** What one reconciliation observed and planned. */
 export interface ReconcileEntry {
@@ -42,7 +42,7 @@ export interface ReconcileEntry {
 }
 
 /** A change that skep made to the world. */
-export interface Change {
+export interface TracedChange {
   readonly kind: 'change';
   readonly at: number;
   readonly by: string;
@@ -100,7 +100,7 @@ interface StaleFormEntry {
 }
 
 /** A process started a write through a provider interface. */
-export interface Call {
+export interface TracedCall {
   readonly kind: 'call';
   readonly at: number;
   readonly by: string;
@@ -140,7 +140,7 @@ interface LifecycleEntry {
 }
 
 /** The state of the specs directory from now on. */
-export interface Files {
+export interface TracedFiles {
   readonly kind: 'files';
   readonly at: number;
   /** Clusters that have a spec, valid or not. */
@@ -160,7 +160,7 @@ export interface EndState {
 }
 
 export interface Trace {
-  readonly entries: readonly Entry[];
+  readonly entries: readonly TraceEntry[];
   readonly owner: string;
   readonly secrets: readonly string[];
   readonly graceMs: number;
@@ -180,15 +180,15 @@ export interface Violation {
 /** Checks a whole trace. */
 export type Invariant = (trace: Trace) => readonly Violation[];
 
-export const changesOf = ({ entries }: Trace, ...causes: readonly StepKind[]): readonly Change[] =>
-  entries.filter((e): e is Change => e.kind === 'change' && (causes.length === 0 || causes.includes(e.cause)));
+export const changesOf = ({ entries }: Trace, ...causes: readonly StepKind[]): readonly TracedChange[] =>
+  entries.filter((e): e is TracedChange => e.kind === 'change' && (causes.length === 0 || causes.includes(e.cause)));
 
 export const reconcileEntriesOf = ({ entries }: Trace): readonly ReconcileEntry[] =>
   entries.filter((e): e is ReconcileEntry => e.kind === 'look');
 
 /** S1, S2, S4, S5, S13, S16 and S18 do not apply once the record is marked for deletion. */
-export const isBeingDeleted = ({ before }: Change): boolean => before?.record?.deletion != null;
+export const isBeingDeleted = ({ before }: TracedChange): boolean => before?.record?.deletion != null;
 
 /** S1–S3, S13, S16 and S18 do not apply while the record has an operator's recovery request. */
-export const isBeingRecovered = ({ before }: Change): boolean =>
+export const isBeingRecovered = ({ before }: TracedChange): boolean =>
   before?.record?.intents.some(({ kind }) => kind === 'recover') === true;

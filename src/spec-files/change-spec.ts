@@ -14,7 +14,7 @@ export interface Assignment {
   readonly value: string;
 }
 
-export interface Change {
+export interface SpecEdit {
   readonly path: string;
   readonly value: unknown;
 }
@@ -29,7 +29,7 @@ export interface ChangeResult {
  * Parses `--set` values as YAML, so numbers, booleans, lists and quoted strings mean the same as in the file.
  * @param located the cluster spec to change, or undefined for a new one
  */
-export function parseChanges(assignments: readonly Assignment[], located?: LocatedSpec): readonly Change[] {
+export function parseChanges(assignments: readonly Assignment[], located?: LocatedSpec): readonly SpecEdit[] {
   return assignments.map(({ path, value }) => {
     if (path === 'metadata.name' && located?.document.name)
       throw badInput(
@@ -49,7 +49,7 @@ export function parseChanges(assignments: readonly Assignment[], located?: Locat
 export function changeText(
   text: string,
   name: string,
-  changes: readonly Change[],
+  changes: readonly SpecEdit[],
 ): { text: string; edits: readonly EditResult[] } {
   const edits: EditResult[] = [];
   const usesCrlf = text.includes('\r\n') && !/(?<!\r)\n/.test(text);
@@ -72,7 +72,7 @@ export function appendTo(text: string, name: string, path: string, items: readon
 }
 
 /** Edits a cluster spec in its file. Writes nothing if the result is invalid. */
-export async function changeSpec({ file, document }: LocatedSpec, changes: readonly Change[]): Promise<ChangeResult> {
+export async function changeSpec({ file, document }: LocatedSpec, changes: readonly SpecEdit[]): Promise<ChangeResult> {
   const name = document.name ?? '';
   const { text, edits } = changeText(file.text, name, changes);
   const { path, shown } = file;
@@ -86,7 +86,7 @@ export async function changeSpec({ file, document }: LocatedSpec, changes: reado
 const formatValue = (value: unknown): string => (value === undefined ? 'unset' : JSON.stringify(value));
 
 /** The change that resizes a pool. If `pool` is null, resizes the first worker pool, adding one if there is none. */
-export function sizeChange({ spec }: ClusterSpec, count: PoolCount, pool: string | null = null): Change {
+export function sizeChange({ spec }: ClusterSpec, count: PoolCount, pool: string | null = null): SpecEdit {
   if (pool === 'managers') return { path: 'spec.managers.count', value: count };
   const names = spec.workers.map(({ name }) => name);
   const index = pool === null ? 0 : names.indexOf(pool);

@@ -2,7 +2,7 @@ import { join } from 'node:path';
 import { badInput } from '../base/exit.ts';
 import type { ProviderKind } from '../model/ids.ts';
 import type { Paths } from '../model/paths.ts';
-import { type Change, changeText, sizeChange } from './change-spec.ts';
+import { type SpecEdit, changeText, sizeChange } from './change-spec.ts';
 import { allLocatedSpecs, formatValidationErrors, type LocatedSpec, readSpecArgument } from './spec-files.ts';
 import { documentSpans, setInText, valueIn } from './yaml-edit/yaml-text.ts';
 
@@ -15,13 +15,13 @@ export interface NewSpecOptions {
   readonly size: number | null;
   /** The file to copy the spec from. If null, a minimal spec is generated. */
   readonly from: string | null;
-  readonly changes: readonly Change[];
+  readonly changes: readonly SpecEdit[];
   /** For all pools. */
   readonly instanceType?: string | undefined;
 }
 
 /** The text of a new spec, which has been neither validated nor saved. */
-export interface Draft {
+export interface SpecDraft {
   readonly name: string;
   readonly path: string;
   readonly shown: string;
@@ -29,7 +29,7 @@ export interface Draft {
 }
 
 /** Drafts `<specs>/<name>.yaml`. */
-export async function draftSpec(options: NewSpecOptions, { specs }: Paths, cwd: string): Promise<Draft> {
+export async function draftSpec(options: NewSpecOptions, { specs }: Paths, cwd: string): Promise<SpecDraft> {
   const { name, from, instanceType } = options;
   const initialText = from === null ? minimalSpec(options) : await copySpecFrom(from, options, cwd);
   const { text } = changeText(initialText, name, options.changes);
@@ -37,7 +37,7 @@ export async function draftSpec(options: NewSpecOptions, { specs }: Paths, cwd: 
   return { name, path: join(specs, `${name}.yaml`), shown: `${name}.yaml`, text: typed };
 }
 
-function instanceTypeChanges(text: string, value: string): readonly Change[] {
+function instanceTypeChanges(text: string, value: string): readonly SpecEdit[] {
   const [span] = documentSpans(text);
   const workers = span && valueIn(text, span, 'spec.workers');
   const pools = ['managers', ...(Array.isArray(workers) ? workers : []).map((_, i) => `workers[${i}]`)];
@@ -68,7 +68,7 @@ async function copySpecFrom(from: string, options: NewSpecOptions, cwd: string):
   const chunk = file.text.slice(isFirst ? 0 : sourceSpan.start, sourceSpan.end).replace(/^---[ \t]*\n/, '');
   const [span] = documentSpans(chunk);
   if (span === undefined) throw badInput(`${from} declares no cluster`);
-  const changes: Change[] = [];
+  const changes: SpecEdit[] = [];
   if (options.provider !== null) changes.push({ path: 'spec.provider', value: options.provider });
   if (options.managers !== null) changes.push({ path: 'spec.managers.count', value: options.managers });
   if (options.size !== null) changes.push(sizeChange(spec, options.size));

@@ -15,7 +15,7 @@ export interface WebUser {
 }
 
 /** What a request reveals about its origin. */
-export interface Origin {
+export interface RequestOrigin {
   /** The peer's address. */
   readonly remote: string | undefined;
   /** E.g. `1.1`. */
@@ -82,7 +82,7 @@ export function createGrants(file: string, sink: EventSink): () => Promise<reado
 /** Authenticates a request. Returns null if access is denied. */
 export function authenticateRequest(
   grants: readonly Grant[],
-  { remote, httpVersion, header, tokens }: Origin,
+  { remote, httpVersion, header, tokens }: RequestOrigin,
 ): WebUser | null {
   const users = tokens.flatMap((token) => {
     const grant = grants.find((candidate) => constantTimeEquals(candidate.token, token));

@@ -19,7 +19,7 @@ export type ActionKind = Exclude<
   Intent['kind'],
   'recover' | 'backup' | 'scale' | 'reboot' | 'save' | 'restore' | 'move'
 >;
-export type Hold = ClusterStatus['holds'][number];
+export type StatusHold = ClusterStatus['holds'][number];
 
 interface WebAction {
   /** The button label. */
@@ -150,7 +150,7 @@ export const retrySubjectOf = (status: ClusterStatus): 'nodes' | undefined =>
   acceptsScopedRequests(status) && status.holds.some(({ ask }) => ask === 'retry') ? 'nodes' : undefined;
 
 /** Whether releasing the hold takes the cluster over from another controller. */
-const isTakeover = ({ reason, ask }: Hold): boolean =>
+const isTakeover = ({ reason, ask }: StatusHold): boolean =>
   ['NewerWriter', 'ManagedElsewhere'].includes(reason) && ask === 'resume';
 
 export const isActionKind = (kind: string): kind is ActionKind => Object.hasOwn(WEB_ACTIONS, kind);
@@ -158,7 +158,7 @@ const isRelease = (kind: ActionKind): kind is HoldReleaseIntent =>
   (HOLD_RELEASE_INTENTS as readonly string[]).includes(kind);
 
 /** The holds that this request would release. */
-export const releasedBy = (kind: ActionKind, { holds }: ClusterStatus, change?: string): readonly Hold[] =>
+export const releasedBy = (kind: ActionKind, { holds }: ClusterStatus, change?: string): readonly StatusHold[] =>
   holds.filter((hold) => hold.ask === kind && (kind !== 'confirm-change' || hold.change === change));
 
 /** Whether the request starts the cluster's deletion grace period. */

@@ -16,13 +16,13 @@ import { PendingDeletion, PendingDeletionBadge } from './pending-deletion.tsx';
 import type { SearchHit } from './search.ts';
 import { Time, Timed } from './time.tsx';
 
-export type Row = IndexFile['clusters'][number];
+export type FleetRow = IndexFile['clusters'][number];
 
 export interface FleetSnapshot {
   /** Worst first. */
-  readonly rows: readonly Row[];
+  readonly rows: readonly FleetRow[];
   /** Recently deleted clusters, which only a search shows. */
-  readonly deleted: readonly Row[];
+  readonly deleted: readonly FleetRow[];
   readonly source: SourceFile | null;
   readonly controller: ControllerFile | null;
   /** The full statuses of the worst clusters. */
@@ -32,7 +32,7 @@ export interface FleetSnapshot {
 /** Healthy or changing clusters are listed up to this number, and collapsed into one line beyond it. */
 const MAX_LISTED_CLUSTERS = 60;
 
-export function toneOf(row: Row): Tone {
+export function toneOf(row: FleetRow): Tone {
   const { phase, troubles = [], staleSince, deletesAt } = row;
   if (deletesAt) return 'bad';
   const { tone } = badgeOfRow(row);
@@ -44,9 +44,9 @@ export function toneOf(row: Row): Tone {
 /**
  * Sorts deletions first, swarm outages before node problems, and requested states such as a pause after other problems.
  */
-export function worstFirst(rows: readonly Row[]): readonly Row[] {
-  const isDeleting = ({ phase }: Row): number => Number(phase === 'Deleting');
-  const weight = ({ troubles = [] }: Row): number => (troubles.some(isSwarmWideHold) ? 2 : Number(troubles.length > 0));
+export function worstFirst(rows: readonly FleetRow[]): readonly FleetRow[] {
+  const isDeleting = ({ phase }: FleetRow): number => Number(phase === 'Deleting');
+  const weight = ({ troubles = [] }: FleetRow): number => (troubles.some(isSwarmWideHold) ? 2 : Number(troubles.length > 0));
   return [...rows].sort(
     (a, b) => isDeleting(b) - isDeleting(a) || bySeverity(toneOf(a), toneOf(b)) || weight(b) - weight(a),
   );
@@ -75,10 +75,10 @@ export const FleetPage = ({
   readonly query: FleetQuery;
   readonly viewer: Viewer;
 }) => {
-  const matches = (row: Row): boolean =>
+  const matches = (row: FleetRow): boolean =>
     (query.phase === null || stateOf(row) === query.phase) && (hits?.has(row.name) ?? true);
   const rows = snapshot.rows.filter(matches);
-  const isHealthy = (row: Row) => ['good', 'dim'].includes(toneOf(row));
+  const isHealthy = (row: FleetRow) => ['good', 'dim'].includes(toneOf(row));
   const healthy = rows.filter(isHealthy);
   const inProgress = rows.filter((row) => toneOf(row) === 'busy');
   const collapseInProgress = inProgress.length > MAX_LISTED_CLUSTERS;
@@ -159,7 +159,7 @@ export const FleetProblems = ({ snapshot, now }: { readonly snapshot: FleetSnaps
 };
 
 /** Summarizes the fleet's health for the tab title. */
-function titleOf(rows: readonly Row[]): string {
+function titleOf(rows: readonly FleetRow[]): string {
   const count = (tone: Tone) => rows.filter((row) => toneOf(row) === tone).length;
   const [bad, warn] = [count('bad'), count('warn')];
   return [...(bad > 0 ? [`✗ ${bad}`] : []), ...(warn > 0 ? [`! ${warn}`] : [])].join(' ');
@@ -171,7 +171,7 @@ const ClusterCard = ({
   file,
   viewer,
 }: {
-  readonly row: Row;
+  readonly row: FleetRow;
   readonly hits: readonly SearchHit[];
   readonly file: StatusFile | undefined;
   readonly viewer: Viewer;
@@ -240,7 +240,7 @@ const Paused = ({
   hits,
   viewer,
 }: {
-  readonly rows: readonly Row[];
+  readonly rows: readonly FleetRow[];
   readonly snapshot: FleetSnapshot;
   readonly hits: SearchHits;
   readonly viewer: Viewer;
@@ -270,7 +270,7 @@ const Paused = ({
 );
 
 interface CollapsedGroupProps {
-  readonly rows: readonly Row[];
+  readonly rows: readonly FleetRow[];
   readonly hits: SearchHits;
   readonly sign: string;
   readonly stateLabel: string;

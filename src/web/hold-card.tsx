@@ -1,5 +1,5 @@
 import { span } from '../report/time.ts';
-import { type ActionKind, type Hold, WEB_ACTIONS } from './actions.ts';
+import { type ActionKind, type StatusHold, WEB_ACTIONS } from './actions.ts';
 import { HoldHelp } from './hold-help.tsx';
 import type { Viewer } from './parts.tsx';
 import { RemediationList } from './sentence.tsx';
@@ -7,7 +7,7 @@ import { Timed } from './time.tsx';
 
 interface HoldProps {
   readonly name: string;
-  readonly hold: Hold;
+  readonly hold: StatusHold;
   readonly viewer: Viewer;
   /** The compact form, for the cluster list. */
   readonly isShort?: boolean;
@@ -46,7 +46,7 @@ export const HoldCard = ({ name, hold, viewer, isShort = false }: HoldProps) => 
 );
 
 /** A pause was requested, so its reason serves as the title. */
-function titleOf({ reason, what, why }: Hold): string {
+function titleOf({ reason, what, why }: StatusHold): string {
   if (reason === 'QuorumLost') return 'Nothing can be changed';
   return reason === 'Paused' ? capitalizeSentence(why) : `Held: ${what}`;
 }

@@ -2,7 +2,7 @@ import { type Child, createContext, useContext } from 'hono/jsx';
 import type { Branch } from '../report/branch.ts';
 import type { Headline } from '../report/headline.ts';
 import type { Tone } from '../report/paint.ts';
-import type { Rollout } from '../report/rollout.ts';
+import type { RolloutProgress } from '../report/rollout.ts';
 import { Sentence } from './sentence.tsx';
 
 /** What every page needs to know about its user. */
@@ -128,7 +128,7 @@ export const Badge = ({ of: { sign, tone, label } }: { readonly of: Headline }) 
 );
 
 /** A progress bar with its caption. */
-export const Progress = ({ updated, declared, text }: Omit<Rollout, 'changes'>) => (
+export const Progress = ({ updated, declared, text }: Omit<RolloutProgress, 'changes'>) => (
   <p class="progress">
     <progress value={updated} max={declared} aria-label="Nodes updated" /> {text}
   </p>

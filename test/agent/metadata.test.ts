@@ -1,6 +1,6 @@
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import { readIdentity, readTag } from '../../src/agent/identity.ts';
-import { createMetadata, type Metadata } from '../../src/agent/metadata.ts';
+import { createMetadata, type MetadataClient } from '../../src/agent/metadata.ts';
 import { readNotice } from '../../src/agent/notice.ts';
 import { type Clock, systemClock } from '../../src/base/clock.ts';
 import { ok } from '../../src/base/result.ts';
@@ -14,7 +14,7 @@ const clock: Clock = {
   sleep: async (ms, until) => (ms === 1_000 ? systemClock.sleep(ms, until) : void waits.push(ms)),
 };
 let service: InstanceMetadata;
-let metadata: Metadata;
+let metadata: MetadataClient;
 
 beforeEach(async () => {
   waits.length = 0;
@@ -126,9 +126,9 @@ describe('identity', () => {
   it('is not guessed if a part is unreadable', async () => {
     service.next.push(403);
     expect(await readIdentity(metadata, signal)).toMatchObject({ problem: { kind: 'refused' } });
-    const other: Metadata = { read: async () => ok('{"instanceId": "i-1"}') };
+    const other: MetadataClient = { read: async () => ok('{"instanceId": "i-1"}') };
     expect(await readIdentity(other, signal)).toMatchObject({ problem: { kind: 'unreadable', detail: 'accountId' } });
-    const none: Metadata = { read: async () => ok(null) };
+    const none: MetadataClient = { read: async () => ok(null) };
     expect(await readIdentity(none, signal)).toMatchObject({ problem: { kind: 'gone' } });
   });
 

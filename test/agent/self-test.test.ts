@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { runSelfTest, type SelfTestOptions } from '../../src/agent/self-test.ts';
+import { runSelfTest, type AgentSelfTestOptions } from '../../src/agent/self-test.ts';
 import { ok } from '../../src/base/result.ts';
 import type { ClusterName } from '../../src/model/ids.ts';
 import type { InstanceRole } from '../../src/model/self-test.ts';
@@ -13,7 +13,7 @@ const errorNamed = (name: string, httpStatusCode = 400) =>
   Object.assign(new Error(name), { name, $metadata: { httpStatusCode } });
 
 /** The table behind the shipped policy of a role, as the IAM simulator evaluates it. */
-function tableAs(role: Role, table = createMemoryTable()): SelfTestOptions['table'] {
+function tableAs(role: Role, table = createMemoryTable()): AgentSelfTestOptions['table'] {
   async function authorize(verb: string, keys: readonly { readonly pk: string }[]): Promise<void> {
     if (!(await allows(role, { verb, partitions: keys.map(({ pk }) => pk) })))
       throw errorNamed('AccessDeniedException');
@@ -24,8 +24,8 @@ function tableAs(role: Role, table = createMemoryTable()): SelfTestOptions['tabl
   };
 }
 
-async function outcomes(role: InstanceRole, options: Partial<SelfTestOptions>) {
-  const asOnAws: SelfTestOptions = {
+async function outcomes(role: InstanceRole, options: Partial<AgentSelfTestOptions>) {
+  const asOnAws: AgentSelfTestOptions = {
     ...{ cluster: CLUSTER, arn: ME, table: tableAs('worker'), env: {} },
     metadata: { read: async () => ok('InService') },
     headObject: () => Promise.reject(errorNamed('403', 403)),

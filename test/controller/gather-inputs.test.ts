@@ -1,7 +1,7 @@
 import { expect, it } from 'vitest';
 import { ok } from '../../src/base/result.ts';
 import { gatherInputs } from '../../src/controller/gather-inputs.ts';
-import type { Stacks } from '../../src/controller/stacks/stacks.ts';
+import type { StackDeployer } from '../../src/controller/stacks/stacks.ts';
 import { perKind } from '../../src/model/ids.ts';
 import type { Provider } from '../../src/providers/provider.ts';
 import { aDesired, anInfrastructure, aSwarm } from '../support/planner/builders.ts';
@@ -27,7 +27,7 @@ it('an observation does not treat a deployment as done if it finished after the 
       { name: 'shop', desired: null, doing: isOver ? null : WORK, last: isOver ? { ...WORK, problem: null } : null },
     ],
     images: { observe: async () => undefined },
-  } as unknown as Stacks;
+  } as unknown as StackDeployer;
   const desired = aDesired({ spec: { stacks: [{ name: 'shop', compose: ['shop.yaml'] }] } });
   const { ports, cluster } = createSimulatedController();
   const declared = async () => ({ kind: 'document', desired }) as const;

@@ -2,7 +2,7 @@ import { expect, it } from 'vitest';
 import { stackAuthorsOf } from '../../src/controller/stack-authors.ts';
 import { deploymentsOf } from '../../src/controller/status/deployments.ts';
 import type { Desired } from '../../src/model/desired.ts';
-import type { Deployment } from '../../src/model/status/trends.ts';
+import type { ReportedDeployment } from '../../src/model/status/trends.ts';
 import type { Step } from '../../src/model/step.ts';
 
 const AUTHOR = { commit: 'c1', author: 'Ada', subject: 'Add the shop' };
@@ -12,7 +12,7 @@ const steps = [{ kind: 'deploy', stack: 'shop', hash: 'new' }] as unknown as rea
 const git = { authorOf: async () => AUTHOR };
 const statusAt = (commit: string, deployments: readonly object[]) => ({
   source: { path: 'prod.yaml', line: 1, commit },
-  deployments: deployments.map((fields) => ({ stack: 'shop', result: 'Succeeded', ...fields }) as Deployment),
+  deployments: deployments.map((fields) => ({ stack: 'shop', result: 'Succeeded', ...fields }) as ReportedDeployment),
 });
 
 it.each([

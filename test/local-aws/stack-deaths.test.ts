@@ -2,7 +2,7 @@ import { expect, it } from 'vitest';
 import { systemClock } from '../../src/base/clock.ts';
 import { systemRandom } from '../../src/base/random.ts';
 import { fail, ok } from '../../src/base/result.ts';
-import type { Caller } from '../../src/local-aws/protocol/service.ts';
+import type { AwsCaller } from '../../src/local-aws/protocol/service.ts';
 import { statusOf } from '../../src/local-aws/services/cloudformation/record.ts';
 import { openRecords } from '../../src/local-aws/services/cloudformation/records.ts';
 import { openStacks } from '../../src/local-aws/services/cloudformation/stacks.ts';
@@ -41,7 +41,7 @@ function mortalStore(documents: Documents, writes: number): { readonly store: St
     if (left < 0) throw new Death();
   };
   const store: Store = {
-    collection<T>(kind: string, { account, region }: Caller): Collection<T> {
+    collection<T>(kind: string, { account, region }: AwsCaller): Collection<T> {
       const prefix = `${kind} ${account} ${region} `;
       const keys = (): readonly string[] => [...documents.keys()].filter((key) => key.startsWith(prefix)).sort();
       const read = (key: string): T => JSON.parse(documents.get(key) ?? 'null');

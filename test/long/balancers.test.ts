@@ -3,7 +3,7 @@ import { createServer } from 'node:net';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { systemClock } from '../../src/base/clock.ts';
-import type { Member } from '../../src/local-aws/services/elb/balancer-config.ts';
+import type { BackendServer } from '../../src/local-aws/services/elb/balancer-config.ts';
 import { openBalancers } from '../../src/local-aws/services/elb/balancers.ts';
 import type { JsonMap } from '../../src/local-aws/template/json.ts';
 import { expectedValues, type StackResource } from '../../src/local-aws/template/stack.ts';
@@ -27,7 +27,7 @@ describe('a load balancer on a real engine', () => {
   afterAll(() => engine?.down());
 
   /** A web server that says its name. */
-  async function serve(name: string): Promise<Member> {
+  async function serve(name: string): Promise<BackendServer> {
     const script = `mkdir /www; echo ${name} | tee /www/green.html >/www/index.html; exec python3 -m http.server -d /www 8080`;
     await engine.docker('run', '-d', '--name', name, '--network', 'vpc-1', 'instance:engine', 'sh', '-c', script);
     const format = '{{range .NetworkSettings.Networks}}{{.IPAddress}}{{end}}';

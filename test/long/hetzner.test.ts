@@ -3,7 +3,7 @@ import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { systemClock } from '../../src/base/clock.ts';
-import type { ListedMachine, Request } from '../../src/providers/cloud/program/protocol.ts';
+import type { PluginMachine, PluginRequest } from '../../src/providers/cloud/program/protocol.ts';
 import { runProgram } from '../../src/providers/cloud/program/run-program.ts';
 import { type CloudEngine, MACHINE_IMAGES, startCloudEngine } from '../support/cloud/cloud-engine.ts';
 import { type Host, type StandIn, startHetzner, TOKEN } from '../support/hetzner/stand-in.ts';
@@ -23,7 +23,7 @@ const DOCKER = fileURLToPath(new URL('../../programs/docker.js', import.meta.url
 
 /** Has the program `docker` make the servers. */
 function hostOn({ engine, options }: CloudEngine): Host {
-  const ask = async (request: Request) => {
+  const ask = async (request: PluginRequest) => {
     const asker = { owner: 'hetzner', settings: { image: MACHINE_IMAGES[0], options } };
     const env = { PATH: process.env.PATH, DOCKER_HOST: engine.dockerHost };
     const file = { command: process.execPath, args: [DOCKER] };
@@ -31,7 +31,7 @@ function hostOn({ engine, options }: CloudEngine): Host {
     if ('error' in answer) throw new Error(answer.error.message);
     return answer;
   };
-  async function find(name: string): Promise<ListedMachine> {
+  async function find(name: string): Promise<PluginMachine> {
     const answer = await ask({ do: 'list' });
     const found = 'listing' in answer && answer.listing.machines.find((machine) => machine.name === name);
     if (!found) throw new Error(`there is no ${name}`);

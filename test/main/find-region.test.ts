@@ -7,7 +7,7 @@ import { GetObjectCommand, PutObjectCommand, S3Client } from '@aws-sdk/client-s3
 import { describe, expect, it, onTestFinished } from 'vitest';
 import { systemClock } from '../../src/base/clock.ts';
 import { systemRandom } from '../../src/base/random.ts';
-import type { Region } from '../../src/local-aws/client/region.ts';
+import type { RegionClient } from '../../src/local-aws/client/region.ts';
 import { findRegion } from '../../src/main/find-region.ts';
 
 /** A directory, and a Docker engine without any containers. */
@@ -20,7 +20,7 @@ async function createWorkspace() {
     engine.close();
     await rm(directory, { recursive: true });
   });
-  const open = async (port = 0, host = socket): Promise<Region> => {
+  const open = async (port = 0, host = socket): Promise<RegionClient> => {
     const needs = { clock: systemClock, random: systemRandom, log: () => {}, variable: () => `unix://${host}` };
     const region = await findRegion({ directory, name: 'eu-west-3', port }, needs, new AbortController().signal);
     onTestFinished(() => region.close());

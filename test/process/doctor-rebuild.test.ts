@@ -1,7 +1,7 @@
 import { execFileSync } from 'node:child_process';
 import { describe, expect, it } from 'vitest';
 import { ok } from '../../src/base/result.ts';
-import type { Finding } from '../../src/model/finding.ts';
+import type { DoctorFinding } from '../../src/model/finding.ts';
 import type { ServiceView } from '../../src/model/swarm/swarm-view.ts';
 import type { Provider } from '../../src/providers/provider.ts';
 import { aBackup } from '../cli/support/backup-cli.ts';
@@ -50,7 +50,7 @@ async function doctor(services: readonly ServiceView[], compose: string, ignored
     execFileSync('sh', ['-c', 'git init -q && git add clusters'], { cwd: dir });
   }
   await run('doctor', 'prod', '-o', 'json');
-  const findings: readonly Finding[] = JSON.parse(stdout.text()).findings;
+  const findings: readonly DoctorFinding[] = JSON.parse(stdout.text()).findings;
   return findings.filter(({ check }) => check === 'rebuild').map(({ level, saw }) => `${level}: ${saw}`);
 }
 

@@ -4,7 +4,7 @@ import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { beforeEach, describe, expect, it, onTestFinished } from 'vitest';
 import { systemClock } from '../../src/base/clock.ts';
-import type { Request } from '../../src/providers/cloud/program/protocol.ts';
+import type { PluginRequest } from '../../src/providers/cloud/program/protocol.ts';
 import { runProgram } from '../../src/providers/cloud/program/run-program.ts';
 import { type Fault, type StandIn, startHetzner, TOKEN } from '../support/hetzner/stand-in.ts';
 import { removeFolder } from '../support/remove-folder.ts';
@@ -13,10 +13,10 @@ const PROGRAM = {
   command: process.execPath,
   args: [fileURLToPath(new URL('../../programs/hetzner.js', import.meta.url))],
 };
-const LIST: Request = { do: 'list' };
-const END: Request = { do: 'end', cluster: 'prod' };
+const LIST: PluginRequest = { do: 'list' };
+const END: PluginRequest = { do: 'end', cluster: 'prod' };
 
-const create = (name = 'prod-web-x1f9', pool = 'web', zone: string | null = 'nbg1'): Request => ({
+const create = (name = 'prod-web-x1f9', pool = 'web', zone: string | null = 'nbg1'): PluginRequest => ({
   do: 'create',
   machine: {
     name,
@@ -25,7 +25,7 @@ const create = (name = 'prod-web-x1f9', pool = 'web', zone: string | null = 'nbg
     tags: { 'skep-owner': 'me', 'skep-cluster': 'prod', 'skep-pool': pool },
   },
 });
-const on = (act: 'delete' | 'start', id: number | string): Request => ({
+const on = (act: 'delete' | 'start', id: number | string): PluginRequest => ({
   do: act,
   machine: { id: String(id), name: '' },
 });
@@ -46,7 +46,7 @@ describe('the hetzner plugin', () => {
     readonly signal?: AbortSignal;
   }
   function ask(
-    request: Request,
+    request: PluginRequest,
     { owner = 'me', settings, env = { HCLOUD_TOKEN: TOKEN }, signal = never }: Asking = {},
   ) {
     const asker = { owner, settings: settings ?? { type: 'cx33', image: 'debian-13' } };

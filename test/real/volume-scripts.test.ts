@@ -2,7 +2,7 @@ import { existsSync, mkdirSync, readdirSync, readFileSync, rmSync, writeFileSync
 import { dirname, join, relative } from 'node:path';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import type { FilesRestore } from '../../src/model/data/data-work.ts';
-import type { Job } from '../../src/providers/swarm/data/job.ts';
+import type { ScriptJob } from '../../src/providers/swarm/data/job.ts';
 import { moveJob } from '../../src/providers/swarm/data/move-jobs.ts';
 import { KILLED, type ScriptSandbox, startScriptSandbox } from '../support/engine/script-sandbox.ts';
 import { aScriptedNode } from '../support/engine/scripted-node.ts';
@@ -57,7 +57,7 @@ function aVolume(has: Files = OLD) {
   put({ ...within('bin', COMMANDS), ...within('store/one', NEW), 'store/two/a': 'two', ...within('data/v', has) });
   const replaced = join(root, 'volumes/replaced/_data');
   mkdirSync(replaced, { recursive: true });
-  function runScript({ script, variables, release }: Job, diesAt: number) {
+  function runScript({ script, variables, release }: ScriptJob, diesAt: number) {
     put({ count: '0\n' });
     const paths = { SKEP_DATA: `${root}/data`, SKEP_SOURCES: volume, TMPDIR: root, ROOT: root };
     const env = { ...variables, ...paths, DIES_AT: String(diesAt) };

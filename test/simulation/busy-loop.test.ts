@@ -1,13 +1,13 @@
 import { expect, it } from 'vitest';
 import { isBusyLooping } from '../../src/simulation/busy-loop.ts';
-import type { Entry } from '../../src/simulation/trace.ts';
+import type { TraceEntry } from '../../src/simulation/trace.ts';
 
 /** So many effects within a second, in a cluster with so many machines. */
-function effects(count: number, machines: number): readonly Entry[] {
+function effects(count: number, machines: number): readonly TraceEntry[] {
   const after = { machines: Array.from({ length: machines }) };
   return Array.from(
     { length: count },
-    () => ({ kind: 'change', at: 1_000, cluster: 'demo', after }) as unknown as Entry,
+    () => ({ kind: 'change', at: 1_000, cluster: 'demo', after }) as unknown as TraceEntry,
   );
 }
 

@@ -18,7 +18,7 @@ import { blockingFailure, describeFailed, lastFailure } from '../../src/provider
 import { findHeld } from '../../src/providers/aws/cloudformation/held.ts';
 import { protectStack, removeStack } from '../../src/providers/aws/cloudformation/remove.ts';
 import { actionForStatus, stackRemediation } from '../../src/providers/aws/cloudformation/stack-status.ts';
-import { listStacks, type Stack } from '../../src/providers/aws/cloudformation/stacks.ts';
+import { listStacks, type DescribedStack } from '../../src/providers/aws/cloudformation/stacks.ts';
 import { viewDeletingStacks } from '../../src/providers/aws/stacks/view.ts';
 import { openAwsTerminal } from '../support/aws/aws-terminal.ts';
 import { runAdvice } from '../support/run-advice.ts';
@@ -97,9 +97,9 @@ const desired = (seconds: number, over: Partial<DesiredStack> = {}): DesiredStac
   tags: { 'skep:cluster': 't' },
   ...over,
 });
-const there = async (): Promise<Stack | null> => (await listStacks(client, signal)).get(name) ?? null;
+const there = async (): Promise<DescribedStack | null> => (await listStacks(client, signal)).get(name) ?? null;
 
-async function settled(): Promise<Stack | null> {
+async function settled(): Promise<DescribedStack | null> {
   for (let i = 0; i < 200; i++) {
     const stack = await there();
     if (!stack || actionForStatus(stack.status) !== 'wait') return stack;
@@ -107,7 +107,7 @@ async function settled(): Promise<Stack | null> {
   }
   throw new Error('it does not settle');
 }
-async function make(seconds: number): Promise<Stack> {
+async function make(seconds: number): Promise<DescribedStack> {
   expect(await changeStack(desired(seconds), await there(), options, signal)).toEqual({ ok: true });
   const stack = await settled();
   if (!stack) throw new Error('no stack');
@@ -182,7 +182,7 @@ describe('a stack', () => {
     const changed = await settled();
     expect(changed).toMatchObject({ status: 'UPDATE_COMPLETE', id: made.id, outputs: made.outputs });
     expect(changed?.parameters).toEqual({ Seconds: '2', Grace: 'yes' });
-    expect(differencesFrom(changed as Stack, desired(2, later))).toEqual([]);
+    expect(differencesFrom(changed as DescribedStack, desired(2, later))).toEqual([]);
   });
 
   it('has its tags updated', async () => {
@@ -197,7 +197,7 @@ describe('a stack', () => {
     const [one, two] = await Promise.all([change(1), change(1)]);
     expect([one, two].filter(({ ok }) => ok).length).toBeGreaterThan(0);
     expect((await settled())?.status).toBe('CREATE_COMPLETE');
-    const stack = (await there()) as Stack;
+    const stack = (await there()) as DescribedStack;
     const ChangeSetName = changeName(desired(2), stack);
     const half = { StackName: name, ChangeSetName, UsePreviousTemplate: true, ChangeSetType: 'UPDATE' } as const;
     const Parameters = [
@@ -211,14 +211,14 @@ describe('a stack', () => {
 
   it('accepts no other change while an operation is in progress', async () => {
     expect(await change(3)).toEqual({ ok: true });
-    const busy = (await there()) as Stack;
+    const busy = (await there()) as DescribedStack;
     expect([busy.status, actionForStatus(busy.status)]).toEqual(['CREATE_IN_PROGRESS', 'wait']);
     await settled();
   });
 
   it('that failed to create reports the first failure and is deleted, which frees its name', async () => {
     expect(await change(3)).toEqual({ ok: true });
-    const failed = (await settled()) as Stack;
+    const failed = (await settled()) as DescribedStack;
     expect([failed.status, actionForStatus(failed.status)]).toEqual(['ROLLBACK_COMPLETE', 'recreate']);
     const failure = await lastFailure(client, failed.id, signal);
     expect(failure?.cause).toMatch(/^Signal \(AWS::CloudFormation::WaitCondition\): /);
@@ -230,7 +230,7 @@ describe('a stack', () => {
 
   it('that failed to create is kept for debugging if requested, and deleted afterwards', async () => {
     expect(await change(3, { keepsFailure: true })).toEqual({ ok: true });
-    const failed = (await settled()) as Stack;
+    const failed = (await settled()) as DescribedStack;
     expect([failed.status, actionForStatus(failed.status, true)]).toEqual(['CREATE_FAILED', 'person']);
     expect(describeFailed(failed, await blockingFailure(client, failed, signal))).toMatch(
       /^the stack is CREATE_FAILED: Signal \(/,
@@ -243,13 +243,13 @@ describe('a stack', () => {
   it('that failed to update is kept for debugging if requested, until it is rolled back', async () => {
     const made = await make(1);
     expect(await change(3, { keepsFailure: true })).toEqual({ ok: true });
-    const failed = (await settled()) as Stack;
+    const failed = (await settled()) as DescribedStack;
     expect([failed.status, actionForStatus(failed.status, true)]).toEqual(['UPDATE_FAILED', 'person']);
     expect(describeFailed(failed, await blockingFailure(client, failed, signal))).toMatch(
       /^the stack is UPDATE_FAILED: Signal \(/,
     );
     await runAdvice(stackRemediation(failed.status, name), AWS_CLI.rollBackStack(name), type);
-    const back = (await settled()) as Stack;
+    const back = (await settled()) as DescribedStack;
     expect(back).toMatchObject({ status: 'UPDATE_ROLLBACK_COMPLETE', parameters: made.parameters });
     // What is tried again is known as what failed.
     expect((await lastFailure(client, back.id, signal))?.token).toContain(changeName(desired(3), back));
@@ -260,7 +260,7 @@ describe('a stack', () => {
   it('that failed to update is rolled back, reports the first failure, and accepts a different update', async () => {
     const made = await make(1);
     expect(await change(3)).toEqual({ ok: true });
-    const failed = (await settled()) as Stack;
+    const failed = (await settled()) as DescribedStack;
     expect([failed.status, actionForStatus(failed.status)]).toEqual(['UPDATE_ROLLBACK_COMPLETE', 'change']);
     expect(failed.parameters).toEqual(made.parameters);
     const failure = await lastFailure(client, failed.id, signal);
@@ -279,7 +279,7 @@ describe('a stack', () => {
     await lateVpc();
     const other = { TableName: made.outputs?.Table, BillingMode: 'PAY_PER_REQUEST' };
     await ask('dynamodb', JSON.stringify(other), 'UpdateTable');
-    const failed = (await settled()) as Stack;
+    const failed = (await settled()) as DescribedStack;
     expect([failed.status, actionForStatus(failed.status)]).toEqual(['UPDATE_ROLLBACK_FAILED', 'person']);
     const failure = await blockingFailure(client, failed, signal);
     expect(describeFailed(failed, failure)).toMatch(/^the stack is UPDATE_ROLLBACK_FAILED: Table \(/);
@@ -294,7 +294,7 @@ describe('a stack', () => {
   it('whose creation and rollback both failed is deleted and recreated', async () => {
     expect(await change(4)).toEqual({ ok: true });
     const SubnetId = await occupy(await lateVpc(), '10.1.0.0/24');
-    const failed = (await settled()) as Stack;
+    const failed = (await settled()) as DescribedStack;
     expect([failed.status, actionForStatus(failed.status)]).toEqual(['ROLLBACK_FAILED', 'recreate']);
     await ec2({ Action: 'DeleteSubnet', SubnetId });
     expect(await removeStack(client, failed, signal)).toEqual({ ok: true });
@@ -312,7 +312,7 @@ describe('a stack', () => {
   it('with termination protection is deleted only after skep disables the protection', async () => {
     const made = await make(1);
     expect(await protectStack(client, made, true, signal)).toEqual({ ok: true });
-    const held = (await there()) as Stack;
+    const held = (await there()) as DescribedStack;
     expect(held.isProtected).toBe(true);
     const blunt = await removeStack(client, { ...held, isProtected: false }, signal);
     expect(blunt).toMatchObject({ ok: false, problem: { kind: 'refused' } });
@@ -325,7 +325,7 @@ describe('a stack', () => {
     const SubnetId = await occupy(made.outputs?.Vpc ?? '', '10.0.0.0/24');
     expect(SubnetId).not.toBe('');
     expect(await removeStack(client, made, signal)).toEqual({ ok: true });
-    const failed = (await settled()) as Stack;
+    const failed = (await settled()) as DescribedStack;
     expect([failed.status, actionForStatus(failed.status)]).toEqual(['DELETE_FAILED', 'person']);
     expect((await lastFailure(client, failed.id, signal))?.cause).toContain('Vpc');
     const { stuck } = await viewDeletingStacks(client, [{ stack: failed, desired: null }], signal);
@@ -339,7 +339,7 @@ describe('a stack', () => {
     const Parameters = [{ ParameterKey: 'Seconds', ParameterValue: '2' }];
     const planned = { StackName: name, ChangeSetName, ChangeSetType: 'CREATE', TemplateBody: TEMPLATE } as const;
     await client.send(new CreateChangeSetCommand({ ...planned, Parameters }));
-    const stack = (await settled()) as Stack;
+    const stack = (await settled()) as DescribedStack;
     expect([stack.status, actionForStatus(stack.status)]).toEqual(['REVIEW_IN_PROGRESS', 'make']);
     expect((await make(1)).parameters).toEqual({ Seconds: '1', Grace: 'yes' });
   });
@@ -348,7 +348,7 @@ describe('a stack', () => {
 describe('a change that would replace a resource', () => {
   /** Another name of the queue. */
   const renamed = () => desired(1, { parameters: { Seconds: '1', Grace: 'no' } });
-  const stackNow = async () => (await there()) as Stack;
+  const stackNow = async () => (await there()) as DescribedStack;
   const heldFor = async (required: DesiredStack) => {
     const stack = await stackNow();
     const differing = {

@@ -5,20 +5,20 @@ import { formatUtcTime } from '../../model/iso-time.ts';
 import type { EngineView } from '../../model/observed.ts';
 import { describeProblem, type Problem } from '../../model/problem.ts';
 import type { TerminationHook } from '../../providers/aws/termination-hook.ts';
-import type { Metadata } from '../metadata.ts';
-import { type Notice, readNotice } from '../notice.ts';
+import type { MetadataClient } from '../metadata.ts';
+import { type TerminationNotice, readNotice } from '../notice.ts';
 import { type StepDownOptions, stepDown } from './step-down.ts';
 
 /** Watches for a termination notice, reports it, and delays termination until the node has left its swarm. */
 export interface Termination {
   /** The notice for the node's report, or null if none is known. */
-  leaving(): Notice | null;
+  leaving(): TerminationNotice | null;
   /** Runs until `signal` aborts. Rejects only on a bug in skep. */
   run(signal: AbortSignal): Promise<void>;
 }
 
 export interface TerminationOptions extends StepDownOptions {
-  readonly metadata: Metadata;
+  readonly metadata: MetadataClient;
   readonly engine: (signal: AbortSignal) => Promise<Result<EngineView, Problem>>;
   /**
    * Finds the lifecycle hook of the instance's Auto Scaling group. Retried until it succeeds, because the group's tag
@@ -49,17 +49,17 @@ const HEARTBEAT_RETRY_MS = 15_000;
  * left the swarm. While the engine is unreachable only heartbeats are sent, and ending the hook is left to the
  * controller.
  */
-export function hookActionFor(notice: Notice | null, engine: EngineView | null): 'heartbeat' | 'complete' | null {
+export function hookActionFor(notice: TerminationNotice | null, engine: EngineView | null): 'heartbeat' | 'complete' | null {
   if (notice?.cause !== 'terminating') return null;
   return engine?.swarm === 'inactive' ? 'complete' : 'heartbeat';
 }
 
 /** A rebalance recommendation is not a termination yet: the controller replaces the node first. */
-export const isTerminating = (notice: Notice | null): boolean => notice !== null && notice.cause !== 'rebalance';
+export const isTerminating = (notice: TerminationNotice | null): boolean => notice !== null && notice.cause !== 'rebalance';
 
 export function createTermination(options: TerminationOptions): Termination {
   const { metadata, engine: readEngine, findHook, clock, sink } = options;
-  let notice: Notice | null = null;
+  let notice: TerminationNotice | null = null;
   let hook: TerminationHook | null = null;
   /** The last action sent to the hook and when the next is due, in ms on the monotonic clock. */
   let lastHookAction = { action: '', until: 0 };
@@ -117,7 +117,7 @@ export function createTermination(options: TerminationOptions): Termination {
   };
 }
 
-function describeNotice({ cause, at }: Notice): string {
+function describeNotice({ cause, at }: TerminationNotice): string {
   const when = at === null ? '' : `, ${formatUtcTime(at)}`;
   switch (cause) {
     case 'spot':

@@ -1,7 +1,7 @@
 import { badInput, CliError } from '../../base/exit.ts';
 import { runProgram } from '../../base/run-program.ts';
 import { createBackupStores } from '../../controller/backup-stores.ts';
-import type { Listing } from '../../model/data/data-work.ts';
+import type { SnapshotListing } from '../../model/data/data-work.ts';
 import type { MachineId } from '../../model/ids.ts';
 import type { Paths } from '../../model/paths.ts';
 import { describeProblem } from '../../model/problem.ts';
@@ -13,7 +13,7 @@ import { withCluster } from '../intents/with-cluster.ts';
 /** One node may lack the restic image or a route to the repository. Each attempt can take a minute. */
 const MAX_NODES = 2;
 
-export interface RepositoryListing extends Listing {
+export interface RepositoryListing extends SnapshotListing {
   /** The repository address. */
   readonly repository: string;
   /** The ID of the cluster's current swarm. */

@@ -17,7 +17,7 @@ import type { WaitFlags } from './wait-flags.ts';
 
 /** Submits backup and restore requests to the controller, and follows them in `status.backupRequests`. */
 
-export type DataRequest = Omit<IntentRequest, 'reason' | 'until'> & {
+export type DataIntentRequest = Omit<IntentRequest, 'reason' | 'until'> & {
   readonly kind: 'save' | 'restore';
   readonly service: string;
 };
@@ -55,7 +55,7 @@ export async function statusForRequest(
 /** Queues the requests and reports their outcomes. Returns the exit code: 0 only if all of them succeeded. */
 export async function submitRequests(
   name: string,
-  requests: readonly DataRequest[],
+  requests: readonly DataIntentRequest[],
   { wait, timeout }: WaitFlags,
   paths: Paths,
   context: CliContext,
@@ -146,7 +146,7 @@ function follow(
   return null;
 }
 
-function describeRequest({ kind, service, snapshot, empty }: DataRequest): string {
+function describeRequest({ kind, service, snapshot, empty }: DataIntentRequest): string {
   if (kind === 'save') return `backup of ${service}`;
   if (empty) return `empty start of ${service}`;
   return snapshot ? `restore of ${service}` : `undo of the restore of ${service}`;

@@ -22,7 +22,7 @@ const COMPOSE = `services:
       mode: global
 `;
 
-export interface DemoOptions {
+export interface AwsDemoOptions {
   /** Receives the spec, the compose file and the status. */
   readonly directory: string;
   /** The variables that point AWS clients at the emulator. */
@@ -31,7 +31,7 @@ export interface DemoOptions {
 }
 
 /** Runs the commands of the AWS guide against the emulator, waits for Ctrl-C, and deletes the cluster. */
-export async function runAwsDemo({ directory, variables, archive }: DemoOptions, context: CliContext): Promise<number> {
+export async function runAwsDemo({ directory, variables, archive }: AwsDemoOptions, context: CliContext): Promise<number> {
   // No profile, endpoint or directory of the user may apply.
   const ownSetting = /^(AWS_|SKEP_(SPECS|STATUS|STATE|OWNER|TABLE|INSTALLED|CONTROLLER_OF)$)/;
   const inherited = Object.entries(context.env).filter(([name]) => !ownSetting.test(name));

@@ -1,6 +1,6 @@
 import { CliError, EXIT } from '../../base/exit.ts';
 import { requireStack, resourcesOf } from '../../local-aws/client/find-stack.ts';
-import type { Region } from '../../local-aws/client/region.ts';
+import type { RegionClient } from '../../local-aws/client/region.ts';
 import { SKEP } from '../../model/commands.ts';
 import { printable } from '../../report/printable.ts';
 import { nameList } from '../../report/words.ts';
@@ -19,7 +19,7 @@ export async function runStackDown(
   name: string,
   isConfirmed: boolean,
   retainIds: readonly string[],
-  region: Region,
+  region: RegionClient,
   context: CliContext,
 ): Promise<number> {
   const { StackId } = await requireStack(name, region);
@@ -39,7 +39,7 @@ export async function runStackDown(
 }
 
 /** The command that retains the resources that failed to delete. Empty if none failed. */
-export async function retainResourcesHint(name: string, stackId: string, region: Region): Promise<readonly string[]> {
+export async function retainResourcesHint(name: string, stackId: string, region: RegionClient): Promise<readonly string[]> {
   const stuck = (await resourcesOf(stackId, region)).filter(({ ResourceStatus }) => ResourceStatus === 'DELETE_FAILED');
   const names = stuck.map(({ LogicalResourceId }) => LogicalResourceId);
   return names.length === 0
@@ -48,7 +48,7 @@ export async function retainResourcesHint(name: string, stackId: string, region:
 }
 
 /** Rejects if the operator declines. Does not prompt when stdin is not a terminal. */
-async function confirmStackDeletion(name: string, region: Region, context: CliContext): Promise<void> {
+async function confirmStackDeletion(name: string, region: RegionClient, context: CliContext): Promise<void> {
   const stateful = (await resourcesOf(name, region)).filter(({ ResourceType }) => holdsData(ResourceType));
   if (stateful.length === 0) return;
   const names = nameList(stateful.map(({ LogicalResourceId }) => LogicalResourceId));

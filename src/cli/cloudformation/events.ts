@@ -1,5 +1,5 @@
 import { CliError } from '../../base/exit.ts';
-import type { Region, StackEvent } from '../../local-aws/client/region.ts';
+import type { RegionClient, ApiStackEvent } from '../../local-aws/client/region.ts';
 import { ON_CONTROLLER_HOST } from '../../model/commands.ts';
 import { printable } from '../../report/printable.ts';
 import { timeOfDay } from '../../report/time.ts';
@@ -25,7 +25,7 @@ export interface OperationOutcome {
 }
 
 /** All events of a stack, latest first. */
-export async function* eventsOf(StackName: string, { call }: Region): AsyncGenerator<StackEvent> {
+export async function* eventsOf(StackName: string, { call }: RegionClient): AsyncGenerator<ApiStackEvent> {
   let page = await call('DescribeStackEvents', { StackName });
   for (;;) {
     yield* page.StackEvents;
@@ -41,14 +41,14 @@ export async function* eventsOf(StackName: string, { call }: Region): AsyncGener
  */
 export async function followStack(
   stackId: string,
-  region: Region,
+  region: RegionClient,
   context: CliContext,
   start: () => Promise<unknown> = async () => {},
 ): Promise<OperationOutcome> {
   const last = await lastSettledEventId(stackId, region);
   await start();
   const { clock } = context;
-  const allEvents: StackEvent[] = [];
+  const allEvents: ApiStackEvent[] = [];
   let lastEventAt = clock.monotonic();
   for await (const newEvents of pollEvents(stackId, last, region, context)) {
     for (const line of summarize(newEvents)) printStderr(context, line);
@@ -72,11 +72,11 @@ export async function followStack(
 async function* pollEvents(
   stackId: string,
   after: string | null,
-  region: Region,
+  region: RegionClient,
   { clock, signal }: CliContext,
-): AsyncGenerator<readonly StackEvent[]> {
+): AsyncGenerator<readonly ApiStackEvent[]> {
   for (let last = after; ; ) {
-    const newEvents: StackEvent[] = [];
+    const newEvents: ApiStackEvent[] = [];
     for await (const event of eventsOf(stackId, region)) {
       if (event.EventId === last) break;
       newEvents.unshift(event);
@@ -88,12 +88,12 @@ async function* pollEvents(
   }
 }
 
-function causeIn(events: readonly StackEvent[]): string | null {
+function causeIn(events: readonly ApiStackEvent[]): string | null {
   const failure = events.find(({ ResourceStatus }) => ResourceStatus.endsWith('_FAILED'));
   return failure ? `${failure.LogicalResourceId}: ${failure.ResourceStatusReason}` : null;
 }
 
-const retainedIn = (events: readonly StackEvent[]): readonly string[] =>
+const retainedIn = (events: readonly ApiStackEvent[]): readonly string[] =>
   events
     .filter(({ ResourceStatus }) => ResourceStatus === 'DELETE_SKIPPED')
     .map(({ LogicalResourceId, PhysicalResourceId }) => `${LogicalResourceId} (${PhysicalResourceId})`);
@@ -102,13 +102,13 @@ const DETACHED_MESSAGE = 'Stopped watching. The operation continues in another s
 const INTERRUPTED_MESSAGE =
   'Interrupted. Resources created so far remain, and the next skep cloudformation command resumes the operation.';
 
-async function lastSettledEventId(stackId: string, region: Region): Promise<string | null> {
+async function lastSettledEventId(stackId: string, region: RegionClient): Promise<string | null> {
   for await (const event of eventsOf(stackId, region)) if (isSettled(event)) return event.EventId;
   return null;
 }
 
 /** @param names all affected resources, if the line covers several */
-export function eventLine(event: StackEvent, names = event.LogicalResourceId): string {
+export function eventLine(event: ApiStackEvent, names = event.LogicalResourceId): string {
   const { Timestamp, ResourceStatus, ResourceStatusReason: reason = '' } = event;
   return `${timeOfDay(Date.parse(Timestamp))} ${printable(`${names}  ${ResourceStatus}${reason && `  ${reason}`}`)}`;
 }
@@ -117,8 +117,8 @@ export function eventLine(event: StackEvent, names = event.LogicalResourceId): s
  * Prints one line for the resources that reached the same status in one poll. An operation that started and finished
  * within the poll is printed once.
  */
-function summarize(events: readonly StackEvent[]): readonly string[] {
-  const groups = new Map<string, StackEvent[]>();
+function summarize(events: readonly ApiStackEvent[]): readonly string[] {
+  const groups = new Map<string, ApiStackEvent[]>();
   for (const [i, event] of events.entries()) {
     if (isSuperseded(event, events.slice(i + 1))) continue;
     const key = isStackLevelEvent(event) || event.ResourceStatusReason ? event.EventId : event.ResourceStatus;
@@ -130,15 +130,15 @@ function summarize(events: readonly StackEvent[]): readonly string[] {
   });
 }
 
-const isStackLevelEvent = ({ PhysicalResourceId, StackId }: StackEvent): boolean => PhysicalResourceId === StackId;
+const isStackLevelEvent = ({ PhysicalResourceId, StackId }: ApiStackEvent): boolean => PhysicalResourceId === StackId;
 
-const isInProgress = ({ ResourceStatus }: StackEvent): boolean => ResourceStatus.endsWith('_IN_PROGRESS');
+const isInProgress = ({ ResourceStatus }: ApiStackEvent): boolean => ResourceStatus.endsWith('_IN_PROGRESS');
 
 /** Whether the event leaves the stack with no operation in progress. */
-const isSettled = (event: StackEvent): boolean =>
+const isSettled = (event: ApiStackEvent): boolean =>
   isStackLevelEvent(event) && (!isInProgress(event) || event.ResourceStatus === 'REVIEW_IN_PROGRESS');
 
-const isSuperseded = (event: StackEvent, later: readonly StackEvent[]): boolean =>
+const isSuperseded = (event: ApiStackEvent, later: readonly ApiStackEvent[]): boolean =>
   isInProgress(event) &&
   !isStackLevelEvent(event) &&
   later.some(({ LogicalResourceId }) => LogicalResourceId === event.LogicalResourceId);

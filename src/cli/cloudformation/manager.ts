@@ -1,4 +1,4 @@
-import type { Region, StackResource } from '../../local-aws/client/region.ts';
+import type { RegionClient, ApiStackResource } from '../../local-aws/client/region.ts';
 import type { CliContext } from '../context.ts';
 import { captureDocker } from '../swarm/docker-context.ts';
 
@@ -44,8 +44,8 @@ const PROBE_STATES = [
  * running, which may need the region's API.
  */
 export async function findManager(
-  resources: readonly StackResource[],
-  region: Region,
+  resources: readonly ApiStackResource[],
+  region: RegionClient,
   context: CliContext,
 ): Promise<ManagerSearch> {
   const { clock, signal } = context;
@@ -68,7 +68,7 @@ export async function findManager(
 }
 
 /** The IDs of all instances, including those in Auto Scaling groups. They are also the names of their containers. */
-async function instancesOf(resources: readonly StackResource[], region: Region): Promise<readonly string[]> {
+async function instancesOf(resources: readonly ApiStackResource[], region: RegionClient): Promise<readonly string[]> {
   const physicalIdsOf = (type: string): readonly string[] =>
     resources.filter(({ ResourceType }) => ResourceType === type).map(({ PhysicalResourceId }) => PhysicalResourceId);
   const instances = physicalIdsOf('AWS::EC2::Instance');

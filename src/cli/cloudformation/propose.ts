@@ -1,4 +1,4 @@
-import type { ChangeSetInput, Region, ResourceChange } from '../../local-aws/client/region.ts';
+import type { ChangeSetInput, RegionClient, ResourceChange } from '../../local-aws/client/region.ts';
 import type { CliContext } from '../context.ts';
 
 /** A change set that has not been executed yet. */
@@ -19,7 +19,7 @@ const POLL_MS = 100;
  */
 export async function proposeChangeSet(
   options: Omit<ChangeSetInput, 'ChangeSetName' | 'Capabilities'>,
-  { call }: Region,
+  { call }: RegionClient,
   { clock, random, signal }: CliContext,
 ): Promise<Proposal | null> {
   const { Id, StackId } = await call('CreateChangeSet', {

@@ -1,6 +1,6 @@
 import { EXIT } from '../../base/exit.ts';
 import { findStack, listStacks, resourcesOf } from '../../local-aws/client/find-stack.ts';
-import type { Region, Stack } from '../../local-aws/client/region.ts';
+import type { RegionClient, ApiStack } from '../../local-aws/client/region.ts';
 import { ON_CONTROLLER_HOST, SKEP } from '../../model/commands.ts';
 import { tableWidthOf } from '../../report/paint.ts';
 import { printable, printableDeep, printableJson } from '../../report/printable.ts';
@@ -11,7 +11,7 @@ import type { OperationOutcome } from './events.ts';
 import { findManager } from './manager.ts';
 
 /** A stack as `-o json` prints it. */
-const stackJson = ({ StackName, StackStatus, Outputs = [] }: Stack) => ({
+const stackJson = ({ StackName, StackStatus, Outputs = [] }: ApiStack) => ({
   name: StackName,
   status: StackStatus,
   outputs: Object.fromEntries(Outputs.map(({ OutputKey, OutputValue }) => [OutputKey, OutputValue])),
@@ -26,7 +26,7 @@ export async function showResult(
   name: string,
   outcome: OperationOutcome | null,
   output: 'text' | 'json',
-  region: Region,
+  region: RegionClient,
   context: CliContext,
 ): Promise<number> {
   const report = (line: string): void => printStderr(context, printable(line));
@@ -85,7 +85,7 @@ const FAILURE_HINTS: Readonly<Record<string, string>> = {
   UPDATE_ROLLBACK_COMPLETE: 'The update was rolled back. To retain failed resources for inspection: --keep-on-failure',
 };
 
-export async function showStacks(output: 'table' | 'json', region: Region, context: CliContext): Promise<number> {
+export async function showStacks(output: 'table' | 'json', region: RegionClient, context: CliContext): Promise<number> {
   const stacks = await listStacks(region);
   if (output === 'json') {
     print(context, printableJson({ apiVersion: 'skep/v1alpha1', kind: 'StackList', items: stacks.map(stackJson) }));

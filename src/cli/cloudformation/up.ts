@@ -2,7 +2,7 @@ import { pathToFileURL } from 'node:url';
 import { badInput, CliError } from '../../base/exit.ts';
 import { findStack } from '../../local-aws/client/find-stack.ts';
 import { chooseParameters } from '../../local-aws/client/parameters.ts';
-import type { Region, Stack } from '../../local-aws/client/region.ts';
+import type { RegionClient, ApiStack } from '../../local-aws/client/region.ts';
 import { imageTag, isImageTag } from '../../local-aws/template/image-tags.ts';
 import { printable } from '../../report/printable.ts';
 import { printStderr } from '../command.ts';
@@ -44,7 +44,7 @@ function needsOtherImage(template: string, tags: readonly { readonly Key: string
 /** Creates or updates a stack from its template. Returns null if there was nothing to change. */
 export async function runStackUp(
   options: UpOptions,
-  region: Region,
+  region: RegionClient,
   context: CliContext,
 ): Promise<OperationOutcome | null> {
   const { name: StackName, parameters, keepOnFailure } = options;
@@ -83,7 +83,7 @@ export async function runStackUp(
  * Returns the stack once any operation in progress or failed rollback has completed. CloudFormation allows one
  * operation at a time.
  */
-async function waitForSettledStack(name: string, region: Region, context: CliContext): Promise<Stack | null> {
+async function waitForSettledStack(name: string, region: RegionClient, context: CliContext): Promise<ApiStack | null> {
   const stack = await findStack(name, region);
   if (!stack) return null;
   const { StackId, StackStatus } = stack;
@@ -101,9 +101,9 @@ async function waitForSettledStack(name: string, region: Region, context: CliCon
 }
 
 async function deleteFailedStack(
-  { StackId, StackStatus }: Stack,
+  { StackId, StackStatus }: ApiStack,
   options: UpOptions,
-  region: Region,
+  region: RegionClient,
   context: CliContext,
 ): Promise<void> {
   if (StackStatus !== 'ROLLBACK_COMPLETE') {

@@ -5,7 +5,7 @@ import { type Command, InvalidArgumentError } from 'commander';
 import { badInput, CliError, EXIT } from '../../base/exit.ts';
 import { decodeText } from '../../base/text-file.ts';
 import { ignoreState } from '../../controller/store/ignore-in-git.ts';
-import type { Region } from '../../local-aws/client/region.ts';
+import type { RegionClient } from '../../local-aws/client/region.ts';
 import { type AddCommand, type CommandSetup, print, printStderr } from '../command.ts';
 import type { CliContext } from '../context.ts';
 import { type PathFlags, pathsOf } from '../files/paths.ts';
@@ -49,7 +49,7 @@ const regionName = ({ region }: Flags, { env }: CliContext): string =>
 async function withRegion(
   flags: Flags,
   context: CliContext,
-  run: (region: Region) => Promise<number>,
+  run: (region: RegionClient) => Promise<number>,
   port = 0,
 ): Promise<number> {
   const paths = pathsOf(flags, context);
@@ -196,7 +196,7 @@ function addServe(group: Command, { context, action }: CommandSetup): void {
   withRegionOptions(command).action(
     action(async (flags: Flags & { readonly port: number }) => {
       const name = regionName(flags, context);
-      const run = async ({ url, accessKey, isInProcess }: Region): Promise<number> => {
+      const run = async ({ url, accessKey, isInProcess }: RegionClient): Promise<number> => {
         if (!isInProcess) throw new CliError(`Another skep process is already serving these stacks at ${url}`);
         print(context, [
           `export AWS_ENDPOINT_URL=${url} AWS_REGION=${name} AWS_DEFAULT_REGION=${name}`,

@@ -1,6 +1,6 @@
 import { Argument } from 'commander';
 import { CliError, EXIT } from '../../base/exit.ts';
-import type { Finding } from '../../model/finding.ts';
+import type { DoctorFinding } from '../../model/finding.ts';
 import type { SurveyOptions } from '../../model/hosts/survey.ts';
 import type { ClusterDocument } from '../../providers/refs.ts';
 import type { Paint } from '../../report/paint.ts';
@@ -70,7 +70,7 @@ export const addDoctor: AddCommand = ({ program, context, action }) => {
 };
 
 interface DoctorResult {
-  readonly findings: readonly Finding[];
+  readonly findings: readonly DoctorFinding[];
   render(width: number, paint: Paint): readonly string[];
 }
 

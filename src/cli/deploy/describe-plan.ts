@@ -15,7 +15,7 @@ import {
 } from '../../operations/deploy/exposure.ts';
 import type { StackPreview } from '../../operations/deploy/preview.ts';
 import { withoutResults } from '../../operations/deploy/release/result-fields.ts';
-import type { ServiceChange } from '../../operations/deploy/service-changes.ts';
+import type { PlannedServiceChange } from '../../operations/deploy/service-changes.ts';
 import { CURRENT_EDITION } from '../../operations/deploy/stack-entry.ts';
 import { nameList, plural } from '../../report/words.ts';
 import { describeGaps } from './describe-gaps.ts';
@@ -69,7 +69,7 @@ export function describePlan(
 const section = (title: string, lines: readonly string[]): readonly string[] =>
   lines.length === 0 ? [] : ['', title, ...lines.map((line) => `  ${line}`)];
 
-const ACTIONS: Readonly<Record<ServiceChange['action'], (service: string) => string>> = {
+const ACTIONS: Readonly<Record<PlannedServiceChange['action'], (service: string) => string>> = {
   create: (service) => `create ${service}`,
   restart: (service) => `restart ${service}`,
   update: (service) => `update ${service} without a restart`,

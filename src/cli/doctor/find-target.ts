@@ -5,7 +5,7 @@ import type { Paths } from '../../model/paths.ts';
 import { type LocatedSpec, readSpecDirectory, specsNamed } from '../../spec-files/spec-files.ts';
 import type { CliContext } from '../context.ts';
 
-export type Target =
+export type DoctorTarget =
   /** Specs of clusters to run on this host. */
   | { readonly kind: 'files'; readonly path: string }
   | { readonly kind: 'cluster'; readonly located: LocatedSpec }
@@ -14,7 +14,7 @@ export type Target =
 /**
  * Resolves the argument of `skep doctor`. In order of precedence: an existing path, a cluster name, an SSH destination.
  */
-export async function findTarget(text: string, { specs }: Paths, { cwd }: CliContext): Promise<Target> {
+export async function findTarget(text: string, { specs }: Paths, { cwd }: CliContext): Promise<DoctorTarget> {
   const exists = await stat(resolve(cwd, text)).then(
     () => true,
     () => false,

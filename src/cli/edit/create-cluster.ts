@@ -15,7 +15,7 @@ import type { Paths } from '../../model/paths.ts';
 import { traitsOf } from '../../model/provider-traits.ts';
 import { isSameJson } from '../../model/same-json.ts';
 import { printable } from '../../report/printable.ts';
-import { type Draft, draftSpec, type NewSpecOptions } from '../../spec-files/new-spec.ts';
+import { type SpecDraft, draftSpec, type NewSpecOptions } from '../../spec-files/new-spec.ts';
 import { checkSpec, saveSpec } from '../../spec-files/save-spec.ts';
 import { describeSpecLocation, type LocatedSpec, readSpecDirectory, specsNamed } from '../../spec-files/spec-files.ts';
 import { hasAwsSettings, type LaunchFlags } from '../aws/launch-flags.ts';
@@ -84,7 +84,7 @@ export async function createCluster(
 }
 
 /** Whether an earlier run of the same command wrote this spec. The command then continues where that one stopped. */
-function isRepeated(draft: Draft, { document: { spec } }: LocatedSpec, flags: LaunchFlags): boolean {
+function isRepeated(draft: SpecDraft, { document: { spec } }: LocatedSpec, flags: LaunchFlags): boolean {
   if (!spec?.spec.aws || !runsOnInstance(spec) || !hasAwsSettings(spec, flags)) return false;
   const wanted = checkSpec(draft.shown, previewDraft(draft, spec.spec.aws.region), draft.name);
   // An earlier skep wrote another default.

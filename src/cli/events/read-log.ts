@@ -10,7 +10,7 @@ import { readFleet } from '../../report/status-files.ts';
 import type { CliContext } from '../context.ts';
 
 /** A past event or change. */
-export interface LogEntry {
+export interface EventLogEntry {
   /** ms since the epoch */
   readonly at: number;
   readonly cluster: string | null;
@@ -19,7 +19,7 @@ export interface LogEntry {
   readonly text: string;
 }
 
-export interface LogQuery {
+export interface EventLogQuery {
   /** Null for all clusters. */
   readonly cluster: string | null;
   readonly level: Level;
@@ -30,7 +30,7 @@ export interface LogQuery {
 const historyPath = (state: string): string => join(state, 'history.sqlite');
 
 /** The latest entries, oldest first. Reads the history or, if there is none, the changes listed in the status files. */
-export async function readLog(query: LogQuery, paths: Paths, context: CliContext): Promise<readonly LogEntry[]> {
+export async function readLog(query: EventLogQuery, paths: Paths, context: CliContext): Promise<readonly EventLogEntry[]> {
   if (paths.table !== undefined) return fromTable(paths.table, query, paths, context);
   const path = historyPath(paths.state);
   const exists = await access(path).then(
@@ -40,7 +40,7 @@ export async function readLog(query: LogQuery, paths: Paths, context: CliContext
   return exists ? fromHistory(path, query) : fromStatuses(paths.status, query);
 }
 
-async function fromHistory(path: string, { cluster, level, limit }: LogQuery): Promise<readonly LogEntry[]> {
+async function fromHistory(path: string, { cluster, level, limit }: EventLogQuery): Promise<readonly EventLogEntry[]> {
   const [{ readEvents }, { assertSqliteLoads }] = await Promise.all([
     import('../../controller/store/read-history.ts'),
     import('../../controller/store/need-sqlite.ts'),
@@ -55,10 +55,10 @@ async function fromHistory(path: string, { cluster, level, limit }: LogQuery): P
 
 async function fromTable(
   table: string,
-  { cluster, level, limit }: LogQuery,
+  { cluster, level, limit }: EventLogQuery,
   paths: Paths,
   context: CliContext,
-): Promise<readonly LogEntry[]> {
+): Promise<readonly EventLogEntry[]> {
   const owner = await ownerOf(null, paths, context);
   const shared = await context.sharedState(table, owner, paths.instances?.[owner]?.region);
   try {
@@ -70,13 +70,13 @@ async function fromTable(
   }
 }
 
-async function fromStatuses(statusDir: string, { cluster, limit }: LogQuery): Promise<readonly LogEntry[]> {
+async function fromStatuses(statusDir: string, { cluster, limit }: EventLogQuery): Promise<readonly EventLogEntry[]> {
   const fleet = await readFleet(statusDir);
   if (!fleet.clusters.some(({ metadata }) => metadata.name === cluster)) assertFleetComplete(fleet, statusDir);
   const entries = fleet.clusters
     .filter(({ metadata }) => cluster === null || metadata.name === cluster)
     .flatMap(({ metadata, status }) =>
-      status.history.map(({ at, change, durationMs, result }): LogEntry => {
+      status.history.map(({ at, change, durationMs, result }): EventLogEntry => {
         const text = `${result === 'Deleted' ? change : `${change}: ${result}`} after ${describeDuration(durationMs)}`;
         return { at: Date.parse(at), cluster: metadata.name, code: '', text };
       }),

@@ -1,13 +1,13 @@
 import { CliError } from '../../base/exit.ts';
 import { inspectServer } from '../../install/managers/inspect-server.ts';
 import { ON_SERVER, SKEP } from '../../model/commands.ts';
-import type { Route } from '../../model/installed/routes.ts';
+import type { SshRoute } from '../../model/installed/routes.ts';
 import { printable } from '../../report/printable.ts';
 import type { OpenServers } from './open-servers.ts';
 
 export interface RouteChange {
-  readonly before: readonly Route[];
-  readonly after: readonly Route[];
+  readonly before: readonly SshRoute[];
+  readonly after: readonly SshRoute[];
 }
 
 /**
@@ -21,7 +21,7 @@ export async function firewallReminder(
 ): Promise<readonly string[]> {
   const { cluster, spec, machines } = opened;
   const remaining = after.filter(({ removedAt }) => removedAt === undefined);
-  const isGone = (route: Pick<Route, 'address'>): boolean =>
+  const isGone = (route: Pick<SshRoute, 'address'>): boolean =>
     remaining.every(({ address }) => address !== route.address);
   const removed = before.filter((route) => route.removedAt === undefined && isGone(route));
   if (removed.length === 0) return [];

@@ -4,13 +4,13 @@ import { findCopies, type Managers } from '../../install/managers/find-copies.ts
 import { checkGitAccess } from '../../install/managers/git-access.ts';
 import { readFileSet } from '../../install/managers/manager-files.ts';
 import { missingPrerequisites, snapServers } from '../../install/managers/prerequisites.ts';
-import { findRelease, type Release, versionOfRelease } from '../../install/managers/release-source.ts';
+import { findRelease, type SkepRelease, versionOfRelease } from '../../install/managers/release-source.ts';
 import { mergeRoutes, routesIn } from '../../install/managers/routes.ts';
 import { type ServerFacts, surveyServers } from '../../install/managers/survey.ts';
 import { SKEP } from '../../model/commands.ts';
 import { MANAGERS } from '../../model/ids.ts';
 import type { FileSet, Files } from '../../model/installed/file-set.ts';
-import { PUSHED_PATHS, type Route } from '../../model/installed/routes.ts';
+import { PUSHED_PATHS, type SshRoute } from '../../model/installed/routes.ts';
 import type { Paths } from '../../model/paths.ts';
 import { usesSops } from '../../spec-files/delivery/cluster-files.ts';
 import { type FilesRequest, type PlannedFiles, planFiles } from '../../spec-files/delivery/plan-files.ts';
@@ -32,10 +32,10 @@ export interface InstallRequest {
 
 export interface InstallPlan {
   readonly owner: string;
-  readonly targets: readonly { readonly server: ServerFacts; readonly release: Release }[];
-  readonly routes: readonly Route[];
+  readonly targets: readonly { readonly server: ServerFacts; readonly release: SkepRelease }[];
+  readonly routes: readonly SshRoute[];
   /** The servers that responded, on which the keys are authorized. */
-  readonly reached: readonly Route[];
+  readonly reached: readonly SshRoute[];
   /** Why the other servers are left out. */
   readonly skipped: readonly string[];
   readonly reachability: Reachability;
@@ -144,7 +144,7 @@ async function chooseReleases(
   context: CliContext,
 ): Promise<InstallPlan['targets']> {
   const request = { archives, work, signal: context.signal, onProgress: (text: string) => printStderr(context, text) };
-  const releases = new Map<string, Release>();
+  const releases = new Map<string, SkepRelease>();
   const targets: InstallPlan['targets'][number][] = [];
   for (const server of managers) {
     const target = server.target ?? '';

@@ -1,4 +1,4 @@
-import { type Disk, realDisk } from '../../controller/store/disk.ts';
+import { type DiskAccess, realDisk } from '../../controller/store/disk.ts';
 import { ignoreState } from '../../controller/store/ignore-in-git.ts';
 import { ownerOf } from '../../controller/store/owner.ts';
 import type { Paths } from '../../model/paths.ts';
@@ -10,7 +10,7 @@ export async function withInbox<T>(
   name: string,
   paths: Paths,
   context: CliContext,
-  use: (directory: string, disk: Disk) => Promise<T>,
+  use: (directory: string, disk: DiskAccess) => Promise<T>,
 ): Promise<T> {
   if (paths.table === undefined) return use(paths.state, realDisk).finally(() => ignoreState(paths));
   const owner = await ownerOf(await readStatus(paths.status, name), paths, context);

@@ -1,14 +1,14 @@
 import { describeError } from '../../base/events.ts';
 import { CliError } from '../../base/exit.ts';
 import { parseJson } from '../../base/parse-json.ts';
-import { type Copy, describeAbsence, findCopies } from '../../install/managers/find-copies.ts';
+import { type Installation, describeAbsence, findCopies } from '../../install/managers/find-copies.ts';
 import { controllerStack, runsOnInstance, tableOf } from '../../model/aws-controller.ts';
 import { isoTime } from '../../model/iso-time.ts';
 import type { ControllerFile } from '../../model/status/fleet-status.ts';
 import type { StatusFile } from '../../model/status/status.ts';
 import { startControllerAdvice } from '../../report/start-controller.ts';
 import { isAlive } from '../../report/status-files.ts';
-import type { CliContext, SharedState } from '../context.ts';
+import type { CliContext, TableStateAccess } from '../context.ts';
 import type { InstalledCluster } from './installed-clusters.ts';
 
 /** The status directory of a controller that runs elsewhere. */
@@ -94,7 +94,7 @@ export async function statusSourceOf(
 }
 
 /** The statuses that an owner's controller writes to a DynamoDB table. */
-export const tableSource = (shared: SharedState, table: string): StatusSource => ({
+export const tableSource = (shared: TableStateAccess, table: string): StatusSource => ({
   cluster: null,
   async fetch() {
     try {
@@ -109,7 +109,7 @@ export const tableSource = (shared: SharedState, table: string): StatusSource =>
 });
 
 /** Until a new leader has reconciled the cluster, its status is the predecessor's, which names the wrong leader. */
-function withCurrentLeader(cluster: string, { files, report }: Copy): Copy['files'] {
+function withCurrentLeader(cluster: string, { files, report }: Installation): Installation['files'] {
   const name = `${cluster}.json`;
   const file = parseJson({ parse: (value) => value as StatusFile }, files[name] ?? '');
   const listed = file?.status.controllers;
@@ -125,7 +125,7 @@ function withCurrentLeader(cluster: string, { files, report }: Copy): Copy['file
 }
 
 /** The copy's heartbeat, on this computer's clock. */
-function controllerOf({ files, clockLagMs }: Copy): ControllerFile | null {
+function controllerOf({ files, clockLagMs }: Installation): ControllerFile | null {
   return parseJson({ parse: (value) => shifted(value as ControllerFile, clockLagMs) }, files['_controller.json'] ?? '');
 }
 

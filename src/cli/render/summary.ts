@@ -6,7 +6,7 @@ import { isPending, type Planned, refusalOf } from '../../operations/preview/pla
 import { nameList } from '../../report/words.ts';
 
 /** How many nodes and stack services a forecast creates, changes and removes. */
-export interface Summary {
+export interface ForecastSummary {
   readonly make: number;
   readonly change: number;
   readonly takeAway: number;
@@ -16,7 +16,7 @@ export interface Summary {
  * Counts what a forecast creates, changes and removes. A forecast that touches only the nodes' supporting
  * infrastructure or the record counts as one change.
  */
-export function summarize({ batches, differences }: Forecast): Summary {
+export function summarize({ batches, differences }: Forecast): ForecastSummary {
   const created = new Set<string>();
   const removed = new Set<string>();
   const changed = new Set<string>();
@@ -112,8 +112,8 @@ function countStep(step: Step, created: Set<string>, removed: Set<string>, chang
   }
 }
 
-export function sumSummaries(summaries: readonly Summary[]): Summary {
-  const sum = (select: (summary: Summary) => number) =>
+export function sumSummaries(summaries: readonly ForecastSummary[]): ForecastSummary {
+  const sum = (select: (summary: ForecastSummary) => number) =>
     summaries.reduce((total, summary) => total + select(summary), 0);
   return { make: sum((s) => s.make), change: sum((s) => s.change), takeAway: sum((s) => s.takeAway) };
 }

@@ -1,6 +1,6 @@
 import { sshCommandArguments } from '../../model/cluster-spec/ssh-destination.ts';
 import { onManager, SKEP, withName } from '../../model/commands.ts';
-import type { Finding } from '../../model/finding.ts';
+import type { DoctorFinding } from '../../model/finding.ts';
 import type { SurveyOptions } from '../../model/hosts/survey.ts';
 import type { SwarmDiagnosis } from '../../operations/doctor/diagnose-swarm.ts';
 import type { SwarmFinding } from '../../operations/doctor/swarm/finding.ts';
@@ -86,7 +86,7 @@ function wrapWithPrefix(prefix: string, text: string, width: number): readonly s
 }
 
 /** Converts swarm findings to the machine-readable format. */
-export const asFindings = (findings: readonly SwarmFinding[], cluster: string | null): readonly Finding[] =>
+export const asFindings = (findings: readonly SwarmFinding[], cluster: string | null): readonly DoctorFinding[] =>
   findings.map(({ check, level, saw, effect, cures = [] }) => {
     const remediation = cures
       .map(({ description, command }) =>

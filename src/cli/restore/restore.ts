@@ -7,7 +7,7 @@ import { busyReason, planRestores } from '../../operations/restore/plan-restores
 import { printable } from '../../report/printable.ts';
 import { findServiceBackup, type ServiceBackup } from '../../report/service-backup.ts';
 import { listSnapshots } from '../backup/list-snapshots.ts';
-import { type DataRequest, statusForRequest, submitRequests } from '../backup/requests.ts';
+import { type DataIntentRequest, statusForRequest, submitRequests } from '../backup/requests.ts';
 import { print, printStderr } from '../command.ts';
 import { confirmSteps } from '../confirm-steps.ts';
 import type { CliContext } from '../context.ts';
@@ -16,7 +16,7 @@ import { emptySteps, leftAsIsSteps, rerunAdvice, restoreSteps, undoSteps } from 
 
 interface Proposal {
   readonly steps: readonly string[];
-  readonly requests: readonly DataRequest[];
+  readonly requests: readonly DataIntentRequest[];
   /** For each selected service that cannot be restored, the reason. The others are restored, and the command fails. */
   readonly skipped: readonly string[];
   /** The jobs whose changes the restored data lacks. */

@@ -5,20 +5,20 @@ import { normalizeBuild, type WrittenPath } from './build.ts';
 import { type Fields, isFields } from './field-types.ts';
 import { merge, without } from './merge.ts';
 import type { Reader, Values } from './reader.ts';
-import { includeSchema, SECTION_SCHEMAS, SECTIONS, type Section, type Service } from './schema.ts';
+import { includeSchema, SECTION_SCHEMAS, SECTIONS, type Section, type ProjectService } from './schema.ts';
 import { discardedPathsOf, locateIn, plainValueOf, type SourceNode } from './source.ts';
 
 /** Interpolates and validates one document of a Compose file, before it is merged with any other. Pure. */
 
 /** Where a file is read from. */
-export interface Scope {
+export interface FileScope {
   /** Relative paths are resolved against it. */
   readonly directory: string;
   readonly values: Values;
 }
 
 /** One place at which a service or resource is written. */
-export interface Origin {
+export interface SourceLocation {
   readonly path: string;
   readonly node: SourceNode;
   /** True if it belongs to a service that this one extends. */
@@ -28,15 +28,15 @@ export interface Origin {
 }
 
 /** A service, network, volume, config or secret. */
-export interface Item<T = Fields> {
+export interface ComposeItem<T = Fields> {
   readonly value: T;
   /** In the order in which they are merged. */
-  readonly origins: readonly Origin[];
+  readonly origins: readonly SourceLocation[];
   /** The variables of the file that declared it first. */
   readonly values: Values;
 }
 
-export type Model = Readonly<Record<Section, Map<string, Item>>>;
+export type Model = Readonly<Record<Section, Map<string, ComposeItem>>>;
 
 export interface ComposeDocument {
   readonly model: Model;
@@ -61,7 +61,7 @@ export interface VariableUse {
 export function readDocument(
   root: SourceNode,
   path: string,
-  scope: Scope,
+  scope: FileScope,
   reader: Reader,
   { advice, unset, used }: VariableUse,
 ): ComposeDocument {
@@ -151,7 +151,7 @@ function partOf(value: unknown, [key, ...rest]: readonly PropertyKey[]): readonl
 }
 
 function withAbsolutePaths(value: Fields, directory: string): Fields {
-  const { volumes, env_file: envFiles, label_file: labelFiles, extends: base } = value as Service;
+  const { volumes, env_file: envFiles, label_file: labelFiles, extends: base } = value as ProjectService;
   return {
     ...value,
     ...(typeof value.file === 'string' && { file: resolve(directory, value.file) }),

@@ -3,7 +3,7 @@ import { sep } from 'node:path';
 
 /** The only access that the loader has to files, so that it works on a disk and on files in memory alike. */
 
-export type Entry =
+export type FileEntry =
   | { readonly kind: 'file'; readonly bytes: Buffer; readonly isExecutable?: boolean }
   | { readonly kind: 'directory'; readonly names: readonly string[] }
   | { readonly kind: 'missing' }
@@ -11,7 +11,7 @@ export type Entry =
   | { readonly kind: 'refused'; readonly reason: string; readonly isTooLarge?: true };
 
 /** @param path absolute */
-export type ReadEntry = (path: string) => Entry;
+export type ReadEntry = (path: string) => FileEntry;
 
 /** More than Docker allows in a config, and several times the largest published Compose file. */
 const MAX_FILE_BYTES = 1024 * 1024;
@@ -21,7 +21,7 @@ export const isWithin = (directory: string, path: string): boolean =>
 
 /** Reads only what is inside `root`, also after following symbolic links. */
 export function diskEntries(root: string): ReadEntry {
-  const outside: Entry = { kind: 'refused', reason: `is outside of ${root}, the only directory that a stack may read` };
+  const outside: FileEntry = { kind: 'refused', reason: `is outside of ${root}, the only directory that a stack may read` };
   return (path) => {
     if (!isWithin(root, path)) return outside;
     try {
@@ -61,5 +61,5 @@ export const withFallback =
   };
 
 /** Why an entry cannot be used as a file. Completes a sentence that starts with its path. */
-export const whyNoFile = (entry: Exclude<Entry, { readonly kind: 'file' }>): string =>
+export const whyNoFile = (entry: Exclude<FileEntry, { readonly kind: 'file' }>): string =>
   entry.kind === 'refused' ? entry.reason : entry.kind === 'missing' ? 'does not exist' : 'is a directory, not a file';

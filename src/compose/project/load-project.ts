@@ -1,10 +1,10 @@
 import { dirname, resolve } from 'node:path';
 import type { StackDeclaration } from '../../model/cluster-spec/stacks-schema.ts';
 import { variableAdviceOf } from '../variable-advice.ts';
-import type { Item, VariableUse } from './document.ts';
+import type { ComposeItem, VariableUse } from './document.ts';
 import { mergeFiles } from './merge-files.ts';
 import type { Reader, Values } from './reader.ts';
-import { type Definition, SECTIONS, type Section, type Service } from './schema.ts';
+import { type SectionDefinition, SECTIONS, type Section, type ProjectService } from './schema.ts';
 import { locateIn } from './source.ts';
 
 /** Loads a project as `docker compose config` does, without a shell environment or the network. Pure. */
@@ -32,7 +32,7 @@ const MAX_SERVICES = 200;
 const MAX_MOUNTS = 2_000;
 const MAX_LISTED_VARIABLES = 10;
 
-type Items<T> = ReadonlyMap<string, Item<T>>;
+type Items<T> = ReadonlyMap<string, ComposeItem<T>>;
 
 export interface Project {
   /** The top-level `name`, or `COMPOSE_PROJECT_NAME` from the env file. */
@@ -41,13 +41,13 @@ export interface Project {
   readonly directory: string;
   readonly values: Values;
   /** The active services, with the values of their `env_file` and `label_file`. */
-  readonly services: Items<Service>;
+  readonly services: Items<ProjectService>;
   /** Those whose profiles are not enabled. A build may still use their images. */
-  readonly inactiveServices: Items<Service>;
-  readonly networks: Items<Definition<'networks'>>;
-  readonly volumes: Items<Definition<'volumes'>>;
-  readonly configs: Items<Definition<'configs'>>;
-  readonly secrets: Items<Definition<'secrets'>>;
+  readonly inactiveServices: Items<ProjectService>;
+  readonly networks: Items<SectionDefinition<'networks'>>;
+  readonly volumes: Items<SectionDefinition<'volumes'>>;
+  readonly configs: Items<SectionDefinition<'configs'>>;
+  readonly secrets: Items<SectionDefinition<'secrets'>>;
   /** `file:line:column` of a path such as `['services', 'web', 'ports']`. `word` selects an item of a list. */
   locate(path: readonly string[], word?: string): string;
   /** The warning about variables without a value, if there are any. */
@@ -87,7 +87,7 @@ export function loadProject(declaration: ProjectDeclaration, directory: string, 
     return locateIn(item?.origins.map(({ node }) => node) ?? [], rest, word) ?? `${compose[0]}:1:1`;
   }
   const enabled = profiles ?? fromEnv.COMPOSE_PROFILES?.split(',').map((profile) => profile.trim()) ?? [];
-  const all = model.services as Items<Service>;
+  const all = model.services as Items<ProjectService>;
   const known = [...new Set([...all.values()].flatMap(({ value }) => value.profiles ?? []))];
   for (const profile of (profiles ?? []).filter((name) => name !== '*' && !known.includes(name)))
     reader.warnings.add(`no service has the profile ${profile} (profiles: ${known.join(', ') || 'none'})`);
@@ -130,11 +130,11 @@ export function loadProject(declaration: ProjectDeclaration, directory: string, 
 
 /** Merges `env_file` into `environment`, and `label_file` into `labels`. A variable without a value is the project's. */
 function withFileValues(
-  { value, values: ownValues }: Item<Service>,
+  { value, values: ownValues }: ComposeItem<ProjectService>,
   projectValues: Values,
   reader: Reader,
   locate: (field: string) => string,
-): Service {
+): ProjectService {
   const { env_file: envFiles = [], label_file: labelFiles = [], environment = {}, labels = {}, ...rest } = value;
   const lookup = (values: Readonly<Record<string, string | null>>, name: string) =>
     Object.hasOwn(values, name) ? (values[name] ?? undefined) : undefined;

@@ -2,17 +2,17 @@ import { dirname, join, resolve } from 'node:path';
 import {
   type ComposeDocument,
   emptyModel,
-  type Item,
+  type ComposeItem,
   isRemote,
   type Model,
   readDocument,
-  type Scope,
+  type FileScope,
   type VariableUse,
 } from './document.ts';
 import type { Fields } from './field-types.ts';
 import { merge, without } from './merge.ts';
 import type { Reader, Values } from './reader.ts';
-import { SECTIONS, type Service } from './schema.ts';
+import { SECTIONS, type ProjectService } from './schema.ts';
 import { locateIn, parseSource } from './source.ts';
 
 /** Merges Compose files with those that they include and extend. Pure. */
@@ -24,7 +24,7 @@ const REMOTE = 'skep reads no file from the network: copy it into the project';
 
 export function mergeFiles(
   paths: readonly string[],
-  scope: Scope,
+  scope: FileScope,
   reader: Reader,
   variables: VariableUse,
 ): { readonly model: Model; readonly name: string | null } {
@@ -34,7 +34,7 @@ export function mergeFiles(
   /** The files that services extend. */
   const baseFiles = new Map<Values, Map<string, ComposeDocument | undefined>>();
 
-  function documentsOf(path: string, fileScope: Scope, location: string): readonly ComposeDocument[] {
+  function documentsOf(path: string, fileScope: FileScope, location: string): readonly ComposeDocument[] {
     loads += 1;
     if (loads === MAX_FILE_LOADS + 1)
       errors.add(`${location || reader.show(path)}: the project loads more than ${MAX_FILE_LOADS} Compose files`);
@@ -45,7 +45,7 @@ export function mergeFiles(
   }
 
   /** @param trail the files that include these */
-  function load(files: readonly string[], fileScope: Scope, location: string, trail: readonly string[]): Model {
+  function load(files: readonly string[], fileScope: FileScope, location: string, trail: readonly string[]): Model {
     let model = emptyModel();
     for (const path of files)
       for (const document of documentsOf(path, fileScope, location)) {
@@ -57,7 +57,7 @@ export function mergeFiles(
     return model;
   }
 
-  function loadInclude(include: ComposeDocument['includes'][number], outer: Scope, trail: readonly string[]): Model {
+  function loadInclude(include: ComposeDocument['includes'][number], outer: FileScope, trail: readonly string[]): Model {
     const { path: written = [], env_file: envFiles, project_directory: projectDirectory, location } = include;
     const files = written.map((path) => resolve(outer.directory, path));
     const cycle = files.find((path) => trail.includes(path));
@@ -73,15 +73,15 @@ export function mergeFiles(
     return load(files, { directory, values: { ...own, ...outer.values } }, location, trail);
   }
 
-  function withExtends(document: ComposeDocument, { values }: Scope): Model {
+  function withExtends(document: ComposeDocument, { values }: FileScope): Model {
     const services = [...document.model.services].map(
       ([key, item]) => [key, extend(key, item, document, values, [])] as const,
     );
     return { ...document.model, services: new Map(services) };
   }
 
-  function extend(key: string, item: Item, document: ComposeDocument, values: Values, trail: readonly Item[]): Item {
-    const { extends: reference, ...own } = item.value as Service;
+  function extend(key: string, item: ComposeItem, document: ComposeDocument, values: Values, trail: readonly ComposeItem[]): ComposeItem {
+    const { extends: reference, ...own } = item.value as ProjectService;
     if (!reference) return item;
     const { service = '', file } = reference;
     const location =
@@ -89,7 +89,7 @@ export function mergeFiles(
         item.origins.map(({ node }) => node),
         ['extends'],
       ) ?? '';
-    const refuse = (problem: string): Item => {
+    const refuse = (problem: string): ComposeItem => {
       errors.add(`${location}: service ${key}: ${problem}`);
       return { ...item, value: own };
     };
@@ -127,15 +127,15 @@ type Paths = ComposeDocument['discarded'];
 const pathsUnder = (paths: Paths, prefix: readonly string[]): Paths =>
   paths.flatMap((path) => (prefix.every((key, i) => (path[i] ?? key) === key) ? [path.slice(prefix.length)] : []));
 
-function mergeItems(base: Item, override: Item, discarded: Paths): Item {
+function mergeItems(base: ComposeItem, override: ComposeItem, discarded: Paths): ComposeItem {
   const kept = discarded.reduce<unknown>(without, base.value);
   const origins = [...base.origins, ...override.origins];
   return { value: merge(kept, override.value) as Fields, origins, values: valuesOf(base, override) };
 }
 
 /** A variable that the override lists without a value does not come from the env file of an included project. */
-function valuesOf(base: Item, override: Item): Values {
-  const { environment } = override.value as Service;
+function valuesOf(base: ComposeItem, override: ComposeItem): Values {
+  const { environment } = override.value as ProjectService;
   const isHidden = (name: string) => environment?.[name] === null && !Object.hasOwn(override.values, name);
   return Object.fromEntries(Object.entries(base.values).filter(([name]) => !isHidden(name)));
 }

@@ -2,7 +2,7 @@ import { relative } from 'node:path';
 import { decodeText, isText } from '../../base/text-file.ts';
 import { type ComposeDialect, EnvFileError, readEnvFile } from '../env-file.ts';
 import { isSopsEncrypted } from '../sops.ts';
-import { type Entry, type ReadEntry, whyNoFile } from './entries.ts';
+import { type FileEntry, type ReadEntry, whyNoFile } from './entries.ts';
 
 /** Reads the files of one project, and collects what it read and all errors and warnings. Pure. */
 
@@ -36,7 +36,7 @@ export type Reader = ReturnType<typeof createReader>;
 
 /** What a reader has collected. */
 interface ReaderState {
-  readonly entries: ReadonlyMap<string, Entry>;
+  readonly entries: ReadonlyMap<string, FileEntry>;
   readonly files: ReadonlyMap<string, UsedFile>;
   readonly errors: ReadonlySet<string>;
   readonly warnings: ReadonlySet<string>;
@@ -65,7 +65,7 @@ export function createReader({ directory, read, decrypted }: ReaderOptions, star
     errors.add(textFor(keys));
   }
 
-  function entry(path: string): Entry {
+  function entry(path: string): FileEntry {
     const found = entries.get(path) ?? read(path);
     entries.set(path, found);
     return found;

@@ -212,9 +212,9 @@ export const includeSchema = listOf(
 
 export type Section = keyof typeof SECTION_SCHEMAS;
 export const SECTIONS = Object.keys(SECTION_SCHEMAS) as readonly Section[];
-export type Definition<S extends Section> = z.output<(typeof SECTION_SCHEMAS)[S]>;
+export type SectionDefinition<S extends Section> = z.output<(typeof SECTION_SCHEMAS)[S]>;
 
 /** The loader makes the source of a relative bind absolute, and sets `isRelative`. */
-export type Mount = z.output<typeof mount> & { readonly isRelative?: true };
-export type Service = Omit<Definition<'services'>, 'volumes'> & { readonly volumes?: readonly Mount[] | undefined };
+export type ComposeMount = z.output<typeof mount> & { readonly isRelative?: true };
+export type ProjectService = Omit<SectionDefinition<'services'>, 'volumes'> & { readonly volumes?: readonly ComposeMount[] | undefined };
 export type ServiceKey = keyof typeof SERVICE_FIELDS;

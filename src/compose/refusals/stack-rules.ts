@@ -1,5 +1,5 @@
 import { isIP } from 'node:net';
-import type { ComposeFile, StackFile } from '../stack-file.ts';
+import type { ComposeConfigOrSecret, StackFile } from '../stack-file.ts';
 import { migrationErrors } from './migration-rules.ts';
 import type { StackFileError } from './refusal.ts';
 import { oneShotErrors, scheduleErrors } from './schedule-rules.ts';
@@ -78,7 +78,7 @@ const SIZE_LIMIT_BYTES = { config: 1000 * 1024, secret: 500 * 1024 } as const;
 
 function* contentErrors(
   kind: keyof typeof SIZE_LIMIT_BYTES,
-  resources: Readonly<Record<string, ComposeFile>> = {},
+  resources: Readonly<Record<string, ComposeConfigOrSecret>> = {},
   sizes: ReadonlyMap<string, number | null>,
 ): Generator<StackFileError> {
   for (const [key, { file = '', name }] of Object.entries(resources)) {

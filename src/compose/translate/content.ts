@@ -1,7 +1,7 @@
 import { basename, join, posix, relative, sep } from 'node:path';
 import { sha256 } from '../../model/hash.ts';
 import { isWithin, type ReadEntry } from '../project/entries.ts';
-import type { Mount } from '../project/schema.ts';
+import type { ComposeMount } from '../project/schema.ts';
 import { isSopsEncrypted } from '../sops.ts';
 import { compact, labelsOf, type ServiceContext, subjectOf, type Translation } from './translation.ts';
 
@@ -132,7 +132,7 @@ function declareFile(kind: Kind, key: string, translation: Translation): Buffer 
  * @param otherTargets the service's other mount points, which hide the files below them
  */
 export function bindContent(
-  { source = '', target, read_only: isReadOnly }: Mount,
+  { source = '', target, read_only: isReadOnly }: ComposeMount,
   otherTargets: readonly string[],
   references: FileReferences,
   context: ServiceContext,

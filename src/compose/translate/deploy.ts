@@ -1,4 +1,4 @@
-import type { Service } from '../project/schema.ts';
+import type { ProjectService } from '../project/schema.ts';
 import { SERVICE_KEYS } from './keys.ts';
 import type { Lifecycle } from './lifecycle.ts';
 import { applyRules, compact, durationOf, isGlobal, labelsOf, replicasOf, type ServiceContext } from './translation.ts';
@@ -51,7 +51,7 @@ export function deployOf(context: ServiceContext, lifecycle: Lifecycle): Readonl
   });
 }
 
-const rolloutOf = (rollout: NonNullable<Service['deploy']>['update_config']) =>
+const rolloutOf = (rollout: NonNullable<ProjectService['deploy']>['update_config']) =>
   compact({ ...rollout, delay: durationOf(rollout?.delay), monitor: durationOf(rollout?.monitor) });
 
 function platformConstraints({ service: { platform }, warn }: ServiceContext): readonly string[] {

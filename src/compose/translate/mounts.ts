@@ -3,7 +3,7 @@ import { volumeKeyOfPath } from '../../model/data/storage.ts';
 import { sha256 } from '../../model/hash.ts';
 import { isWithin } from '../project/entries.ts';
 import type { Project } from '../project/load-project.ts';
-import type { Mount, Service } from '../project/schema.ts';
+import type { ComposeMount, ProjectService } from '../project/schema.ts';
 import { parseBytes } from '../project/short-syntax.ts';
 import { bindContent, type FileReferences, projectPathOf } from './content.ts';
 import { NESTED_KEYS } from './keys.ts';
@@ -43,7 +43,7 @@ export function mountsOf(context: ServiceContext, references: FileReferences): r
 type StackMount = Readonly<Record<string, unknown>> & { readonly target: string };
 
 function mountOf(
-  mount: Mount,
+  mount: ComposeMount,
   targets: readonly string[],
   references: FileReferences,
   context: ServiceContext,
@@ -81,7 +81,7 @@ function mountOf(
   return { type, source: withoutTemplates(source), ...common, bind: compact({ propagation: bind?.propagation }) };
 }
 
-function checkNodeView({ source = '', target }: Mount, { key, service, translation, warn }: ServiceContext): void {
+function checkNodeView({ source = '', target }: ComposeMount, { key, service, translation, warn }: ServiceContext): void {
   if (!NODE_VIEW.test(source) || isGlobal(service) || service.deploy?.placement?.constraints?.length) return;
   const { traefik } = translation;
   const risk = source.endsWith('.sock') ? ', and on a manager it controls the swarm' : '';
@@ -141,7 +141,7 @@ function anonymousVolume(
 /** The key of the volume that replaces a data directory. */
 const dataVolumeKeyOf = (projectPath: string): string => volumeKeyOfPath(projectPath) || 'project';
 
-function dataVolume(mount: Mount, context: ServiceContext): string {
+function dataVolume(mount: ComposeMount, context: ServiceContext): string {
   const { source = '', target } = mount;
   const { translation, refuse } = context;
   const { project, reader, sections } = translation;
@@ -169,10 +169,10 @@ function dataVolume(mount: Mount, context: ServiceContext): string {
   return key;
 }
 
-const isRoot = ({ user = 'root' }: Service): boolean => /^(root|0|)(:|$)/.test(user);
+const isRoot = ({ user = 'root' }: ProjectService): boolean => /^(root|0|)(:|$)/.test(user);
 
 /** A directory has its owner on the host. A new volume has that of its mount point in the image, or belongs to root. */
-function checkOwner({ source, target, read_only: isReadOnly }: Mount, shown: string, context: ServiceContext): void {
+function checkOwner({ source, target, read_only: isReadOnly }: ComposeMount, shown: string, context: ServiceContext): void {
   const { service, translation, warn } = context;
   const isPrepared = Object.keys(service.depends_on ?? {}).some((key) => {
     const other = translation.project.services.get(key)?.value;

@@ -1,4 +1,4 @@
-import type { Service } from '../project/schema.ts';
+import type { ProjectService } from '../project/schema.ts';
 import { NESTED_KEYS } from './keys.ts';
 import {
   applyRules,
@@ -16,11 +16,11 @@ const HOST_NETWORK = 'skep-host';
 
 const isBridge = (mode: string): boolean => mode === 'bridge' || mode === 'default';
 
-export const attachmentsOf = ({ networks = {}, network_mode: mode }: Service): NonNullable<Service['networks']> =>
+export const attachmentsOf = ({ networks = {}, network_mode: mode }: ProjectService): NonNullable<ProjectService['networks']> =>
   mode && !isBridge(mode) ? {} : Object.keys(networks).length > 0 ? networks : { default: {} };
 
 /** A link is `SERVICE` or `SERVICE:ALIAS`. */
-export const linksOf = ({ links = [] }: Service): readonly (readonly [service: string, alias: string])[] =>
+export const linksOf = ({ links = [] }: ProjectService): readonly (readonly [service: string, alias: string])[] =>
   links.map((link) => link.split(':')).map(([service = '', alias = service]) => [service, alias]);
 
 /** The names that Compose gives a service besides its own and its declared aliases. */

@@ -5,7 +5,7 @@ import { LABEL } from '../../model/swarm/labels.ts';
 import { isWithin } from '../project/entries.ts';
 import type { Project, ProjectDeclaration } from '../project/load-project.ts';
 import type { Reader } from '../project/reader.ts';
-import type { Service } from '../project/schema.ts';
+import type { ProjectService } from '../project/schema.ts';
 import { dataOf, localSourcesIn, storageFactsOf } from '../service-data.ts';
 import type { ComposeService, StackFile } from '../stack-file.ts';
 import { hasTraefikLabels, traefikSetupOf } from '../traefik.ts';
@@ -95,7 +95,7 @@ function serviceOf(context: ServiceContext): ComposeService {
   checkSecurityOptions(context);
   if (context.translation.traefik?.provider === 'swarm' && hasTraefikLabels(service))
     context.warn('labels', "Traefik's Swarm provider reads only deploy.labels: move the labels there");
-  const passed = Object.entries(service).filter(([key]) => SERVICE_KEYS[key as keyof Service].result === 'Same');
+  const passed = Object.entries(service).filter(([key]) => SERVICE_KEYS[key as keyof ProjectService].result === 'Same');
   const lifecycle = lifecycleOf(context);
   const files = declaredFilesOf(context);
   const volumes = mountsOf(context, files);

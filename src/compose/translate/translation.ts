@@ -1,7 +1,7 @@
 import { isFields } from '../project/field-types.ts';
 import type { Project, ProjectDeclaration } from '../project/load-project.ts';
 import type { Reader } from '../project/reader.ts';
-import type { Service } from '../project/schema.ts';
+import type { ProjectService } from '../project/schema.ts';
 import type { TraefikSetup } from '../traefik.ts';
 import type { KeyRule } from './keys.ts';
 
@@ -28,20 +28,20 @@ export interface Translation {
 }
 
 /** Reports about one service or resource. `field` is a dotted path, and `word` selects an item of a list. */
-export interface Subject {
+export interface EntryReporter {
   refuse(field: string, message: string, word?: string): void;
   /** @param about what the warning lists, if not this service or resource */
   warn(field: string, message: string, word?: string, about?: string): void;
   locate(field: string, word?: string): string;
 }
 
-export interface ServiceContext extends Subject {
+export interface ServiceContext extends EntryReporter {
   readonly translation: Translation;
   readonly key: string;
-  readonly service: Service;
+  readonly service: ProjectService;
 }
 
-export function subjectOf({ project, reader, warnings }: Translation, section: string, key: string): Subject {
+export function subjectOf({ project, reader, warnings }: Translation, section: string, key: string): EntryReporter {
   const name = `${section.slice(0, -1)} ${key}`;
   const locate = (field: string, word?: string) => project.locate([section, key, ...field.split('.')], word);
   return {
@@ -59,7 +59,7 @@ export function subjectOf({ project, reader, warnings }: Translation, section: s
 export function applyRules(
   rules: Readonly<Record<string, KeyRule>>,
   value: unknown,
-  subject: Subject,
+  subject: EntryReporter,
   parent = '',
 ): void {
   for (const [key, { result, note, defaults = [] }] of Object.entries(rules)) {
@@ -93,5 +93,5 @@ export const withoutTemplates = (text: string): string => text.replaceAll('{{', 
 export const labelsOf = (labels: Readonly<Record<string, string | null>> = {}): Readonly<Record<string, string>> =>
   Object.fromEntries(Object.entries(labels).map(([name, value]) => [name, value ?? '']));
 
-export const replicasOf = ({ scale, deploy }: Service): number | undefined => scale ?? deploy?.replicas;
-export const isGlobal = ({ deploy }: Service): boolean => deploy?.mode?.startsWith('global') ?? false;
+export const replicasOf = ({ scale, deploy }: ProjectService): number | undefined => scale ?? deploy?.replicas;
+export const isGlobal = ({ deploy }: ProjectService): boolean => deploy?.mode?.startsWith('global') ?? false;

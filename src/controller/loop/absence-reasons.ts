@@ -4,7 +4,7 @@ import type { Source } from '../../model/record.ts';
 import type { SourceView } from './source-view.ts';
 
 /** A location in the specs directory that declares a cluster name. */
-export interface Claim {
+export interface NameDeclaration {
   readonly name: ClusterName;
   readonly path: string;
   readonly line: number;
@@ -26,7 +26,7 @@ export interface MissingSpec {
   readonly siblings: ReadonlySet<ClusterName> | null;
   readonly view: SourceView;
   /** Every name declared in the listing, with its location. */
-  readonly claims: readonly Claim[];
+  readonly claims: readonly NameDeclaration[];
   /** Ancestor directories of `path` that now contain no spec → number of specs that went missing there. */
   readonly emptied: ReadonlyMap<string, number>;
   /** Directories in which specs were last seen: path → directory ID. */

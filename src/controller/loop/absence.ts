@@ -4,7 +4,7 @@ import type { ClusterName } from '../../model/ids.ts';
 import { fromIsoTime, isoTime } from '../../model/iso-time.ts';
 import type { SourceFile } from '../../model/status/fleet-status.ts';
 import type { SpecValidationError } from '../../model/validation-error.ts';
-import { type AcceptedSpec, ancestorDirectories, type Claim, explainAbsence } from './absence-reasons.ts';
+import { type AcceptedSpec, ancestorDirectories, type NameDeclaration, explainAbsence } from './absence-reasons.ts';
 import type { SourceView } from './source-view.ts';
 
 /** The current leader's state for missing specs, initialized from the `_source.json` of the previous leader. */
@@ -223,7 +223,7 @@ function emptiedBy(
   );
 }
 
-function seenIn(claims: readonly Claim[], commit: string | null): ReadonlyMap<ClusterName, LastListing> {
+function seenIn(claims: readonly NameDeclaration[], commit: string | null): ReadonlyMap<ClusterName, LastListing> {
   const names = new Map<string, Set<ClusterName>>();
   for (const { name, path } of claims) names.set(path, (names.get(path) ?? new Set()).add(name));
   return new Map(
@@ -232,7 +232,7 @@ function seenIn(claims: readonly Claim[], commit: string | null): ReadonlyMap<Cl
 }
 
 /** Every location that declares a name, whether its spec is valid or not. */
-function claimsOf(view: SourceView): readonly Claim[] {
+function claimsOf(view: SourceView): readonly NameDeclaration[] {
   const valid = [...view.documents.values()].map(({ cluster, source }) => ({ ...source, name: cluster }));
   const duplicates = [...view.conflicts].flatMap(([name, places]) => places.map((source) => ({ ...source, name })));
   const broken = [...view.brokenNames].flatMap(([name, complaints]) =>

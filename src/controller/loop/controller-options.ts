@@ -11,7 +11,7 @@ import type { StatusStore } from '../store/status-files.ts';
 import type { LeaderCacheOptions, RecordsView } from './leader-cache.ts';
 import type { LeaseTimes } from './lease-times.ts';
 import type { SettledCluster } from './settled-tracker.ts';
-import type { Source } from './source.ts';
+import type { SpecSource } from './source.ts';
 import type { WatchFiles } from './watch-files.ts';
 import type { QueueDepth } from './work-queue.ts';
 import type { Outcome } from './workers.ts';
@@ -27,7 +27,7 @@ export interface ControllerOptions {
   readonly specsDirectory: string;
   /** True if this process created the directory. A spec that is missing from it was then not removed by an operator. */
   readonly isDirectoryNew?: boolean;
-  readonly source: Source;
+  readonly source: SpecSource;
   readonly watch: WatchFiles;
   readonly statuses: StatusStore;
   readonly inbox: Inbox;

@@ -2,7 +2,7 @@ import type { EventSink } from '../../base/events.ts';
 import type { Declared } from '../../model/declared.ts';
 import type { ClusterRecord } from '../../model/record.ts';
 import type { Ancestry } from './git-ancestry.ts';
-import type { Source } from './source.ts';
+import type { SpecSource } from './source.ts';
 
 /** Guards against a checkout that was rewound, has diverged, or is older than another controller's. */
 export interface LaggingGuard {
@@ -17,7 +17,7 @@ export interface LaggingGuard {
   checkHistory(commit: string | null, accepted: string | null, lastSeen: string | null): Promise<string | null>;
 }
 
-export function createLaggingGuard(source: Pick<Source, 'ancestryOf'>, sink: EventSink): LaggingGuard {
+export function createLaggingGuard(source: Pick<SpecSource, 'ancestryOf'>, sink: EventSink): LaggingGuard {
   /** Cached results by commit pair, while `commit` is checked out. History is immutable, so they stay valid. */
   let cache = { commit: '', ages: new Map<string, Ancestry>() };
 

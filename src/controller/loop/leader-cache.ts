@@ -9,7 +9,7 @@ import type { Inbox, PendingIntent } from '../store/inbox.ts';
 import { declaredFor, nextAbsences, persistedAbsencesOf, settlesInMs, trackerFrom } from './absence.ts';
 import type { AcceptedSpec } from './absence-reasons.ts';
 import { createLaggingGuard } from './lagging.ts';
-import type { Source } from './source.ts';
+import type { SpecSource } from './source.ts';
 import { emitSourceChanges } from './source-events.ts';
 import type { SourceView } from './source-view.ts';
 import type { Priority } from './work-queue.ts';
@@ -23,7 +23,7 @@ export interface RecordsView {
 }
 
 export interface LeaderCacheOptions {
-  readonly source: Source;
+  readonly source: SpecSource;
   readonly inbox: Inbox;
   /** Lists this owner's records from every provider. Unreachable providers are skipped and named in `missing`. */
   readonly records: (signal: AbortSignal) => Promise<RecordsView>;

@@ -6,7 +6,7 @@ import type { StatusStore } from '../store/status-files.ts';
 import type { LeaderCache } from './leader-cache.ts';
 import { sleepUnlessAborted } from './lease-times.ts';
 import { createNudge } from './nudge.ts';
-import type { Source } from './source.ts';
+import type { SpecSource } from './source.ts';
 import type { WatchFiles } from './watch-files.ts';
 
 /**
@@ -19,7 +19,7 @@ const VANISHED_RELIST_MS = 1_000;
 
 export interface RefresherOptions {
   readonly cache: LeaderCache;
-  readonly source: Source;
+  readonly source: SpecSource;
   readonly watch: WatchFiles;
   readonly inbox: Inbox;
   readonly statuses: StatusStore;

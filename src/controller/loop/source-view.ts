@@ -44,7 +44,7 @@ export interface ListedFile {
   readonly parsed: ParsedFile;
 }
 
-export interface Listing
+export interface DirectoryListing
   extends Pick<SourceView, 'folders' | 'steady' | 'vanished' | 'listedAt' | 'listedMono' | 'commit' | 'version'> {
   readonly files: readonly ListedFile[];
   /** Path → why it could not be read. */
@@ -56,7 +56,7 @@ interface Claim {
   readonly document: ParsedFile['documents'][number];
 }
 
-export function foldListing(rawListing: Listing): SourceView {
+export function foldListing(rawListing: DirectoryListing): SourceView {
   const listing = { ...rawListing, files: withoutCompose(rawListing.files) };
   const claims = new Map<ClusterName, Claim[]>();
   const fileErrors = new Map<string, readonly SpecValidationError[]>();

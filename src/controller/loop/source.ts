@@ -19,7 +19,7 @@ export interface Parser {
   parse(path: string, content: Uint8Array): Promise<ParseResult>;
 }
 
-export interface Source {
+export interface SpecSource {
   /** Reads the whole directory. Never rejects because of its contents. */
   list(): Promise<SourceView>;
   /**
@@ -97,7 +97,7 @@ interface CachedFile {
  */
 const isSettled = (known: CachedFile, stamp: string): boolean => known.stamp === stamp && known.readCount >= 2;
 
-export function createSource(options: SourceOptions): Source {
+export function createSource(options: SourceOptions): SpecSource {
   const { directory, files, parser, ancestryOf, authorOf, clock } = options;
   /** The files of the last listing, by path. */
   let cache = new Map<string, CachedFile>();
@@ -188,7 +188,7 @@ export function createSource(options: SourceOptions): Source {
     return [...new Set([directory, ...links, ...directories, ...((await options.extraPaths?.()) ?? [])])].sort();
   }
 
-  const isListed: Source['isListed'] = (version, specPath) => isListedVersion(files, directory, version, specPath);
+  const isListed: SpecSource['isListed'] = (version, specPath) => isListedVersion(files, directory, version, specPath);
 
   return {
     list,

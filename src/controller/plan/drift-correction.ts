@@ -31,7 +31,7 @@ export interface DriftCorrectionPlan extends PartialPlan {
 
 const NO_CORRECTIONS: DriftCorrectionPlan = { ...EMPTY_PARTIAL_PLAN, drift: [], corrected: [] };
 
-export interface Difference {
+export interface DriftDifference {
   /** What differs, e.g. `node demo-web-x1y2`. */
   readonly subject: string;
   /** How, e.g. `tier is db, declared web`. */
@@ -50,7 +50,7 @@ export function dueAt(lastCorrection: ClusterRecord['corrections'][string] | und
  * Corrects a difference now, or when its backoff expires. The difference counts as drift if this spec was once fully
  * applied.
  */
-export function correctWithBackoff(difference: Difference, { desired, record, now }: Situation): DriftCorrectionPlan {
+export function correctWithBackoff(difference: DriftDifference, { desired, record, now }: Situation): DriftCorrectionPlan {
   const { subject, changes, step } = difference;
   const correction = record.corrections[subject];
   const { count = 0 } = correction ?? {};

@@ -2,7 +2,7 @@ import type { Desired, DesiredPool } from '../../model/desired.ts';
 import { type Hold, isSwarmWideHold } from '../../model/hold.ts';
 import type { InfrastructureView, Machine, SharedInfrastructure } from '../../model/observed.ts';
 import type { Drift, Plan, Wait } from '../../model/plan.ts';
-import type { Sample } from '../../model/policy/durations.ts';
+import type { DurationSample } from '../../model/policy/durations.ts';
 import type { PoolSizes } from '../../model/policy/pool-size.ts';
 import type { ClusterRecord } from '../../model/record.ts';
 import type { Step } from '../../model/step.ts';
@@ -285,9 +285,9 @@ const infrastructureDrift = ({ differences, stuck, underWay }: SharedInfrastruct
  *
  * Nothing is sampled during cluster creation, when machines boot together and wait for each other.
  */
-function durationSamplesOf({ nodes, record, now }: Situation, steps: readonly Step[]): readonly Sample[] {
+function durationSamplesOf({ nodes, record, now }: Situation, steps: readonly Step[]): readonly DurationSample[] {
   if (record.firstReadyAt === null) return [];
-  const samples = nodes.flatMap((node): readonly Sample[] => {
+  const samples = nodes.flatMap((node): readonly DurationSample[] => {
     const { machine, member, pool } = node;
     const isAdmittedNow =
       member !== null &&

@@ -1,13 +1,13 @@
 import type { BackupsRecord } from '../../model/data/backups.ts';
 import { legacyFieldsOf, needsLegacyFields } from '../../model/data/legacy-volumes.ts';
 import { pendingRequests } from '../../model/data/requests.ts';
-import { type Copy, packCopies } from '../../model/data/volumes.ts';
+import { type VolumeCopy, packCopies } from '../../model/data/volumes.ts';
 import type { Desired } from '../../model/desired.ts';
 import type { HealthMarker } from '../../model/health-marker.ts';
 import { MANAGERS, type MachineId } from '../../model/ids.ts';
 import { deletionDigestOf } from '../../model/instance.ts';
 import type { InfrastructureView } from '../../model/observed.ts';
-import { durationsAfter, type Sample } from '../../model/policy/durations.ts';
+import { durationsAfter, type DurationSample } from '../../model/policy/durations.ts';
 import type { PoolSizes } from '../../model/policy/pool-size.ts';
 import { labelKeys } from '../../model/read-record.ts';
 import type { Applied, ClusterRecord, Intent, Rebalance, Rollout, ServiceRestart } from '../../model/record.ts';
@@ -166,7 +166,7 @@ export interface RecordUpdates {
   /** The persisted state of each stack. Unchanged if omitted. */
   readonly stacks?: ClusterRecord['deployments'];
   /** Unchanged if omitted. */
-  readonly copies?: readonly Copy[] | undefined;
+  readonly copies?: readonly VolumeCopy[] | undefined;
   /** Unchanged if omitted. */
   readonly versionChanges?: ClusterRecord['versionChanges'];
   /** Null if the spec has no backups. Unchanged if omitted. */
@@ -174,7 +174,7 @@ export interface RecordUpdates {
   /** Unchanged if omitted. */
   readonly jobs?: ClusterRecord['jobs'] | undefined;
   /** Duration samples that complete with this batch. */
-  readonly samples?: readonly Sample[];
+  readonly samples?: readonly DurationSample[];
   /** Unchanged if omitted. */
   readonly restarts?: readonly Restart[];
   /** Unchanged if omitted. */
@@ -267,7 +267,7 @@ export function nextRecord(situation: Situation, updates: RecordUpdates): Cluste
   return stamp(updated, facts);
 }
 
-function withCopies(record: ClusterRecord, copies: readonly Copy[], { swarm, facts }: Situation): ClusterRecord {
+function withCopies(record: ClusterRecord, copies: readonly VolumeCopy[], { swarm, facts }: Situation): ClusterRecord {
   const { data: _, volumes: __, disks: ___, backups, ...rest } = record;
   const { outdated: previous, ...otherBackups } = backups ?? { services: {} };
   const { volumes, disks, outdated } = legacyFieldsOf(

@@ -2,7 +2,7 @@ import { REMEDIATION_COMMANDS } from '../../model/commands.ts';
 import type { ObservedData } from '../../model/data/data-work.ts';
 import { recordedCopies } from '../../model/data/legacy-volumes.ts';
 import { withDisplacements } from '../../model/data/volume-locations.ts';
-import type { Copy } from '../../model/data/volumes.ts';
+import type { VolumeCopy } from '../../model/data/volumes.ts';
 import type { Desired } from '../../model/desired.ts';
 import type { Hold } from '../../model/hold.ts';
 import type { InfrastructureView, Observed } from '../../model/observed.ts';
@@ -58,7 +58,7 @@ export interface Situation {
   /** The swarm view, corrected by `correctSwarmView`. Null if there is no swarm or it is unreachable. */
   readonly swarm: SwarmView | null;
   /** The copies of volumes in the record. */
-  readonly copies: readonly Copy[];
+  readonly copies: readonly VolumeCopy[];
   /** Why the swarm is unreachable. Null if it responded. */
   readonly swarmProblem: Problem | null;
   /** All nodes, with their members as listed by the swarm. */

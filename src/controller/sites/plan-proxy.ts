@@ -4,7 +4,7 @@ import { STACK_LABEL } from '../../model/stack.ts';
 import { LABEL } from '../../model/swarm/labels.ts';
 import { readCaddyConfig, type ServedRoute } from './caddy-config.ts';
 import { ORDER_HISTORY_MS } from './order-schedule.ts';
-import { type ApiNetwork, type ApiService, objectsOf, type ProxyState, type StoredObject } from './proxy-store.ts';
+import { type ProxyApiNetwork, type ProxyApiService, objectsOf, type ProxyState, type StoredObject } from './proxy-store.ts';
 
 /** Decides what the proxy serves, and what is no longer needed. Pure. */
 
@@ -16,7 +16,7 @@ const MAX_UPDATE_START_MS = 10_000;
 /** How long a new proxy may take to start on all nodes. */
 const MAX_START_MS = 2 * 60_000;
 
-export const proxyOf = ({ services }: ProxyState): ApiService | undefined =>
+export const proxyOf = ({ services }: ProxyState): ProxyApiService | undefined =>
   services.find(({ Spec }) => Spec.Name === PROXY_SERVICE && Spec.Labels?.[LABEL.kind] === PROXY_KIND.service);
 
 /** The name of the proxy's image, also if the service refers to it by its ID. */
@@ -44,7 +44,7 @@ export function conflictOf(
 }
 
 /** Docker resets the update status when it accepts an update, and sets it a moment later. */
-export function isUpdating({ UpdateStatus: update, Spec, PreviousSpec, UpdatedAt }: ApiService, now: number): boolean {
+export function isUpdating({ UpdateStatus: update, Spec, PreviousSpec, UpdatedAt }: ProxyApiService, now: number): boolean {
   if (update?.State === undefined)
     return PreviousSpec !== undefined && now - Date.parse(UpdatedAt) < MAX_UPDATE_START_MS;
   const limitMs = Math.max(MAX_UPDATE_MS, (MAX_UPDATE_DELAYS * (Spec.UpdateConfig?.Delay ?? 0)) / 1e6);
@@ -52,10 +52,10 @@ export function isUpdating({ UpdateStatus: update, Spec, PreviousSpec, UpdatedAt
 }
 
 /** Docker pauses an update when a task fails, and leaves the remaining nodes with the old routes and certificates. */
-export const isPaused = ({ UpdateStatus: update }: ApiService): boolean => update?.State === 'paused';
+export const isPaused = ({ UpdateStatus: update }: ProxyApiService): boolean => update?.State === 'paused';
 
 /** A paused update continues once its failed task runs, but not more often than a whole update takes. */
-export const mayResume = (proxy: ApiService, runsEverywhere: boolean, now: number): boolean =>
+export const mayResume = (proxy: ProxyApiService, runsEverywhere: boolean, now: number): boolean =>
   isPaused(proxy) && runsEverywhere && now - Date.parse(proxy.UpdatedAt) >= MAX_UPDATE_MS;
 
 const configIn = (spec: unknown, state: ProxyState): StoredObject<'config'> | undefined =>
@@ -105,21 +105,21 @@ export function certificateOf(state: ProxyState, host: string, wanted: WantedCer
 }
 
 /** The overlay networks of a service. Null if it does not exist. */
-export function networksOf({ services, networks }: ProxyState, service: string): readonly ApiNetwork[] | null {
+export function networksOf({ services, networks }: ProxyState, service: string): readonly ProxyApiNetwork[] | null {
   const live = services.find(({ Spec }) => Spec.Name === service);
   if (!live) return null;
   return networks.filter(({ Id }) => live.Spec.TaskTemplate.Networks?.some(({ Target }) => Target === Id));
 }
 
-export const upstreamNetworksOf = (state: ProxyState, { upstream }: ServedRoute): readonly ApiNetwork[] =>
+export const upstreamNetworksOf = (state: ProxyState, { upstream }: ServedRoute): readonly ProxyApiNetwork[] =>
   networksOf(state, upstream.replace(/:\d+$/, '')) ?? [];
 
 /** Docker publishes no port of a container that has only internal networks (moby/moby#44986). */
-export const closesPorts = (networks: readonly ApiNetwork[]): boolean =>
+export const closesPorts = (networks: readonly ProxyApiNetwork[]): boolean =>
   networks.length > 0 && networks.every(({ Internal }) => Internal);
 
 /** The network that the proxy joins only to have its ports. */
-export const ownNetworkOf = ({ networks }: ProxyState): ApiNetwork | undefined =>
+export const ownNetworkOf = ({ networks }: ProxyState): ProxyApiNetwork | undefined =>
   networks.find(({ Labels }) => Labels?.[LABEL.kind] === PROXY_KIND.object);
 
 export type PlannedRoute = Route & { readonly wanted: WantedCertificate };
@@ -131,8 +131,8 @@ export type ProxyPlan = ReturnType<typeof planProxy>;
  */
 export function planProxy(state: ProxyState, routes: readonly PlannedRoute[]) {
   const attached = networksOf(state, PROXY_SERVICE) ?? [];
-  const rankOf = (network: ApiNetwork): number => (network.Internal ? 2 : 0) + (attached.includes(network) ? 0 : 1);
-  const byId = (a: ApiNetwork, b: ApiNetwork): number => (a.Id < b.Id ? -1 : 1);
+  const rankOf = (network: ProxyApiNetwork): number => (network.Internal ? 2 : 0) + (attached.includes(network) ? 0 : 1);
+  const byId = (a: ProxyApiNetwork, b: ProxyApiNetwork): number => (a.Id < b.Id ? -1 : 1);
   const { upstreams } = readCaddyConfig(currentConfigOf(state)?.data);
   const served: ServedRoute[] = [];
   for (const { host, service, port, wanted, isFrozen } of [...routes].sort((a, b) => (a.host < b.host ? -1 : 1))) {

@@ -54,7 +54,7 @@ interface ApiObject {
   readonly Spec: { readonly Name: string; readonly Labels?: Readonly<Record<string, string>>; readonly Data?: string };
 }
 
-export interface ApiService extends ApiObject {
+export interface ProxyApiService extends ApiObject {
   readonly CreatedAt: string;
   readonly UpdatedAt: string;
   readonly UpdateStatus?: { readonly State?: string; readonly StartedAt?: string };
@@ -71,7 +71,7 @@ export interface ApiService extends ApiObject {
   };
 }
 
-export interface ApiNetwork {
+export interface ProxyApiNetwork {
   readonly Id: string;
   readonly Internal?: boolean;
   readonly Labels?: Readonly<Record<string, string>> | null;
@@ -84,9 +84,9 @@ interface ApiImage {
 }
 
 export interface ProxyState {
-  readonly services: readonly ApiService[];
+  readonly services: readonly ProxyApiService[];
   /** The overlay networks. */
-  readonly networks: readonly ApiNetwork[];
+  readonly networks: readonly ProxyApiNetwork[];
   readonly objects: readonly StoredObject[];
 }
 
@@ -129,8 +129,8 @@ export function createProxyStore(engine: Engine, mayWrite: () => boolean, signal
     async read(): Promise<ProxyState> {
       const own = { label: [`${LABEL.kind}=${PROXY_KIND.object}`] };
       const [services, networks, ...lists] = await Promise.all([
-        get<readonly ApiService[]>('/services'),
-        get<readonly ApiNetwork[]>('/networks', { driver: ['overlay'] }),
+        get<readonly ProxyApiService[]>('/services'),
+        get<readonly ProxyApiNetwork[]>('/networks', { driver: ['overlay'] }),
         get<readonly ApiObject[]>('/configs', own),
         get<readonly ApiObject[]>('/secrets', own),
       ]);
@@ -156,7 +156,7 @@ export function createProxyStore(engine: Engine, mayWrite: () => boolean, signal
     remove: (object: StoredObject): Promise<void> =>
       write<void>({ method: 'DELETE', path: `${pathOf(object)}/${object.id}` }).catch(ignoreRefusal),
     /** Creates the proxy's own network, with the MTU and encryption of `like`, and returns its ID. */
-    async createNetwork(like: ApiNetwork): Promise<string> {
+    async createNetwork(like: ProxyApiNetwork): Promise<string> {
       const options = Object.entries(like.Options ?? {}).filter(([key]) => NETWORK_OPTIONS.includes(key));
       const body = {
         Name: `${PROXY_SERVICE}-ports`,
@@ -168,7 +168,7 @@ export function createProxyStore(engine: Engine, mayWrite: () => boolean, signal
       return (await write<{ Id: string }>({ method: 'POST', path: '/networks/create', body })).Id;
     },
     /** A network that is still in use stays. */
-    removeNetwork: ({ Id }: ApiNetwork): Promise<void> =>
+    removeNetwork: ({ Id }: ProxyApiNetwork): Promise<void> =>
       write<void>({ method: 'DELETE', path: `/networks/${Id}` }).catch(ignoreRefusal),
     /** Pulls the image to the manager, and returns the error if that fails. */
     pullImage(image: string): Promise<Error | undefined> {
@@ -194,7 +194,7 @@ export function createProxyStore(engine: Engine, mayWrite: () => boolean, signal
       return (await get<readonly { readonly ImageID: string }[]>('/containers/json', { label }))[0]?.ImageID;
     },
     /** Docker rejects the update if the service has changed since it was read. */
-    submitProxy: (body: Readonly<Record<string, unknown>>, existing: ApiService | undefined): Promise<unknown> =>
+    submitProxy: (body: Readonly<Record<string, unknown>>, existing: ProxyApiService | undefined): Promise<unknown> =>
       existing
         ? write({
             method: 'POST',
@@ -203,7 +203,7 @@ export function createProxyStore(engine: Engine, mayWrite: () => boolean, signal
             body,
           })
         : write({ method: 'POST', path: '/services/create', body }),
-    removeProxy: ({ ID }: ApiService): Promise<void> =>
+    removeProxy: ({ ID }: ProxyApiService): Promise<void> =>
       write<void>({ method: 'DELETE', path: `/services/${ID}` }).catch(ignoreStatus(404)),
   };
 }

@@ -37,7 +37,7 @@ export interface SyncDeps extends ApplyDeps, Omit<OrderDeps, 'account' | 'selfCh
   selfCheck(host: string, thumbprint: string): Promise<Obstacle | null>;
 }
 
-export interface SyncResult {
+export interface RouteSyncResult {
   readonly routes: readonly RouteStatus[];
   /** The hosts whose order had to wait for the proxy, so that this pass learned nothing about their problems. */
   readonly postponed?: readonly string[];
@@ -52,7 +52,7 @@ const AWAITING_PROXY = 'waiting until the proxy runs on every node';
 const POLL_MS = 5_000;
 const NEVER = Number.POSITIVE_INFINITY;
 
-export async function syncRoutes(deps: SyncDeps, signal: AbortSignal): Promise<SyncResult> {
+export async function syncRoutes(deps: SyncDeps, signal: AbortSignal): Promise<RouteSyncResult> {
   const { store, clock } = deps;
   const first = await store.read();
   if (deps.routes.length === 0) {

@@ -1,4 +1,4 @@
-import type { ComposeFile, ComposeNetwork, StackFile } from '../../compose/stack-file.ts';
+import type { ComposeConfigOrSecret, ComposeNetwork, StackFile } from '../../compose/stack-file.ts';
 import { LABEL } from '../../model/swarm/labels.ts';
 
 /** Detects changes to immutable resources, which Docker silently ignores when a stack is redeployed. Pure. */
@@ -66,7 +66,7 @@ function fileReasons(
   declared: StackFile['configs'] = {},
   existing: readonly ExistingConfigOrSecret[],
 ): readonly string[] {
-  return Object.values(declared).flatMap((resource: ComposeFile) => {
+  return Object.values(declared).flatMap((resource: ComposeConfigOrSecret) => {
     const current =
       resource.file === undefined ? undefined : existing.find(({ Spec }) => Spec.Name === resource.name)?.Spec;
     if (!current) return [];

@@ -1,6 +1,6 @@
 import type { ClusterName } from '../../model/ids.ts';
 import type { Infrastructure } from '../../providers/infrastructure.ts';
-import type { Stacks } from './stacks.ts';
+import type { StackDeployer } from './stacks.ts';
 
 /**
  * Docker sends two events for each service that skep submits. Reconciling after each would compete with the new tasks
@@ -14,7 +14,7 @@ const DELAY_WHILE_SUBMITTING_MS = 1_000;
  */
 export function forwardPacedHints(
   providers: readonly { readonly infrastructure: Pick<Infrastructure, 'hints'> }[],
-  stacks: Pick<Stacks, 'hints' | 'isSubmitting'>,
+  stacks: Pick<StackDeployer, 'hints' | 'isSubmitting'>,
   onHint: (cluster: ClusterName, delayMs?: number) => void,
   signal: AbortSignal,
 ): void {

@@ -13,7 +13,7 @@ import type { Provider } from '../../providers/provider.ts';
 import type { ClusterRef } from '../../providers/refs.ts';
 import { dialAhead } from './dial-ahead.ts';
 import { findMissingBind } from './missing-bind.ts';
-import { authFor, type Logins } from './registry/registry-logins.ts';
+import { authFor, type RegistryLogins } from './registry/registry-logins.ts';
 
 /** Has nodes pull a deployment's images through their own engines, with their own mirrors and certificates. */
 
@@ -36,7 +36,7 @@ interface PullOptions {
   readonly cluster: ClusterRef['cluster'];
   readonly provider: Pick<Provider, 'reach'>;
   /** The credentials that the services will have. */
-  readonly logins: Logins;
+  readonly logins: RegistryLogins;
   /** The time limit for one image on one node. */
   readonly limitMs: number;
 }

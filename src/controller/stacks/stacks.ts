@@ -36,7 +36,7 @@ import { withoutSharedPorts } from './shared-ports.ts';
  * Deploys Compose stacks with the Docker CLI. The work runs in the background, so that a slow registry cannot block
  * self-healing. The next observation reports the result.
  */
-export interface Stacks {
+export interface StackDeployer {
   /** Observes each declared stack, and those in `recorded` that the spec no longer declares. */
   observe(ref: StacksRef, recorded: RecordedStacks, signal: AbortSignal): Promise<readonly ObservedStack[]>;
   /** Starts the step, after cancelling any other work on this stack. */
@@ -92,7 +92,7 @@ interface RunningStackWork {
   readonly finished: Promise<void>;
 }
 
-export function createStacks(options: StacksOptions): Stacks {
+export function createStacks(options: StacksOptions): StackDeployer {
   const { specs, state, env, run, renderer, followed, checkFile, scratch } = options;
   const decrypt = createSopsDecryptor(run, env);
   const dockerRenderer = renderer ?? createRenderer(specs, run, decrypt, checkFile);

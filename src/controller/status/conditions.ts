@@ -3,11 +3,11 @@ import { AS_DECLARED, describeHealth, type HealthProblem } from '../../model/sta
 import type { ClusterStatus, Condition, Notice } from '../../model/status/status.ts';
 import { readinessOf } from './stacks.ts';
 import type { StatusInput } from './status-input.ts';
-import type { Verdict } from './verdict.ts';
+import type { ClusterVerdict } from './verdict.ts';
 
 /** `Ready`, `SpecValid` and `Healthy` are always present. `Reconciling` and `Stalled` are present only while True, as kstatus expects. */
 export function conditionsOf(
-  verdict: Verdict,
+  verdict: ClusterVerdict,
   stacks: NonNullable<ClusterStatus['stacks']>,
   problems: readonly HealthProblem[],
   input: StatusInput,
@@ -36,7 +36,7 @@ export function conditionsOf(
 
 /** True only when the nodes are ready and no stack, service, backup or job has a problem. */
 function healthyCondition(
-  { phase, reason, message }: Verdict,
+  { phase, reason, message }: ClusterVerdict,
   problems: readonly HealthProblem[],
 ): Omit<Condition, 'lastTransitionTime'> {
   const type = 'Healthy';
@@ -57,7 +57,7 @@ const SOON_MS = 2_000;
  * when it reconciles next.
  */
 export function messagesOf(
-  verdict: Verdict,
+  verdict: ClusterVerdict,
   notices: readonly Notice[],
   input: StatusInput,
 ): Pick<ClusterStatus, 'because' | 'summary'> {
@@ -74,7 +74,7 @@ export function describeNextReconcile({ nextLookAt, observed }: StatusInput): st
   return nextLookAt - observed.now <= SOON_MS ? 'in a moment' : `at ${formatUtcTime(nextLookAt)}`;
 }
 
-function readyCondition({ ready, reason, message }: Verdict, input: StatusInput): Condition {
+function readyCondition({ ready, reason, message }: ClusterVerdict, input: StatusInput): Condition {
   return withTransitionTime({ type: 'Ready', status: ready ? 'True' : 'False', reason, message }, input);
 }
 

@@ -1,7 +1,7 @@
 import { isoTime } from '../../model/iso-time.ts';
 import type { Observed } from '../../model/observed.ts';
 import type { ClusterStatus } from '../../model/status/status.ts';
-import { type Deployment, MAX_DEPLOYMENTS } from '../../model/status/trends.ts';
+import { type ReportedDeployment, MAX_DEPLOYMENTS } from '../../model/status/trends.ts';
 import { type StackStep, startsDeployment } from '../../model/step.ts';
 import type { StatusInput } from './status-input.ts';
 
@@ -27,7 +27,7 @@ export function deploymentsOf(stacks: readonly Stack[], input: Input): Pick<Clus
 }
 
 /** Copies what the record says about the deployment, for as long as it is the stack's latest. */
-function withResult(entry: Deployment, stack: Stack | undefined, now: number): Deployment {
+function withResult(entry: ReportedDeployment, stack: Stack | undefined, now: number): ReportedDeployment {
   const { message: _, cause: _cause, ...rest } = entry;
   const endedAt = isoTime(now);
   if (entry.result === 'Superseded') return entry;
@@ -47,10 +47,10 @@ function withResult(entry: Deployment, stack: Stack | undefined, now: number): D
 const WATCH_INCOMPLETE = 'the stack became healthy, but an outage that it did not cause lasted beyond the watch';
 
 function withStarted(
-  all: readonly Deployment[],
+  all: readonly ReportedDeployment[],
   { stack, hash, why }: StackStep,
   { observed, stackAuthors }: Input,
-): Deployment[] {
+): ReportedDeployment[] {
   const previous = all.find((deployment) => deployment.stack === stack);
   const isSameFiles = previous?.hash === hash;
   // skep retries until a deployment succeeds. The attempts are one deployment.
@@ -68,4 +68,4 @@ function withStarted(
 }
 
 /** For a deployment of files that were edited again before the commit. */
-const withoutCommit = ({ commit: _, author: _author, subject: _subject, ...rest }: Deployment): Deployment => rest;
+const withoutCommit = ({ commit: _, author: _author, subject: _subject, ...rest }: ReportedDeployment): ReportedDeployment => rest;

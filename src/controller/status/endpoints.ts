@@ -3,7 +3,7 @@ import type { Machine, Observed } from '../../model/observed.ts';
 import { describeProblem } from '../../model/problem.ts';
 import { traitsOf } from '../../model/provider-traits.ts';
 import type { ClusterStatus } from '../../model/status/status.ts';
-import { type Publication, publicationsOf } from '../../model/swarm/published-ports.ts';
+import { type PortPublication, publicationsOf } from '../../model/swarm/published-ports.ts';
 import type { SwarmView } from '../../model/swarm/swarm-view.ts';
 import { portsStatusOf } from './ports.ts';
 import type { StatusInput } from './status-input.ts';
@@ -50,11 +50,11 @@ export function endpointsOf(desired: Desired | null, observed: Observed): string
 }
 
 /** Services that publish one port do so in host mode, each on its own nodes. */
-const perService = ({ port, services }: Publication): readonly Publication[] =>
+const perService = ({ port, services }: PortPublication): readonly PortPublication[] =>
   services.map((service) => ({ port, services: [service] }));
 
 const formatPort = (port: string): string => port.replace('/tcp', '');
-const servicesOf = ({ services }: Publication): string => ` (${services.join(', ')})`;
+const servicesOf = ({ services }: PortPublication): string => ` (${services.join(', ')})`;
 
 /** `8080:80` binds all host addresses, as in Docker. The status makes that explicit. */
 function formatDeclaredPort(publish: string): string {
@@ -65,7 +65,7 @@ function formatDeclaredPort(publish: string): string {
 
 /** The addresses of the nodes that serve a port, grouped by probe result, for providers whose nodes are reached directly. */
 function nodeEndpointsOf(
-  publication: Publication,
+  publication: PortPublication,
   { members, services, tasks }: SwarmView,
   { spec }: Desired,
   probed: NonNullable<ClusterStatus['ports']>,

@@ -2,13 +2,13 @@ import { fromIsoTime, isoTime } from '../../model/iso-time.ts';
 import { formatConvergence } from '../../model/status/history-change.ts';
 import type { ClusterStatus } from '../../model/status/status.ts';
 import type { StatusInput } from './status-input.ts';
-import type { Verdict } from './verdict.ts';
+import type { ClusterVerdict } from './verdict.ts';
 
 /** Maximum number of changes in a status. */
 const MAX_HISTORY_ENTRIES = 10;
 
 /** A change starts when Ready becomes False, and ends when Ready becomes True or the cluster is deleted. */
-export function historyOf(verdict: Verdict, { before, observed, record }: StatusInput): ClusterStatus['history'] {
+export function historyOf(verdict: ClusterVerdict, { before, observed, record }: StatusInput): ClusterStatus['history'] {
   const history = before?.status.history ?? [];
   if (!verdict.ready) return history;
   const previousReady = before?.status.conditions.find((condition) => condition.type === 'Ready');
@@ -32,4 +32,4 @@ export function historyOf(verdict: Verdict, { before, observed, record }: Status
   );
 }
 
-const removalOf = ({ released }: Verdict): string => (released ? 'released' : 'deleted');
+const removalOf = ({ released }: ClusterVerdict): string => (released ? 'released' : 'deleted');

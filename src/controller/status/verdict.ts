@@ -16,7 +16,7 @@ import { ALL_CHANGES } from '../plan/lifecycle/effective-spec.ts';
 import { describeRetained } from './retained.ts';
 
 /** The evaluated state of a cluster after a reconciliation, from which the conditions and messages are derived. */
-export interface Verdict {
+export interface ClusterVerdict {
   readonly phase: Phase;
   /** The reason in the conditions, in CamelCase. */
   readonly reason: string;
@@ -47,7 +47,7 @@ export function evaluateCluster(
   input: VerdictInput,
   previous: PreviousStatus | null,
   problems: readonly HealthProblem[] = [],
-): Verdict {
+): ClusterVerdict {
   const { declared, plan, record, observed } = input;
   const validationErrors = declared.kind === 'broken' ? declared.complaints : [];
   // Without the record, nothing is known about the cluster. It must not appear new or deleted.
@@ -119,7 +119,7 @@ export function evaluateCluster(
 }
 
 /** The verdict when all nodes match the spec, but some cannot reach services. */
-function outageVerdict(outages: Plan['unreached'] = []): Verdict | null {
+function outageVerdict(outages: Plan['unreached'] = []): ClusterVerdict | null {
   const [first] = outages;
   if (!first) return null;
   const { since, answer, isByHand = false } = first;
@@ -131,7 +131,7 @@ function outageVerdict(outages: Plan['unreached'] = []): Verdict | null {
 /** Failing to open the services' published ports does not affect readiness. */
 const isOptionalStep = ({ kind }: Step): boolean => kind === 'follow-ports';
 
-function unreadableRecordVerdict(input: VerdictInput, previousPhase: Phase | null): Verdict {
+function unreadableRecordVerdict(input: VerdictInput, previousPhase: Phase | null): ClusterVerdict {
   const [hold] = input.plan.holds;
   if (hold) return { ...NO_CONDITIONS, phase: 'Held', reason: hold.reason, message: holdMessage(hold), stalled: true };
   const phase = previousPhase === null ? 'Pending' : previousPhase === 'Deleting' ? previousPhase : 'Degraded';
@@ -145,7 +145,7 @@ function unreadableRecordVerdict(input: VerdictInput, previousPhase: Phase | nul
 }
 
 const NO_CONDITIONS = { ready: false, reconciling: false, stalled: false } as const;
-const reconcilingVerdict = (phase: Phase, reason: string, message: string): Verdict => ({
+const reconcilingVerdict = (phase: Phase, reason: string, message: string): ClusterVerdict => ({
   ...NO_CONDITIONS,
   phase,
   reason,
@@ -157,7 +157,7 @@ const reconcilingVerdict = (phase: Phase, reason: string, message: string): Verd
  * A held deletion continues automatically. It is stalled, and needs an operator, only when there is nothing to retry or
  * wait for.
  */
-function deletingVerdict(input: VerdictInput): Verdict {
+function deletingVerdict(input: VerdictInput): ClusterVerdict {
   const [hold] = input.plan.holds;
   if (hold) {
     const isProgressing = input.plan.batch.length + input.plan.waits.length > 0;
@@ -171,7 +171,7 @@ function deletingVerdict(input: VerdictInput): Verdict {
 }
 
 /** @param previousRecord the record before this reconciliation */
-function deletedVerdict(plan: Plan, previous: PreviousStatus | null, previousRecord: ClusterRecord | null): Verdict {
+function deletedVerdict(plan: Plan, previous: PreviousStatus | null, previousRecord: ClusterRecord | null): ClusterVerdict {
   const wait = plan.waits[0]?.what;
   if (wait) return reconcilingVerdict('Pending', 'Looking', wait);
   return {
@@ -192,7 +192,7 @@ const RELEASED = {
 function outcomeOfRemoval(
   previous: PreviousStatus | null,
   previousRecord: ClusterRecord | null,
-): Pick<Verdict, 'message' | 'released'> {
+): Pick<ClusterVerdict, 'message' | 'released'> {
   if (previous && isReleased({ because: '', ...previous })) return RELEASED;
   const previousMessage =
     previous?.phase === 'Deleted' && previous.conditions?.find(({ type }) => type === 'Ready')?.message;

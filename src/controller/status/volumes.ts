@@ -3,7 +3,7 @@ import { backsUp, describeDatabase, userOf } from '../../model/data/data-users.t
 import { recordedCopies } from '../../model/data/legacy-volumes.ts';
 import { servicesInMove } from '../../model/data/move.ts';
 import { nodesRunning } from '../../model/data/volume-locations.ts';
-import { type Copy, isCurrent } from '../../model/data/volumes.ts';
+import { type VolumeCopy, isCurrent } from '../../model/data/volumes.ts';
 import { isoTime } from '../../model/iso-time.ts';
 import type { ClusterRecord } from '../../model/record.ts';
 import type { ClusterStatus } from '../../model/status/status.ts';
@@ -22,7 +22,7 @@ export function volumesStatusOf({ observed, record, before }: StatusInput): Pick
   return volumes.length > 0 ? { volumes } : {};
 }
 
-function statusOf(copy: Copy, record: ClusterRecord, swarm: SwarmView): VolumeStatus {
+function statusOf(copy: VolumeCopy, record: ClusterRecord, swarm: SwarmView): VolumeStatus {
   const { source, disk, database, mark, users: recorded } = copy;
   const mounting = isCurrent(copy) ? swarm.services.filter((service) => userOf(service).sources.includes(source)) : [];
   const holders = mounting.filter(({ name }) => recorded.includes(name));
@@ -52,7 +52,7 @@ function statusOf(copy: Copy, record: ClusterRecord, swarm: SwarmView): VolumeSt
 }
 
 function stateOf(
-  copy: Copy,
+  copy: VolumeCopy,
   holders: readonly ServiceView[],
   { backups }: ClusterRecord,
   swarm: SwarmView,

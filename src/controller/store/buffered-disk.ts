@@ -1,5 +1,5 @@
 import { basename, dirname } from 'node:path';
-import type { Disk } from './disk.ts';
+import type { DiskAccess } from './disk.ts';
 
 const UNWRITABLE = ['ENOSPC', 'EDQUOT', 'EROFS', 'EIO'];
 
@@ -7,7 +7,7 @@ const UNWRITABLE = ['ENOSPC', 'EDQUOT', 'EROFS', 'EIO'];
  * Holds files in memory while the disk is full or read-only, and stores them with the next write that succeeds. A
  * controller that no other can replace then still updates its web UI and sends notifications.
  */
-export function createBufferedDisk(disk: Disk): Disk & { discard(): void } {
+export function createBufferedDisk(disk: DiskAccess): DiskAccess & { discard(): void } {
   const buffered = new Map<string, string>();
   let writing: Promise<void> = Promise.resolve();
 

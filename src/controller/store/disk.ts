@@ -7,7 +7,7 @@ import { removeTemporaryFiles, writeAtomic } from '../../base/write-atomic.ts';
  * Access to the directories that the controller writes. A simulation replaces it. All paths are absolute. Calls reject
  * like node:fs, with `code` on the error.
  */
-export interface Disk {
+export interface DiskAccess {
   /** Also creates missing parent directories. */
   mkdir(path: string): Promise<void>;
   /** The names of the entries. */
@@ -27,7 +27,7 @@ export interface Disk {
 /** Uses two thirds of the CPU time of the `node:fs/promises` version, and every reconciliation reads a status. */
 const readFileAsync = promisify(readFile);
 
-export const realDisk: Disk = {
+export const realDisk: DiskAccess = {
   mkdir: async (path) => void (await mkdir(path, { recursive: true })),
   readdir: (path) => readdir(path),
   readText: (path) => readFileAsync(path, 'utf8'),

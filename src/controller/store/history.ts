@@ -24,7 +24,7 @@ const RETENTION_MS = 30 * 24 * 3_600_000;
  */
 const PRUNE_EVERY = 500;
 
-export interface Change {
+export interface HistoryChange {
   readonly cluster: string;
   /** ms since the epoch. */
   readonly startedAt: number;
@@ -34,7 +34,7 @@ export interface Change {
 }
 
 export interface History extends EventSink {
-  recordChange(change: Change): void;
+  recordChange(change: HistoryChange): void;
   /** Adds the events of another copy's history that this one lacks. Returns false if that failed. */
   merge(events: readonly ReplicatedEvent[]): boolean;
   close(): void;

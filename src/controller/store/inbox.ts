@@ -3,7 +3,7 @@ import { z } from 'zod';
 import { describeError, type EventSink } from '../../base/events.ts';
 import type { ClusterName } from '../../model/ids.ts';
 import { type Intent, intentSchema } from '../../model/record.ts';
-import { type Disk, realDisk } from './disk.ts';
+import { type DiskAccess, realDisk } from './disk.ts';
 
 /** An operator's request that is queued for the leader in `<state>/intents/<id>.json`. */
 export interface PendingIntent {
@@ -42,7 +42,7 @@ const intentsDirectory = (stateDirectory: string): string => join(stateDirectory
 export async function enqueueIntent(
   stateDirectory: string,
   { cluster, intent }: PendingIntent,
-  disk: Disk = realDisk,
+  disk: DiskAccess = realDisk,
 ): Promise<void> {
   const directory = intentsDirectory(stateDirectory);
   const file = fileSchema.parse({ id: intent.id, cluster, intent });
@@ -51,7 +51,7 @@ export async function enqueueIntent(
 }
 
 /** Whether the intent is still pending. Used by CLI commands. */
-export async function isIntentPending(stateDirectory: string, id: string, disk: Disk = realDisk): Promise<boolean> {
+export async function isIntentPending(stateDirectory: string, id: string, disk: DiskAccess = realDisk): Promise<boolean> {
   return disk.size(join(intentsDirectory(stateDirectory), `${id}.json`)).then(
     () => true,
     () => false,
@@ -61,7 +61,7 @@ export async function isIntentPending(stateDirectory: string, id: string, disk: 
 export function createInbox(
   stateDirectory: string,
   sink: EventSink,
-  disk: Disk = realDisk,
+  disk: DiskAccess = realDisk,
 ): Inbox & { readonly directory: string } {
   const directory = intentsDirectory(stateDirectory);
 

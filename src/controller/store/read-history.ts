@@ -2,7 +2,7 @@ import { existsSync } from 'node:fs';
 import Database from 'better-sqlite3';
 import { type Level, levelsFrom } from '../../base/events.ts';
 import type { ReplicatedEvent } from '../../model/installed/protocol.ts';
-import type { Change } from './history.ts';
+import type { HistoryChange } from './history.ts';
 
 export interface HistoryEvent {
   /** Increases monotonically. Pass the last ID as `after` to continue reading. */
@@ -67,12 +67,12 @@ export function readEventRows(
 }
 
 /** The latest changes of a cluster, latest first. */
-export function readChanges(path: string, cluster: string, limit: number): readonly Change[] {
+export function readChanges(path: string, cluster: string, limit: number): readonly HistoryChange[] {
   const columns = 'cluster, started_at AS startedAt, duration_ms AS durationMs, kind, result';
   return query(path, `SELECT ${columns} FROM changes WHERE cluster = ? ORDER BY id DESC LIMIT ?`, [
     cluster,
     limit,
-  ]) as Change[];
+  ]) as HistoryChange[];
 }
 
 /**

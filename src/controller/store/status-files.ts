@@ -4,7 +4,7 @@ import type { ClusterName } from '../../model/ids.ts';
 import { isSameJson } from '../../model/same-json.ts';
 import type { ControllerFile, IndexFile, SentAlertsFile, SourceFile } from '../../model/status/fleet-status.ts';
 import type { StatusFile } from '../../model/status/status.ts';
-import { type Disk, realDisk } from './disk.ts';
+import { type DiskAccess, realDisk } from './disk.ts';
 import { createStatusReader, readJson } from './status-reader.ts';
 
 /** How long the status file of a deleted cluster is retained (docs/contributing/glossary.md: tombstone). */
@@ -56,7 +56,7 @@ export interface StatusStore {
   highestTerm(): Promise<number>;
 }
 
-export function createStatusFiles(directory: string, disk: Disk = realDisk): StatusStore {
+export function createStatusFiles(directory: string, disk: DiskAccess = realDisk): StatusStore {
   const pathOf = (name: string): string => join(directory, `${name}.json`);
 
   const listeners = new Set<Parameters<StatusStore['onChange']>[0]>();

@@ -1,6 +1,6 @@
 import { isStatusFile } from '../../model/status/is-status-file.ts';
 import type { StatusFile } from '../../model/status/status.ts';
-import type { Disk } from './disk.ts';
+import type { DiskAccess } from './disk.ts';
 
 interface StatusReader {
   /** Returns null if the file is missing or is not a status. */
@@ -19,7 +19,7 @@ const MAX_CACHED_STATUSES = 64;
  * Reads status files. A file is always read, but parsed only if its text differs from the last read or write. For a
  * changing cluster, it usually does not.
  */
-export function createStatusReader(disk: Disk): StatusReader {
+export function createStatusReader(disk: DiskAccess): StatusReader {
   const cache = new Map<string, { readonly text: string; readonly status: StatusFile | null }>();
   function addToCache(path: string, text: string, status: StatusFile | null): void {
     cache.delete(path);
@@ -45,7 +45,7 @@ export function createStatusReader(disk: Disk): StatusReader {
 }
 
 /** Returns null if the file is unreadable or is not JSON. */
-export async function readJson(disk: Disk, path: string): Promise<unknown> {
+export async function readJson(disk: DiskAccess, path: string): Promise<unknown> {
   return parseJsonOrNull(await disk.readText(path).catch(() => ''));
 }
 

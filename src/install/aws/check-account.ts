@@ -1,13 +1,13 @@
 import { CliError } from '../../base/exit.ts';
 import { isArm } from '../../model/cluster-spec/warnings.ts';
 import type { AwsAccount } from '../../providers/aws-account.ts';
-import { type Instances, vcpusOf } from './estimate.ts';
+import { type EstimatedInstances, vcpusOf } from './estimate.ts';
 import { VCPU_REMEDY, VERIFICATION_REMEDY } from './remedies.ts';
 
 export interface NewCluster {
-  readonly controller: Instances;
+  readonly controller: EstimatedInstances;
   /** The managers come first. */
-  readonly nodes: readonly Instances[];
+  readonly nodes: readonly EstimatedInstances[];
   /** The ID of the controller's image. */
   readonly image: string;
   /** The zones of an earlier attempt's subnets, which cannot change. Null if they are yet to be chosen. */
@@ -27,7 +27,7 @@ const FREE_NODE_TYPES = ['c7i-flex.large', 'm7i-flex.large', 't3.small', 't4g.sm
 /** The families of the quota for standard instances. Those such as `inf` and `dl` have their own. */
 const STANDARD_FAMILY = /^([acdhimrtz]|im|is)\d/;
 
-const vcpusIn = (all: readonly Pick<Instances, 'count' | 'type' | 'isSpot'>[]): number =>
+const vcpusIn = (all: readonly Pick<EstimatedInstances, 'count' | 'type' | 'isSpot'>[]): number =>
   all.reduce(
     (sum, { count, type, isSpot }) => sum + (isSpot || !STANDARD_FAMILY.test(type) ? 0 : count * (vcpusOf(type) || 0)),
     0,

@@ -4,7 +4,7 @@ import type { ClusterSpec } from '../../model/cluster-spec/schema.ts';
 import { DISK_PRICE_PER_GIB_MONTH } from '../../model/instance.ts';
 
 /** Instances of one kind. */
-export interface Instances {
+export interface EstimatedInstances {
   readonly count: number;
   readonly type: string;
   readonly diskGiB: number;
@@ -41,7 +41,7 @@ export const vcpusOf = (type: string): number => Math.max(/^t[34]/.test(type) ? 
 const hourlyPriceOf = (type: string): number => (LARGE[type.split('.')[0] ?? ''] ?? Number.NaN) * sizeOf(type);
 
 /** The nodes that a spec starts with. */
-export const nodesOf = ({ spec }: ClusterSpec): readonly Instances[] =>
+export const nodesOf = ({ spec }: ClusterSpec): readonly EstimatedInstances[] =>
   [spec.managers, ...spec.workers].map(({ count, machine }) => ({
     count: minCountOf(count),
     type: machine?.instanceType ?? 't3.medium',
@@ -50,14 +50,14 @@ export const nodesOf = ({ spec }: ClusterSpec): readonly Instances[] =>
   }));
 
 /** E.g. `3 × t3.medium, 2 × m6i.large`. */
-export function describeInstances(all: readonly Instances[]): string {
+export function describeInstances(all: readonly EstimatedInstances[]): string {
   const counts = new Map<string, number>();
   for (const { type, count } of all) if (count > 0) counts.set(type, (counts.get(type) ?? 0) + count);
   return [...counts].map(([type, count]) => `${count} × ${type}`).join(', ');
 }
 
 /** Catches a misspelled size before anything is billed. Only AWS knows which families a region has. */
-export function assertKnownSizes(all: readonly Instances[]): void {
+export function assertKnownSizes(all: readonly EstimatedInstances[]): void {
   const unknown = all.find(({ type }) => Number.isNaN(sizeOf(type)) && !type.includes('.metal'));
   if (unknown)
     throw badInput(
@@ -67,10 +67,10 @@ export function assertKnownSizes(all: readonly Instances[]): void {
 
 /** The monthly cost and the vCPU quota of these instances, with their disks and public addresses. The controller comes first. */
 export function describeEstimate(
-  all: readonly Instances[],
+  all: readonly EstimatedInstances[],
   balancer?: { readonly crossZone?: boolean | undefined },
 ): string {
-  const sum = (each: (instances: Instances) => number): number =>
+  const sum = (each: (instances: EstimatedInstances) => number): number =>
     all.reduce((total, instances) => total + instances.count * (each(instances) || 0), 0);
   const monthly =
     sum(({ type }) => hourlyPriceOf(type) * HOURS_PER_MONTH) +

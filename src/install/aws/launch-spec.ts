@@ -6,7 +6,7 @@ import type { ClusterSpec } from '../../model/cluster-spec/schema.ts';
 import { isArm } from '../../model/cluster-spec/warnings.ts';
 import { DEFAULT_DOCKER_VERSION } from '../../model/swarm/engine-releases.ts';
 import { changeText } from '../../spec-files/change-spec.ts';
-import type { Draft } from '../../spec-files/new-spec.ts';
+import type { SpecDraft } from '../../spec-files/new-spec.ts';
 import { checkSpec } from '../../spec-files/save-spec.ts';
 import { nodesOf } from './estimate.ts';
 
@@ -66,7 +66,7 @@ type Outputs = Pick<ControllerOutputs, 'TableName' | 'VpcId' | 'SubnetIds' | 'No
 type Agent = { readonly source: string; readonly sha256: string };
 
 /** A draft without `spec.aws`, and the fields of `spec.aws` that the command's flags set. */
-export interface AwsDraft extends Draft {
+export interface AwsDraft extends SpecDraft {
   readonly aws?: {
     readonly tags?: Readonly<Record<string, string>>;
     readonly balancer?: { readonly follow: true; readonly crossZone: true };

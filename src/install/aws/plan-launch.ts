@@ -10,9 +10,9 @@ import { hostKeyStep } from '../../spec-files/delivery/git/source.ts';
 import { type FilesRequest, type PlannedFiles, planFiles } from '../../spec-files/delivery/plan-files.ts';
 import { assertSopsKey } from '../../spec-files/delivery/push.ts';
 import type { Settings } from '../../spec-files/delivery/settings.ts';
-import type { Draft } from '../../spec-files/new-spec.ts';
+import type { SpecDraft } from '../../spec-files/new-spec.ts';
 import type { LocatedSpec } from '../../spec-files/spec-files.ts';
-import { findRelease, type Release, versionOfRelease } from '../managers/release-source.ts';
+import { findRelease, type SkepRelease, versionOfRelease } from '../managers/release-source.ts';
 import { awsCliProblem, MIN_AWS_CLI, needsAwsCli } from './aws-cli.ts';
 import { bucketDestination } from './bucket-files.ts';
 import { checkAccount } from './check-account.ts';
@@ -54,7 +54,7 @@ export interface LaunchPlan {
   readonly table: string;
   readonly platform: Platform;
   /** Null keeps what the stack has. */
-  readonly version: { readonly release: Release; readonly image: string } | null;
+  readonly version: { readonly release: SkepRelease; readonly image: string } | null;
   /** The zones of a new cluster. Null leaves the choice to the template. */
   readonly zones: readonly string[] | null;
   /** For stacks that are yet to be created. */
@@ -202,7 +202,7 @@ async function hasNoControllerGroup({ account, cluster, clock, signal }: Launche
 }
 
 /** The spec in a text that may not have been saved. */
-export function locate({ name, path, shown }: Draft, text: string): LocatedSpec {
+export function locate({ name, path, shown }: SpecDraft, text: string): LocatedSpec {
   const file = { path, shown, text, ...parseFile(shown, text) };
   const document = file.documents.find((each) => each.name === name);
   if (!document) throw new Error(`${shown} has no spec of ${name}`);
@@ -245,7 +245,7 @@ export const agentVersionOf = ({ spec }: ClusterSpec): string | null =>
   /\/releases\/([^/]+)-[0-9a-f]{12}\.tgz$/.exec(spec.aws?.agent?.source ?? '')?.[1] ?? null;
 
 /** @param record the text of the cluster's record, whose spec is the one that the nodes run */
-function assertCompatible({ version }: Release, installed: string | null, record: string | null, local: ClusterSpec) {
+function assertCompatible({ version }: SkepRelease, installed: string | null, record: string | null, local: ClusterSpec) {
   if (installed !== null && isNewerMinor(versionOfRelease(installed), version))
     throw new CliError(
       `The controller runs skep ${versionOfRelease(installed)}, and skep ${version} cannot use the state that it wrote. Use skep ${minorOf(installed)} or later.`,

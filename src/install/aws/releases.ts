@@ -6,7 +6,7 @@ import { symlinkEntry } from '../../docker/tar.ts';
 import { bucketInUrl } from '../../model/aws-controller.ts';
 import type { ClusterSpec } from '../../model/cluster-spec/schema.ts';
 import type { AwsBucket } from '../../providers/aws-account.ts';
-import type { Release } from '../managers/release-source.ts';
+import type { SkepRelease } from '../managers/release-source.ts';
 
 export const releaseKey = (id: string): string => `releases/${id}.tgz`;
 
@@ -14,7 +14,7 @@ export const releaseKey = (id: string): string => `releases/${id}.tgz`;
  * Uploads a release unless the bucket has it, and returns the checksum of the stored archive. Never overwrites one:
  * another version of zlib may pack other bytes, and the specs of running nodes contain the checksum.
  */
-export async function uploadRelease(bucket: AwsBucket, release: Release, onUpload: () => void): Promise<string> {
+export async function uploadRelease(bucket: AwsBucket, release: SkepRelease, onUpload: () => void): Promise<string> {
   const key = releaseKey(release.id);
   if ((await bucket.sha256Of(key)) === null) {
     onUpload();

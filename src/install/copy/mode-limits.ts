@@ -1,4 +1,4 @@
-import type { Source } from '../../controller/loop/source.ts';
+import type { SpecSource } from '../../controller/loop/source.ts';
 import type { Planner } from '../../controller/reconcile.ts';
 import type { Declared } from '../../model/declared.ts';
 import { expand } from '../../model/desired.ts';
@@ -10,7 +10,7 @@ import type { ControllerRun } from './copy-options.ts';
 /** How an installed copy restricts the controller. */
 
 /** Lists only this cluster's spec. The shared state has already ordered the files, so any commit counts as newer. */
-export function ownClusterOnly(source: Source, cluster: ClusterName): Source {
+export function ownClusterOnly(source: SpecSource, cluster: ClusterName): SpecSource {
   const only = <T>(all: ReadonlyMap<ClusterName, T>) => new Map([...all].filter(([name]) => name === cluster));
   return {
     ...source,

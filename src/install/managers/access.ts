@@ -1,13 +1,13 @@
 import { CliError } from '../../base/exit.ts';
 import { parseDestination } from '../../model/cluster-spec/ssh-destination.ts';
 import { keyComment } from '../../model/installed/layout.ts';
-import { authorizedKeyOf, type Route } from '../../model/installed/routes.ts';
+import { authorizedKeyOf, type SshRoute } from '../../model/installed/routes.ts';
 import { failuresOf, onEach, runOnServer, type ServerAccess } from './server-scripts.ts';
 
 /** The managers' SSH access to the servers. */
 
 export interface ManagerKey {
-  readonly route: Route;
+  readonly route: SshRoute;
   readonly publicKey: string;
 }
 
@@ -18,7 +18,7 @@ export type Reachability = ReadonlyMap<string, ReadonlyMap<string, string>>;
 export async function probeReachability(
   access: ServerAccess,
   managers: readonly string[],
-  targets: readonly Route[],
+  targets: readonly SshRoute[],
 ): Promise<Reachability> {
   const TARGETS = targets.map(({ name, address, port }) => `${name} ${address} ${port}`).join('\n');
   const result = new Map<string, ReadonlyMap<string, string>>();
@@ -30,7 +30,7 @@ export async function probeReachability(
 }
 
 /** One line for each manager that cannot reach some of the targets. */
-export const unreachedTargets = (reachability: Reachability, targets: readonly Route[]): readonly string[] =>
+export const unreachedTargets = (reachability: Reachability, targets: readonly SshRoute[]): readonly string[] =>
   [...reachability].sort().flatMap(([manager, reached]) => {
     const unreached = targets.filter(({ name }) => !reached.has(name));
     const list = unreached.map(({ name, address, port }) => `${name} (${address}, port ${port})`).join(', ');
@@ -41,7 +41,7 @@ export const unreachedTargets = (reachability: Reachability, targets: readonly R
 export function authorizeKeys(
   access: ServerAccess,
   managers: readonly ManagerKey[],
-  targets: readonly Route[],
+  targets: readonly SshRoute[],
   reachability: Reachability,
 ): Promise<readonly string[]> {
   const { cluster } = access;
@@ -71,7 +71,7 @@ export async function removeKeys(
 export function verifyLogins(
   access: ServerAccess,
   managers: readonly string[],
-  targets: readonly Route[],
+  targets: readonly SshRoute[],
 ): Promise<void> {
   const TARGETS = targets
     .map(({ name, ssh, user }) => {

@@ -1,14 +1,14 @@
 import { createReadStream } from 'node:fs';
 import type { InstalledConfig } from '../../model/installed/layout.ts';
-import { knownHostsOf, type Route, sshConfigOf } from '../../model/installed/routes.ts';
+import { knownHostsOf, type SshRoute, sshConfigOf } from '../../model/installed/routes.ts';
 import type { ManagerKey } from './access.ts';
-import type { Release } from './release-source.ts';
+import type { SkepRelease } from './release-source.ts';
 import { runOnServer, type ServerAccess } from './server-scripts.ts';
 import type { ServerFacts } from './survey.ts';
 
 /** The steps that put a copy of skep on one manager, for `skep install` and for the leader. Each is safe to repeat. */
 
-export async function uploadRelease(access: ServerAccess, server: ServerFacts, release: Release): Promise<void> {
+export async function uploadRelease(access: ServerAccess, server: ServerFacts, release: SkepRelease): Promise<void> {
   if (server.copy?.releases.includes(release.id)) return;
   const { path, sha256 } = await release.archive();
   const input = createReadStream(path);
@@ -22,7 +22,7 @@ export async function setUpCopy(
   access: ServerAccess,
   { name, route }: ServerFacts,
   config: Omit<InstalledConfig, 'machine'>,
-  routes: readonly Route[],
+  routes: readonly SshRoute[],
 ): Promise<ManagerKey> {
   const output = await runOnServer(access, name, 'set-up', {
     CONFIG: JSON.stringify({ ...config, machine: name }),

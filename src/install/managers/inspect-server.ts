@@ -5,7 +5,7 @@ import { runOnServer, type ServerAccess } from './server-scripts.ts';
 import { type ServerFacts, surveyServers } from './survey.ts';
 
 /** A server that may have neither Docker nor a swarm. `name` is its host name. */
-export interface InspectedServer extends ServerFacts {
+export interface CandidateServer extends ServerFacts {
   /** The key to write into the spec. Null if known_hosts has it. */
   readonly hostKey: string | null;
   /** Its own IPv4 addresses, the most suitable for a swarm first. */
@@ -62,7 +62,7 @@ const numbersOf = (version: string): string => /^\d+\.\d+(\.\d+)?/.exec(version)
 export async function inspectServer(
   access: ServerAccess,
   machine: { readonly name: string; readonly ssh: string; readonly hostKey: string | null },
-): Promise<InspectedServer> {
+): Promise<CandidateServer> {
   const { reached, unreachable } = await surveyServers(access, [{ ...machine, address: null }]);
   const [facts] = reached;
   if (!facts) throw new CliError(unreachable.map(({ reason }) => reason).join('\n'));

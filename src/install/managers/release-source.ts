@@ -12,7 +12,7 @@ import { lastLine } from '../../base/tail.ts';
 import { membersOf, packRelease } from './pack-release.ts';
 
 /** A release of skep for one kind of server. */
-export interface Release {
+export interface SkepRelease {
   /** `VERSION-DIGEST`, the name of its directory on a manager. The same content always has the same ID. */
   readonly id: string;
   readonly version: string;
@@ -63,7 +63,7 @@ export function whyNoRelease(target: string, archives: readonly string[], root =
  * Finds the release to install: the archive that the operator named, this skep itself if it is a release for the same
  * system, or one that is assembled from this clone or npm package.
  */
-export async function findRelease(request: ReleaseRequest, root = OWN_ROOT): Promise<Release> {
+export async function findRelease(request: ReleaseRequest, root = OWN_ROOT): Promise<SkepRelease> {
   const { target, archives, work, signal } = request;
   const problem = whyNoRelease(target, archives, root);
   if (problem !== null) throw badInput(problem);
@@ -82,7 +82,7 @@ export async function findRelease(request: ReleaseRequest, root = OWN_ROOT): Pro
   return releaseInDirectory(join(directory, 'skep'), directory, signal);
 }
 
-async function releaseInArchive(path: string, signal: AbortSignal): Promise<Release> {
+async function releaseInArchive(path: string, signal: AbortSignal): Promise<SkepRelease> {
   const version = await run('tar', ['-xOf', path, 'skep/package.json'], { signal })
     .then(({ stdout }) => versionIn(stdout))
     .catch((error) => {
@@ -99,10 +99,10 @@ export async function releaseInDirectory(
   work: string,
   signal: AbortSignal,
   id?: string,
-): Promise<Release> {
+): Promise<SkepRelease> {
   const version = versionIn(await readFile(join(directory, 'package.json'), 'utf8'));
-  let packed: ReturnType<Release['archive']> | null = null;
-  async function pack(): ReturnType<Release['archive']> {
+  let packed: ReturnType<SkepRelease['archive']> | null = null;
+  async function pack(): ReturnType<SkepRelease['archive']> {
     const path = join(work, 'release.tgz');
     await packRelease(directory, ENTRIES, path, signal).catch((error) => {
       signal.throwIfAborted();

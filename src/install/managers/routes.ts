@@ -1,14 +1,14 @@
 import { parseJson } from '../../base/parse-json.ts';
 import type { Files } from '../../model/installed/file-set.ts';
-import { knownHostsOf, PUSHED_PATHS, type Route, routesSchema, sshConfigOf } from '../../model/installed/routes.ts';
+import { knownHostsOf, PUSHED_PATHS, type SshRoute, routesSchema, sshConfigOf } from '../../model/installed/routes.ts';
 import { decodeFile, encodeFile } from '../../spec-files/delivery/cluster-files.ts';
 
 /** How the routes from the managers to the servers are stored in a file set. */
 
-export const routesIn = (files: Files): readonly Route[] =>
+export const routesIn = (files: Files): readonly SshRoute[] =>
   parseJson(routesSchema, decodeFile(files[PUSHED_PATHS.routes])) ?? [];
 
-export const routeFiles = (routes: readonly Route[]): Files => ({
+export const routeFiles = (routes: readonly SshRoute[]): Files => ({
   [PUSHED_PATHS.routes]: encodeFile(JSON.stringify(routes)),
   [PUSHED_PATHS.sshConfig]: encodeFile(sshConfigOf(routes)),
   [PUSHED_PATHS.knownHosts]: encodeFile(knownHostsOf(routes)),
@@ -19,14 +19,14 @@ const REMOVED_ROUTE_RETENTION_MS = 7 * 24 * 3_600_000;
 
 /** Updates the routes for the servers that the spec lists now. `fresh` takes precedence over `previous`. Pure. */
 export function mergeRoutes(
-  previous: readonly Route[],
-  fresh: readonly Route[],
+  previous: readonly SshRoute[],
+  fresh: readonly SshRoute[],
   declared: readonly string[],
   now: number,
-): readonly Route[] {
+): readonly SshRoute[] {
   const kept = previous
     .filter(({ name }) => fresh.every((route) => route.name !== name))
-    .flatMap(({ removedAt, ...route }): Route[] => {
+    .flatMap(({ removedAt, ...route }): SshRoute[] => {
       if (declared.includes(route.name)) return [route];
       return now - (removedAt ?? now) < REMOVED_ROUTE_RETENTION_MS ? [{ ...route, removedAt: removedAt ?? now }] : [];
     });

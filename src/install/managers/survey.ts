@@ -2,13 +2,13 @@ import { CliError } from '../../base/exit.ts';
 import { parseJson } from '../../base/parse-json.ts';
 import type { HostEntry } from '../../model/cluster-spec/hosts-schema.ts';
 import { type InstalledConfig, installedConfigSchema } from '../../model/installed/layout.ts';
-import { type Route, routeSchema } from '../../model/installed/routes.ts';
+import { type SshRoute, routeSchema } from '../../model/installed/routes.ts';
 import { failuresOf, runOnServer, type ScriptOutput, type ServerAccess } from './server-scripts.ts';
 
 /** What survey.sh found on a server. */
 export interface ServerFacts {
   readonly name: string;
-  readonly route: Route;
+  readonly route: SshRoute;
   /** The address from which the server sees the SSH connection come. */
   readonly clientAddress?: string;
   readonly role: 'manager' | 'worker' | 'none' | 'unknown';
@@ -45,7 +45,7 @@ interface InstalledCopy {
   readonly releases: readonly string[];
 }
 
-export interface Survey {
+export interface ManagerSurvey {
   readonly reached: readonly ServerFacts[];
   /** `reason` starts with the server's name. */
   readonly unreachable: readonly { readonly name: string; readonly reason: string }[];
@@ -60,7 +60,7 @@ export async function surveyServers(
   access: ServerAccess,
   machines: readonly Machine[],
   { withOwner = false } = {},
-): Promise<Survey> {
+): Promise<ManagerSurvey> {
   const results = await Promise.all(
     machines.map(async (machine) => {
       const reached: ServerFacts[] = [];

@@ -1,6 +1,6 @@
 import { CliError } from '../../base/exit.ts';
 import type { InstalledConfig } from '../../model/installed/layout.ts';
-import type { Route } from '../../model/installed/routes.ts';
+import type { SshRoute } from '../../model/installed/routes.ts';
 import {
   authorizeKeys,
   type ManagerKey,
@@ -11,15 +11,15 @@ import {
 } from './access.ts';
 import { setUpCopy, uploadRelease } from './add-copies.ts';
 import { missingPrerequisites, type Needs } from './prerequisites.ts';
-import type { Release } from './release-source.ts';
+import type { SkepRelease } from './release-source.ts';
 import { failuresOf, runOnServer, type ServerAccess } from './server-scripts.ts';
-import { type ServerFacts, type Survey, surveyServers } from './survey.ts';
+import { type ServerFacts, type ManagerSurvey, surveyServers } from './survey.ts';
 
 /** The leader's work: a copy of skep on every manager and on no other server, and only their keys authorized. */
 
 export interface CopiesState {
   readonly config: InstalledConfig;
-  readonly routes: readonly Route[];
+  readonly routes: readonly SshRoute[];
   /** Managers that were declared lost. A recovery owns their copies and keys. */
   readonly lost: readonly string[];
   /** The servers that the accepted spec lists, or that skep is still removing from the swarm. */
@@ -37,11 +37,11 @@ export interface CopiesPlan {
   /** Servers that have left the cluster, from which all keys are removed. */
   readonly retire: readonly ServerFacts[];
   /** The other servers that responded. */
-  readonly targets: readonly Route[];
+  readonly targets: readonly SshRoute[];
 }
 
 /** Pure. A server whose role is unknown keeps what it has. */
-export function planCopies({ config, routes, lost, inUse }: CopiesState, { reached }: Survey): CopiesPlan {
+export function planCopies({ config, routes, lost, inUse }: CopiesState, { reached }: ManagerSurvey): CopiesPlan {
   const servers = reached.filter(({ name }) => !lost.includes(name));
   const hasLeft = (name: string): boolean =>
     !inUse.includes(name) && routes.some((route) => route.name === name && route.removedAt !== undefined);
@@ -62,11 +62,11 @@ export function planCopies({ config, routes, lost, inUse }: CopiesState, { reach
 export interface SyncOptions extends CopiesState {
   readonly needs: Needs;
   /** The leader's own release, and the kind of server that it is for. */
-  readonly release: Release;
+  readonly release: SkepRelease;
   readonly target: string;
 }
 
-export interface SyncResult {
+export interface CopySyncResult {
   readonly installed: readonly string[];
   readonly removed: readonly string[];
   /** Servers that no longer accept the managers' keys, and need no further cleanup. */
@@ -76,11 +76,11 @@ export interface SyncResult {
   readonly isComplete: boolean;
 }
 
-export async function syncCopies(access: ServerAccess, options: SyncOptions): Promise<SyncResult> {
+export async function syncCopies(access: ServerAccess, options: SyncOptions): Promise<CopySyncResult> {
   const { routes, config, release } = options;
   const survey = await surveyServers(access, routes);
   const plan = planCopies(options, survey);
-  const routeOf = (name: string): Route => routes.find((route) => route.name === name) as Route;
+  const routeOf = (name: string): SshRoute => routes.find((route) => route.name === name) as SshRoute;
   const [installed, removed, retired, failures] = [[], [], [], []] as [string[], string[], string[], string[]];
   async function forEach<T>(items: readonly T[], step: (item: T) => Promise<unknown>): Promise<void> {
     failures.push(...(await failuresOf(items, step)));

@@ -1,7 +1,7 @@
 import type { Clock } from '../../base/clock.ts';
 import type { HostEntry } from '../../model/cluster-spec/hosts-schema.ts';
 import { isSameHostKey } from '../../model/hosts/host-key.ts';
-import type { Route } from '../../model/installed/routes.ts';
+import type { SshRoute } from '../../model/installed/routes.ts';
 import { authorizeKeys, probeReachability, unreachedTargets } from './access.ts';
 import { setUpCopy } from './add-copies.ts';
 import { mergeRoutes } from './routes.ts';
@@ -15,9 +15,9 @@ import { type ServerFacts, surveyServers } from './survey.ts';
  */
 export async function updateRoutes(
   opened: ServerAccess & { readonly machines: readonly HostEntry[] },
-  previous: readonly Route[],
+  previous: readonly SshRoute[],
   { clock }: { readonly clock: Clock },
-): Promise<{ readonly routes: readonly Route[]; readonly failures: readonly string[] }> {
+): Promise<{ readonly routes: readonly SshRoute[]; readonly failures: readonly string[] }> {
   const declared = opened.machines.map(({ name }) => name);
   const isKnown = ({ name, ssh, hostKey }: HostEntry): boolean =>
     previous.some(
@@ -37,7 +37,7 @@ export async function updateRoutes(
   const targets = reached.filter(({ name }) => added.includes(name)).map(({ route }) => route);
   const names = managers.map(({ route }) => route.name);
   const reachability = await probeReachability(opened, names, targets);
-  const fresh: Route[] = [];
+  const fresh: SshRoute[] = [];
   const failures = unreachable.filter(({ name }) => added.includes(name)).map(({ reason }) => reason);
   for (const target of targets) {
     const unreached = unreachedTargets(reachability, [target]);

@@ -3,7 +3,7 @@ import { CliError } from '../../base/exit.ts';
 import { ON_SERVER } from '../../model/commands.ts';
 import { isNewerMinor } from '../../model/installed/writer-version.ts';
 import { type Copies, findCopies, type Managers } from './find-copies.ts';
-import { type Release, versionOfRelease } from './release-source.ts';
+import { type SkepRelease, versionOfRelease } from './release-source.ts';
 import { failuresOf, runOnServer } from './server-scripts.ts';
 import type { ServerFacts } from './survey.ts';
 
@@ -14,12 +14,12 @@ interface UpgradeContext {
 }
 
 /** A manager and the release that it is to run, which is already unpacked there. */
-export interface Target {
+export interface UpgradeTarget {
   readonly server: ServerFacts;
-  readonly release: Pick<Release, 'id' | 'version'>;
+  readonly release: Pick<SkepRelease, 'id' | 'version'>;
 }
 
-export const needsUpgrade = ({ server: { copy }, release }: Target): boolean =>
+export const needsUpgrade = ({ server: { copy }, release }: UpgradeTarget): boolean =>
   copy?.current != null && (copy.current !== release.id || copy.isUnverified);
 
 /** Longer than a failover after a crash: one lease time plus a Raft election. */
@@ -39,15 +39,15 @@ const MAX_HANDOVERS = 3;
  */
 export async function upgrade(
   managers: Managers,
-  targets: readonly Target[],
+  targets: readonly UpgradeTarget[],
   minReadyMs: number,
   context: UpgradeContext,
 ): Promise<void> {
   const leader = (await findCopies(managers, context)).leader?.machine;
-  const isLeader = ({ server }: Target): number => Number(server.name === leader);
+  const isLeader = ({ server }: UpgradeTarget): number => Number(server.name === leader);
   const pending = targets.filter(needsUpgrade).sort((a, b) => isLeader(a) - isLeader(b));
   const MIN_READY = String(Math.ceil(minReadyMs / 1_000));
-  const switched: Target[] = [];
+  const switched: UpgradeTarget[] = [];
   let writer = '';
   async function readWriter(): Promise<string> {
     for (const { report } of (await findCopies(managers, context)).copies)
@@ -126,7 +126,7 @@ async function waitForLeader(managers: Managers, context: UpgradeContext) {
 }
 
 /** Returns one line per manager, with the release that it runs afterwards. */
-async function rollBack(managers: Managers, targets: readonly Target[], WRITER: string): Promise<readonly string[]> {
+async function rollBack(managers: Managers, targets: readonly UpgradeTarget[], WRITER: string): Promise<readonly string[]> {
   const lines: string[] = [];
   const failures = await failuresOf(targets, async ({ server: { name }, release }) => {
     const current = (await runOnServer(managers, name, 'roll-back', { RELEASE: release.id, WRITER })).value('current');

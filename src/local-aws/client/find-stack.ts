@@ -1,8 +1,8 @@
 import { badInput } from '../../base/exit.ts';
-import type { Region, Stack, StackResource } from './region.ts';
+import type { RegionClient, ApiStack, ApiStackResource } from './region.ts';
 
-export async function listStacks({ call }: Region): Promise<readonly Stack[]> {
-  const stacks: Stack[] = [];
+export async function listStacks({ call }: RegionClient): Promise<readonly ApiStack[]> {
+  const stacks: ApiStack[] = [];
   let page = await call('DescribeStacks', {});
   for (;;) {
     stacks.push(...page.Stacks);
@@ -12,11 +12,11 @@ export async function listStacks({ call }: Region): Promise<readonly Stack[]> {
 }
 
 /** Null if no stack has that name. */
-export async function findStack(name: string, region: Region): Promise<Stack | null> {
+export async function findStack(name: string, region: RegionClient): Promise<ApiStack | null> {
   return (await listStacks(region)).find(({ StackName }) => StackName === name) ?? null;
 }
 
-export async function requireStack(name: string, region: Region): Promise<Stack> {
+export async function requireStack(name: string, region: RegionClient): Promise<ApiStack> {
   const stacks = await listStacks(region);
   const stack = stacks.find(({ StackName }) => StackName === name);
   if (stack) return stack;
@@ -26,7 +26,7 @@ export async function requireStack(name: string, region: Region): Promise<Stack>
 }
 
 /** The resources of a stack and of its nested stacks. */
-export async function resourcesOf(StackName: string, region: Region): Promise<readonly StackResource[]> {
+export async function resourcesOf(StackName: string, region: RegionClient): Promise<readonly ApiStackResource[]> {
   const { StackResources } = await region.call('DescribeStackResources', { StackName });
   const nested = StackResources.filter(({ ResourceType }) => ResourceType === 'AWS::CloudFormation::Stack');
   const inner = nested.map(({ PhysicalResourceId }) => resourcesOf(PhysicalResourceId, region));

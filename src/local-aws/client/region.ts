@@ -1,5 +1,5 @@
 /** A client for the locally emulated AWS region. */
-export interface Region {
+export interface RegionClient {
   /**
    * The endpoint, such as `http://127.0.0.1:7538/k3v9x2m4p8qa`. It is a secret that grants full access to the region.
    */
@@ -28,9 +28,9 @@ interface Actions {
     input: { TemplateURL: string };
     output: { Parameters: readonly TemplateParameter[]; ResourceTypes: readonly string[] };
   };
-  DescribeStacks: { input: Page; output: Page & { Stacks: readonly Stack[] } };
-  DescribeStackEvents: { input: StackNameInput & Page; output: Page & { StackEvents: readonly StackEvent[] } };
-  DescribeStackResources: { input: StackNameInput; output: { StackResources: readonly StackResource[] } };
+  DescribeStacks: { input: Page; output: Page & { Stacks: readonly ApiStack[] } };
+  DescribeStackEvents: { input: StackNameInput & Page; output: Page & { StackEvents: readonly ApiStackEvent[] } };
+  DescribeStackResources: { input: StackNameInput; output: { StackResources: readonly ApiStackResource[] } };
   CreateChangeSet: { input: ChangeSetInput; output: { Id: string; StackId: string } };
   DescribeChangeSet: { input: ChangeSetNameInput & Page; output: ChangeSet };
   ExecuteChangeSet: { input: ChangeSetNameInput & { DisableRollback: string }; output: unknown };
@@ -60,7 +60,7 @@ export interface TemplateParameter {
   readonly Description?: string;
 }
 
-export interface Stack {
+export interface ApiStack {
   readonly StackName: string;
   readonly StackId: string;
   readonly StackStatus: string;
@@ -74,7 +74,7 @@ interface Tag {
   readonly Value: string;
 }
 
-export interface StackEvent {
+export interface ApiStackEvent {
   readonly EventId: string;
   readonly StackId: string;
   readonly LogicalResourceId: string;
@@ -85,7 +85,7 @@ export interface StackEvent {
   readonly Timestamp: string;
 }
 
-export interface StackResource {
+export interface ApiStackResource {
   readonly LogicalResourceId: string;
   readonly ResourceStatus: string;
   readonly PhysicalResourceId: string;

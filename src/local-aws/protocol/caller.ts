@@ -1,5 +1,5 @@
 import { sha256 } from '../../model/hash.ts';
-import type { Caller } from './service.ts';
+import type { AwsCaller } from './service.ts';
 
 const SCOPE = /Credential=([^/,]+)\/\d+\/([^/,]+)\/([^/,]+)\/aws4_request/;
 
@@ -7,7 +7,7 @@ const SCOPE = /Credential=([^/,]+)\/\d+\/([^/,]+)\/([^/,]+)\/aws4_request/;
  * Parses the caller and the service from the Authorization header. Signatures are not verified, so anyone who can reach
  * the server can use it. Returns null for an unsigned request.
  */
-export function readScope(authorization: string): { readonly caller: Caller; readonly service: string } | null {
+export function readScope(authorization: string): { readonly caller: AwsCaller; readonly service: string } | null {
   const [, key, region, service] = SCOPE.exec(authorization) ?? [];
   if (key === undefined || region === undefined || service === undefined) return null;
   return { caller: { account: accountOf(key), region }, service };

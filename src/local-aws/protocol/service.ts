@@ -4,26 +4,26 @@ import type { JsonMap } from '../template/json.ts';
  * The account and region of a request. The access key determines the account, so callers with different keys are
  * isolated from each other.
  */
-export interface Caller {
+export interface AwsCaller {
   /** Twelve digits. */
   readonly account: string;
   readonly region: string;
 }
 
 /** A value in a response. Undefined fields are omitted. */
-export type Output =
+export type ResponseValue =
   | string
   | number
   | boolean
   | Date
-  | readonly Output[]
-  | { readonly [key: string]: Output | undefined };
-export type OutputMap = Extract<Output, { readonly [key: string]: Output | undefined }>;
+  | readonly ResponseValue[]
+  | { readonly [key: string]: ResponseValue | undefined };
+export type OutputMap = Extract<ResponseValue, { readonly [key: string]: ResponseValue | undefined }>;
 
 /** One action of a service, such as `DescribeStacks`. May reject with a `ServiceError`. */
-export type Action = (input: JsonMap, caller: Caller, signal: AbortSignal) => Promise<OutputMap> | OutputMap;
+export type Action = (input: JsonMap, caller: AwsCaller, signal: AbortSignal) => Promise<OutputMap> | OutputMap;
 /** Keyed by action name. */
-export type Service = Readonly<Record<string, Action>>;
+export type AwsService = Readonly<Record<string, Action>>;
 
 /** An error that is returned to the API caller. */
 export class ServiceError extends Error {

@@ -1,13 +1,13 @@
-import type { Output, OutputMap } from './service.ts';
+import type { ResponseValue, OutputMap } from './service.ts';
 
 /** @param entry the element name that the service uses for list entries */
 export function toXml(map: OutputMap, entry: 'member' | 'item'): string {
-  const serializeValue = (value: Output): string => {
+  const serializeValue = (value: ResponseValue): string => {
     if (value instanceof Date) return value.toISOString();
     if (Array.isArray(value)) return value.map((item) => element(entry, item)).join('');
     return typeof value === 'object' ? serializeMap(value as OutputMap) : escapeXml(String(value));
   };
-  const element = (name: string, value: Output): string => `<${name}>${serializeValue(value)}</${name}>`;
+  const element = (name: string, value: ResponseValue): string => `<${name}>${serializeValue(value)}</${name}>`;
   const serializeMap = (values: OutputMap): string =>
     Object.entries(values)
       .map(([name, value]) => (value === undefined ? '' : element(name, value)))

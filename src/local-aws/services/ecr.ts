@@ -1,9 +1,9 @@
-import type { Service } from '../protocol/service.ts';
+import type { AwsService } from '../protocol/service.ts';
 
 const TOKEN_TTL_S = 12 * 60 * 60;
 
 /** The login of Amazon ECR, for credential helpers. The emulator has no registry, and every token is `AWS:none`. */
-export const createRegistryLoginService = (now: () => number): Service => ({
+export const createRegistryLoginService = (now: () => number): AwsService => ({
   GetAuthorizationToken: (_, { account, region }) => ({
     authorizationData: [
       {

@@ -3,7 +3,7 @@ import type { Clock } from '../../base/clock.ts';
 import { ok } from '../../base/result.ts';
 import { sha256 } from '../../model/hash.ts';
 import { readInput } from '../protocol/read-input.ts';
-import { type Caller, type OutputMap, type Service, ServiceError } from '../protocol/service.ts';
+import { type AwsCaller, type OutputMap, type AwsService, ServiceError } from '../protocol/service.ts';
 import type { Collection, Store } from '../store.ts';
 import type { ResourceHandler, ResourceHandlers } from '../template/handler.ts';
 import { textAt } from '../template/json.ts';
@@ -37,11 +37,11 @@ const putParameterInput = z.strictObject({
  */
 const PUBLIC_PARAMETER_PREFIX = '/aws/service/';
 
-export const parametersIn = (store: Store, caller: Caller): Collection<Parameter> =>
+export const parametersIn = (store: Store, caller: AwsCaller): Collection<Parameter> =>
   store.collection('parameter', caller);
 
 /** The parameter values that templates can reference. Public parameters name images and are left unresolved. */
-export const storedParameters = (store: Store, caller: Caller): Pick<ReadonlyMap<string, string>, 'get'> => ({
+export const storedParameters = (store: Store, caller: AwsCaller): Pick<ReadonlyMap<string, string>, 'get'> => ({
   get: (name) => parametersIn(store, caller).get(name)?.Value,
 });
 
@@ -67,10 +67,10 @@ export function parameterHandlers(store: Store, clock: Clock): ResourceHandlers 
 }
 
 /** The Parameter Store subset of AWS Systems Manager. */
-export function createParameterService(store: Store, clock: Clock): Service {
-  const collectionOf = (caller: Caller): Collection<Parameter> => parametersIn(store, caller);
+export function createParameterService(store: Store, clock: Clock): AwsService {
+  const collectionOf = (caller: AwsCaller): Collection<Parameter> => parametersIn(store, caller);
 
-  function find(Name: string, caller: Caller): OutputMap | null {
+  function find(Name: string, caller: AwsCaller): OutputMap | null {
     const publicParameter = { Type: 'String', Value: `ami-${sha256(Name).slice(0, 17)}`, Version: 1, at: 0 };
     const stored = Name.startsWith(PUBLIC_PARAMETER_PREFIX) ? publicParameter : collectionOf(caller).get(Name);
     if (!stored) return null;

@@ -1,12 +1,12 @@
 import { keyOf } from '../protocol/caller.ts';
-import { type Service, validationError } from '../protocol/service.ts';
+import { type AwsService, validationError } from '../protocol/service.ts';
 import { textAt } from '../template/json.ts';
 
 /** AWS clients refresh credentials before they expire. */
 const CREDENTIALS_TTL_MS = 60 * 60_000;
 
 /** AWS Security Token Service. The emulator has no permissions, so every caller is authorized. */
-export const createIdentityService = (now: () => number): Service => ({
+export const createIdentityService = (now: () => number): AwsService => ({
   GetCallerIdentity: (_, { account }) => ({
     Account: account,
     UserId: account,

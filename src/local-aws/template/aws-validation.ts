@@ -4,7 +4,7 @@ import { isNetworkOutside } from './cidr.ts';
 import { type Json, jsonAt, listAt, ownProperty, textAt } from './json.ts';
 import type { ResourceDefinition } from './resolved-template.ts';
 import type { StackResource } from './stack.ts';
-import type { Template } from './template-schema.ts';
+import type { ParsedTemplate } from './template-schema.ts';
 
 const SCALAR_TYPES =
   'String|Number|AWS::EC2::(AvailabilityZone::Name|Image::Id|Instance::Id|KeyPair::KeyName|SecurityGroup::(GroupName|Id)|Subnet::Id|VPC::Id|Volume::Id)|AWS::Route53::HostedZone::Id|AWS::SSM::Parameter::Name';
@@ -17,7 +17,7 @@ const PARAMETER_TYPE = new RegExp(
 const TEMPLATE_QUOTAS = { Parameters: 200, Mappings: 200, Resources: 500, Outputs: 200 } as const;
 
 /** Errors for which AWS would reject a template, even though the emulator could run it. */
-export function awsValidationErrors(template: Template, resources: readonly ResourceDefinition[]): readonly string[] {
+export function awsValidationErrors(template: ParsedTemplate, resources: readonly ResourceDefinition[]): readonly string[] {
   const { Parameters = {} } = template;
   const sizes = Object.entries(TEMPLATE_QUOTAS).map(([part, limit]) => {
     const size = Object.keys(template[part as keyof typeof TEMPLATE_QUOTAS] ?? {}).length;

@@ -8,7 +8,7 @@ export interface ReturnValues {
 }
 
 /** Everything that intrinsic functions can reference. */
-export interface Scope {
+export interface EvaluationScope {
   /** Values of parameters and of pseudo parameters such as `AWS::Region`. */
   readonly values: ReadonlyMap<string, Json>;
   readonly mappings: JsonMap;
@@ -27,7 +27,7 @@ export interface Scope {
  *
  * @returns undefined for `AWS::NoValue`, which removes the enclosing property or list entry
  */
-export function evaluate(value: Json, scope: Scope): Json | undefined {
+export function evaluate(value: Json, scope: EvaluationScope): Json | undefined {
   if (isList(value)) return value.map((item) => evaluate(item, scope)).filter((item) => item !== undefined);
   if (!isMap(value)) return value;
   const name = functionIn(value);
@@ -61,7 +61,7 @@ function functionIn(value: JsonMap): string | null {
   return key !== undefined && extraKey === undefined && (key === 'Ref' || key.startsWith('Fn::')) ? key : null;
 }
 
-function call(name: string, argument: Json, scope: Scope): Json | undefined {
+function call(name: string, argument: Json, scope: EvaluationScope): Json | undefined {
   if (name === 'Ref') {
     const target = evaluate(argument, scope);
     return evaluateRef(typeof target === 'string' ? target : JSON.stringify(argument), scope);
@@ -82,7 +82,7 @@ function call(name: string, argument: Json, scope: Scope): Json | undefined {
   return { [name]: argument };
 }
 
-function evaluateRef(name: string, scope: Scope): Json | undefined {
+function evaluateRef(name: string, scope: EvaluationScope): Json | undefined {
   if (name === 'AWS::NoValue') return undefined;
   const value = scope.values.get(name);
   if (value !== undefined) return value;
@@ -90,7 +90,7 @@ function evaluateRef(name: string, scope: Scope): Json | undefined {
   return resource ? resource.ref : { Ref: name };
 }
 
-function getAttribute(argument: Json, scope: Scope): Json {
+function getAttribute(argument: Json, scope: EvaluationScope): Json {
   const parts = evaluate(argument, scope) ?? '';
   const [name = '', attribute = ''] = isList(parts) ? parts.map(String) : splitName(String(parts));
   const resource = find(name, scope);
@@ -99,13 +99,13 @@ function getAttribute(argument: Json, scope: Scope): Json {
   return value ?? { 'Fn::GetAtt': [name, attribute] };
 }
 
-function find(name: string, { resources, reportError }: Scope): ReturnValues | null {
+function find(name: string, { resources, reportError }: EvaluationScope): ReturnValues | null {
   const resource = resources.get(name);
   if (resource === undefined) reportError(`parameter or resource ${name} is not defined, or its condition is false`);
   return resource ?? null;
 }
 
-function evaluateIf(argument: Json, scope: Scope): Json | undefined {
+function evaluateIf(argument: Json, scope: EvaluationScope): Json | undefined {
   if (isList(argument) && argument.length === 3 && typeof argument[0] === 'string')
     return evaluate(argument[scope.isMet(argument[0]) ? 1 : 2] ?? '', scope);
   scope.reportError('Fn::If takes the name of a condition and two values');
@@ -113,7 +113,7 @@ function evaluateIf(argument: Json, scope: Scope): Json | undefined {
 }
 
 /** Implements `Fn::Sub` as an `Fn::Join` of literals and references. */
-function substitute(argument: Json, scope: Scope): Json | undefined {
+function substitute(argument: Json, scope: EvaluationScope): Json | undefined {
   const [text, variables] = isList(argument) ? argument : [argument, {}];
   if (typeof text !== 'string' || !isMap(variables)) {
     scope.reportError('Fn::Sub takes a string, or a list of a string and a mapping');
@@ -146,7 +146,7 @@ const ZONE_SUFFIXES_BY_REGION: ReadonlyMap<string, string> = new Map([
   ['us-west-2', 'abcd'],
 ]);
 
-type IntrinsicFunction = (args: readonly Json[], scope: Scope, rawArgument: Json) => FunctionResult;
+type IntrinsicFunction = (args: readonly Json[], scope: EvaluationScope, rawArgument: Json) => FunctionResult;
 
 /**
  * The functions that need all their arguments resolved (AWS CloudFormation Template Reference, "Intrinsic functions").

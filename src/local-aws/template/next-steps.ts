@@ -1,13 +1,13 @@
 import { isSameJson } from '../../model/same-json.ts';
-import { evaluate, type Scope } from './evaluate.ts';
+import { evaluate, type EvaluationScope } from './evaluate.ts';
 import type { JsonMap } from './json.ts';
 import type { ResourceDefinition } from './resolved-template.ts';
-import { type Definition, expectedValues, type Stack, type StackResource, type Step } from './stack.ts';
+import { type AppliedDefinition, expectedValues, type Stack, type StackResource, type ResourceStep } from './stack.ts';
 import { keyOf, requiresReplacement, typeOf } from './types.ts';
 
 interface NextSteps {
   /** All steps that can run now, including those already in progress. */
-  readonly steps: readonly Step[];
+  readonly steps: readonly ResourceStep[];
   /** Why the desired state cannot be reached. */
   readonly error: string | null;
   /** The resources that match the desired state, by logical name. */
@@ -21,7 +21,7 @@ interface NextSteps {
 export function nextSteps(stack: Stack): NextSteps {
   const { desired, resources, context } = stack;
   const settled = new Map<string, StackResource>();
-  const steps: Step[] = [];
+  const steps: ResourceStep[] = [];
   let { serial } = stack;
   for (const desiredResource of desired?.resources ?? []) {
     const needs = desiredResource.needs.flatMap((name) => settled.get(name)?.key ?? []);
@@ -79,7 +79,7 @@ const mergeDependencies = (previous: StackResource, needs: readonly string[]): r
 ];
 
 /** Resources that are no longer desired are deleted last, each after its dependents. */
-function cleanupSteps({ resources, operation }: Stack, settled: ReadonlyMap<string, StackResource>): readonly Step[] {
+function cleanupSteps({ resources, operation }: Stack, settled: ReadonlyMap<string, StackResource>): readonly ResourceStep[] {
   const merged = resources.map((existing) => {
     const current = settled.get(existing.name);
     return current?.key === existing.key ? current : existing;
@@ -105,14 +105,14 @@ function cleanupSteps({ resources, operation }: Stack, settled: ReadonlyMap<stri
 function evaluateDefinition(
   { properties, metadata }: ResourceDefinition,
   settled: ReadonlyMap<string, StackResource>,
-  reportError: Scope['reportError'],
-): Definition {
+  reportError: EvaluationScope['reportError'],
+): AppliedDefinition {
   const scope = scopeOf(settled, reportError);
   return { properties: evaluate(properties, scope) as JsonMap, metadata: evaluate(metadata, scope) as JsonMap };
 }
 
 /** Only resource references remain unevaluated in a resolved template. */
-export const scopeOf = (settled: ReadonlyMap<string, StackResource>, reportError: Scope['reportError']): Scope => ({
+export const scopeOf = (settled: ReadonlyMap<string, StackResource>, reportError: EvaluationScope['reportError']): EvaluationScope => ({
   values: new Map(),
   mappings: {},
   exports: new Map(),

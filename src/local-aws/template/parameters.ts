@@ -1,8 +1,8 @@
 import { readJavaPattern } from './java-pattern.ts';
 import type { Json } from './json.ts';
-import type { Template } from './template-schema.ts';
+import type { ParsedTemplate } from './template-schema.ts';
 
-type Parameter = NonNullable<Template['Parameters']>[string];
+type Parameter = NonNullable<ParsedTemplate['Parameters']>[string];
 
 /** For these types, the given value names a Parameter Store entry that holds the effective value. */
 const SSM_PARAMETER_TYPE = /^AWS::SSM::Parameter::Value<(.*)>$/;

@@ -4,31 +4,31 @@ import { resourcesIn } from './evaluate.ts';
 import { ownProperty } from './json.ts';
 import { nextSteps } from './next-steps.ts';
 import {
-  type Definition,
+  type AppliedDefinition,
   expectedValues,
   type Stack,
   type StackResource,
-  type Step,
+  type ResourceStep,
   withNextPhase,
   withStepFinished,
   withStepStarted,
 } from './stack.ts';
 
-export interface Change {
+export interface PreviewedChange {
   /** Logical name. */
   readonly name: string;
   readonly type: string;
   /** `replace`: a new resource replaces this one. `retain`: the resource is removed from the stack but not deleted. */
-  readonly act: Step['action'] | 'replace';
+  readonly act: ResourceStep['action'] | 'replace';
   /** The existing resource, or null if there is none. */
   readonly before: StackResource | null;
   /** The new definition, or null if the resource is removed. */
-  readonly after: Definition | null;
+  readonly after: AppliedDefinition | null;
 }
 
 interface Preview {
   /** In order. */
-  readonly changes: readonly Change[];
+  readonly changes: readonly PreviewedChange[];
   /** The resulting stack. Null if it depends on values that are unknown until resources are created. */
   readonly resultingStack: Stack | null;
 }
@@ -43,7 +43,7 @@ const UNKNOWN = '(known later)';
 export function previewChanges(initial: Stack): Preview | string {
   const resources = initial.desired?.resources ?? [];
   const references = resources.flatMap(({ properties, metadata }) => [...resourcesIn([properties, metadata])]);
-  const changes: Change[] = [];
+  const changes: PreviewedChange[] = [];
   let stack = initial;
   let isAllKnown = true;
   for (;;) {
@@ -93,16 +93,16 @@ export function previewChanges(initial: Stack): Preview | string {
 }
 
 /** A best guess for the resources whose changes could not be predicted. */
-function guessRemainingChanges({ desired, resources }: Stack, predicted: readonly Change[]): readonly Change[] {
+function guessRemainingChanges({ desired, resources }: Stack, predicted: readonly PreviewedChange[]): readonly PreviewedChange[] {
   const remaining = (desired?.resources ?? []).filter(({ name }) => !predicted.some((change) => change.name === name));
   const surplus = resources.filter(({ name }) => !desired?.resources.some((resource) => resource.name === name));
   return [
-    ...remaining.map(({ name, type, properties, metadata }): Change => {
+    ...remaining.map(({ name, type, properties, metadata }): PreviewedChange => {
       const before = resources.findLast((resource) => resource.name === name) ?? null;
       return { name, type, act: before ? 'update' : 'create', before, after: { properties, metadata } };
     }),
     ...surplus.map(
-      (resource): Change => ({
+      (resource): PreviewedChange => ({
         name: resource.name,
         type: resource.type,
         act: 'delete',

@@ -2,14 +2,14 @@ import { emptyValuesIn, MAX_BODY_BYTES } from '../../model/cloudformation/templa
 import { awsValidationErrors } from './aws-validation.ts';
 import { type Bundle, isSupported, missingTemplateMessage, NESTED_STACK_TYPE, nestedIn } from './bundle.ts';
 import { evaluateConditions } from './conditions.ts';
-import { evaluate, resourcesIn, type Scope } from './evaluate.ts';
+import { evaluate, resourcesIn, type EvaluationScope } from './evaluate.ts';
 import { staticAddressWarning } from './fixed-addresses.ts';
 import { type Json, type JsonMap, ownProperty } from './json.ts';
 import { bindParameters } from './parameters.ts';
-import type { Output, ResolvedTemplate, ResourceDefinition } from './resolved-template.ts';
+import type { TemplateOutput, ResolvedTemplate, ResourceDefinition } from './resolved-template.ts';
 import { FUNCTION, type StackContext } from './resource-type.ts';
 import { closedSwarmPorts } from './swarm-ports.ts';
-import { DELETION_POLICIES, parseTemplateStructure, type Template } from './template-schema.ts';
+import { DELETION_POLICIES, parseTemplateStructure, type ParsedTemplate } from './template-schema.ts';
 import { typeOf } from './types.ts';
 import { unknownPolicyWarning } from './unknown-policies.ts';
 
@@ -69,13 +69,13 @@ export function resolveTemplate(text: string, options: ResolveOptions): Resoluti
   });
   const values = new Map([...bound, ...pseudoParameters(options.context)]);
   const imports = new Set<string>();
-  const exports: Scope['exports'] = { get: (name) => options.exports.get(imports.add(name) && name) };
+  const exports: EvaluationScope['exports'] = { get: (name) => options.exports.get(imports.add(name) && name) };
   const baseScope = { values, mappings: Mappings, exports, reportError };
   const isMet = evaluateConditions(Conditions, baseScope);
   const isEnabled = ({ Condition }: { readonly Condition?: string | undefined }): boolean =>
     Condition === undefined || isMet(Condition);
   const enabledResources = Object.entries(Resources).filter(([, resource]) => isEnabled(resource));
-  const scope: Scope = { ...baseScope, isMet, resources: new Map(enabledResources.map(([name]) => [name, null])) };
+  const scope: EvaluationScope = { ...baseScope, isMet, resources: new Map(enabledResources.map(([name]) => [name, null])) };
   reportUnsupportedTypes(enabledResources, isMade, reportError);
 
   const definitions = enabledResources.map(([name, resource]) => {
@@ -84,7 +84,7 @@ export function resolveTemplate(text: string, options: ResolveOptions): Resoluti
   });
   const outputs = Object.entries(Outputs)
     .filter(([, output]) => isEnabled(output))
-    .map(([name, { Value, Export, Description = '' }]): Output => {
+    .map(([name, { Value, Export, Description = '' }]): TemplateOutput => {
       const innerScope = scopeFor(scope, `output ${name}`);
       const exported = evaluate(Export?.Name ?? '', innerScope) ?? '';
       return { name, description: Description, value: evaluate(Value, innerScope) ?? '', exported };
@@ -115,7 +115,7 @@ export function resolveTemplate(text: string, options: ResolveOptions): Resoluti
   };
 }
 
-const scopeFor = (scope: Scope, name: string): Scope => ({
+const scopeFor = (scope: EvaluationScope, name: string): EvaluationScope => ({
   ...scope,
   reportError: (message) => scope.reportError(`${name}: ${message}`),
 });
@@ -130,13 +130,13 @@ const pseudoParameters = ({ stack, stackId, region, account }: StackContext): re
   ['AWS::URLSuffix', 'amazonaws.com'],
 ];
 
-type TemplateResource = Template['Resources'][string];
+type TemplateResource = ParsedTemplate['Resources'][string];
 
 function resolveResource(
   name: string,
   resource: TemplateResource,
-  allResources: Template['Resources'],
-  scope: Scope,
+  allResources: ParsedTemplate['Resources'],
+  scope: EvaluationScope,
   stored: NonNullable<ResolveOptions['stored']>,
 ): ResourceDefinition {
   const { Type, Properties = {}, Metadata = {}, DependsOn = [], DeletionPolicy, UpdateReplacePolicy } = resource;
@@ -173,7 +173,7 @@ function resolveResource(
 function withTemplate(
   definition: ResourceDefinition,
   nested: Bundle['nested'],
-  { reportError }: Scope,
+  { reportError }: EvaluationScope,
 ): ResourceDefinition {
   if (definition.type !== NESTED_STACK_TYPE) return definition;
   const template = nestedIn(definition.properties, nested);
@@ -185,7 +185,7 @@ function withTemplate(
 function reportUnsupportedTypes(
   enabledResources: readonly (readonly [string, TemplateResource])[],
   hasHandler: (type: string) => boolean,
-  reportError: Scope['reportError'],
+  reportError: EvaluationScope['reportError'],
 ): void {
   const unknown = new Map<string, string[]>();
   for (const [name, { Type }] of enabledResources)
@@ -210,8 +210,8 @@ const DYNAMIC_REFERENCE = /\{\{resolve:(?!ssm:\/aws\/service\/)[^}]*\}\}/g;
 /** Reports attributes and dynamic references that could not be resolved even after the resources are created. */
 function reportUnresolvableReferences(
   definitions: readonly ResourceDefinition[],
-  outputs: readonly Output[],
-  { reportError }: Scope,
+  outputs: readonly TemplateOutput[],
+  { reportError }: EvaluationScope,
 ): void {
   const allowed = new Map(
     definitions.map(({ name, type, properties }) => [name, typeOf(type)?.attributes(properties)]),
@@ -238,7 +238,7 @@ function reportUnresolvableReferences(
 /** Sorts resources topologically, dependencies first. */
 function sortByDependencies(
   definitions: readonly ResourceDefinition[],
-  reportError: Scope['reportError'],
+  reportError: EvaluationScope['reportError'],
 ): readonly ResourceDefinition[] {
   const byName = new Map(definitions.map((definition) => [definition.name, definition]));
   const ordered = new Set<ResourceDefinition>();
@@ -263,7 +263,7 @@ function sortByDependencies(
   return [...ordered];
 }
 
-function templateWarningsFor({ Rules }: Template, definitions: readonly ResourceDefinition[]): readonly string[] {
+function templateWarningsFor({ Rules }: ParsedTemplate, definitions: readonly ResourceDefinition[]): readonly string[] {
   // Functions that back custom resources do run, including for nested stacks.
   const referenced = definitions.flatMap(({ properties }) =>
     [...resourcesIn(['ServiceToken', 'Parameters'].map((key) => ownProperty(properties, key) ?? ''))].map(

@@ -4,7 +4,7 @@ import type { Json, JsonMap } from './json.ts';
 export interface ResolvedTemplate {
   /** In dependency order. */
   readonly resources: readonly ResourceDefinition[];
-  readonly outputs: readonly Output[];
+  readonly outputs: readonly TemplateOutput[];
   /** The names of the exports that the stack imports. */
   readonly imports: readonly string[];
 }
@@ -31,7 +31,7 @@ export interface ResourceDefinition {
   };
 }
 
-export interface Output {
+export interface TemplateOutput {
   readonly name: string;
   readonly description: string;
   readonly value: Json;

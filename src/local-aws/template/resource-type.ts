@@ -19,11 +19,11 @@ export interface ResourceType {
   /** The attribute names, or null if any attribute is allowed. */
   attributes(properties: JsonMap): readonly string[] | null;
   /** The values that are known without creating the resource. */
-  returnValues(resource: Resource): ReturnValues;
+  returnValues(resource: NewResource): ReturnValues;
 }
 
 /** A resource that is about to be created. */
-export interface Resource {
+export interface NewResource {
   /** A SHA-256 hash that is unique across all resources of all stacks. */
   readonly key: string;
   /** Logical name. */
@@ -42,7 +42,7 @@ export interface StackContext {
   readonly account: string;
 }
 
-type AttributesOf = (resource: Resource, ref: string) => JsonMap;
+type AttributesOf = (resource: NewResource, ref: string) => JsonMap;
 interface ResourceTypeOptions {
   readonly emulation?: EmulationLevel;
   readonly createOnly?: string;
@@ -54,12 +54,12 @@ interface ResourceTypeOptions {
 const splitNames = (text: string | undefined): readonly string[] => text?.split(' ') ?? [];
 
 export function type(
-  ref: (resource: Resource) => string,
+  ref: (resource: NewResource) => string,
   nameProperty: string | null,
   options: ResourceTypeOptions = {},
 ): ResourceType {
   const { emulation = 'named', createOnly, lateAttributes, attributes } = options;
-  const returnValues = (resource: Resource): ReturnValues => ({
+  const returnValues = (resource: NewResource): ReturnValues => ({
     ref: ref(resource),
     attributes: attributes?.(resource, ref(resource)) ?? {},
   });
@@ -104,7 +104,7 @@ export const groupArn = (name: string, key: string, { region, account }: Pick<St
 /** @param service the service and resource prefix, such as `iam:role/`. `iam` and `s3` ARNs have no region */
 export const arn =
   (service: string) =>
-  ({ context: { region, account } }: Resource, name: string): string => {
+  ({ context: { region, account } }: NewResource, name: string): string => {
     const [serviceName = '', ...path] = service.split(':');
     const scope = serviceName === 's3' ? ':' : serviceName === 'iam' ? `:${account}` : `${region}:${account}`;
     return `arn:aws:${serviceName}:${scope}:${path.join(':')}${name}`;

@@ -5,7 +5,7 @@ import {
   type HandlerResult,
   hasPhaseFailed,
   type Stack,
-  type Step,
+  type ResourceStep,
   withNextPhase,
   withOperationFailure,
   withStepFinished,
@@ -18,15 +18,15 @@ interface RunOptions {
   /** Persists the stack. No step starts until this resolves. */
   save(stack: Stack): Promise<void>;
   /** Called when a step starts (without a result) and when it finishes. */
-  onStep(step: Step, result?: Result<HandlerResult, string>): void;
+  onStep(step: ResourceStep, result?: Result<HandlerResult, string>): void;
   /** Why a step fails before it has any effect, or null. Also asked for resources that are only a name. */
-  refusalOf?(step: Step, stack: Stack): string | null;
+  refusalOf?(step: ResourceStep, stack: Stack): string | null;
   /** Aborts the operation. It can be resumed later, as after a crash. */
   readonly signal: AbortSignal;
 }
 
 interface FinishedStep {
-  readonly step: Step;
+  readonly step: ResourceStep;
   readonly result: Result<HandlerResult, string>;
 }
 
@@ -40,7 +40,7 @@ export async function runStack(
   const running = new Map<string, Promise<FinishedStep>>();
   let stop = new AbortController();
 
-  async function runStep(step: Step, stepSignal: AbortSignal): Promise<FinishedStep> {
+  async function runStep(step: ResourceStep, stepSignal: AbortSignal): Promise<FinishedStep> {
     const { action, resource } = step;
     const refusal = refusalOf?.(step, stack);
     if (refusal) return { step, result: fail(refusal) };

@@ -38,7 +38,7 @@ interface Operation {
 export interface StackResource extends Pick<ResourceDefinition, 'name' | 'type' | 'policies' | 'stays'> {
   /** Unique across all stacks, and never reused. */
   readonly key: string;
-  readonly definition: Definition;
+  readonly definition: AppliedDefinition;
   /** Starts at 1 and is incremented whenever the properties change. */
   readonly version: number;
   /** Only a `ready` resource is known to match `definition`. */
@@ -49,10 +49,10 @@ export interface StackResource extends Pick<ResourceDefinition, 'name' | 'type' 
 }
 
 /** The fields of a definition that trigger an update when they change. */
-export type Definition = Pick<ResourceDefinition, 'properties' | 'metadata'>;
+export type AppliedDefinition = Pick<ResourceDefinition, 'properties' | 'metadata'>;
 
 /** `retain` removes the resource from the stack without deleting it. */
-export interface Step {
+export interface ResourceStep {
   readonly action: 'create' | 'update' | 'delete' | 'retain';
   /** The resource as persisted when the step starts. */
   readonly resource: StackResource;
@@ -127,7 +127,7 @@ const newOperation = (kind: Operation['kind'], staysOnFailure: boolean): Operati
 });
 
 /** Records that a step has started. */
-export function withStepStarted(stack: Stack, { resource }: Step): Stack {
+export function withStepStarted(stack: Stack, { resource }: ResourceStep): Stack {
   const isNew = !stack.resources.some(({ key }) => key === resource.key);
   return isNew
     ? { ...stack, resources: [...stack.resources, resource], serial: stack.serial + 1 }
@@ -137,7 +137,7 @@ export function withStepStarted(stack: Stack, { resource }: Step): Stack {
 /** Records a step's result. After a failure the resource's real state is unknown, so its record is left unchanged. */
 export function withStepFinished(
   stack: Stack,
-  { action, resource }: Step,
+  { action, resource }: ResourceStep,
   result: Result<HandlerResult, string>,
 ): Stack {
   const isRemoval = action === 'delete' || action === 'retain';

@@ -1,11 +1,11 @@
 import type { Result } from '../../base/result.ts';
 import { nextSteps } from './next-steps.ts';
-import { type HandlerResult, hasPhaseFailed, type Stack, type Step } from './stack.ts';
+import { type HandlerResult, hasPhaseFailed, type Stack, type ResourceStep } from './stack.ts';
 
 const STATUS_VERBS = { create: 'CREATE', update: 'UPDATE', delete: 'DELETE', retain: 'DELETE' } as const;
 
 /** The CloudFormation resource status for a step. */
-export function resourceStatus({ action }: Step, result?: Result<HandlerResult, string>): string {
+export function resourceStatus({ action }: ResourceStep, result?: Result<HandlerResult, string>): string {
   if (action === 'retain') return 'DELETE_SKIPPED';
   return `${STATUS_VERBS[action]}_${result === undefined ? 'IN_PROGRESS' : result.ok ? 'COMPLETE' : 'FAILED'}`;
 }

@@ -1,4 +1,4 @@
-import { parseTemplateStructure, type Template } from './template-schema.ts';
+import { parseTemplateStructure, type ParsedTemplate } from './template-schema.ts';
 
 interface ParameterSummary {
   readonly name: string;
@@ -13,7 +13,7 @@ interface ParameterSummary {
 }
 
 /** Template information that does not depend on parameter values. */
-export interface Summary {
+export interface TemplateSummary {
   readonly description: string;
   readonly parameters: readonly ParameterSummary[];
   readonly types: readonly string[];
@@ -27,7 +27,7 @@ export interface Summary {
 }
 
 /** @returns null if the template is invalid, after reporting each error */
-export function summarise(text: string, reportError: (message: string) => void): Summary | null {
+export function summarise(text: string, reportError: (message: string) => void): TemplateSummary | null {
   const template = parseTemplateStructure(text, reportError);
   if (!template) return null;
   const { Description = '', Parameters = {}, Resources } = template;
@@ -70,7 +70,7 @@ export function unresolvedIn(text: string): readonly string[] {
   return [...new Set(referenced)].filter((name) => !isDefined(name));
 }
 
-type Resource = Template['Resources'][string];
+type Resource = ParsedTemplate['Resources'][string];
 
 const IAM_NAME_PROPERTIES = ['GroupName', 'InstanceProfileName', 'ManagedPolicyName', 'RoleName', 'UserName'];
 const isIamResource = ({ Type }: Resource): boolean => Type.startsWith('AWS::IAM::');

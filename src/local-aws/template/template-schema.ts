@@ -90,10 +90,10 @@ const template = sections.superRefine(({ Transform = [], Resources }, { addIssue
 });
 
 /** A structurally valid template. `resolveTemplate` checks its semantics. */
-export type Template = z.output<typeof template>;
+export type ParsedTemplate = z.output<typeof template>;
 
 interface TemplateParseResult {
-  readonly template: Template | null;
+  readonly template: ParsedTemplate | null;
   readonly errors: readonly string[];
 }
 
@@ -111,7 +111,7 @@ export function parseTemplateStructure(
   source: string,
   reportError: (message: string) => void,
   parameterValues = NONE,
-): Template | null {
+): ParsedTemplate | null {
   const key = source.includes('Fn::ForEach') ? JSON.stringify([source, ...parameterValues]) : source;
   const parsed = parseCache.get(key) ?? parseUncached(source, parameterValues);
   parseCache.delete(key);

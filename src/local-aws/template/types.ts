@@ -6,7 +6,7 @@ import {
   arn,
   arnAs,
   groupArn,
-  type Resource,
+  type NewResource,
   type ResourceType,
   refAs,
   type StackContext,
@@ -21,7 +21,7 @@ import {
 export const SIGNAL_URL_PREFIX = 'http://169.254.169.254/signal/';
 
 /** An unroutable address from the documentation range (RFC 5737). */
-const placeholderAddress = ({ key }: Resource): string => `203.0.113.${Number.parseInt(key.slice(0, 2), 16)}`;
+const placeholderAddress = ({ key }: NewResource): string => `203.0.113.${Number.parseInt(key.slice(0, 2), 16)}`;
 
 /**
  * `createOnly` lists properties that require replacement but are not among the `createOnlyProperties` of AWS's schemas,
@@ -313,7 +313,7 @@ function withCreateOnlyProperties(
   );
 }
 
-function queueName({ key, name, properties, context }: Resource): string {
+function queueName({ key, name, properties, context }: NewResource): string {
   return String(ownProperty(properties, 'QueueName') ?? `${context.stack}-${name}-${key.slice(0, 12)}`);
 }
 

@@ -3,7 +3,7 @@ import { tmpdir } from 'node:os';
 import { basename, join } from 'node:path';
 import { OWN_ROOT, OWN_TARGET, releaseInDirectory } from '../../install/managers/release-source.ts';
 import { routesIn } from '../../install/managers/routes.ts';
-import { type SyncOptions, type SyncResult, syncCopies } from '../../install/managers/sync-copies.ts';
+import { type SyncOptions, type CopySyncResult, syncCopies } from '../../install/managers/sync-copies.ts';
 import { destinationText } from '../../model/cluster-spec/ssh-destination.ts';
 import { SKEP } from '../../model/commands.ts';
 import { filesOf } from '../../model/installed/file-set.ts';
@@ -33,7 +33,7 @@ export const manageCopies: LeaderTask = async (context, signal) => {
     if (state === null || !context.mayStart()) continue;
     const key = JSON.stringify(state);
     if (key === last.key && clock.monotonic() < last.dueAt) continue;
-    const result = await sync(state, context, signal).catch((error: Error): SyncResult => {
+    const result = await sync(state, context, signal).catch((error: Error): CopySyncResult => {
       signal.throwIfAborted();
       return { installed: [], removed: [], retired: [], failures: [error.message], isComplete: false };
     });
@@ -85,7 +85,7 @@ async function sync(
   { wanted, hostKeys }: { readonly wanted: Wanted; readonly hostKeys: Readonly<Record<string, string | null>> },
   { layout, clock }: LeaderContext,
   signal: AbortSignal,
-): Promise<SyncResult> {
+): Promise<CopySyncResult> {
   const machines = wanted.routes.map(({ name, user, address, port }) => {
     return { name, ssh: destinationText({ user, host: address, port: String(port) }), hostKey: hostKeys[name] ?? null };
   });

@@ -4,12 +4,12 @@
  * files. test/long/service-environment.test.ts compares the results with a real service. Pure.
  */
 
-export type Assignment = readonly [name: string, value: string];
+export type UnitAssignment = readonly [name: string, value: string];
 
 const isName = (name: string): boolean => /^[A-Za-z_]\w*$/.test(name);
 
 /** The directives of the `[Service]` section of a unit file or drop-in, in order. */
-export function serviceDirectives(text: string): readonly Assignment[] {
+export function serviceDirectives(text: string): readonly UnitAssignment[] {
   const lines = text
     .split(/\r?\n/)
     .filter((line) => !/^\s*[#;]/.test(line))
@@ -17,7 +17,7 @@ export function serviceDirectives(text: string): readonly Assignment[] {
     .replace(/\\[\s\S]/g, (pair) => (pair === '\\\n' ? ' ' : pair))
     .split('\n');
   let section = '';
-  return lines.flatMap((line): readonly Assignment[] => {
+  return lines.flatMap((line): readonly UnitAssignment[] => {
     section = /^\s*\[(.*)\]\s*$/.exec(line)?.[1] ?? section;
     const [, name, value = ''] = /^\s*(\w+)\s*=(.*)$/.exec(line) ?? [];
     return section === 'Service' && name ? [[name, value.trim()]] : [];
@@ -70,7 +70,7 @@ export function expandSpecifiers(text: string): string | null {
 }
 
 /** Returns null if the word is not `NAME=value`. systemd ignores such words. */
-export function assignmentOf(word: string): Assignment | null {
+export function assignmentOf(word: string): UnitAssignment | null {
   const separator = word.indexOf('=');
   return separator > 0 && isName(word.slice(0, separator))
     ? [word.slice(0, separator), word.slice(separator + 1)]
@@ -82,9 +82,9 @@ const FILE_ENTRY =
   /^[ \t]*([^#;=\s][^=\n]*)=((?:[ \t]*(?:'[^']*'?|"(?:\\[\s\S]|[^"\\])*"?))*)[ \t]*((?:\\[\s\S]|[^\\\r\n])*)/gm;
 
 /** The assignments of an `EnvironmentFile=`. */
-export function environmentFileEntries(text: string): readonly Assignment[] {
+export function environmentFileEntries(text: string): readonly UnitAssignment[] {
   const unescaped = (_: string, letter: string): string => (letter === '\n' ? '' : letter);
-  return [...text.matchAll(FILE_ENTRY)].flatMap(([, name = '', quoted = '', rest = '']): readonly Assignment[] => {
+  return [...text.matchAll(FILE_ENTRY)].flatMap(([, name = '', quoted = '', rest = '']): readonly UnitAssignment[] => {
     const start = quoted.replace(
       /[ \t]*(?:'([^']*)'?|"((?:\\[\s\S]|[^"\\])*)"?)/g,
       (_, single: string | undefined, double = '') => single ?? double.replace(/\\(["\\`$\n])/g, unescaped),

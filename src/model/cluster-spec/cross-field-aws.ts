@@ -7,7 +7,7 @@ import { hasCustomTemplate, validateTemplateFields } from './cross-field-aws-tem
 import { nodeAt, type Path } from './document-path.ts';
 import type { Located } from './locate.ts';
 import { validateNoOverlap } from './overlaps.ts';
-import { type Item, pathsAt, poolPaths, type ReportErrorAt, textsAt } from './raw-document.ts';
+import { type DocumentItem, pathsAt, poolPaths, type ReportErrorAt, textsAt } from './raw-document.ts';
 import { DEFAULT_DATA_PATH_PORT } from './schema.ts';
 
 const BLOCK: Path = ['spec', 'aws'];
@@ -72,7 +72,7 @@ function validateVpc(root: Located, reportAt: ReportErrorAt): void {
   if (vpc === undefined) {
     for (const key of ['subnetIds', 'securityGroupIds'])
       if (textsAt(root, [...NETWORK, key]).length > 0) reportAt([...NETWORK, key], 'requires vpcId');
-    const vpcCidr: Item = textsAt(root, cidr)[0] ?? { path: BLOCK, text: DEFAULT_CIDR };
+    const vpcCidr: DocumentItem = textsAt(root, cidr)[0] ?? { path: BLOCK, text: DEFAULT_CIDR };
     validateNoOverlap(root, [vpcCidr], reportAt);
     return;
   }

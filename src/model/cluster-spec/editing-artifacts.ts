@@ -1,6 +1,6 @@
 import type { Document } from 'yaml';
 
-interface Finding {
+interface EditingArtifact {
   /** Offset into the text. */
   readonly offset: number;
   readonly message: string;
@@ -28,9 +28,9 @@ export function findEditingArtifact(
   text: string,
   { range: [from, , to], errors }: Pick<Document.Parsed, 'range' | 'errors'>,
   otherErrors: readonly string[],
-): Finding | null {
+): EditingArtifact | null {
   const documentText = text.slice(from, to);
-  const find = (pattern: RegExp, message: string): Finding | null => {
+  const find = (pattern: RegExp, message: string): EditingArtifact | null => {
     const match = pattern.exec(documentText);
     return match && { offset: from + match.index, message };
   };

@@ -1,9 +1,9 @@
 import type { Located } from './locate.ts';
 import { networkText, overlap, parseNetwork } from './network.ts';
-import { addressPools, type Item, type ReportErrorAt } from './raw-document.ts';
+import { addressPools, type DocumentItem, type ReportErrorAt } from './raw-document.ts';
 
 /** The machines' networks must not overlap the swarm's overlay networks. */
-export function validateNoOverlap(root: Located, networks: readonly Item[], reportAt: ReportErrorAt): void {
+export function validateNoOverlap(root: Located, networks: readonly DocumentItem[], reportAt: ReportErrorAt): void {
   for (const { path, text } of networks) {
     const machineNetwork = parseNetwork(text);
     if (machineNetwork === null) continue;

@@ -41,7 +41,7 @@ export interface ParsedDocument {
   readonly warnings: readonly string[];
 }
 
-interface Finding {
+interface LocatedError {
   /** Offset into the text. */
   readonly offset: number;
   readonly message: string;
@@ -99,7 +99,7 @@ function parseDocument(
   lines: LineCounter,
   text: string,
 ): ParsedDocument & { readonly mention?: string } {
-  const findings: Finding[] = [];
+  const findings: LocatedError[] = [];
   const report = (offset: number, message: string) => void findings.push({ offset, message });
   for (const error of [...document.errors, ...document.warnings]) {
     report(error.pos[0], `invalid YAML: ${yamlProblem(error)}`);
@@ -177,7 +177,7 @@ function isEmpty({ contents, errors, warnings }: Document.Parsed): boolean {
 function toValidationErrors(
   path: string,
   lines: LineCounter,
-  findings: readonly Finding[],
+  findings: readonly LocatedError[],
 ): readonly SpecValidationError[] {
   const sorted = [...findings].sort((a, b) => a.offset - b.offset);
   const shown = sorted

@@ -14,13 +14,13 @@ export const poolCountSchema = () =>
   ]);
 export type PoolCount = z.output<ReturnType<typeof poolCountSchema>>;
 
-export interface Range {
+export interface CountRange {
   readonly min: number;
   readonly max: number;
 }
 
 /** Null if the count is fixed. */
-export const rangeOf = (count: PoolCount): Range | null => (typeof count === 'number' ? null : count);
+export const rangeOf = (count: PoolCount): CountRange | null => (typeof count === 'number' ? null : count);
 
 export const minCountOf = (count: PoolCount): number => (typeof count === 'number' ? count : count.min);
 export const maxCountOf = (count: PoolCount): number => (typeof count === 'number' ? count : count.max);

@@ -6,12 +6,12 @@ import { DEFAULT_ADDRESS_POOLS } from './schema.ts';
 
 export type ReportErrorAt = (path: Path, message: string) => void;
 
-export interface Item {
+export interface DocumentItem {
   readonly path: Path;
   readonly text: string;
 }
 
-export function addressPools(root: Located): readonly Item[] {
+export function addressPools(root: Located): readonly DocumentItem[] {
   const path = ['spec', 'swarm', 'addressPools'];
   if (nodeAt(root, path) !== null) return textsAt(root, path);
   return DEFAULT_ADDRESS_POOLS.map((text) => ({ path, text }));
@@ -27,7 +27,7 @@ export function pathsAt(root: Located, path: Path): readonly Path[] {
 }
 
 /** The string at `path`, or the strings in the list there. */
-export function textsAt(root: Located, path: Path): readonly Item[] {
+export function textsAt(root: Located, path: Path): readonly DocumentItem[] {
   const node = nodeAt(root, path);
   if (typeof node?.value === 'string') return [{ path, text: node.value }];
   return (node?.items ?? []).flatMap(({ value }, i) =>

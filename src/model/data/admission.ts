@@ -23,7 +23,7 @@ export interface ObservedSource {
  * `own`: it may be moved and replaced. `shared`: other nodes may mount it too, so it is never moved, and replaced only
  * while all its users are stopped. `system`: it belongs to the node, and is never moved or replaced.
  */
-export type Admission = { readonly kind: 'own' } | { readonly kind: 'shared' | 'system'; readonly reason: string };
+export type SourceAdmission = { readonly kind: 'own' } | { readonly kind: 'shared' | 'system'; readonly reason: string };
 
 const below = (parent: string, names: string): readonly string[] => names.split(' ').map((name) => `${parent}/${name}`);
 
@@ -76,14 +76,14 @@ export const isPlainVolume = ({ driver, options }: NonNullable<ObservedSource['v
   driver === LOCAL_VOLUME_DRIVER && Object.keys(options).length === 0;
 
 /** @param directories see `isSystemPath` */
-export function admit({ source, volume, location }: ObservedSource, directories: readonly string[]): Admission {
+export function admit({ source, volume, location }: ObservedSource, directories: readonly string[]): SourceAdmission {
   const paths = [source, boundDirectoryOf(volume?.options), location?.path].flatMap((path) => path ?? []);
   const system = paths.find((path) => isSystemPath(path, directories));
   if (system !== undefined) {
     const subject = system === source ? source : `${source} leads to ${system}, which`;
     return { kind: 'system', reason: `${subject} holds files of the node's operating system or users` };
   }
-  const shared = (reason: string): Admission => ({ kind: 'shared', reason });
+  const shared = (reason: string): SourceAdmission => ({ kind: 'shared', reason });
   if (volume && volume.driver !== LOCAL_VOLUME_DRIVER)
     return shared(`the volume ${source} uses the driver ${volume.driver}`);
   // The other options may contain a password.

@@ -38,9 +38,9 @@ export type DataAction =
       readonly way: BackupMethodName;
       readonly backup: string;
       /** Load nothing. Check that this version starts with the live server's configuration, and has its extensions. */
-      readonly upgrade?: NonNullable<Stage['upgrade']>;
+      readonly upgrade?: NonNullable<StageAction['upgrade']>;
     }
-  | Stage
+  | StageAction
   | Swap
   /** Removes the staged data of a restore that will not be swapped in. Succeeds when there is none. */
   | { readonly kind: 'discard'; readonly sources: readonly string[]; readonly mark: string }
@@ -57,7 +57,7 @@ export type DataAction =
     })
   /** Ends a move: moves the contents of the volumes to replaced data under `mark`. No container may use them. */
   | { readonly kind: 'aside'; readonly sources: readonly string[]; readonly mark: string }
-  | Copy
+  | CopyAction
   /** Removes snapshots, and the data that only they reference. */
   | { readonly kind: 'forget'; readonly backups: readonly string[] };
 
@@ -66,7 +66,7 @@ export type DataAction =
  * into an isolated twin of the service. The service may be running on this node, on another one, or nowhere, and the
  * snapshot may come from another service or cluster. Running it again with the same `mark` starts over.
  */
-export interface Stage {
+export interface StageAction {
   readonly kind: 'stage';
   readonly way: BackupMethodName;
   /** The snapshot ID. */
@@ -127,7 +127,7 @@ export interface FilesRestore {
 }
 
 /** Copies this node's volumes and directories for a restore on another node. Not a backup. */
-interface Copy {
+interface CopyAction {
   readonly kind: 'copy';
   readonly sources: readonly string[];
   /** `first`: a full copy. `again`: incremental. `last`: incremental, and no container may use the sources. */
@@ -239,7 +239,7 @@ export interface DataHelper {
 }
 
 /** The snapshots that skep created for one cluster. */
-export interface Listing {
+export interface SnapshotListing {
   /** False: the address answers, but no repository has been initialized there. */
   readonly hasRepository: boolean;
   /** Of all services and all swarms, oldest first. */
@@ -250,7 +250,7 @@ export interface Listing {
 export interface ObservedListing {
   readonly isRunning: boolean;
   /** The last completed one, with the time at which it ended and the machine that ran it. */
-  readonly last?: { readonly at: number; readonly machine: MachineId; readonly result: Result<Listing, string> };
+  readonly last?: { readonly at: number; readonly machine: MachineId; readonly result: Result<SnapshotListing, string> };
   /** How many listings in a row have failed. */
   readonly failures?: number;
 }

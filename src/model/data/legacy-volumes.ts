@@ -5,7 +5,7 @@ import type { ServiceView } from '../swarm/swarm-view.ts';
 import { dataDiskOf } from './data-disks.ts';
 import { userOf } from './data-users.ts';
 import {
-  type Copy,
+  type VolumeCopy,
   type DataRecord,
   type Disk,
   isBind,
@@ -52,11 +52,11 @@ export const needsLegacyFields = (writer: string): boolean => isNewerMinor('0.8'
 export function recordedCopies(
   record: (LegacyFields & { readonly data?: DataRecord }) | null,
   services: readonly ServiceView[] = [],
-): readonly Copy[] {
+): readonly VolumeCopy[] {
   if (record?.data) return unpackCopies(record.data);
   const { volumes = {}, disks = {}, backups: { outdated = {} } = {} } = record ?? {};
-  const copies = new Map<string, Copy>();
-  const add = (source: string, disk: Disk, user: string | null, facts: Partial<Copy>): void => {
+  const copies = new Map<string, VolumeCopy>();
+  const add = (source: string, disk: Disk, user: string | null, facts: Partial<VolumeCopy>): void => {
     const key = `${source} ${disk.node}`;
     const known = copies.get(key);
     if (isTemplate(source) || (known && user === null)) return;
@@ -70,7 +70,7 @@ export function recordedCopies(
     if (recorded && (recorded.missing || (location?.nodes.includes(recorded.node) ?? true))) {
       const { volumes: named, missing, ...identity } = recorded;
       const { wasPinned, isAccepted, ...evidence } = missing ?? { wasPinned: true };
-      const facts: Partial<Copy> = {
+      const facts: Partial<VolumeCopy> = {
         ...(wasPinned && { isPinned: true }),
         ...(missing && { mark: 'lost' }),
         ...(isAccepted && { isGivenUp: true }),
@@ -93,7 +93,7 @@ export function recordedCopies(
 
 /** The old fields for these copies. */
 export function legacyFieldsOf(
-  copies: readonly Copy[],
+  copies: readonly VolumeCopy[],
   services: readonly ServiceView[],
 ): Required<Pick<LegacyFields, 'volumes' | 'disks'> & NonNullable<LegacyFields['backups']>> {
   const named = copies.filter((copy) => isCurrent(copy) && copy.disk && !isBind(copy.source));

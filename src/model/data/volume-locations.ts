@@ -1,7 +1,7 @@
 import type { NodeId } from '../ids.ts';
 import { hasSharedBinds, type LocalDataItem } from '../swarm/local-data-item.ts';
 import type { ServiceView, SwarmView } from '../swarm/swarm-view.ts';
-import { type Copy, copiesUsedBy, isBind, nodesOfCopies } from './volumes.ts';
+import { type VolumeCopy, copiesUsedBy, isBind, nodesOfCopies } from './volumes.ts';
 
 /** Host names of the nodes that run a task of the service, sorted. */
 export function nodesRunning({ id }: Pick<ServiceView, 'id'>, { tasks, members }: SwarmView): readonly string[] {
@@ -18,7 +18,7 @@ export const needsOwnDisk = ({ replicas, labels }: ServiceView, source: string):
   !isBind(source) || ((replicas ?? 1) <= 1 && !hasSharedBinds(labels));
 
 /** Sets `displaced` on each service that left a node with its volumes, and runs on a node that did not have them. */
-export function withDisplacements(swarm: SwarmView, copies: readonly Copy[]): SwarmView {
+export function withDisplacements(swarm: SwarmView, copies: readonly VolumeCopy[]): SwarmView {
   const services = swarm.services.map((service) => {
     const own = copiesUsedBy(service, copies).filter(({ source }) => needsOwnDisk(service, source));
     if (own.length === 0) return service;

@@ -140,7 +140,7 @@ export type DataRecord = Stored<typeof dataRecordSchema>;
  *                 | instance, unless that    | unreachable (`withLeftBehind`).            |
  *                 | has other current data.  |                                            |
  */
-export interface Copy extends Omit<Stored<typeof copySchema>, 'disk'> {
+export interface VolumeCopy extends Omit<Stored<typeof copySchema>, 'disk'> {
   readonly source: string;
   readonly disk?: Disk;
 }
@@ -153,25 +153,25 @@ export const normalizeSource = (source: string): string => (isBind(source) ? pos
 export const isTemplate = (source: string): boolean => source.includes('{{');
 
 /** Whether the copy has the data that its users should get, even if its disk is missing. */
-export const isCurrent = ({ mark }: Copy): boolean => mark === undefined || mark === 'lost';
+export const isCurrent = ({ mark }: VolumeCopy): boolean => mark === undefined || mark === 'lost';
 
 /** Whether skep knows that the data matters. It then also follows a bind mount or a network volume, and reports a lost disk. */
-export const isGuarded = ({ isPinned, backup, database, isOtherDatabase }: Copy): boolean =>
+export const isGuarded = ({ isPinned, backup, database, isOtherDatabase }: VolumeCopy): boolean =>
   Boolean(isPinned ?? backup ?? database ?? isOtherDatabase);
 
-export const nodesOfCopies = (copies: readonly Copy[]): readonly string[] =>
+export const nodesOfCopies = (copies: readonly VolumeCopy[]): readonly string[] =>
   [...new Set(copies.flatMap(({ disk }) => disk?.node ?? []))].sort();
 
 /** `shop_data on w1`. */
-export const describeCopy = ({ source, disk }: Copy): string => (disk ? `${source} on ${disk.node}` : source);
+export const describeCopy = ({ source, disk }: VolumeCopy): string => (disk ? `${source} on ${disk.node}` : source);
 
-export const unpackCopies = ({ disks, volumes }: DataRecord): readonly Copy[] =>
+export const unpackCopies = ({ disks, volumes }: DataRecord): readonly VolumeCopy[] =>
   Object.entries(volumes).flatMap(([source, copies]) =>
     copies.map(({ disk: index = -1, ...copy }) => ({ ...copy, source, ...(disks[index] && { disk: disks[index] }) })),
   );
 
 /** The result does not depend on the order of the copies, so an idle cluster writes nothing. */
-export function packCopies(copies: readonly Copy[]): DataRecord {
+export function packCopies(copies: readonly VolumeCopy[]): DataRecord {
   const keyOf = ({ node, nodeId, engine, hasSameEngine, hasNewHostKey }: Disk): string =>
     [node, nodeId, engine, hasSameEngine, hasNewHostKey].join(' ');
   const disks = new Map(copies.flatMap(({ disk }) => (disk ? [[keyOf(disk), disk] as const] : [])));
@@ -186,14 +186,14 @@ export function packCopies(copies: readonly Copy[]): DataRecord {
   return { disks: keys.flatMap((key) => disks.get(key) ?? []), volumes: Object.fromEntries(volumes) };
 }
 
-const bySourceCache = new WeakMap<readonly Copy[], ReadonlyMap<string, readonly Copy[]>>();
+const bySourceCache = new WeakMap<readonly VolumeCopy[], ReadonlyMap<string, readonly VolumeCopy[]>>();
 
 /** The copies of these sources. One plan asks this for every service, so the index is cached. */
-export function copiesOfSources(copies: readonly Copy[], sources: readonly string[]): readonly Copy[] {
+export function copiesOfSources(copies: readonly VolumeCopy[], sources: readonly string[]): readonly VolumeCopy[] {
   if (copies.length === 0) return copies;
   const cached = bySourceCache.get(copies);
   if (cached) return sources.flatMap((source) => cached.get(source) ?? []);
-  const index = new Map<string, readonly Copy[]>();
+  const index = new Map<string, readonly VolumeCopy[]>();
   for (const copy of copies) index.set(copy.source, [...(index.get(copy.source) ?? []), copy]);
   bySourceCache.set(copies, index);
   return copiesOfSources(copies, sources);
@@ -206,8 +206,8 @@ export const copiesUsedBy = (
     localData,
     mode = 'replicated',
   }: { readonly name: string; readonly localData: readonly string[]; readonly mode?: string },
-  copies: readonly Copy[],
-): readonly Copy[] =>
+  copies: readonly VolumeCopy[],
+): readonly VolumeCopy[] =>
   copiesOfSources(copies, mode === 'replicated' ? localData.map(normalizeSource) : []).filter(
     (copy) => isCurrent(copy) && copy.disk && copy.users.includes(name),
   );

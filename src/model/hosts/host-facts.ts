@@ -35,7 +35,7 @@ export interface EngineFacts {
   readonly clockAheadMs: number | null;
   readonly clockErrorMs: number;
   readonly networks: readonly EngineNetwork[];
-  readonly published: readonly PublishedPort[];
+  readonly published: readonly ContainerPublishedPort[];
   /** Null if the engine is in no swarm. Only managers know the node count. */
   readonly swarm: { readonly nodes: number | null } | null;
   /** Facts read outside the engine. Null if the engine runs on a different kernel than skep (Docker Desktop, a VM). */
@@ -55,7 +55,7 @@ export interface EngineNetwork {
   readonly subnets: readonly string[];
 }
 
-export interface PublishedPort {
+export interface ContainerPublishedPort {
   readonly container: string;
   readonly cluster: string | null;
   readonly address: string;

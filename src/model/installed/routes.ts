@@ -29,7 +29,7 @@ export const routeSchema = z.object({
   /** When a push first found the server missing from the spec, in ms since the epoch. */
   removedAt: z.exactOptional(z.number()),
 });
-export type Route = Readonly<z.infer<typeof routeSchema>>;
+export type SshRoute = Readonly<z.infer<typeof routeSchema>>;
 export const routesSchema = z.array(routeSchema);
 
 /** Where the leader polls for commits. */
@@ -47,10 +47,10 @@ export type GitSource = Readonly<z.infer<typeof gitSourceSchema>>;
  * An ssh_config that maps the spec's destinations to the routes. ssh prefers a port in the destination to its
  * configuration, so a destination with a forwarded port stays as it is, and so do others with the same host.
  */
-export function sshConfigOf(routes: readonly Route[]): string {
-  const hostOf = ({ ssh }: Route): string => parseDestination(ssh).host;
+export function sshConfigOf(routes: readonly SshRoute[]): string {
+  const hostOf = ({ ssh }: SshRoute): string => parseDestination(ssh).host;
   // A removed server is still drained, unless another server has taken over its destination.
-  const isReplaced = (route: Route): boolean =>
+  const isReplaced = (route: SshRoute): boolean =>
     route.removedAt !== undefined && routes.some(({ ssh, removedAt }) => removedAt === undefined && ssh === route.ssh);
   const current = routes.filter((route) => !isReplaced(route));
   const blocks = current.flatMap(({ ssh, address, port, user }) => {
@@ -63,7 +63,7 @@ export function sshConfigOf(routes: readonly Route[]): string {
   return `${blocks.join('\n')}\n`;
 }
 
-export const knownHostsOf = (routes: readonly Route[]): string =>
+export const knownHostsOf = (routes: readonly SshRoute[]): string =>
   routes
     .flatMap(({ address, port, hostKeys }) =>
       hostKeys.map((key) => `${port === 22 ? address : `[${address}]:${port}`} ${key}\n`),

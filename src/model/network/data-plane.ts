@@ -14,14 +14,14 @@ export interface DataPlane {
   /** Omitted unless a restart or reload of nftables would remove Docker's rules. */
   readonly flush?: NftablesFlush;
   /** The host's IPv4 routes, except the default route. */
-  readonly routes?: readonly Route[];
+  readonly routes?: readonly IpRoute[];
   /** The packets that reverse path filtering has dropped since the boot. Omitted unless it is strict on an interface. */
   readonly reversePathDrops?: number;
   /** One for each inspected network whose namespace exists. */
   readonly loadBalancers: readonly LoadBalancer[];
 }
 
-export interface Route {
+export interface IpRoute {
   /** In CIDR notation. */
   readonly destination: string;
   /** True if the server is attached to that network, and needs no gateway. */

@@ -18,7 +18,7 @@ export const durationsSchema = z.object({
 });
 export type Durations = Stored<typeof durationsSchema>;
 
-export interface Sample {
+export interface DurationSample {
   readonly kind: keyof Durations;
   readonly ms: number;
 }
@@ -27,8 +27,8 @@ export interface Sample {
 const AVERAGE_WINDOW = 10;
 
 /** Adds the samples to the averages. */
-export function durationsAfter(durations: Durations, samples: readonly Sample[]): Durations {
-  const after: Partial<Record<Sample['kind'], Duration>> = { ...durations };
+export function durationsAfter(durations: Durations, samples: readonly DurationSample[]): Durations {
+  const after: Partial<Record<DurationSample['kind'], Duration>> = { ...durations };
   for (const { kind, ms } of samples) {
     const { ms: average, count } = after[kind] ?? { ms: 0, count: 0 };
     after[kind] = { ms: Math.round(average + (ms - average) / Math.min(count + 1, AVERAGE_WINDOW)), count: count + 1 };

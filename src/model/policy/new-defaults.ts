@@ -1,8 +1,8 @@
 import { isSameJson } from '../same-json.ts';
 
 /** A tree of field names. */
-export interface Fields {
-  readonly [name: string]: true | Fields;
+export interface FieldTree {
+  readonly [name: string]: true | FieldTree;
 }
 
 /**
@@ -12,7 +12,7 @@ export interface Fields {
 export function withoutNewDefaults(
   value: unknown,
   defaultValue: unknown,
-  originalFields: true | Fields | undefined,
+  originalFields: true | FieldTree | undefined,
 ): unknown {
   if (typeof value !== 'object' || value === null || typeof originalFields !== 'object') return value;
   const defaults = Object(defaultValue) as Readonly<Record<string, unknown>>;

@@ -9,8 +9,8 @@ export interface ServiceInspection {
   readonly update: UpdateState | null;
   /** How long a new task must run before Docker considers its update successful, in ms. */
   readonly monitorMs: number;
-  readonly ports: readonly PublishedPort[];
-  readonly mounts: readonly ServiceMount[];
+  readonly ports: readonly InspectedPort[];
+  readonly mounts: readonly InspectedMount[];
   /** Running tasks and Docker's task history, in no particular order. */
   readonly tasks: readonly TaskDetail[];
   readonly nodes: readonly Member[];
@@ -19,7 +19,7 @@ export interface ServiceInspection {
 /** `rolled-back` and `rolling-back` are Docker's own decision. A requested rollback counts as an update. */
 export type UpdateState = 'updating' | 'completed' | 'paused' | 'rolling-back' | 'rolled-back';
 
-export interface PublishedPort {
+export interface InspectedPort {
   readonly published: number;
   /** The port in the container. */
   readonly target: number;
@@ -27,7 +27,7 @@ export interface PublishedPort {
   readonly mode: 'ingress' | 'host';
 }
 
-export interface ServiceMount {
+export interface InspectedMount {
   /** `volume`, `bind`, `tmpfs`… */
   readonly type: string;
   /** Null for an anonymous volume or a tmpfs. */

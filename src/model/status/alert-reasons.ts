@@ -5,7 +5,7 @@ import { problemsOf } from '../problems/collect.ts';
 import type { ClusterStatus } from './status.ts';
 
 /** An entry of `troubles` in `index.json`. */
-interface Trouble {
+interface AlertReason {
   /** A hold reason, or another identifier that is stable while the problem lasts. */
   readonly reason: string;
   /** A human-readable sentence, which may contain times. */
@@ -44,7 +44,7 @@ export const appliesTo = (
  * The view behind `skep_cluster_trouble` and `skep wait --well-for`: one problem for each reason, in the order of
  * `RANKS`. A healthy rollout, a pause and a closed maintenance window are not troubles.
  */
-export function troublesOf(status: ClusterStatus, problems = problemsOf(status)): readonly Trouble[] {
+export function troublesOf(status: ClusterStatus, problems = problemsOf(status)): readonly AlertReason[] {
   const troubles = new Map<string, string>();
   for (const problem of [...problems].sort((a, b) => rankOf(a) - rankOf(b))) {
     const { reason, text } = notificationOf(problem);

@@ -8,7 +8,7 @@ import type { Subject } from '../problems/subject.ts';
 import { PROXY_SERVICE } from '../sites/route.ts';
 import type { AlertWording } from './fleet-status.ts';
 import type { ClusterStatus } from './status.ts';
-import type { Deployment } from './trends.ts';
+import type { ReportedDeployment } from './trends.ts';
 
 /** Words a problem for a person who reads it on a phone, where the title may be all that is shown. */
 
@@ -138,7 +138,7 @@ const isRollingBackNow = ({ state, rollback }: NonNullable<ClusterStatus['stacks
   state === 'Deploying' && rollback?.isComplete === false;
 
 /** The latest deployment of the problem's stack, if it may yet fail or has failed, and it changed the problem's subject. */
-function causingDeployment(status: ClusterStatus, { subject, source }: ClusterProblem): Deployment | undefined {
+function causingDeployment(status: ClusterStatus, { subject, source }: ClusterProblem): ReportedDeployment | undefined {
   if (source === 'backup' || !subject || subject.kind === 'Node') return undefined;
   const check = status.httpChecks?.find(({ url }) => url === subject.name);
   const stackName = check?.stack ?? subject.name;
@@ -165,6 +165,6 @@ function causingDeployment(status: ClusterStatus, { subject, source }: ClusterPr
   return subject.kind !== 'Service' || isChanged ? deployment : undefined;
 }
 
-function describeCommit({ commit = '', subject, author, isDirty }: Deployment): string {
+function describeCommit({ commit = '', subject, author, isDirty }: ReportedDeployment): string {
   return `commit ${shortCommit({ commit, isDirty })}${author ? ` by ${author}` : ''}${subject ? `: ${subject}` : ''}`;
 }

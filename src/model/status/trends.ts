@@ -29,7 +29,7 @@ export const deploymentSchema = z.strictObject({
   isDirty: isDirtyField,
   releasedBy: z.string().optional().describe('Who ran skep deploy; if absent: the stack has no release'),
 });
-export type Deployment = z.output<typeof deploymentSchema>;
+export type ReportedDeployment = z.output<typeof deploymentSchema>;
 
 const taskSampleSchema = z.strictObject({
   at: time('Start of the interval: a minute in the last hour, and 15 minutes before that'),

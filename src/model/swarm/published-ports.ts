@@ -4,7 +4,7 @@ import { traitsOf } from '../provider-traits.ts';
 import type { ServiceView } from './swarm-view.ts';
 
 /** A port that services publish. */
-export interface Publication {
+export interface PortPublication {
   /** With its protocol, e.g. `8080/tcp`. */
   readonly port: string;
   /** Names of the services that publish it. In host mode there may be several, on different nodes. */
@@ -12,7 +12,7 @@ export interface Publication {
 }
 
 /** The unique published ports, sorted. */
-export function publicationsOf(services: readonly ServiceView[]): readonly Publication[] {
+export function publicationsOf(services: readonly ServiceView[]): readonly PortPublication[] {
   const byPort = new Map<string, string[]>();
   for (const { name, ports = [] } of services)
     for (const port of ports) byPort.set(port, [...(byPort.get(port) ?? []), name]);
@@ -24,12 +24,12 @@ export function publicationsOf(services: readonly ServiceView[]): readonly Publi
 
 export interface ForwardedPorts {
   /** The ports that are, or should be, forwarded to the nodes. */
-  readonly open: readonly (Publication & {
+  readonly open: readonly (PortPublication & {
     /** As in `PortsView.open`. */
     readonly as: string;
   })[];
   /** The ports that cannot be forwarded, with reasons. */
-  readonly refused: readonly (Publication & { readonly why: string })[];
+  readonly refused: readonly (PortPublication & { readonly why: string })[];
 }
 
 /** Which published ports the provider forwards. Null if it does not forward service ports. */

@@ -18,7 +18,7 @@ import { printable } from '../../report/printable.ts';
 import { isBookkeepingStep } from '../../report/shown-forecast.ts';
 import { isAlive, readController } from '../../report/status-files.ts';
 import { plural } from '../../report/words.ts';
-import { type Change, changeText } from '../../spec-files/change-spec.ts';
+import { type SpecEdit, changeText } from '../../spec-files/change-spec.ts';
 import { adoptionBlockersOf, describeSwarm } from '../../spec-files/describe-swarm.ts';
 import { checkSpec, saveSpec } from '../../spec-files/save-spec.ts';
 import { describeSpecLocation, readSpecDirectory, specsNamed } from '../../spec-files/spec-files.ts';
@@ -49,7 +49,7 @@ export interface AdoptOptions extends SurveyOptions {
   /** The value of `--yes-i-know`. */
   readonly confirmation: string | undefined;
   /** Returns changes to a generated spec, given its machines. */
-  readonly changesFor?: (machines: readonly { readonly name: string }[]) => readonly Change[];
+  readonly changesFor?: (machines: readonly { readonly name: string }[]) => readonly SpecEdit[];
 }
 
 /**

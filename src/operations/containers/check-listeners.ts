@@ -7,13 +7,13 @@ import { NODE_TIMEOUT_MS } from './task-containers.ts';
 
 /** Checks that a task listens on the addresses to which Swarm and the proxy deliver its ports. */
 
-export interface ExpectedPort {
+export interface ExpectedListener {
   readonly port: number;
   /** The proxy and other services connect over the stack's own network, and a published port arrives on another one. */
   readonly kind: 'published' | 'routed' | 'exposed';
 }
 
-export interface MissedPort extends ExpectedPort {
+export interface MissedPort extends ExpectedListener {
   /** The other addresses on which the task listens on this port. */
   readonly addresses: readonly string[];
 }
@@ -27,7 +27,7 @@ const isLoopback = (address: string): boolean => address === '::1' || address.st
 export async function findMissedPorts(
   engine: Engine,
   container: string,
-  expected: readonly ExpectedPort[],
+  expected: readonly ExpectedListener[],
   { clock, signal }: TimedCaller,
 ): Promise<readonly MissedPort[] | null> {
   const deadline = clock.monotonic() + STARTUP.waitMs;

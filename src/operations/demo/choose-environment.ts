@@ -1,5 +1,5 @@
 import { SKEP } from '../../model/commands.ts';
-import type { Finding } from '../../model/finding.ts';
+import type { DoctorFinding } from '../../model/finding.ts';
 import type { Paths } from '../../model/paths.ts';
 import { checkEngine, describeMembership } from '../doctor/check-engine.ts';
 import { checkHost } from '../doctor/check-host.ts';
@@ -40,10 +40,10 @@ export async function chooseDemoEnvironment(paths: Paths, context: DoctorDeps): 
   }
 }
 
-const firstProblem = (findings: readonly Finding[]): Finding | undefined =>
+const firstProblem = (findings: readonly DoctorFinding[]): DoctorFinding | undefined =>
   findings.find(({ level }) => level === 'trouble');
 
-const simulated = (findings: readonly Finding[]): DemoEnvironment => ({
+const simulated = (findings: readonly DoctorFinding[]): DemoEnvironment => ({
   provider: 'simulated',
   reason: firstProblem(findings)?.saw ?? 'cannot determine whether the local Docker engine can run a node',
 });

@@ -4,14 +4,14 @@ import { decodeText } from '../../base/text-file.ts';
 import type { ReadEntry } from '../../compose/project/entries.ts';
 import { readProject } from '../../compose/read-project.ts';
 import { defaultEnvOf, type FileChoice } from '../../spec-files/default-files.ts';
-import { isSameProject, type Origin } from './project-origin.ts';
+import { isSameProject, type ProjectOrigin } from './project-origin.ts';
 
 /** Decides which stack a run without `--name` is about. Pure. */
 
 /** A stack with a copy or a release. Its paths are those that its files have in the project. */
 export interface CopiedStack extends FileChoice {
   readonly name: string;
-  readonly origin: Origin;
+  readonly origin: ProjectOrigin;
   /** Reads the project as the stack does. */
   readonly read: ReadEntry;
 }
@@ -21,7 +21,7 @@ export interface NameInputs {
   readonly found: FileChoice;
   /** The part of `found` that flags have named. */
   readonly named: Partial<FileChoice>;
-  readonly origin: Origin;
+  readonly origin: ProjectOrigin;
   readonly copies: readonly CopiedStack[];
   readonly read: ReadEntry;
 }

@@ -9,7 +9,7 @@ import type { ControllerFiles } from '../../spec-files/delivery/release-store.ts
 import type { LocatedSpec } from '../../spec-files/spec-files.ts';
 import type { BuildMode, BuildPlan } from './choose-builds.ts';
 import type { DataPlan } from './data-directories.ts';
-import type { PublishedPort } from './exposure.ts';
+import type { ExposedPort } from './exposure.ts';
 import type { LocatedProject, ProjectRequest } from './locate-project.ts';
 import type { Operator } from './operator.ts';
 import type { PreviousStack } from './previous-stack.ts';
@@ -107,7 +107,7 @@ export interface DeployPlan extends DeployDraft {
   /** The rendering of `running`. Null if there is none, or it cannot be rendered here. */
   readonly previous: RenderedStack | null;
   readonly warnings: readonly string[];
-  readonly ports: readonly PublishedPort[];
+  readonly ports: readonly ExposedPort[];
   readonly git: GitPlan;
   /** Null if the project is in the specs directory already, or is released. */
   readonly copy: CopyPlan | null;

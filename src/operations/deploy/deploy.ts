@@ -31,7 +31,7 @@ export interface DeploySession {
   showPlan(plan: DeployPlan, preview: StackPreview | null): void;
 }
 
-export interface Deployment {
+export interface PreparedDeployment {
   /** Its `spec` is the one that the controller gets. */
   readonly plan: DeployPlan;
   /** Null if the files were written to the specs directory instead, from where they must reach the controller. */
@@ -46,7 +46,7 @@ export async function runDeployment(
   paths: Paths,
   session: DeploySession,
   context: DeployContext,
-): Promise<Deployment> {
+): Promise<PreparedDeployment> {
   const { store, operator } = session;
   const yes = !request.isPrompted;
   const read = async (current: DeployRequest) =>

@@ -5,7 +5,7 @@ import { isSimulated, TRAITS } from '../../model/provider-traits.ts';
 
 /** Who can reach the ports that a stack publishes. Pure. */
 
-export interface PublishedPort {
+export interface ExposedPort {
   readonly service: string;
   readonly port: number;
   readonly protocol: string;
@@ -17,7 +17,7 @@ export interface PublishedPort {
 /** MySQL, PostgreSQL, SQL Server, Redis, MongoDB, Elasticsearch, Memcached, CouchDB, ClickHouse and Cassandra. */
 const DATABASE_PORTS = [3306, 5432, 1433, 6379, 27_017, 9200, 11_211, 5984, 8123, 9042];
 
-export const publishedPortsOf = ({ services }: StackFile): readonly PublishedPort[] =>
+export const publishedPortsOf = ({ services }: StackFile): readonly ExposedPort[] =>
   Object.entries(services).flatMap(([service, { ports = [], image }]) =>
     ports.map(({ published: port = 0, target = 0, protocol = 'tcp', mode }) => ({
       ...{ service, port, protocol, isHostMode: mode === 'host' },
@@ -26,7 +26,7 @@ export const publishedPortsOf = ({ services }: StackFile): readonly PublishedPor
   );
 
 /** The ports of the proxy that serves these routes. */
-export const proxyPortsOf = (routes: readonly unknown[] = []): readonly PublishedPort[] =>
+export const proxyPortsOf = (routes: readonly unknown[] = []): readonly ExposedPort[] =>
   (routes.length > 0 ? [80, 443] : []).map((port) => ({
     ...{ service: 'the proxy of the routes', port, protocol: 'tcp' },
     ...{ isDatabase: false, isHostMode: false },
@@ -52,11 +52,11 @@ export function describeRouteExposure(routes: readonly unknown[] | undefined, cl
   ];
 }
 
-export const isOpenDatabase = (port: PublishedPort, { spec }: ClusterSpec): boolean =>
+export const isOpenDatabase = (port: ExposedPort, { spec }: ClusterSpec): boolean =>
   port.isDatabase && reachOf(port, spec).isOpen;
 
 /** One line for each port, and a warning for each database that other networks can reach. */
-export function describeExposure(ports: readonly PublishedPort[], { spec }: ClusterSpec): readonly string[] {
+export function describeExposure(ports: readonly ExposedPort[], { spec }: ClusterSpec): readonly string[] {
   return ports.flatMap((published) => {
     const { text, isOpen, bypassesBalancer } = reachOf(published, spec);
     const line = `${published.port}/${published.protocol} (${published.service}): ${text}`;
@@ -73,7 +73,7 @@ interface Reach {
 }
 
 function reachOf(
-  { port, protocol, isHostMode }: PublishedPort,
+  { port, protocol, isHostMode }: ExposedPort,
   { provider, aws, cloud, local }: ClusterSpec['spec'],
 ): Reach {
   const open = (text: string) => ({ text, isOpen: true });

@@ -16,7 +16,7 @@ import {
 import type { LocatedSpec } from '../../spec-files/spec-files.ts';
 import { declaredNameOf } from './choose-name.ts';
 import { entriesAfterCopy, MANIFEST, type Manifest, readManifest } from './project-copy.ts';
-import { isSameProject, type Origin } from './project-origin.ts';
+import { isSameProject, type ProjectOrigin } from './project-origin.ts';
 import { withResultsOf } from './release/result-fields.ts';
 
 /** A project's place in the specs directory, and its files there. A released stack has these paths without a copy. */
@@ -46,9 +46,9 @@ export interface FoundProject {
   readonly named: Partial<FileChoice>;
   /** The files that Compose would read. */
   readonly found: FileChoice;
-  readonly origin: Origin;
+  readonly origin: ProjectOrigin;
   /** Of the stack's copy or release. */
-  readonly earlierOrigin: Origin | undefined;
+  readonly earlierOrigin: ProjectOrigin | undefined;
   /** The local entry of this name, or else the controller's released one. */
   readonly entry: StackDeclaration | undefined;
 }
@@ -66,7 +66,7 @@ export interface LocatedProject {
   readonly home: string;
   readonly manifest: Manifest;
   /** To record with the copy. */
-  readonly origin: Origin;
+  readonly origin: ProjectOrigin;
   /** The existing copy came from another directory, and no git remote shows that it is this project's. */
   readonly isFromElsewhere: boolean;
   /** The existing copy records its origin, which one of skep 0.8 does not. */

@@ -2,12 +2,12 @@ import { isDeepStrictEqual } from 'node:util';
 import { badInput } from '../../base/exit.ts';
 import { appendTo } from '../../spec-files/change-spec.ts';
 import type { DeployDraft } from './deploy-plan.ts';
-import { type PublishedPort, proxyPortsOf } from './exposure.ts';
+import { type ExposedPort, proxyPortsOf } from './exposure.ts';
 
 /** What `skep deploy` changes in an AWS cluster's spec, so that clients reach the stack's ports and its routes. */
 
 /** Adds the ports of `--open`, and those that the routes of `--route` need. */
-export function withOpenPorts(text: string, draft: DeployDraft, published: readonly PublishedPort[]): string {
+export function withOpenPorts(text: string, draft: DeployDraft, published: readonly ExposedPort[]): string {
   const { cluster, open, routes = [] } = draft.request;
   const { aws } = draft.current.spec;
   if (aws?.template !== null) {

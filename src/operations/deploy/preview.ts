@@ -10,11 +10,11 @@ import type { Plan } from '../../model/plan.ts';
 import type { StackState } from '../../model/stack.ts';
 import { readObserved, recordOf } from '../preview/observe-cluster.ts';
 import type { DeployPlan } from './deploy-plan.ts';
-import { type ServiceChange, serviceChangesOf } from './service-changes.ts';
+import { type PlannedServiceChange, serviceChangesOf } from './service-changes.ts';
 
 /** What the controller's planner would do with a stack, on the controller's latest observation of the cluster. */
 export interface StackPreview {
-  readonly changes: readonly ServiceChange[];
+  readonly changes: readonly PlannedServiceChange[];
   /** Why the controller would not deploy it yet. Holds that need a node's answer can still follow. */
   readonly holds: readonly string[];
 }

@@ -6,8 +6,8 @@ import { parseJson } from '../../base/parse-json.ts';
 import { replaceFile } from '../../base/replace-file.ts';
 import { writeAtomic } from '../../base/write-atomic.ts';
 import { digestOf } from '../../compose/content-digest.ts';
-import { diskEntries, type Entry, isWithin, type ReadEntry } from '../../compose/project/entries.ts';
-import type { Origin } from './project-origin.ts';
+import { diskEntries, type FileEntry, isWithin, type ReadEntry } from '../../compose/project/entries.ts';
+import type { ProjectOrigin } from './project-origin.ts';
 
 /** The copy of a project in the specs directory. All paths are absolute, and name files of the copy. */
 
@@ -39,11 +39,11 @@ export interface CopyPlan {
   /** The content of every file of the old and the new copy when the plan was made. Null if it did not exist. */
   readonly seen: ReadonlyMap<string, Buffer | null>;
   readonly manifest: Manifest;
-  readonly origin: Origin;
+  readonly origin: ProjectOrigin;
   readonly privatePaths: readonly string[];
 }
 
-export async function readManifest(copy: string): Promise<{ readonly manifest: Manifest; readonly origin: Origin }> {
+export async function readManifest(copy: string): Promise<{ readonly manifest: Manifest; readonly origin: ProjectOrigin }> {
   async function entriesOf(name: string) {
     const text = await readFile(join(copy, name), 'utf8').catch(() => '');
     return Object.entries(parseJson(z.record(z.string(), z.string()), text) ?? {});
@@ -68,7 +68,7 @@ export function entriesAfterCopy(
   specs: string,
 ): ReadEntry {
   const [readProject, readSpecs] = [diskEntries(project), diskEntries(specs)];
-  return function read(path): Entry {
+  return function read(path): FileEntry {
     if (!isWithin(copy, path) && listed.includes(path)) return readSpecs(path);
     const entry = isWithin(copy, path) ? readProject(join(project, relative(copy, path))) : null;
     if (entry === null)
@@ -86,7 +86,7 @@ export function entriesAfterCopy(
   };
 }
 
-export async function planCopy(files: readonly CopiedFile[], previous: Manifest, origin: Origin): Promise<CopyPlan> {
+export async function planCopy(files: readonly CopiedFile[], previous: Manifest, origin: ProjectOrigin): Promise<CopyPlan> {
   const [write, remove, edited] = [[] as CopiedFile[], [] as string[], [] as string[]];
   const manifest = new Map<string, string>();
   const seen = new Map<string, Buffer | null>();

@@ -4,7 +4,7 @@ import { sha256 } from '../../model/hash.ts';
 import { askGit, realPathOf, repositoryOf } from '../../spec-files/ask-git.ts';
 
 /** Identifies the project from which a copy was made. It is committed, so it has digests instead of addresses. */
-export interface Origin {
+export interface ProjectOrigin {
   /** Of the git remote and the directory in the repository. Equal in every clone. Undefined without a remote. */
   readonly repository?: string | undefined;
   /** Of the path from the specs directory to the project. */
@@ -15,7 +15,7 @@ export interface Origin {
 
 const digest = (...parts: readonly string[]): string => sha256(parts.join('\n')).slice(0, 16);
 
-export async function originOf(source: string, specs: string, caller: Caller): Promise<Origin> {
+export async function originOf(source: string, specs: string, caller: Caller): Promise<ProjectOrigin> {
   const directory = digest(relative(realPathOf(specs), source));
   const root = repositoryOf(source);
   const settings = root === null ? [] : await askGit(root, ['config', '--local', '--list', '-z'], caller);
@@ -32,7 +32,7 @@ const addressOf = (url: string): string =>
     .toLowerCase();
 
 /** Undefined if that cannot be known: a clone without a remote may be anywhere. */
-export function isSameProject(a: Origin, b: Origin): boolean | undefined {
+export function isSameProject(a: ProjectOrigin, b: ProjectOrigin): boolean | undefined {
   if (a.repository && b.repository) return a.repository === b.repository;
   return a.directory === b.directory ? true : undefined;
 }

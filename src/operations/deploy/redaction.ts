@@ -3,7 +3,7 @@ import { isText } from '../../base/text-file.ts';
 import type { UsedFile } from '../../compose/project/reader.ts';
 import { isEnvFileName } from '../../compose/translate/content.ts';
 import { redactVariableValues } from '../../docker/redact-values.ts';
-import { type Values, valuesIn } from './release/env-edit.ts';
+import { type EnvValues, valuesIn } from './release/env-edit.ts';
 
 /** Replaces secret values in text that skep does not write itself. A pipeline masks only the values that it knows. */
 
@@ -17,7 +17,7 @@ export function createRedactor() {
   /** Each with the name that replaces it. Output arrives in lines, so each line of a value counts by itself. */
   const names = new Map<string, string>();
   return {
-    conceal(values: Values): void {
+    conceal(values: EnvValues): void {
       for (const [name, value] of Object.entries(values))
         for (const line of [...value.split(/\r?\n/), ...passwordsIn(value)])
           if (!isWord(line.trim())) names.set(line.trim(), name);
@@ -36,7 +36,7 @@ const PUBLIC_VALUE = /^(production|development|postgres|localhost)$/;
  * Leaves out the values that the output shows anyway, such as a database that is named after its stack. Replacing them
  * would garble the commands in an error.
  */
-export const withoutPublicValues = (values: Values, names: readonly string[]): Values =>
+export const withoutPublicValues = (values: EnvValues, names: readonly string[]): EnvValues =>
   Object.fromEntries(
     Object.entries(values).filter(
       ([variable, value]) =>
@@ -47,7 +47,7 @@ export const withoutPublicValues = (values: Values, names: readonly string[]): V
 export type Redactor = ReturnType<typeof createRedactor>;
 
 /** The variables of an env file, or else the whole text under the file's name. */
-export function secretValuesOf(path: string, { role, bytes }: UsedFile): Values {
+export function secretValuesOf(path: string, { role, bytes }: UsedFile): EnvValues {
   if (!bytes || !isText(bytes)) return {};
   const variables = role === 'env' || isEnvFileName(path) ? valuesIn(bytes) : null;
   return variables ?? { [basename(path)]: bytes.toString() };

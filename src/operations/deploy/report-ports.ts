@@ -6,7 +6,7 @@ import { isScheduled } from '../../model/jobs/schedule.ts';
 import { isSimulated } from '../../model/provider-traits.ts';
 import { routeUrlOf } from '../../model/sites/route.ts';
 import { readStatus } from '../../report/status-files.ts';
-import { type ExpectedPort, findMissedPorts, type MissedPort } from '../containers/check-listeners.ts';
+import { type ExpectedListener, findMissedPorts, type MissedPort } from '../containers/check-listeners.ts';
 import { findTask } from '../containers/find-task.ts';
 import { engineOf } from '../containers/task-containers.ts';
 import type { DeployContext } from './deploy-context.ts';
@@ -35,7 +35,7 @@ export async function reportPorts(
     // A vendor's image exposes the ports of all its features.
     const exposed = isDeployed && stack.built?.[key] ? exposedPortsOf(loaded.services.get(key)?.value.expose) : [];
     const expected = [...new Set([...published, ...routed, ...exposed])].map(
-      (port): ExpectedPort => ({
+      (port): ExpectedListener => ({
         port,
         kind: routed.includes(port) ? 'routed' : published.includes(port) ? 'published' : 'exposed',
       }),
@@ -44,7 +44,7 @@ export async function reportPorts(
     return runs && expected.length > 0 ? { name: `${stack.name}_${key}`, expected } : [];
   });
   if (services.length === 0 || context.signal.aborted || isSimulated(spec.spec.provider)) return;
-  async function check(name: string, expected: readonly ExpectedPort[]): Promise<readonly string[]> {
+  async function check(name: string, expected: readonly ExpectedListener[]): Promise<readonly string[]> {
     const cluster = await context.nodes();
     const { machine, container } = await findTask({ task: name }, cluster, context);
     const engine = engineOf(cluster.provider, request.cluster as ClusterName, machine, context.clock);

@@ -13,7 +13,7 @@ import type { DeployPlan } from './deploy-plan.ts';
  * that change are added from the stack's previous files. Pure.
  */
 
-export interface ServiceChange {
+export interface PlannedServiceChange {
   /** As in the Compose file. */
   readonly service: string;
   /** `update` restarts no task. `run` is a job that runs again. */
@@ -26,9 +26,9 @@ export function serviceChangesOf(
   plan: DeployPlan,
   differences: readonly Difference[],
   live: readonly ServiceView[],
-): readonly ServiceChange[] {
+): readonly PlannedServiceChange[] {
   const { stack, rendered, previous } = plan;
-  return differences.flatMap(({ sign, subject, change }): ServiceChange | [] => {
+  return differences.flatMap(({ sign, subject, change }): PlannedServiceChange | [] => {
     const desired = rendered.desired.services.find(({ name }) => subject === `service ${name}`);
     const running = live.find(
       ({ name, labels }) => subject === `service ${name}` && labels[STACK_LABEL] === stack.name,

@@ -2,7 +2,7 @@ import { posix } from 'node:path';
 import { isMap, isScalar, isSeq, parseDocument } from 'yaml';
 import { withBuiltImages } from '../../compose/built-images.ts';
 import { isWithin } from '../../compose/project/entries.ts';
-import type { Mount } from '../../compose/project/schema.ts';
+import type { ComposeMount } from '../../compose/project/schema.ts';
 import { projectPathOf } from '../../compose/translate/content.ts';
 import { type ComposeResources, composeProjectsOf } from '../../model/compose-project.ts';
 import { masksSource } from '../../model/data/source-mask.ts';
@@ -85,7 +85,7 @@ export function planTakeover(draft: Draft, found: ComposeObjects): Takeover | nu
   const services = new Map<string, { image: string | null; mounts: KeptMount[] }>();
   const volumes = new Map<string, string>();
   const [keptPaths, replacedPaths, imagePaths] = [new Set<string>(), new Set<string>(), new Set<string>()];
-  const declaredAt = (key: string, target: string): Partial<Mount> =>
+  const declaredAt = (key: string, target: string): Partial<ComposeMount> =>
     loaded.services.get(key)?.value.volumes?.find((each) => isSameTarget(each.target, target)) ?? {};
   const nodeBinds = new Map(
     containers.flatMap(({ service, mounts }) =>

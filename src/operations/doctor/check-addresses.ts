@@ -1,5 +1,5 @@
 import { type Network, overlap, parseNetwork } from '../../model/cluster-spec/network.ts';
-import type { Finding } from '../../model/finding.ts';
+import type { DoctorFinding } from '../../model/finding.ts';
 import type { EngineFacts } from '../../model/hosts/host-facts.ts';
 import { errorFinding, type LocalCluster, ok, warning } from './local-cluster.ts';
 
@@ -12,7 +12,7 @@ interface UsedRange {
 /**
  * Checks each cluster's subnets for overlap with the engine's networks, the host's routes and the other cluster specs.
  */
-export function checkAddresses(facts: EngineFacts, clusters: readonly LocalCluster[]): readonly Finding[] {
+export function checkAddresses(facts: EngineFacts, clusters: readonly LocalCluster[]): readonly DoctorFinding[] {
   return clusters.map((localCluster) => {
     const inUse = [...usedRanges(facts, localCluster), ...otherSubnets(localCluster, clusters)];
     return (
@@ -27,7 +27,7 @@ export function checkAddresses(facts: EngineFacts, clusters: readonly LocalClust
  * Checks the node network. Docker rejects a subnet that overlaps another of its networks, and overlapping host routes
  * would become unreachable.
  */
-function checkSubnet({ cluster, local }: LocalCluster, inUse: readonly UsedRange[]): Finding | null {
+function checkSubnet({ cluster, local }: LocalCluster, inUse: readonly UsedRange[]): DoctorFinding | null {
   const conflict = local.subnet === null ? null : firstOverlap(local.subnet, inUse);
   if (conflict === null) return null;
   const remediation = 'choose another spec.local.subnet, or omit it to let skep find a free subnet';
@@ -40,7 +40,7 @@ function checkSubnet({ cluster, local }: LocalCluster, inUse: readonly UsedRange
 }
 
 /** Checks the overlay address pools. Tasks cannot reach an external network that overlaps their overlay network. */
-function checkAddressPools({ cluster, addressPools }: LocalCluster, inUse: readonly UsedRange[]): Finding | null {
+function checkAddressPools({ cluster, addressPools }: LocalCluster, inUse: readonly UsedRange[]): DoctorFinding | null {
   for (const pool of addressPools) {
     const conflict = firstOverlap(pool, inUse);
     if (conflict === null) continue;
@@ -50,7 +50,7 @@ function checkAddressPools({ cluster, addressPools }: LocalCluster, inUse: reado
   return null;
 }
 
-function noOverlapFinding({ host }: EngineFacts, { cluster }: LocalCluster): Finding {
+function noOverlapFinding({ host }: EngineFacts, { cluster }: LocalCluster): DoctorFinding {
   if (host?.routes) return ok('addresses', "no overlap with this engine's networks or the host's routes", cluster);
   const message = "no overlap with networks of this engine; the host's routes are not known";
   return warning('addresses', message, "compare the subnets with the output of ip route on the engine's host", cluster);

@@ -1,6 +1,6 @@
 import { describeDuration } from '../../model/cluster-spec/duration.ts';
 import { ON_CONTROLLER_HOST, ON_SERVER } from '../../model/commands.ts';
-import type { Finding } from '../../model/finding.ts';
+import type { DoctorFinding } from '../../model/finding.ts';
 import type { EngineFacts, EngineProbeResult } from '../../model/hosts/host-facts.ts';
 import { plural } from '../../report/words.ts';
 import { errorFinding, type LocalCluster, ok, warning } from './local-cluster.ts';
@@ -14,7 +14,7 @@ const CLOCK_WARNING_MS = 5_000;
 const CLOCK_ERROR_MS = 3_600_000;
 
 /** Checks that the engine is reachable and compatible with skep. */
-export function checkEngine(probe: EngineProbeResult, clusters: readonly LocalCluster[]): readonly Finding[] {
+export function checkEngine(probe: EngineProbeResult, clusters: readonly LocalCluster[]): readonly DoctorFinding[] {
   if (!probe.answers) return [unreachableFinding(probe)];
   const { facts } = probe;
   return [
@@ -26,7 +26,7 @@ export function checkEngine(probe: EngineProbeResult, clusters: readonly LocalCl
   ];
 }
 
-function engineFinding({ operatingSystem, version, location, swarm }: EngineFacts): Finding {
+function engineFinding({ operatingSystem, version, location, swarm }: EngineFacts): DoctorFinding {
   const name = operatingSystem === '' ? '' : ` (${operatingSystem})`;
   const message = `Docker ${version} is running${name} at ${location}`;
   return swarm === null
@@ -44,7 +44,7 @@ export const describeMembership = ({ nodes }: NonNullable<EngineFacts['swarm']>)
 const NO_ENGINE_HINT =
   'only local clusters need an engine; provider simulated, validate and plan --observed work without one';
 
-function unreachableFinding({ why, isApiIncompatible }: Extract<EngineProbeResult, { answers: false }>): Finding {
+function unreachableFinding({ why, isApiIncompatible }: Extract<EngineProbeResult, { answers: false }>): DoctorFinding {
   if (isApiIncompatible)
     return errorFinding(
       'api',
@@ -60,7 +60,7 @@ function unreachableFinding({ why, isApiIncompatible }: Extract<EngineProbeResul
 /** All API versions are 1.x. */
 const minor = (version: string): number => Number(version.split('.')[1] ?? 0);
 
-function checkApiVersion({ api: engineApi, clientApi: skepApi }: EngineFacts): Finding {
+function checkApiVersion({ api: engineApi, clientApi: skepApi }: EngineFacts): DoctorFinding {
   const ranges = `the engine supports ${engineApi.lowest} to ${engineApi.highest}, skep ${skepApi.lowest} to ${skepApi.highest}`;
   if (minor(engineApi.highest) < minor(skepApi.lowest))
     return errorFinding('api', `the engine is too old: ${ranges}`, 'use Docker 20.10 or later');
@@ -70,7 +70,7 @@ function checkApiVersion({ api: engineApi, clientApi: skepApi }: EngineFacts): F
   return ok('api', `skep uses API ${negotiated} (${ranges})`);
 }
 
-function checkRootless({ rootless: isRootless }: EngineFacts): Finding {
+function checkRootless({ rootless: isRootless }: EngineFacts): DoctorFinding {
   if (!isRootless) return ok('rootless', 'the engine runs as root');
   return warning(
     'rootless',
@@ -83,7 +83,7 @@ function checkRootless({ rootless: isRootless }: EngineFacts): Finding {
 function checkCgroup(
   { cgroupVersion, cgroupDriver }: EngineFacts,
   clusters: readonly LocalCluster[],
-): readonly Finding[] {
+): readonly DoctorFinding[] {
   if (cgroupVersion === null)
     return [
       warning(
@@ -111,7 +111,7 @@ function checkCgroup(
 
 const NAMESPACE = { host: "the host's cgroup namespace", private: 'a private cgroup namespace' } as const;
 
-function checkClock({ clockAheadMs, clockErrorMs }: EngineFacts): Finding {
+function checkClock({ clockAheadMs, clockErrorMs }: EngineFacts): DoctorFinding {
   if (clockAheadMs === null)
     return warning(
       'clock',

@@ -1,4 +1,4 @@
-import type { Finding } from '../../model/finding.ts';
+import type { DoctorFinding } from '../../model/finding.ts';
 import type { DirectoryFacts, EnvironmentFacts, ProgramVersion } from './environment-facts.ts';
 import { errorFinding, ok, warning } from './local-cluster.ts';
 
@@ -12,7 +12,7 @@ const MIN_CLIENT_MAJOR_FOR_STACKS = 23;
 export function checkEnvironment(
   { dockerClient, git, directories }: EnvironmentFacts,
   hasStacks: boolean,
-): readonly Finding[] {
+): readonly DoctorFinding[] {
   return [
     hasFailed(dockerClient) ? unchecked('docker-client', dockerClient) : checkDockerClient(dockerClient, hasStacks),
     hasFailed(git)
@@ -31,10 +31,10 @@ export function checkEnvironment(
 const hasFailed = (version: ProgramVersion): version is { readonly failure: string } =>
   typeof version === 'object' && version !== null;
 
-const unchecked = (check: Finding['check'], { failure }: { readonly failure: string }): Finding =>
+const unchecked = (check: DoctorFinding['check'], { failure }: { readonly failure: string }): DoctorFinding =>
   warning(check, `not checked: ${failure}`, 'check that this user can run the binary');
 
-function checkDockerClient(version: string | null, hasStacks: boolean): Finding {
+function checkDockerClient(version: string | null, hasStacks: boolean): DoctorFinding {
   const notFound = 'docker not found on the PATH';
   if (!hasStacks)
     return version === null
@@ -51,7 +51,7 @@ function checkDockerClient(version: string | null, hasStacks: boolean): Finding 
 /** File systems with unreliable SQLite locking (sqlite.org/faq.html, question 5), by their Linux names. */
 const NETWORK_FILESYSTEMS = new Set(['nfs', 'smb', 'cifs', 'afs', 'ceph', '9p']);
 
-function checkDirectory({ role, path, writable, exists, filesystem }: DirectoryFacts): Finding {
+function checkDirectory({ role, path, writable, exists, filesystem }: DirectoryFacts): DoctorFinding {
   const message = `${role}: ${path}${exists ? '' : ' (not created yet)'}${filesystem === null ? '' : ` on ${filesystem}`}`;
   if (!writable && role !== 'specs')
     return errorFinding(

@@ -1,6 +1,6 @@
 import { sshCommandArguments } from '../../model/cluster-spec/ssh-destination.ts';
 import { DISABLE_LIVE_RESTORE, ON_CONTROLLER_HOST, ON_SERVER, SKEP } from '../../model/commands.ts';
-import type { Finding } from '../../model/finding.ts';
+import type { DoctorFinding } from '../../model/finding.ts';
 import type { FreeEngine, FreeServer } from '../../model/hosts/free-server.ts';
 import { formatList } from '../../model/network/detect-faults.ts';
 import { describeUnmaintainedEngines, UPGRADE_UNMAINTAINED_ENGINE } from './check-maintenance.ts';
@@ -10,7 +10,7 @@ import { errorFinding, ok, warning } from './local-cluster.ts';
 const MAX_CLOCK_SKEW_MS = 10_000;
 
 /** Checks whether servers can form a swarm. Pure. */
-export function checkFreeServers(servers: readonly FreeServer[]): readonly Finding[] {
+export function checkFreeServers(servers: readonly FreeServer[]): readonly DoctorFinding[] {
   const reachable = servers.flatMap(({ ssh, engine }) => (engine ? [{ ssh, engine }] : []));
   const engines = reachable.map(({ engine }) => engine);
   const [first] = reachable;
@@ -39,7 +39,7 @@ export function checkFreeServers(servers: readonly FreeServer[]): readonly Findi
 
 const UDP_UNCHECKED = 'UDP 7946 and 4789 were not checked: they respond only in a swarm';
 
-const checkLiveRestore = ({ hostname, isLiveRestoring }: FreeEngine): readonly Finding[] =>
+const checkLiveRestore = ({ hostname, isLiveRestoring }: FreeEngine): readonly DoctorFinding[] =>
   isLiveRestoring
     ? [
         errorFinding(
@@ -52,7 +52,7 @@ const checkLiveRestore = ({ hostname, isLiveRestoring }: FreeEngine): readonly F
 
 function checkExistingMembership(
   reachable: readonly { readonly ssh: string; readonly engine: FreeEngine }[],
-): readonly Finding[] {
+): readonly DoctorFinding[] {
   const members = reachable.filter(({ engine }) => engine.isInSwarm);
   const [first] = members;
   if (!first) return [];
@@ -62,7 +62,7 @@ function checkExistingMembership(
 }
 
 /** Compares the servers with each other: hostnames, clocks and Docker versions. */
-function checkConsistency(engines: readonly FreeEngine[]): readonly Finding[] {
+function checkConsistency(engines: readonly FreeEngine[]): readonly DoctorFinding[] {
   const names = engines.map(({ hostname }) => hostname);
   const duplicates = [...new Set(names.filter((name, i) => names.indexOf(name) !== i))];
   const clocks = [...engines].sort((a, b) => a.aheadMs - b.aheadMs);
@@ -101,9 +101,9 @@ function checkConsistency(engines: readonly FreeEngine[]): readonly Finding[] {
 }
 
 /** Reports each blocked port once, with all servers that could not reach it. */
-function checkSwarmPorts(engines: readonly FreeEngine[]): readonly Finding[] {
+function checkSwarmPorts(engines: readonly FreeEngine[]): readonly DoctorFinding[] {
   const probers = engines.filter(({ unreachablePorts }) => unreachablePorts !== null);
-  const findings = engines.flatMap((target): readonly Finding[] => {
+  const findings = engines.flatMap((target): readonly DoctorFinding[] => {
     const ports = [...new Set(probers.flatMap((source) => portsOf(source, target)))].sort((a, b) => a - b);
     return ports.map((port) => {
       const sources = probers.filter((source) => portsOf(source, target).includes(port));

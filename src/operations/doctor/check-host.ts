@@ -1,5 +1,5 @@
 import { ON_CONTROLLER_HOST, ON_SERVER } from '../../model/commands.ts';
-import type { Finding } from '../../model/finding.ts';
+import type { DoctorFinding } from '../../model/finding.ts';
 import { type EngineFacts, type HostFacts, KERNEL_MODULES, type KernelModule } from '../../model/hosts/host-facts.ts';
 import { inotifyInstancesFor, isInotifyLow } from '../../model/hosts/host-limits.ts';
 import { errorFinding, type LocalCluster, ok, warning } from './local-cluster.ts';
@@ -14,7 +14,7 @@ const NODE_DISK = 0.5 * GB;
 const MIN_FREE_DISK = 1 * GB;
 
 /** Checks that the host's kernel, disk and memory are sufficient for all these nodes. */
-export function checkHost(facts: EngineFacts, clusters: readonly LocalCluster[]): readonly Finding[] {
+export function checkHost(facts: EngineFacts, clusters: readonly LocalCluster[]): readonly DoctorFinding[] {
   const nodes = clusters.reduce((sum, cluster) => sum + cluster.nodes, 0);
   if (facts.host === null) {
     const message = `cannot check kernel modules, inotify limits or disk space: the engine runs on a different kernel`;
@@ -39,7 +39,7 @@ const MODULE_PURPOSE: Readonly<Record<KernelModule, string>> = {
  * The kernel loads overlay and vxlan on first use. For ip_vs, a node runs modprobe, which fails because nodes have no
  * module files.
  */
-function moduleFinding(name: KernelModule, state: HostFacts['modules'][KernelModule]): Finding {
+function moduleFinding(name: KernelModule, state: HostFacts['modules'][KernelModule]): DoctorFinding {
   const remediation = `${ON_CONTROLLER_HOST.loadModule(name)}; to load it at boot: ${ON_CONTROLLER_HOST.persistModule(name)}`;
   if (state === 'present') return ok('modules', `${name} is available`);
   if (state === 'unknown')
@@ -48,7 +48,7 @@ function moduleFinding(name: KernelModule, state: HostFacts['modules'][KernelMod
   return ok('modules', `${name} is available, loaded on first use`);
 }
 
-function checkInotify({ inotify: limits }: HostFacts, nodes: number): Finding {
+function checkInotify({ inotify: limits }: HostFacts, nodes: number): DoctorFinding {
   if (limits === null)
     return warning('inotify', 'cannot determine the inotify limits', ON_CONTROLLER_HOST.showLimits());
   const message = `per-user inotify limits: ${limits.instances} instances, ${limits.watches} watches`;
@@ -57,7 +57,7 @@ function checkInotify({ inotify: limits }: HostFacts, nodes: number): Finding {
   return warning('inotify', `${message}; ${nodes} nodes and other processes may need more`, remediation);
 }
 
-function checkDisk({ disk: space }: HostFacts, dataRoot: string, nodes: number): Finding {
+function checkDisk({ disk: space }: HostFacts, dataRoot: string, nodes: number): DoctorFinding {
   if (space === null)
     return warning(
       'disk',
@@ -73,7 +73,7 @@ function checkDisk({ disk: space }: HostFacts, dataRoot: string, nodes: number):
   return ok('disk', message);
 }
 
-function checkMemory({ host, memoryTotal }: EngineFacts, nodes: number): Finding {
+function checkMemory({ host, memoryTotal }: EngineFacts, nodes: number): DoctorFinding {
   const free = host?.memoryAvailable ?? null;
   const available = free ?? memoryTotal;
   const needed = nodes * NODE_MEMORY;

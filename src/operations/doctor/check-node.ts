@@ -1,10 +1,10 @@
 import { ON_CONTROLLER_HOST, SKEP } from '../../model/commands.ts';
-import type { Finding } from '../../model/finding.ts';
+import type { DoctorFinding } from '../../model/finding.ts';
 import type { NodeTestResult } from '../../model/hosts/host-facts.ts';
 import { errorFinding, type LocalCluster, ok, warning } from './local-cluster.ts';
 
 /** Evaluates the result of starting a test node with the spec's settings. */
-export function checkTestNode(result: NodeTestResult, { cluster, local }: LocalCluster): Finding {
+export function checkTestNode(result: NodeTestResult, { cluster, local }: LocalCluster): DoctorFinding {
   switch (result.kind) {
     case 'runs':
       return Object.keys(result.further).length === 0
@@ -41,7 +41,7 @@ export function checkTestNode(result: NodeTestResult, { cluster, local }: LocalC
  * An error for a declared cluster, because the engine would reject its nodes. Only a warning for the demo, which skep
  * generates with working settings.
  */
-function unprivilegedOnlyFinding(extraSettings: Readonly<Record<string, unknown>>, cluster: string | null): Finding {
+function unprivilegedOnlyFinding(extraSettings: Readonly<Record<string, unknown>>, cluster: string | null): DoctorFinding {
   const message = 'a node runs only in unprivileged mode';
   const fields = Object.entries(extraSettings).map(([field, value]) => `${field}: ${formatYamlValue(value)}`);
   const remediation = `set in spec.local: {${fields.join(', ')}}`;

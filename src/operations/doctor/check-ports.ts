@@ -1,12 +1,12 @@
 import { collide, type Publish, parsePublish } from '../../model/cluster-spec/publish.ts';
-import type { Finding } from '../../model/finding.ts';
+import type { DoctorFinding } from '../../model/finding.ts';
 import type { EngineFacts } from '../../model/hosts/host-facts.ts';
 import { errorFinding, type LocalCluster, ok, warning } from './local-cluster.ts';
 
 /**
  * Checks that the ports in `spec.local.publish` are free. A port bound by the cluster's own forwarder counts as free.
  */
-export function checkPublishedPorts(facts: EngineFacts, clusters: readonly LocalCluster[]): readonly Finding[] {
+export function checkPublishedPorts(facts: EngineFacts, clusters: readonly LocalCluster[]): readonly DoctorFinding[] {
   return clusters.flatMap((localCluster) => {
     const requested = localCluster.local.publish.flatMap((text) => parsePublish(text) ?? []);
     if (requested.length === 0) return [];
@@ -26,14 +26,14 @@ function portConflict(
   localCluster: LocalCluster,
   facts: EngineFacts,
   clusters: readonly LocalCluster[],
-): Finding | null {
+): DoctorFinding | null {
   const { hostPort } = publish;
   const toPublish = (address: string, port: number): Publish => ({
     ip: address === '0.0.0.0' ? null : address,
     hostPort: port,
     nodePort: port,
   });
-  const conflictWith = (owner: string): Finding =>
+  const conflictWith = (owner: string): DoctorFinding =>
     errorFinding(
       'ports',
       `port ${hostPort} is already used by ${owner}`,

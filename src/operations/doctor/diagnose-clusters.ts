@@ -1,5 +1,5 @@
 import { ownerOf } from '../../controller/store/owner.ts';
-import type { Finding } from '../../model/finding.ts';
+import type { DoctorFinding } from '../../model/finding.ts';
 import type { Paths } from '../../model/paths.ts';
 import { traitsOf } from '../../model/provider-traits.ts';
 import type { HostPreflight } from '../../providers/host-preflight.ts';
@@ -22,7 +22,7 @@ export async function diagnoseClusters(
   documents: readonly ClusterDocument[] | null,
   paths: Paths,
   context: DoctorDeps,
-): Promise<readonly Finding[]> {
+): Promise<readonly DoctorFinding[]> {
   const specs = documents?.map(({ spec }) => spec) ?? null;
   const hasStacks = (specs ?? []).some(({ spec: { stacks = [] } }) => stacks.length > 0);
   const environmentFindings = checkEnvironment(await readEnvironmentFacts(paths, context), hasStacks);
@@ -50,8 +50,8 @@ async function runProviderChecks(
   documents: readonly ClusterDocument[],
   paths: Paths,
   context: DoctorDeps,
-): Promise<readonly Finding[]> {
-  const findings: Finding[] = [];
+): Promise<readonly DoctorFinding[]> {
+  const findings: DoctorFinding[] = [];
   for (const document of documents.filter(({ spec }) => traitsOf(spec).hasPreflightChecks)) {
     const { spec } = document;
     const provider = await context.provider(spec.spec.provider, await ownerOf(null, paths, context), paths);
@@ -77,7 +77,7 @@ async function diagnoseHost(
   clusters: readonly LocalCluster[],
   isDeclared: boolean,
   signal: AbortSignal,
-): Promise<Finding[]> {
+): Promise<DoctorFinding[]> {
   const probe = await preflight.engine(signal);
   const findings = [...checkEngine(probe, clusters)];
   const isApiCompatible = !findings.some(({ check, level }) => check === 'api' && level === 'trouble');

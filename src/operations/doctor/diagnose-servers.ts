@@ -2,7 +2,7 @@ import { CliError, EXIT } from '../../base/exit.ts';
 import { ownerOf } from '../../controller/store/owner.ts';
 import { DESTINATION } from '../../model/cluster-spec/ssh-destination.ts';
 import type { SshSettings } from '../../model/cluster-spec/ssh-schema.ts';
-import type { Finding } from '../../model/finding.ts';
+import type { DoctorFinding } from '../../model/finding.ts';
 import type { Paths } from '../../model/paths.ts';
 import type { PreviewDeps } from '../preview/deps.ts';
 import { checkFreeServers } from './check-free-servers.ts';
@@ -13,7 +13,7 @@ export async function diagnoseServers(
   ssh: SshSettings,
   paths: Paths,
   context: PreviewDeps,
-): Promise<readonly Finding[]> {
+): Promise<readonly DoctorFinding[]> {
   const invalid = servers.find((server) => !DESTINATION.test(server) || /\.(ya?ml|json)$/i.test(server));
   if (invalid !== undefined)
     throw new CliError(`${invalid} is not an SSH destination: check files and clusters one at a time`, EXIT.badInput);

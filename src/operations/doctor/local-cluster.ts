@@ -1,6 +1,6 @@
 import { maxCountOf } from '../../model/cluster-spec/pool-count.ts';
 import type { ClusterSpec } from '../../model/cluster-spec/schema.ts';
-import type { Finding } from '../../model/finding.ts';
+import type { DoctorFinding } from '../../model/finding.ts';
 
 /** A local cluster to run on this host. */
 export interface LocalCluster {
@@ -17,7 +17,7 @@ export function localClusterOf({ metadata, spec }: ClusterSpec, cluster: string 
 }
 
 /** Constructors for findings. The remediation follows the message, as in the output. */
-export const ok = (check: Finding['check'], message: string, cluster: string | null = null): Finding => ({
+export const ok = (check: DoctorFinding['check'], message: string, cluster: string | null = null): DoctorFinding => ({
   check,
   level: 'ok',
   cluster,
@@ -25,14 +25,14 @@ export const ok = (check: Finding['check'], message: string, cluster: string | n
   cure: null,
 });
 export const warning = (
-  check: Finding['check'],
+  check: DoctorFinding['check'],
   message: string,
   remediation: string,
   cluster: string | null = null,
-): Finding => ({ check, level: 'warning', cluster, saw: message, cure: remediation });
+): DoctorFinding => ({ check, level: 'warning', cluster, saw: message, cure: remediation });
 export const errorFinding = (
-  check: Finding['check'],
+  check: DoctorFinding['check'],
   message: string,
   remediation: string,
   cluster: string | null = null,
-): Finding => ({ check, level: 'trouble', cluster, saw: message, cure: remediation });
+): DoctorFinding => ({ check, level: 'trouble', cluster, saw: message, cure: remediation });

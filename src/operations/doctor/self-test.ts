@@ -1,5 +1,5 @@
 import { ownerOf } from '../../controller/store/owner.ts';
-import type { Finding } from '../../model/finding.ts';
+import type { DoctorFinding } from '../../model/finding.ts';
 import type { ClusterName } from '../../model/ids.ts';
 import type { Paths } from '../../model/paths.ts';
 import { describeProblem } from '../../model/problem.ts';
@@ -22,7 +22,7 @@ export async function runSelfTest(
   document: ClusterDocument,
   paths: Paths,
   context: PreviewDeps,
-): Promise<readonly Finding[]> {
+): Promise<readonly DoctorFinding[]> {
   const cluster = document.spec.metadata.name as ClusterName;
   const provider = await context.provider(
     'aws',
@@ -46,7 +46,7 @@ export async function runSelfTest(
   }
 }
 
-const findingOf = ({ instance, ...result }: CheckResult, cluster: string): Finding => ({
+const findingOf = ({ instance, ...result }: CheckResult, cluster: string): DoctorFinding => ({
   check: 'aws',
   level: LEVEL[result.outcome],
   cluster,

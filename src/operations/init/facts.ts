@@ -1,5 +1,5 @@
 import { CliError } from '../../base/exit.ts';
-import type { InspectedServer } from '../../install/managers/inspect-server.ts';
+import type { CandidateServer } from '../../install/managers/inspect-server.ts';
 import type { SshSettings } from '../../model/cluster-spec/ssh-schema.ts';
 import type { Files } from '../../model/installed/file-set.ts';
 import type { EngineOffers } from '../../providers/provider.ts';
@@ -15,8 +15,8 @@ export interface InitFacts {
   /** The owner ID of this directory. */
   readonly owner: string;
   /** A manager of the swarm, or else the server that creates it. */
-  readonly manager: InspectedServer;
-  readonly others: readonly InspectedServer[];
+  readonly manager: CandidateServer;
+  readonly others: readonly CandidateServer[];
   /** The value of `--docker-version`. */
   readonly requestedVersion: string | null;
   /** For each server that needs Docker and has apt, by its SSH destination. */
@@ -30,7 +30,7 @@ export interface InitFacts {
 }
 
 /** A server with its address in the swarm. */
-export interface PlacedServer extends InspectedServer {
+export interface PlacedServer extends CandidateServer {
   readonly address: string;
 }
 

@@ -3,7 +3,7 @@ import { badInput, CliError } from '../../base/exit.ts';
 import { ownerOf } from '../../controller/store/owner.ts';
 import { probeReachability } from '../../install/managers/access.ts';
 import { findCopies, type Managers } from '../../install/managers/find-copies.ts';
-import { type InspectedServer, inspectServer } from '../../install/managers/inspect-server.ts';
+import { type CandidateServer, inspectServer } from '../../install/managers/inspect-server.ts';
 import { readFileSet } from '../../install/managers/manager-files.ts';
 import { whyNoRelease } from '../../install/managers/release-source.ts';
 import { failuresOf, type ServerAccess } from '../../install/managers/server-scripts.ts';
@@ -124,13 +124,13 @@ export async function inspect(request: InitRequest, paths: Paths, context: InitD
   const servers = await context.servers(document);
   try {
     const access = { cluster: cluster.name, servers, signal };
-    const found = new Map<string, InspectedServer>();
+    const found = new Map<string, CandidateServer>();
     const failures = await failuresOf(machines, async (machine) => {
       found.set(machine.ssh, await inspectServer(access, machine));
     });
     if (failures.length > 0) throw refusal(failures);
     const all = machines.flatMap(({ ssh }) => found.get(ssh) ?? []);
-    const isSame = (a: InspectedServer, b: InspectedServer): boolean =>
+    const isSame = (a: CandidateServer, b: CandidateServer): boolean =>
       a.name === b.name && a.route.address === b.route.address;
     const inspected = all.filter((server, i) => all.findIndex((other) => isSame(server, other)) === i);
     const manager = inspected.find(({ members }) => members.length > 0) ?? inspected[0];
@@ -195,7 +195,7 @@ async function installedFiles(managers: Managers, context: InitDeps): Promise<Fi
 async function probeAddresses(
   access: ServerAccess,
   manager: string,
-  others: readonly InspectedServer[],
+  others: readonly CandidateServer[],
 ): Promise<InitFacts['sources']> {
   const targets = others.flatMap(({ route, addresses }) =>
     addresses.map((address) => ({ ...route, name: address, address })),

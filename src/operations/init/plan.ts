@@ -1,4 +1,4 @@
-import type { InspectedServer } from '../../install/managers/inspect-server.ts';
+import type { CandidateServer } from '../../install/managers/inspect-server.ts';
 import { missingPrerequisites, snapServers } from '../../install/managers/prerequisites.ts';
 import { routesIn } from '../../install/managers/routes.ts';
 import { overlap, parseNetwork } from '../../model/cluster-spec/network.ts';
@@ -39,12 +39,12 @@ export function planInit(facts: InitFacts): InitPlan {
   const all = [manager, ...others];
   const spec = located?.document.spec?.spec;
   // A server may have joined just after the manager listed its nodes.
-  const isMember = ({ engine }: InspectedServer): boolean =>
+  const isMember = ({ engine }: CandidateServer): boolean =>
     manager.members.some(({ id }) => id === engine?.nodeId || engine?.managerIds.includes(id));
-  const isDeclared = (server: InspectedServer): boolean =>
+  const isDeclared = (server: CandidateServer): boolean =>
     spec ? (spec.hosts?.machines.some(({ ssh }) => ssh === server.route.ssh) ?? false) : isMember(server);
   // The controller repeats a join that has failed.
-  const isJoining = (server: InspectedServer): boolean =>
+  const isJoining = (server: CandidateServer): boolean =>
     server !== manager && isDeclared(server) && ['pending', 'error'].includes(server.engine?.swarm ?? '');
   assertNone([
     ...snapServers(all),
@@ -75,7 +75,7 @@ export function planInit(facts: InitFacts): InitPlan {
       .map((server) => `${server.name} is a manager, but is not in the spec: add it to spec.hosts.machines`),
   ]);
   const routes = routesIn(files ?? {}).filter(({ removedAt }) => removedAt === undefined);
-  const isUnsent = (server: InspectedServer): boolean => routes.every((route) => route.name !== server.name);
+  const isUnsent = (server: CandidateServer): boolean => routes.every((route) => route.name !== server.name);
   return {
     engine,
     mtu: chooseMtu(servers, engine.version),
@@ -91,10 +91,10 @@ export function planInit(facts: InitFacts): InitPlan {
 }
 
 /** The containers of a removed Docker may start with the new one. */
-const isBusy = ({ engine, oldData }: InspectedServer): boolean =>
+const isBusy = ({ engine, oldData }: CandidateServer): boolean =>
   engine ? engine.swarm === 'inactive' && engine.containers > 0 : (oldData?.containers ?? 0) > 0;
 
-function engineProblems(server: InspectedServer, isMember: boolean, manager: InspectedServer): readonly string[] {
+function engineProblems(server: CandidateServer, isMember: boolean, manager: CandidateServer): readonly string[] {
   const { name, engine, needsEngine, hasApt, hasSystemd, role, oldData } = server;
   if (needsEngine && !(hasApt && hasSystemd))
     return [`${name} has no Docker, and skep installs it only on Debian and Ubuntu with systemd: install it yourself`];
@@ -135,8 +135,8 @@ function ownershipProblems({ name, located, owner, manager }: InitFacts): readon
 
 function duplicateNames(
   { located, manager }: InitFacts,
-  newcomers: readonly InspectedServer[],
-  isMember: (server: InspectedServer) => boolean,
+  newcomers: readonly CandidateServer[],
+  isMember: (server: CandidateServer) => boolean,
 ): readonly string[] {
   const declared = located?.document.spec?.spec.hosts?.machines ?? [];
   return newcomers.flatMap((server, i) => {
@@ -166,11 +166,11 @@ function processorProblems(
 /** Chooses the best of the manager's addresses from which it reaches every other server. */
 function placeServers({ located, manager, others, sources }: InitFacts): InitPlan['servers'] {
   const declared = located?.document.spec?.spec.hosts?.machines ?? [];
-  const fixedAddressOf = ({ engine, route }: InspectedServer): string | undefined =>
+  const fixedAddressOf = ({ engine, route }: CandidateServer): string | undefined =>
     manager.members.find(({ id }) => id === engine?.nodeId)?.address ??
     declared.find(({ ssh }) => ssh === route.ssh)?.address ??
     undefined;
-  const addressOf = (server: InspectedServer, source: string): string | undefined =>
+  const addressOf = (server: CandidateServer, source: string): string | undefined =>
     fixedAddressOf(server) ??
     server.addresses.find(
       (address) => !manager.addresses.includes(address) && [source, ''].includes(sources.get(address) ?? 'none'),
@@ -197,7 +197,7 @@ function placeServers({ located, manager, others, sources }: InitFacts): InitPla
 }
 
 /** An overlay network hides the addresses that it overlaps from its containers. */
-function chooseAddressPool(servers: readonly InspectedServer[]): string {
+function chooseAddressPool(servers: readonly CandidateServer[]): string {
   const used = servers
     .flatMap(({ networks, addresses }) => [...networks, ...addresses])
     .flatMap((text) => parseNetwork(text.includes('/') ? text : `${text}/32`) ?? []);

@@ -4,7 +4,7 @@ import { type ClusterName, MANAGERS, type MachineId } from '../../model/ids.ts';
 import type { Paths } from '../../model/paths.ts';
 import type { Provider } from '../../providers/provider.ts';
 import type { ClusterRef } from '../../providers/refs.ts';
-import { appendTo, type Change, changeText } from '../../spec-files/change-spec.ts';
+import { appendTo, type SpecEdit, changeText } from '../../spec-files/change-spec.ts';
 import { findClusterSpec } from '../../spec-files/find-spec.ts';
 import { checkSpec, saveSpec } from '../../spec-files/save-spec.ts';
 import { adopt } from '../adopt/adopt.ts';
@@ -89,7 +89,7 @@ export const joinServers = (run: InitRun, targets: readonly PlacedServer[]): Pro
 export async function adoptSwarm({ facts, plan, paths, context }: InitRun, isDryRun: boolean): Promise<void> {
   const { name, ssh } = facts;
   // The spec gets the host keys that the operator saw.
-  const changesFor = (machines: readonly { readonly name: string }[]): readonly Change[] => [
+  const changesFor = (machines: readonly { readonly name: string }[]): readonly SpecEdit[] => [
     ...(plan.engine.isManaged ? [{ path: 'spec.engine.version', value: plan.engine.version }] : []),
     ...machines.flatMap((machine, i) => {
       const server = plan.servers.find((each) => each.name === machine.name);

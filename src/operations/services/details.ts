@@ -10,9 +10,9 @@ import {
   hasExited,
   isServing,
   newestFirst,
-  type PublishedPort,
+  type InspectedPort,
   type ServiceInspection,
-  type ServiceMount,
+  type InspectedMount,
   type TaskDetail,
   type TaskUsage,
   type UpdateState,
@@ -52,10 +52,10 @@ export interface ServiceDetails {
   readonly change: ServiceChange | null;
   /** Current tasks by replica, then exited tasks, newest first. */
   readonly tasks: readonly TaskDetail[];
-  readonly ports: readonly PublishedPort[];
+  readonly ports: readonly InspectedPort[];
   /** The cluster's endpoints that lead to this service. */
   readonly endpoints: readonly string[];
-  readonly mounts: readonly ServiceMount[];
+  readonly mounts: readonly InspectedMount[];
   readonly backup: NonNullable<ClusterStatus['backups']>[number] | null;
   readonly job: NonNullable<ClusterStatus['jobs']>[number] | null;
   /** Why a restart would be refused. Null if it would be attempted. */

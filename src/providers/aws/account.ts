@@ -13,9 +13,9 @@ import { withEc2 } from './ec2/with-ec2.ts';
 import { createAwsInfrastructure } from './infrastructure.ts';
 import { createSignedCalls } from './launcher/signed-call.ts';
 import { requireAgentReport } from './own-template/require-agent-report.ts';
-import { credentialsOf, type Role } from './role.ts';
+import { credentialsOf, type IamRole } from './role.ts';
 import { createStoredTemplates } from './s3/stored-templates.ts';
-import { createImages, type Images } from './ssm/images.ts';
+import { createImages, type AmiResolver } from './ssm/images.ts';
 import { type AgentPoller, createAgentPoller } from './swarm/agent-poller.ts';
 import { watchViews } from './swarm/hints.ts';
 import { TABLE_SWARM_TIMES } from './swarm/swarm-options.ts';
@@ -55,7 +55,7 @@ export interface Account {
   readonly table: Table;
   readonly autoscaling: AutoScalingClient;
   readonly cloudformation: CloudFormationClient;
-  readonly secret: Images['secret'];
+  readonly secret: AmiResolver['secret'];
   readonly sweep: (signal: AbortSignal) => ReturnType<ReturnType<typeof createSweeps>['read']>;
   readonly hints: Infrastructure['hints'];
   close(): void;
@@ -64,7 +64,7 @@ export interface Account {
 /** @param role null uses the SDK's default credential chain (files, environment, instance role) */
 export function createAccount(
   { owner, table: name, writer, specs, variable, clock, random, region }: AccountOptions,
-  role: Role | null,
+  role: IamRole | null,
 ): Account {
   const identity = { ...(region && { region }), ...(role && { credentials: credentialsOf(role) }) };
   const cloudformation = createCloudFormation(identity);

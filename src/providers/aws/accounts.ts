@@ -6,10 +6,10 @@ import type { Infrastructure } from '../infrastructure.ts';
 import type { Records } from '../records.ts';
 import type { SwarmRef } from '../refs.ts';
 import type { Account } from './account.ts';
-import type { Role } from './role.ts';
+import type { IamRole } from './role.ts';
 
 /** Resolves each cluster's AWS identity and table: skep's own, or those in the cluster spec. */
-export interface Accounts {
+export interface AwsAccounts {
   /** Routes each call to the cluster's account. `part` selects the interface that handles the call. */
   routed<T extends object>(part: (account: Account) => T): T;
   readonly hints: Infrastructure['hints'];
@@ -18,7 +18,7 @@ export interface Accounts {
 
 /** A cluster's role and table. A null field means skep's own. */
 interface AccountLocation {
-  readonly role: Role | null;
+  readonly role: IamRole | null;
   /** Table name. */
   readonly table: string | null;
 }
@@ -28,12 +28,12 @@ export interface AccountsOptions {
   readonly defaultAccount: Account;
   /** Name of the table of skep's own account. */
   readonly table: string;
-  readonly open: (role: Role, table: string) => Account;
+  readonly open: (role: IamRole, table: string) => Account;
   /** Used to find a cluster's account when the caller has only the cluster name. */
   readonly records: Pick<Records, 'read'>;
 }
 
-export function createAccounts({ defaultAccount, table: defaultTable, open, records }: AccountsOptions): Accounts {
+export function createAccounts({ defaultAccount, table: defaultTable, open, records }: AccountsOptions): AwsAccounts {
   const opened = new Map<string, Account>();
   const locations = new Map<ClusterName, AccountLocation>();
   const listeners: Parameters<Infrastructure['hints']>[] = [];

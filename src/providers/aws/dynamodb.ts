@@ -1,7 +1,7 @@
 import { DynamoDBClient } from '@aws-sdk/client-dynamodb';
 import { suppressNodeVersionWarning } from './node-support.ts';
 import { requestHandler } from './request-handler.ts';
-import type { Identity } from './role.ts';
+import type { ClientIdentity } from './role.ts';
 
 /** Attempts per request. Including the SDK's backoff, they fit within the table's call timeout. */
 const ATTEMPTS = 3;
@@ -12,7 +12,7 @@ const CONNECT_TIMEOUT_MS = 1_000;
 interface DynamoDbOptions {
   readonly attempts?: number;
   readonly region?: string;
-  readonly credentials?: Identity['credentials'];
+  readonly credentials?: ClientIdentity['credentials'];
 }
 
 /**

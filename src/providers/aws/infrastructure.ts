@@ -14,7 +14,7 @@ import { balancerOf, viewPorts } from './balancer/view.ts';
 import { createProtectionReader } from './cloudformation/protection.ts';
 import { removeStack } from './cloudformation/remove.ts';
 import { actionForStatus, describeWait, isCreateFailed } from './cloudformation/stack-status.ts';
-import { createMachinesObserver, type MachinesOptions } from './machines.ts';
+import { createMachinesObserver, type AwsMachinesOptions } from './machines.ts';
 import { ACCOUNT_STACK, isPoolStack } from './names.ts';
 import { createBoundGroups } from './own-template/bound-groups.ts';
 import { boundPools, hasCustomTemplate } from './own-template/own-stack.ts';
@@ -26,23 +26,23 @@ import { emptyGroup, type RemovalOptions, removeInstance } from './removal.ts';
 import type { StoredTemplates } from './s3/stored-templates.ts';
 import type { StackOptions } from './shipped/desired-stacks.ts';
 import { planStacks } from './shipped/plan-stacks.ts';
-import type { Images } from './ssm/images.ts';
+import type { AmiResolver } from './ssm/images.ts';
 import { imageOf } from './ssm/images.ts';
 import { type ClusterStack, stacksInReview, stacksOf, unmanagedStacksOf } from './stacks/cluster-stacks.ts';
 import { correctStack } from './stacks/correct.ts';
 import { previewStacks } from './stacks/preview.ts';
-import type { StackPlan } from './stacks/stack-plan.ts';
+import type { CloudFormationPlan } from './stacks/stack-plan.ts';
 import { type Refusal, viewDeletingStacks, viewStacks } from './stacks/view.ts';
 import { termOf } from './swarm/swarm-options.ts';
 import type { Sweep } from './sweeps.ts';
 
 /** Dependencies for managing the clusters of one account and region. */
-export interface AwsInfrastructureOptions extends StackOptions, ValuesOptions, MachinesOptions, RemovalOptions {
+export interface AwsInfrastructureOptions extends StackOptions, ValuesOptions, AwsMachinesOptions, RemovalOptions {
   readonly cloudformation: CloudFormationClient;
   /** The configured region. Rejects if none is set. */
   readonly region: () => Promise<string>;
   readonly sweep: (signal: AbortSignal) => AsyncResult<Sweep>;
-  readonly images: Pick<Images, 'named'>;
+  readonly images: Pick<AmiResolver, 'named'>;
   readonly templates: Pick<StoredTemplates, 'put'>;
   /** If omitted, the health of the load balancer's targets is not observed. */
   readonly portsWithoutTarget?: ReturnType<typeof createTargetHealthReader>;
@@ -66,7 +66,7 @@ interface ExistingStacks {
 
 /** The observed stacks, each paired with its desired state. */
 interface DesiredStacks {
-  readonly plans: readonly StackPlan[];
+  readonly plans: readonly CloudFormationPlan[];
   /** What each image reference currently resolves to. */
   readonly images: SharedInfrastructure['images'];
 }

@@ -9,7 +9,7 @@ import type { Leaving } from '../../model/swarm/leaving.ts';
 import type { ClusterRef } from '../refs.ts';
 import type { GroupInstance } from './autoscaling/groups.ts';
 import { createLaunchTimes } from './autoscaling/launches.ts';
-import type { Stack } from './cloudformation/stacks.ts';
+import type { DescribedStack } from './cloudformation/stacks.ts';
 import { callAws } from './problems.ts';
 import type { ClusterStack } from './stacks/cluster-stacks.ts';
 import type { AgentPoller, SeenReport } from './swarm/agent-poller.ts';
@@ -41,7 +41,7 @@ export const usableReportOf = (observed: SeenReport | null): Report | null =>
 /** Combines an instance with what its agent reports. */
 export function viewMachine(
   { id, zone, version, isInService, isHealthy }: GroupInstance,
-  stack: Stack,
+  stack: DescribedStack,
   observed: SeenReport | null,
   { pool, createdAt, now, isTerminating, failure }: InstanceContext,
 ): Machine {
@@ -79,10 +79,10 @@ function detailOf(isNotReporting: boolean, failure: BootFailure | null): string 
  * same hash, because CloudFormation also creates versions for changes that do not affect machines. Returns null if only
  * the agent can tell.
  */
-const hashOf = (version: string | null, { outputs }: Stack): string | null =>
+const hashOf = (version: string | null, { outputs }: DescribedStack): string | null =>
   version !== null && version === outputs?.LaunchTemplateVersion ? (outputs.MachineHash ?? null) : null;
 
-export interface MachinesOptions {
+export interface AwsMachinesOptions {
   readonly autoscaling: AutoScalingClient;
   readonly poller: AgentPoller;
   /** Returns the reported boot failure, or null, for each of `machines`. */
@@ -98,7 +98,7 @@ export interface MachinesOptions {
  * Observes the instances of a cluster's groups with their agents' reports. If an agent has not reported, checks for a
  * boot failure.
  */
-export function createMachinesObserver({ autoscaling, poller, bootFailures, clock }: MachinesOptions) {
+export function createMachinesObserver({ autoscaling, poller, bootFailures, clock }: AwsMachinesOptions) {
   const launches = createLaunchTimes(autoscaling);
 
   return async (

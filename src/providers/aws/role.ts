@@ -3,19 +3,19 @@ import type { fromTemporaryCredentials } from '@aws-sdk/credential-providers';
 type Credentials = ReturnType<typeof fromTemporaryCredentials>;
 
 /** An IAM role from a cluster spec. skep assumes it with the SDK's default credentials. */
-export interface Role {
+export interface IamRole {
   readonly arn: string;
   readonly externalId: string | null;
 }
 
 /** The credentials and the region of an SDK client. The SDK finds whichever is omitted. */
-export interface Identity {
+export interface ClientIdentity {
   readonly region?: string;
   readonly credentials?: Credentials;
 }
 
 /** The SDK refreshes these credentials a few minutes before they expire, so no restart is needed. */
-export function credentialsOf({ arn: RoleArn, externalId }: Role): Credentials {
+export function credentialsOf({ arn: RoleArn, externalId }: IamRole): Credentials {
   let provider: Promise<Credentials> | null = null;
   return async (identity) => {
     provider ??= load();

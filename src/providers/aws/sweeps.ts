@@ -5,7 +5,7 @@ import { withTimeout } from '../../base/limit.ts';
 import type { Result } from '../../base/result.ts';
 import type { Problem } from '../../model/problem.ts';
 import { type Group, listGroups } from './autoscaling/groups.ts';
-import { listStacks, readStack, type Stack } from './cloudformation/stacks.ts';
+import { listStacks, readStack, type DescribedStack } from './cloudformation/stacks.ts';
 import { isPoolStack } from './names.ts';
 import { callAws } from './problems.ts';
 
@@ -14,7 +14,7 @@ import { callAws } from './problems.ts';
  * whatever has disappeared from them was read a second time.
  */
 export interface Sweep {
-  readonly stacks: ReadonlyMap<string, Stack>;
+  readonly stacks: ReadonlyMap<string, DescribedStack>;
   readonly groups: ReadonlyMap<string, Group>;
 }
 
@@ -103,14 +103,14 @@ async function confirmStacks(
   return stacks;
 }
 
-const hasRegressed = (before: Stack, now: Stack): boolean =>
+const hasRegressed = (before: DescribedStack, now: DescribedStack): boolean =>
   (now.changedAt ?? 0) < (before.changedAt ?? 0) ||
   (['tags', 'parameters'] as const).some(
     (field) => Object.keys(now[field]).length === 0 && Object.keys(before[field]).length > 0,
   );
 
 /** Whether the listing lacks the group of a stack that has one, or may lack an instance that was not yet terminating. */
-function isGroupInDoubt({ status }: Stack, now: Group | undefined, before: Group | undefined): boolean {
+function isGroupInDoubt({ status }: DescribedStack, now: Group | undefined, before: Group | undefined): boolean {
   if (!now) return before !== undefined || /^(CREATE_COMPLETE|UPDATE_|DELETE_FAILED)/.test(status);
   // The first listing of a group has no predecessor to be compared with.
   return !before || missingIn(now, before).length > 0;

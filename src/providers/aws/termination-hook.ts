@@ -10,7 +10,7 @@ import type { Problem } from '../../model/problem.ts';
 import { suppressNodeVersionWarning } from './node-support.ts';
 import { callAws } from './problems.ts';
 import { requestHandler } from './request-handler.ts';
-import type { Identity } from './role.ts';
+import type { ClientIdentity } from './role.ts';
 
 /** The lifecycle hook that delays the termination of one instance. */
 export interface TerminationHook {
@@ -36,7 +36,7 @@ const CALL_TIMEOUT_MS = 15_000;
  * Uses the SDK's default credentials and endpoint, including `AWS_ENDPOINT_URL_AUTO_SCALING`.
  * @param region defaults to the SDK's region
  */
-export function createAutoScaling({ region, credentials }: Identity = {}): AutoScalingClient {
+export function createAutoScaling({ region, credentials }: ClientIdentity = {}): AutoScalingClient {
   suppressNodeVersionWarning();
   return new AutoScalingClient({
     ...(region === undefined ? {} : { region }),

@@ -1,24 +1,24 @@
-import type { Listing, Settings } from './program/protocol.ts';
+import type { MachineListing, MachineSettings } from './program/protocol.ts';
 
 /** Detects which cluster specs use the same cloud account, so that their clusters share one listing. */
-export interface Accounts {
+export interface CloudAccounts {
   /** Returns a key for the account that these settings select. */
-  of(program: string, settings: Settings): string;
+  of(program: string, settings: MachineSettings): string;
   /** Call this with each listing received for these settings. */
-  learn(program: string, settings: Settings, listing: Listing): void;
+  learn(program: string, settings: MachineSettings, listing: MachineListing): void;
 }
 
 /**
  * A plugin lists all machines of an account, but its settings may select the account, or the region on clouds that list
  * per region. Two sets of settings therefore share a listing only once their listings have had a machine in common.
  */
-export function createAccounts(): Accounts {
+export function createAccounts(): CloudAccounts {
   /** Account keys by plugin and settings. Set at the first non-empty listing. */
   const accountKeys = new Map<string, string>();
   /** The machine IDs of the last listing, by account key. */
   const machines = new Map<string, { readonly program: string; readonly ids: ReadonlySet<string> }>();
-  const keyOf = (program: string, settings: Settings): string => JSON.stringify([program, settings]);
-  const of = (program: string, settings: Settings): string => {
+  const keyOf = (program: string, settings: MachineSettings): string => JSON.stringify([program, settings]);
+  const of = (program: string, settings: MachineSettings): string => {
     const key = keyOf(program, settings);
     return accountKeys.get(key) ?? key;
   };

@@ -1,6 +1,6 @@
 import type { MachineClaim } from './machine-claim.ts';
 import { mayBeNode } from './machine-claim.ts';
-import type { ListedMachine } from './program/protocol.ts';
+import type { PluginMachine } from './program/protocol.ts';
 
 /** Whether a machine last reported being a swarm node. `silent`: it was unreachable. */
 export type NodeMembership = 'node' | 'no node' | 'silent';
@@ -11,16 +11,16 @@ const PREFERENCE: readonly (NodeMembership | undefined)[] = ['node', undefined, 
 /** The classification of the machines that the cloud lists under one name. */
 export interface Classified {
   /** The claimed machine. Null if it is not listed. */
-  readonly machine: ListedMachine | null;
+  readonly machine: PluginMachine | null;
   /** There are several machines, and none has confirmed that it is the node. None is deleted. */
   readonly isAmbiguous: boolean;
   /** Duplicate and partially created machines, which are deleted. */
-  readonly duplicates: readonly ListedMachine[];
+  readonly duplicates: readonly PluginMachine[];
   /**
    * Machines listed under the name of a node that is itself unlisted. They are retained until the node reappears or is
    * confirmed gone.
    */
-  readonly impostors: readonly ListedMachine[];
+  readonly impostors: readonly PluginMachine[];
 }
 
 /**
@@ -41,14 +41,14 @@ export interface Classified {
  */
 export function classify(
   claim: MachineClaim | undefined,
-  machines: readonly ListedMachine[],
+  machines: readonly PluginMachine[],
   memberships: ReadonlyMap<string, NodeMembership>,
 ): Classified {
-  const isClaimed = ({ id }: ListedMachine): boolean => id === claim?.id;
-  const isPartial = ({ state }: ListedMachine): boolean => state === 'failed';
-  const isNodeRemnant = (machine: ListedMachine): boolean =>
+  const isClaimed = ({ id }: PluginMachine): boolean => id === claim?.id;
+  const isPartial = ({ state }: PluginMachine): boolean => state === 'failed';
+  const isNodeRemnant = (machine: PluginMachine): boolean =>
     mayBeNode(claim) && (claim?.id === undefined || isClaimed(machine));
-  const preference = ({ id }: ListedMachine): number => PREFERENCE.indexOf(memberships.get(id));
+  const preference = ({ id }: PluginMachine): number => PREFERENCE.indexOf(memberships.get(id));
 
   const candidates = machines
     .filter((machine) => !isPartial(machine) || isNodeRemnant(machine))
@@ -60,7 +60,7 @@ export function classify(
         byAge(a, b),
     );
   const [best] = candidates;
-  const without = (retained: readonly ListedMachine[]) => machines.filter((machine) => !retained.includes(machine));
+  const without = (retained: readonly PluginMachine[]) => machines.filter((machine) => !retained.includes(machine));
   const certain = { isAmbiguous: false, impostors: [] };
   if (!best) return { ...certain, machine: null, duplicates: machines };
   if (isClaimed(best) || !mayBeNode(claim)) return { ...certain, machine: best, duplicates: without([best]) };
@@ -74,5 +74,5 @@ export function classify(
   return { machine: best, isAmbiguous: true, duplicates: [], impostors: [] };
 }
 
-const byAge = (a: ListedMachine, b: ListedMachine): number =>
+const byAge = (a: PluginMachine, b: PluginMachine): number =>
   (a.createdAt ?? '').localeCompare(b.createdAt ?? '') || a.id.localeCompare(b.id);

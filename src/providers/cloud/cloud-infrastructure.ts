@@ -12,16 +12,16 @@ import { createClaimReconciler } from './claim-reconciler.ts';
 import { type ClaimStore, createClaimStore } from './claim-store.ts';
 import type { Cloud } from './cloud.ts';
 import { createLivenessProbe, type LivenessProbeOptions } from './liveness-probe.ts';
-import { createMachines, type MachinesOptions } from './machines.ts';
-import { createObserve, type ObserveOptions } from './observe.ts';
+import { createMachines, type CloudMachinesOptions } from './machines.ts';
+import { createObserve, type CloudObserveOptions } from './observe.ts';
 import { createTracker, type Tracker } from './tracker.ts';
 import { orphansIn } from './unmanaged-machines.ts';
 import { createWatch } from './watch.ts';
 
 export interface CloudInfrastructureOptions
-  extends Pick<ObserveOptions, 'sshList' | 'visit'>,
+  extends Pick<CloudObserveOptions, 'sshList' | 'visit'>,
     Pick<LivenessProbeOptions, 'ping'>,
-    Pick<MachinesOptions, 'loginKeys' | 'startEngine' | 'ensureEngine' | 'isEngineOff'> {
+    Pick<CloudMachinesOptions, 'loginKeys' | 'startEngine' | 'ensureEngine' | 'isEngineOff'> {
   readonly owner: string;
   readonly cloud: Cloud;
   /** The store for machine claims. */

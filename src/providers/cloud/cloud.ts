@@ -7,13 +7,13 @@ import { createAccounts } from './accounts.ts';
 import { costOfMachine } from './prices.ts';
 import {
   type Catalog,
-  type Listing,
+  type MachineListing,
   type MutationResult,
   type PluginError,
   type PluginResponse,
-  type Request,
+  type PluginRequest,
   type Requester,
-  type Settings,
+  type MachineSettings,
   unclear,
 } from './program/protocol.ts';
 import { ownerTag } from './tags.ts';
@@ -54,7 +54,7 @@ export interface CloudOptions {
 export type PluginRunner = (
   program: string,
   requester: Requester,
-  request: Request,
+  request: PluginRequest,
   closing: AbortSignal,
 ) => Promise<PluginResponse>;
 
@@ -65,7 +65,7 @@ interface LastList {
   readonly isNew: boolean;
   /** When its cache lifetime starts: on completion, because a plugin may take longer than that lifetime. */
   readonly at: number;
-  readonly listing: Promise<Result<Listing, Problem>>;
+  readonly listing: Promise<Result<MachineListing, Problem>>;
   /** The earliest time at which the cloud accepts another request. */
   readonly notBefore?: number;
 }
@@ -77,7 +77,7 @@ export interface Cloud {
    * if the plugin reports them in time.
    * @param isNew do not reuse a listing that was used for planning
    */
-  list(block: CloudBlock, signal: AbortSignal, isNew?: boolean): Promise<Result<Listing, Problem>>;
+  list(block: CloudBlock, signal: AbortSignal, isNew?: boolean): Promise<Result<MachineListing, Problem>>;
   /**
    * Creates, starts or deletes a machine, or removes a cluster's remaining resources. Continues if the caller stops
    * waiting; only `close` cancels it.
@@ -85,8 +85,8 @@ export interface Cloud {
    */
   mutate(
     block: CloudBlock,
-    request: Exclude<Request, { do: 'list' | 'about' }>,
-    settings?: Settings,
+    request: Exclude<PluginRequest, { do: 'list' | 'about' }>,
+    settings?: MachineSettings,
   ): Promise<Result<MutationResult, Problem>>;
   /** Terminates the running plugins and waits for them to exit. */
   close(): Promise<void>;
@@ -101,14 +101,14 @@ export function createCloud({ owner, ask: runPlugin, clock }: CloudOptions): Clo
   /** By plugin, because the catalog is the same for all clusters. */
   const catalogs = new Map<string, { readonly at: number; readonly about: Promise<Catalog | null> }>();
 
-  async function send(program: string, settings: Settings, request: Request): Promise<PluginResponse> {
+  async function send(program: string, settings: MachineSettings, request: PluginRequest): Promise<PluginResponse> {
     const run = runPlugin(program, { owner: ownerTag(owner), settings }, request, closing.signal);
     running.add(run);
     return run.finally(() => running.delete(run));
   }
 
   /** Retries a request after the delay that a busy cloud specifies. */
-  async function sendWithRetry(program: string, settings: Settings, request: Request): Promise<PluginResponse> {
+  async function sendWithRetry(program: string, settings: MachineSettings, request: PluginRequest): Promise<PluginResponse> {
     const deadline = clock.monotonic() + BUSY_RETRY_BUDGET_MS[request.do];
     for (;;) {
       const response = await send(program, settings, request);
@@ -122,7 +122,7 @@ export function createCloud({ owner, ask: runPlugin, clock }: CloudOptions): Clo
     }
   }
 
-  async function fetchListing(program: string, settings: Settings): Promise<Result<Listing, Problem>> {
+  async function fetchListing(program: string, settings: MachineSettings): Promise<Result<MachineListing, Problem>> {
     const [response, about] = await Promise.all([
       sendWithRetry(program, settings, { do: 'list' }),
       catalogOf(program, settings),
@@ -134,7 +134,7 @@ export function createCloud({ owner, ask: runPlugin, clock }: CloudOptions): Clo
   }
 
   /** Returns null if the plugin does not report its catalog in time. */
-  async function catalogOf(program: string, settings: Settings): Promise<Catalog | null> {
+  async function catalogOf(program: string, settings: MachineSettings): Promise<Catalog | null> {
     const last = catalogs.get(program);
     const isFresh = last !== undefined && clock.monotonic() - last.at < CATALOG_TTL_MS;
     const entry = isFresh ? last : { at: clock.monotonic(), about: fetchCatalog(program, settings) };
@@ -146,7 +146,7 @@ export function createCloud({ owner, ask: runPlugin, clock }: CloudOptions): Clo
     return catalog;
   }
 
-  async function fetchCatalog(program: string, settings: Settings): Promise<Catalog | null> {
+  async function fetchCatalog(program: string, settings: MachineSettings): Promise<Catalog | null> {
     const response = await send(program, settings, { do: 'about' });
     return 'about' in response ? response.about : null;
   }
@@ -192,12 +192,12 @@ export function createCloud({ owner, ask: runPlugin, clock }: CloudOptions): Clo
   };
 }
 
-function withRetryAfter(listing: Result<Listing, Problem>, retryAfterMs: number): Result<Listing, Problem> {
+function withRetryAfter(listing: Result<MachineListing, Problem>, retryAfterMs: number): Result<MachineListing, Problem> {
   if (listing.ok || listing.problem.kind !== 'throttled') return listing;
   return fail({ ...listing.problem, retryAfterMs });
 }
 
-function withPrices(listing: Listing, catalog: Catalog): Listing {
+function withPrices(listing: MachineListing, catalog: Catalog): MachineListing {
   const machines = listing.machines.map((machine) => {
     const cost = costOfMachine(catalog, machine);
     return cost === null ? machine : { ...machine, cost };

@@ -4,7 +4,7 @@ import type { Machine } from '../../model/observed.ts';
 import type { LocalDataItem } from '../../model/swarm/local-data-item.ts';
 import type { ClusterRef } from '../refs.ts';
 import type { TrackedMachine } from './track-machines.ts';
-import type { Operation } from './tracker.ts';
+import type { MachineOperation } from './tracker.ts';
 
 /** How long an unreachable new machine is reported as booting. Clouds take up to two minutes. */
 const MAX_BOOT_MS = 180_000;
@@ -14,7 +14,7 @@ export interface MachineContext {
   /** Why the listing cannot be trusted. Null if it can. */
   readonly doubt: string | null;
   /** The operation in progress, if any. */
-  readonly operation: Operation | null;
+  readonly operation: MachineOperation | null;
   /** The machine was just created, so the listing may lack it. */
   readonly isNew: boolean;
   /** The machine was created, has been unlisted for a while, and never was a node. */

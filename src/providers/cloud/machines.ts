@@ -27,7 +27,7 @@ import { newHostKey } from './host-key.ts';
 import { isDeletionSettled, type MachineClaim } from './machine-claim.ts';
 import { tagsFor } from './tags.ts';
 import { deletable, type TrackedMachine } from './track-machines.ts';
-import type { Operation, Tracker } from './tracker.ts';
+import type { MachineOperation, Tracker } from './tracker.ts';
 import { userDataOf } from './user-data.ts';
 
 /** How long a reconciliation waits for the cloud. A later observation picks up the result. */
@@ -35,7 +35,7 @@ const MAX_WAIT_MS = 5_000;
 /** Headroom above the pools' maximum: one machine that is being replaced, and one that is partially created. */
 const EXTRA_MACHINES = 2;
 
-export interface MachinesOptions {
+export interface CloudMachinesOptions {
   readonly owner: string;
   readonly cloud: Cloud;
   readonly tracker: Tracker;
@@ -63,7 +63,7 @@ interface MachineInListing extends TrackedMachine {
 type Machines = Pick<Infrastructure, 'resize' | 'startMachine' | 'removeMachine'>;
 
 /** Creates, starts and deletes machines. Each claim is persisted before the request is sent to the cloud. */
-export function createMachines(options: MachinesOptions): Machines {
+export function createMachines(options: CloudMachinesOptions): Machines {
   const { owner, cloud, tracker, claimStore, loginKeys, startEngine, ensureEngine, isEngineOff } = options;
   const { clock, failpoint, closed } = options;
 
@@ -76,7 +76,7 @@ export function createMachines(options: MachinesOptions): Machines {
   async function runOperation(
     ref: ClusterRef,
     name: MachineId,
-    operation: Operation,
+    operation: MachineOperation,
     work: () => AsyncResult,
     signal: AbortSignal,
   ): AsyncResult {

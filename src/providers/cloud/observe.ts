@@ -22,7 +22,7 @@ const GONE_AFTER_MS = 30_000;
 /** Timeout for a machine that the cloud reports as stopped or deleted. A running engine responds in a tenth of this. */
 const STOPPED_MACHINE_TIMEOUT_MS = 1_000;
 
-export interface ObserveOptions {
+export interface CloudObserveOptions {
   readonly owner: string;
   /** The names of all cloud clusters that skep manages. */
   readonly clusters: () => Promise<readonly string[]>;
@@ -49,7 +49,7 @@ export interface Observe {
 }
 
 /** Merges the cloud's listing with the machines' own responses. */
-export function createObserve(options: ObserveOptions): Observe {
+export function createObserve(options: CloudObserveOptions): Observe {
   const { owner, clusters, tracker, sshList, watch, livenessProbe, visit, clock } = options;
   /** Since when each machine has been unlisted and unreachable (monotonic clock). */
   const missingSince = new Map<string, number>();

@@ -3,7 +3,7 @@ import type { ClusterSpec } from '../../model/cluster-spec/schema.ts';
 import { MANAGERS } from '../../model/ids.ts';
 import { priceOfNew } from '../../model/planned-cost.ts';
 import type { Cost, Prices } from '../../model/prices.ts';
-import type { Catalog, ListedMachine, Size } from './program/protocol.ts';
+import type { Catalog, PluginMachine, Size } from './program/protocol.ts';
 import type { TrackedMachine } from './track-machines.ts';
 
 /** A year has 8,760 hours. */
@@ -17,7 +17,7 @@ const isOfferedIn = (zone: string | null, size: Size): boolean =>
   zone === null || size.zone === null || size.zone === zone;
 
 /** A machine's cost. Null if unknown. */
-export function costOfMachine(catalog: Catalog, { size, zone }: Pick<ListedMachine, 'size' | 'zone'>): Cost | null {
+export function costOfMachine(catalog: Catalog, { size, zone }: Pick<PluginMachine, 'size' | 'zone'>): Cost | null {
   const found = catalog.sizes.find((entry) => entry.name === size && isOfferedIn(zone, entry));
   const perMonth = found ? monthlyPriceOf(found) : null;
   return found?.currency && perMonth !== null ? { perMonth, currency: found.currency } : null;

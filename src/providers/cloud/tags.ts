@@ -2,7 +2,7 @@ import { sha256 } from '../../model/hash.ts';
 import type { ClusterName } from '../../model/ids.ts';
 import type { MachineRequest } from '../../model/step.ts';
 import { fromBase32, toBase32 } from './base32.ts';
-import type { ListedMachine, Tags } from './program/protocol.ts';
+import type { PluginMachine, Tags } from './program/protocol.ts';
 
 /** The tags that are set on a machine at creation. */
 const TAG = {
@@ -55,7 +55,7 @@ export function tagsFor(
 }
 
 /** Parses a machine's tags. A missing tag yields an empty string. */
-export const parseTags = ({ tags }: Pick<ListedMachine, 'tags'>) => ({
+export const parseTags = ({ tags }: Pick<PluginMachine, 'tags'>) => ({
   owner: tags[TAG.owner] ?? '',
   cluster: tags[TAG.cluster] ?? '',
   pool: tags[TAG.pool] ?? '',

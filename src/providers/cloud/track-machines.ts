@@ -1,7 +1,7 @@
 import type { ClusterName, MachineId } from '../../model/ids.ts';
 import { classify, type NodeMembership } from './classify-machines.ts';
 import { isDeletionSettled, MAX_LISTING_LAG_MS, type MachineClaim, type StoredClaims } from './machine-claim.ts';
-import type { ListedMachine, Listing } from './program/protocol.ts';
+import type { PluginMachine, MachineListing } from './program/protocol.ts';
 import { ownerFromTag, ownerTag, parseTags } from './tags.ts';
 
 /** Compares the claimed machines with the cloud's listing. Pure. */
@@ -11,7 +11,7 @@ export interface TrackingFacts {
   readonly cluster: ClusterName;
   /** Null if nothing is stored yet. */
   readonly stored: StoredClaims | null;
-  readonly listing: Listing;
+  readonly listing: MachineListing;
   /** IDs of recently deleted machines, which a stale listing may still include. */
   readonly deleted: ReadonlySet<string>;
   /** IDs of machines that have been listed since this process started. */
@@ -29,7 +29,7 @@ export interface TrackingFacts {
 export interface TrackedMachine {
   readonly claim: MachineClaim;
   /** Null if the cloud does not list the machine. */
-  readonly listed: ListedMachine | null;
+  readonly listed: PluginMachine | null;
   /** Set if the cloud has another machine with this name, and either may be the node. */
   readonly isAmbiguous?: true;
 }
@@ -38,23 +38,23 @@ export interface TrackedMachine {
  * The machine to delete. Falls back to the claim's ID, because a listing may lack a created machine. Null if none is
  * known to have been created.
  */
-export const deletable = ({ claim: { id, name }, listed }: TrackedMachine): Pick<ListedMachine, 'id' | 'name'> | null =>
+export const deletable = ({ claim: { id, name }, listed }: TrackedMachine): Pick<PluginMachine, 'id' | 'name'> | null =>
   listed ?? (id === undefined ? null : { id, name });
 
 export interface TrackedMachines {
   /** The machines of this cluster, claimed or only listed. */
   readonly machines: readonly TrackedMachine[];
   /** Partially created and duplicate machines, which must be deleted. */
-  readonly duplicates: readonly ListedMachine[];
+  readonly duplicates: readonly PluginMachine[];
   /**
    * Machines listed under the name of a node that is itself unlisted. They are retained until the node reappears or is
    * confirmed gone.
    */
-  readonly impostors: readonly ListedMachine[];
+  readonly impostors: readonly PluginMachine[];
   /** The number of listed machines of this cluster, excluding those that the cloud reported as deleted. */
   readonly listedCount: number;
   /** Machines that were reported as deleted but are still listed: the listing is stale, or the deletion failed. */
-  readonly undeleted: readonly ListedMachine[];
+  readonly undeleted: readonly PluginMachine[];
   /** Other owners that have machines in a cluster with this name. */
   readonly others: readonly string[];
   /** Why the listing cannot be trusted. Null if it can. */
@@ -66,7 +66,7 @@ export interface TrackedMachines {
 export function trackMachines(facts: TrackingFacts): TrackedMachines {
   const { owner, cluster, stored, listing, deleted, answers, hasPendingRequest } = facts;
   const ofCluster = listing.machines.filter((machine) => parseTags(machine).cluster === cluster);
-  const isOwned = (machine: ListedMachine): boolean => parseTags(machine).owner === ownerTag(owner);
+  const isOwned = (machine: PluginMachine): boolean => parseTags(machine).owner === ownerTag(owner);
   const [owned, foreign] = [ofCluster.filter(isOwned), ofCluster.filter((machine) => !isOwned(machine))];
   const remaining = owned.filter(({ id, state }) => state !== 'deleting' && !deleted.has(id));
   const claims = stored?.claims ?? [];
@@ -100,7 +100,7 @@ export function trackMachines(facts: TrackingFacts): TrackedMachines {
 }
 
 /** Builds a claim from a machine's tags, if its claim was lost or the cloud created it very late. */
-function claimFrom(listed: ListedMachine): MachineClaim {
+function claimFrom(listed: PluginMachine): MachineClaim {
   const { pool, zone, hash } = parseTags(listed);
   const at = listed.createdAt === null ? 0 : Date.parse(listed.createdAt);
   const claim = { name: listed.name as MachineId, pool, zone, hash, at, isFound: true } as const;
@@ -108,11 +108,11 @@ function claimFrom(listed: ListedMachine): MachineClaim {
 }
 
 /** The listed fields that are persisted, in case a later listing lacks the machine. */
-export const listedFieldsOf = (claim: MachineClaim, { id, zone }: ListedMachine) =>
+export const listedFieldsOf = (claim: MachineClaim, { id, zone }: PluginMachine) =>
   ({ id, zone: zone ?? claim.zone, isListed: true }) as const;
 
 /** Whether the listing is from a different account than the last one that had the cluster's machines. */
-export const isDifferentAccount = (stored: StoredClaims | null, { account }: Listing): boolean =>
+export const isDifferentAccount = (stored: StoredClaims | null, { account }: MachineListing): boolean =>
   stored !== null && stored.account !== null && account !== null && stored.account !== account;
 
 /**

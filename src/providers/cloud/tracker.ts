@@ -9,14 +9,14 @@ import type { ClaimStore } from './claim-store.ts';
 import type { NodeMembership } from './classify-machines.ts';
 import type { Cloud } from './cloud.ts';
 import { MAX_LISTING_LAG_MS, type StoredClaims } from './machine-claim.ts';
-import type { ListedMachine, Listing } from './program/protocol.ts';
+import type { PluginMachine, MachineListing } from './program/protocol.ts';
 import { type TrackedMachines, trackMachines } from './track-machines.ts';
 
 /** A cluster's machines, according to its claims and the cloud's listing. */
 export interface ClusterMachines {
   readonly tracked: TrackedMachines;
   readonly stored: StoredClaims | null;
-  readonly listing: Listing;
+  readonly listing: MachineListing;
   /** Changes whenever the listing of the cluster's machines changes. */
   readonly fingerprint: string;
 }
@@ -31,14 +31,14 @@ export interface TrackerOptions {
 }
 
 /** An operation on a machine. */
-export type Operation = 'create' | 'install' | 'start' | 'delete';
+export type MachineOperation = 'create' | 'install' | 'start' | 'delete';
 
 /** In-memory state about machines, in addition to claims and listings. Losing it costs only time. */
 export interface Tracker {
   /** @param isNew require a fresh listing */
   read(ref: ClusterRef, signal: AbortSignal, isNew?: boolean): Promise<Result<ClusterMachines, Problem>>;
   /** The operation in progress on the machine, or null. */
-  operationOn(cluster: ClusterName, machine: MachineId): Operation | null;
+  operationOn(cluster: ClusterName, machine: MachineId): MachineOperation | null;
   /** Records a machine's own response, if the cloud has another machine with its name. */
   recordMembership(id: string, membership: NodeMembership): void;
   /** Whether the machine was just created, so that the listing may lack it. */
@@ -52,15 +52,15 @@ export interface Tracker {
    * Runs an operation on a machine, then triggers a reconciliation. Joins the same operation if it is in progress, and
    * waits for a different one to finish.
    */
-  runExclusive(cluster: ClusterName, machine: MachineId, kind: Operation, work: () => AsyncResult): AsyncResult;
+  runExclusive(cluster: ClusterName, machine: MachineId, kind: MachineOperation, work: () => AsyncResult): AsyncResult;
   /** Deletes a machine and all its resources. */
-  discard(ref: ClusterRef, machine: Pick<ListedMachine, 'id' | 'name'>): AsyncResult;
+  discard(ref: ClusterRef, machine: Pick<PluginMachine, 'id' | 'name'>): AsyncResult;
 }
 
 export function createTracker(options: TrackerOptions): Tracker {
   const { owner, cloud, claimStore, retriedAt, onHint, clock } = options;
   /** The operations in progress and the results of the last ones, by machine key. */
-  const running = new Map<string, { readonly kind: Operation; readonly done: AsyncResult }>();
+  const running = new Map<string, { readonly kind: MachineOperation; readonly done: AsyncResult }>();
   const finished = new Map<string, { readonly at: number; readonly problem: Problem | null }>();
   /** Deletion times by machine ID. */
   const deleted = new Map<string, number>();

@@ -1,13 +1,13 @@
 import type { UnmanagedResource } from '../../model/observed.ts';
 import { costText } from '../../model/prices.ts';
-import type { ListedMachine } from './program/protocol.ts';
+import type { PluginMachine } from './program/protocol.ts';
 import { ownerFromTag, ownerTag, parseTags } from './tags.ts';
 
 /** Machines that have skep's tags but that skep does not manage. */
 
 /** Machines that another owner created for a cluster of the same name. */
 export const foreignMachinesIn = (
-  machines: readonly ListedMachine[],
+  machines: readonly PluginMachine[],
   owner: string,
   cluster: string,
 ): readonly UnmanagedResource[] =>
@@ -20,7 +20,7 @@ export const foreignMachinesIn = (
 
 /** This owner's machines that are still billed but belong to no cluster. */
 export const orphansIn = (
-  machines: readonly ListedMachine[],
+  machines: readonly PluginMachine[],
   owner: string,
   isCluster: (name: string) => boolean,
 ): readonly UnmanagedResource[] =>
@@ -34,4 +34,4 @@ export const orphansIn = (
       return { what: nameOf(machine), why: reason };
     });
 
-const nameOf = ({ name, id }: ListedMachine): string => `machine ${name} (${id})`;
+const nameOf = ({ name, id }: PluginMachine): string => `machine ${name} (${id})`;

@@ -7,7 +7,7 @@ import type { Claim } from '../../model/hosts/observed-host.ts';
 import type { ClusterName } from '../../model/ids.ts';
 import type { MachineRequest } from '../../model/step.ts';
 import { LABEL } from '../../model/swarm/labels.ts';
-import type { Connections } from '../remote/connections.ts';
+import type { RemoteConnections } from '../remote/connections.ts';
 import type { Inventory } from '../remote/inventory.ts';
 
 /**
@@ -67,7 +67,7 @@ export const unclaim = (engine: Engine, signal: AbortSignal): Promise<void> =>
   removeVolume(engine, CLAIM_VOLUME, signal);
 
 /** Implements the claim methods of `Inventory` for the shared SSH provider code. */
-export const createClaims = (connections: Connections, owner: string, clock: Clock): Omit<Inventory, 'declare'> => ({
+export const createClaims = (connections: RemoteConnections, owner: string, clock: Clock): Omit<Inventory, 'declare'> => ({
   async claims(cluster, { hosts, ...swarm }, signal) {
     const undetermined = hosts.filter((host) => needsClaim(host, swarm));
     const lookups = undetermined.map(async ({ id }) => {

@@ -8,7 +8,7 @@ import { type AsyncResult, refused } from '../../model/problem.ts';
 import type { MachineRequest } from '../../model/step.ts';
 import type { Infrastructure } from '../infrastructure.ts';
 import type { ClusterRef } from '../refs.ts';
-import type { Connections } from '../remote/connections.ts';
+import type { RemoteConnections } from '../remote/connections.ts';
 import type { EnsureEngine } from '../remote/engine/ensure-engine.ts';
 import { mayLeave } from '../remote/may-leave.ts';
 import type { HostRecords } from '../remote/record.ts';
@@ -21,10 +21,10 @@ import { claim, readClaim, unclaim } from './claims.ts';
 const LEAVE_TIMEOUT_MS = 15_000;
 const INFO_TIMEOUT_MS = 5_000;
 
-export interface MachinesOptions {
+export interface HostMachinesOptions {
   readonly owner: string;
   readonly sshMachines: SshMachines;
-  readonly connections: Connections;
+  readonly connections: RemoteConnections;
   readonly ensureEngine: EnsureEngine;
   readonly refusals: Refusals;
   readonly exclude: HostRecords['exclude'];
@@ -35,7 +35,7 @@ export interface MachinesOptions {
 type Machines = Pick<Infrastructure, 'resize' | 'removeMachine' | 'destroy'>;
 
 /** skep never creates or deletes hosts. It claims them, and later releases them with their data intact. */
-export function createMachines(options: MachinesOptions): Machines {
+export function createMachines(options: HostMachinesOptions): Machines {
   const { owner, sshMachines, connections, ensureEngine, refusals, exclude, clock, failpoint } = options;
 
   async function acquire(ref: ClusterRef, request: MachineRequest, signal: AbortSignal): AsyncResult {

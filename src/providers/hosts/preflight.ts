@@ -7,7 +7,7 @@ import type { MachinePreflight } from '../../model/hosts/survey.ts';
 import type { ClusterName, MachineId } from '../../model/ids.ts';
 import { detailOf } from '../../model/problem.ts';
 import type { ClusterDocument } from '../refs.ts';
-import type { Connections } from '../remote/connections.ts';
+import type { RemoteConnections } from '../remote/connections.ts';
 import type { UpgradeBlockers } from '../remote/engine/upgrade-blockers.ts';
 import { sshCommandLine, sshTargetOf } from '../remote/ssh/ssh-args.ts';
 import type { Tunnels } from '../remote/ssh/tunnels.ts';
@@ -24,7 +24,7 @@ interface ExtendedInfo extends Info {
 export interface PreflightOptions {
   readonly declare: Declare;
   readonly sshMachines: SshMachines;
-  readonly connections: Connections;
+  readonly connections: RemoteConnections;
   readonly tunnels: Tunnels;
   readonly blockers: UpgradeBlockers;
 }

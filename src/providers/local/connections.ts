@@ -1,10 +1,10 @@
 import type { Clock } from '../../base/clock.ts';
 import { createEngine, type Engine } from '../../docker/engine.ts';
 import type { ClusterName, MachineId } from '../../model/ids.ts';
-import type { Dial } from './dial.ts';
+import type { MachineDial } from './dial.ts';
 
 /** Connections to the engines inside the machines, opened on first use and cached. Reopening one costs 0.1 s. */
-export interface Connections {
+export interface LocalConnections {
   to(cluster: ClusterName, machine: MachineId): Engine;
   /** Whether the engine responded to the last call. */
   isResponsive(machine: MachineId): boolean;
@@ -21,7 +21,7 @@ interface Connection {
   responsive: boolean;
 }
 
-export function createConnections(dial: Dial, clock: Clock): Connections {
+export function createConnections(dial: MachineDial, clock: Clock): LocalConnections {
   const open = new Map<MachineId, Connection>();
   function forget(machine: MachineId): void {
     open.get(machine)?.engine.close();

@@ -16,9 +16,9 @@ const MAX_CONCURRENT_DIALS = 8;
 const DIAL_TIMEOUT_MS = 5_000;
 
 /** Opens a stream to the engine inside a machine, through the host's engine. No port is opened. */
-export type Dial = (machine: MachineId, signal: AbortSignal) => Promise<Duplex>;
+export type MachineDial = (machine: MachineId, signal: AbortSignal) => Promise<Duplex>;
 
-export function createDial(host: Engine, clock: Clock): Dial {
+export function createDial(host: Engine, clock: Clock): MachineDial {
   const gate = createGate(MAX_CONCURRENT_DIALS);
   return (machine, signal) =>
     gate(

@@ -6,7 +6,7 @@ import { parsePublish } from '../../model/cluster-spec/publish.ts';
  */
 const FIRST_PORT = 20_000;
 
-export interface PublishedPort {
+export interface ForwardedPort {
   readonly ip: string;
   readonly hostPort: number;
   readonly nodePort: number;
@@ -14,7 +14,7 @@ export interface PublishedPort {
   readonly port: number;
 }
 
-export function parsePublishedPorts(publish: readonly string[]): readonly PublishedPort[] {
+export function parsePublishedPorts(publish: readonly string[]): readonly ForwardedPort[] {
   return publish.flatMap((text, i) => {
     const parsed = parsePublish(text);
     return parsed ? [{ ...parsed, ip: parsed.ip ?? '', port: FIRST_PORT + i }] : [];

@@ -22,7 +22,7 @@ const TAG_TIMEOUT_MS = 30_000;
 /** Maximum concurrent image loads. Each reads from and unpacks to the host's disk. */
 const MAX_CONCURRENT_LOADS = 3;
 
-export interface Images {
+export interface MachineImages {
   /** Ensures that the host's engine has the node image, and starts a pull if not. */
   ensure(ref: ClusterRef, signal: AbortSignal): Promise<Result<void, Problem>>;
   /** The IDs of the host's images, by reference. Missing images are omitted. */
@@ -39,7 +39,7 @@ export interface ImagesOptions {
   readonly failpoint: Failpoint;
 }
 
-export function createImages({ host, clock, closed, onPulled, failpoint }: ImagesOptions): Images {
+export function createImages({ host, clock, closed, onPulled, failpoint }: ImagesOptions): MachineImages {
   const pulls = new Map<string, Promise<Result<void, Problem>>>();
   const loadGate = createGate(MAX_CONCURRENT_LOADS);
 

@@ -13,7 +13,7 @@ import type { MachineRequest } from '../../model/step.ts';
 import { LABEL } from '../../model/swarm/labels.ts';
 import type { Infrastructure } from '../infrastructure.ts';
 import type { ClusterRef } from '../refs.ts';
-import type { Images } from './images.ts';
+import type { MachineImages } from './images.ts';
 import { machineOptions } from './machine-options.ts';
 import { belongsToCluster, type Labels, labelsOf, networkName } from './names.ts';
 import { type ContainerRow, listContainers, listVolumes, type NetworkRow, nameOf } from './resources.ts';
@@ -33,18 +33,18 @@ const DISK_REMOVAL_TIMEOUT_MS = 60_000;
 const INSPECT_ATTEMPTS = 20;
 const INSPECT_RETRY_MS = 100;
 
-export interface MachinesOptions {
+export interface LocalMachinesOptions {
   readonly host: Engine;
   readonly owner: string;
   readonly clock: Clock;
-  readonly images: Images;
+  readonly images: MachineImages;
   readonly failpoint: Failpoint;
   /** Called before a machine is removed. */
   readonly forget: (machine: MachineId) => void;
 }
 
 type Machines = Pick<Infrastructure, 'resize' | 'startMachine' | 'removeMachine'>;
-export function createMachines({ host, owner, clock, images, failpoint, forget }: MachinesOptions): Machines {
+export function createMachines({ host, owner, clock, images, failpoint, forget }: LocalMachinesOptions): Machines {
   const reservations = new Map<ClusterName, Reservations>();
 
   async function allocateAddresses(ref: ClusterRef, requests: readonly MachineRequest[], signal: AbortSignal) {

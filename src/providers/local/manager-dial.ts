@@ -5,8 +5,8 @@ import { tryEngineCall } from '../../docker/problems.ts';
 import type { ClusterName } from '../../model/ids.ts';
 import type { Problem } from '../../model/problem.ts';
 import { readEngineView } from '../swarm/engine-view.ts';
-import type { Connections } from './connections.ts';
-import type { Dial } from './dial.ts';
+import type { LocalConnections } from './connections.ts';
+import type { MachineDial } from './dial.ts';
 import { asMachineId, labelsOf } from './names.ts';
 import { listContainers, nameOf } from './resources.ts';
 
@@ -16,8 +16,8 @@ const INFO_TIMEOUT_MS = 3_000;
 interface DialDependencies {
   readonly host: Engine;
   readonly owner: string;
-  readonly connections: Connections;
-  readonly dial: Dial;
+  readonly connections: LocalConnections;
+  readonly dial: MachineDial;
 }
 
 /** Opens a new stream to the engine of the first manager that reports no error, or else of the first manager. */

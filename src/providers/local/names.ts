@@ -1,7 +1,7 @@
 import type { ClusterName, MachineId } from '../../model/ids.ts';
 import { LABEL } from '../../model/swarm/labels.ts';
 
-export type Kind = 'machine' | 'disk' | 'network' | 'forwarder' | 'port' | 'record';
+export type ResourceKind = 'machine' | 'disk' | 'network' | 'forwarder' | 'port' | 'record';
 
 export const networkName = (cluster: ClusterName): string => `skep-${cluster}`;
 /** The inverse of `networkName`. Undefined for any other name. */
@@ -12,12 +12,12 @@ export const recordName = (cluster: ClusterName, revision: number): string => `s
 
 export type Labels = Readonly<Record<string, string>>;
 
-export function labelsOf(owner: string, cluster: ClusterName, kind: Kind, extra: Labels = {}): Labels {
+export function labelsOf(owner: string, cluster: ClusterName, kind: ResourceKind, extra: Labels = {}): Labels {
   return { [LABEL.owner]: owner, [LABEL.cluster]: cluster, [LABEL.kind]: kind, ...extra };
 }
 
 /** Also matches `kind`, if given. */
-export function belongsToCluster(labels: Labels | null, owner: string, cluster: ClusterName, kind?: Kind): boolean {
+export function belongsToCluster(labels: Labels | null, owner: string, cluster: ClusterName, kind?: ResourceKind): boolean {
   return (
     labels?.[LABEL.owner] === owner &&
     labels[LABEL.cluster] === cluster &&

@@ -15,10 +15,10 @@ import { readEngineView } from '../swarm/engine-view.ts';
 import { readViewOrLeaderless } from '../swarm/leaderless.ts';
 import { listLocalData } from '../swarm/list-local-data.ts';
 import type { SwarmEvents } from '../swarm/swarm-events.ts';
-import type { Connections } from './connections.ts';
+import type { LocalConnections } from './connections.ts';
 import type { FollowedPorts } from './followed-ports.ts';
 import type { Forwarder } from './forwarder.ts';
-import type { Images } from './images.ts';
+import type { MachineImages } from './images.ts';
 import { asMachineId, belongsToCluster, labelsOf, networkName, poolInName } from './names.ts';
 import type { Readiness } from './readiness.ts';
 import {
@@ -38,14 +38,14 @@ const MAX_BOOT_MS = 120_000;
 /** Timeout per machine. Up to forty other connections may be opened before its own (3–4 s on two cores). */
 const ENGINE_TIMEOUT_MS = 8_000;
 
-export interface ObserveOptions {
+export interface LocalObserveOptions {
   readonly host: Engine;
   readonly owner: string;
   readonly clock: Clock;
-  readonly images: Images;
+  readonly images: MachineImages;
   readonly forwarder: Forwarder;
   readonly followedPorts: Pick<FollowedPorts, 'view'>;
-  readonly connections: Connections;
+  readonly connections: LocalConnections;
   readonly readiness: Readiness;
   readonly hints: Hints<ClusterName>;
   readonly swarmEvents: SwarmEvents;
@@ -58,7 +58,7 @@ type Observe = (ref: ClusterRef, signal: AbortSignal) => Promise<Result<Infrastr
 /**
  * Observes in two rounds: lists the resources on the host's engine, then queries all the machines' engines in parallel.
  */
-export function createObserve(options: ObserveOptions): Observe {
+export function createObserve(options: LocalObserveOptions): Observe {
   const { host, owner, clock, images, forwarder, followedPorts, connections, readiness, hints } = options;
   const { swarmEvents, managed } = options;
   const observedClusters = new Set<ClusterName>();

@@ -8,14 +8,14 @@ import type { Provider } from '../provider.ts';
 import { examineMachines } from '../swarm/network/examine-networks.ts';
 import { networkScript } from '../swarm/network/network-script.ts';
 import { parseFindings } from '../swarm/network/parse-findings.ts';
-import type { Connections } from './connections.ts';
+import type { LocalConnections } from './connections.ts';
 
 /** The same timeout as for a server reached over SSH. */
 const PROBE_TIMEOUT_MS = 30_000;
 
 /** Runs the network probes in a shell in each node's container. */
 export const createNetworkProbe =
-  (host: Engine, connections: Connections, clock: Clock): NonNullable<Provider['probeNetworks']> =>
+  (host: Engine, connections: LocalConnections, clock: Clock): NonNullable<Provider['probeNetworks']> =>
   (cluster, machines, signal) =>
     examineMachines(
       machines,

@@ -2,7 +2,7 @@ import type { Clock } from '../../base/clock.ts';
 import { createGate } from '../../base/gate.ts';
 import type { Engine } from '../../docker/engine.ts';
 import type { ClusterName, MachineId } from '../../model/ids.ts';
-import type { Connections } from './connections.ts';
+import type { LocalConnections } from './connections.ts';
 import { asMachineId } from './names.ts';
 import { type ContainerRow, nameOf } from './resources.ts';
 
@@ -33,7 +33,7 @@ export interface Readiness {
 export interface ReadinessOptions {
   readonly host: Engine;
   readonly clock: Clock;
-  readonly connections: Connections;
+  readonly connections: LocalConnections;
   readonly closed: AbortSignal;
   readonly onReady: (cluster: ClusterName) => void;
 }

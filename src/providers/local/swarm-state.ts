@@ -8,7 +8,7 @@ import type { ClusterName, MachineId } from '../../model/ids.ts';
 import { type Problem, refused } from '../../model/problem.ts';
 import type { Infrastructure } from '../infrastructure.ts';
 import { isLocked, isManagerCertificate, unlockKeyFile } from '../swarm/manager-key.ts';
-import type { MachinesOptions } from './machines.ts';
+import type { LocalMachinesOptions } from './machines.ts';
 import { belongsToCluster, type Labels } from './names.ts';
 
 /** Where an engine stores its swarm state (Docker documentation, "Back up the swarm"). */
@@ -42,7 +42,7 @@ interface SwarmStates
 }
 
 /** Stops machines, and reads or writes the swarm state on the disks of stopped machines, as Docker documents it. */
-export function createSwarmStates({ host, owner, forget, failpoint }: MachinesOptions): SwarmStates {
+export function createSwarmStates({ host, owner, forget, failpoint }: LocalMachinesOptions): SwarmStates {
   /** Whether the machine is running. Fails if it does not belong to the cluster. */
   async function isRunning(
     cluster: ClusterName,

@@ -5,7 +5,7 @@ import type { ClusterRef } from '../refs.ts';
 import { belongsToCluster, isMachineName, networkName } from './names.ts';
 import { type ContainerRow, type NetworkRow, nameOf } from './resources.ts';
 
-export interface Listing {
+export interface ResourceListing {
   /** Containers with the cluster's label, with names like those of its machines, or on its network. */
   readonly containers: readonly ContainerRow[];
   readonly networks: readonly NetworkRow[];
@@ -19,7 +19,7 @@ export interface Listing {
 export function unmanagedResourcesOf(
   { cluster, spec }: ClusterRef,
   owner: string,
-  listing: Listing,
+  listing: ResourceListing,
 ): readonly UnmanagedResource[] {
   const network = networkName(cluster);
   const pools = ['managers', ...spec.spec.workers.map((pool) => pool.name)];

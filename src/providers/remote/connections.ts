@@ -12,7 +12,7 @@ import type { Tunnels } from './ssh/tunnels.ts';
 const KEEP_ALIVE_CONNECTIONS = 4;
 
 /** Engine clients for hosts. A client is replaced when its host's SSH settings change. */
-export interface Connections {
+export interface RemoteConnections {
   to(cluster: ClusterName, machine: MachineId): Engine;
   /**
    * Resolves when the first connection attempt to an engine has succeeded or failed. Connecting to a hundred hosts
@@ -23,10 +23,10 @@ export interface Connections {
   close(): void;
 }
 
-export function createConnections(sshMachines: SshMachines, tunnels: Tunnels, clock: Clock): Connections {
+export function createConnections(sshMachines: SshMachines, tunnels: Tunnels, clock: Clock): RemoteConnections {
   const open = new Map<string, { readonly engine: Engine; readonly sshMachine: SshMachine | null }>();
   const attempted = new WeakSet<Engine>();
-  const connections: Connections = {
+  const connections: RemoteConnections = {
     async awaitFirstAttempt(cluster, machine, signal) {
       const engine = connections.to(cluster, machine);
       const sshMachine = sshMachines.find(cluster, machine);

@@ -11,7 +11,7 @@ import { classifyReturnedManager, type LostManagerStates, type SurvivingSwarm } 
 import type { SwarmRef } from '../refs.ts';
 import type { Info } from '../swarm/engine-view.ts';
 import type { Swarm } from '../swarm-control.ts';
-import type { Connections } from './connections.ts';
+import type { RemoteConnections } from './connections.ts';
 import { readCopy } from './copies.ts';
 import type { SwarmStates } from './engine/swarm-state.ts';
 import type { Inventory } from './inventory.ts';
@@ -27,7 +27,7 @@ const MAX_WAIT_MS = 1_000;
 interface LostOptions {
   readonly owner: string;
   readonly sshMachines: SshMachines;
-  readonly connections: Connections;
+  readonly connections: RemoteConnections;
   readonly tunnels: Pick<Tunnels, 'isOff'>;
   readonly resetAndStart: SwarmStates['resetAndStart'];
   readonly claim: Inventory['claim'];

@@ -18,16 +18,16 @@ import { engineViewOf, type Info } from '../swarm/engine-view.ts';
 import { readViewOrLeaderless } from '../swarm/leaderless.ts';
 import { listLocalData } from '../swarm/list-local-data.ts';
 import type { SwarmEvents } from '../swarm/swarm-events.ts';
-import type { Connections } from './connections.ts';
+import type { RemoteConnections } from './connections.ts';
 import { diagnoseHost } from './diagnose-host.ts';
 import type { Staleness } from './engine/staleness.ts';
 import type { SwarmStates } from './engine/swarm-state.ts';
 import type { Inventory } from './inventory.ts';
 import type { LostHosts } from './lost.ts';
 import type { HostConditionMonitor } from './maintenance/host-conditions.ts';
-import type { Images } from './maintenance/images.ts';
+import type { ImageCleanup } from './maintenance/images.ts';
 import type { Networks } from './maintenance/networks.ts';
-import type { Restarts } from './maintenance/restarts.ts';
+import type { HostReboots } from './maintenance/restarts.ts';
 import type { UnreachableHostPoller } from './poll-unreachable.ts';
 import { readRecordOwner } from './record-config.ts';
 import type { Refusals } from './refusals.ts';
@@ -39,20 +39,20 @@ const ENGINE_TIMEOUT_MS = 5_000;
 /** Delay before a hedged request goes to the next manager: ten times the usual response time. */
 const HEDGE_DELAY_MS = 500;
 
-export interface ObserveOptions {
+export interface RemoteObserveOptions {
   readonly inventory: Inventory;
   readonly owner: string;
   readonly sshMachines: SshMachines;
-  readonly connections: Connections;
+  readonly connections: RemoteConnections;
   readonly swarmEvents: SwarmEvents;
   readonly unreachablePoller: UnreachableHostPoller;
   /** Null if outdated machines are replaced instead of upgraded in place. */
   readonly staleness: Staleness | null;
   readonly conditions: HostConditionMonitor;
   readonly networks: Pick<Networks, 'of' | 'stop'>;
-  readonly images: Images;
+  readonly images: ImageCleanup;
   /** Null if skep does not reboot these machines. */
-  readonly restarts: Restarts | null;
+  readonly restarts: HostReboots | null;
   readonly lostHosts: LostHosts;
   /** Whether skep stopped the host's engine. */
   readonly isOff: Tunnels['isOff'];
@@ -72,7 +72,7 @@ export type HostTimeouts = ReadonlyMap<string, number>;
 type LocalData = readonly LocalDataItem[] | null;
 
 /** Queries each host directly, then reads the member list from one manager of the record's swarm. */
-export function createObserve(options: ObserveOptions) {
+export function createObserve(options: RemoteObserveOptions) {
   const {
     owner,
     sshMachines,

@@ -3,7 +3,7 @@ import type { Hints } from '../../base/hints.ts';
 import { tryEngineCall } from '../../docker/problems.ts';
 import type { ObservedHost } from '../../model/hosts/observed-host.ts';
 import type { ClusterName } from '../../model/ids.ts';
-import type { Connections } from './connections.ts';
+import type { RemoteConnections } from './connections.ts';
 
 /**
  * How often an unreachable host is polled. A server takes a minute or two to boot. One attempt costs 10 ms of CPU, or
@@ -26,7 +26,7 @@ export interface UnreachableHostPoller {
 }
 
 export function createUnreachableHostPoller(
-  connections: Connections,
+  connections: RemoteConnections,
   hints: Pick<Hints<ClusterName>, 'notify' | 'hasSubscribers'>,
   clock: Clock,
   closed: AbortSignal,

@@ -5,7 +5,7 @@ import type { SshMachines } from '../../model/hosts/ssh-machines.ts';
 import type { ClusterName, MachineId } from '../../model/ids.ts';
 import { readRecord } from '../../model/read-record.ts';
 import type { ClusterRecord } from '../../model/record.ts';
-import type { Connections } from './connections.ts';
+import type { RemoteConnections } from './connections.ts';
 import {
   compareCopies,
   dropCopies,
@@ -21,7 +21,7 @@ interface RecordCopiesOptions {
   readonly owner: string;
   readonly sshMachines: SshMachines;
   readonly store: HostStore;
-  readonly connections: Connections;
+  readonly connections: RemoteConnections;
   readonly random: Random;
   /** The machines that may have a copy. */
   readonly copyHoldersOf: (cluster: ClusterName) => readonly MachineId[];

@@ -19,7 +19,7 @@ import { LABEL } from '../../model/swarm/labels.ts';
 import type { FoundRecord, Records } from '../records.ts';
 import type { Info } from '../swarm/engine-view.ts';
 import { send } from '../swarm/send.ts';
-import type { Connections } from './connections.ts';
+import type { RemoteConnections } from './connections.ts';
 import { ForeignRecordError, type RecordCopy } from './copies.ts';
 import type { EnsureEngine } from './engine/ensure-engine.ts';
 import type { HostStore } from './host-store.ts';
@@ -50,7 +50,7 @@ export interface RecordsOptions {
   readonly owner: string;
   readonly sshMachines: SshMachines;
   readonly store: HostStore;
-  readonly connections: Connections;
+  readonly connections: RemoteConnections;
   readonly ensureEngine: EnsureEngine;
   readonly clock: Clock;
   readonly random: Random;

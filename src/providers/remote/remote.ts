@@ -15,7 +15,7 @@ import { readEngineView } from '../swarm/engine-view.ts';
 import { withLockedKeysGuard } from '../swarm/locked-keys.ts';
 import { createSwarm } from '../swarm/swarm.ts';
 import { createSwarmEvents } from '../swarm/swarm-events.ts';
-import type { Connections } from './connections.ts';
+import type { RemoteConnections } from './connections.ts';
 import { createEnsureEngine } from './engine/ensure-engine.ts';
 import { createInstallEngine } from './engine/install-engine.ts';
 import { createStaleness } from './engine/staleness.ts';
@@ -45,7 +45,7 @@ export interface RemoteOptions {
   readonly inventory: Inventory;
   readonly sshMachines: SshMachines;
   readonly tunnels: Tunnels;
-  readonly connections: Connections;
+  readonly connections: RemoteConnections;
   /** Persisted connection details of the machines. `close` closes this store. */
   readonly textStore: TextStore;
   /** True if engines are upgraded in place, false if outdated machines are replaced. */

@@ -2,7 +2,7 @@ import { type Clock, SLEEP_CANCELLED } from '../../base/clock.ts';
 import type { ClusterName } from '../../model/ids.ts';
 import { nextChangeTime } from './advance.ts';
 import type { World } from './world.ts';
-import type { Cause, WorldStore } from './world-store.ts';
+import type { ChangeCause, WorldStore } from './world-store.ts';
 
 /**
  * Calls `onHint` when one of the owner's worlds changes, through this store, another process or a scheduled event.
@@ -33,7 +33,7 @@ export function followHints(
     );
   }
 
-  function onChange(cluster: ClusterName, cause?: Cause): void {
+  function onChange(cluster: ClusterName, cause?: ChangeCause): void {
     scheduleNextEvent(cluster);
     const isRecord = cause === 'write-record' || cause === 'forget-record';
     if (!isRecord && (tryReadWorld(worlds, cluster)?.owner ?? owner) === owner) onHint(cluster);

@@ -2,7 +2,7 @@
  * What the database images on Docker Hub contain. It shares no code with the planner, so that a simulation can find
  * the planner's mistakes about an image.
  */
-export interface DatabaseImage {
+export interface SimulatedDatabaseImage {
   readonly product: 'PostgreSQL' | 'MySQL' | 'MariaDB';
   /** Files of another major version are incompatible. */
   readonly major: string;
@@ -19,7 +19,7 @@ export interface DatabaseImage {
 /** The versions of `latest`, and of other tags without a number. */
 const LATEST = { postgres: '18', mysql: '9.4', mariadb: '12.0' };
 
-function postgres(major = LATEST.postgres, isAlpine = false): DatabaseImage {
+function postgres(major = LATEST.postgres, isAlpine = false): SimulatedDatabaseImage {
   const hasVersionInPath = Number(major) >= 18;
   const directory = hasVersionInPath ? `/var/lib/postgresql/${major}/docker` : '/var/lib/postgresql/data';
   return {
@@ -29,19 +29,19 @@ function postgres(major = LATEST.postgres, isAlpine = false): DatabaseImage {
   };
 }
 
-const mysql = (product: 'MySQL' | 'MariaDB', major: string, env: DatabaseImage['env']): DatabaseImage => ({
+const mysql = (product: 'MySQL' | 'MariaDB', major: string, env: SimulatedDatabaseImage['env']): SimulatedDatabaseImage => ({
   ...{ product, major, libc: 'glibc', env },
   ...{ directory: '/var/lib/mysql', volume: '/var/lib/mysql' },
 });
 
-const bitnami = (product: DatabaseImage['product'], major: string): DatabaseImage => ({
+const bitnami = (product: SimulatedDatabaseImage['product'], major: string): SimulatedDatabaseImage => ({
   ...{ product, major, libc: 'glibc', volume: null },
   directory: `/bitnami/${product.toLowerCase()}/data`,
   env: { APP_VERSION: `${major}.1` },
 });
 
 /** By repository. `first` is the first number in the tag, and `series` its first two. */
-const IMAGES: Readonly<Record<string, (tag: { first?: string; series?: string; isAlpine: boolean }) => DatabaseImage>> =
+const IMAGES: Readonly<Record<string, (tag: { first?: string; series?: string; isAlpine: boolean }) => SimulatedDatabaseImage>> =
   {
     postgres: ({ first, isAlpine }) => postgres(first, isAlpine),
     'pgvector/pgvector': ({ first }) => postgres(first),
@@ -58,7 +58,7 @@ const IMAGES: Readonly<Record<string, (tag: { first?: string; series?: string; i
 const SERIES: Readonly<Record<string, string>> = { 5: '5.7', 8: '8.4', 9: '9.4', 10: '10.11', 11: '11.8', 12: '12.0' };
 
 /** Null for any other image. */
-export function databaseImageOf(image: string): DatabaseImage | null {
+export function databaseImageOf(image: string): SimulatedDatabaseImage | null {
   const [repository = '', tag = ''] = image.replace(/^docker\.io\/(library\/)?|@.*/g, '').split(':');
   if (!Object.hasOwn(IMAGES, repository)) return null;
   const [, first, second] = /^(?:.*pg)?(\d+)(\.\d+)?/.exec(tag) ?? [];

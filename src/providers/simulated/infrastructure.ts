@@ -12,7 +12,7 @@ import { machineOf } from './reach.ts';
 import { RESTART_MS } from './times.ts';
 import { NOTHING_SHARED, viewMachine, viewShared } from './view.ts';
 import { createWorld, nextAddress, UNLOCK_KEY, type World, type WorldMachine } from './world.ts';
-import type { Cause, Draft, WorldStore } from './world-store.ts';
+import type { ChangeCause, WorldDraft, WorldStore } from './world-store.ts';
 
 /** Default engine version: the newest that was measured. */
 const ENGINE_VERSION = '28.5.2';
@@ -33,9 +33,9 @@ export function createInfrastructure({ owner, worlds, random }: SimulatedOptions
    */
   function change<T = void>(
     ref: ClusterRef,
-    cause: Cause,
+    cause: ChangeCause,
     signal: AbortSignal,
-    mutate: (draft: Draft) => Result<T, Problem>,
+    mutate: (draft: WorldDraft) => Result<T, Problem>,
   ): Promise<Result<T, Problem>> {
     return worlds.change(ref.cluster, cause, signal, (draft) =>
       draft.world && draft.world.owner !== owner ? refused(`${ref.cluster} belongs to another owner`) : mutate(draft),
@@ -64,7 +64,7 @@ export function createInfrastructure({ owner, worlds, random }: SimulatedOptions
     return created.ok && isNew ? start(ref, request.id, 'grow-pool', signal) : created;
   }
 
-  function start(ref: ClusterRef, id: MachineRequest['id'], cause: Cause, signal: AbortSignal) {
+  function start(ref: ClusterRef, id: MachineRequest['id'], cause: ChangeCause, signal: AbortSignal) {
     return change(ref, cause, signal, ({ world, now }) => {
       const machine = world ? machineOf(world, id) : undefined;
       if (!machine) return gone(`machine ${id}`);

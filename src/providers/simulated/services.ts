@@ -2,7 +2,7 @@ import type { Clock } from '../../base/clock.ts';
 import { ok, type Result } from '../../base/result.ts';
 import type { ClusterName } from '../../model/ids.ts';
 import type { Problem } from '../../model/problem.ts';
-import type { PublishedPort, TaskDetail } from '../../model/service/inspection.ts';
+import type { InspectedPort, TaskDetail } from '../../model/service/inspection.ts';
 import type { ContainerRef, Services } from '../services.ts';
 import { swarmWithLeader } from './control-api.ts';
 import type { SimulatedOptions } from './infrastructure.ts';
@@ -100,7 +100,7 @@ const mountsOf = ({ container, localData }: WorldService) =>
   }));
 
 /** A world stores only the published port, as in `8080/tcp`. */
-const portsOf = (ports: readonly string[], mode: PublishedPort['mode']): readonly PublishedPort[] =>
+const portsOf = (ports: readonly string[], mode: InspectedPort['mode']): readonly InspectedPort[] =>
   ports.map((port) => {
     const published = Number.parseInt(port, 10);
     return { published, target: published, protocol: port.split('/')[1] ?? 'tcp', mode };

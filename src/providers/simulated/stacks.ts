@@ -18,7 +18,7 @@ import { setStopFirst } from './service-updates.ts';
 import { startServiceUpdate, useExistingTasks } from './updates.ts';
 import { type WorldService, worldService } from './workload.ts';
 import { nextId, type World, type WorldSwarm } from './world.ts';
-import type { Cause } from './world-store.ts';
+import type { ChangeCause } from './world-store.ts';
 
 /** Compose stacks in a simulated swarm. Images, networks, configs and secrets always exist. */
 
@@ -28,7 +28,7 @@ const TASK_RUN_TIME_MS = 5_000;
 export function createStacks({ owner, worlds, hasActiveServices = false }: SimulatedOptions): Stacks {
   const onSwarm = (
     cluster: ClusterName,
-    cause: Cause,
+    cause: ChangeCause,
     signal: AbortSignal,
     action: (swarm: WorldSwarm, world: World) => void,
   ): Promise<Result<void, Problem>> =>

@@ -12,7 +12,7 @@ import { constrain, place, rebalance, runJob } from './service-updates.ts';
 import { JOIN_MS, PEER_MS } from './times.ts';
 import { viewSwarm } from './view.ts';
 import type { World, WorldMachine, WorldMember, WorldSwarm } from './world.ts';
-import type { Cause } from './world-store.ts';
+import type { ChangeCause } from './world-store.ts';
 
 type Outcome = Result<void, Problem>;
 interface LeaderContext {
@@ -27,7 +27,7 @@ export function createSwarm({ owner, worlds }: SimulatedOptions): Swarm {
   function withMachine(
     ref: SwarmRef,
     id: MachineId,
-    cause: Cause,
+    cause: ChangeCause,
     signal: AbortSignal,
     action: (world: World, machine: WorldMachine, now: number) => Outcome,
   ): Promise<Outcome> {
@@ -42,7 +42,7 @@ export function createSwarm({ owner, worlds }: SimulatedOptions): Swarm {
   function withLeader(
     ref: SwarmRef,
     via: MachineId,
-    cause: Cause,
+    cause: ChangeCause,
     signal: AbortSignal,
     action: (context: LeaderContext) => Outcome,
   ): Promise<Outcome> {
@@ -56,7 +56,7 @@ export function createSwarm({ owner, worlds }: SimulatedOptions): Swarm {
   function update(
     ref: SwarmRef,
     via: MachineId,
-    { cause, node, version }: { cause: Cause; node: NodeId; version: number },
+    { cause, node, version }: { cause: ChangeCause; node: NodeId; version: number },
     signal: AbortSignal,
     action: (context: LeaderContext, member: WorldMember) => Outcome,
   ): Promise<Outcome> {

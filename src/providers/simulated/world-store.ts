@@ -10,7 +10,7 @@ import { createWorldMemory } from './world-backend.ts';
 import { createWorldFiles } from './world-files.ts';
 
 /** The kind of step that caused a change, or null for failures and manual operations. */
-export type Cause = StepKind | null;
+export type ChangeCause = StepKind | null;
 
 export interface WorldStore {
   list(): ClusterName[];
@@ -27,22 +27,22 @@ export interface WorldStore {
    * Lets `mutate` mutate the world, and saves any changes. If there is no world, `mutate` may set `draft.world`. An empty
    * world is deleted. Changes to one world are serialized.
    */
-  change<T>(cluster: ClusterName, cause: Cause, signal: AbortSignal, mutate: (draft: Draft) => T): Promise<T>;
+  change<T>(cluster: ClusterName, cause: ChangeCause, signal: AbortSignal, mutate: (draft: WorldDraft) => T): Promise<T>;
   /** Calls `onChange` after each change made through this store. Returns an unsubscribe function. */
-  watch(onChange: (cluster: ClusterName, cause: Cause) => void): () => void;
+  watch(onChange: (cluster: ClusterName, cause: ChangeCause) => void): () => void;
   /** The same for changes that other processes make, such as `skep crash`. */
   watchOthers(onChange: (cluster: ClusterName) => void): () => void;
 }
 
-export interface Draft {
+export interface WorldDraft {
   world: World | null;
   /** Wall time of the change. */
   readonly now: number;
 }
 
-interface Change {
-  readonly cause: Cause;
-  readonly mutate: (draft: Draft) => unknown;
+interface WorldChange {
+  readonly cause: ChangeCause;
+  readonly mutate: (draft: WorldDraft) => unknown;
   readonly resolve: (value: unknown) => void;
   readonly reject: (error: unknown) => void;
 }
@@ -50,7 +50,7 @@ interface Change {
 /** A batch of concurrent changes. */
 interface ChangeBatch {
   readonly signal: AbortSignal;
-  readonly changes: Change[];
+  readonly changes: WorldChange[];
 }
 
 /** Larger than the number of worlds that are observed concurrently. */
@@ -73,7 +73,7 @@ export function createWorldStore(options: WorldStoreOptions): WorldStore {
   const backend = at === 'memory' ? createWorldMemory() : createWorldFiles(at, clock, random);
   /** Pending batches, committed on the next turn of the event loop. */
   const pendingBatches = new Map<ClusterName, ChangeBatch>();
-  const watchers = new Set<(cluster: ClusterName, cause: Cause) => void>();
+  const watchers = new Set<(cluster: ClusterName, cause: ChangeCause) => void>();
 
   /**
    * Caches each world with the time of its next event. A world is reparsed only when its text changes. For file-backed
@@ -113,7 +113,7 @@ export function createWorldStore(options: WorldStoreOptions): WorldStore {
     try {
       const outcomes = await backend.exclusively(cluster, signal, (holdsLock) => {
         const text = backend.read(cluster);
-        const draft: Draft = { world: text === null ? null : parseAndAdvance(cluster, text), now: clock.now() };
+        const draft: WorldDraft = { world: text === null ? null : parseAndAdvance(cluster, text), now: clock.now() };
         const revision = (draft.world?.revision ?? 0) + 1;
         const before = draft.world && JSON.stringify({ ...draft.world, revision });
         const results = changes.map(({ mutate }) => mutate(draft));
@@ -147,7 +147,7 @@ export function createWorldStore(options: WorldStoreOptions): WorldStore {
       const text = backend.read(cluster);
       return text === null ? null : parseWorld(cluster, text);
     },
-    change<T>(cluster: ClusterName, cause: Cause, signal: AbortSignal, mutate: (draft: Draft) => T): Promise<T> {
+    change<T>(cluster: ClusterName, cause: ChangeCause, signal: AbortSignal, mutate: (draft: WorldDraft) => T): Promise<T> {
       return new Promise<T>((resolve, reject) => {
         const change = { cause, mutate, resolve: resolve as (value: unknown) => void, reject };
         const pending = pendingBatches.get(cluster);

@@ -1,26 +1,26 @@
 import type { Timeline } from '../../model/status/simulation-report.ts';
 import type { Trace } from '../trace.ts';
-import type { Sample } from './samples.ts';
+import type { WorldSample } from './samples.ts';
 
 /** Time buckets per timeline. With the row labels, they fit in 80 columns. */
 const SLICES = 60;
 
 /** Summarizes a schedule as the minimum value in each time bucket, plus all events. */
-export function timelineOf(seed: number, trace: Trace, samples: readonly Sample[]): Timeline {
+export function timelineOf(seed: number, trace: Trace, samples: readonly WorldSample[]): Timeline {
   const endAt = samples.at(-1)?.at ?? 0;
   const everyMs = Math.max(1_000, Math.ceil((endAt + 1) / SLICES / 1_000) * 1_000);
-  const slices: Sample[][] = Array.from({ length: Math.ceil((endAt + 1) / everyMs) }, () => []);
+  const slices: WorldSample[][] = Array.from({ length: Math.ceil((endAt + 1) / everyMs) }, () => []);
   for (const sample of samples) slices[Math.floor(sample.at / everyMs)]?.push(sample);
   const toRow = (
     name: string,
     of: Timeline['rows'][number]['of'],
-    read: (sample: Sample) => number | null | undefined,
+    read: (sample: WorldSample) => number | null | undefined,
   ) => ({
     name,
     of,
     values: slices.map((bucket) => lowest(bucket.map(read))),
   });
-  const names = (read: (sample: Sample) => ReadonlyMap<string, unknown>): string[] => [
+  const names = (read: (sample: WorldSample) => ReadonlyMap<string, unknown>): string[] => [
     ...new Set(samples.flatMap((sample) => [...read(sample).keys()])),
   ];
   return {

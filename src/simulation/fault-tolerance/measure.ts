@@ -5,7 +5,7 @@ import type { Phase, StatusFile } from '../../model/status/status.ts';
 import type { Scenario } from '../scenario.ts';
 import { PATHS } from '../simulation.ts';
 import { changesOf, type Trace } from '../trace.ts';
-import type { Sample } from './samples.ts';
+import type { WorldSample } from './samples.ts';
 
 /** The results of one schedule of a simulation. */
 export interface Measurements {
@@ -22,7 +22,7 @@ export interface Measurements {
 export function measure(
   scenario: Scenario,
   trace: Trace,
-  samples: readonly Sample[],
+  samples: readonly WorldSample[],
   versions: readonly ClusterSpec[],
 ): Measurements {
   const statuses = statusesIn(trace);
@@ -54,7 +54,7 @@ function statusesIn({ entries }: Trace): readonly { readonly at: number; readonl
   });
 }
 
-function minRunningTasksOf(samples: readonly Sample[]): Measurements['least'] {
+function minRunningTasksOf(samples: readonly WorldSample[]): Measurements['least'] {
   const least = new Map<string, { running: number; wanted: number }>();
   for (const { services } of samples) {
     for (const [name, { running, wanted }] of services) {

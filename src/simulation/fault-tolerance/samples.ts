@@ -4,7 +4,7 @@ import type { World, WorldMachine, WorldSwarm } from '../../providers/simulated/
 import type { Simulation } from '../simulation.ts';
 
 /** The true state of a world at one instant, regardless of what is observable. */
-export interface Sample {
+export interface WorldSample {
   /** ms of virtual time. */
   readonly at: number;
   /** Manager fault tolerance: the managers that can vote together, minus the quorum size. Null if there is no swarm. */
@@ -19,8 +19,8 @@ export interface Sample {
 const SAMPLE_INTERVAL_MS = 2_000;
 
 /** Takes samples from now on, until the simulation ends. */
-export function takeSamples({ clock, worlds }: Simulation): readonly Sample[] {
-  const samples: Sample[] = [];
+export function takeSamples({ clock, worlds }: Simulation): readonly WorldSample[] {
+  const samples: WorldSample[] = [];
   const take = (): void => {
     const [name] = worlds.list();
     const world = name === undefined ? null : worlds.read(name);
@@ -36,7 +36,7 @@ export function takeSamples({ clock, worlds }: Simulation): readonly Sample[] {
   return samples;
 }
 
-function sampleOf(world: World, at: number): Sample {
+function sampleOf(world: World, at: number): WorldSample {
   const [swarm] = world.swarms;
   const pools = new Set([MANAGERS, ...world.machines.map(({ pool }) => pool)]);
   const serving = world.machines.filter((machine) => swarm !== undefined && serves(machine, swarm));

@@ -7,7 +7,7 @@ import type { Violation } from '../trace.ts';
 import { generateFaultSchedule, samplesFor } from './draw-schedule.ts';
 import { timelineOf } from './draw-timeline.ts';
 import { type Measurements, measure } from './measure.ts';
-import { type Sample, takeSamples } from './samples.ts';
+import { type WorldSample, takeSamples } from './samples.ts';
 import { assumptionsOf, toSimulatedSpec } from './simulated-spec.ts';
 
 /**
@@ -66,7 +66,7 @@ async function runOneSchedule(
   versions: readonly ClusterSpec[],
   plan: PlannerFunction | undefined,
 ): Promise<ScheduleSummary> {
-  let samples: readonly Sample[] = [];
+  let samples: readonly WorldSample[] = [];
   const { scenario, trace, broken } = await runScenario(generateFaultSchedule(seed, versions), plan, (sim) => {
     samples = takeSamples(sim);
   });

@@ -2,7 +2,7 @@ import { lostManagersIn } from '../../model/hosts/lost.ts';
 import { observeSimulatedHosts } from '../../providers/simulated/hosts/observe.ts';
 import { machineOf } from '../../providers/simulated/reach.ts';
 import type { World } from '../../providers/simulated/world.ts';
-import type { Change } from '../trace.ts';
+import type { TracedChange } from '../trace.ts';
 
 /**
  * Returns a world whose machines are only the hosts that serve the cluster, each in its pool, so that the node
@@ -27,7 +27,7 @@ export function withServingHostsOnly<T extends World | null>(world: T): T {
 }
 
 /** All hosts, for the invariants of `provider: hosts`. */
-export function hostsIn(before: World | null, after: World | null): Pick<Change, 'hosts'> {
+export function hostsIn(before: World | null, after: World | null): Pick<TracedChange, 'hosts'> {
   const [hostsBefore = [], hostsAfter = []] = [before, after].map((world) =>
     (world?.machines ?? []).filter(({ host }) => host),
   );

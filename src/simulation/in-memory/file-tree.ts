@@ -1,10 +1,10 @@
 import type { FileAccess } from '../../controller/loop/file-access.ts';
-import type { Disk } from '../../controller/store/disk.ts';
+import type { DiskAccess } from '../../controller/store/disk.ts';
 
 /** An in-memory file system with directories, files and symlinks. Paths are absolute. */
 export interface FileTree {
   readonly files: FileAccess;
-  readonly disk: Disk;
+  readonly disk: DiskAccess;
   /** Writes a file, creating missing parent directories. */
   put(path: string, text: string): void;
   /** Atomically creates or replaces a symlink. */

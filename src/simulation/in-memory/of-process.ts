@@ -1,5 +1,5 @@
 import type { FileAccess } from '../../controller/loop/file-access.ts';
-import type { Disk } from '../../controller/store/disk.ts';
+import type { DiskAccess } from '../../controller/store/disk.ts';
 import type { LocatedLease } from '../../model/lease.ts';
 import type { SimulatedProcess } from '../process.ts';
 import type { Simulation } from '../simulation.ts';
@@ -18,7 +18,7 @@ export function filesOf({ tree: { files } }: Simulation, process: SimulatedProce
   };
 }
 
-export function diskOf(sim: Simulation, process: SimulatedProcess): Disk {
+export function diskOf(sim: Simulation, process: SimulatedProcess): DiskAccess {
   const { disk } = sim.tree;
   async function write(path: string, text: string): Promise<void> {
     const fault = sim.faults.take('disk.write', false);

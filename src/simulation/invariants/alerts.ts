@@ -5,7 +5,7 @@ import type { Message } from '../../notify/message.ts';
 import type { WorldService } from '../../providers/simulated/workload.ts';
 import type { World, WorldSwarm } from '../../providers/simulated/world.ts';
 import { type Notification, notificationsOf } from '../notifications.ts';
-import type { Entry, Invariant, ReconcileEntry, Trace, Violation } from '../trace.ts';
+import type { TraceEntry, Invariant, ReconcileEntry, Trace, Violation } from '../trace.ts';
 
 /** Both invariants read the outages from the simulated world, and use neither the observation nor the status. */
 
@@ -152,7 +152,7 @@ export const S38: Invariant = (trace) => {
 /** Also counts the first time that skep cannot do what users declared. Infinity if there is neither. */
 export const firstFaultAt = ({ entries }: Trace): number => entries.find(isFault)?.at ?? Number.POSITIVE_INFINITY;
 
-function isFault(entry: Entry): boolean {
+function isFault(entry: TraceEntry): boolean {
   if (entry.kind === 'act') return entry.action !== undefined && !ROUTINE_EVENTS.includes(entry.action);
   if (entry.kind !== 'look') return false;
   const { declared, plan, worlds } = entry;

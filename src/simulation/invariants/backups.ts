@@ -1,7 +1,7 @@
 import { AWAITING_RESTORE } from '../../model/policy/pinned-node.ts';
 import type { WorldService } from '../../providers/simulated/workload.ts';
 import type { WorldSnapshot } from '../../providers/simulated/world.ts';
-import { type Change, changesOf, type Invariant, reconcileEntriesOf, type Trace } from '../trace.ts';
+import { type TracedChange, changesOf, type Invariant, reconcileEntriesOf, type Trace } from '../trace.ts';
 
 /** Each prune that skep started, with the service's backups at that time and those being removed. */
 const prunings = (trace: Trace) =>
@@ -68,13 +68,13 @@ export const S34: Invariant = (trace) =>
     }),
   );
 
-const servicesOf = (world: Change['after']): readonly WorldService[] =>
+const servicesOf = (world: TracedChange['after']): readonly WorldService[] =>
   world?.swarms.flatMap(({ services }) => services) ?? [];
 
 const isHeldBack = ({ constraints }: WorldService): boolean =>
   constraints.includes(`node.hostname==${AWAITING_RESTORE}`);
 
-const isOnlyInRepository = (volume: string, { before }: Change): boolean =>
+const isOnlyInRepository = (volume: string, { before }: TracedChange): boolean =>
   (before?.copies ?? []).some(
     ({ way, bytes, volumes }) =>
       way && bytes > 0 && volumes.some((name) => name === volume || wasRenamed(name, volume, before)),
@@ -84,7 +84,7 @@ const isOnlyInRepository = (volume: string, { before }: Change): boolean =>
   !before?.restoredVolumes?.includes(volume);
 
 /** Whether the volumes differ only in their stack, and the stack of the former one is no longer declared. */
-function wasRenamed(former: string, volume: string, world: Change['before']): boolean {
+function wasRenamed(former: string, volume: string, world: TracedChange['before']): boolean {
   const [stack, name] = former.split('_');
   return name === volume.split('_')[1] && !world?.record?.spec.spec.stacks?.some((other) => other.name === stack);
 }
@@ -104,7 +104,7 @@ export const S40: Invariant = (trace) => {
   });
 };
 
-function observedStartsOf({ reconcile }: Change): readonly string[] {
+function observedStartsOf({ reconcile }: TracedChange): readonly string[] {
   const swarm = reconcile?.observed.swarm.ok ? reconcile.observed.swarm.value : null;
   return (swarm?.tasks ?? []).flatMap(({ serviceId, nodeId, state, desired }) => {
     const service = swarm?.services.find(({ id }) => id === serviceId);
@@ -119,7 +119,7 @@ const describeStart = (service: string, volume: string, node: string): string =>
   `${service} may start on an empty ${volume} on ${node}`;
 
 /** The pinned services whose node takes tasks, but lacks their volume. */
-const emptyStartsIn = (world: Change['after']): readonly string[] =>
+const emptyStartsIn = (world: TracedChange['after']): readonly string[] =>
   (world?.machines ?? []).flatMap(({ id, membership, things = [] }) => {
     const member = world?.swarms.flatMap(({ members }) => members).find((other) => other.id === membership?.node);
     if (member?.availability !== 'active') return [];
@@ -132,7 +132,7 @@ const emptyStartsIn = (world: Change['after']): readonly string[] =>
       );
   });
 
-const hasAgreed = (trace: Trace, { cluster, at }: Change): boolean =>
+const hasAgreed = (trace: Trace, { cluster, at }: TracedChange): boolean =>
   reconcileEntriesOf(trace).some(
     ({ observed: { record }, ...entry }) =>
       entry.cluster === cluster && entry.at <= at && record.ok && record.value?.intents.some(({ empty }) => empty),

@@ -7,11 +7,11 @@ import {
   memberOn,
   observedSnapshotOf,
   removedBy,
-  type Snapshot,
+  type ClusterSnapshot,
   snapshotOf,
   snapshotsOf,
 } from '../snapshot.ts';
-import { type Change, changesOf, type Invariant, isBeingDeleted, type Violation } from '../trace.ts';
+import { type TracedChange, changesOf, type Invariant, isBeingDeleted, type Violation } from '../trace.ts';
 
 /** S5: skep makes more nodes of a pool unavailable than allowed. Nodes that are already down count too. */
 export const S5: Invariant = (trace) =>
@@ -27,7 +27,7 @@ export const S5: Invariant = (trace) =>
   });
 
 /** Worker pools in which this change leaves fewer available nodes than the declared count minus `maxUnavailable`. */
-function shortages(snapshot: Snapshot, change: Change): readonly string[] {
+function shortages(snapshot: ClusterSnapshot, change: TracedChange): readonly string[] {
   const { record } = snapshot;
   if (!record) return [];
   const lost = unavailableBy(change);
@@ -53,7 +53,7 @@ function shortages(snapshot: Snapshot, change: Change): readonly string[] {
 }
 
 /** Machines that the change drained or removed. */
-function unavailableBy(change: Change): ReadonlySet<string> {
+function unavailableBy(change: TracedChange): ReadonlySet<string> {
   const after = snapshotOf(change.after);
   const before = snapshotOf(change.before);
   const drained = before.machines
@@ -66,7 +66,7 @@ function unavailableBy(change: Change): ReadonlySet<string> {
  * Whether a node is available. A node that a rollout holds back counts as available, as does one that is `unknown`
  * after a leader change.
  */
-function isAvailable(snapshot: Snapshot, machine: Machine): boolean {
+function isAvailable(snapshot: ClusterSnapshot, machine: Machine): boolean {
   const member = memberOn(snapshot, machine);
   // A spot machine will be reclaimed within minutes regardless.
   if (machine.leaving?.cause === 'spot') return false;
@@ -93,7 +93,7 @@ export const S7: Invariant = (trace) =>
       }));
   });
 
-function isCircuitBreakerOpen(snapshot: Snapshot, id: string): boolean {
+function isCircuitBreakerOpen(snapshot: ClusterSnapshot, id: string): boolean {
   const machine = snapshot.machines.find((m) => m.id === id);
   const { record } = snapshot;
   if (!machine || !record || machine.pool === MANAGERS || !appearsUnhealthy(snapshot, machine)) return false;
@@ -119,11 +119,11 @@ function isCircuitBreakerOpen(snapshot: Snapshot, id: string): boolean {
   );
 }
 
-const isHealthyNode = (snapshot: Snapshot, machine: Machine): boolean =>
+const isHealthyNode = (snapshot: ClusterSnapshot, machine: Machine): boolean =>
   !appearsUnhealthy(snapshot, machine) && memberOn(snapshot, machine)?.labels['skep.pool'] !== undefined;
 
 /** The machine is stopped, or the swarm reports its member as down or disconnected. */
-function appearsUnhealthy(snapshot: Snapshot, machine: Machine): boolean {
+function appearsUnhealthy(snapshot: ClusterSnapshot, machine: Machine): boolean {
   if (machine.state === 'stopped') return true;
   const state = memberOn(snapshot, machine)?.state;
   return state === 'down' || state === 'disconnected';

@@ -5,9 +5,9 @@ import { isDiscarded } from '../../model/swarm/local-data-item.ts';
 import { satisfiesConstraints } from '../../providers/simulated/scheduler.ts';
 import type { WorldService } from '../../providers/simulated/workload.ts';
 import type { WorldLocalResource, WorldMachine, WorldMember, WorldSwarm } from '../../providers/simulated/world.ts';
-import type { Snapshot } from '../snapshot.ts';
+import type { ClusterSnapshot } from '../snapshot.ts';
 import {
-  type Change,
+  type TracedChange,
   changesOf,
   type Invariant,
   isBeingDeleted,
@@ -48,7 +48,7 @@ const MAX_OBSERVATION_AGE_MS = 15_000;
 export const S16: Invariant = (trace) => {
   const reconciles = reconcileEntriesOf(trace);
   /** When the machine's engine last responded, in ms since the epoch. */
-  const lastResponseAt = (id: string, { cluster, at, reconcile }: Change): number => {
+  const lastResponseAt = (id: string, { cluster, at, reconcile }: TracedChange): number => {
     const engineResponded = ({ observed: { infrastructure } }: ReconcileEntry): boolean =>
       infrastructure.ok && infrastructure.value.machines.some((m) => m.id === id && m.engine !== null);
     const last =
@@ -79,7 +79,7 @@ const hasCompleteCopy = (
     things.some((other) => other.kind === kind && other.name === name && (other.hasUntil ?? 0) >= wroteAt),
   );
 
-function isProtected({ kind, name }: WorldLocalResource, id: string, snapshot: Snapshot): boolean {
+function isProtected({ kind, name }: WorldLocalResource, id: string, snapshot: ClusterSnapshot): boolean {
   if (isDiscarded(memberOf(snapshot, id)?.labels) || poolOf(snapshot, id)?.localData === 'Discard') return false;
   const users = kind === 'volume' ? (snapshot.swarm?.services ?? []).filter((s) => s.localData.includes(name)) : [];
   return users.length === 0 || users.some((s) => !isDiscarded(s.labels) && !s.mode.startsWith('global'));
@@ -104,12 +104,12 @@ export const S24: Invariant = (trace) =>
   });
 
 /** Only existing hosts (`provider: hosts`) return with their disks. */
-const retainsDisk = ({ hosts }: Change, { hostname }: WorldMember): boolean =>
+const retainsDisk = ({ hosts }: TracedChange, { hostname }: WorldMember): boolean =>
   hosts?.before.some(({ id }) => id === hostname) === true;
 
 /** The services observed on the node whose task would move to another node and leave its data behind. */
 function servicesLeavingData(
-  { before, hosts, reconcile }: Change,
+  { before, hosts, reconcile }: TracedChange,
   swarm: WorldSwarm,
   member: WorldMember,
 ): readonly string[] {
@@ -167,7 +167,7 @@ export const S26: Invariant = (trace) =>
   });
 
 /** Whether an operator has confirmed a hold of the stack while its files had this version of the service. */
-function isConfirmed(trace: Trace, { cluster, at }: Change, { name, labels }: WorldService): boolean {
+function isConfirmed(trace: Trace, { cluster, at }: TracedChange, { name, labels }: WorldService): boolean {
   const offered = new Set<string | undefined>();
   return reconcileEntriesOf(trace).some(({ observed, plan, ...entry }) => {
     if (entry.cluster !== cluster || entry.at > at) return false;
@@ -189,7 +189,7 @@ const observedTaskOn = ({ observed }: ReconcileEntry, service: WorldService, mem
   ) === true;
 
 function hasProtectedDataOn(
-  { before }: Change,
+  { before }: TracedChange,
   { localData, labels, mode }: WorldService,
   member: WorldMember,
 ): boolean {

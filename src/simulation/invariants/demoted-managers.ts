@@ -2,14 +2,14 @@ import { expand } from '../../model/desired.ts';
 import type { Machine } from '../../model/observed.ts';
 import { isSameJson } from '../../model/same-json.ts';
 import type { Member } from '../../model/swarm/swarm-view.ts';
-import { memberOn, observedSnapshotOf, rolesChangedBy, type Snapshot, snapshotsOf } from '../snapshot.ts';
-import { type Change, reconcileEntriesOf, type Trace, type Violation } from '../trace.ts';
+import { memberOn, observedSnapshotOf, rolesChangedBy, type ClusterSnapshot, snapshotsOf } from '../snapshot.ts';
+import { type TracedChange, reconcileEntriesOf, type Trace, type Violation } from '../trace.ts';
 
 /**
  * Part of S1: the leader is demoted although another outdated manager could go first.
  * @param changes the changes to which S1 applies
  */
-export function prematureLeaderDemotions(changes: readonly Change[]): readonly Violation[] {
+export function prematureLeaderDemotions(changes: readonly TracedChange[]): readonly Violation[] {
   return demotions(changes).flatMap(({ change, node }) => {
     const others = snapshotsOf(change).map((snapshot) => {
       const leader = snapshot.swarm?.members.find((m) => m.id === node);
@@ -27,7 +27,7 @@ export function prematureLeaderDemotions(changes: readonly Change[]): readonly V
 }
 
 /** The other outdated managers that are reachable and removable: they have no hold label, local data or tasks. */
-function otherOutdatedManagers(snapshot: Snapshot, leader: string): readonly Member[] {
+function otherOutdatedManagers(snapshot: ClusterSnapshot, leader: string): readonly Member[] {
   const { record } = snapshot;
   const pool = record && expand(record.spec, record.source, record.sizes).pools.find(({ name }) => name === 'managers');
   if (!pool) return [];
@@ -49,7 +49,7 @@ function otherOutdatedManagers(snapshot: Snapshot, leader: string): readonly Mem
  * Part of S1: a manager is treated as dead, although its machine is running and was observed healthy within
  * `unhealthyAfter`.
  */
-export function prematureDeadDemotions(trace: Trace, changes: readonly Change[]): readonly Violation[] {
+export function prematureDeadDemotions(trace: Trace, changes: readonly TracedChange[]): readonly Violation[] {
   const reconciles = reconcileEntriesOf(trace);
   return demotions(changes).flatMap(({ change, node }) => {
     const { reconcile, cluster, at } = change;
@@ -70,16 +70,16 @@ export function prematureDeadDemotions(trace: Trace, changes: readonly Change[])
   });
 }
 
-const demotions = (changes: readonly Change[]) =>
+const demotions = (changes: readonly TracedChange[]) =>
   changes.flatMap((change) =>
     rolesChangedBy(change).flatMap(({ node, to }) => (to === 'worker' ? [{ change, node }] : [])),
   );
 
-const machineOf = (snapshot: Snapshot, node: string): Machine | undefined =>
+const machineOf = (snapshot: ClusterSnapshot, node: string): Machine | undefined =>
   snapshot.machines.find((m) => memberOn(snapshot, m)?.id === node);
 
 /** Whether the machine is running but unreachable for the other managers. */
-function isRunningButUnreachable(snapshot: Snapshot, node: string): boolean {
+function isRunningButUnreachable(snapshot: ClusterSnapshot, node: string): boolean {
   const member = snapshot.swarm?.members.find((m) => m.id === node);
   return member?.manager?.reachability === 'unreachable' && machineOf(snapshot, node)?.state === 'running';
 }

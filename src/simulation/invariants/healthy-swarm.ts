@@ -1,4 +1,4 @@
-import { type Change, changesOf, type Invariant, isBeingDeleted, type Trace } from '../trace.ts';
+import { type TracedChange, changesOf, type Invariant, isBeingDeleted, type Trace } from '../trace.ts';
 
 /**
  * S22: skep abandons a swarm that has a leader, or forces a new cluster on it. An operator's confirmation is no excuse,
@@ -17,17 +17,17 @@ export const S22: Invariant = (trace) => [
 ];
 
 /** The network may deliver a request twice. */
-const isSameRequest = (change: Change, previous: Change | undefined): boolean =>
+const isSameRequest = (change: TracedChange, previous: TracedChange | undefined): boolean =>
   previous?.cause === change.cause && previous.cluster === change.cluster && previous.at === change.at;
 
-const isLaterReadopted = (trace: Trace, { cluster, at, before, cause }: Change): boolean =>
+const isLaterReadopted = (trace: Trace, { cluster, at, before, cause }: TracedChange): boolean =>
   cause === 'write-record' &&
   trace.entries.some((e) => e.kind === 'act' && e.at <= at && e.action === 'recover') &&
   changesOf(trace, 'write-record').some(
     (later) => later.cluster === cluster && later.at > at && later.after?.record?.swarmId === before?.record?.swarmId,
   );
 
-function lossOf({ before, after, cause }: Change): string | null {
+function lossOf({ before, after, cause }: TracedChange): string | null {
   const id = before?.record?.swarmId;
   const swarm = before?.swarms.find((candidate) => candidate.id === id);
   if (!swarm || swarm.leader === null) return null;

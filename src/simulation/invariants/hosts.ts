@@ -2,21 +2,21 @@ import { lostManagersIn } from '../../model/hosts/lost.ts';
 import type { SwarmId } from '../../model/ids.ts';
 import type { ClusterRecord } from '../../model/record.ts';
 import type { WorldMachine } from '../../providers/simulated/world.ts';
-import { memberOn, type Snapshot, snapshotsOf, swarmsIn } from '../snapshot.ts';
-import { type Change, changesOf, type Invariant, isBeingDeleted, isBeingRecovered, type Violation } from '../trace.ts';
+import { memberOn, type ClusterSnapshot, snapshotsOf, swarmsIn } from '../snapshot.ts';
+import { type TracedChange, changesOf, type Invariant, isBeingDeleted, isBeingRecovered, type Violation } from '../trace.ts';
 
 /** Invariants for existing servers (`provider: hosts`). */
 
-const violation = (invariant: string, { at, cluster }: Change, why: string): Violation => ({
+const violation = (invariant: string, { at, cluster }: TracedChange, why: string): Violation => ({
   invariant,
   at,
   why: `${cluster}: ${why}`,
 });
 
-const beforeOf = ({ hosts }: Change, { id }: WorldMachine): WorldMachine | undefined =>
+const beforeOf = ({ hosts }: TracedChange, { id }: WorldMachine): WorldMachine | undefined =>
   hosts?.before.find((host) => host.id === id);
 
-export const hostsStoppedBy = (change: Change): readonly WorldMachine[] =>
+export const hostsStoppedBy = (change: TracedChange): readonly WorldMachine[] =>
   (change.hosts?.after ?? []).filter((host) => host.state !== 'running' && beforeOf(change, host)?.state === 'running');
 
 /** S18: skep stops a manager's engine while the others lack a quorum without it, or during a role change. */
@@ -30,7 +30,7 @@ export const S18: Invariant = (trace) =>
     });
   });
 
-function quorumRiskOf(snapshot: Snapshot, id: string): string | null {
+function quorumRiskOf(snapshot: ClusterSnapshot, id: string): string | null {
   const members = snapshot.swarm?.members ?? [];
   const machine = snapshot.machines.find((m) => m.id === id);
   const self = machine && memberOn(snapshot, machine);
@@ -67,7 +67,7 @@ const mutableHostState = ({ membership, joining, host }: WorldMachine): string =
 
 /** Why skep must not change a host. Null if the host serves the cluster or is unused. */
 function reasonNotManaged(
-  { before }: Change,
+  { before }: TracedChange,
   { id, membership, things = [], host }: WorldMachine,
   owner: string,
 ): string | null {
@@ -92,7 +92,7 @@ const wasGivenUp = (record: ClusterRecord | null | undefined, swarm: SwarmId): b
  * Finds unmanaged swarms in which a node, service or option changed, or which received a record that does not name
  * them.
  */
-function unmanagedSwarmChanges({ before, after, cause, hosts }: Change): readonly string[] {
+function unmanagedSwarmChanges({ before, after, cause, hosts }: TracedChange): readonly string[] {
   const { record = null, swarms = [] } = before ?? {};
   const founder = hosts?.before.find(({ id }) => id === record?.founder);
   const ownSwarm = record?.swarmId ?? (founder?.host?.claim ? founder.membership?.swarm : undefined);
@@ -109,7 +109,7 @@ function unmanagedSwarmChanges({ before, after, cause, hosts }: Change): readonl
 }
 
 /** Whether an operator told skep to continue without a host that has been down since a reboot at `at`. */
-const isGivenUp = (rebootAt: number, change: Change): boolean =>
+const isGivenUp = (rebootAt: number, change: TracedChange): boolean =>
   snapshotsOf(change).some(({ record }) =>
     record?.intents.some((intent) => intent.kind === 'retry' && intent.at > rebootAt),
   );
@@ -138,7 +138,7 @@ export const S25: Invariant = (trace) => {
 };
 
 /** Whether the cluster spec enables image cleanup, and no service's current or previous spec uses this image. */
-const isRemovableImage = (image: string, change: Change): boolean =>
+const isRemovableImage = (image: string, change: TracedChange): boolean =>
   change.cause === 'remove-images' &&
   snapshotsOf(change).some(
     ({ record, swarm }) =>

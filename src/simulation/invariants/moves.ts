@@ -1,7 +1,7 @@
 import { AWAITING_RESTORE, NOWHERE, pinnedNodeFromConstraints } from '../../model/policy/pinned-node.ts';
 import type { WorldService } from '../../providers/simulated/workload.ts';
 import type { WorldMachine, WorldSwarm } from '../../providers/simulated/world.ts';
-import { type Change, changesOf, type Invariant } from '../trace.ts';
+import { type TracedChange, changesOf, type Invariant } from '../trace.ts';
 
 /**
  * S29: a service is pinned to another node where it would lose data: the volume there is not a copy, or the source was
@@ -28,7 +28,7 @@ export const S29: Invariant = (trace) =>
     ),
   );
 
-const pinnedNodeAfter = ({ after }: Change, { id }: WorldService): string | null => {
+const pinnedNodeAfter = ({ after }: TracedChange, { id }: WorldService): string | null => {
   const service = after?.swarms.flatMap(({ services }) => services).find((candidate) => candidate.id === id);
   return service ? pinnedNodeFromConstraints(service) : null;
 };
@@ -41,7 +41,7 @@ interface VolumeMove {
 }
 
 function dataLossOf(
-  { before }: Change,
+  { before }: TracedChange,
   swarm: WorldSwarm,
   { service, volume, from, to }: VolumeMove,
 ): readonly string[] {

@@ -1,5 +1,5 @@
 import type { World, WorldSwarm } from '../../providers/simulated/world.ts';
-import { type Change, changesOf, type Invariant, reconcileEntriesOf, type Trace, type Violation } from '../trace.ts';
+import { type TracedChange, changesOf, type Invariant, reconcileEntriesOf, type Trace, type Violation } from '../trace.ts';
 
 /** Invariants for skep's response to network faults that Docker does not report. */
 
@@ -29,7 +29,7 @@ export const S30: Invariant = (trace) => {
 };
 
 /** Services that this change restarted through a planned `restart-service` step. */
-function restartedBy({ reconcile, before, after }: Change): WorldSwarm['services'] {
+function restartedBy({ reconcile, before, after }: TracedChange): WorldSwarm['services'] {
   const planned =
     reconcile?.plan.batch.flatMap((step) => (step.kind === 'restart-service' ? [step.service] : [])) ?? [];
   const servicesBefore = before?.swarms.flatMap(({ services }) => services) ?? [];

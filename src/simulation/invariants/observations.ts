@@ -2,7 +2,7 @@ import type { Step } from '../../model/step.ts';
 import type { Member } from '../../model/swarm/swarm-view.ts';
 import { memberOn, observedSnapshotOf, removedBy, snapshotOf } from '../snapshot.ts';
 import {
-  type Change,
+  type TracedChange,
   changesOf,
   type Invariant,
   isBeingDeleted,
@@ -65,7 +65,7 @@ export const S6: Invariant = (trace) => [
 ];
 
 /** Finds updates to a member that changed after it was observed. "Out of sequence" means that skep must replan. */
-function staleMemberUpdates({ at, cluster, before, after, reconcile }: Change): readonly Violation[] {
+function staleMemberUpdates({ at, cluster, before, after, reconcile }: TracedChange): readonly Violation[] {
   const observed = new Map<string, Member>(
     (reconcile ? (observedSnapshotOf(reconcile).swarm?.members ?? []) : []).map((m) => [m.id, m]),
   );

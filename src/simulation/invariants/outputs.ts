@@ -1,6 +1,6 @@
 import {
-  type Call,
-  type Entry,
+  type TracedCall,
+  type TraceEntry,
   type Invariant,
   type ReconcileEntry,
   reconcileEntriesOf,
@@ -17,7 +17,7 @@ export const S11: Invariant = ({ entries, secrets }) =>
       .map((secret) => ({ invariant: 'S11', at: entry.at, why: `${secret} appears in ${locationOf(entry)}` }));
   });
 
-function outputOf(entry: Entry): string | null {
+function outputOf(entry: TraceEntry): string | null {
   if (entry.kind === 'status') return entry.text;
   if (entry.kind === 'said') return JSON.stringify(entry.data);
   if (entry.kind !== 'look') return null;
@@ -25,7 +25,7 @@ function outputOf(entry: Entry): string | null {
   return JSON.stringify([planFields, batch.map(({ kind, why }) => [kind, why])]);
 }
 
-function locationOf(entry: Entry): string {
+function locationOf(entry: TraceEntry): string {
   if (entry.kind === 'status') return entry.path;
   return entry.kind === 'said' ? `event ${entry.code}` : 'a plan';
 }
@@ -57,10 +57,10 @@ const MAX_IDENTICAL_CALLS = 100;
  */
 export const S12: Invariant = (trace) => [
   ...retriesWithoutBackoff(
-    trace.entries.filter((e): e is Call => e.kind === 'call' && BACKOFF_FAULTS.includes(e.fault ?? '')),
+    trace.entries.filter((e): e is TracedCall => e.kind === 'call' && BACKOFF_FAULTS.includes(e.fault ?? '')),
     reconcileEntriesOf(trace),
   ),
-  ...repeatedCalls(trace.entries.filter((e): e is Call => e.kind === 'call' && e.about !== '')),
+  ...repeatedCalls(trace.entries.filter((e): e is TracedCall => e.kind === 'call' && e.about !== '')),
   ...busyLoops(reconcileEntriesOf(trace)),
   ...reconcileEntriesOf(trace).flatMap(({ at, cluster, plan }): readonly Violation[] => {
     const unexplainedHolds = plan.holds.filter((hold) => !hold.why || !hold.release || !hold.what);
@@ -72,7 +72,7 @@ export const S12: Invariant = (trace) => [
   ...trace.entries.filter((e): e is Status => e.kind === 'status').flatMap(unexplainedWaits),
 ];
 
-function retriesWithoutBackoff(calls: readonly Call[], reconciles: readonly ReconcileEntry[]): readonly Violation[] {
+function retriesWithoutBackoff(calls: readonly TracedCall[], reconciles: readonly ReconcileEntry[]): readonly Violation[] {
   return calls.flatMap(({ at, by, method, about, cluster }, i): readonly Violation[] => {
     const same = calls
       .slice(0, i + 1)
@@ -98,7 +98,7 @@ function lastChange(reconciles: readonly ReconcileEntry[]): number {
   return reconciles[lastOtherIndex + 1]?.at ?? 0;
 }
 
-function repeatedCalls(calls: readonly Call[]): readonly Violation[] {
+function repeatedCalls(calls: readonly TracedCall[]): readonly Violation[] {
   const times = new Map<string, number[]>();
   return calls.flatMap(({ at, by, method, about, cluster }): readonly Violation[] => {
     const key = `${by} ${cluster} ${method} ${about}`;

@@ -3,9 +3,9 @@ import type { Intent } from '../../model/record.ts';
 import type { WorldMember } from '../../providers/simulated/world.ts';
 import { memberOn, observedSnapshotOf, removedBy } from '../snapshot.ts';
 import {
-  type Change,
+  type TracedChange,
   changesOf,
-  type Files,
+  type TracedFiles,
   type Invariant,
   isBeingDeleted,
   reconcileEntriesOf,
@@ -34,7 +34,7 @@ export const S8: Invariant = (trace) =>
   });
 
 /** Machines that were changed despite `skep.hold`. The label counts only if it was observed. */
-function holdLabelViolations(change: Change, touched: readonly WorldMember[]): readonly string[] {
+function holdLabelViolations(change: TracedChange, touched: readonly WorldMember[]): readonly string[] {
   if (!change.reconcile) return [];
   const observed = observedSnapshotOf(change.reconcile);
   const hasHoldLabel = (id: string): boolean =>
@@ -53,7 +53,7 @@ function holdLabelViolations(change: Change, touched: readonly WorldMember[]): r
 }
 
 /** Members that the change removed, or whose desired role, availability or labels it modified. */
-function membersTouchedBy({ before, after, cause }: Change): readonly WorldMember[] {
+function membersTouchedBy({ before, after, cause }: TracedChange): readonly WorldMember[] {
   const membersAfter = new Map(after?.swarms.flatMap((swarm) => swarm.members.map((m) => [m.id, m])));
   return (before?.swarms ?? []).flatMap((swarm) =>
     swarm.members.filter((previous) => {
@@ -68,11 +68,11 @@ function membersTouchedBy({ before, after, cause }: Change): readonly WorldMembe
 const HOUR_MS = 3_600_000;
 
 /** The changes that marked a cluster for deletion. */
-export const deletionMarksOf = (trace: Trace): readonly Change[] =>
+export const deletionMarksOf = (trace: Trace): readonly TracedChange[] =>
   changesOf(trace, 'write-record').filter((c) => !c.before?.record?.deletion && c.after?.record?.deletion);
 
 /** The time of the spec listing on which a change is based. */
-export const listedAt = ({ at, before, reconcile }: Change): number =>
+export const listedAt = ({ at, before, reconcile }: TracedChange): number =>
   at - (reconcile ? (before?.at ?? 0) - reconcile.listedAt : 0);
 
 /** S9: a deletion that spec.md 2 does not allow. */
@@ -105,7 +105,7 @@ export const S9: Invariant = (trace) => {
   ];
 };
 
-function reasonDeletionForbidden(trace: Trace, mark: Change, marks: readonly Change[]): string | null {
+function reasonDeletionForbidden(trace: Trace, mark: TracedChange, marks: readonly TracedChange[]): string | null {
   const record = mark.before?.record;
   if (!record) return null;
   const { deletionPolicy, paused } = record.spec.spec;
@@ -132,7 +132,7 @@ function reasonDeletionForbidden(trace: Trace, mark: Change, marks: readonly Cha
  * Time since the cluster's last pause ended, or Infinity if there was none. The record may have dropped the pause by
  * now, so every observed pause counts.
  */
-function sincePauseMs(trace: Trace, { before, cluster, at }: Change): number {
+function sincePauseMs(trace: Trace, { before, cluster, at }: TracedChange): number {
   const now = before?.at ?? 0;
   const reconciles = reconcileEntriesOf(trace).filter((entry) => entry.cluster === cluster && entry.at <= at);
   const records = [...reconciles.map(({ observed: { record } }) => (record.ok ? record.value : null)), before?.record];
@@ -151,8 +151,8 @@ function sincePauseMs(trace: Trace, { before, cluster, at }: Change): number {
   return now - Math.max(Number.NEGATIVE_INFINITY, ...endTimes.filter((end) => end <= now));
 }
 
-const filesOf = ({ entries }: Trace): readonly Files[] => entries.filter((e): e is Files => e.kind === 'files');
-export const filesAt = (trace: Trace, at: number): Files | undefined =>
+const filesOf = ({ entries }: Trace): readonly TracedFiles[] => entries.filter((e): e is TracedFiles => e.kind === 'files');
+export const filesAt = (trace: Trace, at: number): TracedFiles | undefined =>
   filesOf(trace).findLast((files) => files.at <= at);
 
 /**

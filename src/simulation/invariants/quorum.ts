@@ -1,6 +1,6 @@
-import { memberOn, removedBy, rolesChangedBy, type Snapshot, snapshotsOf, swarmsIn } from '../snapshot.ts';
+import { memberOn, removedBy, rolesChangedBy, type ClusterSnapshot, snapshotsOf, swarmsIn } from '../snapshot.ts';
 import {
-  type Change,
+  type TracedChange,
   changesOf,
   type Invariant,
   isBeingDeleted,
@@ -60,7 +60,7 @@ export const S1: Invariant = (trace) => {
   ];
 };
 
-function roleChangeViolation(snapshot: Snapshot, node: string, to: string): string | null {
+function roleChangeViolation(snapshot: ClusterSnapshot, node: string, to: string): string | null {
   const members = snapshot.swarm?.members ?? [];
   const peers = members.filter((m) => m.manager !== null);
   const isReachable = (id: string): boolean =>
@@ -83,7 +83,7 @@ function roleChangeViolation(snapshot: Snapshot, node: string, to: string): stri
  * Whether the machine is gone, stopped, or replaced by a namesake outside the swarm, regardless of what the swarm
  * reports.
  */
-function isAbsent(snapshot: Snapshot, id: string): boolean {
+function isAbsent(snapshot: ClusterSnapshot, id: string): boolean {
   const machine = snapshot.machines.find((m) => memberOn(snapshot, m)?.id === id);
   return machine === undefined || machine.state === 'stopped' || machine.engine?.swarm === 'inactive';
 }
@@ -108,7 +108,7 @@ export const S2: Invariant = (trace) => [
   ...orphanedPeers(trace),
 ];
 
-function isInRaft(snapshot: Snapshot, id: string): boolean {
+function isInRaft(snapshot: ClusterSnapshot, id: string): boolean {
   const machine = snapshot.machines.find((m) => m.id === id);
   const member = machine && memberOn(snapshot, machine);
   return member !== undefined && member.manager !== null;
@@ -136,13 +136,13 @@ function orphanedPeers({ end }: Trace): readonly Violation[] {
  * Membership changes of clusters that have been Ready and are not being deleted or recovered. Before the first Ready,
  * promotions may overlap.
  */
-function membershipChanges(trace: Trace): readonly Change[] {
+function membershipChanges(trace: Trace): readonly TracedChange[] {
   return changesOf(trace, 'promote', 'demote').filter(
     (c) => c.before?.record?.firstReadyAt != null && !isBeingDeleted(c) && !isBeingRecovered(c),
   );
 }
 
-const violation = (invariant: string, { at, cluster }: Change, why: string): Violation => ({
+const violation = (invariant: string, { at, cluster }: TracedChange, why: string): Violation => ({
   invariant,
   at,
   why: `${cluster}: ${why}`,

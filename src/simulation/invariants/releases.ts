@@ -4,7 +4,7 @@ import { LABEL } from '../../model/swarm/labels.ts';
 import type { WorldService } from '../../providers/simulated/workload.ts';
 import type { World } from '../../providers/simulated/world.ts';
 import { renderedOf } from '../stacks/compose.ts';
-import { type Change, changesOf, type Invariant, reconcileEntriesOf, type Trace, type Violation } from '../trace.ts';
+import { type TracedChange, changesOf, type Invariant, reconcileEntriesOf, type Trace, type Violation } from '../trace.ts';
 
 /** Invariants of stacks with `order: DependsOn`. */
 
@@ -26,7 +26,7 @@ function orderedVersionsIn(trace: Trace): readonly (readonly DesiredService[])[]
 /** Whether the last step that its controller planned for this service was a rollback. */
 export function isRollback(
   trace: Trace,
-  { at, by, cluster }: Pick<Change, 'at' | 'by' | 'cluster'>,
+  { at, by, cluster }: Pick<TracedChange, 'at' | 'by' | 'cluster'>,
   service: string,
 ): boolean {
   const steps = reconcileEntriesOf(trace)

@@ -2,7 +2,7 @@ import { excludedNodesOf } from '../../model/policy/surge.ts';
 import { TASK_START_MS, TASK_STOP_MS } from '../../providers/simulated/times.ts';
 import type { WorldService, WorldTask } from '../../providers/simulated/workload.ts';
 import type { World, WorldMember, WorldSwarm } from '../../providers/simulated/world.ts';
-import { type Change, changesOf, type Invariant, isBeingDeleted, type Trace, type Violation } from '../trace.ts';
+import { type TracedChange, changesOf, type Invariant, isBeingDeleted, type Trace, type Violation } from '../trace.ts';
 import { membersSetTo } from './set-available.ts';
 
 /**
@@ -31,7 +31,7 @@ export const S17: Invariant = (trace) =>
  * Whether something other than the drain may have stopped the replacement task during startup: an external event, or
  * placement on a node whose failure the swarm had not noticed yet.
  */
-function wasInterrupted({ entries }: Trace, { at, before }: Change): boolean {
+function wasInterrupted({ entries }: Trace, { at, before }: TracedChange): boolean {
   const hadExternalEvent = entries.some(
     (e) => e.kind === 'act' && e.at > at && e.at <= at + TASK_STOP_MS + TASK_START_MS,
   );
@@ -40,7 +40,7 @@ function wasInterrupted({ entries }: Trace, { at, before }: Change): boolean {
 }
 
 /** Services that skep excludes from a node, and that still have a task there when this change reactivates it. */
-function servicesStoppedBy(change: Change): readonly string[] {
+function servicesStoppedBy(change: TracedChange): readonly string[] {
   const [target] = membersSetTo(change, 'active');
   if (!target) return [];
   const { swarm, member: node } = target;
@@ -49,7 +49,7 @@ function servicesStoppedBy(change: Change): readonly string[] {
     .flatMap((service) => (wasObserved(change, service) ? [service.name] : []));
 }
 
-function servicesLostBy(change: Change, end: World): readonly string[] {
+function servicesLostBy(change: TracedChange, end: World): readonly string[] {
   const [target] = membersSetTo(change, 'drain');
   if (!target || isForced(change, target.member)) return [];
   const { swarm, member: drained } = target;
@@ -81,7 +81,7 @@ function servicesLostBy(change: Change, end: World): readonly string[] {
 const DISRUPTABLE_DRAIN_MODES: ReadonlySet<string> = new Set(['skip', 'force']);
 
 /** Whether the node is being reclaimed anyway, its pool forces drains, or the spec wants no tasks on it. */
-function isForced({ before, after }: Change, { id, hostname }: WorldMember): boolean {
+function isForced({ before, after }: TracedChange, { id, hostname }: WorldMember): boolean {
   const { leaving, pool } = before?.machines.find((machine) => machine.id === hostname) ?? {};
   const spec = before?.record?.spec.spec;
   const { rollout } = spec?.workers.find(({ name }) => name === pool) ?? {};
@@ -104,7 +104,7 @@ const serviceKey = ({ replicas, broken, restart, restartMaxAttempts }: WorldServ
  * Whether the task was not replaced, or only by tasks that never start. A pending task may still start. With a
  * start-first update, the replacement may be running before the drain begins.
  */
-const isReplicaLost = (replica: readonly WorldTask[], { before }: Change): boolean =>
+const isReplicaLost = (replica: readonly WorldTask[], { before }: TracedChange): boolean =>
   !replica.some(
     (t) =>
       (t.startedAt ?? 0) > (before?.at ?? 0) ||
@@ -114,7 +114,7 @@ const isReplicaLost = (replica: readonly WorldTask[], { before }: Change): boole
   );
 
 /** Whether the observation saw the service's current version. The planner cannot know about later changes. */
-const wasObserved = ({ reconcile }: Change, { id, version }: WorldService): boolean =>
+const wasObserved = ({ reconcile }: TracedChange, { id, version }: WorldService): boolean =>
   reconcile === null ||
   (reconcile.observed.swarm.ok &&
     reconcile.observed.swarm.value?.services.some((service) => service.id === id && service.version === version) ===

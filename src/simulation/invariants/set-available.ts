@@ -1,13 +1,13 @@
 import type { Availability } from '../../model/swarm/swarm-view.ts';
 import type { WorldMember, WorldSwarm } from '../../providers/simulated/world.ts';
-import type { Change } from '../trace.ts';
+import type { TracedChange } from '../trace.ts';
 
 /**
  * The members whose availability this change set to `target`, in their previous state. Runs in linear time, because every
  * change is checked and a cluster may have 1000 nodes.
  */
 export function membersSetTo(
-  { before, after }: Change,
+  { before, after }: TracedChange,
   target: Availability,
 ): readonly { readonly swarm: WorldSwarm; readonly member: WorldMember }[] {
   const matching = new Set<string>();

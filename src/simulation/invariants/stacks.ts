@@ -6,7 +6,7 @@ import type { World } from '../../providers/simulated/world.ts';
 import { isStackProgressing } from '../settle.ts';
 import { renderedOf } from '../stacks/compose.ts';
 import {
-  type Change,
+  type TracedChange,
   changesOf,
   type Invariant,
   type ReconcileEntry,
@@ -65,7 +65,7 @@ function isServiceHealthy({ id, replicas, paused, stack }: WorldService, world: 
 }
 
 /** Whether an ordered deployment queued the service while it was unhealthy, and it recovered before its wave. */
-const recoveredInQueue = (trace: Trace, { id, name, version, labels }: WorldService, { at }: Change): boolean =>
+const recoveredInQueue = (trace: Trace, { id, name, version, labels }: WorldService, { at }: TracedChange): boolean =>
   changesOf(trace, 'write-record').some(({ after, ...earlier }) => {
     const then = servicesIn(after).find((service) => service.id === id && service.version === version);
     const isQueued = after?.record?.deployments?.[labels[STACK_LABEL] ?? '']?.attempt?.queued?.includes(name);
@@ -77,14 +77,14 @@ const RECENT_MS = 30_000;
 const SUBMISSION_MS = 2_000;
 
 /** A commit cancels a submission that is still running, and skep submits the services of that one again. */
-function cancelsDeployment({ entries }: Trace, { at }: Change): boolean {
+function cancelsDeployment({ entries }: Trace, { at }: TracedChange): boolean {
   const submission = entries.findLast((entry) => entry.kind === 'change' && entry.cause === 'deploy' && entry.at < at);
   if (!submission || at - submission.at > SUBMISSION_MS) return false;
   return entries.some((entry) => entry.kind === 'act' && entry.at > submission.at && entry.at <= at);
 }
 
 /** Whether there was recently a faulty observation, a delayed or duplicated call, or a controller failover. */
-function hadRecentFault({ entries }: Trace, { at, by }: Change): boolean {
+function hadRecentFault({ entries }: Trace, { at, by }: TracedChange): boolean {
   return entries.some(
     (entry) =>
       entry.at <= at &&

@@ -1,7 +1,7 @@
 import type { DesiredPool } from '../../model/desired.ts';
 import { expand } from '../../model/desired.ts';
-import { memberOn, removedBy, type Snapshot, snapshotsOf } from '../snapshot.ts';
-import { type Change, changesOf, type Invariant, isBeingDeleted, isBeingRecovered, type Violation } from '../trace.ts';
+import { memberOn, removedBy, type ClusterSnapshot, snapshotsOf } from '../snapshot.ts';
+import { type TracedChange, changesOf, type Invariant, isBeingDeleted, isBeingRecovered, type Violation } from '../trace.ts';
 import { hostsStoppedBy } from './hosts.ts';
 
 /**
@@ -24,7 +24,7 @@ export const S4: Invariant = (trace) => [
   ),
 ];
 
-function awaitedTaskCount(snapshot: Snapshot, id: string, change: Change): number {
+function awaitedTaskCount(snapshot: ClusterSnapshot, id: string, change: TracedChange): number {
   const member = memberOf(snapshot, id);
   const pool = poolOf(snapshot, id);
   // An undeclared pool is checked against the spec that is still on the record.
@@ -42,7 +42,7 @@ function awaitedTaskCount(snapshot: Snapshot, id: string, change: Change): numbe
   ).length;
 }
 
-type RemovalCheck = (snapshot: Snapshot, id: string, change: Change) => string | null;
+type RemovalCheck = (snapshot: ClusterSnapshot, id: string, change: TracedChange) => string | null;
 
 /**
  * Finds machine removals that violate a rule in every snapshot.
@@ -61,13 +61,13 @@ export function removals(trace: Parameters<Invariant>[0], check: RemovalCheck): 
   });
 }
 
-export function memberOf(snapshot: Snapshot, id: string) {
+export function memberOf(snapshot: ClusterSnapshot, id: string) {
   const machine = snapshot.machines.find((m) => m.id === id);
   return machine && memberOn(snapshot, machine);
 }
 
 /** The pool as declared on the record, or null if it is not declared. */
-export function poolOf({ machines, record }: Snapshot, id: string): DesiredPool | null {
+export function poolOf({ machines, record }: ClusterSnapshot, id: string): DesiredPool | null {
   const name = machines.find((m) => m.id === id)?.pool;
   return record
     ? (expand(record.spec, record.source, record.sizes).pools.find((pool) => pool.name === name) ?? null)

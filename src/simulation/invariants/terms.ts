@@ -1,4 +1,4 @@
-import { type Call, changesOf, type Invariant, type Violation } from '../trace.ts';
+import { type TracedCall, changesOf, type Invariant, type Violation } from '../trace.ts';
 
 /**
  * S10: a write from an older term takes effect after one from a newer term, where the receiver supports fencing. No
@@ -11,11 +11,11 @@ export const S10: Invariant = (trace) => [
       ? [{ invariant: 'S10', at, why: `${cluster}: term ${next} overwrites term ${previous}` }]
       : [];
   }),
-  ...writesFromStaleTerms(trace.entries.filter((e): e is Call => e.kind === 'call' && e.term > 0)),
+  ...writesFromStaleTerms(trace.entries.filter((e): e is TracedCall => e.kind === 'call' && e.term > 0)),
 ];
 
 /** A lease holder must not start a write after its successor has started one. */
-function writesFromStaleTerms(calls: readonly Call[]): readonly Violation[] {
+function writesFromStaleTerms(calls: readonly TracedCall[]): readonly Violation[] {
   const late: Violation[] = [];
   let highest = 0;
   for (const { at, by, term, method } of calls.filter((call) => !READS.test(call.method))) {

@@ -1,8 +1,8 @@
 import { expand } from '../../model/desired.ts';
 import { canonicalJson } from '../../model/hash.ts';
 import type { Machine } from '../../model/observed.ts';
-import { isRestarted, isStale, memberOn, type Snapshot, snapshotsOf } from '../snapshot.ts';
-import { type Change, changesOf, type Invariant, isBeingDeleted, type Violation } from '../trace.ts';
+import { isRestarted, isStale, memberOn, type ClusterSnapshot, snapshotsOf } from '../snapshot.ts';
+import { type TracedChange, changesOf, type Invariant, isBeingDeleted, type Violation } from '../trace.ts';
 
 /**
  * S14: a newer skep replaces machines whose inputs are unchanged, whatever their hash. Detected at the start of the
@@ -22,7 +22,7 @@ export const S14: Invariant = (trace) =>
   });
 
 /** Pools in which a machine was added, or a node was drained to be replaced. */
-function poolsTouchedBy({ before, after }: Change): readonly string[] {
+function poolsTouchedBy({ before, after }: TracedChange): readonly string[] {
   const existingIds = new Set(before?.machines.map((m) => m.id));
   const grownPools = (after?.machines ?? []).filter((m) => !existingIds.has(m.id)).map((m) => m.pool);
   const availabilityBefore = new Map(before?.swarms.flatMap((s) => s.members.map((m) => [m.id, m.availability])));
@@ -39,7 +39,7 @@ function poolsTouchedBy({ before, after }: Change): readonly string[] {
 }
 
 /** Pools at their declared size whose nodes are all healthy, admitted and up to date. */
-function upToDatePools(snapshot: Snapshot): readonly string[] {
+function upToDatePools(snapshot: ClusterSnapshot): readonly string[] {
   const { record } = snapshot;
   if (!record) return [];
   return expand(record.spec, record.source, record.sizes)

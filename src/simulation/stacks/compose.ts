@@ -39,9 +39,9 @@ const KINDS = {
   rested: { replicas: 1, labels: { 'skep.data': 'home', 'skep.backup': 'stop' } },
 } as const;
 
-export type Kind = keyof typeof KINDS;
+export type SimulatedServiceKind = keyof typeof KINDS;
 
-export const composeName = (service: string, version: number, kind: Kind): string =>
+export const composeName = (service: string, version: number, kind: SimulatedServiceKind): string =>
   `${service}.${version}.${kind}.yaml`;
 
 /** `skep simulate` passes the content in place of the name. */
@@ -55,7 +55,7 @@ export function fileOf(names: readonly string[]): StackFile {
     const data = ['data', 'home', 'shared', 'saved', 'rested'].includes(kind) && {
       volumes: [{ type: 'volume', source: kind === 'shared' ? kind : service, target: '/data' }],
     };
-    const deploy = { replicas, ...KINDS[kind as Kind], ...(kind === 'data' && { placement }) };
+    const deploy = { replicas, ...KINDS[kind as SimulatedServiceKind], ...(kind === 'data' && { placement }) };
     return [service, { image: `${service}:${version}`, ...data, ...dependencies, deploy }] as const;
   });
   return { services: Object.fromEntries(services) };

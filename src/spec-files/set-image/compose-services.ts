@@ -4,7 +4,7 @@ import { parse } from 'yaml';
 import { badInput } from '../../base/exit.ts';
 import { decodeText, isText } from '../../base/text-file.ts';
 import { readCompose } from '../../compose/compose-text.ts';
-import type { Origin } from '../../compose/project/document.ts';
+import type { SourceLocation } from '../../compose/project/document.ts';
 import { diskEntries } from '../../compose/project/entries.ts';
 import { plainValueOf } from '../../compose/project/source.ts';
 import { type ReadProject, readProject } from '../../compose/read-project.ts';
@@ -13,7 +13,7 @@ import { isReleased } from '../../model/stack-source.ts';
 import type { LocatedSpec } from '../spec-files.ts';
 
 /** A service in one compose file, before merging and interpolation. */
-export interface ComposeService {
+export interface RawComposeService {
   /** The Docker service name, e.g. `shop_web`. */
   readonly name: string;
   /** Its key under `services`. */
@@ -53,10 +53,10 @@ function servicesOfProject(
   stack: string,
   { project, files, errors }: ReadProject,
   envPath: string | null,
-): readonly ComposeService[] {
+): readonly RawComposeService[] {
   if (project.services.size === 0) throw badInput([...errors].join('\n'));
-  const writtenOf = ({ node }: Origin) => (plainValueOf(node) ?? {}) as WrittenService;
-  const sectionOf = (items: ReadonlyMap<string, { readonly origins: readonly Origin[] }>) =>
+  const writtenOf = ({ node }: SourceLocation) => (plainValueOf(node) ?? {}) as WrittenService;
+  const sectionOf = (items: ReadonlyMap<string, { readonly origins: readonly SourceLocation[] }>) =>
     Object.fromEntries([...items].map(([key, { origins }]) => [key, origins.map(writtenOf)]));
   const { volumes, networks, configs, secrets, directory } = project;
   const definitions = {
@@ -82,8 +82,8 @@ function servicesOfProject(
  * Reads the services of a spec's stacks without the docker client. A service has one entry for each file that mentions
  * it, in the order in which Docker merges the files.
  */
-export async function readComposeServices(place: LocatedSpec, specs: string): Promise<readonly ComposeService[]> {
-  const services: ComposeService[] = [];
+export async function readComposeServices(place: LocatedSpec, specs: string): Promise<readonly RawComposeService[]> {
+  const services: RawComposeService[] = [];
   for (const { name: stack, paths, envPath, loaded } of stackFilesOf(place, specs)) {
     if (loaded) services.push(...servicesOfProject(stack, loaded, envPath));
     for (const path of loaded ? [] : paths) {

@@ -14,7 +14,7 @@ import type { ClusterStatus } from '../../model/status/status.ts';
 import { changeText } from '../change-spec.ts';
 import type { LocatedSpec } from '../spec-files.ts';
 import { setInText } from '../yaml-edit/yaml-text.ts';
-import type { ComposeService } from './compose-services.ts';
+import type { RawComposeService } from './compose-services.ts';
 import { withVariable } from './env-edit.ts';
 import { interpolate, repositoryOf, solveFor, withFallback, withLiteralEnd } from './image-template.ts';
 import { NO_SIDE_EFFECTS, type SideEffects, sideEffectsOf } from './side-effects.ts';
@@ -99,7 +99,7 @@ export function planReleasedEdit(
 /** Computes the smallest edit after which the service has this image. Writes nothing. */
 export async function planImageEdit(
   cluster: string,
-  services: readonly ComposeService[],
+  services: readonly RawComposeService[],
   name: string,
   image: string,
 ): Promise<ImageEdit> {
@@ -172,11 +172,11 @@ function refuseBareVersion(image: string, before: string): void {
   throw badInput(`"${image}" looks like a tag: give the whole image, such as ${repository}:${image}`);
 }
 
-const volumesTextOf = ({ written, definitions }: ComposeService): string =>
+const volumesTextOf = ({ written, definitions }: RawComposeService): string =>
   JSON.stringify([written.volumes, definitions.volumes]);
 
 /** Null if the stack has no env file. */
-async function readEnv({ name, envPath: path }: ComposeService, template: string) {
+async function readEnv({ name, envPath: path }: RawComposeService, template: string) {
   if (path === null) return null;
   const source = `the image of ${name} is ${template}, and its variables come from ${path}`;
   const alternative = 'write the image into the compose file instead';

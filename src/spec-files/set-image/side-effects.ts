@@ -1,6 +1,6 @@
 import { resolve } from 'node:path';
 import { variablesIn } from '../../compose/variables.ts';
-import { type ComposeService, resolveLinks } from './compose-services.ts';
+import { type RawComposeService, resolveLinks } from './compose-services.ts';
 
 /** What else changes when variables of an env file do. */
 export interface SideEffects {
@@ -16,7 +16,7 @@ export const NO_SIDE_EFFECTS: SideEffects = { services: [], loaders: [], fields:
 
 /** @param name the service whose image is set */
 export async function sideEffectsOf(
-  services: readonly ComposeService[],
+  services: readonly RawComposeService[],
   name: string,
   envPath: string,
   changed: readonly string[],
@@ -41,7 +41,7 @@ export async function sideEffectsOf(
   };
 }
 
-function envFilesOf({ written, directory }: ComposeService): readonly string[] {
+function envFilesOf({ written, directory }: RawComposeService): readonly string[] {
   return [written.env_file].flat().flatMap((file) => (typeof file === 'string' ? resolve(directory, file) : []));
 }
 

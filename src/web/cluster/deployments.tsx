@@ -1,13 +1,13 @@
 import { shortCommit } from '../../model/image-names.ts';
 import { rollbackRequestOf } from '../../model/stack.ts';
-import type { Deployment } from '../../model/status/trends.ts';
+import type { ReportedDeployment } from '../../model/status/trends.ts';
 import { canRollBack, type StackStatus } from '../../report/releases.ts';
 import { formatDuration } from '../backup-charts.tsx';
 import { actionPath, capitalizeSentence } from '../hold-card.tsx';
 import { Panel, type StateProps, toWords } from '../table.tsx';
 import { Relative, Timed } from '../time.tsx';
 
-export const DEPLOYMENT_STYLE: Readonly<Record<Deployment['result'], Omit<StateProps, 'label'>>> = {
+export const DEPLOYMENT_STYLE: Readonly<Record<ReportedDeployment['result'], Omit<StateProps, 'label'>>> = {
   Deploying: { sign: '◐', tone: 'busy' },
   Succeeded: { sign: '✓', tone: 'good' },
   Failed: { sign: '✗', tone: 'bad' },
@@ -38,7 +38,7 @@ const MAX_OPEN_DEPLOYMENTS = 5;
 
 interface DeploymentsProps {
   /** Newest first. */
-  readonly deployments: readonly Deployment[];
+  readonly deployments: readonly ReportedDeployment[];
   readonly now: number;
 }
 

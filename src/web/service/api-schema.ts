@@ -9,7 +9,7 @@ import type { ServiceDetails } from '../../operations/services/details.ts';
 import { type LogLine, MAX_LOG_LINES } from '../../operations/services/logs.ts';
 import { REQUEST_ID } from '../submit-request.ts';
 import type { UsageByTask } from './live-services.ts';
-import type { Restart } from './restarts.ts';
+import type { RequestedRestart } from './restarts.ts';
 
 /** The service routes' requests and responses, and the conversions that keep internal fields out of them. */
 
@@ -67,7 +67,7 @@ export const restartSchema = z.strictObject({
   at: time('When the state or the message last changed'),
 });
 
-export const toRestartResponse = (restart: Restart): z.output<typeof restartSchema> => ({
+export const toRestartResponse = (restart: RequestedRestart): z.output<typeof restartSchema> => ({
   ...restart,
   at: isoTime(restart.at),
 });
@@ -155,7 +155,7 @@ export const serviceSchema = z.strictObject({
 export function toServiceResponse(
   details: ServiceDetails,
   usage: UsageByTask,
-  restart: Restart | null,
+  restart: RequestedRestart | null,
 ): z.output<typeof serviceSchema> {
   const {
     stack,

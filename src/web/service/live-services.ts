@@ -16,7 +16,7 @@ import { readStatus } from '../../report/status-files.ts';
 import { CLUSTER_NAME } from '../api-schema.ts';
 import type { WebDependencies } from '../dependencies.ts';
 import { createRecentValues, type ReadOptions } from './recent-values.ts';
-import { createRestarts, type Restarts } from './restarts.ts';
+import { createRestarts, type ServiceRestarts } from './restarts.ts';
 
 /** A service that a cluster's status lists. */
 export interface KnownService {
@@ -42,7 +42,7 @@ export interface LiveServices {
   invalidate(service: KnownService): void;
   /** Contains log text. Null if it cannot be read. */
   failureOutput(service: KnownService, task: TaskDetail): Promise<FailureOutput | null>;
-  readonly restarts: Restarts;
+  readonly restarts: ServiceRestarts;
   /** Aborts when the server closes. */
   readonly closed: AbortSignal;
 }

@@ -3,7 +3,7 @@ import { asFullSentence } from '../hold-card.tsx';
 import { Frame } from '../parts.tsx';
 import { servicePath } from '../table.tsx';
 import { Relative } from '../time.tsx';
-import type { Restart } from './restarts.ts';
+import type { RequestedRestart } from './restarts.ts';
 
 /** The CSRF token, and the request ID that deduplicates a double submission. */
 export interface RestartFormFields {
@@ -54,7 +54,7 @@ const RESULTS = {
   Unknown: ['warn', 'The restart was not confirmed'],
 } as const;
 
-export const RestartResult = ({ restart, now }: { readonly restart: Restart; readonly now: number }) => {
+export const RestartResult = ({ restart, now }: { readonly restart: RequestedRestart; readonly now: number }) => {
   const [tone, title] = RESULTS[restart.state];
   return (
     <p class={`banner ${tone}`} id="restart-result">

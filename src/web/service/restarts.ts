@@ -12,7 +12,7 @@ import { plural } from '../../report/words.ts';
 import type { WebDependencies } from '../dependencies.ts';
 
 /** A restart that was requested through this process. */
-export interface Restart {
+export interface RequestedRestart {
   readonly id: string;
   readonly by: string;
   /** `Succeeded`: all new tasks were observed running. `Unknown`: no result was observed in time. */
@@ -23,11 +23,11 @@ export interface Restart {
   readonly at: number;
 }
 
-export interface Restarts {
+export interface ServiceRestarts {
   /** Resolves when Docker has accepted the restart. A repeated `id` returns the first result, and restarts nothing. */
-  start(access: ServiceAccess, service: string, request: Pick<Restart, 'id' | 'by'>): Promise<Result<Restart, string>>;
+  start(access: ServiceAccess, service: string, request: Pick<RequestedRestart, 'id' | 'by'>): Promise<Result<RequestedRestart, string>>;
   /** The service's running restart, or one that finished recently. */
-  latest(cluster: string, service: string): Restart | null;
+  latest(cluster: string, service: string): RequestedRestart | null;
 }
 
 /** The default of `skep restart`. */
@@ -36,14 +36,14 @@ const SHOW_RESULT_MS = 300_000;
 /** The number of request IDs that are remembered. They are lost when the controller restarts. */
 const MAX_REQUESTS = 1_000;
 
-export function createRestarts({ clock, sink }: WebDependencies, closed: AbortSignal): Restarts {
-  const latest = new Map<string, Restart>();
+export function createRestarts({ clock, sink }: WebDependencies, closed: AbortSignal): ServiceRestarts {
+  const latest = new Map<string, RequestedRestart>();
   const starting = new Set<string>();
-  const requests = new Map<string, Promise<Result<Restart, string>>>();
+  const requests = new Map<string, Promise<Result<RequestedRestart, string>>>();
 
-  async function observe(access: ServiceAccess, started: StartedRestart, restart: Restart): Promise<void> {
+  async function observe(access: ServiceAccess, started: StartedRestart, restart: RequestedRestart): Promise<void> {
     const [cluster, { service }] = [clusterOf(access), started];
-    const update = (state: Restart['state'], message: string) =>
+    const update = (state: RequestedRestart['state'], message: string) =>
       latest.set(`${cluster}/${service}`, { ...restart, state, message, at: clock.now() });
     const onProgress = ({ restarted, total }: { restarted: number; total: number }) =>
       void update('Running', `${restarted} of ${plural(total, 'new task')} running`);
@@ -61,8 +61,8 @@ export function createRestarts({ clock, sink }: WebDependencies, closed: AbortSi
   async function start(
     access: ServiceAccess,
     service: string,
-    { id, by }: Pick<Restart, 'id' | 'by'>,
-  ): Promise<Result<Restart, string>> {
+    { id, by }: Pick<RequestedRestart, 'id' | 'by'>,
+  ): Promise<Result<RequestedRestart, string>> {
     const cluster = clusterOf(access);
     const key = `${cluster}/${service}`;
     if (starting.has(key) || latest.get(key)?.state === 'Running') return fail(`${service} is already being restarted`);
@@ -70,7 +70,7 @@ export function createRestarts({ clock, sink }: WebDependencies, closed: AbortSi
     const started = await startRestart(access, service, closed).catch((error) => fail(describeError(error)));
     starting.delete(key);
     if (!started.ok) return started;
-    const restart: Restart = { id, by, state: 'Running', message: 'Docker has accepted the restart', at: clock.now() };
+    const restart: RequestedRestart = { id, by, state: 'Running', message: 'Docker has accepted the restart', at: clock.now() };
     latest.set(key, restart);
     sink.emit('SKP507', { cluster, what: `${service} by ${by}` });
     void observe(access, started.value, restart);
@@ -92,7 +92,7 @@ export function createRestarts({ clock, sink }: WebDependencies, closed: AbortSi
   };
 }
 
-function resultOf(outcome: RestartOutcome): readonly [Restart['state'], string] {
+function resultOf(outcome: RestartOutcome): readonly [RequestedRestart['state'], string] {
   if (outcome.kind === 'restarted') return ['Succeeded', `${plural(outcome.tasks.length, 'new task')} running`];
   if (outcome.kind === 'unknown') return ['Unknown', `${outcome.message}; Docker may still finish the restart`];
   return ['Failed', outcome.cause ? `${outcome.message}: ${outcome.cause.message}` : outcome.message];

@@ -13,7 +13,7 @@ import { Facts } from './facts.tsx';
 import type { UsageByTask } from './live-services.ts';
 import { LogViewer, TokenNeeded } from './log-viewer.tsx';
 import { RestartButton, type RestartFormFields, RestartResult } from './restart-form.tsx';
-import type { Restart } from './restarts.ts';
+import type { RequestedRestart } from './restarts.ts';
 import { Tasks } from './tasks.tsx';
 
 interface ServicePageProps {
@@ -25,7 +25,7 @@ interface ServicePageProps {
   readonly usage: UsageByTask | undefined;
   /** Null unless the viewer may read logs. */
   readonly output: FailureOutput | null;
-  readonly restart: Restart | null;
+  readonly restart: RequestedRestart | null;
   readonly form: RestartFormFields;
   readonly viewer: Viewer;
 }

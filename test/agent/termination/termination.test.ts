@@ -1,5 +1,5 @@
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
-import { createMetadata, type Metadata } from '../../../src/agent/metadata.ts';
+import { createMetadata, type MetadataClient } from '../../../src/agent/metadata.ts';
 import { createTermination, hookActionFor, isTerminating } from '../../../src/agent/termination/termination.ts';
 import { systemClock } from '../../../src/base/clock.ts';
 import type { EventCode, EventData } from '../../../src/base/events.ts';
@@ -60,7 +60,7 @@ let tagged: number;
 /** Metadata requests under way: they go over a socket, in real time. */
 let asking = 0;
 
-function counted({ read }: Metadata): Metadata {
+function counted({ read }: MetadataClient): MetadataClient {
   return {
     async read(path, signal) {
       asking += 1;

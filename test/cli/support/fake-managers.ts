@@ -3,7 +3,7 @@ import { type ScriptName, scriptText } from '../../../src/install/managers/serve
 import type { ServerFacts } from '../../../src/install/managers/survey.ts';
 import type { CopyReport } from '../../../src/model/installed/copy-report.ts';
 import { type FileSet, headOf, layerDigest, type PublishRequest } from '../../../src/model/installed/file-set.ts';
-import type { Route } from '../../../src/model/installed/routes.ts';
+import type { SshRoute } from '../../../src/model/installed/routes.ts';
 import type { ControllerFile } from '../../../src/model/status/fleet-status.ts';
 import type { StatusFile } from '../../../src/model/status/status.ts';
 import type { Servers } from '../../../src/providers/servers.ts';
@@ -25,7 +25,7 @@ ${MANAGERS.map((machine) => `      - {name: ${machine}, ssh: ${machine}.${name}.
 
 export const RUNS_ON = '  controller: {runsOn: Managers}\n';
 
-export const aRoute = (name: string, over: Partial<Route> = {}): Route => ({
+export const aRoute = (name: string, over: Partial<SshRoute> = {}): SshRoute => ({
   name,
   ssh: `${name}.prod.example.com`,
   address: `10.0.0.${name.slice(1)}`,

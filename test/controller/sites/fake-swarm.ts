@@ -5,7 +5,7 @@ import { describeEvent } from '../../../src/base/events.ts';
 import { fail, ok } from '../../../src/base/result.ts';
 import type { orderCertificate } from '../../../src/controller/sites/acme.ts';
 import type { proxyServiceOf } from '../../../src/controller/sites/proxy-service.ts';
-import { type ApiNetwork, createProxyStore } from '../../../src/controller/sites/proxy-store.ts';
+import { type ProxyApiNetwork, createProxyStore } from '../../../src/controller/sites/proxy-store.ts';
 import { type SyncDeps, syncRoutes } from '../../../src/controller/sites/sync-routes.ts';
 import type { Engine, EngineCall } from '../../../src/docker/engine.ts';
 import { EngineError } from '../../../src/docker/engine-error.ts';
@@ -40,7 +40,7 @@ export function aSwarm(...hosts: string[]) {
   const web = { ID: 'web', Spec: { Name: 'shop_web', TaskTemplate: { Networks: [{ Target: 'net' }] } } };
   const lists: Record<string, Resource[]> = { services: [web], configs: [], secrets: [] };
   const world = { now: Date.UTC(2026, 0, 1), orders: [] as { host: string; at: number }[], writes: 0, diesAtWrite: -1 };
-  const networks: ApiNetwork[] = [{ Id: 'net' }];
+  const networks: ProxyApiNetwork[] = [{ Id: 'net' }];
   const events: string[] = [];
   /**
    * `digest` is what a pull of a tag gives; without one, every pull fails. `pulled` is the digest of the manager's tag, which

@@ -2,7 +2,7 @@ import { mkdir, rm } from 'node:fs/promises';
 import { join } from 'node:path';
 import { describe, expect, it } from 'vitest';
 import { runProgram } from '../../../src/base/run-program.ts';
-import { createStacks, type Stacks } from '../../../src/controller/stacks/stacks.ts';
+import { createStacks, type StackDeployer } from '../../../src/controller/stacks/stacks.ts';
 import { openFileSets } from '../../../src/controller/store/file-sets.ts';
 import type { ClusterName } from '../../../src/model/ids.ts';
 import { layerDigest } from '../../../src/model/installed/file-set.ts';
@@ -44,7 +44,7 @@ async function installed(versionOf: (n: number) => Record<string, string>) {
   const yieldNow = () => hooks.onAwait();
   const source = sourceOf(specs, { files: filesWith({ stat: yieldNow, realpath: yieldNow }) });
   const real = createStacks({ specs, state: join(home, 'state'), env: {}, run: runProgram });
-  const observe: Stacks['observe'] = async (...args) => {
+  const observe: StackDeployer['observe'] = async (...args) => {
     await yieldNow();
     const observed = await real.observe(...args);
     await yieldNow();

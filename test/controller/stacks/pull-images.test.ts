@@ -3,7 +3,7 @@ import { type AddressInfo, connect } from 'node:net';
 import { expect, it, onTestFinished, vi } from 'vitest';
 import { fail, ok } from '../../../src/base/result.ts';
 import { pullImages } from '../../../src/controller/stacks/pull-images.ts';
-import type { Logins } from '../../../src/controller/stacks/registry/registry-logins.ts';
+import type { RegistryLogins } from '../../../src/controller/stacks/registry/registry-logins.ts';
 import type { ClusterName, MachineId } from '../../../src/model/ids.ts';
 
 const IMAGE = 'registry.test/web:2';
@@ -20,7 +20,7 @@ interface Node {
 /** Checks the image on one node, whose registry needs a login. */
 async function check(
   { hasImage = false, architecture = 'amd64', isDown, stalls, onReach }: Node,
-  logins: Logins,
+  logins: RegistryLogins,
   services = ['shop_web'],
   current?: string,
 ) {
@@ -72,7 +72,7 @@ it('a node that has the image needs no registry', async () => {
   expect((await check({ hasImage: true }, {})).failures).toEqual([]);
 });
 
-it.each<[string, Node, Logins, RegExp]>([
+it.each<[string, Node, RegistryLogins, RegExp]>([
   ['without a login', {}, {}, /^unauthorized$/],
   ['of another architecture', { architecture: 'arm64' }, LOGINS, /built for arm64, but the node is amd64/],
   ['whose pull stalls', { stalls: true }, LOGINS, /timed out/],

@@ -1,10 +1,10 @@
 import { describe, expect, it } from 'vitest';
 import { historyOf } from '../../../src/controller/status/history.ts';
 import type { StatusInput } from '../../../src/controller/status/status-input.ts';
-import type { Verdict } from '../../../src/controller/status/verdict.ts';
+import type { ClusterVerdict } from '../../../src/controller/status/verdict.ts';
 
 const HOUR = 3_600_000;
-const READY = { ready: true, phase: 'Ready', reason: 'AsDeclared' } as Verdict;
+const READY = { ready: true, phase: 'Ready', reason: 'AsDeclared' } as ClusterVerdict;
 const first = { at: '1970-01-01T01:00:00.000Z', durationMs: 0, result: 'AsDeclared' };
 
 const toldAtFirst = (founder: string | null, before: object | null = null) =>

@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import { ok } from '../../../src/base/result.ts';
-import type { Source } from '../../../src/controller/loop/source.ts';
+import type { SpecSource } from '../../../src/controller/loop/source.ts';
 import { assignedToManagers, otherWriter } from '../../../src/controller/plan/lifecycle/other-writer.ts';
 import { planCluster } from '../../../src/controller/plan/plan-cluster.ts';
 import type { ControllerRun } from '../../../src/install/copy/copy-options.ts';
@@ -48,7 +48,7 @@ describe('an installed copy', () => {
 
   it('ignores the specs of other clusters', async () => {
     const both = new Map([record.cluster, 'staging'].map((name) => [name, {}]));
-    const source = { list: async () => ({ documents: both, brokenNames: both, conflicts: both }) } as unknown as Source;
+    const source = { list: async () => ({ documents: both, brokenNames: both, conflicts: both }) } as unknown as SpecSource;
     const { documents, brokenNames, conflicts } = await ownClusterOnly(source, record.cluster).list();
     expect([documents, brokenNames, conflicts].flatMap((names) => [...names.keys()])).toEqual(['demo', 'demo', 'demo']);
   });

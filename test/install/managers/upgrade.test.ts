@@ -1,12 +1,12 @@
 import { describe, expect, it } from 'vitest';
-import { type Target, upgrade } from '../../../src/install/managers/upgrade.ts';
+import { type UpgradeTarget, upgrade } from '../../../src/install/managers/upgrade.ts';
 import { aServer, createInstalledHarness, MANAGERS } from '../../cli/support/fake-managers.ts';
 
 const release = { id: '0.2.0-bbbbbbbbbbbb', version: '0.2.0' };
-const ALL: readonly Target[] = MANAGERS.map((name) => ({ server: aServer(name), release }));
+const ALL: readonly UpgradeTarget[] = MANAGERS.map((name) => ({ server: aServer(name), release }));
 
 /** m2 leads, and hands over to m1. */
-async function startUpgrade(targets: readonly Target[], failsOn?: string) {
+async function startUpgrade(targets: readonly UpgradeTarget[], failsOn?: string) {
   const { managers, servers, context, clock } = await createInstalledHarness();
   managers.onScript = (machine, script) => {
     if (script === 'upgrade' && machine === failsOn) throw new Error('the new release exited');
@@ -69,7 +69,7 @@ describe('an upgrade', () => {
   });
 
   it('verifies a manager again whose upgrade was interrupted, and skips a finished one', async () => {
-    const on = (name: string, isUnverified: boolean): Target => {
+    const on = (name: string, isUnverified: boolean): UpgradeTarget => {
       const copy = { config: null, publicKey: null, current: release.id, isUnverified, releases: [] };
       return { server: aServer(name, { copy }), release };
     };

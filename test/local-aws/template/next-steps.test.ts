@@ -7,7 +7,7 @@ import {
   deleteStack,
   type HandlerResult,
   type Stack,
-  type Step,
+  type ResourceStep,
   updateStack,
 } from '../../../src/local-aws/template/stack.ts';
 
@@ -23,11 +23,11 @@ function design(resources: string) {
 async function run(stack: Stack, ...failing: readonly string[]) {
   const acts: string[] = [];
   const take =
-    (act: Step['action']) =>
-    async (resource: Step['resource']): Promise<Result<HandlerResult, string>> =>
+    (act: ResourceStep['action']) =>
+    async (resource: ResourceStep['resource']): Promise<Result<HandlerResult, string>> =>
       failing.includes(`${act} ${resource.name}`) ? fail('no room') : ok({});
   const handler = { create: take('create'), update: take('update'), delete: take('delete') };
-  const onStep = ({ action, resource }: Step, result?: Result<HandlerResult, string>): void => {
+  const onStep = ({ action, resource }: ResourceStep, result?: Result<HandlerResult, string>): void => {
     if (result) acts.push(`${action} ${resource.name}${result.ok ? '' : ' failed'}`);
   };
   return {

@@ -2,7 +2,7 @@ import { exec } from 'node:child_process';
 import { promisify } from 'node:util';
 import { describe, expect, it } from 'vitest';
 import { ON_CONTROLLER_HOST } from '../../../src/model/commands.ts';
-import type { Finding } from '../../../src/model/finding.ts';
+import type { DoctorFinding } from '../../../src/model/finding.ts';
 import type { EngineFacts, HostFacts } from '../../../src/model/hosts/host-facts.ts';
 import { checkAddresses } from '../../../src/operations/doctor/check-addresses.ts';
 import { checkEngine } from '../../../src/operations/doctor/check-engine.ts';
@@ -31,14 +31,14 @@ function aWanted(local: Partial<Local> = {}, more: Partial<LocalCluster> = {}): 
 }
 
 /** `level text` of the findings of one check. */
-const said = (findings: readonly Finding[], check: Finding['check']): string[] =>
+const said = (findings: readonly DoctorFinding[], check: DoctorFinding['check']): string[] =>
   findings
     .filter((one) => one.check === check)
     .map(({ level, saw, cure }) => `${level}: ${saw}${cure ? ` → ${cure}` : ''}`);
 
-const onEngine = (overrides: Partial<EngineFacts>, check: Finding['check'], local: Partial<Local> = {}): string[] =>
+const onEngine = (overrides: Partial<EngineFacts>, check: DoctorFinding['check'], local: Partial<Local> = {}): string[] =>
   said(checkEngine({ answers: true, facts: anEngine(overrides) }, [aWanted(local)]), check);
-const onHost = (overrides: Partial<HostFacts> | null, check: Finding['check'], nodes = 3): string[] =>
+const onHost = (overrides: Partial<HostFacts> | null, check: DoctorFinding['check'], nodes = 3): string[] =>
   said(checkHost(anEngine({ host: overrides && aHost(overrides) }), [aWanted({}, { nodes })]), check);
 
 describe('a healthy host', () => {

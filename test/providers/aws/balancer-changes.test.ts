@@ -8,14 +8,14 @@ import type { Group } from '../../../src/providers/aws/autoscaling/groups.ts';
 import { createBalancer } from '../../../src/providers/aws/balancer/balancer.ts';
 import { desiredBalancer, groupsOf, viewPorts } from '../../../src/providers/aws/balancer/view.ts';
 import { changeName } from '../../../src/providers/aws/cloudformation/desired-stack.ts';
-import type { Stack } from '../../../src/providers/aws/cloudformation/stacks.ts';
+import type { DescribedStack } from '../../../src/providers/aws/cloudformation/stacks.ts';
 import { anAwsSpec } from '../../support/aws/an-aws-spec.ts';
 import { createFakeClock } from '../../support/fake-clock.ts';
 
 const { signal } = new AbortController();
 const spec = anAwsSpec({ balancer: { follow: true } }, { workers: [{ name: 'web', count: 2 }] });
 const ref = { cluster: 'one' as ClusterName, spec, path: 'one.yaml', term: 1 };
-const aStack = (name: string, over: Partial<Stack> = {}): Stack => ({
+const aStack = (name: string, over: Partial<DescribedStack> = {}): DescribedStack => ({
   ...{ name, id: `arn:${name}`, status: 'CREATE_COMPLETE', parameters: {}, outputs: {}, tags: {}, isProtected: false },
   ...over,
 });
@@ -26,7 +26,7 @@ const byName = <T extends { readonly name: string }>(...all: readonly T[]) =>
   new Map(all.map((one) => [one.name, one]));
 
 /** The balancer as it is with these ports, and groups that register with all of its target groups. */
-function withPorts(ports: readonly string[], over: Partial<Stack> = {}) {
+function withPorts(ports: readonly string[], over: Partial<DescribedStack> = {}) {
   const bare = { stacks: byName(base), groups: byName(aGroup('web')) };
   const desired = desiredBalancer(ref, bare, ports, 'me');
   if (!desired) throw new Error('no balancer');

@@ -17,12 +17,12 @@ import {
   STACK_ACTIONS,
   stackRemediation,
 } from '../../../src/providers/aws/cloudformation/stack-status.ts';
-import type { Stack } from '../../../src/providers/aws/cloudformation/stacks.ts';
+import type { DescribedStack } from '../../../src/providers/aws/cloudformation/stacks.ts';
 import { createFakeClock } from '../../support/fake-clock.ts';
 
 const { signal } = new AbortController();
 const desired = { name: 'skep-one-Base', template: '{}', parameters: { A: '2' }, tags: {} };
-const stack: Stack = {
+const stack: DescribedStack = {
   name: desired.name,
   id: 'arn',
   status: 'UPDATE_COMPLETE',

@@ -1,6 +1,6 @@
 import type { CloudFormationClient, StackEvent, StackStatus } from '@aws-sdk/client-cloudformation';
 import { describe, expect, it } from 'vitest';
-import type { Stack } from '../../../src/providers/aws/cloudformation/stacks.ts';
+import type { DescribedStack } from '../../../src/providers/aws/cloudformation/stacks.ts';
 import { viewDeletingStacks } from '../../../src/providers/aws/stacks/view.ts';
 
 const { signal } = new AbortController();
@@ -20,7 +20,7 @@ const BROKEN = [ofStack('UPDATE_IN_PROGRESS'), ofVpc('UPDATE_FAILED'), ofStack('
 /** What is said of a stack in this state to which this happened, in this order. */
 const stuckIn = async (status: StackStatus, ...events: readonly Partial<StackEvent>[]) => {
   const client = { send: async () => ({ StackEvents: events.toReversed() }) } as unknown as CloudFormationClient;
-  const stack = { id: NAME, name: NAME, status } as Stack;
+  const stack = { id: NAME, name: NAME, status } as DescribedStack;
   const view = await viewDeletingStacks(client, [{ stack, desired: null }], signal);
   expect(view.leftovers).toBe(1);
   return view.stuck;

@@ -5,7 +5,7 @@ import { join } from 'node:path';
 import { afterAll, describe, expect, it } from 'vitest';
 import { sha256 } from '../../../src/model/hash.ts';
 import type { ClusterName } from '../../../src/model/ids.ts';
-import type { Stack } from '../../../src/providers/aws/cloudformation/stacks.ts';
+import type { DescribedStack } from '../../../src/providers/aws/cloudformation/stacks.ts';
 import { planStacks } from '../../../src/providers/aws/shipped/plan-stacks.ts';
 import { anAwsSpec } from '../../support/aws/an-aws-spec.ts';
 import { parseTemplate } from '../../support/aws/cloudformation-template.ts';
@@ -14,7 +14,7 @@ import { removeFolder } from '../../support/remove-folder.ts';
 const FIXTURES = new URL('../../fixtures/v0.3/', import.meta.url);
 const read = (file: string): string => readFileSync(new URL(file, FIXTURES), 'utf8');
 /** Stacks of a cluster with the pools `managers` and `web`, as the first release made them. */
-const MADE = JSON.parse(read('aws-stacks.json')) as Pick<Stack, 'name' | 'parameters' | 'outputs' | 'tags'>[];
+const MADE = JSON.parse(read('aws-stacks.json')) as Pick<DescribedStack, 'name' | 'parameters' | 'outputs' | 'tags'>[];
 const AT = { id: 'arn', status: 'CREATE_COMPLETE', isProtected: true } as const;
 /** What a document of that cluster says of machines. */
 const OF_OLD = { enableCloudWatchLogs: true };
@@ -23,11 +23,11 @@ const NEWER = { image: { id: 'ami-0fedcba9876543210' } };
 /** The stacks of its pools, by what the document says now. */
 function pools(
   aws: object,
-  made: readonly Pick<Stack, 'name' | 'parameters' | 'outputs' | 'tags'>[] = MADE,
+  made: readonly Pick<DescribedStack, 'name' | 'parameters' | 'outputs' | 'tags'>[] = MADE,
   config = {},
 ) {
   const spec = anAwsSpec({ ...OF_OLD, ...aws }, { workers: [{ name: 'web', count: 2 }], engine: { config } });
-  const stacks = new Map(made.map((stack): [string, Stack] => [stack.name, { ...AT, ...stack }]));
+  const stacks = new Map(made.map((stack): [string, DescribedStack] => [stack.name, { ...AT, ...stack }]));
   const image = { id: spec.spec.aws?.image?.id ?? '', fault: null };
   const ref = { cluster: 'one' as ClusterName, spec, path: 'one.yaml' };
   return planStacks(ref, { stacks, groups: new Map() }, { owner: 'me', table: 'skep', image }).slice(1);

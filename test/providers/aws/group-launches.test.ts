@@ -6,9 +6,9 @@ import { poolLimitsOf } from '../../../src/providers/aws/autoscaling/capacity.ts
 import { type Group, listGroups } from '../../../src/providers/aws/autoscaling/groups.ts';
 import { processDifferences, SUSPENDED } from '../../../src/providers/aws/autoscaling/processes.ts';
 import { growGroup, resizeGroup, terminateInstance } from '../../../src/providers/aws/autoscaling/resize.ts';
-import type { Stack } from '../../../src/providers/aws/cloudformation/stacks.ts';
+import type { DescribedStack } from '../../../src/providers/aws/cloudformation/stacks.ts';
 import { correctGroup } from '../../../src/providers/aws/stacks/pool-groups.ts';
-import type { StackPlan } from '../../../src/providers/aws/stacks/stack-plan.ts';
+import type { CloudFormationPlan } from '../../../src/providers/aws/stacks/stack-plan.ts';
 import { viewStacks } from '../../../src/providers/aws/stacks/view.ts';
 import { refOf } from '../../support/aws/aws-provider.ts';
 
@@ -91,7 +91,7 @@ describe('suspended launches', () => {
   const view = async (group: Awaited<ReturnType<ReturnType<typeof scaling>['groupOf']>>) => {
     const groups = [{ pool: 'web', group, bound: null, lostTargets: [] }];
     const at = { name: NAME, desired: null, stack: null, groups, hasAgent: true } as const;
-    const plan: StackPlan = { ...at, action: 'change', changes: [], differences: [] };
+    const plan: CloudFormationPlan = { ...at, action: 'change', changes: [], differences: [] };
     const client = {} as CloudFormationClient;
     return viewStacks([plan], { client, now: 0, images: {}, refusals: new Map() }, signal);
   };
@@ -155,7 +155,7 @@ describe('the capacity of a pool of two', () => {
     [0, 'InService Standby', [1]],
     [2, 'InService InService InService InService InService', [3]],
   ])('at %i with instances that are %s is corrected by the writes %j', async (desired, states, expected) => {
-    const stack = { parameters: {}, outputs: {} } as Stack;
+    const stack = { parameters: {}, outputs: {} } as DescribedStack;
     const { writes } = await writesOf(desired, states, (client, group) =>
       correctGroup(
         client,

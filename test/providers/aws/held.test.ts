@@ -12,12 +12,12 @@ import {
   heldChangeOf,
   replaces,
 } from '../../../src/providers/aws/cloudformation/held.ts';
-import type { Stack } from '../../../src/providers/aws/cloudformation/stacks.ts';
+import type { DescribedStack } from '../../../src/providers/aws/cloudformation/stacks.ts';
 
 const { signal } = new AbortController();
 const overrides = { name: 'skep-one-Base', template: '{}', parameters: { A: '2' }, tags: {} };
 const own = { ...overrides, customTemplate: { url: null, stored: null } };
-const stack = { name: overrides.name, parameters: { A: '1' }, tags: {} } as unknown as Stack;
+const stack = { name: overrides.name, parameters: { A: '1' }, tags: {} } as unknown as DescribedStack;
 
 const change = (ResourceType: string, over: Partial<ResourceChange> = {}): ResourceChange => ({
   ...{ LogicalResourceId: 'It', ResourceType, Action: 'Modify', Replacement: 'True' },

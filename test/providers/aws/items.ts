@@ -6,7 +6,7 @@ import { BOOT, type BootFailure } from '../../../src/providers/aws/table/boot.ts
 import { DIGEST_KEY } from '../../../src/providers/aws/table/digest-key.ts';
 import { FOUNDING, type FounderClaim } from '../../../src/providers/aws/table/founding.ts';
 import { decode, encode, type ItemFormat } from '../../../src/providers/aws/table/item.ts';
-import { JOIN_INFO, type JoinInfo } from '../../../src/providers/aws/table/join.ts';
+import { JOIN_INFO, type PublishedJoinInfo } from '../../../src/providers/aws/table/join.ts';
 import { ORDER, type Order } from '../../../src/providers/aws/table/order.ts';
 import { AGENT_POLL } from '../../../src/providers/aws/table/poll.ts';
 import { REPORT, type Report } from '../../../src/providers/aws/table/report.ts';
@@ -28,7 +28,7 @@ export const aFounding: FounderClaim = {
   options: { ...DEFAULT_SWARM_OPTIONS, addressPools: ['10.200.0.0/16'], subnetSize: 24, dataPathPort: 4789 },
   swarm: SWARM,
 };
-const joining: JoinInfo = { addresses: ['10.0.0.5:2377', '10.0.1.5:2377'], workerToken: 'SWMTKN-1-x-y', revision: 2 };
+const joining: PublishedJoinInfo = { addresses: ['10.0.0.5:2377', '10.0.1.5:2377'], workerToken: 'SWMTKN-1-x-y', revision: 2 };
 export const aRequest: NodeRequest = { id: 'r1', term: 4, verb: 'join', limitMs: 60_000 };
 export const anOrder: Order = {
   id: 'o1',

@@ -8,7 +8,7 @@ import { describe, expect, it } from 'vitest';
 import type { ClusterName } from '../../../src/model/ids.ts';
 import type { Group } from '../../../src/providers/aws/autoscaling/groups.ts';
 import type { DesiredStack } from '../../../src/providers/aws/cloudformation/desired-stack.ts';
-import type { Stack } from '../../../src/providers/aws/cloudformation/stacks.ts';
+import type { DescribedStack } from '../../../src/providers/aws/cloudformation/stacks.ts';
 import { desiredBase, desiredPools } from '../../../src/providers/aws/shipped/desired-stacks.ts';
 import { planStacks } from '../../../src/providers/aws/shipped/plan-stacks.ts';
 import { correctStack } from '../../../src/providers/aws/stacks/correct.ts';
@@ -22,7 +22,7 @@ const OPTIONS = { owner: 'me', table: 'skep', image: { id: 'ami-0123456789abcdef
 const POOL = 'skep-one-Pool-managers';
 const CAUSE = 'Group (AWS::AutoScaling::AutoScalingGroup): no such key';
 
-const asMade = ({ name, parameters, tags }: DesiredStack, status: StackStatus): Stack => ({
+const asMade = ({ name, parameters, tags }: DesiredStack, status: StackStatus): DescribedStack => ({
   ...{ name, id: `arn:${name}`, status, parameters, tags, outputs: {}, isProtected: true },
 });
 const group = {

@@ -1,10 +1,10 @@
 import { describe, expect, it } from 'vitest';
-import type { Stack } from '../../../src/providers/aws/cloudformation/stacks.ts';
+import type { DescribedStack } from '../../../src/providers/aws/cloudformation/stacks.ts';
 import { viewMachine } from '../../../src/providers/aws/machines.ts';
 import { aReport, MACHINE } from './items.ts';
 
 const instance = { id: MACHINE, zone: 'a', version: '1', isInService: true, isHealthy: true };
-const stack: Stack = {
+const stack: DescribedStack = {
   ...{ name: 'skep-one-web', id: 'arn', status: 'UPDATE_COMPLETE', parameters: {} },
   ...{ outputs: { LaunchTemplateVersion: '1', MachineHash: 'v1:one' }, tags: {}, isProtected: false },
 };

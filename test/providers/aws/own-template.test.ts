@@ -12,7 +12,7 @@ import type { ClusterName } from '../../../src/model/ids.ts';
 import type { Machine } from '../../../src/model/observed.ts';
 import { parametersForNewTemplate } from '../../../src/providers/aws/cloudformation/changed-template.ts';
 import { isLaunchChange } from '../../../src/providers/aws/cloudformation/held.ts';
-import type { Stack } from '../../../src/providers/aws/cloudformation/stacks.ts';
+import type { DescribedStack } from '../../../src/providers/aws/cloudformation/stacks.ts';
 import { desiredCustomStack } from '../../../src/providers/aws/own-template/own-stack.ts';
 import { requireAgentReport } from '../../../src/providers/aws/own-template/require-agent-report.ts';
 import type { Swarm } from '../../../src/providers/swarm-control.ts';
@@ -138,7 +138,7 @@ describe("an update of a custom template's stack", () => {
     } as unknown as CloudFormationClient;
     const stack = {
       parameters: { ManagerSize: '3', InstanceType: 't2.micro', Kept: 'x', Gone: 'y' },
-    } as unknown as Stack;
+    } as unknown as DescribedStack;
     expect(await parametersForNewTemplate(client, stack, desired, signal)).toEqual([
       { ParameterKey: 'ManagerSize', UsePreviousValue: true },
       { ParameterKey: 'InstanceType', ParameterValue: 't3.medium' },

@@ -2,12 +2,12 @@ import type { AutoScalingClient } from '@aws-sdk/client-auto-scaling';
 import { describe, expect, it } from 'vitest';
 import type { ClusterName } from '../../../src/model/ids.ts';
 import { SUSPENDED } from '../../../src/providers/aws/autoscaling/processes.ts';
-import type { Stack } from '../../../src/providers/aws/cloudformation/stacks.ts';
+import type { DescribedStack } from '../../../src/providers/aws/cloudformation/stacks.ts';
 import { correctGroup, groupDifferences, type PoolGroup } from '../../../src/providers/aws/stacks/pool-groups.ts';
 import { refOf } from '../../support/aws/aws-provider.ts';
 
 const { signal } = new AbortController();
-const stack = {} as Stack;
+const stack = {} as DescribedStack;
 const { spec } = refOf('edge' as ClusterName);
 
 /** A pool of two whose parameter says so, and whose group is to have another number of machines. */

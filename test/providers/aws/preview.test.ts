@@ -6,13 +6,13 @@ import {
 } from '@aws-sdk/client-cloudformation';
 import { describe, expect, it } from 'vitest';
 import { changeName } from '../../../src/providers/aws/cloudformation/desired-stack.ts';
-import type { Stack } from '../../../src/providers/aws/cloudformation/stacks.ts';
+import type { DescribedStack } from '../../../src/providers/aws/cloudformation/stacks.ts';
 import { previewChange } from '../../../src/providers/aws/stacks/preview.ts';
 import { createFakeClock } from '../../support/fake-clock.ts';
 
 const { signal } = new AbortController();
 const desired = { name: 'skep-one-Base', template: '{}', parameters: { A: '2' }, tags: {} };
-const stack: Stack = {
+const stack: DescribedStack = {
   ...{ name: desired.name, id: 'arn', status: 'UPDATE_COMPLETE', parameters: { A: '1' } },
   ...{ outputs: {}, tags: {}, isProtected: false },
 };

@@ -4,7 +4,7 @@ import { describe, expect, it } from 'vitest';
 import { ok } from '../../../src/base/result.ts';
 import type { ClusterName } from '../../../src/model/ids.ts';
 import { removeStack } from '../../../src/providers/aws/cloudformation/remove.ts';
-import type { Stack } from '../../../src/providers/aws/cloudformation/stacks.ts';
+import type { DescribedStack } from '../../../src/providers/aws/cloudformation/stacks.ts';
 import type { AwsInfrastructureOptions } from '../../../src/providers/aws/infrastructure.ts';
 import { createAwsInfrastructure } from '../../../src/providers/aws/infrastructure.ts';
 import { anAwsSpec } from '../../support/aws/an-aws-spec.ts';
@@ -12,7 +12,7 @@ import { createFakeClock } from '../../support/fake-clock.ts';
 
 const { signal } = new AbortController();
 
-const aStack = (name: string, status: StackStatus, owner?: string): Stack => ({
+const aStack = (name: string, status: StackStatus, owner?: string): DescribedStack => ({
   ...{ name, id: `arn:${name}`, status, parameters: {}, outputs: {}, isProtected: false },
   tags: owner === undefined ? {} : { 'skep:owner': owner, 'skep:cluster': 'one' },
 });

@@ -5,7 +5,7 @@ import { DescribeStacksCommand } from '@aws-sdk/client-cloudformation';
 import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
 import { createCloudFormation } from '../../../src/providers/aws/cloudformation/client.ts';
 import { callAws } from '../../../src/providers/aws/problems.ts';
-import { credentialsOf, type Role } from '../../../src/providers/aws/role.ts';
+import { credentialsOf, type IamRole } from '../../../src/providers/aws/role.ts';
 
 const { signal } = new AbortController();
 const ROLE = 'arn:aws:iam::222222222222:role/skep-controller-eu-west-3';
@@ -46,7 +46,7 @@ afterEach(() => {
   server.close();
 });
 
-async function look(role: Role | null, times = 1) {
+async function look(role: IamRole | null, times = 1) {
   const client = createCloudFormation(role ? { credentials: credentialsOf(role) } : {});
   try {
     for (let i = 1; i < times; i++) await client.send(new DescribeStacksCommand({}));

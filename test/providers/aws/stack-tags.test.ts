@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import type { ClusterName } from '../../../src/model/ids.ts';
 import { differencesFrom } from '../../../src/providers/aws/cloudformation/desired-stack.ts';
-import type { Stack } from '../../../src/providers/aws/cloudformation/stacks.ts';
+import type { DescribedStack } from '../../../src/providers/aws/cloudformation/stacks.ts';
 import { desiredCustomStack } from '../../../src/providers/aws/own-template/own-stack.ts';
 import { desiredBase, desiredPools } from '../../../src/providers/aws/shipped/desired-stacks.ts';
 import { anAwsSpec } from '../../support/aws/an-aws-spec.ts';
@@ -32,7 +32,7 @@ describe('the tags of a stack', () => {
   it('update the stack when they change, without replacing machines', () => {
     const [before, after] = [ref({ 'cost-centre': '42' }), ref({ 'cost-centre': '43', team: 'mail' })];
     const { name, parameters, tags } = desiredBase(before, OPTIONS);
-    const stack = { name, parameters, tags: { ...tags, 'aws:x': 'y' } } as unknown as Stack;
+    const stack = { name, parameters, tags: { ...tags, 'aws:x': 'y' } } as unknown as DescribedStack;
     expect(differencesFrom(stack, desiredBase(before, OPTIONS))).toEqual([]);
     expect(differencesFrom(stack, desiredBase(after, OPTIONS))).toEqual([
       `${name}: tag cost-centre is 42, declared 43`,

@@ -2,13 +2,13 @@ import { readFileSync } from 'node:fs';
 import { describe, expect, it } from 'vitest';
 import type { ClusterName } from '../../../src/model/ids.ts';
 import type { Group } from '../../../src/providers/aws/autoscaling/groups.ts';
-import type { Stack } from '../../../src/providers/aws/cloudformation/stacks.ts';
+import type { DescribedStack } from '../../../src/providers/aws/cloudformation/stacks.ts';
 import { planStacks } from '../../../src/providers/aws/shipped/plan-stacks.ts';
 import { anAwsSpec } from '../../support/aws/an-aws-spec.ts';
 
 /** Stacks of a cluster with `enableCloudWatchLogs` and the pools `managers` and `web`. */
 const MADE = JSON.parse(readFileSync(new URL('../../fixtures/v0.3/aws-stacks.json', import.meta.url), 'utf8')) as Pick<
-  Stack,
+  DescribedStack,
   'name' | 'parameters' | 'outputs' | 'tags'
 >[];
 const [BASE, WEB] = ['skep-one-Base', 'skep-one-Pool-web'];
@@ -26,7 +26,7 @@ function differences(
 ): readonly string[] {
   const workers = isDeclared ? [{ name: 'web', count: 2 }] : [];
   const ref = { cluster: 'one' as ClusterName, spec: anAwsSpec({}, { workers }), path: 'one.yaml' };
-  const stacks = new Map(MADE.map((stack): [string, Stack] => [stack.name, { ...at, ...stack }]));
+  const stacks = new Map(MADE.map((stack): [string, DescribedStack] => [stack.name, { ...at, ...stack }]));
   const wanted = planStacks(ref, { stacks, groups: new Map() }, options).find(({ name }) => name === WEB)?.desired;
   const hashes = new Map<string, string>();
   const made = (kind: 'instances' | 'terminating') =>

@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import type { Condition } from '../../../src/providers/aws/table/condition.ts';
+import type { WriteCondition } from '../../../src/providers/aws/table/condition.ts';
 import { createMemoryTable } from '../../support/table/memory-table.ts';
 import { createTableLife } from '../../support/table/table-life.ts';
 import { describeCondition, tableWrites } from './table-writes.ts';
@@ -7,7 +7,7 @@ import { describeCondition, tableWrites } from './table-writes.ts';
 const SORTS = ['look', 'machine', 'report', 'head', 'part'];
 
 /** What is done to which kind of item, under which condition. */
-function kindOf(item: string, isRemoved: boolean, condition: Condition | null): string {
+function kindOf(item: string, isRemoved: boolean, condition: WriteCondition | null): string {
   const [pk = '', sk = ''] = item.split(' ');
   const sort = sk.split('/')[0] ?? '';
   const kind = `${pk.split('/')[0]} ${SORTS.includes(sort) ? sort : '-'}`;

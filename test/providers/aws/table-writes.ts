@@ -1,4 +1,4 @@
-import type { Condition } from '../../../src/providers/aws/table/condition.ts';
+import type { WriteCondition } from '../../../src/providers/aws/table/condition.ts';
 import type { Key } from '../../../src/providers/aws/table/keys.ts';
 import type { Row } from '../../../src/providers/aws/table/row.ts';
 import { createMemoryTable } from '../../support/table/memory-table.ts';
@@ -14,7 +14,7 @@ export interface TableWrite {
   readonly row: Row | null;
   /** Its keys, with names in the place of what differs: `ask/C machine/ID`. */
   readonly item: string;
-  readonly condition: Condition | null;
+  readonly condition: WriteCondition | null;
 }
 
 /** Of the cluster `one`, the owner `ours` and the time of the samples. */
@@ -38,7 +38,7 @@ export async function tableWrites(): Promise<readonly TableWrite[]> {
   const writes: TableWrite[] = [];
   for (const role of ['controller', 'manager', 'worker'] as const) {
     const table = createMemoryTable();
-    const note = (key: Key, row: Row | null, condition: Condition | null): void =>
+    const note = (key: Key, row: Row | null, condition: WriteCondition | null): void =>
       void writes.push({ role, row, item: nameOf(key), condition });
     await ROLE_CALLS[role]({
       ...table,
@@ -56,7 +56,7 @@ export async function tableWrites(): Promise<readonly TableWrite[]> {
 }
 
 /** A condition for people; what it compares with is what the writer saw, or its own term or look. */
-export function describeCondition(condition: Condition | null): string {
+export function describeCondition(condition: WriteCondition | null): string {
   if (condition === null) return 'always';
   const { is = {}, lacks = [], atMost = {}, orAbsent } = condition;
   const terms = [

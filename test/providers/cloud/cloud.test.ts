@@ -2,13 +2,13 @@ import { describe, expect, it } from 'vitest';
 import type { CloudBlock } from '../../../src/model/cluster-spec/cloud-schema.ts';
 import { describeProblem } from '../../../src/model/problem.ts';
 import { createCloud } from '../../../src/providers/cloud/cloud.ts';
-import type { ListedMachine, PluginResponse, Settings } from '../../../src/providers/cloud/program/protocol.ts';
+import type { PluginMachine, PluginResponse, MachineSettings } from '../../../src/providers/cloud/program/protocol.ts';
 import { must } from '../../conformance/subject.ts';
 import { createFakeClock } from '../../support/fake-clock.ts';
 
 const { signal } = new AbortController();
 const FACTS = { zone: null, address: null, private: null, createdAt: null, ends: null, tags: {} };
-const aMachine = (id: string): ListedMachine => ({ id, name: id, state: 'running', ...FACTS });
+const aMachine = (id: string): PluginMachine => ({ id, name: id, state: 'running', ...FACTS });
 const listOf = (...ids: string[]): PluginResponse => ({ listing: { account: null, machines: ids.map(aMachine) } });
 const busy = (retryAfterMs: number): PluginResponse => ({
   error: { kind: 'busy', message: 'too many requests', retryAfterMs },
@@ -16,7 +16,7 @@ const busy = (retryAfterMs: number): PluginResponse => ({
 const blockOf = (type: string) => ({ program: 'plover', machine: { type }, pools: {} }) as unknown as CloudBlock;
 
 /** A cloud whose program answers lists like this, and when it was asked for them, in ms. */
-function aCloud(answer: (settings: Settings) => PluginResponse) {
+function aCloud(answer: (settings: MachineSettings) => PluginResponse) {
   const clock = createFakeClock();
   const begun = clock.monotonic();
   const asked: number[] = [];

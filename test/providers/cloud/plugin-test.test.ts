@@ -5,7 +5,7 @@ import { describe, expect, it, onTestFinished, vi } from 'vitest';
 import type { Clock } from '../../../src/base/clock.ts';
 import type { PluginTestFinding } from '../../../src/model/plugin-test.ts';
 import { createPluginTest } from '../../../src/providers/cloud/plugin-test/plugin-test.ts';
-import type { ListedMachine, PluginResponse } from '../../../src/providers/cloud/program/protocol.ts';
+import type { PluginMachine, PluginResponse } from '../../../src/providers/cloud/program/protocol.ts';
 import type { runProgram } from '../../../src/providers/cloud/program/run-program.ts';
 import { removeFolder } from '../../support/remove-folder.ts';
 
@@ -60,7 +60,7 @@ function aClock(): Clock {
 
 /** A program in this process, and what its cloud has. */
 function aCloud(fault: Fault, clock: Clock) {
-  const machines: ListedMachine[] = [];
+  const machines: PluginMachine[] = [];
   const deleted: string[] = [];
   const error = (kind: 'refused' | 'denied' | 'unsupported' | 'unclear', message = 'no'): PluginResponse => ({
     error: { kind, message, retryAfterMs: null },

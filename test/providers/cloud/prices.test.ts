@@ -2,7 +2,7 @@ import { expect, it } from 'vitest';
 import { priceOfNew } from '../../../src/model/planned-cost.ts';
 import { costOf } from '../../../src/model/prices.ts';
 import { costOfMachine, pricesOf } from '../../../src/providers/cloud/prices.ts';
-import type { Catalog, ListedMachine } from '../../../src/providers/cloud/program/protocol.ts';
+import type { Catalog, PluginMachine } from '../../../src/providers/cloud/program/protocol.ts';
 import type { TrackedMachine } from '../../../src/providers/cloud/track-machines.ts';
 import { orphansIn } from '../../../src/providers/cloud/unmanaged-machines.ts';
 import { aCloudRef } from './a-cloud-ref.ts';
@@ -19,14 +19,14 @@ const ABOUT: Catalog = {
 };
 const SPEC = aCloudRef({ machine: { type: 'small' } }).spec;
 
-function listed(size: string | null, zone: string | null, tags = {}): ListedMachine {
+function listed(size: string | null, zone: string | null, tags = {}): PluginMachine {
   const cost = costOfMachine(ABOUT, { size, zone });
   return {
     ...{ id: '7', name: 'one', state: 'running', size, zone, tags, ...(cost && { cost }) },
     ...{ address: null, private: null, createdAt: '2026-12-21T23:05:11Z', ends: null },
   };
 }
-const tracked = (name: string, zone: string, of: ListedMachine | null) =>
+const tracked = (name: string, zone: string, of: PluginMachine | null) =>
   ({ claim: { name, id: '7', pool: 'web', zone }, listed: of }) as unknown as TrackedMachine;
 
 it('existing machines are priced by their size and zone, new ones by the spec, and requested ones not at all', () => {

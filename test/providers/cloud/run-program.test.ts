@@ -3,12 +3,12 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { describe, expect, it, onTestFinished } from 'vitest';
 import { systemClock } from '../../../src/base/clock.ts';
-import type { Request } from '../../../src/providers/cloud/program/protocol.ts';
+import type { PluginRequest } from '../../../src/providers/cloud/program/protocol.ts';
 import { runProgram } from '../../../src/providers/cloud/program/run-program.ts';
 import { removeFolder } from '../../support/remove-folder.ts';
 
 const never = new AbortController().signal;
-const DELETE: Request = { do: 'delete', machine: { id: '1', name: 'one' } };
+const DELETE: PluginRequest = { do: 'delete', machine: { id: '1', name: 'one' } };
 
 function aProgram(script: string): { readonly command: string; readonly folder: string } {
   const folder = mkdtempSync(join(tmpdir(), 'skep-program-'));
@@ -18,7 +18,7 @@ function aProgram(script: string): { readonly command: string; readonly folder: 
   chmodSync(command, 0o755);
   return { command, folder };
 }
-function ask(script: string, request: Request = DELETE, env = {}) {
+function ask(script: string, request: PluginRequest = DELETE, env = {}) {
   const options = { env: { PATH: process.env.PATH, ...env }, clock: systemClock };
   const asker = { owner: 'me', settings: { type: 'small' } };
   return runProgram({ command: aProgram(script).command, args: [] }, asker, request, options, never);

@@ -2,7 +2,7 @@ import { describe, expect, it } from 'vitest';
 import type { ClusterName, MachineId } from '../../../src/model/ids.ts';
 import { withDeleting, withHostKey, withId, withRetryTime } from '../../../src/providers/cloud/claim-store.ts';
 import { isDeletionSettled, type MachineClaim, type StoredClaims } from '../../../src/providers/cloud/machine-claim.ts';
-import type { ListedMachine } from '../../../src/providers/cloud/program/protocol.ts';
+import type { PluginMachine } from '../../../src/providers/cloud/program/protocol.ts';
 import { tagsFor } from '../../../src/providers/cloud/tags.ts';
 import {
   deletable,
@@ -19,12 +19,12 @@ const aClaim = (name: string, over: Partial<MachineClaim> = {}): MachineClaim =>
   ...(over.id !== undefined && { isListed: true }),
   ...over,
 });
-function listed(id: string, name: string, over: Partial<ListedMachine> = {}, owner = 'me'): ListedMachine {
+function listed(id: string, name: string, over: Partial<PluginMachine> = {}, owner = 'me'): PluginMachine {
   const tags = tagsFor(owner, CLUSTER, aClaim(name), 'key');
   const facts = { zone: null, address: '10.0.0.1', private: null, createdAt: null, ends: null };
   return { id, name, state: 'running', ...facts, tags, ...over };
 }
-function tracking(over: Partial<TrackingFacts> & { readonly machines?: readonly ListedMachine[] } = {}) {
+function tracking(over: Partial<TrackingFacts> & { readonly machines?: readonly PluginMachine[] } = {}) {
   const { machines = [], ...facts } = over;
   return trackMachines({
     ...{
@@ -203,7 +203,7 @@ describe('machine tracking', () => {
 
   it('distrusts the list of another account, until an operator confirms it or it contains one of the machines', () => {
     const stored = storedClaims([aClaim('one', { id: '1' })], { account: 'ours', emptySince: 1 });
-    const theirs = (machines: ListedMachine[]) => ({ stored, listing: { account: 'theirs', machines } });
+    const theirs = (machines: PluginMachine[]) => ({ stored, listing: { account: 'theirs', machines } });
     expect(tracking(theirs([listed('2', 'two')])).doubt).toContain('account ours');
     expect(tracking({ ...theirs([]), retriedAt: 2 }).doubt).toBeNull();
     const renamed = tracking(theirs([listed('1', 'one')]));
@@ -262,7 +262,7 @@ describe('updating claims after an observation', () => {
   });
   it("keeps an operator's confirmation while the list contains none of the machines", () => {
     const stored = storedClaims([aClaim('one', { id: '1' })], { emptySince: 7 });
-    const next = (machines: ListedMachine[]) => {
+    const next = (machines: PluginMachine[]) => {
       const tracked = tracking({ stored, machines, retriedAt: 8 });
       return updatedClaims(stored, { tracked, account: null, isGone: none, isStaying: none }, 9).emptySince;
     };

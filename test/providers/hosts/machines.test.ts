@@ -6,7 +6,7 @@ import { SPEC_INVENTORY_MESSAGES } from '../../../src/model/hosts/inventory.ts';
 import { createSshMachines } from '../../../src/model/hosts/ssh-machines.ts';
 import type { ClusterName, MachineId, NodeId } from '../../../src/model/ids.ts';
 import { createMachines } from '../../../src/providers/hosts/machines.ts';
-import type { Connections } from '../../../src/providers/remote/connections.ts';
+import type { RemoteConnections } from '../../../src/providers/remote/connections.ts';
 import { createRefusals } from '../../../src/providers/remote/refusals.ts';
 import { createFakeClock } from '../../support/fake-clock.ts';
 import { IN_NONE } from '../../support/hosts/hosts-status.ts';
@@ -23,7 +23,7 @@ function machinesOn(call: (call: EngineCall) => Promise<unknown>) {
   return createMachines({
     owner: 'me',
     sshMachines,
-    connections: { to: () => ({ call }) } as unknown as Connections,
+    connections: { to: () => ({ call }) } as unknown as RemoteConnections,
     ensureEngine: async () => ({ ok: true, value: undefined }),
     refusals: createRefusals(createFakeClock()),
     exclude: async () => ({ ok: true, value: undefined }),

@@ -2,7 +2,7 @@ import { describe, expect, it } from 'vitest';
 import { systemClock } from '../../../src/base/clock.ts';
 import { noFailpoint } from '../../../src/base/failpoint.ts';
 import { LABEL } from '../../../src/model/swarm/labels.ts';
-import type { Images } from '../../../src/providers/local/images.ts';
+import type { MachineImages } from '../../../src/providers/local/images.ts';
 import { createMachines } from '../../../src/providers/local/machines.ts';
 import { labelsOf } from '../../../src/providers/local/names.ts';
 import { must, signal } from '../../conformance/subject.ts';
@@ -21,7 +21,7 @@ describe("a machine's daemon.json", () => {
       'GET /containers/json': () => [],
       'GET /containers/demo-web-aaaa/json': () => ({ Config: { Labels: labelsOf('me', cluster, 'machine', made) } }),
     });
-    const images: Images = { ensure: never, resolve: never, load: never };
+    const images: MachineImages = { ensure: never, resolve: never, load: never };
     const options = { host: host.engine, owner: 'me', clock: systemClock, images, failpoint: noFailpoint };
     const machines = createMachines({ ...options, forget: () => {} });
     const given = aMachineRequest('demo-web-aaaa', { pool: 'web' });

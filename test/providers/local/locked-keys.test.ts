@@ -7,7 +7,7 @@ import { EngineError } from '../../../src/docker/engine-error.ts';
 import { tarOf } from '../../../src/docker/tar.ts';
 import type { MachineId } from '../../../src/model/ids.ts';
 import { DEFAULT_SWARM_SECURITY } from '../../../src/model/swarm/swarm-security.ts';
-import type { MachinesOptions } from '../../../src/providers/local/machines.ts';
+import type { LocalMachinesOptions } from '../../../src/providers/local/machines.ts';
 import { createSwarmStates } from '../../../src/providers/local/swarm-state.ts';
 import { withLockedKeysGuard } from '../../../src/providers/swarm/locked-keys.ts';
 import type { Swarm } from '../../../src/providers/swarm-control.ts';
@@ -35,7 +35,7 @@ it.each([
   }).engine;
   const stream = async () => Readable.from([tarOf({ 'swarm-node.key': key ?? '' })]) as IncomingMessage;
   const options = { host: { ...host, stream }, owner: 'me', forget: () => {}, failpoint: noFailpoint };
-  const { hasLockedKeys } = createSwarmStates(options as unknown as MachinesOptions);
+  const { hasLockedKeys } = createSwarmStates(options as unknown as LocalMachinesOptions);
   const told: MachineId[] = [];
   const forceNew: Swarm['forceNew'] = async (_ref, machine) => {
     told.push(machine);

@@ -5,8 +5,8 @@ import { EngineError } from '../../../src/docker/engine-error.ts';
 import type { LabelledVolume } from '../../../src/docker/label-volume.ts';
 import type { MachineId } from '../../../src/model/ids.ts';
 import { LABEL } from '../../../src/model/swarm/labels.ts';
-import type { Connections } from '../../../src/providers/local/connections.ts';
-import type { Images } from '../../../src/providers/local/images.ts';
+import type { LocalConnections } from '../../../src/providers/local/connections.ts';
+import type { MachineImages } from '../../../src/providers/local/images.ts';
 import { createMachines } from '../../../src/providers/local/machines.ts';
 import { labelsOf } from '../../../src/providers/local/names.ts';
 import { createObserve } from '../../../src/providers/local/observe.ts';
@@ -40,7 +40,7 @@ async function look(
     'GET /containers/json': () => [],
     'GET /volumes': () => ({ Volumes: [] }),
   });
-  const connections: Connections = {
+  const connections: LocalConnections = {
     to: (_, machine) => {
       asked.push(machine);
       return node.engine;
@@ -51,7 +51,7 @@ async function look(
   const followed: unknown[] = [];
   const observe = createObserve({
     ...{ host: host.engine, owner: 'me', clock: systemClock, connections },
-    images: { resolve: async () => ({}) } as unknown as Images,
+    images: { resolve: async () => ({}) } as unknown as MachineImages,
     forwarder: { ensure: () => Promise.reject(new Error('not asked')), targets: async () => null },
     followedPorts: { view: async () => ({ at: null, open: [], closed: [] }) },
     readiness: { shouldQuery: () => false, watch: () => {} },
@@ -113,7 +113,7 @@ it('the volume of a manually removed node is removed like the node itself', asyn
   });
   const { removeMachine } = createMachines({
     ...{ host: host.engine, owner: 'me', clock: systemClock, failpoint: noFailpoint, forget: () => {} },
-    images: {} as Images,
+    images: {} as MachineImages,
   });
   must(await removeMachine(ref, NODE, signal));
   expect(host.said()).toEqual(['DELETE /volumes/disk1']);

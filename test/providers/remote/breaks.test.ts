@@ -1,12 +1,12 @@
 import { describe, expect, it } from 'vitest';
 import {
-  type EngineFacts,
+  type CompatibilityFacts,
   findIncompatibility,
   parseFacts,
 } from '../../../src/providers/remote/engine/compatibility.ts';
 
 const NOW = 1_766_300_000_000;
-const WELL: EngineFacts = {
+const WELL: CompatibilityFacts = {
   runningVersion: '20.10.24',
   offeredVersion: '28.5.2',
   driver: 'overlay2',
@@ -29,7 +29,7 @@ describe('parseFacts', () => {
 });
 
 describe('findIncompatibility', () => {
-  const said = (over: Partial<EngineFacts>): string | null => findIncompatibility({ ...WELL, ...over });
+  const said = (over: Partial<CompatibilityFacts>): string | null => findIncompatibility({ ...WELL, ...over });
 
   it('finds nothing on a typical host', () => {
     expect(said({})).toBeNull();
@@ -47,7 +47,7 @@ describe('findIncompatibility', () => {
     [{ offeredVersion: '29.0.4', encrypted: ['secret'] }, 'cannot exchange traffic on the encrypted network secret'],
     [{ runningVersion: '28.5.2', offeredVersion: '28.5.1' }, 'specify 28.5.2 or newer'],
     [{ aheadMs: -720_000 }, "the host's clock is 12 min behind that of skep"],
-  ] satisfies [Partial<EngineFacts>, string][])('reports %o', (over, why) => expect(said(over)).toContain(why));
+  ] satisfies [Partial<CompatibilityFacts>, string][])('reports %o', (over, why) => expect(said(over)).toContain(why));
 
   it.each([
     { driver: 'devicemapper', offeredVersion: '24.0.9' },
@@ -57,5 +57,5 @@ describe('findIncompatibility', () => {
     { runningVersion: '29.0.0', offeredVersion: '29.0.4', encrypted: ['secret'] },
     { runningVersion: '29.1.3', offeredVersion: '29.1.3' },
     { aheadMs: 60_000 },
-  ] satisfies Partial<EngineFacts>[])('accepts %o', (over) => expect(said(over)).toBeNull());
+  ] satisfies Partial<CompatibilityFacts>[])('accepts %o', (over) => expect(said(over)).toBeNull());
 });

@@ -1,7 +1,7 @@
 import { expect, it } from 'vitest';
 import type { ObservedHost } from '../../../src/model/hosts/observed-host.ts';
 import type { ClusterName } from '../../../src/model/ids.ts';
-import type { Connections } from '../../../src/providers/remote/connections.ts';
+import type { RemoteConnections } from '../../../src/providers/remote/connections.ts';
 import { createUnreachableHostPoller } from '../../../src/providers/remote/poll-unreachable.ts';
 import { createFakeClock } from '../../support/fake-clock.ts';
 
@@ -20,7 +20,7 @@ function setUp() {
         if (!server.isBack) throw new Error('No route to host');
       },
     }),
-  } as unknown as Connections;
+  } as unknown as RemoteConnections;
   const hints = { notify: (cluster: string) => void hinted.push(cluster), hasSubscribers: () => true };
   return {
     clock,

@@ -15,7 +15,7 @@ import { describeProblem } from '../../../src/model/problem.ts';
 import type { ClusterRecord } from '../../../src/model/record.ts';
 import { createDeclare } from '../../../src/providers/hosts/declare.ts';
 import type { Provider } from '../../../src/providers/provider.ts';
-import type { Connections } from '../../../src/providers/remote/connections.ts';
+import type { RemoteConnections } from '../../../src/providers/remote/connections.ts';
 import { createDirectoryStore, createHostStore } from '../../../src/providers/remote/host-store.ts';
 import { createRecords } from '../../../src/providers/remote/record.ts';
 import { NoEngine } from '../../../src/providers/remote/ssh/open-tunnel.ts';
@@ -109,7 +109,7 @@ function records(
       call: async (call: EngineCall) =>
         cluster === SILENT ? new Promise(() => {}) : answerOf(hosts[machine as keyof typeof hosts], call),
     }),
-  } as unknown as Connections;
+  } as unknown as RemoteConnections;
   return createRecords({
     declare: createDeclare(sshMachines, '/'),
     ...{ owner, sshMachines, store: createHostStore(notes, sshMachines), connections, clock },

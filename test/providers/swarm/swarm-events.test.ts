@@ -5,7 +5,7 @@ import type { Hints } from '../../../src/base/hints.ts';
 import { createVirtualClock } from '../../../src/base/virtual-clock.ts';
 import type { ClusterName, MachineId } from '../../../src/model/ids.ts';
 import type { Machine } from '../../../src/model/observed.ts';
-import type { Connections } from '../../../src/providers/local/connections.ts';
+import type { LocalConnections } from '../../../src/providers/local/connections.ts';
 import { createSwarmEvents } from '../../../src/providers/swarm/swarm-events.ts';
 
 const demo = 'demo' as ClusterName;
@@ -22,7 +22,7 @@ function aSwarm() {
         return events as unknown as IncomingMessage;
       },
     }),
-  } as unknown as Connections;
+  } as unknown as LocalConnections;
   const given: ClusterName[] = [];
   const hints = {
     notify: (cluster: ClusterName) => given.push(cluster),

@@ -4,11 +4,11 @@ import type { ClusterName } from '../../../src/model/ids.ts';
 import type { Intent } from '../../../src/model/record.ts';
 import type { World } from '../../../src/providers/simulated/world.ts';
 import { INVARIANTS } from '../../../src/simulation/invariants/all.ts';
-import type { Call, Entry, Files } from '../../../src/simulation/trace.ts';
+import type { TracedCall, TraceEntry, TracedFiles } from '../../../src/simulation/trace.ts';
 import { aSpec, SOURCE, type SpecOptions, START } from '../../support/planner/builders.ts';
 import { aLook, anEffect, aTrace, aWorld, CLUSTER, memberIn, PLAN, removeMachine } from '../support/a-trace.ts';
 
-const judged = (invariant: keyof typeof INVARIANTS, ...entries: Entry[]): readonly string[] =>
+const judged = (invariant: keyof typeof INVARIANTS, ...entries: TraceEntry[]): readonly string[] =>
   INVARIANTS[invariant](aTrace(entries)).map(({ why }) => why);
 const WEB = { managers: 1, workers: { web: 2 } } as const;
 const drain = (w: World) => void Object.assign(memberIn(w, 'web-1'), { availability: 'drain' });
@@ -49,7 +49,7 @@ describe('S9: a disallowed deletion', () => {
   const mark = (w: World) => {
     if (w.record) w.record = { ...w.record, deletion: { markedAt: START, because: 'gone' } };
   };
-  const files = (at: number, names: readonly string[], vanished = false): Files => ({
+  const files = (at: number, names: readonly string[], vanished = false): TracedFiles => ({
     kind: 'files',
     at,
     names: names as never,
@@ -89,7 +89,7 @@ describe('S15: a cluster whose spec was not removed is left alone', () => {
   const mark = (w: World) => {
     if (w.record) w.record = { ...w.record, deletion: { markedAt: START, because: 'gone' } };
   };
-  const files = (at: number, names: readonly ClusterName[], removed: readonly ClusterName[] = []): Files => ({
+  const files = (at: number, names: readonly ClusterName[], removed: readonly ClusterName[] = []): TracedFiles => ({
     ...{ kind: 'files', at, names, removed, vanished: false },
   });
   const deleted = (...intents: Intent[]) => {
@@ -107,7 +107,7 @@ describe('S15: a cluster whose spec was not removed is left alone', () => {
   });
 });
 
-const call = (over: Partial<Call>): Call => ({
+const call = (over: Partial<TracedCall>): TracedCall => ({
   kind: 'call',
   at: 0,
   by: 'one',

@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import type { World } from '../../../src/providers/simulated/world.ts';
 import { INVARIANTS } from '../../../src/simulation/invariants/all.ts';
-import type { Change } from '../../../src/simulation/trace.ts';
+import type { TracedChange } from '../../../src/simulation/trace.ts';
 import {
   aLook,
   anEffect,
@@ -30,7 +30,7 @@ function edited(world: World, edit: (world: World) => void): World {
   edit(world);
   return world;
 }
-const judged = (invariant: keyof typeof INVARIANTS, change: Change): readonly string[] =>
+const judged = (invariant: keyof typeof INVARIANTS, change: TracedChange): readonly string[] =>
   INVARIANTS[invariant](aTrace([change])).map(({ why }) => why);
 
 describe('S1: a disallowed membership change', () => {

@@ -2,7 +2,7 @@ import { describe, expect, it } from 'vitest';
 import { AWAITING_RESTORE } from '../../../src/model/policy/pinned-node.ts';
 import type { World, WorldLocalResource } from '../../../src/providers/simulated/world.ts';
 import { INVARIANTS } from '../../../src/simulation/invariants/all.ts';
-import type { Change } from '../../../src/simulation/trace.ts';
+import type { TracedChange } from '../../../src/simulation/trace.ts';
 import { type SpecOptions, START } from '../../support/planner/builders.ts';
 import {
   aLook,
@@ -18,7 +18,7 @@ import {
   swarmIn,
 } from '../support/a-trace.ts';
 
-const judged = (invariant: keyof typeof INVARIANTS, change: Change): readonly string[] =>
+const judged = (invariant: keyof typeof INVARIANTS, change: TracedChange): readonly string[] =>
   INVARIANTS[invariant](aTrace([change])).map(({ why }) => why);
 const removeWeb = (w: World) => removeMachine(w, 'web-1');
 const WEB = { managers: 1, workers: { web: 2 } } as const;
@@ -86,7 +86,7 @@ describe('S4 and S13: removing nodes that have tasks or data', () => {
 describe('S16: the only copy of data', () => {
   const LONG = 60_000;
   /** web-1 goes; on its disk is what a service left there that runs elsewhere, or a container. */
-  function removal(overrides: SpecOptions, change: (world: World) => void = () => {}, things = LEFT): Change {
+  function removal(overrides: SpecOptions, change: (world: World) => void = () => {}, things = LEFT): TracedChange {
     const world = aWorld(overrides);
     runTask(world, 'web-2', ['data']);
     Object.assign(machineIn(world, 'web-1'), { things });
@@ -104,7 +104,7 @@ describe('S16: the only copy of data', () => {
     expect(judged('S13', removal(WEB))).toEqual([]);
   });
 
-  it.each<[string, Change]>([
+  it.each<[string, TracedChange]>([
     ['its pool', removal({ managers: 1, workers: { web: { count: 2, localData: 'Discard' } } })],
     ['its service', removal(WEB, labelled({ 'skep.data': 'discard' }))],
     ['its node', removal(WEB, (w) => void Object.assign(memberIn(w, 'web-1').labels, { 'skep.data': 'discard' }))],

@@ -2,11 +2,11 @@ import { describe, expect, it } from 'vitest';
 import type { Intent } from '../../../src/model/record.ts';
 import type { World } from '../../../src/providers/simulated/world.ts';
 import { INVARIANTS } from '../../../src/simulation/invariants/all.ts';
-import type { Entry, Files, FollowedAdvice, ReconcileEntry } from '../../../src/simulation/trace.ts';
+import type { TraceEntry, TracedFiles, FollowedAdvice, ReconcileEntry } from '../../../src/simulation/trace.ts';
 import { START } from '../../support/planner/builders.ts';
 import { aLook, anEffect, aTrace, aWorld, CLUSTER, swarmIn } from '../support/a-trace.ts';
 
-const judged = (invariant: keyof typeof INVARIANTS, ...entries: Entry[]): readonly string[] =>
+const judged = (invariant: keyof typeof INVARIANTS, ...entries: TraceEntry[]): readonly string[] =>
   INVARIANTS[invariant](aTrace(entries)).map(({ why }) => why);
 const WEB = { managers: 1, workers: { web: 2 } } as const;
 
@@ -72,8 +72,8 @@ describe('S22: abandoning a running swarm', () => {
 });
 
 describe('S9: the end of a pause', () => {
-  const files = (at: number, names: readonly string[]): Files =>
-    ({ kind: 'files', at, names, removed: [], vanished: false }) as unknown as Files;
+  const files = (at: number, names: readonly string[]): TracedFiles =>
+    ({ kind: 'files', at, names, removed: [], vanished: false }) as unknown as TracedFiles;
   /** Deletes a minute after the beginning a cluster whose document has been gone for 50 s. */
   const deletionAfter = (...intents: readonly Partial<Intent>[]): readonly string[] => deletionWith(intents);
   function deletionWith(intents: readonly Partial<Intent>[], ...looks: readonly ReconcileEntry[]): readonly string[] {

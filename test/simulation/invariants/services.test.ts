@@ -3,7 +3,7 @@ import type { NodeId } from '../../../src/model/ids.ts';
 import type { WorldService, WorldTask } from '../../../src/providers/simulated/workload.ts';
 import type { World } from '../../../src/providers/simulated/world.ts';
 import { INVARIANTS } from '../../../src/simulation/invariants/all.ts';
-import type { Entry } from '../../../src/simulation/trace.ts';
+import type { TraceEntry } from '../../../src/simulation/trace.ts';
 import type { SpecOptions } from '../../support/planner/builders.ts';
 import { START } from '../../support/planner/builders.ts';
 import { aLook, anEffect, aTrace, aWorld, memberIn, runTask, swarmIn } from '../support/a-trace.ts';
@@ -23,7 +23,7 @@ describe('S17: tasks stopped by a drain', () => {
     /** What came in the place of the task. */
     readonly next?: Partial<WorldTask> | null;
     readonly later?: Partial<WorldService>;
-    readonly acts?: readonly Entry[];
+    readonly acts?: readonly TraceEntry[];
   }
   /** The only task of a service is on the node that is drained. */
   function judged({ overrides = WEB, service = {}, next = null, later = {}, acts = [] }: Case): readonly string[] {

@@ -6,7 +6,7 @@ import type { WorldService } from '../../../src/providers/simulated/workload.ts'
 import type { World } from '../../../src/providers/simulated/world.ts';
 import { INVARIANTS } from '../../../src/simulation/invariants/all.ts';
 import { fileOf } from '../../../src/simulation/stacks/compose.ts';
-import type { EndState, Entry } from '../../../src/simulation/trace.ts';
+import type { EndState, TraceEntry } from '../../../src/simulation/trace.ts';
 import { SOURCE } from '../../support/planner/builders.ts';
 import { aLook, anEffect, aTrace, aWorld, CLUSTER, runTask, swarmIn } from '../support/a-trace.ts';
 
@@ -70,7 +70,7 @@ describe('S23: deploying an older stack version over a newer one', () => {
   };
   const send = (at: number, by = 'one') =>
     ({ kind: 'call', at, by, term: 1, cluster: CLUSTER, method: 'stacks.deploy', about: '', fault: null }) as const;
-  const judged = (...entries: readonly Entry[]) => INVARIANTS.S23(aTrace(entries)).map(({ why }) => why);
+  const judged = (...entries: readonly TraceEntry[]) => INVARIANTS.S23(aTrace(entries)).map(({ why }) => why);
   const OLDER = ['demo: an older version of shop_web is deployed over a newer one'];
 
   it('is detected even if the older files are read again, or another controller deploys them', () => {

@@ -5,7 +5,7 @@ import type { StepKind } from '../../../src/model/step.ts';
 import { worldService } from '../../../src/providers/simulated/workload.ts';
 import type { World, WorldMachine, WorldMember, WorldSwarm } from '../../../src/providers/simulated/world.ts';
 import { snapshotOf } from '../../../src/simulation/snapshot.ts';
-import type { Change, Entry, ReconcileEntry, Trace } from '../../../src/simulation/trace.ts';
+import type { TracedChange, TraceEntry, ReconcileEntry, Trace } from '../../../src/simulation/trace.ts';
 import { aRecord, aSpec, SOURCE, type SpecOptions, START } from '../../support/planner/builders.ts';
 
 /** Hand-made traces: a whole cluster, one effect on it, and what the pass saw that began the effect. */
@@ -173,12 +173,12 @@ export function anEffect(
   before: World,
   edit: (world: World) => void,
   { saw = before, look: reconcile = aLook(saw), at = 1_000 }: { saw?: World; look?: ReconcileEntry; at?: number } = {},
-): Change {
+): TracedChange {
   const after = structuredClone(before);
   edit(after);
   return { kind: 'change', at, by: 'one', term: 1, cause, cluster: CLUSTER, before, after, reconcile };
 }
 
-export function aTrace(entries: readonly Entry[], over: Partial<Trace> = {}): Trace {
+export function aTrace(entries: readonly TraceEntry[], over: Partial<Trace> = {}): Trace {
   return { entries, owner: 'ours', secrets: ['hunter2'], graceMs: 30_000, maxDeletions: 1, end: null, ...over };
 }

@@ -2,7 +2,7 @@ import { readFileSync } from 'node:fs';
 import type { CloudFormationClient } from '@aws-sdk/client-cloudformation';
 import type { ClusterName } from '../../../src/model/ids.ts';
 import { changeName } from '../../../src/providers/aws/cloudformation/desired-stack.ts';
-import type { Stack } from '../../../src/providers/aws/cloudformation/stacks.ts';
+import type { DescribedStack } from '../../../src/providers/aws/cloudformation/stacks.ts';
 import { planStacks } from '../../../src/providers/aws/shipped/plan-stacks.ts';
 import { viewStacks } from '../../../src/providers/aws/stacks/view.ts';
 import { anAwsSpec } from './an-aws-spec.ts';
@@ -10,11 +10,11 @@ import { anAwsSpec } from './an-aws-spec.ts';
 /** Stacks as the first release made them, from its own templates, which they keep. */
 export const MADE = JSON.parse(
   readFileSync(new URL('../../fixtures/v0.3/aws-stacks.json', import.meta.url), 'utf8'),
-) as Pick<Stack, 'name' | 'parameters' | 'outputs' | 'tags'>[];
+) as Pick<DescribedStack, 'name' | 'parameters' | 'outputs' | 'tags'>[];
 
 const AT = { id: 'arn', status: 'CREATE_COMPLETE', isProtected: true } as const;
 /** The account's own, set up by today's account.yaml. */
-export const accountWith = (boundary: string): Stack => ({
+export const accountWith = (boundary: string): DescribedStack => ({
   ...AT,
   name: 'skep-account',
   parameters: {},
@@ -24,13 +24,13 @@ export const accountWith = (boundary: string): Stack => ({
 
 export function plans(
   pools: readonly string[],
-  account: readonly Stack[] = [],
-  made: readonly Partial<Stack>[] = MADE,
+  account: readonly DescribedStack[] = [],
+  made: readonly Partial<DescribedStack>[] = MADE,
   aws = {},
 ) {
   const workers = pools.map((name) => ({ name, count: 2 }));
   const spec = anAwsSpec({ enableCloudWatchLogs: true, ...aws }, { workers });
-  const all = [...account, ...made.map((stack) => ({ ...AT, ...stack }) as Stack)];
+  const all = [...account, ...made.map((stack) => ({ ...AT, ...stack }) as DescribedStack)];
   const stacks = new Map(all.map((stack) => [stack.name, stack]));
   const options = { owner: 'me', table: 'skep', image: { id: 'ami-0123456789abcdef0', fault: null } };
   return planStacks({ cluster: 'one' as ClusterName, spec, path: 'one.yaml' }, { stacks, groups: new Map() }, options);

@@ -2,7 +2,7 @@ import type { AutoScalingClient } from '@aws-sdk/client-auto-scaling';
 import type { CloudFormationClient, CreateChangeSetCommandInput } from '@aws-sdk/client-cloudformation';
 import { ok } from '../../../src/base/result.ts';
 import { SUSPENDED } from '../../../src/providers/aws/autoscaling/processes.ts';
-import type { Stack } from '../../../src/providers/aws/cloudformation/stacks.ts';
+import type { DescribedStack } from '../../../src/providers/aws/cloudformation/stacks.ts';
 import type { AwsInfrastructureOptions } from '../../../src/providers/aws/infrastructure.ts';
 import { createFakeClock } from '../fake-clock.ts';
 import { POOLS } from './own-templates.ts';
@@ -23,7 +23,7 @@ export function createOwnStack() {
   const values = new Map(Object.entries(DEFAULTS));
   const changeSets = new Map<string, CreateChangeSetCommandInput>();
   const sent: { readonly name: string; readonly input: Readonly<Record<string, unknown>> }[] = [];
-  let stack: Stack | null = null;
+  let stack: DescribedStack | null = null;
   let events: readonly object[] = [];
   let isProtected = false;
   let refusal: string | null = null;
@@ -73,7 +73,7 @@ export function createOwnStack() {
       return answers[name]?.(input) ?? {};
     },
   };
-  const account = { name: 'skep-account', outputs: { StackRole: 'role' }, tags: {} } as unknown as Stack;
+  const account = { name: 'skep-account', outputs: { StackRole: 'role' }, tags: {} } as unknown as DescribedStack;
   const options = {
     owner: 'me',
     cloudformation: client as unknown as CloudFormationClient,

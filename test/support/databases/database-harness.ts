@@ -2,7 +2,7 @@ import { connect } from 'node:net';
 import { expect } from 'vitest';
 import { systemClock } from '../../../src/base/clock.ts';
 import { createEngine } from '../../../src/docker/engine.ts';
-import type { DataAction, DataHelper, DataResult, Stage } from '../../../src/model/data/data-work.ts';
+import type { DataAction, DataHelper, DataResult, StageAction } from '../../../src/model/data/data-work.ts';
 import type { Snapshot } from '../../../src/model/data/snapshot.ts';
 import type { ClusterName, MachineId } from '../../../src/model/ids.ts';
 import type { ServiceData } from '../../../src/providers/service-data.ts';
@@ -38,9 +38,9 @@ export interface DatabaseHarness extends SwarmNode {
   legacyBackup(database: Database): Promise<Snapshot>;
   /** Swaps in what `stage` staged last. */
   swap(database: Database): Promise<DataResult>;
-  stage(database: Database, snapshot: Snapshot, more?: Partial<Stage>): Promise<DataResult>;
+  stage(database: Database, snapshot: Snapshot, more?: Partial<StageAction>): Promise<DataResult>;
   /** Stages the snapshot, stops the service, swaps the data, and starts the service. */
-  restore(database: Database, snapshot: Snapshot, more?: Partial<Stage>): Promise<DataResult>;
+  restore(database: Database, snapshot: Snapshot, more?: Partial<StageAction>): Promise<DataResult>;
   down(): Promise<void>;
 }
 

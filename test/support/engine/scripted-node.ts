@@ -3,12 +3,12 @@ import { PassThrough, Readable } from 'node:stream';
 import type { Engine, EngineCall } from '../../../src/docker/engine.ts';
 import { EngineError } from '../../../src/docker/engine-error.ts';
 import type { ClusterName } from '../../../src/model/ids.ts';
-import type { JobContext, Mount } from '../../../src/providers/swarm/data/job.ts';
+import type { JobContext, ContainerMount } from '../../../src/providers/swarm/data/job.ts';
 
 export const VOLUMES_DIRECTORY = '/var/lib/docker/volumes';
 
 export interface HostConfig {
-  readonly Mounts?: readonly Mount[];
+  readonly Mounts?: readonly ContainerMount[];
   readonly Binds?: readonly string[];
   readonly MaskedPaths?: readonly string[];
   readonly SecurityOpt?: readonly string[];

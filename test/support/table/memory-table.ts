@@ -1,4 +1,4 @@
-import type { Condition } from '../../../src/providers/aws/table/condition.ts';
+import type { WriteCondition } from '../../../src/providers/aws/table/condition.ts';
 import type { Key } from '../../../src/providers/aws/table/keys.ts';
 import type { Row } from '../../../src/providers/aws/table/row.ts';
 import type { Table } from '../../../src/providers/aws/table/table.ts';
@@ -10,7 +10,7 @@ export function createMemoryTable(): Table & { readonly rows: ReadonlyMap<string
   const inOrder = (pk: string): (Row & Key)[] =>
     [...rows.values()].filter((row) => row.pk === pk).sort((a, b) => (a.sk < b.sk ? -1 : 1));
 
-  function change(key: Key, condition: Condition | null, act: () => void) {
+  function change(key: Key, condition: WriteCondition | null, act: () => void) {
     const stored = rows.get(nameOf(key)) ?? null;
     if (condition && !holds(condition, stored)) return { taken: false, stored } as const;
     act();
@@ -45,7 +45,7 @@ export function createMemoryTable(): Table & { readonly rows: ReadonlyMap<string
   };
 }
 
-function holds({ is = {}, lacks = [], atMost = {}, orAbsent }: Condition, stored: Row | null): boolean {
+function holds({ is = {}, lacks = [], atMost = {}, orAbsent }: WriteCondition, stored: Row | null): boolean {
   const terms = [
     ...Object.entries(is).map(([name, value]) => stored?.columns[name] === value),
     ...lacks.map((name) => stored?.columns[name] === undefined),

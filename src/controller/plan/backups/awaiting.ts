@@ -13,7 +13,7 @@ import type { LiveSituation } from '../situation.ts';
 import { pinOf, reachableNode, restoreTarget, sharersOf } from './data-nodes.ts';
 import { hasLeftItsDisk, hasLeftItsVolume } from './disk-identity.ts';
 import { backupMethodOf } from './method.ts';
-import { formerNamesOf, type StackService } from './renamed-stack.ts';
+import { formerNamesOf, type StackServiceRef } from './renamed-stack.ts';
 import { placeStep, serviceNamed } from './transition.ts';
 
 /**
@@ -49,7 +49,7 @@ export const backupAvailabilityOf = (
     maxAgeMs,
   );
 
-function findBackup(service: StackService, situation: LiveSituation, maxAgeMs: number): BackupAvailability {
+function findBackup(service: StackServiceRef, situation: LiveSituation, maxAgeMs: number): BackupAvailability {
   const last = situation.data?.listing?.last;
   if (!last || situation.now - last.at > maxAgeMs) return { kind: 'unknown' };
   // A listing from before the service's last backup lacks that backup. A future time is from a clock that was wrong.

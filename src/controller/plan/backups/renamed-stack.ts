@@ -4,7 +4,7 @@ import type { LiveSituation } from '../situation.ts';
 import { serviceNamed } from './transition.ts';
 
 /** A service of a stack, which may not exist yet. */
-export interface StackService {
+export interface StackServiceRef {
   readonly name: string;
   /** Undefined if it belongs to no stack. */
   readonly stack: string | undefined;
@@ -16,7 +16,7 @@ export interface StackService {
  * a service with the same name and volumes in a stack that is no longer declared. Unrelated stacks often share names such as `db` and `data`.
  */
 export function formerNamesOf(
-  { name, stack, sources }: StackService,
+  { name, stack, sources }: StackServiceRef,
   snapshots: readonly Snapshot[],
   { desired, copies, swarm, stacks }: LiveSituation,
 ): readonly string[] {

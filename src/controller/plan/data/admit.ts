@@ -4,12 +4,12 @@ import { userOf } from '../../../model/data/data-users.ts';
 import { describeCopy } from '../../../model/data/volumes.ts';
 import { sha256 } from '../../../model/hash.ts';
 import { confirmation, confirmedOf } from '../confirmation.ts';
-import type { Change, Finding } from './change.ts';
+import type { DataChange, DataFinding } from './change.ts';
 import { changedDatabases, changedDevices, endedBackups, reusedNames } from './contents.ts';
 import { allows } from './locate.ts';
 import { secondWriters } from './one-writer.ts';
 import { otherDatabaseChanges } from './other-databases.ts';
-import { type Placement, placementOf } from './placement.ts';
+import { type DataPlacement, placementOf } from './placement.ts';
 import { replacedData, unresolvedPredecessors } from './replaced-data.ts';
 
 /**
@@ -19,9 +19,9 @@ import { replacedData, unresolvedPredecessors } from './replaced-data.ts';
 
 export interface Admission {
   /** By service. */
-  readonly placements: ReadonlyMap<string, Placement>;
+  readonly placements: ReadonlyMap<string, DataPlacement>;
   /** All findings, confirmed or not. */
-  readonly findings: readonly Finding[];
+  readonly findings: readonly DataFinding[];
   /** Null if the deployment may start. `change` is omitted if no confirmation allows it. */
   readonly hold: {
     readonly because: string;
@@ -34,7 +34,7 @@ export interface Admission {
   readonly warnings: readonly string[];
 }
 
-export const keyOf = ({ subject }: Finding): string => sha256(subject).slice(0, 8);
+export const keyOf = ({ subject }: DataFinding): string => sha256(subject).slice(0, 8);
 
 /**
  * @param names the services to submit
@@ -42,10 +42,10 @@ export const keyOf = ({ subject }: Finding): string => sha256(subject).slice(0, 
  * @param others the findings that need a comparison of the services with their files
  */
 export function admit(
-  change: Change,
+  change: DataChange,
   names: readonly string[],
   keepsTasks: (name: string) => boolean = () => false,
-  others: readonly Finding[] = [],
+  others: readonly DataFinding[] = [],
 ): Admission {
   const { observed, desired, declared, situation } = change;
   const placements = new Map(
@@ -57,7 +57,7 @@ export function admit(
     }),
   );
   const replaced = replacedData(change);
-  const isReplaced = ({ copies = [] }: Finding): boolean =>
+  const isReplaced = ({ copies = [] }: DataFinding): boolean =>
     replaced.some((other) => other.copies?.some((copy) => copies.includes(copy)));
   const all = [
     ...others,
@@ -102,7 +102,7 @@ export function admit(
   return { ...result, hold };
 }
 
-const lostScratch = ({ known, future, liveServices, situation }: Change): readonly string[] =>
+const lostScratch = ({ known, future, liveServices, situation }: DataChange): readonly string[] =>
   known.flatMap((copy) => {
     const { source, disk, users, isScratch } = copy;
     const writer = isScratch && liveServices.find(({ name }) => name === users[0] && copy.releasedAt === undefined);

@@ -1,11 +1,11 @@
 import { isServerOn } from '../../../model/data/data-users.ts';
-import { type Copy, copiesOfSources, isCurrent } from '../../../model/data/volumes.ts';
+import { type VolumeCopy, copiesOfSources, isCurrent } from '../../../model/data/volumes.ts';
 import { isAwaitingRestore } from '../../../model/policy/pinned-node.ts';
 import { STACK_LABEL } from '../../../model/stack.ts';
 import type { StackRecord } from '../../../model/stack-record.ts';
 import type { LiveSituation } from '../situation.ts';
 import { admit, keyOf } from './admit.ts';
-import { changeOf, type Finding } from './change.ts';
+import { changeOf, type DataFinding } from './change.ts';
 import { currentCopies } from './current-copies.ts';
 import { futureUsers, nodeNamed, willBeMounted } from './users.ts';
 
@@ -13,11 +13,11 @@ import { futureUsers, nodeNamed, willBeMounted } from './users.ts';
  * The only writer of `data` in the record: what the swarm shows, and what operators have decided.
  * @param stacks the stacks' records as this reconciliation writes them
  */
-export const advanceData = (situation: LiveSituation, stacks: Readonly<Record<string, StackRecord>>): readonly Copy[] =>
+export const advanceData = (situation: LiveSituation, stacks: Readonly<Record<string, StackRecord>>): readonly VolumeCopy[] =>
   confirmedCopies(situation, stacks).map((copy) => withLeftBehind(copy, situation));
 
 /** An outdated copy on a node that has responded since, or that no operator replaced, does not keep its instance stopped. */
-function withLeftBehind(marked: Copy, situation: LiveSituation): Copy {
+function withLeftBehind(marked: VolumeCopy, situation: LiveSituation): VolumeCopy {
   if (isCurrent(marked) && !marked.isLeftBehind) return marked;
   const { isLeftBehind: _, ...copy } = marked;
   const { machine } = nodeNamed(copy.disk?.node, situation) ?? {};
@@ -28,13 +28,13 @@ function withLeftBehind(marked: Copy, situation: LiveSituation): Copy {
   return before?.isLeftBehind || isReplaced ? { ...copy, isLeftBehind: true } : copy;
 }
 
-function confirmedCopies(situation: LiveSituation, stacks: Readonly<Record<string, StackRecord>>): readonly Copy[] {
+function confirmedCopies(situation: LiveSituation, stacks: Readonly<Record<string, StackRecord>>): readonly VolumeCopy[] {
   const copies = currentCopies(situation);
   const confirmed = Object.values(stacks).flatMap(({ allowed = [] }) => allowed);
   if (confirmed.length === 0 && !copies.some(({ allowed, isGivenUp }) => allowed ?? isGivenUp)) return copies;
   const findings = findingsOf(situation);
   const abandoned = findings.flatMap((finding) => (confirmed.includes(keyOf(finding)) && finding.abandons) || []);
-  const isFirst = (copy: Copy): boolean =>
+  const isFirst = (copy: VolumeCopy): boolean =>
     [...copies, ...abandoned].find(({ source, disk }) => source === copy.source && disk?.node === copy.disk?.node) ===
     copy;
   return [...copies, ...abandoned.filter(isFirst)].map((copy) => withDecision(copy, findings, confirmed, situation));
@@ -45,11 +45,11 @@ function confirmedCopies(situation: LiveSituation, stacks: Readonly<Record<strin
  * @param confirmed the keys of the confirmed findings
  */
 function withDecision(
-  copy: Copy,
-  findings: readonly Finding[],
+  copy: VolumeCopy,
+  findings: readonly DataFinding[],
   confirmed: readonly string[],
   situation: LiveSituation,
-): Copy {
+): VolumeCopy {
   const { allowed: _, isGivenUp: wasGivenUp, ...facts } = copy;
   const about = findings.filter((finding) => finding.copies?.includes(copy));
   const accepted = about.filter((finding) => confirmed.includes(keyOf(finding)));
@@ -70,24 +70,24 @@ function withDecision(
   return isUnopenedDatabase(copy, situation) ? { ...kept, wasAsked: true } : kept;
 }
 
-function isReplacementOver({ source, users, releasedAt }: Copy, situation: LiveSituation): boolean {
+function isReplacementOver({ source, users, releasedAt }: VolumeCopy, situation: LiveSituation): boolean {
   // A service that awaits a restore has not replaced the data yet.
   const isWaiting = situation.swarm.services.some((one) => users.includes(one.name) && isAwaitingRestore(one));
   return releasedAt !== undefined && !willBeMounted(source, situation) && !isWaiting;
 }
 
 /** A lost copy without `allowed` was given up by accepting the loss, and not for a deployment that could be reverted. */
-const isReplacementPending = ({ source, mark, allowed = [] }: Copy, situation: LiveSituation): boolean =>
+const isReplacementPending = ({ source, mark, allowed = [] }: VolumeCopy, situation: LiveSituation): boolean =>
   mark === 'lost' ? allowed.length === 0 : !willBeMounted(source, situation);
 
 /** A database's volume that is still mounted, but that no server opens any more, must not hold each new server. */
-const isUnopenedDatabase = ({ source, database }: Copy, situation: LiveSituation): boolean =>
+const isUnopenedDatabase = ({ source, database }: VolumeCopy, situation: LiveSituation): boolean =>
   database !== undefined &&
   willBeMounted(source, situation) &&
   futureUsers(situation).every((user) => !user.writes.includes(source) || (user.database && !isServerOn(user, source)));
 
 /** What the gate would find if every service were deployed now. */
-const findingsOf = (situation: LiveSituation): readonly Finding[] =>
+const findingsOf = (situation: LiveSituation): readonly DataFinding[] =>
   situation.stacks.flatMap((observed) => {
     if (!observed.desired?.ok) return [];
     const desired = observed.desired.value;

@@ -1,7 +1,7 @@
 import { type DataUser, declaredUserOf, nameOfPlace, placeOf, userOf } from '../../../model/data/data-users.ts';
 import { isSamePlace, type Place } from '../../../model/data/device.ts';
 import { nodesRunning } from '../../../model/data/volume-locations.ts';
-import { type Copy, copiesOfSources, isBind, isCurrent, isGuarded } from '../../../model/data/volumes.ts';
+import { type VolumeCopy, copiesOfSources, isBind, isCurrent, isGuarded } from '../../../model/data/volumes.ts';
 import type { DeclaredStack, ObservedStack } from '../../../model/stack.ts';
 import { meetsConstraints } from '../../../model/swarm/constraints.ts';
 import type { ServiceView } from '../../../model/swarm/swarm-view.ts';
@@ -20,21 +20,21 @@ export interface StackDeployment {
 }
 
 /** What a deployment changes about the users of data. */
-export interface Change extends StackDeployment {
+export interface DataChange extends StackDeployment {
   /** The stack's services after the deployment. */
   readonly declared: readonly DataUser[];
   /** All services after this deployment and those of the other stacks. */
   readonly future: readonly DataUser[];
   /** A copy also appears under each new name that the files give to its directory. */
-  readonly copies: readonly Copy[];
+  readonly copies: readonly VolumeCopy[];
   /** The released copies whose node has left the swarm. */
-  readonly vanished: readonly Copy[];
+  readonly vanished: readonly VolumeCopy[];
   /** The current copies, and what live services say about the sources without one, such as those of a global service. */
-  readonly known: readonly Copy[];
+  readonly known: readonly VolumeCopy[];
 }
 
 /** Why a deployment is held. */
-export interface Finding {
+export interface DataFinding {
   /** Identifies what an operator confirms, with its nodes. It stays the same through unrelated commits, and while the deployment runs. */
   readonly subject: string;
   /** What would happen, and to which data. */
@@ -42,7 +42,7 @@ export interface Finding {
   /** The edit that keeps the data. */
   readonly advice: string;
   /** The copies that it is about. */
-  readonly copies?: readonly Copy[];
+  readonly copies?: readonly VolumeCopy[];
   /** True: after a confirmation, their users continue without these copies. */
   readonly givesUp?: true;
   /** The source that those users get in their place. */
@@ -50,14 +50,14 @@ export interface Finding {
   /** True: after a confirmation, these copies stay as they are, and hold no new service. */
   readonly dismisses?: true;
   /** The copies that a displaced service leaves after a confirmation. The record does not have them until then. */
-  readonly abandons?: readonly Copy[];
+  readonly abandons?: readonly VolumeCopy[];
   /** What a confirmation does, if the general description would mislead. */
   readonly outcome?: string;
   /** True: no confirmation allows it. */
   readonly isFinal?: true;
 }
 
-export function changeOf(deployment: StackDeployment): Change {
+export function changeOf(deployment: StackDeployment): DataChange {
   const { observed, desired, liveServices, situation } = deployment;
   const declared = desired.services.map((service) => declaredUserOf(observed.name, service));
   const isUntouched = (service: ServiceView): boolean =>
@@ -72,7 +72,7 @@ export function changeOf(deployment: StackDeployment): Change {
   const recorded = currentCopies(situation).filter((copy) => !vanished.includes(copy));
   const places = new Map(declared.flatMap((user) => user.sources.map((source) => [source, placeOf(user, source)])));
   // The same path on two nodes is two directories, if the files keep their services apart.
-  const isApart = ({ source }: Place, copy: Copy): boolean => {
+  const isApart = ({ source }: Place, copy: VolumeCopy): boolean => {
     const member = copy.disk && nodeNamed(copy.disk.node, situation)?.member;
     if (!member) return false;
     const there = future.filter(({ constraints }) => meetsConstraints(constraints, member));
@@ -102,34 +102,34 @@ export function changeOf(deployment: StackDeployment): Change {
 }
 
 /** Whether losing the copy needs a confirmation. A plain volume on each of several nodes is usually a cache. */
-export function isPrecious(copy: Copy, { copies }: Change): boolean {
+export function isPrecious(copy: VolumeCopy, { copies }: DataChange): boolean {
   const { source, disk, isScratch } = copy;
   const isOnlyCopy = disk && !isBind(source) && copiesOfSources(copies, [source]).filter(isCurrent).length === 1;
   return !isScratch && (isGuarded(copy) || isOnlyCopy === true);
 }
 
-export function isScratch(source: string, { known }: Change): boolean {
+export function isScratch(source: string, { known }: DataChange): boolean {
   const copies = copiesOfSources(known, [source]);
   return copies.length > 0 && copies.every((copy) => copy.isScratch);
 }
 
 /** Whether no service has written the source, as far as the record and the nodes tell. */
-export function isEmpty(source: string, { known, copies, situation }: Change): boolean {
+export function isEmpty(source: string, { known, copies, situation }: DataChange): boolean {
   const current = copiesOfSources(known, [source]);
   if (current.length > 0) return current.every(({ isUnwritten }) => isUnwritten);
   const empty = nodesWithEmptyCopies(copiesOfSources(copies, [source]));
   return !situation.nodes.some((node) => hasLocally(node, source) && !empty.includes(node.member?.hostname ?? ''));
 }
 
-export const nodesWithEmptyCopies = (copies: readonly Copy[]): readonly string[] =>
+export const nodesWithEmptyCopies = (copies: readonly VolumeCopy[]): readonly string[] =>
   copies.flatMap(({ mark, isUnwritten, disk }) =>
     disk && (mark === 'emptied' || (mark && isUnwritten)) ? disk.node : [],
   );
 
-export const liveServiceOf = ({ name }: Pick<DataUser, 'name'>, { situation }: Change): ServiceView | undefined =>
+export const liveServiceOf = ({ name }: Pick<DataUser, 'name'>, { situation }: DataChange): ServiceView | undefined =>
   situation.swarm.services.find((service) => service.name === name);
 
-export function liveUserOf(user: Pick<DataUser, 'name'>, change: Change): DataUser | undefined {
+export function liveUserOf(user: Pick<DataUser, 'name'>, change: DataChange): DataUser | undefined {
   const service = liveServiceOf(user, change);
   return service && userOf(service);
 }

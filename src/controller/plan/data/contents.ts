@@ -9,17 +9,17 @@ import {
 } from '../../../model/data/data-users.ts';
 import { nameAndTagOf } from '../../../model/data/database-image.ts';
 import { majorChangeOf } from '../../../model/data/database-version.ts';
-import { type Copy, copiesOfSources, describeCopy, isCurrent } from '../../../model/data/volumes.ts';
+import { type VolumeCopy, copiesOfSources, describeCopy, isCurrent } from '../../../model/data/volumes.ts';
 import { LABEL } from '../../../model/swarm/labels.ts';
 import { pendingChangesIn } from '../backups/version-changes.ts';
-import { type Change, type Finding, isPrecious, liveUserOf, type StackDeployment } from './change.ts';
+import { type DataChange, type DataFinding, isPrecious, liveUserOf, type StackDeployment } from './change.ts';
 import { currentCopies } from './current-copies.ts';
 import { liveServicesBySource } from './users.ts';
 
 /** What a volume contains must stay readable, and backed up. The comparison is with the copy, whatever its user is called. */
 
 /** The product, major version, C library and data directory of a database do not change. */
-export function changedDatabases(change: Change): readonly Finding[] {
+export function changedDatabases(change: DataChange): readonly DataFinding[] {
   const { observed, desired, situation } = change;
   // A service that keeps its name can be upgraded, and has a hold of its own.
   const upgraded = [
@@ -64,7 +64,7 @@ export const opensKnownDatabase = ({ observed, desired, situation }: StackDeploy
     return copiesOfSources(situation.copies, [source]).some((copy) => isCurrent(copy) && copy.database);
   });
 
-function movedDirectory(copy: Copy, next: DataUser, live: DataUser | undefined): Finding | null {
+function movedDirectory(copy: VolumeCopy, next: DataUser, live: DataUser | undefined): DataFinding | null {
   const { source, database } = copy;
   const { directory, location } = next.database ?? {};
   if (database?.path === undefined || (location?.source === source && location.path === database.path)) return null;
@@ -83,11 +83,11 @@ function movedDirectory(copy: Copy, next: DataUser, live: DataUser | undefined):
 }
 
 function changedFormat(
-  copy: Copy,
+  copy: VolumeCopy,
   next: DataUser,
   live: DataUser | undefined,
-  { observed, desired }: Change,
-): Finding | null {
+  { observed, desired }: DataChange,
+): DataFinding | null {
   const { source, database: written, image = '' } = copy;
   const env = observed.pulled?.hash === desired.hash ? observed.pulled.env[next.name]?.pulled : undefined;
   const contents = contentsWrittenBy(next, env);
@@ -121,12 +121,12 @@ function changedFormat(
 const nameOf = (image: string): string => nameAndTagOf(image).name;
 
 /** Docker keeps a volume's options on the nodes that have it, so new ones take effect whenever a task starts elsewhere. */
-export function changedDevices(change: Change): readonly Finding[] {
+export function changedDevices(change: DataChange): readonly DataFinding[] {
   const external = change.desired.services.flatMap(({ mountPoints = [] }) =>
     mountPoints.filter((one) => one.isExternal),
   );
   return change.declared.flatMap((next) =>
-    copiesOfSources(change.known, next.writes).flatMap((copy): readonly Finding[] => {
+    copiesOfSources(change.known, next.writes).flatMap((copy): readonly DataFinding[] => {
       const { source, device: before, disk } = copy;
       const [device, isShared] = [next.devices?.[source], next.remote.includes(source)];
       const live = (liveServicesBySource(change.situation).get(source) ?? []).map(userOf);
@@ -151,9 +151,9 @@ export function changedDevices(change: Change): readonly Finding[] {
 }
 
 /** A directory gets a name under which a node still has a replaced volume. Docker would mount that one, with its old options. */
-export function reusedNames({ declared, known, situation }: Change): readonly Finding[] {
+export function reusedNames({ declared, known, situation }: DataChange): readonly DataFinding[] {
   return declared.flatMap((next) =>
-    next.writes.flatMap((source): readonly Finding[] => {
+    next.writes.flatMap((source): readonly DataFinding[] => {
       const recorded = copiesOfSources(currentCopies(situation), [source]);
       const isNewName = known.some((copy) => copy.source === source) && !recorded.some(isCurrent);
       if (!isNewName || next.isDiscarded || liveServicesBySource(situation).has(source)) return [];
@@ -169,7 +169,7 @@ export function reusedNames({ declared, known, situation }: Change): readonly Fi
 }
 
 /** Data never loses its backups silently. The method is not inherited from the record: a rebuilt swarm has only the files. */
-export function endedBackups(change: Change): readonly Finding[] {
+export function endedBackups(change: DataChange): readonly DataFinding[] {
   return change.known.flatMap((copy) => {
     const { source, backup } = copy;
     const users = change.future.filter(({ sources }) => sources.includes(source));

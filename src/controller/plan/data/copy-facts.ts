@@ -1,7 +1,7 @@
 import { backsUp, contentsWrittenBy, type DataUser, isServerOn, userOf } from '../../../model/data/data-users.ts';
 import { nameAndTagOf } from '../../../model/data/database-image.ts';
 import { nodesRunning } from '../../../model/data/volume-locations.ts';
-import { type Copy, copiesOfSources, isCurrent } from '../../../model/data/volumes.ts';
+import { type VolumeCopy, copiesOfSources, isCurrent } from '../../../model/data/volumes.ts';
 import { isAwaitingRestore } from '../../../model/policy/pinned-node.ts';
 import { LABEL } from '../../../model/swarm/labels.ts';
 import type { ServiceView } from '../../../model/swarm/swarm-view.ts';
@@ -17,7 +17,7 @@ import { futureUsers, hasLocally, holdsData, isRemote, isRetained, nodeNamed, wi
  * The copy with what its live users say about it.
  * @param services all live services that mount the source
  */
-export function withFacts(copy: Copy, services: readonly ServiceView[], situation: LiveSituation): Copy {
+export function withFacts(copy: VolumeCopy, services: readonly ServiceView[], situation: LiveSituation): VolumeCopy {
   const { source, disk, mark, allowed, isGivenUp } = copy;
   const own = services.filter(({ name }) => copy.users.includes(name));
   const backups = backupsOf(copy, services, situation);
@@ -43,14 +43,14 @@ export function withFacts(copy: Copy, services: readonly ServiceView[], situatio
 }
 
 interface Backups {
-  readonly method?: Copy['backup'];
+  readonly method?: VolumeCopy['backup'];
   /** The live service whose label covers the source. */
   readonly backer?: DataUser;
   /** No live service has such a label, but a declared one will, so the recorded method stays. */
   readonly awaitsBacker?: true;
 }
 
-function backupsOf({ source, backup }: Copy, services: readonly ServiceView[], situation: LiveSituation): Backups {
+function backupsOf({ source, backup }: VolumeCopy, services: readonly ServiceView[], situation: LiveSituation): Backups {
   if (situation.desired.spec.spec.backups === undefined) return {};
   const backer = services.map(userOf).find((user) => backsUp(user, source));
   if (backer) return { backer, ...(backer.backup && backer.backup !== 'none' && { method: backer.backup }) };
@@ -59,16 +59,16 @@ function backupsOf({ source, backup }: Copy, services: readonly ServiceView[], s
 }
 
 /** While the data is missing, the services' constraints do not show their pin, so the recorded fact stays. */
-function isPinnedNow(copy: Copy, own: readonly ServiceView[], situation: LiveSituation): boolean {
+function isPinnedNow(copy: VolumeCopy, own: readonly ServiceView[], situation: LiveSituation): boolean {
   if (copy.mark === 'lost' || own.some(isAwaitingRestore)) return copy.isPinned === true;
   return own.some((service) => pinOf(service) !== null) && !isRemote(copy.source, own.map(userOf), situation);
 }
 
 interface WriterFacts {
   readonly users: readonly string[];
-  readonly stack: Copy['stack'];
-  readonly image?: Copy['image'];
-  readonly database?: Copy['database'];
+  readonly stack: VolumeCopy['stack'];
+  readonly image?: VolumeCopy['image'];
+  readonly database?: VolumeCopy['database'];
 }
 
 /**
@@ -76,7 +76,7 @@ interface WriterFacts {
  * @param own the live services that use this copy
  */
 function writerFactsOf(
-  copy: Copy,
+  copy: VolumeCopy,
   own: readonly ServiceView[],
   { backer, awaitsBacker }: Backups,
   situation: LiveSituation,
@@ -113,7 +113,7 @@ const isNoLongerServer = (
   );
 
 /** How the copy's users mount it. Without a writer, the recorded facts stay. */
-function mountFactsOf(copy: Copy, services: readonly ServiceView[], situation: LiveSituation): Partial<Copy> {
+function mountFactsOf(copy: VolumeCopy, services: readonly ServiceView[], situation: LiveSituation): Partial<VolumeCopy> {
   const { source } = copy;
   const all = services.map(userOf);
   const own = all.filter(({ name }) => copy.users.includes(name));
@@ -147,19 +147,19 @@ function mountFactsOf(copy: Copy, services: readonly ServiceView[], situation: L
 }
 
 /** Whether the service's author asked for a pin. Only files tell that, and a retained or unreadable stack has none. */
-function isLabelledHome(user: DataUser, { source, isScratch }: Copy, situation: LiveSituation): boolean {
+function isLabelledHome(user: DataUser, { source, isScratch }: VolumeCopy, situation: LiveSituation): boolean {
   if (!user.hasHome) return false;
   const declared = futureUsers(situation).find(({ name, sources }) => name === user.name && sources.includes(source));
   return declared && declared !== user ? declared.hasHome && !declared.isHomeImplied : !isScratch;
 }
 
 /** The recorded device stays if no user reports its devices. */
-function deviceOf({ source, device }: Copy, own: readonly DataUser[]): string | undefined {
+function deviceOf({ source, device }: VolumeCopy, own: readonly DataUser[]): string | undefined {
   const reported = own.filter(({ devices }) => devices !== null);
   return reported.length > 0 ? reported.flatMap(({ devices }) => devices?.[source] ?? [])[0] : device;
 }
 
-function staysUnwritten(copy: Copy, writers: readonly DataUser[], situation: LiveSituation): boolean {
+function staysUnwritten(copy: VolumeCopy, writers: readonly DataUser[], situation: LiveSituation): boolean {
   if (!copy.isUnwritten) return false;
   if (writers.length === 0) return true;
   // A job runs where the data is, and not where only a reader has a copy.
@@ -173,7 +173,7 @@ function staysUnwritten(copy: Copy, writers: readonly DataUser[], situation: Liv
 
 /** An operator's answer holds until a service that stays opens the data again. */
 function staysAsked(
-  { source, database, wasAsked }: Copy,
+  { source, database, wasAsked }: VolumeCopy,
   writers: readonly DataUser[],
   services: readonly ServiceView[],
   situation: LiveSituation,
@@ -186,7 +186,7 @@ function staysAsked(
 }
 
 /** The recorded contents change only once a task of the new version has run on the data. A request alone changes nothing. */
-function writtenBy(server: ServiceView, copy: Copy, situation: LiveSituation): Pick<Copy, 'image' | 'database'> {
+function writtenBy(server: ServiceView, copy: VolumeCopy, situation: LiveSituation): Pick<VolumeCopy, 'image' | 'database'> {
   const user = userOf(server);
   const { operation } = situation.record.backups ?? {};
   const isRestored = operation?.kind === 'restore' && operation.service === server.name;
@@ -207,7 +207,7 @@ function writtenBy(server: ServiceView, copy: Copy, situation: LiveSituation): P
 }
 
 /** Whether the server's present version has settled on the copy. */
-function hasRunOn({ disk }: Copy, server: ServiceView, situation: LiveSituation): boolean {
+function hasRunOn({ disk }: VolumeCopy, server: ServiceView, situation: LiveSituation): boolean {
   const running = nodesRunning(server, situation.swarm);
   return (
     hasSettled(server, situation) && !server.runningImages && (disk ? running.includes(disk.node) : running.length > 0)

@@ -2,7 +2,7 @@ import { type DataUser, userOf } from '../../../model/data/data-users.ts';
 import { nameAndTagOf } from '../../../model/data/database-image.ts';
 import { isSamePlace } from '../../../model/data/device.ts';
 import { nodesRunning } from '../../../model/data/volume-locations.ts';
-import { type Copy, copiesOfSources, isBind, isCurrent, isGuarded, isTemplate } from '../../../model/data/volumes.ts';
+import { type VolumeCopy, copiesOfSources, isBind, isCurrent, isGuarded, isTemplate } from '../../../model/data/volumes.ts';
 import type { ServiceView } from '../../../model/swarm/swarm-view.ts';
 import { newDataNodeOf } from '../backups/missing-data.ts';
 import type { LiveSituation } from '../situation.ts';
@@ -20,7 +20,7 @@ import {
 } from './users.ts';
 
 /** The recorded copies, brought up to date with what the swarm shows now. It takes no events, which a crash could lose. */
-export const currentCopies = oncePerSituation((situation): readonly Copy[] => {
+export const currentCopies = oncePerSituation((situation): readonly VolumeCopy[] => {
   const live = liveServicesBySource(situation);
   const discarded = situation.swarm.services.flatMap(({ discardedData = [] }) => discardedData);
   const all = [...new Set([...situation.copies.map(({ source }) => source), ...live.keys()])].flatMap((source) => {
@@ -31,7 +31,7 @@ export const currentCopies = oncePerSituation((situation): readonly Copy[] => {
   });
   // A directory that has got another name has one copy, under that name.
   const inUse = all.filter((copy) => isCurrent(copy) && copy.releasedAt === undefined);
-  const isRenamed = (copy: Copy): boolean =>
+  const isRenamed = (copy: VolumeCopy): boolean =>
     inUse.some(
       (other) => other.source !== copy.source && other.disk?.node === copy.disk?.node && isSamePlace(other, copy),
     );
@@ -39,7 +39,7 @@ export const currentCopies = oncePerSituation((situation): readonly Copy[] => {
 });
 
 /** @param services the live services that mount the source */
-function copiesOf(source: string, services: readonly ServiceView[], situation: LiveSituation): readonly Copy[] {
+function copiesOf(source: string, services: readonly ServiceView[], situation: LiveSituation): readonly VolumeCopy[] {
   const placed = services.filter((service) => holdsData(userOf(service)));
   const writers = services.filter((service) => userOf(service).writes.includes(source) && !userOf(service).isDiscarded);
   const recorded = copiesOfSources(situation.copies, [source]).filter(
@@ -68,13 +68,13 @@ function copiesOf(source: string, services: readonly ServiceView[], situation: L
 }
 
 /** Unguarded data is recorded only on a disk that skep could keep a service on. A network volume also keeps its mark. */
-function isWorthRecording(copy: Copy, isCacheOnEachNode: boolean): boolean {
+function isWorthRecording(copy: VolumeCopy, isCacheOnEachNode: boolean): boolean {
   if (isGuarded(copy)) return true;
   return copy.disk ? !isBind(copy.source) && !isCacheOnEachNode : copy.mark !== undefined;
 }
 
 /** Whether a job or a global service only accompanies the copy's writer. The copy is released when that writer is removed. */
-function isSidecar(user: DataUser, copy: Copy): boolean {
+function isSidecar(user: DataUser, copy: VolumeCopy): boolean {
   const { source, disk, users, image = user.image, isUnwritten, isUnplaced, wasAsked, isGivenUp } = copy;
   if (!isCurrent(copy) || isUnwritten || users.includes(user.name) || user.kinds[source] === 'exclusive') return false;
   if (!isUnplaced && !wasAsked && !isGivenUp) return true;
@@ -87,14 +87,14 @@ const isRelocated = (services: readonly ServiceView[], situation: LiveSituation)
 
 /** Docker creates an empty volume for a reader on another node. Only if no copy was written may that one have the data. */
 function withoutReadersCopies(
-  copies: readonly Copy[],
+  copies: readonly VolumeCopy[],
   writers: readonly ServiceView[],
   placed: readonly ServiceView[],
-): readonly Copy[] {
+): readonly VolumeCopy[] {
   const current = copies.filter(isCurrent);
-  const has = (services: readonly ServiceView[], { users }: Copy) => services.some(({ name }) => users.includes(name));
+  const has = (services: readonly ServiceView[], { users }: VolumeCopy) => services.some(({ name }) => users.includes(name));
   // skep 0.8 did not record whether a copy was written.
-  const isRead = (copy: Copy): boolean =>
+  const isRead = (copy: VolumeCopy): boolean =>
     !copy.database &&
     !has(writers, copy) &&
     current.some((other) => other.database ?? (has(writers, other) && has(placed, copy)));
@@ -108,11 +108,11 @@ function withoutReadersCopies(
 
 function sharedCopy(
   source: string,
-  recorded: readonly Copy[],
+  recorded: readonly VolumeCopy[],
   holders: readonly ServiceView[],
   situation: LiveSituation,
-): readonly Copy[] {
-  const { disk: _, mark, ...copy }: Copy = recorded[0] ?? { source, users: [] };
+): readonly VolumeCopy[] {
+  const { disk: _, mark, ...copy }: VolumeCopy = recorded[0] ?? { source, users: [] };
   const isListed = situation.nodes.some((node) => itemsOf(node, source).length > 0);
   const names = holders.flatMap((service) => {
     const hasRun = userOf(service).isJob ? isListed : nodesRunning(service, situation.swarm).length > 0;
@@ -124,11 +124,11 @@ function sharedCopy(
 }
 
 /** Whether a released copy's node has left the swarm. */
-export const hasVanished = ({ disk, releasedAt }: Copy, situation: LiveSituation): boolean =>
+export const hasVanished = ({ disk, releasedAt }: VolumeCopy, situation: LiveSituation): boolean =>
   disk !== undefined && releasedAt !== undefined && !nodeNamed(disk.node, situation);
 
 /** Null if the copy is gone. */
-function unused({ backup, ...copy }: Copy, situation: LiveSituation): Copy | null {
+function unused({ backup, ...copy }: VolumeCopy, situation: LiveSituation): VolumeCopy | null {
   const node = nodeNamed(copy.disk?.node, situation);
   // Without a backup to wait for, only the record keeps a service that returns from starting empty.
   const isMissed = hasVanished(copy, situation) && isCurrent(copy) && !backup && !copy.isScratch && !copy.wasAsked;

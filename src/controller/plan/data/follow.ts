@@ -1,7 +1,7 @@
 import type { DataDisk } from '../../../model/data/data-disks.ts';
 import { userOf } from '../../../model/data/data-users.ts';
 import { needsOwnDisk, nodesRunning } from '../../../model/data/volume-locations.ts';
-import { type Copy, isBind, isCurrent, isGuarded } from '../../../model/data/volumes.ts';
+import { type VolumeCopy, isBind, isCurrent, isGuarded } from '../../../model/data/volumes.ts';
 import {
   lacksPinConstraint,
   pinnedNodeFromConstraints,
@@ -22,17 +22,17 @@ import { discardsData, futureUsers, hasLocally, itemsOf, nodeNamed } from './use
 /** @param holders the live services that mount the source, and whose data is recorded */
 export function followDisks(
   source: string,
-  recorded: readonly Copy[],
+  recorded: readonly VolumeCopy[],
   holders: readonly ServiceView[],
   situation: LiveSituation,
-): readonly Copy[] {
+): readonly VolumeCopy[] {
   const copies = withEmptied(source, recorded, situation);
   const [destination] = holders.flatMap(
     (service) => nodeNamed(newDataNodeOf(service, situation) ?? '', situation) ?? [],
   );
   if (destination) return relocated(source, copies, destination, holders);
   const held = holders.flatMap((service) => planDisk(service, situation).disk ?? []);
-  const isOnHeldDisk = (copy: Copy) => held.find(({ node }) => isCurrent(copy) && node === copy.disk?.node);
+  const isOnHeldDisk = (copy: VolumeCopy) => held.find(({ node }) => isCurrent(copy) && node === copy.disk?.node);
   if (copies.some(isOnHeldDisk)) return copies.map((copy) => withLoss(copy, isOnHeldDisk(copy)));
   if (holders.some((service) => isStoppedBySkep(service, situation))) return copies;
   return holders.reduce(
@@ -41,7 +41,7 @@ export function followDisks(
   );
 }
 
-function withEmptied(source: string, copies: readonly Copy[], situation: LiveSituation): readonly Copy[] {
+function withEmptied(source: string, copies: readonly VolumeCopy[], situation: LiveSituation): readonly VolumeCopy[] {
   const { emptied, sources, service } = situation.record.backups?.move ?? {};
   const node = service !== undefined && sources?.includes(source) && nodeNamed(emptied, situation);
   if (!node) return copies;
@@ -52,20 +52,20 @@ function withEmptied(source: string, copies: readonly Copy[], situation: LiveSit
 /** A restore or a move has put the data on this node. */
 function relocated(
   source: string,
-  copies: readonly Copy[],
+  copies: readonly VolumeCopy[],
   node: Node,
   holders: readonly ServiceView[],
-): readonly Copy[] {
+): readonly VolumeCopy[] {
   const disk = diskOf(node);
   const { mark: _, isGivenUp: __, isUnwritten: ___, ...facts } = copies.find(isCurrent) ?? {};
   const others = copies.filter((copy) => copy.disk?.node !== disk.node);
   return [
     { ...facts, source, disk, users: holders.map(({ name }) => name) },
-    ...others.map((copy): Copy => (isCurrent(copy) ? { ...withoutLoss(copy), mark: 'superseded' } : copy)),
+    ...others.map((copy): VolumeCopy => (isCurrent(copy) ? { ...withoutLoss(copy), mark: 'superseded' } : copy)),
   ];
 }
 
-function withLoss(copy: Copy, held: DataDisk | undefined): Copy {
+function withLoss(copy: VolumeCopy, held: DataDisk | undefined): VolumeCopy {
   if (!held?.missing) return copy;
   const { volumes: _, missing, ...disk } = held;
   const { isPinned: __, ...rest } = copy;
@@ -75,10 +75,10 @@ function withLoss(copy: Copy, held: DataDisk | undefined): Copy {
     mark: 'lost',
     ...(missing.wasPinned && { isPinned: true }),
     ...(missing.isAccepted && { isGivenUp: true }),
-  } as Copy;
+  } as VolumeCopy;
 }
 
-function withoutLoss(copy: Copy): Copy {
+function withoutLoss(copy: VolumeCopy): VolumeCopy {
   if (copy.mark !== 'lost' || !copy.disk) return copy;
   const { mark: _, ...rest } = copy;
   const { hasSameEngine: __, hasNewHostKey: ___, ...disk } = copy.disk;
@@ -91,11 +91,11 @@ interface Usage {
   /** The host names of the nodes that run it. */
   readonly running: readonly string[];
   /** Its current copies, or those that it takes over. */
-  readonly own: readonly Copy[];
+  readonly own: readonly VolumeCopy[];
   /** Those of `own` on whose nodes it runs. */
-  readonly retained: readonly Copy[];
+  readonly retained: readonly VolumeCopy[];
   /** The copies that another service uses. */
-  readonly shared: readonly Copy[];
+  readonly shared: readonly VolumeCopy[];
   /** It is a user of a current copy. */
   readonly hasUsedCopy: boolean;
   /** It is pinned, or its tasks have outlasted the monitoring period of its update. */
@@ -106,7 +106,7 @@ interface Usage {
 
 function usageOf(
   service: ServiceView,
-  copies: readonly Copy[],
+  copies: readonly VolumeCopy[],
   holders: readonly ServiceView[],
   situation: LiveSituation,
 ): Usage {
@@ -131,11 +131,11 @@ function usageOf(
  */
 function followService(
   source: string,
-  copies: readonly Copy[],
+  copies: readonly VolumeCopy[],
   service: ServiceView,
   holders: readonly ServiceView[],
   situation: LiveSituation,
-): readonly Copy[] {
+): readonly VolumeCopy[] {
   const usage = usageOf(service, copies, holders, situation);
   const vacated = usage.own.filter((copy) => isVacated(source, copy, usage, situation));
   const reached = usage.running.flatMap((hostname) => {
@@ -143,7 +143,7 @@ function followService(
     const isOwn = usage.retained.some(({ disk }) => disk?.node === hostname);
     return node && !discardsData(node) && (isOwn || (usage.isSettled && vacated.length === 0)) ? [node] : [];
   });
-  const elsewhere = copies.flatMap((copy): readonly Copy[] => {
+  const elsewhere = copies.flatMap((copy): readonly VolumeCopy[] => {
     if (reached.some((node) => diskOf(node).node === copy.disk?.node)) return [];
     if (!usage.own.includes(copy)) return [copy];
     // The swarm lists the tasks of a machine for a while after it has vanished.
@@ -154,7 +154,7 @@ function followService(
 }
 
 /** Whether the service no longer runs on its copy, although that may still have the data that it needs. */
-function isVacated(source: string, copy: Copy, usage: Usage, situation: LiveSituation): boolean {
+function isVacated(source: string, copy: VolumeCopy, usage: Usage, situation: LiveSituation): boolean {
   const { service, running, own, retained, hasUsedCopy, isSettled, isScaledDown } = usage;
   if (retained.includes(copy) || isScaledDown) return false;
   const node = nodeNamed(copy.disk?.node, situation);
@@ -169,23 +169,23 @@ function isVacated(source: string, copy: Copy, usage: Usage, situation: LiveSitu
 }
 
 /** What the record keeps of a copy that the service has left permanently. */
-function afterLeaving(source: string, copy: Copy, { service, shared, isScaledDown }: Usage): readonly Copy[] {
+function afterLeaving(source: string, copy: VolumeCopy, { service, shared, isScaledDown }: Usage): readonly VolumeCopy[] {
   if (shared.includes(copy)) return [{ ...copy, users: copy.users.filter((user) => user !== service.name) }];
   return isBind(source) ? [] : [{ ...copy, mark: copy.isGivenUp || isScaledDown ? 'abandoned' : 'superseded' }];
 }
 
 /** The node's recorded copy without its mark, or a new one. */
-function currentCopyOn(node: Node, source: string, copies: readonly Copy[]): Copy {
+function currentCopyOn(node: Node, source: string, copies: readonly VolumeCopy[]): VolumeCopy {
   const existing = copies.find(({ disk }) => disk?.node === diskOf(node).node);
-  const { mark: _, ...copy }: Copy = existing ?? { source, users: [] };
+  const { mark: _, ...copy }: VolumeCopy = existing ?? { source, users: [] };
   // Only a responding engine identifies its disk.
   return { ...copy, disk: node.machine.engine === null && existing?.disk ? existing.disk : diskOf(node) };
 }
 
-const withUser = (copy: Copy, { name }: ServiceView): Copy => ({ ...copy, users: [...new Set([...copy.users, name])] });
+const withUser = (copy: VolumeCopy, { name }: ServiceView): VolumeCopy => ({ ...copy, users: [...new Set([...copy.users, name])] });
 
 /** Whether the node is known not to have the copy. A listing may be missing, or cut off after 200 items. */
-export function isGoneFrom(node: Node, { source, disk, mark }: Copy): boolean {
+export function isGoneFrom(node: Node, { source, disk, mark }: VolumeCopy): boolean {
   const { things } = node.machine;
   if (disk && hasDisk(node, { ...disk, volumes: isBind(source) ? [] : [source] }) === false) return true;
   // Engines do not report an unused host directory.

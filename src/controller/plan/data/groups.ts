@@ -8,12 +8,12 @@ import { type Member, PLAIN_SERVICE, type ServiceView, type SwarmView } from '..
 import { acceptsTasks, canPlace, capacitiesOf, capacityAfterPlacing, tasksOn } from '../drains/placement.ts';
 import { isJoining, type Node } from '../nodes.ts';
 import type { LiveSituation } from '../situation.ts';
-import { type Change, liveServiceOf } from './change.ts';
+import { type DataChange, liveServiceOf } from './change.ts';
 import { discardsData, isRemote } from './users.ts';
 
 /** Services that share a local volume must run on one node. Groups are derived from the services, and have no state. */
 
-export interface Group {
+export interface DataGroup {
   readonly members: readonly DataUser[];
   /** The sources that connect them. */
   readonly shared: readonly string[];
@@ -27,7 +27,7 @@ export const isPermanentlyPinned = ({ hasHome }: DataUser, service: ServiceView 
   hasHome || (service !== undefined && !lacksPinConstraint(service) && service.labels[LABEL.data] !== 'home');
 
 /** The services that must share a node for this source. Empty if each node may have its own copy. */
-function sharersOf(source: string, change: Change): readonly DataUser[] {
+function sharersOf(source: string, change: DataChange): readonly DataUser[] {
   const all = change.future.filter(({ mounts }) => mounts.includes(source));
   const writers = all.filter(({ writes }) => writes.includes(source));
   // A reader with one task on each node, such as a log shipper, reads whatever its node has.
@@ -52,7 +52,7 @@ function sharersOf(source: string, change: Change): readonly DataUser[] {
 }
 
 /** The service, and all that are connected to it by shared sources. */
-export function groupOf(user: DataUser, change: Change): Group {
+export function groupOf(user: DataUser, change: DataChange): DataGroup {
   const members = new Set([user]);
   const shared = new Set<string>();
   for (const { name, mounts } of members)
@@ -65,14 +65,14 @@ export function groupOf(user: DataUser, change: Change): Group {
   return { members: [...members], shared: [...shared] };
 }
 
-function withoutTasksOf(users: readonly DataUser[], change: Change): SwarmView {
+function withoutTasksOf(users: readonly DataUser[], change: DataChange): SwarmView {
   const { swarm } = change.situation;
   const ids = users.map((user) => liveServiceOf(user, change)?.id);
   return { ...swarm, tasks: swarm.tasks.filter(({ serviceId }) => !ids.includes(serviceId)) };
 }
 
 /** Whether the node has room for all tasks of these services, as their files declare them. */
-export function fitsOn(member: Member, users: readonly DataUser[], change: Change): boolean {
+export function fitsOn(member: Member, users: readonly DataUser[], change: DataChange): boolean {
   const stacks = change.situation.stacks.flatMap(({ desired }) => (desired?.ok ? desired.value : []));
   const declared = [change.desired, ...stacks].flatMap(({ services }) => services);
   let [capacity] = capacitiesOf([member], withoutTasksOf(users, change));
@@ -89,8 +89,8 @@ export function fitsOn(member: Member, users: readonly DataUser[], change: Chang
  * Undefined if no node allows all members.
  */
 export function chooseNode(
-  { members }: Group,
-  change: Change,
+  { members }: DataGroup,
+  change: DataChange,
   isEligible: (node: Node) => boolean = () => true,
 ): Member | undefined {
   const { nodes, swarm } = change.situation;

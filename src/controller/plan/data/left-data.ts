@@ -13,15 +13,15 @@ import { pinnedNodeFromConstraints } from '../../../model/policy/pinned-node.ts'
 import { meetsConstraints } from '../../../model/swarm/constraints.ts';
 import type { ServiceView } from '../../../model/swarm/swarm-view.ts';
 import { diskOf } from '../backups/disk-identity.ts';
-import { type Change, type Finding, isPrecious, isScratch, liveServiceOf, liveUserOf } from './change.ts';
-import type { Group } from './groups.ts';
+import { type DataChange, type DataFinding, isPrecious, isScratch, liveServiceOf, liveUserOf } from './change.ts';
+import type { DataGroup } from './groups.ts';
 import { allows, type Location, locate } from './locate.ts';
 import { hasLocally, nodeNamed } from './users.ts';
 
 /** The findings about a deployment that would run a service on a node without its data. */
 
 /** The deployment would keep a service that has left its only volume on the new copy, unless its files choose a node. */
-export function displacement(user: DataUser, change: Change): readonly Finding[] {
+export function displacement(user: DataUser, change: DataChange): readonly DataFinding[] {
   const service = liveServiceOf(user, change);
   const displaced = service?.displaced;
   const copies = displaced ? copiesUsedBy(service, copiesOfSources(change.copies, user.sources)) : [];
@@ -54,7 +54,7 @@ export function displacement(user: DataUser, change: Change): readonly Finding[]
 }
 
 /** The files exclude a node that has the service's data. */
-export function stranded(user: DataUser, locations: readonly Location[], change: Change): readonly Finding[] {
+export function stranded(user: DataUser, locations: readonly Location[], change: DataChange): readonly DataFinding[] {
   const { situation } = change;
   const left = locations.flatMap(({ source, nodes, isUsed }) => {
     const excluded = isScratch(source, change) ? [] : nodes.filter((node) => !allows(user, node, situation));
@@ -94,8 +94,8 @@ interface Stranding {
 function strandedWhileDisplaced(
   { user, left, nodes, description }: Stranding,
   displaced: NonNullable<ServiceView['displaced']>,
-  { situation }: Change,
-): Pick<Finding, 'abandons' | 'problem' | 'advice' | 'outcome'> {
+  { situation }: DataChange,
+): Pick<DataFinding, 'abandons' | 'problem' | 'advice' | 'outcome'> {
   const from = displaced.from.join(', ');
   const to = nodes.join(', ');
   const isReturning = displaced.from.every((node) => allows(user, node, situation));
@@ -115,8 +115,8 @@ function strandedWhileDisplaced(
 
 function describeStranding(
   { user, left, nodes, description }: Stranding,
-  { situation, copies }: Change,
-): Pick<Finding, 'problem' | 'advice'> {
+  { situation, copies }: DataChange,
+): Pick<DataFinding, 'problem' | 'advice'> {
   const goal = pinnedNodeFromConstraints(user);
   const goalNode = nodeNamed(goal ?? undefined, situation);
   const isEmptied = (source: string): boolean =>
@@ -145,7 +145,7 @@ function describeStranding(
 }
 
 /** A global service that takes over one node's volume, or may run on more nodes, gets an empty one on each of those. */
-export function spread(user: DataUser, change: Change): readonly Finding[] {
+export function spread(user: DataUser, change: DataChange): readonly DataFinding[] {
   const live = liveUserOf(user, change);
   const others = change.situation.swarm.members.filter(
     (member) =>
@@ -171,9 +171,9 @@ export function spread(user: DataUser, change: Change): readonly Finding[] {
 export function apart(
   user: DataUser,
   locations: readonly Location[],
-  group: Group,
-  change: Change,
-): readonly Finding[] {
+  group: DataGroup,
+  change: DataChange,
+): readonly DataFinding[] {
   const live = liveUserOf(user, change);
   const added = user.sources.filter((source) => !live?.sources.includes(source));
   if (added.length === 0 || (user.replicas > 1 && !user.hasHome)) return [];

@@ -1,6 +1,6 @@
 import { type DataUser, userOf } from '../../../model/data/data-users.ts';
 import {
-  type Copy,
+  type VolumeCopy,
   copiesOfSources,
   isBind,
   isCurrent,
@@ -18,7 +18,7 @@ import type { Member, ServiceView } from '../../../model/swarm/swarm-view.ts';
 import { occupiesNode, tasksOn } from '../drains/placement.ts';
 import { isJoining, type Node } from '../nodes.ts';
 import type { LiveSituation } from '../situation.ts';
-import { type Change, liveServiceOf, nodesWithEmptyCopies } from './change.ts';
+import { type DataChange, liveServiceOf, nodesWithEmptyCopies } from './change.ts';
 import { canShareNode, isPermanentlyPinned } from './groups.ts';
 import { isJobLeftBehind } from './jobs-on-data.ts';
 import { discardsData, hasLocally, isRemote, isRetained, itemsOf, liveServicesBySource, nodeNamed } from './users.ts';
@@ -58,7 +58,7 @@ export function allows({ constraints }: DataUser, hostname: string, situation: L
  * Locates each local source that exists: where the service runs with it or is pinned, else by the record, else where other
  * services use it, else wherever a node lists it.
  */
-export function locate(user: DataUser, change: Change): readonly Location[] {
+export function locate(user: DataUser, change: DataChange): readonly Location[] {
   const { situation } = change;
   const service = liveServiceOf(user, change);
   const isGlobal = user.isGlobal || (service !== undefined && userOf(service).isGlobal);
@@ -75,10 +75,10 @@ export function locate(user: DataUser, change: Change): readonly Location[] {
 }
 
 /** For a service whose tasks do not show where its data is: a global service, or a job that its data has left. */
-function locateByRecord(user: DataUser, { situation, future, copies }: Change): readonly Location[] {
+function locateByRecord(user: DataUser, { situation, future, copies }: DataChange): readonly Location[] {
   // A global service has its own copy wherever it runs, apart from those of the services that stay.
   const retained = situation.swarm.services.flatMap((other) => (isRetained(other, situation) ? other.name : []));
-  const isTaken = ({ users }: Copy) =>
+  const isTaken = ({ users }: VolumeCopy) =>
     future.some(({ name }) => name !== user.name && users.includes(name) && !retained.includes(name));
   return (user.isGlobal ? user.writes : user.sources).flatMap((source) => {
     const current = copiesOfSources(copies, [source]).filter(isCurrent);
@@ -93,7 +93,7 @@ function locateByRecord(user: DataUser, { situation, future, copies }: Change): 
  * Null unless the live service mounts the source, and runs or is pinned.
  * @param recorded the nodes of the service's current copies
  */
-function locateByTasks(user: DataUser, source: string, recorded: readonly string[], change: Change): Location | null {
+function locateByTasks(user: DataUser, source: string, recorded: readonly string[], change: DataChange): Location | null {
   const { situation } = change;
   const service = liveServiceOf(user, change);
   if (!service || !liveServicesBySource(situation).get(source)?.includes(service)) return null;
@@ -109,7 +109,7 @@ function locateByTasks(user: DataUser, source: string, recorded: readonly string
 }
 
 /** Where a source is that the service has no copy of: by the record, else by other services' tasks, else by the listings. */
-function nodesWithOthersData(user: DataUser, source: string, change: Change): readonly string[] {
+function nodesWithOthersData(user: DataUser, source: string, change: DataChange): readonly string[] {
   const { situation } = change;
   const service = liveServiceOf(user, change);
   const nodes = dataNodesFor(user, situation);

@@ -2,20 +2,20 @@ import { composeKeyOf } from '../../../model/compose-key.ts';
 import { type DataUser, isServerOn, nameOfPlace, placeOf, userOf } from '../../../model/data/data-users.ts';
 import { nameAndTagOf } from '../../../model/data/database-image.ts';
 import { isSamePlace } from '../../../model/data/device.ts';
-import { type Copy, copiesOfSources, describeCopy, isTemplate } from '../../../model/data/volumes.ts';
+import { type VolumeCopy, copiesOfSources, describeCopy, isTemplate } from '../../../model/data/volumes.ts';
 import { LABEL } from '../../../model/swarm/labels.ts';
 import type { ServiceView } from '../../../model/swarm/swarm-view.ts';
 import { hostnameOf } from '../backups/disk-identity.ts';
 import { isStoppedBySkep } from '../backups/missing-data.ts';
 import type { Node } from '../nodes.ts';
-import { type Change, type Finding, isPrecious, isScratch, liveServiceOf, liveUserOf } from './change.ts';
+import { type DataChange, type DataFinding, isPrecious, isScratch, liveServiceOf, liveUserOf } from './change.ts';
 import { canShareNode, isPermanentlyPinned } from './groups.ts';
 import { holdsData, isRemote, itemsOf } from './users.ts';
 
 /** One server writes a directory at a time. PostgreSQL's own lock does not work across containers. */
 
 /** The replicas and writers that a deployment would add to data that tolerates only one. */
-export const secondWriters = (change: Change): readonly Finding[] =>
+export const secondWriters = (change: DataChange): readonly DataFinding[] =>
   change.declared.flatMap((next) =>
     next.writes.flatMap((source) =>
       next.replicas === 0 || next.isJob || isTemplate(source)
@@ -24,11 +24,11 @@ export const secondWriters = (change: Change): readonly Finding[] =>
     ),
   );
 
-const describeData = (source: string, { known }: Change): string =>
+const describeData = (source: string, { known }: DataChange): string =>
   copiesOfSources(known, [source]).map(describeCopy).join(', ') || source;
 
 /** skep does not know the data directory of a database such as Redis, so an operator can confirm those findings. */
-function secondReplica(next: DataUser, source: string, change: Change): Finding | null {
+function secondReplica(next: DataUser, source: string, change: DataChange): DataFinding | null {
   const isShared = isRemote(source, [next], change.situation);
   const tasksOf = ({ replicas, isGlobal, isOnePerNode }: DataUser): number =>
     isShared && isGlobal ? Number.POSITIVE_INFINITY : isShared || !isOnePerNode ? replicas : 1;
@@ -51,7 +51,7 @@ interface Writer {
   readonly name: string;
 }
 
-function secondService(next: DataUser, source: string, change: Change): Finding | null {
+function secondService(next: DataUser, source: string, change: DataChange): DataFinding | null {
   if (isWriterAlready(next, source, change)) return null;
   const others = otherWritersOf(next, source, change);
   const servers = others.filter(({ user, name }) => isServerOn(next, source) && isServerOn(user, name));
@@ -74,7 +74,7 @@ function secondService(next: DataUser, source: string, change: Change): Finding 
 }
 
 /** Whether the live service writes the directory, and the deployment does not make its mount exclusive. */
-function isWriterAlready(next: DataUser, source: string, change: Change): boolean {
+function isWriterAlready(next: DataUser, source: string, change: DataChange): boolean {
   const live = liveUserOf(next, change);
   const liveSource = live && live.replicas > 0 && nameOfPlace(live, live.writes, placeOf(next, source));
   if (!live || !liveSource) return false;
@@ -82,7 +82,7 @@ function isWriterAlready(next: DataUser, source: string, change: Change): boolea
 }
 
 /** The other services that will write the same directory, and can reach the same copy of it. */
-function otherWritersOf(next: DataUser, source: string, change: Change): readonly Writer[] {
+function otherWritersOf(next: DataUser, source: string, change: DataChange): readonly Writer[] {
   const { situation, future } = change;
   const place = placeOf(next, source);
   return future.flatMap((user) => {
@@ -97,7 +97,7 @@ function otherWritersOf(next: DataUser, source: string, change: Change): readonl
 }
 
 /** Whether both need the directory for themselves, or a new service would join the other one by mistake. */
-function isRival({ user, name }: Writer, next: DataUser, source: string, change: Change): boolean {
+function isRival({ user, name }: Writer, next: DataUser, source: string, change: DataChange): boolean {
   if (next.kinds[source] === 'exclusive' && user.kinds[name] === 'exclusive') return true;
   if (liveUserOf(next, change) || user.isGlobal) return false;
   const isRecorded = copiesOfSources(change.known, [source]).some((copy) => isPrecious(copy, change));
@@ -105,14 +105,14 @@ function isRival({ user, name }: Writer, next: DataUser, source: string, change:
 }
 
 /** The same service in two stacks is a mistake even on a bind mount or a network volume, which have no record. */
-const isDuplicate = (other: DataUser, next: DataUser, source: string, change: Change): boolean =>
+const isDuplicate = (other: DataUser, next: DataUser, source: string, change: DataChange): boolean =>
   [other, next].every((one) => holdsData(one) && one.writes.includes(source)) &&
   composeKeyOf(other.name, other.stack) === composeKeyOf(next.name, next.stack) &&
   liveUserOf(other, change) !== undefined &&
   !isScratch(source, change);
 
 /** The files of one stack say that its services belong together. A rollback, or the files of another stack, do not. */
-function isUnintended(other: DataUser, next: DataUser, { observed, declared }: Change): boolean {
+function isUnintended(other: DataUser, next: DataUser, { observed, declared }: DataChange): boolean {
   if (!observed.rollback)
     return other.stack !== next.stack && nameAndTagOf(other.image).name === nameAndTagOf(next.image).name;
   const release = observed.desired?.ok ? observed.desired.value.services : declared;
@@ -146,7 +146,7 @@ const RECENT_MS = 10 * 60_000;
  * @param nodesOf the host names of the nodes that a service is pinned to. Empty if it may start anywhere.
  */
 export function handOverOf(
-  change: Change,
+  change: DataChange,
   wave: readonly string[],
   nodesOf: (name: string) => readonly string[],
 ): HandOver {
@@ -166,7 +166,7 @@ export function handOverOf(
 }
 
 /** The sources that the service starts to write, and that another service may have written. */
-function sourcesTakenOverBy(next: DataUser, change: Change): readonly string[] {
+function sourcesTakenOverBy(next: DataUser, change: DataChange): readonly string[] {
   if (next.isJob || next.replicas === 0 || (next.isGlobal && !next.database && !next.otherDatabase)) return [];
   const live = liveUserOf(next, change);
   return next.writes.filter((source) => {
@@ -189,7 +189,7 @@ interface Obstacles {
 }
 
 /** @param pinnedTo the host names of the nodes that the service is pinned to */
-function obstaclesTo(next: DataUser, source: string, pinnedTo: readonly string[], change: Change): Obstacles {
+function obstaclesTo(next: DataUser, source: string, pinnedTo: readonly string[], change: DataChange): Obstacles {
   const { situation, observed } = change;
   const { services } = situation.swarm;
   const predecessors = services.filter((service) => isPredecessor(service, next, source, change)).map(userOf);
@@ -214,19 +214,19 @@ function obstaclesTo(next: DataUser, source: string, pinnedTo: readonly string[]
   };
 }
 
-const isReleased = ({ releasedAt }: Copy): boolean => releasedAt !== undefined;
+const isReleased = ({ releasedAt }: VolumeCopy): boolean => releasedAt !== undefined;
 
 /** The time since the last of the copies was released. Infinite if none is. */
-const idleMsOf = (copies: readonly Copy[], { situation }: Change): number =>
+const idleMsOf = (copies: readonly VolumeCopy[], { situation }: DataChange): number =>
   situation.now - Math.max(...copies.flatMap(({ releasedAt }) => releasedAt ?? []));
 
 /** A wait for each node on which the container of a removed or stopped service may still write the source. */
 function pendingExits(
   next: DataUser,
   source: string,
-  copies: readonly Copy[],
+  copies: readonly VolumeCopy[],
   nodes: readonly Node[],
-  change: Change,
+  change: DataChange,
 ): readonly string[] {
   const place = placeOf(next, source);
   const writers = change.situation.swarm.services.map(userOf).filter((user) => nameOfPlace(user, user.writes, place));
@@ -246,7 +246,7 @@ function pendingExits(
 }
 
 /** Whether a live service must be gone before `next` may write the source. */
-function isPredecessor(service: ServiceView, next: DataUser, source: string, change: Change): boolean {
+function isPredecessor(service: ServiceView, next: DataUser, source: string, change: DataChange): boolean {
   const user = userOf(service);
   const place = placeOf(next, source);
   const own = nameOfPlace(user, user.writes, place);
@@ -267,12 +267,12 @@ function isPredecessor(service: ServiceView, next: DataUser, source: string, cha
 }
 
 /** `future` omits the services without data. */
-const isDeclared = ({ name }: DataUser, { situation, observed, desired }: Change): boolean =>
+const isDeclared = ({ name }: DataUser, { situation, observed, desired }: DataChange): boolean =>
   desired.services.some((service) => service.name === name) ||
   situation.stacks.some(
     (stack) =>
       stack !== observed && stack.desired?.ok && stack.desired.value.services.some((service) => service.name === name),
   );
 
-const isJobNamed = (name: string, change: Change): boolean =>
+const isJobNamed = (name: string, change: DataChange): boolean =>
   liveServiceOf({ name }, change)?.mode.endsWith('-job') === true;

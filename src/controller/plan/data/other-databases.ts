@@ -1,11 +1,11 @@
 import { describeCopy, isTemplate, normalizeSource } from '../../../model/data/volumes.ts';
-import { type Change, type Finding, liveUserOf } from './change.ts';
+import { type DataChange, type DataFinding, liveUserOf } from './change.ts';
 
 /**
  * Redis, MongoDB, and services that are frozen or stopped for a backup. skep does not know their data directories, so an
  * operator can confirm another mount target.
  */
-export const otherDatabaseChanges = (change: Change): readonly Finding[] =>
+export const otherDatabaseChanges = (change: DataChange): readonly DataFinding[] =>
   change.declared.flatMap((next) =>
     Object.entries(next.otherDatabase ?? {}).flatMap(([source, target]) => {
       const name = normalizeSource(source);
@@ -19,7 +19,7 @@ export const otherDatabaseChanges = (change: Change): readonly Finding[] =>
       ]
         .filter((user) => user === live || !change.future.some((other) => other.name === user?.name))
         .flatMap((user) => user?.otherDatabase?.[source] ?? []);
-      const moved: Finding | false = previous !== undefined &&
+      const moved: DataFinding | false = previous !== undefined &&
         previous !== target && {
           subject: `target ${data} ${target}`,
           problem: `its files would mount ${data} at ${target} instead of ${previous}, where ${next.name} may then find no data`,

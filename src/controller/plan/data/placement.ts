@@ -13,8 +13,8 @@ import { meetsConstraints } from '../../../model/swarm/constraints.ts';
 import type { Member } from '../../../model/swarm/swarm-view.ts';
 import { keepsWaiting } from '../backups/awaiting.ts';
 import { acceptsTasks } from '../drains/placement.ts';
-import { type Change, type Finding, isScratch, liveServiceOf } from './change.ts';
-import { chooseNode, type Group, groupOf, isPermanentlyPinned } from './groups.ts';
+import { type DataChange, type DataFinding, isScratch, liveServiceOf } from './change.ts';
+import { chooseNode, type DataGroup, groupOf, isPermanentlyPinned } from './groups.ts';
 import { apart, displacement, spread, stranded } from './left-data.ts';
 import { allows, dataNodesFor, type Location, locate, permanentPinOf } from './locate.ts';
 import { stateNodeFor } from './state-node.ts';
@@ -22,8 +22,8 @@ import { isRemote } from './users.ts';
 
 /** All users of a volume run on its disk. A deployment replaces tasks, and Docker may schedule the new ones anywhere. */
 
-export interface Placement {
-  readonly findings: readonly Finding[];
+export interface DataPlacement {
+  readonly findings: readonly DataFinding[];
   /** The host names of the nodes that the service is kept on. Empty if it may start anywhere. */
   readonly nodes: readonly string[];
   /** The node to pin it to permanently. */
@@ -34,7 +34,7 @@ export interface Placement {
 
 /** Where the data of a service is. */
 interface DataNodes {
-  readonly group: Group;
+  readonly group: DataGroup;
   readonly locations: readonly Location[];
   /** The host names of the nodes that have data of any member of the group. */
   readonly groupNodes: readonly string[];
@@ -42,10 +42,10 @@ interface DataNodes {
   readonly nodes: readonly string[];
 }
 
-const ANYWHERE: Placement = { findings: [], nodes: [] };
+const ANYWHERE: DataPlacement = { findings: [], nodes: [] };
 
 /** @param keepsTasks the deployment replaces no task of the service, so it cannot move one away from its data */
-export function placementOf(declared: DesiredService, user: DataUser, change: Change, keepsTasks: boolean): Placement {
+export function placementOf(declared: DesiredService, user: DataUser, change: DataChange, keepsTasks: boolean): DataPlacement {
   const service = liveServiceOf(user, change);
   if (service && declared.data && pinnedNodeFromLabels(service.labels) === NOWHERE)
     return { ...ANYWHERE, home: NOWHERE };
@@ -66,10 +66,10 @@ export function placementOf(declared: DesiredService, user: DataUser, change: Ch
   return { ...placement, findings };
 }
 
-const hasSharers = ({ members }: Group): boolean => members.length > 1;
+const hasSharers = ({ members }: DataGroup): boolean => members.length > 1;
 
 /** A service stays with its own data, else with that of its group. If neither exists, skep may choose a node for it. */
-function dataNodesOf(user: DataUser, group: Group, change: Change): DataNodes {
+function dataNodesOf(user: DataUser, group: DataGroup, change: DataChange): DataNodes {
   const { situation } = change;
   const locations = locate(user, change).filter(({ source }) => !user.isDiscarded || group.shared.includes(source));
   // If the files exclude the data's node for one member, a confirmation gives that copy up for all of them.
@@ -89,7 +89,7 @@ function dataNodesOf(user: DataUser, group: Group, change: Change): DataNodes {
   return on(chosen ? [chosen.hostname] : []);
 }
 
-function needsPermanentPin(user: DataUser, { group, groupNodes, nodes }: DataNodes, change: Change): boolean {
+function needsPermanentPin(user: DataUser, { group, groupNodes, nodes }: DataNodes, change: DataChange): boolean {
   const service = liveServiceOf(user, change);
   const isPinnedByGroup =
     groupNodes.length <= 1 &&
@@ -107,7 +107,7 @@ function needsPermanentPin(user: DataUser, { group, groupNodes, nodes }: DataNod
 }
 
 /** Null if the service needs no permanent pin, or has no node to be pinned to yet. */
-function permanentPlacement(user: DataUser, data: DataNodes, change: Change): Placement | null {
+function permanentPlacement(user: DataUser, data: DataNodes, change: DataChange): DataPlacement | null {
   if (!needsPermanentPin(user, data, change)) return null;
   const { group, locations, groupNodes, nodes } = data;
   // Replicas may each have their own cache, unless the user's own label asks for one node.
@@ -122,7 +122,7 @@ function permanentPlacement(user: DataUser, data: DataNodes, change: Change): Pl
 }
 
 /** Keeps the tasks that the deployment starts on the nodes with their data. */
-function temporaryPlacement(declared: DesiredService, user: DataUser, data: DataNodes, change: Change): Placement {
+function temporaryPlacement(declared: DesiredService, user: DataUser, data: DataNodes, change: DataChange): DataPlacement {
   const isAlone = !hasSharers(data.group);
   // A deployment starts no task of a scheduled job, or of a service without replicas.
   const startsNoTask =
@@ -136,7 +136,7 @@ function temporaryPlacement(declared: DesiredService, user: DataUser, data: Data
 }
 
 /** The nodes that the files allow, and that have all of the service's data. If none has, those that have some. */
-function nodesOf(user: DataUser, all: readonly Location[], change: Change): readonly string[] {
+function nodesOf(user: DataUser, all: readonly Location[], change: DataChange): readonly string[] {
   const service = liveServiceOf(user, change);
   const isAllowed = (node: string): boolean => allows(user, node, change.situation);
   // A cache follows the data that matters.
@@ -160,10 +160,10 @@ function nodesOf(user: DataUser, all: readonly Location[], change: Change): read
   return (earlier.length > 0 ? earlier : pin !== null && hasLocalData ? [pin] : []).filter(isAllowed);
 }
 
-function homeObstacle(user: DataUser, nodes: readonly string[], hasNoData: boolean, change: Change): Finding | null {
+function homeObstacle(user: DataUser, nodes: readonly string[], hasNoData: boolean, change: DataChange): DataFinding | null {
   const { name } = user;
   const { situation } = change;
-  const final = (problem: string, advice: string): Finding => ({
+  const final = (problem: string, advice: string): DataFinding => ({
     subject: `home ${name}`,
     problem,
     advice,
@@ -198,8 +198,8 @@ function withTemporaryPin(
   declared: DesiredService,
   user: DataUser,
   hostnames: readonly string[],
-  change: Change,
-): Placement {
+  change: DataChange,
+): DataPlacement {
   const eligible = change.situation.swarm.members.filter((member) => meetsConstraints(user.constraints, member));
   const nodes = eligible.filter(({ hostname }) => hostnames.includes(hostname));
   // With exactly one node for each replica, the new replicas start, and no node with data stays unused.
@@ -222,12 +222,12 @@ function pinObstacle(
   { data }: DesiredService,
   user: DataUser,
   nodes: readonly Member[],
-  change: Change,
-): Finding | null {
+  change: DataChange,
+): DataFinding | null {
   const { name } = user;
   const service = liveServiceOf(user, change);
   const list = (members: readonly Member[]): string => [...new Set(members.map(({ hostname }) => hostname))].join(', ');
-  const unpinned = (problem: string, advice: string): Finding => ({
+  const unpinned = (problem: string, advice: string): DataFinding => ({
     subject: `unpin ${problem}`,
     problem: `${problem}, and would start on any node, possibly with an empty volume`,
     advice,

@@ -1,14 +1,14 @@
 import { type DataUser, userOf } from '../../../model/data/data-users.ts';
-import { type Copy, describeCopy, isBind, isTemplate } from '../../../model/data/volumes.ts';
+import { type VolumeCopy, describeCopy, isBind, isTemplate } from '../../../model/data/volumes.ts';
 import { formatUtcTime } from '../../../model/iso-time.ts';
-import { type Change, type Finding, liveUserOf } from './change.ts';
+import { type DataChange, type DataFinding, liveUserOf } from './change.ts';
 import { type Candidate, volumeKeyOf } from './rename-candidates.ts';
 
 /** Describes the data that a deployment would leave behind, and the edit that keeps it. `rename-findings.ts` decides. */
 
-type Description = Pick<Finding, 'problem' | 'advice'>;
+type Description = Pick<DataFinding, 'problem' | 'advice'>;
 
-export function describeUnrelatedStart({ loss, next, volume }: Candidate, change: Change): Description {
+export function describeUnrelatedStart({ loss, next, volume }: Candidate, change: DataChange): Description {
   const [copy] = loss.copies;
   const [writer = next.name] = copy.users;
   const data = loss.copies.map(describeCopy).join(', ');
@@ -26,7 +26,7 @@ export function describeReplacement(
   { loss, next, volume }: Candidate,
   leaving: readonly DataUser[],
   canRenameVolume: boolean,
-  change: Change,
+  change: DataChange,
 ): Description {
   const [copy] = loss.copies;
   const [writer = next.name] = copy.users;
@@ -42,18 +42,18 @@ export function describeReplacement(
   };
 }
 
-const describeOrigin = ({ releasedAt }: Copy, writer: string, change: Change): string =>
+const describeOrigin = ({ releasedAt }: VolumeCopy, writer: string, change: DataChange): string =>
   releasedAt === undefined
     ? `which ${writer} wrote`
     : `which ${writer} wrote until ${liveUserOf({ name: writer }, change) ? '' : 'it was removed at '}${formatUtcTime(releasedAt)}`;
 
 /** @param volume the new volume that can take the copy's name. Empty if there is none. */
 function editOf(
-  copy: Copy,
+  copy: VolumeCopy,
   next: DataUser,
   leaving: readonly DataUser[],
   volume: string,
-  { declared, situation }: Change,
+  { declared, situation }: DataChange,
 ): string {
   const { source, device, users, database } = copy;
   if (isBind(source)) return `mount ${source} again`;

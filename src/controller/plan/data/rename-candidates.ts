@@ -1,8 +1,8 @@
 import { composeKeyOf } from '../../../model/compose-key.ts';
 import { type DataUser, isServerOn, nameOfPlace, userOf } from '../../../model/data/data-users.ts';
 import { nameAndTagOf } from '../../../model/data/database-image.ts';
-import type { Copy } from '../../../model/data/volumes.ts';
-import type { Change } from './change.ts';
+import type { VolumeCopy } from '../../../model/data/volumes.ts';
+import type { DataChange } from './change.ts';
 
 /** Names, images and mount targets suggest which service and volume take the place of data that a deployment leaves. */
 
@@ -23,7 +23,7 @@ export interface Start {
 
 export interface Loss {
   /** The copies of one source. */
-  readonly copies: readonly [Copy, ...Copy[]];
+  readonly copies: readonly [VolumeCopy, ...VolumeCopy[]];
   /** The service that leaves them, if it keeps its name. */
   readonly start: Start | undefined;
 }
@@ -54,16 +54,16 @@ export const volumeKeyOf = (volume: string, { volumeKeys, stack }: DataUser): st
 const softwareOf = (image = '') => nameAndTagOf(image).name.split('/').at(-1);
 
 /** Whether the files have a volume with the copy's name or key, and allow its data to be lost. */
-const isDiscardedNow = ({ source, stack }: Copy, { desired, declared, observed }: Change): boolean =>
+const isDiscardedNow = ({ source, stack }: VolumeCopy, { desired, declared, observed }: DataChange): boolean =>
   [
     ...desired.services.flatMap(({ storage }) => storage?.discardedData ?? []),
     ...declared.flatMap(({ isDiscarded, writes }) => (isDiscarded ? writes : [])),
   ].some((volume) => volume === source || withoutStackName(volume, observed.name) === withoutStackName(source, stack));
 
-const runsSameSoftware = (next: DataUser, { database, image }: Copy): boolean =>
+const runsSameSoftware = (next: DataUser, { database, image }: VolumeCopy): boolean =>
   database ? database.product === next.database?.product : softwareOf(image) === softwareOf(next.image);
 
-export function candidatesOf(loss: Loss, starts: readonly Start[], change: Change): readonly Candidate[] {
+export function candidatesOf(loss: Loss, starts: readonly Start[], change: DataChange): readonly Candidate[] {
   const [copy] = loss.copies;
   const isCache = isDiscardedNow(copy, change);
   const writer = change.situation.swarm.services
@@ -93,7 +93,7 @@ interface LeftData {
   readonly isCache: boolean;
 }
 
-function rate(data: LeftData, { next, live }: Start, volume: string, { situation }: Change): Candidate {
+function rate(data: LeftData, { next, live }: Start, volume: string, { situation }: DataChange): Candidate {
   const { loss, writer, isCache } = data;
   const { database, releasedAt = 0 } = loss.copies[0];
   const { isSameKey, isSameSoftware, isSameVolumeKey, isSameTarget, isSimilar } = similaritiesOf(data, next, volume);

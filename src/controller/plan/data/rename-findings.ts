@@ -1,6 +1,6 @@
 import type { DataUser } from '../../../model/data/data-users.ts';
-import { type Copy, describeCopy } from '../../../model/data/volumes.ts';
-import { type Change, type Finding, isEmpty, liveUserOf } from './change.ts';
+import { type VolumeCopy, describeCopy } from '../../../model/data/volumes.ts';
+import { type DataChange, type DataFinding, isEmpty, liveUserOf } from './change.ts';
 import { describeReplacement, describeUnrelatedStart } from './rename-advice.ts';
 import { type Candidate, candidatesOf, type Loss, type Start } from './rename-candidates.ts';
 import { isRetained, liveServicesBySource } from './users.ts';
@@ -11,8 +11,8 @@ import { isRetained, liveServicesBySource } from './users.ts';
 export function findingsForLosses(
   losses: readonly Loss[],
   starts: readonly Start[],
-  change: Change,
-): readonly Finding[] {
+  change: DataChange,
+): readonly DataFinding[] {
   const candidates = losses.flatMap((loss) => candidatesOf(loss, starts, change)).sort((a, b) => b.score - a.score);
   const renames = matchRenames(candidates);
   const choices = losses.flatMap((loss) => {
@@ -58,8 +58,8 @@ function replacementFinding(
   candidate: Candidate,
   leaving: readonly DataUser[],
   isMatched: boolean,
-  change: Change,
-): Finding {
+  change: DataChange,
+): DataFinding {
   const { situation } = change;
   const { loss, next, volume } = candidate;
   const [writer = next.name] = loss.copies[0].users;
@@ -74,7 +74,7 @@ function replacementFinding(
 }
 
 /** Nothing suggests a rename, but skep cannot rule one out. A confirmation only ends the questions about the data. */
-const unrelatedFinding = (candidate: Candidate, change: Change): Finding => ({
+const unrelatedFinding = (candidate: Candidate, change: DataChange): DataFinding => ({
   subject: subjectOf(candidate),
   copies: candidate.loss.copies,
   ...describeUnrelatedStart(candidate, change),
@@ -82,7 +82,7 @@ const unrelatedFinding = (candidate: Candidate, change: Change): Finding => ({
 });
 
 /** Whether the copy's writer still runs in another stack, which gets a new volume and so is asked about the copy itself. */
-function isHeldElsewhere({ source, users: [name = ''] }: Copy, change: Change): boolean {
+function isHeldElsewhere({ source, users: [name = ''] }: VolumeCopy, change: DataChange): boolean {
   const writer = liveUserOf({ name }, change);
   if (!writer?.writes.includes(source) || writer.stack === change.observed.name) return false;
   const isNew = (volume: string) => !liveServicesBySource(change.situation).has(volume) && isEmpty(volume, change);

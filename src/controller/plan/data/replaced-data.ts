@@ -1,8 +1,8 @@
 import { type DataUser, declaredUserOf, isServerOn, nameOfPlace, userOf } from '../../../model/data/data-users.ts';
 import { nameAndTagOf } from '../../../model/data/database-image.ts';
 import { describeDisplacement } from '../../../model/data/volume-locations.ts';
-import { type Copy, copiesOfSources, describeCopy, isGuarded } from '../../../model/data/volumes.ts';
-import { type Change, type Finding, isEmpty, isPrecious, liveUserOf } from './change.ts';
+import { type VolumeCopy, copiesOfSources, describeCopy, isGuarded } from '../../../model/data/volumes.ts';
+import { type DataChange, type DataFinding, isEmpty, isPrecious, liveUserOf } from './change.ts';
 import { allows } from './locate.ts';
 import type { Loss, Start } from './rename-candidates.ts';
 import { findingsForLosses } from './rename-findings.ts';
@@ -10,12 +10,12 @@ import { holdsData, isRetained, liveServicesBySource, nodeNamed } from './users.
 
 /** A service never starts on empty, older or another service's data in place of its own. */
 
-export function replacedData(change: Change): readonly Finding[] {
+export function replacedData(change: DataChange): readonly DataFinding[] {
   if (change.situation.desired.spec.spec.backups?.restoreBeforeStart === false) return [];
   const precious = change.known.filter((copy) => isPrecious(copy, change));
   const starts = change.declared.flatMap((next) => (next.isDiscarded ? [] : startOf(next, change)));
   const dropped = starts.flatMap((start) => bySource(droppedBy(start, precious, change), start));
-  const isDropped = (copy: Copy): boolean => dropped.some(({ copies }) => copies.includes(copy));
+  const isDropped = (copy: VolumeCopy): boolean => dropped.some(({ copies }) => copies.includes(copy));
   // This rule needs no names, so no rename gets past it.
   const left = starts.some(({ empty, isEmptyServer, foreign }) => empty.length + foreign.length > 0 || isEmptyServer)
     ? withoutWriter(precious, change).filter((copy) => !isDropped(copy))
@@ -26,13 +26,13 @@ export function replacedData(change: Change): readonly Finding[] {
   ];
 }
 
-const bySource = (copies: readonly Copy[], start?: Start): readonly Loss[] =>
+const bySource = (copies: readonly VolumeCopy[], start?: Start): readonly Loss[] =>
   [...new Set(copies.map(({ source }) => source))].map((source) => ({
-    copies: copies.filter((copy) => copy.source === source) as [Copy, ...Copy[]],
+    copies: copies.filter((copy) => copy.source === source) as [VolumeCopy, ...VolumeCopy[]],
     start,
   }));
 
-function startOf(next: DataUser, change: Change): Start {
+function startOf(next: DataUser, change: DataChange): Start {
   const { known, copies, future } = change;
   const live = liveUserOf(next, change);
   // A reader follows the writer of its volume, if there is one.
@@ -45,7 +45,7 @@ function startOf(next: DataUser, change: Change): Start {
   // A volume that an operator has given up has older data.
   const isOutdated = (source: string): boolean =>
     copiesOfSources(copies, [source]).length > 0 && copiesOfSources(known, [source]).every(({ wasAsked }) => wasAsked);
-  const isForeign = ({ source, users: [writer], image = next.image }: Copy): boolean =>
+  const isForeign = ({ source, users: [writer], image = next.image }: VolumeCopy): boolean =>
     nameAndTagOf(image).name !== nameAndTagOf(next.image).name &&
     future.some(({ name, writes }) => name === writer && writes.includes(source));
   const isElsewhere = (source: string): boolean => {
@@ -66,7 +66,7 @@ function startOf(next: DataUser, change: Change): Start {
 }
 
 /** The copies that the service uses, or was the last to write, and that it gets something else for. */
-function droppedBy({ next, live, added }: Start, precious: readonly Copy[], change: Change): readonly Copy[] {
+function droppedBy({ next, live, added }: Start, precious: readonly VolumeCopy[], change: DataChange): readonly VolumeCopy[] {
   const keeps = (names: readonly string[], source: string): boolean =>
     change.future.some(({ name, writes }) => names.includes(name) && writes.includes(source));
   const takesOver = copiesOfSources(change.known, added).some(({ users, source }) => !keeps(users, source));
@@ -91,7 +91,7 @@ function droppedBy({ next, live, added }: Start, precious: readonly Copy[], chan
 }
 
 /** The copies that no service will write, in any stack, and that no operator has decided about. */
-function withoutWriter(precious: readonly Copy[], change: Change): readonly Copy[] {
+function withoutWriter(precious: readonly VolumeCopy[], change: DataChange): readonly VolumeCopy[] {
   const { future, situation, observed } = change;
   // Another stack that is rolled back runs its old services only until its files change.
   const rolledBack = situation.stacks.filter(({ name, rollback }) => rollback?.files && name !== observed.name);
@@ -112,7 +112,7 @@ function withoutWriter(precious: readonly Copy[], change: Change): readonly Copy
 }
 
 /** A sidecar, such as a backup job with a writable mount, does not stand in for the service whose data it is. */
-function keepsInUse(user: DataUser, copy: Copy, change: Change): boolean {
+function keepsInUse(user: DataUser, copy: VolumeCopy, change: DataChange): boolean {
   const { source, disk, database, isUnwritten } = copy;
   const name = nameOfPlace(user, isUnwritten ? user.sources : user.writes, copy);
   // The same path on another node is another directory.
@@ -129,7 +129,7 @@ function keepsInUse(user: DataUser, copy: Copy, change: Change): boolean {
 }
 
 /** A service returns to a copy that was replaced, after a restore, a move or a confirmation. */
-function olderData({ next, opened }: Start, { known, copies }: Change): readonly Finding[] {
+function olderData({ next, opened }: Start, { known, copies }: DataChange): readonly DataFinding[] {
   const hasCurrentData = (source: string) =>
     copiesOfSources(known, [source]).some(({ replacedBy, isGivenUp }) => !replacedBy || isGivenUp);
   const outdated = opened.filter((source) => !hasCurrentData(source));
@@ -148,12 +148,12 @@ function olderData({ next, opened }: Start, { known, copies }: Change): readonly
  * A rollback of single services returns one to a copy that an operator has let go. Its successor stays, so no volume loses
  * its writer, and skep cannot tell which service that is.
  */
-function dismissedData({ next, live, opened }: Start, change: Change): readonly Finding[] {
+function dismissedData({ next, live, opened }: Start, change: DataChange): readonly DataFinding[] {
   const { observed, copies, declared, future, situation } = change;
   const isPartial = future.some((user) => user.stack === observed.name && !declared.includes(user));
   if (!observed.rollback || !isPartial || live) return [];
   // Only a global service is not kept with the current copy.
-  const isReopened = ({ disk, mark, isUnwritten }: Copy): boolean =>
+  const isReopened = ({ disk, mark, isUnwritten }: VolumeCopy): boolean =>
     next.isGlobal && mark !== undefined && !isUnwritten && disk !== undefined && allows(next, disk.node, situation);
   return copiesOfSources(copies, opened)
     .filter((copy) => next.writes.includes(copy.source) && (copy.wasAsked ?? isReopened(copy)))
@@ -165,13 +165,13 @@ function dismissedData({ next, live, opened }: Start, change: Change): readonly 
 }
 
 /** A new name must not end the hold or the report of a service whose data is missing. */
-export function unresolvedPredecessors(change: Change): readonly Finding[] {
+export function unresolvedPredecessors(change: DataChange): readonly DataFinding[] {
   const { situation, declared, future, known } = change;
   return declared.flatMap((next) =>
     next.writes.flatMap((source) => {
       if (next.isJob || next.isDiscarded || liveUserOf(next, change)?.writes.includes(source)) return [];
       const gone = copiesOfSources(change.vanished, [source]).map(
-        (copy): Finding => ({
+        (copy): DataFinding => ({
           subject: `vanished ${describeCopy(copy)}`,
           problem: `${describeCopy(copy)} has left the swarm with its node, and its files would start ${next.name} on an empty volume`,
           advice: `to keep the data, let ${copy.disk?.node} join the swarm again`,
@@ -182,7 +182,7 @@ export function unresolvedPredecessors(change: Change): readonly Finding[] {
       const leaving = (liveServicesBySource(situation).get(source) ?? []).filter(
         (service) => !future.some((user) => user.name === service.name) && userOf(service).kinds[source] !== 'scratch',
       );
-      const unresolved = leaving.flatMap(({ name, displaced }): readonly Finding[] => {
+      const unresolved = leaving.flatMap(({ name, displaced }): readonly DataFinding[] => {
         const missing = known.find(
           (copy) =>
             copy.source === source &&

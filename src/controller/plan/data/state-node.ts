@@ -6,8 +6,8 @@ import type { Member } from '../../../model/swarm/swarm-view.ts';
 import { acceptsTasks } from '../drains/placement.ts';
 import type { Node } from '../nodes.ts';
 import type { LiveSituation } from '../situation.ts';
-import { type Change, changeOf } from './change.ts';
-import { chooseNode, fitsOn, type Group, groupOf } from './groups.ts';
+import { type DataChange, changeOf } from './change.ts';
+import { chooseNode, fitsOn, type DataGroup, groupOf } from './groups.ts';
 import { locate } from './locate.ts';
 import { discardsData } from './users.ts';
 
@@ -20,17 +20,17 @@ const isColocating = ({ name }: ObservedStack, { desired }: LiveSituation): bool
   (desired.spec.spec.stacks?.find((stack) => stack.name === name)?.edition ?? 1) >= 2;
 
 /** The colocated services, with those that share their volumes. Leaves out a group that has a member with constraints or a bind. */
-function groupsOf(change: Change): readonly Group[] {
+function groupsOf(change: DataChange): readonly DataGroup[] {
   if (!isColocating(change.observed, change.situation)) return [];
   const users = colocatedUsers(change.declared);
   return users.map((user) => groupOf(user, change)).filter(({ members }) => members.every(isFreelyPlaced));
 }
 
-const nodesOf = ({ members }: Group, change: Change): readonly string[] =>
+const nodesOf = ({ members }: DataGroup, change: DataChange): readonly string[] =>
   members.flatMap((user) => locate(user, change).flatMap(({ nodes }) => nodes));
 
 /** Undefined if the groups without data fit on no node, or on none that has data of the others. */
-function chooseStateNode(groups: readonly Group[], change: Change): Member | undefined {
+function chooseStateNode(groups: readonly DataGroup[], change: DataChange): Member | undefined {
   const located = groups.map((group) => ({ group, nodes: nodesOf(group, change) }));
   const used = located.flatMap(({ nodes }) => nodes);
   const membersOn = (hostname?: string) => [
@@ -47,7 +47,7 @@ function chooseStateNode(groups: readonly Group[], change: Change): Member | und
 }
 
 /** The node for a service whose group has no data yet. Undefined if it is not colocated. */
-export function stateNodeFor(user: DataUser, change: Change): Member | undefined {
+export function stateNodeFor(user: DataUser, change: DataChange): Member | undefined {
   const groups = groupsOf(change);
   return groups.some(({ members }) => members.includes(user)) ? chooseStateNode(groups, change) : undefined;
 }

@@ -1,6 +1,6 @@
 import { userOf } from '../../../model/data/data-users.ts';
 import { nodesRunning } from '../../../model/data/volume-locations.ts';
-import { type Copy, isCurrent } from '../../../model/data/volumes.ts';
+import { type VolumeCopy, isCurrent } from '../../../model/data/volumes.ts';
 import { meetsConstraints } from '../../../model/swarm/constraints.ts';
 import type { ServiceView } from '../../../model/swarm/swarm-view.ts';
 import { diskOf, hostnameOf } from '../backups/disk-identity.ts';
@@ -15,22 +15,22 @@ import { discardsData, hasLocally, nodeNamed } from './users.ts';
 export function copiesWrittenBy(
   writers: readonly ServiceView[],
   source: string,
-  recorded: readonly Copy[],
+  recorded: readonly VolumeCopy[],
   situation: LiveSituation,
-): readonly Copy[] {
+): readonly VolumeCopy[] {
   const users = writers.map(({ name }) => name);
   const running = writers.flatMap((service) => nodesRunning(service, situation.swarm));
   const isAllowed = (hostname: string | undefined): boolean => {
     const member = nodeNamed(hostname, situation)?.member;
     return !member || writers.some((service) => meetsConstraints(userOf(service).constraints, member));
   };
-  const added = situation.nodes.flatMap((node): readonly Copy[] => {
+  const added = situation.nodes.flatMap((node): readonly VolumeCopy[] => {
     const hostname = hostnameOf(node);
     const known = recorded.find(({ disk }) => disk?.node === hostname);
     const isUsed = known ? !isCurrent(known) && running.includes(hostname) : hasLocally(node, source);
     return isUsed && isAllowed(hostname) && !discardsData(node) ? [{ source, disk: diskOf(node), users }] : [];
   });
-  const kept = recorded.flatMap((copy): readonly Copy[] => {
+  const kept = recorded.flatMap((copy): readonly VolumeCopy[] => {
     const node = nodeNamed(copy.disk?.node, situation);
     if (!node || isGoneFrom(node, copy) || added.some(({ disk }) => disk?.node === copy.disk?.node)) return [];
     if (!isCurrent(copy)) return [copy];

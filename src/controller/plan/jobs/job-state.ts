@@ -16,7 +16,7 @@ const EXTERNAL_START_TIMEOUT_MS = 30_000;
 const SKEW_MS = 2_000;
 
 /** A scheduled service. All times are in ms since the epoch. */
-export interface Job {
+export interface ScheduledJob {
   readonly service: ServiceView;
   readonly schedule: Schedule;
   readonly times: CronTimes;
@@ -26,7 +26,7 @@ export interface Job {
 }
 
 /** Returns the job's next persisted state: the progress of its run, and whether to start another. */
-export function nextJobRecord(previous: JobRecord, job: Job): JobRecord {
+export function nextJobRecord(previous: JobRecord, job: ScheduledJob): JobRecord {
   const record = scheduleNextRun(updateCurrentRun(previous, job), job);
   const isRetryRequested = job.retryRequestedAt > Math.max(record.last?.endedAt ?? 0, record.missed?.due ?? 0);
   if (isBusy(record, job.service) || !needsRerun(record) || !isRetryRequested) return record;
@@ -45,7 +45,7 @@ export const needsRerun = ({ last, missed }: JobRecord): boolean =>
 export const hasRunStarted = ({ run }: JobRecord, { labels }: ServiceView): boolean =>
   run !== undefined && (run.hasBegun === true || labels[LABEL.run] === isoTime(run.due));
 
-function updateCurrentRun(record: JobRecord, { service, now }: Job): JobRecord {
+function updateCurrentRun(record: JobRecord, { service, now }: ScheduledJob): JobRecord {
   const { run, last, ...rest } = record;
   const observedRun = service.deployment?.run;
   if (!run) {
@@ -77,7 +77,7 @@ function runResultOf({ deployment, replicas }: ServiceView, elapsedMs: number) {
 const isStarting = ({ deployment, replicas, labels }: ServiceView): boolean =>
   deployment?.run === undefined && (replicas !== 0 || labels['swarm.cronjob.scaledown'] === 'true');
 
-function scheduleNextRun(previous: JobRecord, { service, schedule, times, now }: Job): JobRecord {
+function scheduleNextRun(previous: JobRecord, { service, schedule, times, now }: ScheduledJob): JobRecord {
   // Discard a timestamp that was written by a clock far ahead.
   const record = previous.until - now > STARTING_DEADLINE_MS ? { ...previous, until: now } : previous;
   const due = times.last(now);

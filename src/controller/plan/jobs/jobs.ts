@@ -11,7 +11,7 @@ import { cronjobService, nextCronjobRun } from '../schedules/job-takeover.ts';
 import { cachedStartTimes } from '../schedules/times.ts';
 import { isLive, type LiveSituation, type Situation } from '../situation.ts';
 import type { StacksPlan } from '../stacks/stacks.ts';
-import { hasRunStarted, type Job, nextJobRecord } from './job-state.ts';
+import { hasRunStarted, type ScheduledJob, nextJobRecord } from './job-state.ts';
 import { stateOf } from './state.ts';
 
 /** The steps and states of scheduled jobs. */
@@ -117,7 +117,7 @@ const jobsIn = ({ swarm, stacks, record }: LiveSituation): readonly ServiceView[
   });
 
 /** Null if the schedule cannot be parsed. */
-function jobOf(service: ServiceView, situation: LiveSituation, retryRequestedAt: number): Job | null {
+function jobOf(service: ServiceView, situation: LiveSituation, retryRequestedAt: number): ScheduledJob | null {
   const schedule = scheduleOf(service.labels);
   if (schedule === null) return null;
   const times = cachedStartTimes(schedule, situation.desired.spec.spec.maintenance.timeZone);

@@ -2,7 +2,7 @@ import { SKEP } from '../../../model/commands.ts';
 import { formatUtcTime } from '../../../model/iso-time.ts';
 import type { JobRecord, JobState } from '../../../model/jobs/job.ts';
 import { MAX_COUNTED_RUNS } from '../schedules/times.ts';
-import { type Job, needsRerun } from './job-state.ts';
+import { type ScheduledJob, needsRerun } from './job-state.ts';
 
 const MISSED_REASONS: Readonly<Record<string, string>> = {
   away: 'skep was down, or the swarm was unreachable',
@@ -14,7 +14,7 @@ const MISSED_REASONS: Readonly<Record<string, string>> = {
  * The user-facing state of a job. Messages contain no time that changes between reconciliations.
  * @param record null if swarm-cronjob starts the job
  */
-export function stateOf(record: JobRecord | null, { service, schedule, times, now }: Job): JobState {
+export function stateOf(record: JobRecord | null, { service, schedule, times, now }: ScheduledJob): JobState {
   const { name: serviceName, deployment } = service;
   const common = { service: serviceName, schedule: schedule.text, next: times.next(now) };
   const { run: observedRun } = deployment ?? {};

@@ -1,4 +1,4 @@
-import type { Copy } from '../../../model/data/volumes.ts';
+import type { VolumeCopy } from '../../../model/data/volumes.ts';
 import type { InfrastructureView } from '../../../model/observed.ts';
 import { pinnedNodeFromConstraints } from '../../../model/policy/pinned-node.ts';
 import type { SwarmView } from '../../../model/swarm/swarm-view.ts';
@@ -10,7 +10,7 @@ import type { SwarmView } from '../../../model/swarm/swarm-view.ts';
 export function withoutEmptiedVolumes(
   infrastructure: InfrastructureView,
   swarm: SwarmView | null,
-  copies: readonly Copy[],
+  copies: readonly VolumeCopy[],
 ): InfrastructureView {
   const emptied = copies.filter(({ mark }) => mark === 'emptied');
   if (swarm === null || emptied.length === 0) return infrastructure;

@@ -1,5 +1,5 @@
 import type { ClusterSpec } from '../../../model/cluster-spec/schema.ts';
-import { REMEDIATION_COMMANDS, type RecoverOptions, SKEP } from '../../../model/commands.ts';
+import { REMEDIATION_COMMANDS, type RecoverArguments, SKEP } from '../../../model/commands.ts';
 import type { Hold } from '../../../model/hold.ts';
 import {
   describeDockerTimeout,
@@ -309,7 +309,7 @@ function quorumLossRemedy(record: ClusterRecord, [survivor]: readonly MachineId[
   return `enough managers return (skep starts stopped ones); if they are permanently lost: ${recoverCommand(record, { survivor })}`;
 }
 
-const recoverCommand = ({ cluster, security }: ClusterRecord, options: RecoverOptions = {}): string =>
+const recoverCommand = ({ cluster, security }: ClusterRecord, options: RecoverArguments = {}): string =>
   SKEP.recover(cluster, { ...options, ...(security?.autolock && { unlockKeyFile: 'FILE' }) });
 
 /** The release text when no manager survives. */

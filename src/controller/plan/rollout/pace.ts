@@ -171,7 +171,7 @@ export function nextRollout(
 }
 
 /** Whether the rollout may proceed with the next node, and if not, why and until when. */
-export type Gate =
+export type RolloutGate =
   | { readonly open: true }
   /** `mayPrepare` is true if only the settle time remains, so the next replacement machine may already be created. */
   | { readonly open: false; readonly hold?: Hold; readonly wait?: Wait; readonly mayPrepare?: boolean };
@@ -194,7 +194,7 @@ export interface GateInput {
   readonly network?: Wait | Hold | null;
 }
 
-export function gateOf(situation: Situation, input: GateInput): Gate {
+export function gateOf(situation: Situation, input: GateInput): RolloutGate {
   const { record, now } = situation;
   // Use the persisted state. Anything newer has not been observed for long enough.
   const { rollout } = record;
@@ -251,7 +251,7 @@ export function maintenanceWindowHold({ desired, record, now }: Situation, actio
   };
 }
 
-const waitFor = (description: string, ms = RECHECK_MS): Gate & { open: false } => ({
+const waitFor = (description: string, ms = RECHECK_MS): RolloutGate & { open: false } => ({
   open: false,
   wait: { what: description, recheckMs: Math.max(50, Math.min(ms, MAX_RECHECK_MS)) },
 });
@@ -262,7 +262,7 @@ function regressionGate(
   { pool, isCanary }: GateInput,
   rollout: Rollout,
   regression: string,
-): Gate {
+): RolloutGate {
   const since = rollout.state === 'dipped' ? rollout.since : now;
   const heldAt = since + pool.health.unhealthyAfterMs;
   if (now < heldAt)

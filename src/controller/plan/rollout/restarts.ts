@@ -13,7 +13,7 @@ import { isRestarting, waitFor } from '../healing/symptoms.ts';
 import { type LeavingNode, manualAvailabilityHold } from '../leaving-nodes.ts';
 import { intentOf, isAvailable, isLeaving, type Node } from '../nodes.ts';
 import type { LiveSituation, Situation } from '../situation.ts';
-import { type Gate, isAborted } from './pace.ts';
+import { type RolloutGate, isAborted } from './pace.ts';
 import type { PoolSnapshot } from './pool-snapshots.ts';
 import { budgetExhausted, fitsDisruptionBudget, isStale, maintenanceHold, quorumWait } from './upgrade-in-place.ts';
 
@@ -80,7 +80,7 @@ function pendingRestartOf(node: Node, pool: PoolSnapshot, { desired, record, now
   };
 }
 
-export interface RestartPlan {
+export interface RebootPlan {
   /** The node being rebooted. It remains in its pool. */
   readonly leavers: readonly LeavingNode[];
   readonly holds: readonly Hold[];
@@ -89,7 +89,7 @@ export interface RestartPlan {
   readonly notes?: readonly Restart[];
 }
 
-const NO_RESTARTS: RestartPlan = { leavers: [], holds: [], waits: [] };
+const NO_RESTARTS: RebootPlan = { leavers: [], holds: [], waits: [] };
 
 /**
  * @param isUpgrading an engine upgrade is in progress or next. A node that is already drained for it reboots in the
@@ -101,8 +101,8 @@ export function planRestarts(
   pools: readonly PoolSnapshot[],
   { inProgress, pending }: RestartsSnapshot,
   isUpgrading: boolean,
-  gate: (pool: PoolSnapshot, isRequested: boolean) => Gate,
-): RestartPlan {
+  gate: (pool: PoolSnapshot, isRequested: boolean) => RolloutGate,
+): RebootPlan {
   if (inProgress) return advanceRestart(situation, pools, inProgress);
   if (pending.length === 0 || !situation.mayShrink) return NO_RESTARTS;
   const alreadyDrained = pending.find(
@@ -130,8 +130,8 @@ export function planRestarts(
 function restartBlocker(
   situation: LiveSituation,
   { node, pool: snapshot, isRequested }: PendingRestart,
-  gate: (pool: PoolSnapshot, isRequested: boolean) => Gate,
-): Pick<RestartPlan, 'holds' | 'waits'> | null {
+  gate: (pool: PoolSnapshot, isRequested: boolean) => RolloutGate,
+): Pick<RebootPlan, 'holds' | 'waits'> | null {
   const action = `restart ${node.machine.id}`;
   const gateState = gate(snapshot, isRequested);
   if (!gateState.open)
@@ -151,7 +151,7 @@ function startRestart(
   situation: LiveSituation,
   { node, isRequested, needed, ...candidate }: PendingRestart,
   isDrained: boolean,
-): RestartPlan {
+): RebootPlan {
   const { id } = node.machine;
   const downServices = node.member && !isDrained ? servicesDownDuringDrain(node.member, situation.swarm) : [];
   const reason =
@@ -218,11 +218,11 @@ const removalFor = (node: Node, restart: Restart): LeavingNode => ({
   restart,
 });
 
-function advanceRestart(situation: LiveSituation, pools: readonly PoolSnapshot[], restart: Restart): RestartPlan {
+function advanceRestart(situation: LiveSituation, pools: readonly PoolSnapshot[], restart: Restart): RebootPlan {
   const pool = pools.find(({ poolNodes }) => poolNodes.some(({ machine }) => machine.id === restart.machine));
   const node = pool?.poolNodes.find(({ machine }) => machine.id === restart.machine);
   const { record, desired, now } = situation;
-  const finished: RestartPlan = {
+  const finished: RebootPlan = {
     ...NO_RESTARTS,
     notes: restartsWith(situation, { ...restart, state: 'over', at: now }),
   };

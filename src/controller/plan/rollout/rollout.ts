@@ -14,7 +14,7 @@ import { planManagerRollout } from './manager-rollout.ts';
 import { networkBlockingRollout, withPriorOutages } from './network-gate.ts';
 import {
   forcedRolloutIntent,
-  type Gate,
+  type RolloutGate,
   type GateInput,
   gateOf,
   isAborted,
@@ -163,7 +163,7 @@ const isFinishing = (snapshot: PoolSnapshot): boolean =>
   snapshot.outdated.size > 0 &&
   snapshot.poolNodes.length - sparesIn(snapshot).length === snapshot.pool.count + 1;
 
-const CLOSED_GATE: Gate = { open: false };
+const CLOSED_GATE: RolloutGate = { open: false };
 /** In an undeclared pool, every active node counts as serving. */
 const isServing = (node: Node): boolean => node.member?.state === 'ready' && node.member.availability === 'active';
 
@@ -172,7 +172,7 @@ function gateFor(
   { snapshot, isCanary }: NextPool,
   pools: readonly PoolSnapshot[],
   checks: Pick<GateInput, 'health' | 'network'>,
-): Gate {
+): RolloutGate {
   return gateOf(situation, { ...checks, pool: snapshot.pool, isCanary, isCanaryNewest: isCanaryNewest(pools) });
 }
 
@@ -190,7 +190,7 @@ function planPoolRollout(
   { record, swarm, mayShrink }: LiveSituation,
   snapshot: PoolSnapshot,
   checked: readonly CheckedNode[],
-  { next, gate, isWindowOpen }: { next: NextPool | null; gate: Gate; isWindowOpen: boolean },
+  { next, gate, isWindowOpen }: { next: NextPool | null; gate: RolloutGate; isWindowOpen: boolean },
 ): PoolRolloutPlan {
   const { name } = snapshot.pool;
   const isNext = next?.snapshot === snapshot;

@@ -10,7 +10,7 @@ import { tasksOn } from '../drains/placement.ts';
 import { type LeavingNode, manualAvailabilityHold } from '../leaving-nodes.ts';
 import { holdLabelOf, isAvailable, isBeingUpgraded, isLeaving, type Node } from '../nodes.ts';
 import { type LiveSituation, labelHold, SLOW_RECHECK_MS } from '../situation.ts';
-import type { Gate } from './pace.ts';
+import type { RolloutGate } from './pace.ts';
 import type { PoolSnapshot } from './pool-snapshots.ts';
 
 /**
@@ -37,7 +37,7 @@ export const isStale = ({ machine, pool }: Node): boolean => machine.stale !== u
 export function planInPlaceUpgrades(
   situation: LiveSituation,
   pools: readonly PoolSnapshot[],
-  gate: (pool: PoolSnapshot) => Gate,
+  gate: (pool: PoolSnapshot) => RolloutGate,
 ): InPlaceUpgrades {
   const stale = pools.flatMap(({ poolNodes }) => poolNodes.filter(isStale));
   if (stale.length === 0 || !situation.mayShrink) return NO_UPGRADES;

@@ -3,7 +3,7 @@ import type { IncomingMessage } from 'node:http';
 import { join } from 'node:path';
 import { followRequest, retryAfterMs } from '../../../base/http/request.ts';
 import { parseImageName } from '../../../compose/images.ts';
-import type { Login } from './registry-logins.ts';
+import type { RegistryLogin } from './registry-logins.ts';
 import { authorize } from './registry-token.ts';
 
 /** Resolves a tag to a digest through the registry API. Uses HEAD, which registries do not count as a pull. */
@@ -17,7 +17,7 @@ interface TagLookupRequest {
   /** As written in the Compose file, without a digest. */
   readonly image: string;
   /** Null for anonymous access. */
-  readonly login: Login | null;
+  readonly login: RegistryLogin | null;
   /** Allows an untrusted certificate or plain HTTP, as the engines' `insecure-registries` does. */
   readonly isInsecure: boolean;
   /** The directory of per-registry certificates. Defaults to Docker's. */

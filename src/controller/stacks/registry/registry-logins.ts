@@ -9,20 +9,20 @@ import { filterEnv } from '../../../docker/client-env.ts';
 /** Reads the Docker CLI's registry credentials: `config.json`, its credential helpers, and DOCKER_AUTH_CONFIG. */
 
 /** As in `auths` of `config.json`. */
-export interface Login {
+export interface RegistryLogin {
   /** `name:password` in base64. */
   readonly auth?: string;
   readonly identitytoken?: string;
 }
 
 /** Registry key in `config.json` → credentials. */
-export type Logins = Readonly<Record<string, Login>>;
+export type RegistryLogins = Readonly<Record<string, RegistryLogin>>;
 
 /** Finds the credentials for the registries of these images. Throws an error with a user-facing message. */
-export type FindLogins = (images: readonly string[], signal: AbortSignal) => Promise<Logins>;
+export type FindLogins = (images: readonly string[], signal: AbortSignal) => Promise<RegistryLogins>;
 
 interface ClientConfig {
-  readonly auths?: Logins;
+  readonly auths?: RegistryLogins;
   readonly credsStore?: string;
   readonly credHelpers?: Readonly<Record<string, string>>;
 }
@@ -40,7 +40,7 @@ export function registryOf(image: string): string {
 }
 
 /** Returns null if there are no credentials. Also matches the URL keys that old clients wrote. */
-export function loginFor(image: string, logins: Logins): Login | null {
+export function loginFor(image: string, logins: RegistryLogins): RegistryLogin | null {
   const registry = registryOf(image);
   const legacyLogin = Object.entries(logins).find(
     ([key]) => key.replace(/^https?:\/\//, '').split('/')[0] === registry,
@@ -49,7 +49,7 @@ export function loginFor(image: string, logins: Logins): Login | null {
 }
 
 /** The options of an engine call that pulls the image. */
-export function authFor(image: string, logins: Logins): { readonly registryAuth?: object } {
+export function authFor(image: string, logins: RegistryLogins): { readonly registryAuth?: object } {
   const { auth = '', identitytoken } = loginFor(image, logins) ?? {};
   if (auth === '' && identitytoken === undefined) return {};
   const [username, ...password] = Buffer.from(auth, 'base64').toString().split(':');
@@ -67,7 +67,7 @@ export function loginsFingerprint(env: Env): string {
 
 /** Only the credential helpers receive `env`, where they find their own keys. */
 export function createLogins(run: RunProgram, env: Env): FindLogins {
-  async function queryHelper(helper: string, registry: string, signal: AbortSignal): Promise<Login | null> {
+  async function queryHelper(helper: string, registry: string, signal: AbortSignal): Promise<RegistryLogin | null> {
     const program = `docker-credential-${helper}`;
     const options = { env: filterEnv(env, () => true), input: registry, limitMs: HELPER_TIMEOUT_MS };
     const result = await run(program, ['get'], options, signal).catch((error: NodeJS.ErrnoException) => {
@@ -93,7 +93,7 @@ export function createLogins(run: RunProgram, env: Env): FindLogins {
     const path = configPathOf(env);
     const text = await readFile(path, 'utf8').catch(() => '{}');
     const { auths = {}, credsStore, credHelpers = {} } = parseClientConfig(text, path);
-    const logins: Record<string, Login> = { ...auths };
+    const logins: Record<string, RegistryLogin> = { ...auths };
     for (const registry of new Set(images.map(registryOf))) {
       const helper = credHelpers[registry] ?? credsStore;
       const login = helper ? await queryHelper(helper, registry, signal) : null;

@@ -1,6 +1,6 @@
 import { text } from 'node:stream/consumers';
 import { followRequest, type RequestOptions, retryAfterMs } from '../../../base/http/request.ts';
-import type { Login } from './registry-logins.ts';
+import type { RegistryLogin } from './registry-logins.ts';
 
 /** An authentication challenge: basic credentials, or a bearer token from a token server. */
 interface Challenge {
@@ -18,7 +18,7 @@ export type AuthorizationResult =
 
 interface TokenRequest {
   readonly repository: string;
-  readonly login: Login | null;
+  readonly login: RegistryLogin | null;
   /** Whether the registry itself uses plain HTTP. */
   readonly isPlainHttp: boolean;
   /** The same TLS options as for the registry. */

@@ -1,11 +1,11 @@
 import { sha256 } from '../../../model/hash.ts';
-import type { Caller, OutputMap } from '../../protocol/service.ts';
+import type { AwsCaller, OutputMap } from '../../protocol/service.ts';
 import { textAt } from '../../template/json.ts';
 import { groupArn, uuid } from '../../template/resource-type.ts';
-import type { Group, Hook, Member } from './group.ts';
+import type { GroupRecord, Hook, GroupMember } from './group.ts';
 
 /** The API representation of a group. */
-export const describeGroup = (group: Group, caller: Caller): OutputMap => ({
+export const describeGroup = (group: GroupRecord, caller: AwsCaller): OutputMap => ({
   AutoScalingGroupName: group.name,
   AutoScalingGroupARN: groupArn(group.name, group.key, caller),
   ...launchOf(group, group.launches.at(-1)?.key ?? ''),
@@ -40,10 +40,10 @@ export const describeGroup = (group: Group, caller: Caller): OutputMap => ({
 });
 
 /** Whether Auto Scaling lists an instance in its group. */
-export const isListed = ({ goneAt, state }: Member): boolean => goneAt === null && state !== 'Detached';
+export const isListed = ({ goneAt, state }: GroupMember): boolean => goneAt === null && state !== 'Detached';
 
 /** The instance fields shared by DescribeAutoScalingGroups and DescribeAutoScalingInstances. */
-export const describeMember = (group: Group, member: Member): OutputMap => ({
+export const describeMember = (group: GroupRecord, member: GroupMember): OutputMap => ({
   InstanceId: member.id,
   AvailabilityZone: member.subnet.zone,
   LifecycleState: member.state,
@@ -52,14 +52,14 @@ export const describeMember = (group: Group, member: Member): OutputMap => ({
   ProtectedFromScaleIn: member.isProtected,
 });
 
-function launchOf({ launches }: Group, key: string): OutputMap {
+function launchOf({ launches }: GroupRecord, key: string): OutputMap {
   const template = launches.find((launch) => launch.key === key)?.template;
   if (!template) return { LaunchConfigurationName: key };
   const { id, name, version } = template;
   return { LaunchTemplate: { LaunchTemplateId: id, LaunchTemplateName: name, Version: version } };
 }
 
-export const describeHook = (group: Group, { name, transition, timeoutMs, result }: Hook): OutputMap => ({
+export const describeHook = (group: GroupRecord, { name, transition, timeoutMs, result }: Hook): OutputMap => ({
   LifecycleHookName: name,
   AutoScalingGroupName: group.name,
   LifecycleTransition: transition,
@@ -69,13 +69,13 @@ export const describeHook = (group: Group, { name, transition, timeoutMs, result
 });
 
 /** A group's scaling activities. */
-export const activitiesIn = (group: Group) =>
+export const activitiesIn = (group: GroupRecord) =>
   group.members.flatMap((member) => {
     const isTerminating = member.endingAt !== null && member.startedAt !== null;
     return [launchActivity(group, member), ...(isTerminating ? [terminationActivity(group, member)] : [])];
   });
 
-function launchActivity(group: Group, member: Member) {
+function launchActivity(group: GroupRecord, member: GroupMember) {
   const { id, state, failure, begunAt, startedAt, endingAt } = member;
   const progress = state === 'Pending' ? 'InProgress' : state === 'Pending:Wait' ? 'MidLifecycleAction' : 'Successful';
   // `Cancelled` means that the instance started and then failed.
@@ -92,7 +92,7 @@ function launchActivity(group: Group, member: Member) {
   };
 }
 
-export function terminationActivity(group: Group, { id, state, endingAt, goneAt }: Member) {
+export function terminationActivity(group: GroupRecord, { id, state, endingAt, goneAt }: GroupMember) {
   const code = state === 'Terminating:Wait' ? 'MidTerminatingLifecycleAction' : 'InProgress';
   return {
     ...activity(group, `${id} terminating`, endingAt ?? 0, goneAt),
@@ -104,7 +104,7 @@ export function terminationActivity(group: Group, { id, state, endingAt, goneAt 
   };
 }
 
-const activity = (group: Group, idSeed: string, startedAt: number, endedAt: number | null) => ({
+const activity = (group: GroupRecord, idSeed: string, startedAt: number, endedAt: number | null) => ({
   ActivityId: uuid(sha256(idSeed)),
   AutoScalingGroupName: group.name,
   StartTime: new Date(startedAt),

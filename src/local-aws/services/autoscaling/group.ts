@@ -1,7 +1,7 @@
 import type { JsonMap } from '../../template/json.ts';
 
 /** The persisted state of an Auto Scaling group. Times are Unix milliseconds. */
-export interface Group {
+export interface GroupRecord {
   readonly name: string;
   /** Unique, and never reused. */
   readonly key: string;
@@ -24,7 +24,7 @@ export interface Group {
   readonly tags: readonly Tag[];
   readonly hooks: readonly Hook[];
   /** In launch order. Terminated instances remain listed for a while, as in EC2. */
-  readonly members: readonly Member[];
+  readonly members: readonly GroupMember[];
   /** The number of instances ever launched. */
   readonly serial: number;
   /** How outdated instances are replaced. Null if they are left running. */
@@ -83,7 +83,7 @@ type State =
   | 'Terminating:Proceed'
   | 'Terminated';
 
-export interface Member {
+export interface GroupMember {
   readonly id: string;
   /** The key of the launch settings that the instance was created from. */
   readonly launch: string;
@@ -126,17 +126,17 @@ export const LAUNCHING = 'autoscaling:EC2_INSTANCE_LAUNCHING';
 export const TERMINATING = 'autoscaling:EC2_INSTANCE_TERMINATING';
 
 /** Whether an instance counts toward its group's capacity. */
-export const countsTowardCapacity = ({ state }: Member): boolean => /^(Pending|InService)/.test(state);
+export const countsTowardCapacity = ({ state }: GroupMember): boolean => /^(Pending|InService)/.test(state);
 
 /** Whether a scaling process, such as `Launch`, is not suspended. */
-export const isProcessActive = ({ suspended, rolling }: Group, process: string): boolean =>
+export const isProcessActive = ({ suspended, rolling }: GroupRecord, process: string): boolean =>
   !Object.hasOwn(suspended, process) && !rolling?.suspends.includes(process);
 
 /** The key of the launch settings for new instances. */
-export const currentLaunchKey = ({ launches }: Group): string => launches.at(-1)?.key ?? '';
+export const currentLaunchKey = ({ launches }: GroupRecord): string => launches.at(-1)?.key ?? '';
 
 /** Applies `change` to every instance in a group. */
-export const withMembers = (group: Group, change: (member: Member) => Member): Group => ({
+export const withMembers = (group: GroupRecord, change: (member: GroupMember) => GroupMember): GroupRecord => ({
   ...group,
   members: group.members.map(change),
 });

@@ -10,9 +10,9 @@ import { type Signals, signalAddressesOf, signalsAwaited } from '../ec2/signals.
 import { decodeUserData } from '../ec2/user-data.ts';
 import {
   countsTowardCapacity,
-  type Group,
+  type GroupRecord,
   isProcessActive,
-  type Member,
+  type GroupMember,
   type RollingUpdateConfig,
   withMembers,
 } from './group.ts';
@@ -81,7 +81,7 @@ export function groupHandlers({ clock, reconcilerOf, awaitSignals }: GroupHandle
     resource: StackResource,
     context: StackContext,
     rollingOf: (members: number) => RollingUpdateConfig | null,
-  ): Result<Group, string> {
+  ): Result<GroupRecord, string> {
     const reconciler = reconcilerOf(context);
     const name = resource.returnValues.ref;
     const existing = reconciler.get(name) ?? createGroup(name, resource.key, clock.now());
@@ -168,7 +168,7 @@ export function groupHandlers({ clock, reconcilerOf, awaitSignals }: GroupHandle
 }
 
 /** The handler result, with any remarks for the user, for a group that has reached its desired state. */
-function resultOf(group: Group | null, find: ResourceLookup): HandlerResult {
+function resultOf(group: GroupRecord | null, find: ResourceLookup): HandlerResult {
   const userData = decodeUserData(textAt(group?.launches.at(-1)?.properties, 'UserData'));
   const remark = launchWarningsFor({ userData, subnets: group?.subnets.map(({ id }) => id) ?? [] }, find);
   return remark ? { remark } : {};
@@ -178,7 +178,7 @@ function resultOf(group: Group | null, find: ResourceLookup): HandlerResult {
  * Ends a rolling update. Surplus instances that it launched and that never became ready are terminated first, so that
  * scale-in does not pick a healthy one instead.
  */
-function endRollingUpdate(group: Group, now: number): Group {
+function endRollingUpdate(group: GroupRecord, now: number): GroupRecord {
   const counted = group.members.filter(countsTowardCapacity);
   const unreadyIds = counted.filter(({ isAwaited }) => isAwaited).map(({ id }) => id);
   return withTerminating(
@@ -194,7 +194,7 @@ const SCALED_TO_ZERO = { min: 0, max: 0, desired: 0, suspended: {}, rolling: nul
  * The IDs of the instances whose signals are awaited. Empty once the group has reached its desired state; null while it
  * is still converging.
  */
-function convergenceResultOf(group: Group | null, since: number): Result<readonly string[], string> | null {
+function convergenceResultOf(group: GroupRecord | null, since: number): Result<readonly string[], string> | null {
   if (!group) return fail('the group no longer exists');
   const failures = failuresIn(group).filter(({ begunAt }) => begunAt >= since);
   if (failures.length >= MAX_LAUNCH_FAILURES) return fail(failures[0]?.failure ?? '');
@@ -207,16 +207,16 @@ function convergenceResultOf(group: Group | null, since: number): Result<readonl
 }
 
 /** The IDs of the in-service instances whose signals a rolling update is waiting for. */
-function awaitedInstanceIds(group: Group | null): readonly string[] {
+function awaitedInstanceIds(group: GroupRecord | null): readonly string[] {
   if (!group?.rolling?.awaitsSignals) return [];
-  const isAwaitingSignal = (member: Member): boolean =>
+  const isAwaitingSignal = (member: GroupMember): boolean =>
     member.state === 'InService' && member.isAwaited && !isOutdated(group, member);
   return group.members.filter(isAwaitingSignal).map(({ id }) => id);
 }
 
 /** The outcome of scaling a group to zero. Null while instances are still terminating. */
 function scaleToZeroResultOf(
-  group: Group | null,
+  group: GroupRecord | null,
   stuck: ReadonlyMap<string, string>,
 ): Result<HandlerResult, string> | null {
   const remaining = group?.members.filter(({ goneAt }) => goneAt === null) ?? [];

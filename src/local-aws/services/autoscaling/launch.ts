@@ -1,16 +1,16 @@
-import type { Caller } from '../../protocol/service.ts';
+import type { AwsCaller } from '../../protocol/service.ts';
 import { isMap, type JsonMap, jsonAt, ownProperty, textAt } from '../../template/json.ts';
 import { type InstanceSpec, type ResourceLookup, specOf } from '../ec2/instance-spec.ts';
-import type { Group, Launch, Member } from './group.ts';
+import type { GroupRecord, Launch, GroupMember } from './group.ts';
 
 /** A group's account and region, and the resources that it can reference. */
 export interface GroupContext {
-  readonly owner: Caller;
+  readonly owner: AwsCaller;
   readonly find: ResourceLookup;
 }
 
 /** Resolves the group's launch template again, because the group may reference `$Latest`. */
-export function withLaunch(group: Group, find: ResourceLookup): Group {
+export function withLaunch(group: GroupRecord, find: ResourceLookup): GroupRecord {
   const resolved = launchOf(group.launched, find);
   if (!resolved || resolved.key === group.launches.at(-1)?.key) return group;
   // Reuse the stored copy of a known version, because the launch template may have changed since.
@@ -42,7 +42,7 @@ export function launchOf(launchProperties: JsonMap, find: ResourceLookup): Launc
 }
 
 /** The instance spec of a group member, with the tags of its group, its launch template and Auto Scaling. */
-export function specFor(group: Group, { launch: key, subnet }: Member, { owner, find }: GroupContext): InstanceSpec {
+export function specFor(group: GroupRecord, { launch: key, subnet }: GroupMember, { owner, find }: GroupContext): InstanceSpec {
   const launch = group.launches.find((candidate) => candidate.key === key);
   const placement = subnet.id ? { SubnetId: subnet.id } : { AvailabilityZone: subnet.zone };
   const spec = specOf({ ...launch?.properties, ...placement }, owner, find);

@@ -1,10 +1,10 @@
 import {
-  type Group,
+  type GroupRecord,
   type Hook,
   isProcessActive,
   LAUNCHING,
   type LifecycleAction,
-  type Member,
+  type GroupMember,
   TERMINATING,
   withMembers,
 } from './group.ts';
@@ -19,7 +19,7 @@ const MAX_TIMEOUT_MULTIPLE = 100;
 /** An instance that exits sooner than this counts as a failed launch. */
 const MIN_UPTIME_MS = 60_000;
 
-export const updateMember = (group: Group, id: string, update: (member: Member) => Member): Group =>
+export const updateMember = (group: GroupRecord, id: string, update: (member: GroupMember) => GroupMember): GroupRecord =>
   withMembers(group, (member) => (member.id === id ? update(member) : member));
 
 const startLifecycleActions = (hooks: readonly Hook[], transition: string, now: number): readonly LifecycleAction[] =>
@@ -30,7 +30,7 @@ const startLifecycleActions = (hooks: readonly Hook[], transition: string, now: 
 /**
  * Records that an instance is running at `address`. Launch hooks apply only to new instances, not to restarted ones.
  */
-export const withStarted = (group: Group, id: string, address: string, now: number): Group =>
+export const withStarted = (group: GroupRecord, id: string, address: string, now: number): GroupRecord =>
   updateMember(group, id, (member) => {
     const running = { ...member, address, isRunning: true, startedAt: now };
     if (member.state !== 'Pending') return running;
@@ -39,7 +39,7 @@ export const withStarted = (group: Group, id: string, address: string, now: numb
   });
 
 /** Records a failed launch. The instance is terminated and replaced. */
-export const withFailed = (group: Group, id: string, failure: string, now: number): Group =>
+export const withFailed = (group: GroupRecord, id: string, failure: string, now: number): GroupRecord =>
   withTerminating(
     updateMember(group, id, (member) => ({ ...member, failure })),
     [id],
@@ -49,7 +49,7 @@ export const withFailed = (group: Group, id: string, failure: string, now: numbe
 /**
  * Starts terminating these instances. Hooks are skipped for an instance that is not running, since it cannot respond.
  */
-export const withTerminating = (group: Group, ids: readonly string[], now: number): Group =>
+export const withTerminating = (group: GroupRecord, ids: readonly string[], now: number): GroupRecord =>
   withMembers(group, (member) => {
     if (!ids.includes(member.id) || member.endingAt !== null) return member;
     const actions = member.isRunning ? startLifecycleActions(group.hooks, TERMINATING, now) : [];
@@ -57,13 +57,13 @@ export const withTerminating = (group: Group, ids: readonly string[], now: numbe
   });
 
 /** Starts terminating an instance, but delays its hooks until the target groups have deregistered it. */
-export const withDeregistering = (group: Group, id: string, deregisteredAt: number): Group =>
+export const withDeregistering = (group: GroupRecord, id: string, deregisteredAt: number): GroupRecord =>
   updateMember(group, id, (member) =>
     member.state === 'InService' ? { ...member, state: 'Terminating', deregisteredAt } : member,
   );
 
 /** Continues the terminations whose deregistration has ended. */
-export function withDeregistered(group: Group, now: number): Group {
+export function withDeregistered(group: GroupRecord, now: number): GroupRecord {
   const due = group.members.flatMap(({ id, deregisteredAt = Number.POSITIVE_INFINITY }) =>
     deregisteredAt <= now ? id : [],
   );
@@ -75,24 +75,24 @@ export function withDeregistered(group: Group, now: number): Group {
 }
 
 /** Terminates all instances, despite their protection and the group's hooks (API reference, `ForceDelete`). */
-export function withForcedDeletion(group: Group, now: number): Group {
+export function withForcedDeletion(group: GroupRecord, now: number): GroupRecord {
   const hooks = group.hooks.map(({ name }) => name);
   const ids = group.members.map(({ id }) => id);
   const emptied = withTerminating(withoutHooks(group, hooks, now), ids, now);
   return { ...emptied, min: 0, max: 0, desired: 0, rolling: null, isDeleted: true };
 }
 
-export const withTerminated = (group: Group, id: string, now: number): Group =>
+export const withTerminated = (group: GroupRecord, id: string, now: number): GroupRecord =>
   updateMember(group, id, (member) => ({ ...member, isRunning: false, state: 'Terminated', goneAt: now }));
 
 /** Completes a lifecycle action, explicitly or on timeout. An instance whose launch is abandoned is replaced. */
 export function withLifecycleResult(
-  group: Group,
+  group: GroupRecord,
   id: string,
   hook: string,
   result: Hook['result'],
   now: number,
-): Group {
+): GroupRecord {
   const isLaunching = group.members.some((member) => member.id === id && member.endingAt === null);
   if (isLaunching && result === 'ABANDON')
     return withFailed(group, id, `the lifecycle hook ${hook} abandoned ${id}`, now);
@@ -104,7 +104,7 @@ export function withLifecycleResult(
 }
 
 /** Resets the timeout of a lifecycle action. */
-export const withHeartbeat = (group: Group, id: string, hook: string, now: number): Group =>
+export const withHeartbeat = (group: GroupRecord, id: string, hook: string, now: number): GroupRecord =>
   updateMember(group, id, (member) => ({
     ...member,
     holds: member.holds.map((action) => {
@@ -125,9 +125,9 @@ interface InstanceObservation {
 
 /** Updates a group from an observation of its instances. */
 export const withObservation = (
-  group: Group,
+  group: GroupRecord,
   { running, stopped, observedAt, restartsStopped }: InstanceObservation,
-): Group =>
+): GroupRecord =>
   withMembers(group, (member) => {
     const { id, startedAt, state } = member;
     const isRunning = running.has(id);
@@ -148,7 +148,7 @@ export const withObservation = (
   });
 
 /** Deletes hooks, and completes their pending lifecycle actions (API reference, DeleteLifecycleHook). */
-export function withoutHooks(group: Group, names: readonly string[], now: number): Group {
+export function withoutHooks(group: GroupRecord, names: readonly string[], now: number): GroupRecord {
   const pendingActions = group.members.flatMap((member) =>
     member.holds.filter(({ name }) => names.includes(name)).map(({ name }) => ({ ...member, name })),
   );
@@ -161,7 +161,7 @@ export function withoutHooks(group: Group, names: readonly string[], now: number
 }
 
 /** Records that an instance was stopped or terminated outside of Auto Scaling. */
-export const withLost = (group: Group, id: string, isStopped = false): Group =>
+export const withLost = (group: GroupRecord, id: string, isStopped = false): GroupRecord =>
   updateMember(group, id, (member) => ({
     ...member,
     isRunning: false,

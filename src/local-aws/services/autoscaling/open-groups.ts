@@ -1,6 +1,6 @@
 import type { Clock } from '../../../base/clock.ts';
 import { withTimeout } from '../../../base/limit.ts';
-import type { Caller, Service } from '../../protocol/service.ts';
+import type { AwsCaller, AwsService } from '../../protocol/service.ts';
 import type { Store } from '../../store.ts';
 import type { Strictness } from '../../strict.ts';
 import type { ResourceHandlers } from '../../template/handler.ts';
@@ -10,7 +10,7 @@ import type { Machines, PowerAndDisks } from '../ec2/instances.ts';
 import { REDISCOVERY_TIMEOUT_MS } from '../ec2/restart-after-reboot.ts';
 import { ec2 } from '../ec2/service.ts';
 import type { Signals } from '../ec2/signals.ts';
-import type { Group } from './group.ts';
+import type { GroupRecord } from './group.ts';
 import { groupHandlers } from './handlers.ts';
 import { createGroupReconciler, type GroupReconciler } from './reconciler.ts';
 import { autoScaling } from './service.ts';
@@ -21,23 +21,23 @@ interface GroupsOptions {
   readonly clock: Clock;
   readonly instances: Machines & PowerAndDisks;
   awaitSignals: Signals['wait'];
-  findIn(caller: Caller): ResourceLookup;
+  findIn(caller: AwsCaller): ResourceLookup;
   /** The resources of all stacks. */
-  resourcesIn(caller: Caller): readonly StackResource[];
+  resourcesIn(caller: AwsCaller): readonly StackResource[];
   /** Reports unexpected errors. */
   report(error: unknown): void;
 }
 
 export interface Groups {
   readonly handlers: ResourceHandlers;
-  readonly services: { readonly autoscaling: Service; readonly ec2: Service };
+  readonly services: { readonly autoscaling: AwsService; readonly ec2: AwsService };
   /**
    * The in-service instances that groups register with a load balancer. `balancer` is a target group ARN or a classic
    * load balancer name.
    */
-  membersOf(caller: Caller, balancer: string): readonly Target[];
+  membersOf(caller: AwsCaller, balancer: string): readonly Target[];
   /** Whether a running instance of any group was launched with this security group. */
-  isInUse(caller: Caller, securityGroup: string): boolean;
+  isInUse(caller: AwsCaller, securityGroup: string): boolean;
   /**
    * Observes all instances now, and resolves once no operation is in progress. Otherwise they are observed every few
    * seconds.
@@ -65,7 +65,7 @@ export function openGroups(options: GroupsOptions): Groups {
   const lingerMs = (options.strict?.deregistrationMs ?? 0) / 2;
   const abortController = new AbortController();
 
-  function reconcilerOf({ account, region }: Caller): GroupReconciler {
+  function reconcilerOf({ account, region }: AwsCaller): GroupReconciler {
     const owner = { account, region };
     const key = `${account} ${region}`;
     const reconciler =
@@ -74,7 +74,7 @@ export function openGroups(options: GroupsOptions): Groups {
         instances,
         clock,
         report,
-        collection: store.collection<Group>(KIND, owner),
+        collection: store.collection<GroupRecord>(KIND, owner),
         context: { owner, find: findIn(owner) },
       });
     reconcilers.set(key, reconciler);

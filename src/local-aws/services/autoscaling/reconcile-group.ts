@@ -2,9 +2,9 @@ import { sha256 } from '../../../model/hash.ts';
 import {
   countsTowardCapacity,
   currentLaunchKey,
-  type Group,
+  type GroupRecord,
   isProcessActive,
-  type Member,
+  type GroupMember,
   type RollingUpdateConfig,
   type Subnet,
 } from './group.ts';
@@ -20,12 +20,12 @@ const MAX_LAUNCH_BACKOFF_MS = 60_000;
  * Decides which instances to terminate and launch, without side effects. Decisions are recorded as the states `Pending`
  * and `Terminating`, so they are not made twice.
  */
-export function reconcileGroup(group: Group, now: number): Group {
+export function reconcileGroup(group: GroupRecord, now: number): GroupRecord {
   const members = group.members.filter(({ goneAt }) => goneAt === null || now - goneAt < TERMINATED_RETENTION_MS);
   return resize(replaceUnhealthy(expireLifecycleActions(withDeregistered({ ...group, members }, now), now), now), now);
 }
 
-function expireLifecycleActions(group: Group, now: number): Group {
+function expireLifecycleActions(group: GroupRecord, now: number): GroupRecord {
   const overdue = group.members.flatMap(({ id, holds, isRunning }) =>
     // An instance that is not running cannot complete its lifecycle action.
     holds.filter(({ until }) => until <= now || !isRunning).map((action) => ({ id, hold: action })),
@@ -36,13 +36,13 @@ function expireLifecycleActions(group: Group, now: number): Group {
   );
 }
 
-function replaceUnhealthy(group: Group, now: number): Group {
+function replaceUnhealthy(group: GroupRecord, now: number): GroupRecord {
   if (!isProcessActive(group, 'ReplaceUnhealthy') || !isProcessActive(group, 'Terminate')) return group;
   const unhealthy = group.members.filter((member) => countsTowardCapacity(member) && !member.isHealthy);
   return withTerminating(group, idsOf(unhealthy), now);
 }
 
-function resize(group: Group, now: number): Group {
+function resize(group: GroupRecord, now: number): GroupRecord {
   const counted = group.members.filter(countsTowardCapacity);
   const surplus = counted.length - group.desired;
   if (surplus < 0) return launch(group, -surplus, now);
@@ -66,9 +66,9 @@ const REBALANCE_CONFIG: RollingUpdateConfig = {
 };
 
 interface ReplacementState {
-  readonly counted: readonly Member[];
+  readonly counted: readonly GroupMember[];
   /** The counted instances that must be replaced. */
-  readonly outdated: readonly Member[];
+  readonly outdated: readonly GroupMember[];
 }
 
 /**
@@ -76,11 +76,11 @@ interface ReplacementState {
  * first.
  */
 function replaceNextBatch(
-  group: Group,
+  group: GroupRecord,
   rolling: RollingUpdateConfig,
   { counted, outdated }: ReplacementState,
   now: number,
-): Group {
+): GroupRecord {
   const replacements = counted.filter((member) => !outdated.includes(member));
   if (!replacements.every((member) => isMemberReady(member, rolling, now))) return group;
   const batch = Math.min(Math.max(rolling.batch, 1), outdated.length);
@@ -91,29 +91,29 @@ function replaceNextBatch(
 }
 
 const isMemberReady = (
-  { state, isAwaited, startedAt }: Member,
+  { state, isAwaited, startedAt }: GroupMember,
   { awaitsSignals, pauseMs }: RollingUpdateConfig,
   now: number,
 ): boolean => state === 'InService' && (!isAwaited || (!awaitsSignals && now - (startedAt ?? now) >= pauseMs));
 
 /** Whether an instance uses outdated launch settings, or is in a subnet that the group no longer uses. */
-export const isOutdated = (group: Group, member: Member): boolean =>
+export const isOutdated = (group: GroupRecord, member: GroupMember): boolean =>
   member.launch !== currentLaunchKey(group) || !isInCurrentSubnet(group, member);
 
-const isInCurrentSubnet = ({ subnets }: Group, { subnet }: Member): boolean =>
+const isInCurrentSubnet = ({ subnets }: GroupRecord, { subnet }: GroupMember): boolean =>
   subnets.some(({ id, zone }) => id === subnet.id && zone === subnet.zone);
 
 /**
  * Whether Auto Scaling itself moves an instance out of a removed subnet. Otherwise the instance's network could not be
  * deleted.
  */
-const needsRebalance = (group: Group, member: Member): boolean =>
+const needsRebalance = (group: GroupRecord, member: GroupMember): boolean =>
   !isInCurrentSubnet(group, member) &&
   !member.isProtected &&
   isProcessActive(group, 'AZRebalance') &&
   isProcessActive(group, 'Terminate');
 
-function launch(group: Group, count: number, now: number): Group {
+function launch(group: GroupRecord, count: number, now: number): GroupRecord {
   if (!isProcessActive(group, 'Launch') || now < nextLaunchTime(group)) return group;
   const members = [...group.members];
   for (let i = 0; i < count; i++) {
@@ -141,7 +141,7 @@ function launch(group: Group, count: number, now: number): Group {
 }
 
 /** Balances instances across zones, and then across each zone's subnets. */
-function leastUsedSubnet(subnets: readonly Subnet[], members: readonly Member[]): Subnet | undefined {
+function leastUsedSubnet(subnets: readonly Subnet[], members: readonly GroupMember[]): Subnet | undefined {
   const score = ({ id, zone }: Subnet): number => {
     const inZone = members.filter(({ subnet }) => subnet.zone === zone);
     return inZone.length * 1_000 + inZone.filter(({ subnet }) => subnet.id === id).length;
@@ -150,13 +150,13 @@ function leastUsedSubnet(subnets: readonly Subnet[], members: readonly Member[])
 }
 
 /** The launches that failed since the last successful one, newest first. */
-export function failuresIn({ members }: Group): readonly Member[] {
+export function failuresIn({ members }: GroupRecord): readonly GroupMember[] {
   const finished = members.filter(({ state, failure }) => failure !== null || !state.startsWith('Pending')).reverse();
   const lastSuccess = finished.findIndex(({ failure }) => failure === null);
   return lastSuccess < 0 ? finished : finished.slice(0, lastSuccess);
 }
 
-function nextLaunchTime(group: Group): number {
+function nextLaunchTime(group: GroupRecord): number {
   const failures = failuresIn(group);
   const lastFailureAt = Math.max(0, ...failures.map(({ endingAt }) => endingAt ?? 0));
   return failures.length === 0
@@ -168,12 +168,12 @@ function nextLaunchTime(group: Group): number {
  * Scale-in candidates in termination order: from the zones with the most instances, then with the oldest launch
  * settings (User Guide, "default termination policy"), then the newest instance.
  */
-function terminationOrder(group: Group): readonly Member[] {
+function terminationOrder(group: GroupRecord): readonly GroupMember[] {
   const remaining = group.members.filter(countsTowardCapacity);
-  const age = (member: Member): number => group.launches.findIndex(({ key }) => key === member.launch);
-  const ordered: Member[] = [];
+  const age = (member: GroupMember): number => group.launches.findIndex(({ key }) => key === member.launch);
+  const ordered: GroupMember[] = [];
   for (;;) {
-    const zoneCount = ({ subnet }: Member): number =>
+    const zoneCount = ({ subnet }: GroupMember): number =>
       remaining.filter((member) => member.subnet.zone === subnet.zone).length;
     const [first] = remaining
       .filter(({ isProtected }) => !isProtected)
@@ -185,4 +185,4 @@ function terminationOrder(group: Group): readonly Member[] {
   }
 }
 
-const idsOf = (members: readonly Member[]): readonly string[] => members.map(({ id }) => id);
+const idsOf = (members: readonly GroupMember[]): readonly string[] => members.map(({ id }) => id);

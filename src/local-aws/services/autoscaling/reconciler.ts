@@ -3,13 +3,13 @@ import type { Clock } from '../../../base/clock.ts';
 import { isSameJson } from '../../../model/same-json.ts';
 import type { Collection } from '../../store.ts';
 import type { Machines } from '../ec2/instances.ts';
-import type { Group, Member } from './group.ts';
+import type { GroupRecord, GroupMember } from './group.ts';
 import { type GroupContext, specFor, withLaunch } from './launch.ts';
 import { withFailed, withObservation, withStarted, withTerminated } from './lifecycle.ts';
 import { reconcileGroup } from './reconcile-group.ts';
 
 interface GroupReconcilerOptions {
-  readonly collection: Collection<Group>;
+  readonly collection: Collection<GroupRecord>;
   readonly instances: Machines;
   readonly clock: Clock;
   readonly context: GroupContext;
@@ -22,16 +22,16 @@ export interface GroupReconciler {
   readonly context: GroupContext;
   /** Why instances could not be removed, by instance ID. The next observation retries. */
   readonly removalFailures: ReadonlyMap<string, string>;
-  get(name: string): Group | null;
-  list(): readonly Group[];
+  get(name: string): GroupRecord | null;
+  list(): readonly GroupRecord[];
   /** Persists a group, and starts the resulting launches and terminations. */
-  put(group: Group): void;
+  put(group: GroupRecord): void;
   /** Applies a change to a group's current state. Returns null if the group does not exist. */
-  change(name: string, next: (group: Group) => Group): Group | null;
+  change(name: string, next: (group: GroupRecord) => GroupRecord): GroupRecord | null;
   /** Deletes the record of an empty group. */
   forget(name: string): void;
   /** Waits until `read` returns a non-null value for a group. Rejects once `signal` is aborted. */
-  until<T>(name: string, read: (group: Group | null) => T | null, signal: AbortSignal): Promise<T>;
+  until<T>(name: string, read: (group: GroupRecord | null) => T | null, signal: AbortSignal): Promise<T>;
   /** Observes all instances, and starts any operations that are due. */
   observe(): Promise<void>;
   /** Resolves once no operation is in progress. */
@@ -43,7 +43,7 @@ export interface GroupReconciler {
 }
 
 /** The state change that results from an operation. Null if its outcome is unknown. */
-type GroupUpdate = ((group: Group) => Group) | null;
+type GroupUpdate = ((group: GroupRecord) => GroupRecord) | null;
 
 export function createGroupReconciler({
   collection,
@@ -60,7 +60,7 @@ export function createGroupReconciler({
   /** Whether instances may have stopped unobserved, because the host or the engine restarted. */
   let mayHaveMissedStops = collection.list().length > 0;
 
-  function put(input: Group): void {
+  function put(input: GroupRecord): void {
     const now = clock.now();
     let group = withLaunch(input, context.find);
     for (;;) {
@@ -90,13 +90,13 @@ export function createGroupReconciler({
     instances.updateMetadata(id, { 'meta-data/autoscaling/target-lifecycle-state': 'Terminated' }).catch(() => {});
   }
 
-  function change(name: string, next: (group: Group) => Group): Group | null {
+  function change(name: string, next: (group: GroupRecord) => GroupRecord): GroupRecord | null {
     const group = collection.get(name);
     if (group) put(next(group));
     return collection.get(name);
   }
 
-  function startOperation(group: Group, member: Member): void {
+  function startOperation(group: GroupRecord, member: GroupMember): void {
     const { id, state, startedAt } = member;
     const isLaunching = state === 'Pending' && startedAt === null;
     const isTerminating =
@@ -111,7 +111,7 @@ export function createGroupReconciler({
     operations.set(id, completion.catch(report));
   }
 
-  async function start(group: Group, member: Member): Promise<GroupUpdate> {
+  async function start(group: GroupRecord, member: GroupMember): Promise<GroupUpdate> {
     const { id, launch } = member;
     const spec = specFor(group, member, context);
     const started = await instances
@@ -138,7 +138,7 @@ export function createGroupReconciler({
     throw error;
   }
 
-  async function observeGroup(group: Group, restartsStopped: boolean): Promise<void> {
+  async function observeGroup(group: GroupRecord, restartsStopped: boolean): Promise<void> {
     const observedAt = clock.now();
     const isEmpty = group.members.every(({ startedAt, goneAt }) => startedAt === null || goneAt !== null);
     if (isEmpty) return put(group);

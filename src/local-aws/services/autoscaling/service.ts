@@ -1,6 +1,6 @@
 import type { Clock } from '../../../base/clock.ts';
 import { pageOf } from '../../protocol/page.ts';
-import { type Caller, type Service, ServiceError, validationError } from '../../protocol/service.ts';
+import { type AwsCaller, type AwsService, ServiceError, validationError } from '../../protocol/service.ts';
 import { type JsonMap, jsonAt, listAt, ownProperty, textAt } from '../../template/json.ts';
 import {
   activitiesIn,
@@ -10,7 +10,7 @@ import {
   isListed,
   terminationActivity,
 } from './describe.ts';
-import { countsTowardCapacity, type Group, type Member, withMembers } from './group.ts';
+import { countsTowardCapacity, type GroupRecord, type GroupMember, withMembers } from './group.ts';
 import {
   withDeregistering,
   withForcedDeletion,
@@ -32,14 +32,14 @@ const PROCESSES = [
  * @param deregistrationMs how long a target group delays a requested termination
  */
 export function autoScaling(
-  reconcilerOf: (caller: Caller) => GroupReconciler,
+  reconcilerOf: (caller: AwsCaller) => GroupReconciler,
   clock: Clock,
   deregistrationMs = 0,
-): Service {
+): AwsService {
   const nameIn = (input: JsonMap): string => textAt(input, 'AutoScalingGroupName');
 
   /** Updates the group that a request names. */
-  function change(input: JsonMap, caller: Caller, next: (group: Group) => Group): Record<string, never> {
+  function change(input: JsonMap, caller: AwsCaller, next: (group: GroupRecord) => GroupRecord): Record<string, never> {
     const name = nameIn(input);
     if (!reconcilerOf(caller).change(name, next))
       throw validationError(`AutoScalingGroup name not found - AutoScalingGroup '${name}' not found`);
@@ -47,7 +47,7 @@ export function autoScaling(
   }
 
   /** The instance that a request names, and its group. */
-  function memberIn(input: JsonMap, caller: Caller): readonly [Group, Member] {
+  function memberIn(input: JsonMap, caller: AwsCaller): readonly [GroupRecord, GroupMember] {
     const id = textAt(input, 'InstanceId');
     for (const group of reconcilerOf(caller).list()) {
       const member = group.members.find((candidate) => candidate.id === id && isListed(candidate));
@@ -59,11 +59,11 @@ export function autoScaling(
   /** Updates an instance that has a pending lifecycle action. */
   function updateLifecycleAction(
     input: JsonMap,
-    caller: Caller,
-    next: (group: Group, id: string, hook: string) => Group,
+    caller: AwsCaller,
+    next: (group: GroupRecord, id: string, hook: string) => GroupRecord,
   ): Record<string, never> {
     const [id, hook] = [textAt(input, 'InstanceId'), textAt(input, 'LifecycleHookName')];
-    const hasPendingAction = ({ members }: Group): boolean =>
+    const hasPendingAction = ({ members }: GroupRecord): boolean =>
       members.some((member) => member.id === id && member.holds.some(({ name }) => name === hook));
     return change(input, caller, (group) => {
       if (!hasPendingAction(group)) throw validationError(`No active Lifecycle Action found with instance ID ${id}`);
@@ -72,7 +72,7 @@ export function autoScaling(
   }
 
   /** Updates the instances that a request lists. */
-  const changeMembers = (input: JsonMap, caller: Caller, next: (member: Member) => Member): Record<string, never> => {
+  const changeMembers = (input: JsonMap, caller: AwsCaller, next: (member: GroupMember) => GroupMember): Record<string, never> => {
     const ids = stringListIn(ownProperty(input, 'InstanceIds')) ?? [];
     return change(input, caller, (group) => {
       const unknownId = ids.find((id) => !group.members.some((member) => member.id === id && isListed(member)));
@@ -86,7 +86,7 @@ export function autoScaling(
    * Takes instances out of service or returns them, which raises the desired capacity. Only an instance that was
    * detached from a group can be attached to it.
    */
-  function changeState(input: JsonMap, caller: Caller, [from, to]: readonly [Member['state'], Member['state']]) {
+  function changeState(input: JsonMap, caller: AwsCaller, [from, to]: readonly [GroupMember['state'], GroupMember['state']]) {
     const ids = stringListIn(ownProperty(input, 'InstanceIds')) ?? [];
     const shouldDecrement = textAt(input, 'ShouldDecrementDesiredCapacity') === 'true';
     const capacityDelta = to === 'InService' ? ids.length : shouldDecrement ? -ids.length : 0;
@@ -98,7 +98,7 @@ export function autoScaling(
         throw validationError(
           `AutoScalingGroup ${name} has min-size=${min}, max-size=${max}, and desired-size=${desired}. Change its sizes first.`,
         );
-      const withNewState = (member: Member): Member => (ids.includes(member.id) ? { ...member, state: to } : member);
+      const withNewState = (member: GroupMember): GroupMember => (ids.includes(member.id) ? { ...member, state: to } : member);
       return withMembers({ ...group, desired: desired + capacityDelta }, withNewState);
     });
     return { Activities: [] };
@@ -114,7 +114,7 @@ export function autoScaling(
 
   const changeTargets = (
     input: JsonMap,
-    caller: Caller,
+    caller: AwsCaller,
     next: (current: readonly string[], requested: readonly string[]) => readonly string[],
   ): Record<string, never> =>
     change(input, caller, (group) => {
@@ -262,12 +262,12 @@ export function autoScaling(
 }
 
 /** A group must match every filter, each on at least one value. */
-function filterIn(input: JsonMap): (group: Group) => boolean {
+function filterIn(input: JsonMap): (group: GroupRecord) => boolean {
   const tests = listAt(input, 'Filters').map((filter) => {
     const name = textAt(filter, 'Name');
     const values = stringListIn(jsonAt(filter, 'Values')) ?? [];
     if (!/^tag(-key|-value|:.+)$/.test(name)) throw validationError(`The filter ${name} is invalid`);
-    return ({ key, value }: Group['tags'][number]): boolean =>
+    return ({ key, value }: GroupRecord['tags'][number]): boolean =>
       name === 'tag-key'
         ? values.includes(key)
         : values.includes(value) && (name === 'tag-value' || name === `tag:${key}`);

@@ -1,13 +1,13 @@
 import { fail, ok, type Result } from '../../../base/result.ts';
 import { isList, type Json, type JsonMap, listAt, ownProperty, textAt } from '../../template/json.ts';
 import { specOf } from '../ec2/instance-spec.ts';
-import type { Group, Hook, Subnet } from './group.ts';
+import type { GroupRecord, Hook, Subnet } from './group.ts';
 import { type GroupContext, launchOf, withLaunch } from './launch.ts';
 
 const LAUNCH_PROPERTIES = ['LaunchConfigurationName', 'LaunchTemplate', 'MixedInstancesPolicy'] as const;
 
 /** An empty, unconfigured group. */
-export const createGroup = (name: string, key: string, createdAt: number): Group => ({
+export const createGroup = (name: string, key: string, createdAt: number): GroupRecord => ({
   name,
   key,
   createdAt,
@@ -32,7 +32,7 @@ export const createGroup = (name: string, key: string, createdAt: number): Group
  * Applies settings from a template or an API request, which use the same AWS names. Unspecified settings are preserved,
  * including a manually set desired capacity.
  */
-export function withSettings(group: Group, properties: JsonMap, context: GroupContext): Result<Group, string> {
+export function withSettings(group: GroupRecord, properties: JsonMap, context: GroupContext): Result<GroupRecord, string> {
   const text = (name: string, fallback: string): string => textAt(properties, name) || fallback;
   const number = (name: string, fallback: number): number => Number(text(name, String(fallback)));
   const [min, max] = [number('MinSize', group.min), number('MaxSize', group.max)];
@@ -46,7 +46,7 @@ export function withSettings(group: Group, properties: JsonMap, context: GroupCo
     }),
   );
   const { healthCheck, balancers } = group;
-  const next: Group = {
+  const next: GroupRecord = {
     ...group,
     min,
     max,
@@ -76,7 +76,7 @@ export function withSettings(group: Group, properties: JsonMap, context: GroupCo
   if (!launchOf(next.launched, context.find)) return fail('the launch template or launch configuration does not exist');
   const hooks = listAt(properties, 'LifecycleHookSpecificationList');
   return ok(
-    hooks.reduce<Group>((updated, hook) => withHook(updated, hookOf(textAt(hook, 'LifecycleHookName'), hook)), current),
+    hooks.reduce<GroupRecord>((updated, hook) => withHook(updated, hookOf(textAt(hook, 'LifecycleHookName'), hook)), current),
   );
 }
 
@@ -95,7 +95,7 @@ export const hookOf = (name: string, properties: Json): Hook => ({
   result: textAt(properties, 'DefaultResult') === 'CONTINUE' ? 'CONTINUE' : 'ABANDON',
 });
 
-export const withHook = (group: Group, hook: Hook): Group => ({
+export const withHook = (group: GroupRecord, hook: Hook): GroupRecord => ({
   ...group,
   hooks: [...group.hooks.filter(({ name }) => name !== hook.name), hook],
 });

@@ -1,25 +1,25 @@
 import type { Clock } from '../../../base/clock.ts';
 import type { Random } from '../../../base/random.ts';
-import { type Caller, ServiceError, validationError } from '../../protocol/service.ts';
+import { type AwsCaller, ServiceError, validationError } from '../../protocol/service.ts';
 import { lacksNestedTemplate } from '../../template/bundle.ts';
 import { type StackContext, uuid } from '../../template/resource-type.ts';
 import { summarise } from '../../template/summary.ts';
-import { type Plan, type PlanOptions, planStack } from './plan.ts';
+import { type OperationPlan, type OperationPlanOptions, planStack } from './plan.ts';
 import type { StackReconciler } from './reconciler.ts';
-import { newRecord, type StackRecord, statusOf } from './record.ts';
-import type { Records } from './records.ts';
+import { newRecord, type EmulatedStackRecord, statusOf } from './record.ts';
+import type { EmulatedStackStore } from './records.ts';
 import type { Fetch } from './requests.ts';
 import type { Revision } from './revision.ts';
 
 /** The dependencies of the stack actions. */
-export interface ActionDeps extends Pick<PlanOptions, 'isMade' | 'missing' | 'storedIn'> {
-  recordsOf(owner: Caller): Records;
+export interface ActionDeps extends Pick<OperationPlanOptions, 'isMade' | 'missing' | 'storedIn'> {
+  recordsOf(owner: AwsCaller): EmulatedStackStore;
   readonly reconciler: StackReconciler;
   readonly clock: Clock;
   readonly random: Random;
   readonly fetch: Fetch;
   /** Keys of a stack's resources that were created and have since disappeared. */
-  goneOf(record: StackRecord | null, signal: AbortSignal): Promise<ReadonlySet<string>>;
+  goneOf(record: EmulatedStackRecord | null, signal: AbortSignal): Promise<ReadonlySet<string>>;
   /** Delivers a signal to a resource that is waiting for signals. `id` is the signal's unique ID. */
   signal(context: StackContext, resource: string, id: string, isSuccess: boolean): void;
 }
@@ -31,9 +31,9 @@ const STACK_NAME_PATTERN = /^[A-Za-z][-A-Za-z0-9]{0,127}$/;
 export function createRecord(
   name: string,
   revision: Revision,
-  { account, region }: Caller,
+  { account, region }: AwsCaller,
   deps: ActionDeps,
-): StackRecord {
+): EmulatedStackRecord {
   if (!STACK_NAME_PATTERN.test(name))
     throw validationError(
       `StackName ${name} must start with a letter, followed by up to 127 letters, digits and hyphens`,
@@ -45,12 +45,12 @@ export function createRecord(
 
 /** Plans a stack operation. Throws with all validation errors. */
 export function plan(
-  record: StackRecord,
+  record: EmulatedStackRecord,
   revision: Revision,
-  { staysOnFailure, gone }: Pick<PlanOptions, 'staysOnFailure' | 'gone'>,
+  { staysOnFailure, gone }: Pick<OperationPlanOptions, 'staysOnFailure' | 'gone'>,
   deps: ActionDeps,
-  records: Records,
-): Plan {
+  records: EmulatedStackStore,
+): OperationPlan {
   const { capabilities = [] } = summarise(revision.template.text, () => {}) ?? {};
   const planned = planStack(record, revision, { ...deps, staysOnFailure, gone, all: records.list() });
   if (!planned.ok) {
@@ -67,7 +67,7 @@ export function plan(
 }
 
 /** Throws if the stack cannot be updated in its current state. */
-export function assertUpdatable(record: StackRecord): void {
+export function assertUpdatable(record: EmulatedStackRecord): void {
   const { id, name, parent, stack } = record;
   if (parent !== null) throw validationError(`Stack ${name} is nested: update its parent stack instead`);
   const status = statusOf(record);
@@ -78,7 +78,7 @@ export function assertUpdatable(record: StackRecord): void {
 }
 
 /** Throws if an earlier request for this stack used the same token. */
-export function assertUnusedToken(token: string, { id }: StackRecord, records: Records): void {
+export function assertUnusedToken(token: string, { id }: EmulatedStackRecord, records: EmulatedStackStore): void {
   if (token !== '' && records.events(id).some((event) => event.token === token))
     throw new ServiceError('TokenAlreadyExistsException', 'A client request token already exists');
 }

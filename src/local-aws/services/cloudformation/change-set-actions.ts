@@ -1,11 +1,11 @@
 import { pageOf } from '../../protocol/page.ts';
-import { type Caller, type OutputMap, type Service, ServiceError, validationError } from '../../protocol/service.ts';
+import { type AwsCaller, type OutputMap, type AwsService, ServiceError, validationError } from '../../protocol/service.ts';
 import type { Collection, Store } from '../../store.ts';
 import { type JsonMap, listAt, textAt } from '../../template/json.ts';
 import { type ActionDeps, assertUnusedToken, assertUpdatable, createRecord, plan } from './action-deps.ts';
-import { type ChangeSet, describeChange, executionStatus } from './change-set.ts';
+import { type ChangeSetRecord, describeChange, executionStatus } from './change-set.ts';
 import { describeImport, withImports } from './imports.ts';
-import { type StackRecord, statusOf, withRequest } from './record.ts';
+import { type EmulatedStackRecord, statusOf, withRequest } from './record.ts';
 import { changeSetKindOf } from './records.ts';
 import { isFlagSet, revisionIn, stackIn, templateIn } from './requests.ts';
 import { describeRevision } from './responses.ts';
@@ -15,19 +15,19 @@ const NO_CHANGES_REASON =
   "The submitted information didn't contain changes. Submit different information to create a change set.";
 
 interface StoredChangeSet {
-  readonly record: StackRecord;
-  readonly set: ChangeSet;
+  readonly record: EmulatedStackRecord;
+  readonly set: ChangeSetRecord;
   /** All change sets of the stack, by name. */
-  readonly collection: Collection<ChangeSet>;
+  readonly collection: Collection<ChangeSetRecord>;
 }
 
-export function changeSetActions(store: Store, deps: ActionDeps): Service {
+export function changeSetActions(store: Store, deps: ActionDeps): AwsService {
   const { recordsOf, reconciler, clock, random, fetch } = deps;
-  const collectionOf = ({ id }: StackRecord, caller: Caller): Collection<ChangeSet> =>
+  const collectionOf = ({ id }: EmulatedStackRecord, caller: AwsCaller): Collection<ChangeSetRecord> =>
     store.collection(changeSetKindOf(id), caller);
 
   /** Finds a change set by name and stack name, or by its ARN alone, which embeds the stack's UUID. */
-  function find(input: JsonMap, caller: Caller): StoredChangeSet {
+  function find(input: JsonMap, caller: AwsCaller): StoredChangeSet {
     const records = recordsOf(caller);
     const nameOrArn = textAt(input, 'ChangeSetName');
     const [, name = nameOrArn, stackUuid = ''] = nameOrArn.split('/');
@@ -81,7 +81,7 @@ export function changeSetActions(store: Store, deps: ActionDeps): Service {
       const imports = type === 'IMPORT' && listAt(input, 'ResourcesToImport');
       const uuid = `${record.id.split('/')[2]}-${random.id(8)}`;
       const onFailure = textAt(input, 'OnStackFailure');
-      const set: ChangeSet = {
+      const set: ChangeSetRecord = {
         id: `arn:aws:cloudformation:${caller.region}:${caller.account}:changeSet/${name}/${uuid}`,
         ...{
           name,

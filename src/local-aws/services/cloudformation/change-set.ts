@@ -1,13 +1,13 @@
 import { isSameJson } from '../../../model/same-json.ts';
 import type { OutputMap } from '../../protocol/service.ts';
 import { type Json, ownProperty } from '../../template/json.ts';
-import type { Change } from '../../template/preview-changes.ts';
+import type { PreviewedChange } from '../../template/preview-changes.ts';
 import { typeOf } from '../../template/types.ts';
-import { type StackRecord, statusOf } from './record.ts';
+import { type EmulatedStackRecord, statusOf } from './record.ts';
 import type { Revision } from './revision.ts';
 
 /** A planned stack change that is waiting to be executed. */
-export interface ChangeSet {
+export interface ChangeSetRecord {
   /** The change set's ARN. */
   readonly id: string;
   readonly name: string;
@@ -27,7 +27,7 @@ export interface ChangeSet {
 }
 
 /** CloudFormation's `ExecutionStatus` for a change set. */
-export function executionStatus({ isSame, isExecuted, turn }: ChangeSet, record: StackRecord): string {
+export function executionStatus({ isSame, isExecuted, turn }: ChangeSetRecord, record: EmulatedStackRecord): string {
   if (isSame) return 'UNAVAILABLE';
   if (!isExecuted) return turn === record.turn ? 'AVAILABLE' : 'OBSOLETE';
   const status = statusOf(record);
@@ -37,7 +37,7 @@ export function executionStatus({ isSame, isExecuted, turn }: ChangeSet, record:
 
 const ACTIONS = { create: 'Add', update: 'Modify', replace: 'Modify', delete: 'Remove', retain: 'Remove' } as const;
 
-export function describeChange({ name, type, act, before, after }: Change): OutputMap {
+export function describeChange({ name, type, act, before, after }: PreviewedChange): OutputMap {
   const isReplaced = act === 'replace';
   const isModified = act === 'update' || isReplaced;
   const details = isModified ? detailsOf(type, before?.definition, after) : [];
@@ -57,7 +57,7 @@ export function describeChange({ name, type, act, before, after }: Change): Outp
   };
 }
 
-function detailsOf(type: string, before: Change['after'] | undefined, after: Change['after']) {
+function detailsOf(type: string, before: PreviewedChange['after'] | undefined, after: PreviewedChange['after']) {
   const [oldProperties, newProperties] = [before?.properties ?? {}, after?.properties ?? {}];
   const names = [...new Set([...Object.keys(oldProperties), ...Object.keys(newProperties)])];
   const changed = names.filter(

@@ -1,17 +1,17 @@
 import { outputsOf } from '../../template/outputs.ts';
 import type { Stack } from '../../template/stack.ts';
-import { rootOf, type StackRecord } from './record.ts';
+import { rootOf, type EmulatedStackRecord } from './record.ts';
 
 interface StackExport {
   readonly name: string;
   readonly value: string;
-  readonly exporter: StackRecord;
+  readonly exporter: EmulatedStackRecord;
 }
 
 const exportsOf = (stack: Stack) => outputsOf(stack).filter(({ exported }) => exported !== '');
 
 /** The exports of all stacks, except stacks that are being deleted. */
-export const exportsIn = (records: readonly StackRecord[]): readonly StackExport[] =>
+export const exportsIn = (records: readonly EmulatedStackRecord[]): readonly StackExport[] =>
   records.flatMap((exporter) =>
     exporter.stack?.desired
       ? exportsOf(exporter.stack).map(({ exported: name, value }) => ({ name, value, exporter }))
@@ -19,7 +19,7 @@ export const exportsIn = (records: readonly StackRecord[]): readonly StackExport
   );
 
 /** The names of the stacks that import an export. */
-export const importersOf = (name: string, records: readonly StackRecord[]): readonly string[] =>
+export const importersOf = (name: string, records: readonly EmulatedStackRecord[]): readonly string[] =>
   records
     .filter(({ stack }) => [stack?.desired, stack?.before].some((design) => design?.imports.includes(name)))
     .map((record) => record.name);
@@ -27,8 +27,8 @@ export const importersOf = (name: string, records: readonly StackRecord[]): read
 /**
  * Why a stack cannot be deleted: another stack imports one of its exports, or an export of one of its nested stacks.
  */
-export function reasonCannotDelete({ id }: StackRecord, records: readonly StackRecord[]): string | null {
-  const isInTree = (record: StackRecord): boolean => rootOf(record, records) === id;
+export function reasonCannotDelete({ id }: EmulatedStackRecord, records: readonly EmulatedStackRecord[]): string | null {
+  const isInTree = (record: EmulatedStackRecord): boolean => rootOf(record, records) === id;
   const others = records.filter((record) => !isInTree(record));
   const conflicts = records.filter(isInTree).map((record) => exportConflictOf(record, null, others));
   return conflicts.find((conflict) => conflict !== null) ?? null;
@@ -40,9 +40,9 @@ export function reasonCannotDelete({ id }: StackRecord, records: readonly StackR
  * @param resultingStack the resulting stack, or null for a deletion
  */
 export function exportConflictOf(
-  { id, stack }: StackRecord,
+  { id, stack }: EmulatedStackRecord,
   resultingStack: Stack | null,
-  records: readonly StackRecord[],
+  records: readonly EmulatedStackRecord[],
 ): string | null {
   const others = records.filter((record) => record.id !== id);
   const nextExports = resultingStack ? exportsOf(resultingStack) : [];

@@ -1,7 +1,7 @@
 import { type OutputMap, validationError } from '../../protocol/service.ts';
 import { type Json, listAt, textAt } from '../../template/json.ts';
 import type { Stack, StackResource } from '../../template/stack.ts';
-import type { StackRecord } from './record.ts';
+import type { EmulatedStackRecord } from './record.ts';
 
 /** Parts of an identifier that are the same for every emulated resource of its type. */
 const CONSTANT_KEYS = ['AttachmentType'];
@@ -11,7 +11,7 @@ const CONSTANT_KEYS = ['AttachmentType'];
  * emulator has no others. Throws a ValidationError where AWS does.
  * @param imports the request's `ResourcesToImport`
  */
-export function withImports(stack: Stack, imports: readonly Json[], all: readonly StackRecord[]): Stack {
+export function withImports(stack: Stack, imports: readonly Json[], all: readonly EmulatedStackRecord[]): Stack {
   const { resources: desired = [], outputs = [] } = stack.desired ?? {};
   if (outputs.length > 0) throw validationError('As part of the import operation, you cannot modify or add [Outputs]');
   const managed = new Set(all.flatMap((record) => record.stack?.resources ?? []).map(({ key }) => key));

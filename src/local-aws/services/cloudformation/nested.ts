@@ -1,6 +1,6 @@
 import { fail, ok } from '../../../base/result.ts';
 import { isSameJson } from '../../../model/same-json.ts';
-import type { Caller } from '../../protocol/service.ts';
+import type { AwsCaller } from '../../protocol/service.ts';
 import type { Bundle } from '../../template/bundle.ts';
 import type { ResourceHandler } from '../../template/handler.ts';
 import { isMap, ownProperty } from '../../template/json.ts';
@@ -8,16 +8,16 @@ import { outputsOf } from '../../template/outputs.ts';
 import { TEMPLATE_METADATA_KEY } from '../../template/resolve-template.ts';
 import { deleteStack } from '../../template/stack.ts';
 import type { ActionDeps } from './action-deps.ts';
-import { type PlanOptions, planStack } from './plan.ts';
+import { type OperationPlanOptions, planStack } from './plan.ts';
 import type { StackReconciler } from './reconciler.ts';
 import { newRecord, withRequest } from './record.ts';
-import type { Records } from './records.ts';
+import type { EmulatedStackStore } from './records.ts';
 import { createRevision } from './revision.ts';
 
 interface NestingOptions
-  extends Pick<PlanOptions, 'isMade' | 'missing' | 'storedIn'>,
+  extends Pick<OperationPlanOptions, 'isMade' | 'missing' | 'storedIn'>,
     Pick<StackReconciler, 'begin' | 'work'> {
-  recordsOf(owner: Caller): Records;
+  recordsOf(owner: AwsCaller): EmulatedStackStore;
   goneOf: ActionDeps['goneOf'];
   now(): number;
 }

@@ -1,8 +1,8 @@
 import { fail, ok, type Result } from '../../../base/result.ts';
 import { isSameJson } from '../../../model/same-json.ts';
-import type { Caller } from '../../protocol/service.ts';
+import type { AwsCaller } from '../../protocol/service.ts';
 import { validateNestedTemplates } from '../../template/bundle.ts';
-import { type Change, previewChanges } from '../../template/preview-changes.ts';
+import { type PreviewedChange, previewChanges } from '../../template/preview-changes.ts';
 import { resolveTemplate } from '../../template/resolve-template.ts';
 import type { ResolvedTemplate } from '../../template/resolved-template.ts';
 import {
@@ -13,24 +13,24 @@ import {
   withMissingResources,
 } from '../../template/stack.ts';
 import { exportConflictOf, exportsIn } from './exports.ts';
-import { contextOf, type StackRecord } from './record.ts';
+import { contextOf, type EmulatedStackRecord } from './record.ts';
 import type { Revision } from './revision.ts';
 
-export interface Plan {
+export interface OperationPlan {
   /** The stack, ready for the operation to run. */
   readonly stack: Stack;
-  readonly changes: readonly Change[];
+  readonly changes: readonly PreviewedChange[];
   readonly isSame: boolean;
   /** Differences from the behavior on AWS. */
   readonly remarks: readonly string[];
 }
 
-export interface PlanOptions {
+export interface OperationPlanOptions {
   readonly staysOnFailure: boolean;
   /** Keys of the stack's resources that have disappeared. */
   readonly gone: ReadonlySet<string>;
   /** All stacks in the account and region. */
-  readonly all: readonly StackRecord[];
+  readonly all: readonly EmulatedStackRecord[];
   /** Whether a handler exists for a resource type. */
   isMade(type: string): boolean;
   /**
@@ -43,15 +43,15 @@ export interface PlanOptions {
     existingResources: readonly StackResource[],
   ): readonly string[];
   /** The parameter store of an account and region. */
-  storedIn(owner: Caller): Pick<ReadonlyMap<string, string>, 'get'>;
+  storedIn(owner: AwsCaller): Pick<ReadonlyMap<string, string>, 'get'>;
 }
 
 /** Plans a stack operation without creating anything. On failure, the problem lists all validation errors. */
 export function planStack(
-  record: StackRecord,
+  record: EmulatedStackRecord,
   revision: Revision,
-  { staysOnFailure, gone, all, isMade, missing, storedIn }: PlanOptions,
-): Result<Plan, readonly string[]> {
+  { staysOnFailure, gone, all, isMade, missing, storedIn }: OperationPlanOptions,
+): Result<OperationPlan, readonly string[]> {
   const { template, url, given, tags } = revision;
   const context = contextOf(record);
   const isChecked = !record.stack || record.wanted.template.text !== template.text;

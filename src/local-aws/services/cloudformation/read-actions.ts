@@ -1,11 +1,11 @@
 import { pageOf } from '../../protocol/page.ts';
-import { type Caller, type OutputMap, type Service, validationError } from '../../protocol/service.ts';
+import { type AwsCaller, type OutputMap, type AwsService, validationError } from '../../protocol/service.ts';
 import { type JsonMap, listAt, ownProperty, textAt } from '../../template/json.ts';
 import { TEMPLATE_METADATA_KEY } from '../../template/resolve-template.ts';
 import { summarise, unresolvedIn } from '../../template/summary.ts';
 import type { ActionDeps } from './action-deps.ts';
 import { exportsIn, importersOf } from './exports.ts';
-import { type StackRecord, statusOf } from './record.ts';
+import { type EmulatedStackRecord, statusOf } from './record.ts';
 import { describedStackIn, stackIn, templateIn } from './requests.ts';
 import {
   describeEvent,
@@ -19,14 +19,14 @@ import {
 /** The same page size as AWS. */
 const PAGE_SIZE = 100;
 
-const byAge = ({ createdAt, id }: StackRecord): string => `${String(createdAt).padStart(15, '0')} ${id}`;
+const byAge = ({ createdAt, id }: EmulatedStackRecord): string => `${String(createdAt).padStart(15, '0')} ${id}`;
 
 /** The read-only actions for stacks and templates. */
-export function readActions({ recordsOf, fetch }: ActionDeps): Service {
+export function readActions({ recordsOf, fetch }: ActionDeps): AwsService {
   const token = (input: JsonMap): string => textAt(input, 'NextToken');
 
   /** The resources of the stack that the request identifies by name or by a physical resource ID. */
-  function resourcesIn(input: JsonMap, caller: Caller): readonly OutputMap[] {
+  function resourcesIn(input: JsonMap, caller: AwsCaller): readonly OutputMap[] {
     const records = recordsOf(caller);
     const ref = textAt(input, 'PhysicalResourceId');
     const owner = records
@@ -39,7 +39,7 @@ export function readActions({ recordsOf, fetch }: ActionDeps): Service {
     return name === '' ? resources : resources.filter((resource) => resource.LogicalResourceId === name);
   }
 
-  async function summaryOf(input: JsonMap, caller: Caller): Promise<OutputMap> {
+  async function summaryOf(input: JsonMap, caller: AwsCaller): Promise<OutputMap> {
     const isNamed = textAt(input, 'StackName') !== '';
     const { template } = isNamed ? stackIn(input, recordsOf(caller)).wanted : await templateIn(input, undefined, fetch);
     const errors: string[] = [];

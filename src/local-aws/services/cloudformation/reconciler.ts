@@ -1,13 +1,13 @@
 import type { Clock } from '../../../base/clock.ts';
 import { describeError } from '../../../base/events.ts';
 import { fail } from '../../../base/result.ts';
-import type { Caller } from '../../protocol/service.ts';
+import type { AwsCaller } from '../../protocol/service.ts';
 import type { HandlerOperation, ResourceHandler } from '../../template/handler.ts';
 import { runStack } from '../../template/run-stack.ts';
-import { deleteStack, type Stack, type Step, withOperationFailure } from '../../template/stack.ts';
+import { deleteStack, type Stack, type ResourceStep, withOperationFailure } from '../../template/stack.ts';
 import { resourceStatus } from '../../template/status.ts';
-import { contextOf, type StackRecord, statusOf, withStack } from './record.ts';
-import type { Records } from './records.ts';
+import { contextOf, type EmulatedStackRecord, statusOf, withStack } from './record.ts';
+import type { EmulatedStackStore } from './records.ts';
 
 /** Reconciles stacks toward their requested state. */
 export interface StackReconciler {
@@ -16,20 +16,20 @@ export interface StackReconciler {
    *
    * @param extraWrites additional writes to commit in the same transaction
    */
-  begin(record: StackRecord, reason: string, extraWrites?: () => void): void;
+  begin(record: EmulatedStackRecord, reason: string, extraWrites?: () => void): void;
   /**
    * Reconciles a stack until the operation completes or is rolled back, or `stopSignal` is aborted. It defaults to the
    * closing of the region.
    */
-  work(record: StackRecord, stopSignal?: AbortSignal): Promise<void>;
+  work(record: EmulatedStackRecord, stopSignal?: AbortSignal): Promise<void>;
   close(): Promise<void>;
 }
 
 interface StackReconcilerOptions {
-  recordsOf(owner: Caller): Records;
+  recordsOf(owner: AwsCaller): EmulatedStackStore;
   readonly handler: ResourceHandler;
   /** Why a step fails before it has any effect, or null. */
-  refusalOf?(step: Step, stack: Stack): string | null;
+  refusalOf?(step: ResourceStep, stack: Stack): string | null;
   readonly clock: Clock;
   /** Reports unexpected errors. */
   report(error: unknown): void;
@@ -73,14 +73,14 @@ export function createStackReconciler(options: StackReconcilerOptions): StackRec
   const guardedHandler: ResourceHandler = { create: guarded('create'), update: guarded('update'), delete: remove };
 
   async function run(
-    record: StackRecord,
+    record: EmulatedStackRecord,
     stack: Stack,
     abortController: AbortController,
     stopSignal: AbortSignal,
   ): Promise<void> {
     const records = recordsOf(contextOf(record));
     const { id, limitMs, createdAt } = record;
-    const latest = (): StackRecord => records.find(id) ?? record;
+    const latest = (): EmulatedStackRecord => records.find(id) ?? record;
     const { kind, phase, trouble } = stack.operation;
     if (limitMs !== null && kind === 'create' && phase === 'forward' && trouble === null) {
       const reason = `it was not created within ${Math.round(limitMs / 60_000)} min`;
@@ -115,7 +115,7 @@ export function createStackReconciler(options: StackReconcilerOptions): StackRec
     });
   }
 
-  async function reconcileUntilDone(id: string, records: Records, stopSignal: AbortSignal): Promise<void> {
+  async function reconcileUntilDone(id: string, records: EmulatedStackStore, stopSignal: AbortSignal): Promise<void> {
     for (;;) {
       const record = records.find(id);
       const stack = record?.stack;
@@ -147,7 +147,7 @@ export function createStackReconciler(options: StackReconcilerOptions): StackRec
     return completion;
   };
 
-  function begin(record: StackRecord, reason: string, extraWrites?: () => void): void {
+  function begin(record: EmulatedStackRecord, reason: string, extraWrites?: () => void): void {
     recordsOf(contextOf(record)).put(record, reason, extraWrites);
     abortControllers.get(record.id)?.abort();
     // The nested stack handler runs and awaits nested stacks itself.

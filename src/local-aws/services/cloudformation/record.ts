@@ -4,7 +4,7 @@ import { stackStatus } from '../../template/status.ts';
 import type { Revision } from './revision.ts';
 
 /** The persisted state of a stack. Times are Unix milliseconds. */
-export interface StackRecord {
+export interface EmulatedStackRecord {
   /** The stack's ARN. */
   readonly id: string;
   readonly name: string;
@@ -36,7 +36,7 @@ export const newRecord = (
   revision: Revision,
   createdAt: number,
   parent: string | null = null,
-): StackRecord => ({
+): EmulatedStackRecord => ({
   id,
   name: id.split('/')[1] ?? '',
   parent,
@@ -55,10 +55,10 @@ export const newRecord = (
 
 /** Records a newly requested operation. */
 export const withRequest = (
-  record: StackRecord,
-  spec: Pick<StackRecord, 'stack' | 'wanted' | 'token'>,
+  record: EmulatedStackRecord,
+  spec: Pick<EmulatedStackRecord, 'stack' | 'wanted' | 'token'>,
   now: number,
-): StackRecord => ({
+): EmulatedStackRecord => ({
   ...record,
   ...spec,
   turn: record.turn + 1,
@@ -66,7 +66,7 @@ export const withRequest = (
 });
 
 /** Records the progress of the stack's operation. */
-export function withStack(record: StackRecord, stack: Stack): StackRecord {
+export function withStack(record: EmulatedStackRecord, stack: Stack): EmulatedStackRecord {
   const { phase, kind, trouble, troubleBack, staysOnFailure } = stack.operation;
   const { wanted, reached } = record;
   if (phase !== 'over' || kind === 'delete') return { ...record, stack };
@@ -76,18 +76,18 @@ export function withStack(record: StackRecord, stack: Stack): StackRecord {
 }
 
 /** The CloudFormation stack status. */
-export function statusOf({ stack, deletedAt }: StackRecord): string {
+export function statusOf({ stack, deletedAt }: EmulatedStackRecord): string {
   if (stack) return stackStatus(stack);
   return deletedAt === null ? 'REVIEW_IN_PROGRESS' : 'DELETE_COMPLETE';
 }
 
 /** The ARN of the root stack, which is the stack's own ARN if it is not nested. */
-export function rootOf({ id, parent }: StackRecord, records: readonly StackRecord[]): string {
+export function rootOf({ id, parent }: EmulatedStackRecord, records: readonly EmulatedStackRecord[]): string {
   const parentRecord = records.find((record) => record.id === parent);
   return parentRecord ? rootOf(parentRecord, records) : id;
 }
 
-export function contextOf({ id, name }: Pick<StackRecord, 'id' | 'name'>): StackContext {
+export function contextOf({ id, name }: Pick<EmulatedStackRecord, 'id' | 'name'>): StackContext {
   const [, , , region = '', account = ''] = id.split(':');
   return { stack: name, stackId: id, region, account };
 }

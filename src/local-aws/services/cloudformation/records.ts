@@ -1,9 +1,9 @@
 import type { Clock } from '../../../base/clock.ts';
-import type { Caller } from '../../protocol/service.ts';
+import type { AwsCaller } from '../../protocol/service.ts';
 import type { Store } from '../../store.ts';
 import type { StackResource } from '../../template/stack.ts';
 import { stackReason } from '../../template/status.ts';
-import { type StackRecord, statusOf } from './record.ts';
+import { type EmulatedStackRecord, statusOf } from './record.ts';
 import { fromStored, type StoredRecord, toStored } from './stored-stack.ts';
 
 export interface StackEvent {
@@ -22,17 +22,17 @@ export interface StackEvent {
 }
 
 /** The stacks in one account and region, including recently deleted ones. */
-export interface Records {
-  list(): readonly StackRecord[];
+export interface EmulatedStackStore {
+  list(): readonly EmulatedStackRecord[];
   /** @param name a stack name or ARN. A deleted stack can be found only by its ARN. */
-  find(name: string): StackRecord | null;
+  find(name: string): EmulatedStackRecord | null;
   /**
    * Persists a stack, and emits an event if its status changed.
    *
    * @param extraWrites additional writes to commit in the same transaction
    */
-  put(record: StackRecord, reason?: string, extraWrites?: () => void): void;
-  addEvent(record: StackRecord, event: Omit<StackEvent, 'id' | 'at' | 'token'>): void;
+  put(record: EmulatedStackRecord, reason?: string, extraWrites?: () => void): void;
+  addEvent(record: EmulatedStackRecord, event: Omit<StackEvent, 'id' | 'at' | 'token'>): void;
   /** Newest first. */
   events(id: string): readonly StackEvent[];
   /** Looks up a resource in any stack by its `Ref`, or a launch template by its `LaunchTemplateName`. */
@@ -47,7 +47,7 @@ const KIND = 'stack';
 export const changeSetKindOf = (id: string): string => `change sets of ${id}`;
 
 /** All accounts and regions that have stacks. */
-export const ownersOf = (store: Store): readonly Caller[] => store.owners(KIND);
+export const ownersOf = (store: Store): readonly AwsCaller[] => store.owners(KIND);
 
 /** Whether any stack has resources. */
 export const hasResources = (store: Store): boolean =>
@@ -58,8 +58,8 @@ export const hasResources = (store: Store): boolean =>
       .some(({ stack }) => stack !== null && stack.things.length > 0),
   );
 
-export function openRecords(store: Store, clock: Clock): (owner: Caller) => Records {
-  const cache = new Map<string, Records>();
+export function openRecords(store: Store, clock: Clock): (owner: AwsCaller) => EmulatedStackStore {
+  const cache = new Map<string, EmulatedStackStore>();
   return ({ account, region }) => {
     const key = `${account} ${region}`;
     const records = cache.get(key) ?? recordsOf(store, clock, { account, region });
@@ -68,14 +68,14 @@ export function openRecords(store: Store, clock: Clock): (owner: Caller) => Reco
   };
 }
 
-function recordsOf(store: Store, clock: Clock, owner: Caller): Records {
+function recordsOf(store: Store, clock: Clock, owner: AwsCaller): EmulatedStackStore {
   const collection = store.collection<StoredRecord>(KIND, owner);
   const eventsOf = (id: string) => store.collection<StackEvent>(`events of ${id}`, owner);
   const byId = new Map(collection.list().map((record) => [record.id, fromStored(record)]));
   /** The number of events of each stack. */
   const counts = new Map<string, number>();
 
-  const addEvent: Records['addEvent'] = ({ id, token }, event) => {
+  const addEvent: EmulatedStackStore['addEvent'] = ({ id, token }, event) => {
     const events = eventsOf(id);
     const count = counts.get(id) ?? events.list().length;
     const eventId = String(count).padStart(9, '0');

@@ -1,17 +1,17 @@
 import { validationError } from '../../protocol/service.ts';
 import { bundle } from '../../template/bundle.ts';
 import { type JsonMap, listAt, ownProperty, textAt } from '../../template/json.ts';
-import type { StackRecord } from './record.ts';
-import type { Records } from './records.ts';
+import type { EmulatedStackRecord } from './record.ts';
+import type { EmulatedStackStore } from './records.ts';
 import { createRevision, parametersOf, type Revision } from './revision.ts';
 
 /** Reads the text at a URL. Returns null if there is none. */
 export type Fetch = (url: string) => Promise<string | null>;
-export type Source = Pick<Revision, 'template' | 'url'>;
+export type TemplateSource = Pick<Revision, 'template' | 'url'>;
 
 export const isFlagSet = (input: JsonMap, name: string): boolean => textAt(input, name) === 'true';
 
-export function stackIn(input: JsonMap, records: Records): StackRecord {
+export function stackIn(input: JsonMap, records: EmulatedStackStore): EmulatedStackRecord {
   const name = textAt(input, 'StackName');
   const record = records.find(name);
   if (!record) throw validationError(`Stack [${name}] does not exist`);
@@ -19,14 +19,14 @@ export function stackIn(input: JsonMap, records: Records): StackRecord {
 }
 
 /** For the actions that describe a stack or its resources, whose error has another wording. */
-export function describedStackIn(input: JsonMap, records: Records): StackRecord {
+export function describedStackIn(input: JsonMap, records: EmulatedStackStore): EmulatedStackRecord {
   const name = textAt(input, 'StackName');
   if (!records.find(name)) throw validationError(`Stack with id ${name} does not exist`);
   return stackIn(input, records);
 }
 
 /** Loads the template that a request contains or references, together with its nested templates. */
-export async function templateIn(input: JsonMap, previous: Revision | undefined, fetch: Fetch): Promise<Source> {
+export async function templateIn(input: JsonMap, previous: Revision | undefined, fetch: Fetch): Promise<TemplateSource> {
   const [body, url] = [textAt(input, 'TemplateBody'), textAt(input, 'TemplateURL')];
   if (isFlagSet(input, 'UsePreviousTemplate') && previous) return previous;
   if ((body === '') === (url === '')) throw validationError('Either Template URL or Template Body must be specified.');
@@ -46,7 +46,7 @@ export async function templateIn(input: JsonMap, previous: Revision | undefined,
 const POLICIES = ['StackPolicyBody', 'StackPolicyURL'];
 
 /** @param previous the stack's current revision; undefined for a new stack */
-export function revisionIn(input: JsonMap, { template, url }: Source, previous?: Revision): Revision {
+export function revisionIn(input: JsonMap, { template, url }: TemplateSource, previous?: Revision): Revision {
   // Accepting a stack policy would imply protection that the emulator does not enforce.
   if (POLICIES.some((name) => ownProperty(input, name) !== undefined))
     throw validationError('Stack policies are not supported here');

@@ -2,8 +2,8 @@ import type { OutputMap } from '../../protocol/service.ts';
 import { outputsOf } from '../../template/outputs.ts';
 import type { StackResource } from '../../template/stack.ts';
 import { stackReason } from '../../template/status.ts';
-import type { Summary } from '../../template/summary.ts';
-import { rootOf, type StackRecord, statusOf } from './record.ts';
+import type { TemplateSummary } from '../../template/summary.ts';
+import { rootOf, type EmulatedStackRecord, statusOf } from './record.ts';
 import type { StackEvent } from './records.ts';
 import { parametersOf, type Revision } from './revision.ts';
 
@@ -31,7 +31,7 @@ export const describeRevision = (revision: Revision): OutputMap => ({
 });
 
 /** A stack's entry in stack listings. */
-export function summariseStack(record: StackRecord, records: readonly StackRecord[]): OutputMap {
+export function summariseStack(record: EmulatedStackRecord, records: readonly EmulatedStackRecord[]): OutputMap {
   const { id, name, parent, stack, wanted, createdAt, changedAt, deletedAt } = record;
   return {
     StackId: id,
@@ -48,7 +48,7 @@ export function summariseStack(record: StackRecord, records: readonly StackRecor
   };
 }
 
-export function describeStack(record: StackRecord, records: readonly StackRecord[]): OutputMap {
+export function describeStack(record: EmulatedStackRecord, records: readonly EmulatedStackRecord[]): OutputMap {
   const { stack, wanted, limitMs, isProtected } = record;
   const { TemplateDescription: _, ...summary } = summariseStack(record, records);
   return {
@@ -66,7 +66,7 @@ export function describeStack(record: StackRecord, records: readonly StackRecord
   };
 }
 
-export const describeEvent = ({ id: StackId, name: StackName }: StackRecord, event: StackEvent): OutputMap => ({
+export const describeEvent = ({ id: StackId, name: StackName }: EmulatedStackRecord, event: StackEvent): OutputMap => ({
   StackId,
   StackName,
   EventId: `${StackId.split('/')[2]}-${event.id}`,
@@ -84,7 +84,7 @@ export const describeEvent = ({ id: StackId, name: StackName }: StackRecord, eve
  *
  * @param events newest first
  */
-export function describeResources(record: StackRecord, events: readonly StackEvent[]): readonly OutputMap[] {
+export function describeResources(record: EmulatedStackRecord, events: readonly StackEvent[]): readonly OutputMap[] {
   const { id: StackId, name: StackName, stack } = record;
   const resources = stack?.resources ?? [];
   const latestEvents = new Map<string, StackEvent>();
@@ -112,7 +112,7 @@ export const resourceOf = (resources: readonly StackResource[], name: string): S
   resources.findLast((resource) => resource.name === name && resource.stage !== 'deleting') ??
   resources.find((resource) => resource.name === name);
 
-export const describeTemplate = ({ description, parameters, types, capabilities, iamTypes }: Summary): OutputMap => ({
+export const describeTemplate = ({ description, parameters, types, capabilities, iamTypes }: TemplateSummary): OutputMap => ({
   Description: description || undefined,
   Parameters: parameters.map(({ name, type, description, defaultValue, isSecret, allowed }) => ({
     ParameterKey: name,

@@ -1,9 +1,9 @@
-import { type Service, ServiceError, validationError } from '../../protocol/service.ts';
+import { type AwsService, ServiceError, validationError } from '../../protocol/service.ts';
 import { listAt, ownProperty, textAt } from '../../template/json.ts';
 import { deleteStack, rollBack, type Stack } from '../../template/stack.ts';
 import { type ActionDeps, assertUnusedToken, assertUpdatable, createRecord, plan } from './action-deps.ts';
 import { reasonCannotDelete } from './exports.ts';
-import { contextOf, type StackRecord, statusOf, withRequest } from './record.ts';
+import { contextOf, type EmulatedStackRecord, statusOf, withRequest } from './record.ts';
 import { isFlagSet, revisionIn, stackIn, templateIn } from './requests.ts';
 
 /** AWS's status reason for an operation that a request started. */
@@ -13,11 +13,11 @@ const USER_INITIATED = 'User Initiated';
  * The actions that create, update and delete stacks. Each rereads the stack after awaiting, because other requests may
  * have run in between.
  */
-export function stackActions(deps: ActionDeps): Service {
+export function stackActions(deps: ActionDeps): AwsService {
   const { recordsOf, reconciler, clock, fetch } = deps;
 
   /** Replaces the stack's current operation. */
-  function redirect(record: StackRecord, stack: Stack, token: string): void {
+  function redirect(record: EmulatedStackRecord, stack: Stack, token: string): void {
     reconciler.begin(withRequest(record, { stack, wanted: record.wanted, token }, clock.now()), USER_INITIATED);
   }
 
@@ -35,7 +35,7 @@ export function stackActions(deps: ActionDeps): Service {
         throw validationError('Either DisableRollback or OnFailure can be specified, not both.');
       const staysOnFailure = isFlagSet(input, 'DisableRollback') || onFailure === 'DO_NOTHING';
       const minutes = Number(textAt(input, 'TimeoutInMinutes'));
-      const record: StackRecord = {
+      const record: EmulatedStackRecord = {
         ...createRecord(name, revision, caller, deps),
         isProtected: isFlagSet(input, 'EnableTerminationProtection'),
         isDeletedOnFailure: onFailure === 'DELETE',

@@ -1,15 +1,15 @@
-import type { Service } from '../../protocol/service.ts';
+import type { AwsService } from '../../protocol/service.ts';
 import type { Store } from '../../store.ts';
 import { NESTED_STACK_TYPE } from '../../template/bundle.ts';
 import { dispatch, handlerOf, type ResourceHandlers } from '../../template/handler.ts';
-import type { Stack, Step } from '../../template/stack.ts';
+import type { Stack, ResourceStep } from '../../template/stack.ts';
 import { storedParameters } from '../ssm.ts';
 import type { ActionDeps } from './action-deps.ts';
 import { changeSetActions } from './change-set-actions.ts';
 import { nestedStacks } from './nested.ts';
 import { readActions } from './read-actions.ts';
 import { createStackReconciler, type StackReconciler } from './reconciler.ts';
-import type { StackRecord } from './record.ts';
+import type { EmulatedStackRecord } from './record.ts';
 import { ownersOf } from './records.ts';
 import type { Fetch } from './requests.ts';
 import { stackActions } from './stack-actions.ts';
@@ -19,14 +19,14 @@ interface StacksOptions extends Omit<ActionDeps, 'reconciler' | 'isMade' | 'stor
   /** Handlers for all resource types except nested stacks. */
   readonly handlers: ResourceHandlers;
   /** Why a step fails before it has any effect, or null. */
-  refusalOf?(step: Step, stack: Stack): string | null;
+  refusalOf?(step: ResourceStep, stack: Stack): string | null;
   /** Reports unexpected errors. */
   report(error: unknown): void;
 }
 
 interface Stacks {
   /** @param fetch reads the template URLs that the caller is allowed to use */
-  serviceWith(fetch: Fetch): Service;
+  serviceWith(fetch: Fetch): AwsService;
   close(): Promise<void>;
 }
 
@@ -50,7 +50,7 @@ export function openStacks(options: StacksOptions): Stacks {
   }
   const handler = dispatch(handlers);
   const reconciler: StackReconciler = createStackReconciler({ ...options, handler });
-  async function goneOf(record: StackRecord | null, signal: AbortSignal): Promise<ReadonlySet<string>> {
+  async function goneOf(record: EmulatedStackRecord | null, signal: AbortSignal): Promise<ReadonlySet<string>> {
     if (!record?.stack) return new Set();
     const { context, resources } = record.stack;
     const readyResources = resources.filter(({ stage }) => stage === 'ready');

@@ -1,12 +1,12 @@
 import { expectedValues, type Stack, type StackResource } from '../../template/stack.ts';
 import { parseTemplateStructure } from '../../template/template-schema.ts';
-import type { StackRecord } from './record.ts';
+import type { EmulatedStackRecord } from './record.ts';
 
 /**
  * The storage format of a stack. It retains the field names of the first version, so that older and newer versions of
  * skep can read each other's stacks.
  */
-export type StoredRecord = Omit<StackRecord, 'stack'> & { readonly stack: StoredStack | null };
+export type StoredRecord = Omit<EmulatedStackRecord, 'stack'> & { readonly stack: StoredStack | null };
 
 interface StoredStack extends Pick<Stack, 'before' | 'serial'> {
   readonly place: Stack['context'];
@@ -24,7 +24,7 @@ interface StoredResource extends Omit<StackResource, 'definition' | 'returnValue
 const STAGES_TO_STORED = { creating: 'making', updating: 'changing', ready: 'ready', deleting: 'removing' } as const;
 const STAGES_FROM_STORED = { making: 'creating', changing: 'updating', ready: 'ready', removing: 'deleting' } as const;
 
-export function toStored({ stack, ...record }: StackRecord): StoredRecord {
+export function toStored({ stack, ...record }: EmulatedStackRecord): StoredRecord {
   if (!stack) return { ...record, stack };
   const { context, operation, desired, resources, ...rest } = stack;
   const things = resources.map(({ definition, returnValues, stage, ...resource }): StoredResource => {
@@ -33,7 +33,7 @@ export function toStored({ stack, ...record }: StackRecord): StoredRecord {
   return { ...record, stack: { ...rest, place: context, work: operation, goal: desired, things } };
 }
 
-export function fromStored({ stack, ...record }: StoredRecord): StackRecord {
+export function fromStored({ stack, ...record }: StoredRecord): EmulatedStackRecord {
   if (!stack) return { ...record, stack };
   const { place, work, goal, things, before, ...rest } = stack;
   const migrate = snapshotPolicyMigration(record);
@@ -53,7 +53,7 @@ export function fromStored({ stack, ...record }: StoredRecord): StackRecord {
  * The first version deleted resources with the `Snapshot` policy. They are now retained, including in stacks that the
  * first version created.
  */
-function snapshotPolicyMigration({ wanted, reached }: Pick<StackRecord, 'wanted' | 'reached'>) {
+function snapshotPolicyMigration({ wanted, reached }: Pick<EmulatedStackRecord, 'wanted' | 'reached'>) {
   const { text } = (reached ?? wanted).template;
   const { Resources = {} } = (text.includes('Snapshot') && parseTemplateStructure(text, () => {})) || {};
   return <T extends Pick<StackResource, 'name' | 'stays'>>(resource: T): T => {

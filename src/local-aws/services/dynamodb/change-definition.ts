@@ -1,11 +1,11 @@
-import type { Definition } from './definition.ts';
-import type { Request } from './requests.ts';
+import type { TableDefinition } from './definition.ts';
+import type { TableRequest } from './requests.ts';
 
 /** Applies an UpdateTable request to a table definition. */
 export function changeDefinition(
-  before: Definition,
-  { AttributeDefinitions, GlobalSecondaryIndexUpdates, ...changes }: Omit<Request<'UpdateTable'>, 'TableName'>,
-): Definition {
+  before: TableDefinition,
+  { AttributeDefinitions, GlobalSecondaryIndexUpdates, ...changes }: Omit<TableRequest<'UpdateTable'>, 'TableName'>,
+): TableDefinition {
   const created = GlobalSecondaryIndexUpdates.flatMap((update) => ('Create' in update ? [update.Create] : []));
   const deleted = GlobalSecondaryIndexUpdates.flatMap((update) =>
     'Delete' in update ? [update.Delete.IndexName] : [],
@@ -25,5 +25,5 @@ export function changeDefinition(
     ...after,
     ...(ProvisionedThroughput && after.BillingMode === 'PROVISIONED' ? { ProvisionedThroughput } : {}),
     AttributeDefinitions: [...attributes.values()].filter(({ AttributeName }) => keys.includes(AttributeName)),
-  } as Definition;
+  } as TableDefinition;
 }

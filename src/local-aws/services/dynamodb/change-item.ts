@@ -1,6 +1,6 @@
 import { addOrThrow, evaluateOperand } from './evaluate.ts';
 import type { UpdateAction } from './expression.ts';
-import type { Path } from './path.ts';
+import type { AttributePath } from './path.ts';
 import { type Item, kindOf, ownProperty, type Value, validationException } from './value.ts';
 
 /** Applies an update expression to an item. All operands are evaluated against the original item. */
@@ -23,14 +23,14 @@ export function changeItem(item: Item, actions: readonly UpdateAction[]): Item {
   return ordered.reduce<Value>((value, { path, change }) => changeAt(value, path, change), { M: item }).M ?? {};
 }
 
-function comparePaths(a: Path, b: Path): number {
+function comparePaths(a: AttributePath, b: AttributePath): number {
   const index = a.findIndex((step, depth) => step !== b[depth]);
   const [first, second] = [a[index], b[index]];
   return typeof first === 'number' && typeof second === 'number' ? first - second : 0;
 }
 
 /** @param change maps the old value to the new one; undefined means absent */
-function changeAt(value: Value, path: Path, change: (old: Value | undefined) => Value | undefined): Value {
+function changeAt(value: Value, path: AttributePath, change: (old: Value | undefined) => Value | undefined): Value {
   const [step, ...rest] = path;
   const inner = (old: Value | undefined): Value | undefined => {
     if (rest.length === 0) return change(old);

@@ -41,11 +41,11 @@ export const definitionSchema = z.strictObject({
   SSESpecification: z.json().optional(),
   Tags: z.json().optional(),
 });
-export type Definition = z.output<typeof definitionSchema>;
+export type TableDefinition = z.output<typeof definitionSchema>;
 
-export interface Table {
+export interface EmulatedTable {
   readonly id: number;
-  readonly definition: Definition;
+  readonly definition: TableDefinition;
   /** The TTL attribute, which holds an item's expiration time in Unix seconds. Null if TTL is disabled. */
   readonly expiry: string | null;
   /** The key of the stack resource that owns the table. Null if an API request created it. */
@@ -55,7 +55,7 @@ export interface Table {
 }
 
 /** Throws if a table definition is inconsistent. */
-export function checkDefinition({ BillingMode, ProvisionedThroughput, ...definition }: Definition): void {
+export function checkDefinition({ BillingMode, ProvisionedThroughput, ...definition }: TableDefinition): void {
   const schemas = [definition, ...definition.GlobalSecondaryIndexes, ...definition.LocalSecondaryIndexes];
   const keys = new Set(schemas.flatMap(({ KeySchema }) => KeySchema.map((key) => key.AttributeName)));
   const defined = new Set(
@@ -74,12 +74,12 @@ export function checkDefinition({ BillingMode, ProvisionedThroughput, ...definit
 }
 
 /** The key attributes of a table or index. */
-export function keysOf({ definition }: Table, index?: string): readonly string[] {
+export function keysOf({ definition }: EmulatedTable, index?: string): readonly string[] {
   const source = index === undefined ? definition : indexOf(definition, index);
   return source.KeySchema.map((key) => key.AttributeName);
 }
 
-export function indexOf({ GlobalSecondaryIndexes, LocalSecondaryIndexes }: Definition, name: string) {
+export function indexOf({ GlobalSecondaryIndexes, LocalSecondaryIndexes }: TableDefinition, name: string) {
   const index = [...GlobalSecondaryIndexes, ...LocalSecondaryIndexes].find(({ IndexName }) => IndexName === name);
   if (!index) throw validationException(`The table has no index ${name}`);
   return index;
@@ -94,7 +94,7 @@ export interface StorageKey {
 /** Maximum sizes of the partition key and the sort key, in bytes (Amazon DynamoDB Developer Guide, "Quotas"). */
 const MAX_KEY_BYTES = [2_048, 1_024] as const;
 
-export function storageKeyOf(table: Table, item: Item): StorageKey {
+export function storageKeyOf(table: EmulatedTable, item: Item): StorageKey {
   const [pk = '', sk = ''] = keysOf(table).map((key, index) => {
     const value = ownProperty(item, key);
     const type = table.definition.AttributeDefinitions.find(({ AttributeName }) => AttributeName === key);
@@ -109,7 +109,7 @@ export function storageKeyOf(table: Table, item: Item): StorageKey {
 }
 
 /** Throws if an item has an invalid value for an index key. */
-export function checkIndexed({ definition }: Table, item: Item): void {
+export function checkIndexed({ definition }: EmulatedTable, item: Item): void {
   for (const { AttributeName, AttributeType } of definition.AttributeDefinitions) {
     const value = ownProperty(item, AttributeName);
     if (value && (kindOf(value) !== AttributeType || value.S === '' || value.B === ''))
@@ -118,7 +118,7 @@ export function checkIndexed({ definition }: Table, item: Item): void {
 }
 
 /** The table description that DescribeTable returns. */
-export function describe(table: Table, arn: string, ItemCount: number): OutputMap {
+export function describe(table: EmulatedTable, arn: string, ItemCount: number): OutputMap {
   const { GlobalSecondaryIndexes, LocalSecondaryIndexes, BillingMode, ProvisionedThroughput, ...rest } =
     table.definition;
   const { Tags: _, SSESpecification: __, TableClass, ...unchanged } = rest;
@@ -126,7 +126,7 @@ export function describe(table: Table, arn: string, ItemCount: number): OutputMa
     NumberOfDecreasesToday: 0,
     ...(ProvisionedThroughput ?? { ReadCapacityUnits: 0, WriteCapacityUnits: 0 }),
   };
-  const indexes = (definitions: Definition['GlobalSecondaryIndexes']) =>
+  const indexes = (definitions: TableDefinition['GlobalSecondaryIndexes']) =>
     definitions.length === 0
       ? undefined
       : definitions.map((index) => ({ ...index, IndexStatus: 'ACTIVE', IndexArn: `${arn}/index/${index.IndexName}` }));

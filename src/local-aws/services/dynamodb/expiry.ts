@@ -1,5 +1,5 @@
 import type { Clock } from '../../../base/clock.ts';
-import { type StorageKey, storageKeyOf, type Table } from './definition.ts';
+import { type StorageKey, storageKeyOf, type EmulatedTable } from './definition.ts';
 import type { TableStore } from './table-store.ts';
 import { ownProperty } from './value.ts';
 
@@ -9,7 +9,7 @@ const SCAN_INTERVAL_MS = 3_600_000;
 const MAX_EXPIRED_AGE_MS = 5 * 365 * 86_400_000;
 
 /** Deletes expired items. Called on every write, so tables need no timers. */
-export function createExpiry(store: TableStore, clock: Clock): (table: Table) => void {
+export function createExpiry(store: TableStore, clock: Clock): (table: EmulatedTable) => void {
   /** The time of the last scan, by table ID. */
   const lastScans = new Map<number, number>();
   return (table) => {

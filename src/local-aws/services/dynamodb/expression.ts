@@ -8,21 +8,21 @@ import {
   type Term,
   UPDATE_FUNCTIONS,
 } from './operators.ts';
-import { hasConflictingPaths, type Path } from './path.ts';
+import { hasConflictingPaths, type AttributePath } from './path.ts';
 import { RESERVED_WORDS } from './reserved.ts';
 import { type Item, ownProperty, validationException } from './value.ts';
 
 /** One action of an update expression. `operand` is null for REMOVE. */
 export interface UpdateAction {
   readonly verb: 'SET' | 'REMOVE' | 'ADD' | 'DELETE';
-  readonly path: Path;
+  readonly path: AttributePath;
   readonly operand: Term | null;
 }
 
 /** Parses the expressions of one request. */
 export interface Expressions {
   condition(text: string): Term;
-  paths(text: string): readonly Path[];
+  paths(text: string): readonly AttributePath[];
   update(text: string): readonly UpdateAction[];
   /** Call this last. Throws if any attribute name or value was not used by an expression. */
   assertAllUsed(): void;
@@ -74,7 +74,7 @@ export function createExpressions(names: Readonly<Record<string, string>> = {}, 
         throw validationException(`${token} is a reserved word: use an expression attribute name (#name)`);
       return token;
     }
-    function path(): Path {
+    function path(): AttributePath {
       const steps: (string | number)[] = [name()];
       for (;;) {
         if (skip('.')) steps.push(name());
@@ -152,7 +152,7 @@ export function createExpressions(names: Readonly<Record<string, string>> = {}, 
     };
   }
 
-  const assertDisjoint = <T extends readonly Path[]>(paths: T): T => {
+  const assertDisjoint = <T extends readonly AttributePath[]>(paths: T): T => {
     if (hasConflictingPaths(paths)) throw validationException('Two paths of an expression overlap');
     return paths;
   };

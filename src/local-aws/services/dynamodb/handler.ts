@@ -5,7 +5,7 @@ import { ServiceError } from '../../protocol/service.ts';
 import type { ResourceHandler, ResourceHandlers } from '../../template/handler.ts';
 import { textAt } from '../../template/json.ts';
 import type { HandlerResult } from '../../template/stack.ts';
-import { checkDefinition, type Definition, definitionSchema } from './definition.ts';
+import { checkDefinition, type TableDefinition, definitionSchema } from './definition.ts';
 import type { TableStore } from './table-store.ts';
 
 /** Resource handlers for `AWS::DynamoDB::Table`. */
@@ -49,7 +49,7 @@ export function tableHandlers(store: TableStore, clock: Clock): ResourceHandlers
   };
 }
 
-const keyTypes = ({ KeySchema, AttributeDefinitions }: Definition): string =>
+const keyTypes = ({ KeySchema, AttributeDefinitions }: TableDefinition): string =>
   String(
     KeySchema.map(
       (key) => AttributeDefinitions.find((attribute) => attribute.AttributeName === key.AttributeName)?.AttributeType,

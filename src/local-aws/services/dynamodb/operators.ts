@@ -1,10 +1,10 @@
 import { isSameJson } from '../../../model/same-json.ts';
-import type { Path } from './path.ts';
-import { compare, type Kind, kindOf, type Value, validationException } from './value.ts';
+import type { AttributePath } from './path.ts';
+import { compare, type ValueKind, kindOf, type Value, validationException } from './value.ts';
 
 /** A node of an expression's syntax tree. */
 export type Term =
-  | { readonly op: 'path'; readonly path: Path }
+  | { readonly op: 'path'; readonly path: AttributePath }
   | { readonly op: 'value'; readonly value: Value }
   | OperatorTerm;
 export interface OperatorTerm {
@@ -46,9 +46,9 @@ export const isBooleanTerm = ({ op }: Term): boolean =>
   (PRECEDENCE[op] ?? 5) < 5 || Object.hasOwn(BOOLEAN_FUNCTIONS, op);
 
 /** The value types that each operator accepts. Unlisted operators accept any type. */
-const ORDERED: readonly Kind[] = ['S', 'N', 'B'];
-const SETS: readonly Kind[] = ['SS', 'NS', 'BS'];
-const OPERAND_TYPES: Readonly<Record<string, readonly Kind[]>> = {
+const ORDERED: readonly ValueKind[] = ['S', 'N', 'B'];
+const SETS: readonly ValueKind[] = ['SS', 'NS', 'BS'];
+const OPERAND_TYPES: Readonly<Record<string, readonly ValueKind[]>> = {
   '<': ORDERED,
   '<=': ORDERED,
   '>': ORDERED,

@@ -1,11 +1,11 @@
 import type { OutputMap } from '../../protocol/service.ts';
-import { indexOf, keysOf, type StorageKey, storageKeyOf, type Table } from './definition.ts';
+import { indexOf, keysOf, type StorageKey, storageKeyOf, type EmulatedTable } from './definition.ts';
 import { matchesCondition } from './evaluate.ts';
 import { createExpressions } from './expression.ts';
 import type { Term } from './operators.ts';
-import { type Path, project } from './path.ts';
-import type { Request } from './requests.ts';
-import type { Range, TableStore } from './table-store.ts';
+import { type AttributePath, project } from './path.ts';
+import type { TableRequest } from './requests.ts';
+import type { ItemRange, TableStore } from './table-store.ts';
 import { type Item, ownProperty, sizeOf, sortableText, type Value, validationException } from './value.ts';
 import { exactStorageKeyOf } from './writes.ts';
 
@@ -20,7 +20,7 @@ interface GetOptions {
 /** Parses the projection of a get request, and returns a function that gets one item. */
 export function prepareGet(
   store: TableStore,
-  table: Table,
+  table: EmulatedTable,
   { ProjectionExpression, ExpressionAttributeNames }: GetOptions,
 ) {
   const expressions = createExpressions(ExpressionAttributeNames);
@@ -32,11 +32,11 @@ export function prepareGet(
   };
 }
 
-type QueryOrScanRequest = Request<'Scan'> &
-  Partial<Pick<Request<'Query'>, 'KeyConditionExpression' | 'ScanIndexForward'>>;
+type QueryOrScanRequest = TableRequest<'Scan'> &
+  Partial<Pick<TableRequest<'Query'>, 'KeyConditionExpression' | 'ScanIndexForward'>>;
 
 /** Runs a Query, or a Scan if there is no key condition. */
-export function queryOrScan(store: TableStore, table: Table, request: QueryOrScanRequest): OutputMap {
+export function queryOrScan(store: TableStore, table: EmulatedTable, request: QueryOrScanRequest): OutputMap {
   const {
     IndexName,
     KeyConditionExpression,
@@ -102,8 +102,8 @@ interface ReadRange {
   readonly isBackward: boolean;
 }
 
-function itemsOf(store: TableStore, table: Table, { partition, start, isBackward }: ReadRange): Iterable<Item> {
-  const range: Range = {
+function itemsOf(store: TableStore, table: EmulatedTable, { partition, start, isBackward }: ReadRange): Iterable<Item> {
+  const range: ItemRange = {
     isBackward,
     ...(partition ? { pk: sortableText(partition) ?? '' } : {}),
     ...(start ? { after: exactStorageKeyOf(table, start) } : {}),
@@ -114,7 +114,7 @@ function itemsOf(store: TableStore, table: Table, { partition, start, isBackward
 /** Indexes are not stored: each request sorts the table by the index keys. Items that lack an index key are skipped. */
 function itemsOfIndex(
   store: TableStore,
-  table: Table,
+  table: EmulatedTable,
   index: string,
   { start, isBackward }: ReadRange,
 ): readonly Item[] {
@@ -137,7 +137,7 @@ function itemsOfIndex(
 }
 
 /** The attributes projected into an index, or null for all. */
-function projectedAttributesOf(table: Table, index: string): readonly Path[] | null {
+function projectedAttributesOf(table: EmulatedTable, index: string): readonly AttributePath[] | null {
   const { ProjectionType, NonKeyAttributes = [] } = indexOf(table.definition, index).Projection;
   if (ProjectionType === 'ALL') return null;
   return [...keysOf(table), ...keysOf(table, index), ...NonKeyAttributes].map((name) => [name]);

@@ -136,4 +136,4 @@ export const REQUESTS = {
   Scan: z.strictObject(queryAndScanFields),
 };
 
-export type Request<Name extends keyof typeof REQUESTS> = z.output<(typeof REQUESTS)[Name]>;
+export type TableRequest<Name extends keyof typeof REQUESTS> = z.output<(typeof REQUESTS)[Name]>;

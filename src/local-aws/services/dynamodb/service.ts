@@ -1,23 +1,23 @@
 import type { Clock } from '../../../base/clock.ts';
 import { sha256 } from '../../../model/hash.ts';
 import { readInput } from '../../protocol/read-input.ts';
-import { type Caller, type OutputMap, type Service, ServiceError } from '../../protocol/service.ts';
+import { type AwsCaller, type OutputMap, type AwsService, ServiceError } from '../../protocol/service.ts';
 import { changeDefinition } from './change-definition.ts';
-import { checkDefinition, describe, type Table } from './definition.ts';
+import { checkDefinition, describe, type EmulatedTable } from './definition.ts';
 import { createExpiry } from './expiry.ts';
 import { prepareGet, queryOrScan } from './reads.ts';
-import { REQUESTS, type Request } from './requests.ts';
+import { REQUESTS, type TableRequest } from './requests.ts';
 import type { TableStore } from './table-store.ts';
 import { type Item, validationException } from './value.ts';
 import { assertDistinctItems, exactStorageKeyOf, prepareWrite, returnedAttributesOf, runAll } from './writes.ts';
 
 type Name = keyof typeof REQUESTS;
-type Actions = { readonly [name in Name]: (request: Request<name>) => OutputMap };
+type Actions = { readonly [name in Name]: (request: TableRequest<name>) => OutputMap };
 
 /** DynamoDB. Each request runs synchronously in one transaction, so requests are isolated from each other. */
-export function createTableService(store: TableStore, clock: Clock): Service {
+export function createTableService(store: TableStore, clock: Clock): AwsService {
   const expire = createExpiry(store, clock);
-  const handlerFor = (name: Name) => (input: unknown, caller: Caller) => {
+  const handlerFor = (name: Name) => (input: unknown, caller: AwsCaller) => {
     const request = readInput<unknown>(REQUESTS[name], input);
     const run = actions(store, clock, caller, expire)[name] as (request: unknown) => OutputMap;
     return store.atomic(() => run(request));
@@ -25,10 +25,10 @@ export function createTableService(store: TableStore, clock: Clock): Service {
   return Object.fromEntries((Object.keys(REQUESTS) as Name[]).map((name) => [name, handlerFor(name)]));
 }
 
-function actions(store: TableStore, clock: Clock, caller: Caller, expire: (table: Table) => void): Actions {
-  const arnOf = ({ definition }: Pick<Table, 'definition'>): string =>
+function actions(store: TableStore, clock: Clock, caller: AwsCaller, expire: (table: EmulatedTable) => void): Actions {
+  const arnOf = ({ definition }: Pick<EmulatedTable, 'definition'>): string =>
     `arn:aws:dynamodb:${caller.region}:${caller.account}:table/${definition.TableName}`;
-  const find = (name: string): Table => {
+  const find = (name: string): EmulatedTable => {
     const table = store.tables(caller).find(({ definition }) => definition.TableName === name);
     if (!table) throw new ServiceError('ResourceNotFoundException', `Table ${name} does not exist`);
     return table;
@@ -37,12 +37,12 @@ function actions(store: TableStore, clock: Clock, caller: Caller, expire: (table
     const table = find(name);
     return describe(table, arnOf(table), store.count(table));
   };
-  const save = (table: Omit<Table, 'id'>): OutputMap => {
+  const save = (table: Omit<EmulatedTable, 'id'>): OutputMap => {
     checkDefinition(table.definition);
     store.save(caller, table);
     return { TableDescription: describeTable(table.definition.TableName) };
   };
-  const findToWrite = (name: string): Table => {
+  const findToWrite = (name: string): EmulatedTable => {
     const table = find(name);
     expire(table);
     return table;

@@ -1,10 +1,10 @@
 import type { Database } from 'better-sqlite3';
-import type { Caller } from '../../protocol/service.ts';
-import type { StorageKey, Table } from './definition.ts';
+import type { AwsCaller } from '../../protocol/service.ts';
+import type { StorageKey, EmulatedTable } from './definition.ts';
 import type { Item } from './value.ts';
 
 /** Selects and orders items. */
-export interface Range {
+export interface ItemRange {
   /** Only items in this partition. */
   readonly pk?: string;
   /** Only items after this key. */
@@ -16,18 +16,18 @@ export interface Range {
 export interface TableStore {
   /** Runs `work` in a transaction, which is rolled back if `work` throws. */
   atomic<T>(work: () => T): T;
-  tables(caller: Caller): readonly Table[];
+  tables(caller: AwsCaller): readonly EmulatedTable[];
   /** Creates a table, or updates the table with the same name. */
-  save(caller: Caller, table: Omit<Table, 'id'>): void;
+  save(caller: AwsCaller, table: Omit<EmulatedTable, 'id'>): void;
   /** Deletes a table and its items. */
-  drop(table: Table): void;
-  get(table: Table, key: StorageKey): Item | undefined;
+  drop(table: EmulatedTable): void;
+  get(table: EmulatedTable, key: StorageKey): Item | undefined;
   /** @param item undefined deletes the item */
-  put(table: Table, key: StorageKey, item: Item | undefined): void;
-  count(table: Table): number;
-  scan(table: Table, range: Range): Iterable<Item>;
+  put(table: EmulatedTable, key: StorageKey, item: Item | undefined): void;
+  count(table: EmulatedTable): number;
+  scan(table: EmulatedTable, range: ItemRange): Iterable<Item>;
   /** The request that previously used this token. Returns null for a new token, and records it. */
-  requestOf(token: string, request: string, caller: Caller, now: number): string | null;
+  requestOf(token: string, request: string, caller: AwsCaller, now: number): string | null;
 }
 
 const SCHEMA = `

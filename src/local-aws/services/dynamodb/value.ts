@@ -19,7 +19,7 @@ export type Value = {
   readonly BS?: readonly string[];
 };
 export type Item = { readonly [attribute: string]: Value };
-export type Kind = keyof Value;
+export type ValueKind = keyof Value;
 
 export const validationException = (message: string): ServiceError => new ServiceError('ValidationException', message);
 
@@ -44,7 +44,7 @@ const setParser =
     return entries.size === input.length && !entries.has(undefined) ? [...entries].sort() : undefined;
   };
 
-const VALUE_PARSERS: Readonly<Record<Kind, ValueParser>> = {
+const VALUE_PARSERS: Readonly<Record<ValueKind, ValueParser>> = {
   S: parseString,
   N: parseNumber,
   B: parseBinary,
@@ -61,7 +61,7 @@ function readValue(input: unknown, depth: number): Value {
   if (depth > MAX_NESTING_DEPTH) throw validationException(`An item may have at most ${MAX_NESTING_DEPTH} levels`);
   const [[kind, content] = [''], extraEntry] = Object.entries(input ?? {});
   const parsed =
-    Object.hasOwn(VALUE_PARSERS, kind) && !extraEntry ? VALUE_PARSERS[kind as Kind](content, depth) : undefined;
+    Object.hasOwn(VALUE_PARSERS, kind) && !extraEntry ? VALUE_PARSERS[kind as ValueKind](content, depth) : undefined;
   if (parsed === undefined)
     throw validationException(`Invalid attribute value: ${JSON.stringify(input)?.slice(0, 200)}`);
   return { [kind]: parsed };
@@ -77,7 +77,7 @@ export function readItem(input: unknown, depth = 0): Item {
 export const ownProperty = <T>(map: Readonly<Record<string, T>>, name: string): T | undefined =>
   Object.hasOwn(map, name) ? map[name] : undefined;
 
-export const kindOf = (value: Value): Kind => Object.keys(value)[0] as Kind;
+export const kindOf = (value: Value): ValueKind => Object.keys(value)[0] as ValueKind;
 
 /** Encodes a value as a string that preserves the sort order within its type. Null for types without an order. */
 export function sortableText({ S, N, B }: Value): string | null {

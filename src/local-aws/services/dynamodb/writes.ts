@@ -1,10 +1,10 @@
 import { type OutputMap, ServiceError } from '../../protocol/service.ts';
 import { changeItem } from './change-item.ts';
-import { checkIndexed, keysOf, type StorageKey, storageKeyOf, type Table } from './definition.ts';
+import { checkIndexed, keysOf, type StorageKey, storageKeyOf, type EmulatedTable } from './definition.ts';
 import { matchesCondition } from './evaluate.ts';
 import { createExpressions, type Expressions } from './expression.ts';
-import { type Path, project } from './path.ts';
-import type { Request } from './requests.ts';
+import { type AttributePath, project } from './path.ts';
+import type { TableRequest } from './requests.ts';
 import type { TableStore } from './table-store.ts';
 import { type Item, sizeOf, validationException } from './value.ts';
 
@@ -19,16 +19,16 @@ interface WriteResult {
   readonly before: Item | undefined;
   readonly after: Item | undefined;
   /** The paths that an update changed. */
-  readonly changed: readonly Path[];
+  readonly changed: readonly AttributePath[];
 }
 
-type Writes = Request<'TransactWriteItems'>['TransactItems'][number];
+type Writes = TableRequest<'TransactWriteItems'>['TransactItems'][number];
 type ConditionalWrite = Extract<Writes, { Put: unknown }>['Put'] | Extract<Writes, { Update: unknown }>['Update'];
 
 /** Amazon DynamoDB Developer Guide, "Quotas". */
 const MAX_ITEM_BYTES = 400 * 1_024;
 
-export function prepareWrite(store: TableStore, find: (name: string) => Table, request: Writes): Write {
+export function prepareWrite(store: TableStore, find: (name: string) => EmulatedTable, request: Writes): Write {
   if ('Put' in request) return prepare(request.Put, request.Put.Item, () => [() => request.Put.Item, []]);
   if ('Delete' in request) return prepare(request.Delete, request.Delete.Key, () => [() => undefined, []]);
   if ('ConditionCheck' in request)
@@ -49,8 +49,8 @@ export function prepareWrite(store: TableStore, find: (name: string) => Table, r
     key: Item,
     parseChange: (
       expressions: Expressions,
-      table: Table,
-    ) => readonly [(old: Item | undefined) => Item | undefined, readonly Path[]],
+      table: EmulatedTable,
+    ) => readonly [(old: Item | undefined) => Item | undefined, readonly AttributePath[]],
   ): Write {
     const table = find(params.TableName);
     const isPut = 'Put' in request;
@@ -81,7 +81,7 @@ export function prepareWrite(store: TableStore, find: (name: string) => Table, r
 const CONDITION_FAILED_CODE = 'ConditionalCheckFailedException';
 
 /** The key must contain only the key attributes. */
-export function exactStorageKeyOf(table: Table, key: Item): StorageKey {
+export function exactStorageKeyOf(table: EmulatedTable, key: Item): StorageKey {
   if (Object.keys(key).length !== keysOf(table).length)
     throw validationException("The key does not match the table's key schema");
   return storageKeyOf(table, key);
@@ -114,7 +114,7 @@ export function runAll(writes: readonly Write[]): void {
   throw new ServiceError('TransactionCanceledException', message, 400, { CancellationReasons: reasons });
 }
 
-type ReturnValues = Request<'UpdateItem'>['ReturnValues'];
+type ReturnValues = TableRequest<'UpdateItem'>['ReturnValues'];
 
 /** The attributes that `ReturnValues` requests. */
 export function returnedAttributesOf(

@@ -1,17 +1,17 @@
 import { generateKeyPairSync } from 'node:crypto';
 import type { Clock } from '../../../base/clock.ts';
 import { ok } from '../../../base/result.ts';
-import type { Caller } from '../../protocol/service.ts';
+import type { AwsCaller } from '../../protocol/service.ts';
 import type { Store } from '../../store.ts';
 import { noUpdate, type ResourceHandlers } from '../../template/handler.ts';
 import { textAt } from '../../template/json.ts';
 import type { StackResource } from '../../template/stack.ts';
 import { parametersIn } from '../ssm.ts';
 
-const publicKeysIn = (store: Store, caller: Caller) => store.collection<string>('key-pair', caller);
+const publicKeysIn = (store: Store, caller: AwsCaller) => store.collection<string>('key-pair', caller);
 
 /** The line for `authorized_keys`, or null if no stack has created a key pair with this name. */
-export const publicKeyOf = (store: Store, caller: Caller, name: string): string | null =>
+export const publicKeyOf = (store: Store, caller: AwsCaller, name: string): string | null =>
   publicKeysIn(store, caller).get(name);
 
 /** As on AWS, the private key of a generated key pair is in Parameter Store. Every generated key is an Ed25519 key. */

@@ -1,4 +1,4 @@
-import { type Caller, ServiceError } from '../../protocol/service.ts';
+import { type AwsCaller, ServiceError } from '../../protocol/service.ts';
 import type { Store } from '../../store.ts';
 
 /** The root EBS volume of an instance. Its data is the Docker volume with the same name, at `/var/lib/docker`. */
@@ -17,7 +17,7 @@ const KIND = 'root-disk';
 export const rootDiskIdOf = (instance: string): string => instance.replace(/^i-/, 'vol-');
 
 /** Only disks whose tags or attributes were changed after the launch are stored. */
-export const storedRootDisks = (store: Store, owner: Caller) => store.collection<RootDisk>(KIND, owner);
+export const storedRootDisks = (store: Store, owner: AwsCaller) => store.collection<RootDisk>(KIND, owner);
 
 /** Instance IDs are unique across accounts and regions. */
 export const keepsRootDisk = (store: Store, instance: string): boolean =>

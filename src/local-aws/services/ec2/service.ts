@@ -2,12 +2,12 @@ import type { Clock } from '../../../base/clock.ts';
 import type { Result } from '../../../base/result.ts';
 import { ON_CONTROLLER_HOST } from '../../../model/commands.ts';
 import { pageOf } from '../../protocol/page.ts';
-import { type Caller, type OutputMap, type Service, ServiceError } from '../../protocol/service.ts';
+import { type AwsCaller, type OutputMap, type AwsService, ServiceError } from '../../protocol/service.ts';
 import type { Store } from '../../store.ts';
 import { zonesOf } from '../../template/evaluate.ts';
 import { type JsonMap, jsonAt, listAt, ownProperty, textAt } from '../../template/json.ts';
 import type { StackResource } from '../../template/stack.ts';
-import type { Member } from '../autoscaling/group.ts';
+import type { GroupMember } from '../autoscaling/group.ts';
 import { specFor } from '../autoscaling/launch.ts';
 import { updateMember, withLost, withStarted } from '../autoscaling/lifecycle.ts';
 import type { GroupReconciler } from '../autoscaling/reconciler.ts';
@@ -19,9 +19,9 @@ import { ROOT_DEVICE, type RootDisk, rootDiskIdOf, storedRootDisks } from './roo
 import { volumeActions } from './volume-actions.ts';
 
 interface Ec2Options {
-  reconcilerOf(caller: Caller): GroupReconciler;
+  reconcilerOf(caller: AwsCaller): GroupReconciler;
   /** The resources of all stacks. */
-  resourcesIn(caller: Caller): readonly StackResource[];
+  resourcesIn(caller: AwsCaller): readonly StackResource[];
   readonly instances: Machines & PowerAndDisks;
   readonly store: Store;
   readonly clock: Clock;
@@ -48,12 +48,12 @@ interface Instance {
   /** The instance's Auto Scaling group, or null. */
   readonly group: string | null;
   /** Omitted for an instance that is a resource of a stack. */
-  readonly member?: Member;
+  readonly member?: GroupMember;
 }
 
 /** The small subset of Amazon EC2 that swarm clients use, mainly to list instances. */
-export function ec2({ reconcilerOf, resourcesIn, instances, store, clock }: Ec2Options): Service {
-  function listInstances(caller: Caller): readonly Instance[] {
+export function ec2({ reconcilerOf, resourcesIn, instances, store, clock }: Ec2Options): AwsService {
+  function listInstances(caller: AwsCaller): readonly Instance[] {
     const { context, list } = reconcilerOf(caller);
     const members = list().flatMap((group) =>
       group.members.map((member) => ({
@@ -82,7 +82,7 @@ export function ec2({ reconcilerOf, resourcesIn, instances, store, clock }: Ec2O
   }
 
   /** The instances with these IDs, or all instances if `ids` is empty. */
-  function instancesById(caller: Caller, ids: readonly string[]): readonly Instance[] {
+  function instancesById(caller: AwsCaller, ids: readonly string[]): readonly Instance[] {
     const allInstances = listInstances(caller);
     const unknownId = ids.find((id) => !allInstances.some((instance) => instance.id === id));
     if (unknownId)
@@ -91,7 +91,7 @@ export function ec2({ reconcilerOf, resourcesIn, instances, store, clock }: Ec2O
   }
 
   /** The instances that a request names. Rejects those that are resources of a stack. */
-  function membersIn(input: JsonMap, caller: Caller) {
+  function membersIn(input: JsonMap, caller: AwsCaller) {
     const requested = instancesById(
       caller,
       stringListIn(ownProperty(input, 'InstanceId')) ?? [textAt(input, 'InstanceId')],
@@ -105,12 +105,12 @@ export function ec2({ reconcilerOf, resourcesIn, instances, store, clock }: Ec2O
     });
   }
 
-  const rootDiskOf = (caller: Caller, { id, spec }: Instance): RootDisk =>
+  const rootDiskOf = (caller: AwsCaller, { id, spec }: Instance): RootDisk =>
     storedRootDisks(store, caller).get(rootDiskIdOf(id)) ?? {
       ...{ id: rootDiskIdOf(id), instance: id, zone: spec.zone, sizeGiB: 8, tags: {}, deleteOnTermination: true },
       ...spec.rootDisk,
     };
-  const attachedDisks = (caller: Caller): readonly RootDisk[] =>
+  const attachedDisks = (caller: AwsCaller): readonly RootDisk[] =>
     listInstances(caller).flatMap((instance) => (instance.state === 'terminated' ? [] : rootDiskOf(caller, instance)));
 
   return {
@@ -288,13 +288,13 @@ const transitions = (instances: readonly Instance[], next: State): OutputMap => 
   })),
 });
 
-function stateOf({ isRunning, isStopped, startedAt, state }: Member): State {
+function stateOf({ isRunning, isStopped, startedAt, state }: GroupMember): State {
   if (startedAt === null && state === 'Pending') return 'pending';
   if (!isRunning) return isStopped && state !== 'Terminated' ? 'stopped' : 'terminated';
   return state === 'Terminating' || state === 'Terminating:Proceed' ? 'shutting-down' : 'running';
 }
 
-const describeRetirement = ({ notBefore, isCompleted }: NonNullable<Member['retirement']>): OutputMap => ({
+const describeRetirement = ({ notBefore, isCompleted }: NonNullable<GroupMember['retirement']>): OutputMap => ({
   code: 'instance-stop',
   description: `${isCompleted ? '[Completed] ' : ''}The instance is running on degraded hardware`,
   notBefore,

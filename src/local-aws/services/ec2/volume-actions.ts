@@ -1,4 +1,4 @@
-import { type Caller, type OutputMap, type Service, ServiceError } from '../../protocol/service.ts';
+import { type AwsCaller, type OutputMap, type AwsService, ServiceError } from '../../protocol/service.ts';
 import type { Store } from '../../store.ts';
 import { listAt, textAt } from '../../template/json.ts';
 import { filterIn } from './filters.ts';
@@ -8,13 +8,13 @@ import { ROOT_DEVICE, type RootDisk, requireDisk, storedRootDisks } from './root
 interface VolumeOptions {
   readonly store: Store;
   /** The root disks of the instances that are not terminated. */
-  attachedDisks(caller: Caller): readonly RootDisk[];
+  attachedDisks(caller: AwsCaller): readonly RootDisk[];
   deleteDisk(volume: string, signal: AbortSignal): Promise<void>;
 }
 
 /** The EBS actions of EC2. They cover only root disks, including those that outlived their instances. */
-export function volumeActions({ store, attachedDisks, deleteDisk }: VolumeOptions): Service {
-  function listDisks(caller: Caller) {
+export function volumeActions({ store, attachedDisks, deleteDisk }: VolumeOptions): AwsService {
+  function listDisks(caller: AwsCaller) {
     const attached = attachedDisks(caller);
     const kept = storedRootDisks(store, caller)
       .list()

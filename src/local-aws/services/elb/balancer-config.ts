@@ -1,7 +1,7 @@
 import { listAt, textAt } from '../../template/json.ts';
 import type { StackResource } from '../../template/stack.ts';
 import { CLASSIC, isTls, listenersOf, type Pool, poolsIn, type Routing } from './listeners.ts';
-import type { Condition, FixedResponse } from './rules.ts';
+import type { RuleCondition, FixedResponse } from './rules.ts';
 
 /** The account state that load balancers depend on. */
 export interface BalancerContext {
@@ -11,10 +11,10 @@ export interface BalancerContext {
    * The in-service instances that Auto Scaling groups have registered with a classic load balancer (by name) or a
    * target group (by ARN).
    */
-  membersOf(ref: string): readonly Member[];
+  membersOf(ref: string): readonly BackendServer[];
 }
 
-export interface Member {
+export interface BackendServer {
   /** For example `i-0a1b…`. */
   readonly id: string;
   readonly address: string;
@@ -29,17 +29,17 @@ interface Target {
 }
 
 /** How a connection or request is routed. */
-interface Route {
+interface ListenerRoute {
   readonly targets: readonly string[];
   /** A fixed response. Undefined if a target responds. */
   readonly reply?: FixedResponse | undefined;
 }
 
-interface ListenerConfig extends Route {
+interface ListenerConfig extends ListenerRoute {
   readonly isTls: boolean;
   readonly asksAll: boolean;
   /** Omitted if connections are forwarded without inspecting their content. */
-  readonly rules?: readonly (Condition & Route)[];
+  readonly rules?: readonly (RuleCondition & ListenerRoute)[];
 }
 
 /** The configuration that manifests/instances/balancer.py reads. */
@@ -66,7 +66,7 @@ export function configOf(balancer: StackResource, context: BalancerContext): Bal
   const endpointsOf = (pool: Pool): readonly string[] => targetsOf(pool, context).map(({ endpoint }) => endpoint);
   // Classic balancers refuse connections when no target is healthy.
   const asksAll = balancer.type !== CLASSIC;
-  const routeOf = ({ pools, reply }: Routing): Route => ({ targets: pools.flatMap(endpointsOf), reply });
+  const routeOf = ({ pools, reply }: Routing): ListenerRoute => ({ targets: pools.flatMap(endpointsOf), reply });
   return {
     listeners: Object.fromEntries(
       listeners.map((listener) => {

@@ -2,7 +2,7 @@ import type { Clock } from '../../../base/clock.ts';
 import { withTimeout } from '../../../base/limit.ts';
 import type { Engine } from '../../../docker/engine.ts';
 import { tryEngineCall } from '../../../docker/problems.ts';
-import type { Caller, Service } from '../../protocol/service.ts';
+import type { AwsCaller, AwsService } from '../../protocol/service.ts';
 import type { ResourceHandlers } from '../../template/handler.ts';
 import { type BalancerContext, configOf } from './balancer-config.ts';
 import { createForwarders } from './forwarders.ts';
@@ -16,13 +16,13 @@ interface BalancersOptions {
   /** Resolves with the name of a Docker image that has Python, once the image is available. */
   image(signal: AbortSignal): Promise<string>;
   /** All accounts and regions that may have load balancers. */
-  owners(): readonly Caller[];
-  contextOf(owner: Caller): BalancerContext;
+  owners(): readonly AwsCaller[];
+  contextOf(owner: AwsCaller): BalancerContext;
 }
 
 interface Balancers {
   readonly handlers: ResourceHandlers;
-  readonly service: Service;
+  readonly service: AwsService;
   /** After closing, load balancers keep running with their current targets. */
   close(): Promise<void>;
 }

@@ -7,7 +7,7 @@ import { withHighestFreeAddress } from '../ec2/addresses.ts';
 import type { BalancerConfig } from './balancer-config.ts';
 
 /** Identifies a load balancer's container. */
-export interface ContainerRef {
+export interface BalancerContainerRef {
   /** Container name. */
   readonly name: string;
   /** Docker network name. */
@@ -17,7 +17,7 @@ export interface ContainerRef {
 /** Proxy containers, which keep forwarding connections after skep exits. */
 export interface Forwarders {
   /** Starts a load balancer unless it is already running. A new one has no listeners yet. @returns its address */
-  run(container: ContainerRef, signal: AbortSignal): Promise<string>;
+  run(container: BalancerContainerRef, signal: AbortSignal): Promise<string>;
   configure(balancer: string, config: BalancerConfig, signal: AbortSignal): Promise<void>;
   /** The healthy targets, such as `10.0.0.3:80`. */
   healthy(balancer: string, signal: AbortSignal): Promise<readonly string[]>;
@@ -28,7 +28,7 @@ export interface Forwarders {
    *   immutable.
    * @returns the port on 127.0.0.1, or null if none is free
    */
-  publish(publisher: string, port: number, to: ContainerRef, signal: AbortSignal): Promise<number | null>;
+  publish(publisher: string, port: number, to: BalancerContainerRef, signal: AbortSignal): Promise<number | null>;
   /** The containers that publish a load balancer's ports. */
   publishersOf(balancer: string, signal: AbortSignal): Promise<readonly string[]>;
   remove(name: string, signal: AbortSignal): Promise<void>;
@@ -76,7 +76,7 @@ export function createForwarders(
 
   /** The container's address must survive a Docker restart, because stack outputs and instance user data contain it. */
   async function start(
-    { name, network }: ContainerRef,
+    { name, network }: BalancerContainerRef,
     config: BalancerConfig,
     signal: AbortSignal,
     body = {},
@@ -103,7 +103,7 @@ export function createForwarders(
     return withHighestFreeAddress(engine, { name, network }, run, signal);
   }
 
-  async function addressOf({ name, network }: ContainerRef, signal: AbortSignal): Promise<string> {
+  async function addressOf({ name, network }: BalancerContainerRef, signal: AbortSignal): Promise<string> {
     const state = await inspect(name, signal);
     return state?.NetworkSettings.Networks[network]?.IPAddress ?? '';
   }

@@ -1,13 +1,13 @@
 import { fail, ok, type Result } from '../../../base/result.ts';
 import { tryEngineCall } from '../../../docker/problems.ts';
-import type { Caller } from '../../protocol/service.ts';
+import type { AwsCaller } from '../../protocol/service.ts';
 import type { HandlerOperation, ResourceHandler, ResourceHandlers } from '../../template/handler.ts';
 import { listAt, textAt } from '../../template/json.ts';
 import type { StackResource } from '../../template/stack.ts';
 import { imageProblemOf } from '../ec2/images.ts';
 import { withProblemMessage } from '../ec2/instances.ts';
 import { type BalancerContext, find, vpcOf } from './balancer-config.ts';
-import { type ContainerRef, candidateHostPorts, type Forwarders } from './forwarders.ts';
+import { type BalancerContainerRef, candidateHostPorts, type Forwarders } from './forwarders.ts';
 import { BALANCER, CLASSIC, isUdp, LISTENER, type Listener, listenersOf } from './listeners.ts';
 import { RULE, unsupportedActions, unsupportedConditions } from './rules.ts';
 
@@ -16,7 +16,7 @@ export const nameOf = ({ type, key }: StackResource): string =>
   `${type === LISTENER ? 'listener' : 'balancer'}-${key.slice(0, 17)}`;
 
 /** A load balancer outside any VPC uses Docker's default bridge network. */
-const containerOf = (balancer: StackResource, context: BalancerContext): ContainerRef => ({
+const containerOf = (balancer: StackResource, context: BalancerContext): BalancerContainerRef => ({
   name: nameOf(balancer),
   network: vpcOf(balancer, context) || 'bridge',
 });
@@ -28,7 +28,7 @@ const containerOf = (balancer: StackResource, context: BalancerContext): Contain
  */
 export function balancerHandlers(
   forwarders: Forwarders,
-  contextOf: (owner: Caller) => BalancerContext,
+  contextOf: (owner: AwsCaller) => BalancerContext,
   onStarted: (balancer: string) => void,
 ): ResourceHandlers {
   const run: ResourceHandler['create'] = async (resource, signal, context) => {

@@ -1,6 +1,6 @@
 import { type Json, type JsonMap, listAt, textAt } from '../../template/json.ts';
 import type { StackResource } from '../../template/stack.ts';
-import { type Condition, type FixedResponse, fixedResponseIn, rulesOf } from './rules.ts';
+import { type RuleCondition, type FixedResponse, fixedResponseIn, rulesOf } from './rules.ts';
 
 /** The model shared by classic and v2 load balancers. */
 
@@ -9,7 +9,7 @@ export interface Listener extends Routing {
   readonly port: number;
   readonly protocol: string;
   /** In evaluation order. */
-  readonly rules: readonly (Condition & Routing)[];
+  readonly rules: readonly (RuleCondition & Routing)[];
 }
 
 /** How connections or requests are routed. */

@@ -11,13 +11,13 @@ export interface FixedResponse {
 }
 
 /** Patterns with `*` and `?` wildcards, one of which must match. An empty list matches every request. */
-export interface Condition {
+export interface RuleCondition {
   readonly hosts: readonly string[];
   readonly paths: readonly string[];
 }
 
 /** An Application Load Balancer rule, which overrides the listener's default actions for matching requests. */
-interface Rule extends Condition {
+interface Rule extends RuleCondition {
   readonly actions: readonly Json[];
 }
 

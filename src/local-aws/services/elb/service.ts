@@ -1,4 +1,4 @@
-import { type Caller, type OutputMap, type Service, ServiceError } from '../../protocol/service.ts';
+import { type AwsCaller, type OutputMap, type AwsService, ServiceError } from '../../protocol/service.ts';
 import { type JsonMap, listAt, textAt } from '../../template/json.ts';
 import type { StackResource } from '../../template/stack.ts';
 import { type BalancerContext, targetsOf, vpcOf } from './balancer-config.ts';
@@ -17,7 +17,7 @@ import {
 } from './listeners.ts';
 
 /** The read actions of Elastic Load Balancing. */
-export function loadBalancing(forwarders: Forwarders, contextOf: (owner: Caller) => BalancerContext): Service {
+export function loadBalancing(forwarders: Forwarders, contextOf: (owner: AwsCaller) => BalancerContext): AwsService {
   async function healthIn(pool: Pool, context: BalancerContext, signal: AbortSignal) {
     const { resources } = context;
     const routesToPool = (balancer: StackResource): boolean =>

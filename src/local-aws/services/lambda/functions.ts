@@ -7,7 +7,7 @@ import { ensureContainerExists, removeContainer, startContainer } from '../../..
 import type { Engine } from '../../../docker/engine.ts';
 import { createExecStream } from '../../../docker/exec-stream.ts';
 import { keyOf } from '../../protocol/caller.ts';
-import type { Caller } from '../../protocol/service.ts';
+import type { AwsCaller } from '../../protocol/service.ts';
 import { withHighestFreeAddress } from '../ec2/addresses.ts';
 import type { Body } from '../ec2/container-configs.ts';
 import { type GuestListener, startGuestSession } from '../ec2/guest-protocol.ts';
@@ -45,7 +45,7 @@ export interface Functions {
     container: string,
     lambda: InlineFunction,
     event: Readonly<Record<string, unknown>>,
-    owner: Caller,
+    owner: AwsCaller,
     signal: AbortSignal,
   ): Promise<InvocationResult>;
   /** Resolves once all containers are removed, including those of aborted invocations. */
@@ -146,7 +146,7 @@ const bodyOf = ({ vpc }: InlineFunction): Body => ({
   HostConfig: { NetworkMode: vpc || 'none', CapAdd: vpc ? ['NET_ADMIN'] : [], LogConfig: { Type: 'none' } },
 });
 
-const environmentOf = ({ name, memoryMb, handler, variables }: InlineFunction, { account, region }: Caller) => ({
+const environmentOf = ({ name, memoryMb, handler, variables }: InlineFunction, { account, region }: AwsCaller) => ({
   AWS_ENDPOINT_URL: `http://${RUNTIME_ADDRESS}`,
   AWS_REGION: region,
   AWS_DEFAULT_REGION: region,

@@ -1,15 +1,15 @@
 import { STACK_LABEL } from '../../../model/stack.ts';
 import { composeService } from './compose-service.ts';
-import { createDeclarations, type Fields, nonEmpty, omitUndefined } from './declarations.ts';
+import { createDeclarations, type ComposeEntry, nonEmpty, omitUndefined } from './declarations.ts';
 import type { LiveService, LiveSwarm } from './live-swarm.ts';
 
 /** A compose file before serialization. Values are literal: `$` is not escaped yet. */
 export interface ComposeFile {
-  readonly services: Readonly<Record<string, Fields>>;
-  readonly networks?: Readonly<Record<string, Fields | null>>;
-  readonly volumes?: Readonly<Record<string, Fields | null>>;
-  readonly secrets?: Readonly<Record<string, Fields | null>>;
-  readonly configs?: Readonly<Record<string, Fields | null>>;
+  readonly services: Readonly<Record<string, ComposeEntry>>;
+  readonly networks?: Readonly<Record<string, ComposeEntry | null>>;
+  readonly volumes?: Readonly<Record<string, ComposeEntry | null>>;
+  readonly secrets?: Readonly<Record<string, ComposeEntry | null>>;
+  readonly configs?: Readonly<Record<string, ComposeEntry | null>>;
 }
 
 /** Running services that go into one compose file. */
@@ -37,10 +37,10 @@ export function stacksIn({ services }: LiveSwarm): readonly LiveStack[] {
 export function composeFile({ name, isStack, services }: LiveStack, swarm: LiveSwarm): ComposeFile {
   const names = createDeclarations(name, swarm);
   const serviceEntries = services
-    .map(({ Spec }): readonly [string, Fields] => {
+    .map(({ Spec }): readonly [string, ComposeEntry] => {
       const key = isStack ? Spec.Name.slice(name.length + 1) : Spec.Name;
       const service = composeService(key, Spec, names);
-      return [key, isStack ? service : (withoutEmpty(service) as Fields)];
+      return [key, isStack ? service : (withoutEmpty(service) as ComposeEntry)];
     })
     .sort(([a], [b]) => (a < b ? -1 : 1));
   const { networks, ...others } = names.all();

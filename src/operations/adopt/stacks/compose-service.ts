@@ -5,14 +5,14 @@ import { excludedNodesOf, withSurge } from '../../../model/policy/surge.ts';
 import { isSameJson } from '../../../model/same-json.ts';
 import { STACK_IMAGE_LABEL } from '../../../model/stack.ts';
 import { LABEL } from '../../../model/swarm/labels.ts';
-import { type Declarations, type Fields, nonEmpty, omitUndefined, withoutStackLabel } from './declarations.ts';
+import { type Declarations, type ComposeEntry, nonEmpty, omitUndefined, withoutStackLabel } from './declarations.ts';
 import type { FileReference, MountSpec, PortSpec, ServiceSpec, UpdateSpec } from './live-swarm.ts';
 
 /**
  * Converts a running service to a compose service, omitting Docker's defaults and whatever skep added. The conversion
  * can be lossy, which only a comparison with the running service detects. Pure.
  */
-export function composeService(key: string, spec: ServiceSpec, names: Declarations): Fields {
+export function composeService(key: string, spec: ServiceSpec, names: Declarations): ComposeEntry {
   const { TaskTemplate: task } = spec;
   const { ContainerSpec: container = {}, LogDriver } = task;
   const { Healthcheck: health, DNSConfig: dns, Privileges } = container;
@@ -105,7 +105,7 @@ function deployOf({
   UpdateConfig,
   RollbackConfig,
   TaskTemplate,
-}: ServiceSpec): Fields {
+}: ServiceSpec): ComposeEntry {
   const { Resources: { Limits, Reservations } = {}, RestartPolicy: restart, Placement: placement = {} } = TaskTemplate;
   const userDefined = userLabelsAndConstraints(Labels ?? {}, placement.Constraints ?? []);
   const replicas = isScheduled(Labels ?? {})
@@ -190,7 +190,7 @@ export function userLabelsAndConstraints(
   return { labels: Object.fromEntries(userLabels), constraints: stripped.constraints };
 }
 
-const updateOf = ({ Parallelism, Delay, FailureAction, Monitor, MaxFailureRatio, Order }: UpdateSpec): Fields => {
+const updateOf = ({ Parallelism, Delay, FailureAction, Monitor, MaxFailureRatio, Order }: UpdateSpec): ComposeEntry => {
   const fields = omitUndefined({
     parallelism: Parallelism === 1 ? undefined : (Parallelism ?? 0),
     delay: formatNanoseconds(Delay || undefined),
@@ -208,7 +208,7 @@ const sizesOf = ({
 }: {
   readonly NanoCPUs?: number;
   readonly MemoryBytes?: number;
-}): Fields => ({
+}): ComposeEntry => ({
   cpus: NanoCPUs === 0 ? undefined : (NanoCPUs / 1e9).toFixed(9).replace(/\.?0+$/, ''),
   memory: MemoryBytes === 0 ? undefined : formatBytes(MemoryBytes),
 });
@@ -240,7 +240,7 @@ function formatNanoseconds(nanoseconds: number | undefined): string | undefined 
   return parts.join('') || '0s';
 }
 
-function portOf({ Protocol = 'tcp', TargetPort, PublishedPort, PublishMode }: PortSpec): string | Fields {
+function portOf({ Protocol = 'tcp', TargetPort, PublishedPort, PublishMode }: PortSpec): string | ComposeEntry {
   if (PublishMode === 'host')
     return omitUndefined({
       target: TargetPort,
@@ -252,7 +252,7 @@ function portOf({ Protocol = 'tcp', TargetPort, PublishedPort, PublishMode }: Po
   return `${PublishedPort ? `${PublishedPort}:` : ''}${TargetPort}${suffix}`;
 }
 
-function mountOf(mount: MountSpec, names: Declarations): string | Fields {
+function mountOf(mount: MountSpec, names: Declarations): string | ComposeEntry {
   const { Type, Source = '', Target, ReadOnly = false, BindOptions, VolumeOptions, TmpfsOptions, ImageOptions } = mount;
   const isNamed = Type === 'volume' && Source !== '';
   const source = isNamed ? names.volume(mount) : Source;
@@ -298,7 +298,7 @@ function networksOf(key: string, { TaskTemplate }: ServiceSpec, names: Declarati
 const DEFAULT_FILE_MODE = 0o444;
 
 /** A secret or config reference. Uses the short syntax if all other fields have Docker's defaults. */
-function fileOf({ File }: FileReference, source: string): string | Fields {
+function fileOf({ File }: FileReference, source: string): string | ComposeEntry {
   const { Name = source, UID = '0', GID = '0', Mode = DEFAULT_FILE_MODE } = File ?? {};
   const overrides = omitUndefined({
     target: Name === source ? undefined : Name,

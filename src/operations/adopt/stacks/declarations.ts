@@ -2,7 +2,7 @@ import { STACK_LABEL } from '../../../model/stack.ts';
 import type { FileReference, LiveNetwork, LiveSwarm, MountSpec } from './live-swarm.ts';
 
 /** An entry of a compose file. Undefined fields are omitted. */
-export type Fields = Readonly<Record<string, unknown>>;
+export type ComposeEntry = Readonly<Record<string, unknown>>;
 
 /**
  * Collects the top-level sections of a compose file as services reference their entries. Each method returns the key
@@ -14,7 +14,7 @@ export interface Declarations {
   secret(reference: FileReference): string;
   config(reference: FileReference): string;
   /** All entries referenced so far. */
-  all(): Readonly<Record<'networks' | 'volumes' | 'secrets' | 'configs', Readonly<Record<string, Fields | null>>>>;
+  all(): Readonly<Record<'networks' | 'volumes' | 'secrets' | 'configs', Readonly<Record<string, ComposeEntry | null>>>>;
 }
 
 /** False for the predefined networks of every engine, which do not support service aliases. */
@@ -29,7 +29,7 @@ export function createDeclarations(stack: string, { networks, configs }: LiveSwa
   };
   const stripStackPrefix = (name: string): string =>
     name.startsWith(`${stack}_`) ? name.slice(stack.length + 1) : name;
-  const externalDefinition = (name: string, key: string): Fields => ({
+  const externalDefinition = (name: string, key: string): ComposeEntry => ({
     external: true,
     name: name === key ? undefined : name,
   });
@@ -85,10 +85,10 @@ type Section = ReturnType<typeof createSection>;
 /** A top-level section, which gives each entry a unique key. */
 function createSection() {
   const keys = new Map<string, string>();
-  const entries = new Map<string, Fields | null>();
+  const entries = new Map<string, ComposeEntry | null>();
   return {
     /** @param identity equal for all references to the same resource */
-    add(identity: string, preferredKey: string, describe: (key: string) => Fields): string {
+    add(identity: string, preferredKey: string, describe: (key: string) => ComposeEntry): string {
       const existingKey = keys.get(identity);
       if (existingKey !== undefined) return existingKey;
       const stem = preferredKey.replace(/[^\w.-]+/g, '-');
@@ -99,7 +99,7 @@ function createSection() {
       entries.set(key, Object.keys(fields).length > 0 ? fields : null);
       return key;
     },
-    all: (): Readonly<Record<string, Fields | null>> =>
+    all: (): Readonly<Record<string, ComposeEntry | null>> =>
       Object.fromEntries([...entries].sort(([a], [b]) => (a < b ? -1 : 1))),
   };
 }
@@ -109,7 +109,7 @@ function networkDefinition(
   stack: string,
   key: string,
   { Name, Driver, Internal, Attachable, Options, Labels, IPAM }: LiveNetwork,
-): Fields {
+): ComposeEntry {
   const options = Object.entries(Options ?? {}).filter(([name]) => !name.endsWith('.vxlanid_list'));
   const subnets = (IPAM?.Config ?? []).flatMap(({ Subnet }) =>
     Subnet && !isAutoAllocated(Subnet) ? { subnet: Subnet } : [],
@@ -141,5 +141,5 @@ export const nonEmpty = <T extends object>(value: T | null | undefined): T | und
   value && Object.keys(value).length > 0 ? value : undefined;
 
 /** Drops undefined fields. */
-export const omitUndefined = (fields: Fields): Fields =>
+export const omitUndefined = (fields: ComposeEntry): ComposeEntry =>
   Object.fromEntries(Object.entries(fields).filter(([, value]) => value !== undefined));

@@ -1,6 +1,6 @@
 import { isLoaderVariable } from '../../../docker/client-env.ts';
 import type { ComposeFile } from './compose-file.ts';
-import type { Fields } from './declarations.ts';
+import type { ComposeEntry } from './declarations.ts';
 import { contains, type KnownSecret } from './known-secrets.ts';
 import { isSecretLabel, isSecretVariable, optionPrefixOf, secretArguments } from './may-be-secret.ts';
 
@@ -102,7 +102,7 @@ export function extractSecrets(
       deploy,
       networks,
     } = service;
-    const changed: Fields = {
+    const changed: ComposeEntry = {
       environment: mapValues(environment, extractVariable),
       labels: mapValues(serviceLabels, extractLabel),
       entrypoint: extractFromCommand('entrypoint', entrypoint),
@@ -140,6 +140,6 @@ const toVariableName = (name: string): string =>
     .toUpperCase();
 
 function updateField(fields: unknown, name: string, change: (value: unknown) => unknown): unknown {
-  const record = fields as Fields | null | undefined;
+  const record = fields as ComposeEntry | null | undefined;
   return record?.[name] === undefined ? record : { ...record, [name]: change(record[name]) };
 }

@@ -10,9 +10,9 @@ import {
   isLocalContext,
   type WrittenPath,
 } from '../../../compose/project/build.ts';
-import type { Item } from '../../../compose/project/document.ts';
+import type { ComposeItem } from '../../../compose/project/document.ts';
 import { isWithin } from '../../../compose/project/entries.ts';
-import type { Service } from '../../../compose/project/schema.ts';
+import type { ProjectService } from '../../../compose/project/schema.ts';
 import type { DeployDraft } from '../deploy-plan.ts';
 import { sourcePathOf } from '../locate-project.ts';
 import { imagesUsedBy } from './dockerfile.ts';
@@ -77,7 +77,7 @@ export function resolveBuilds(
 }
 
 /** A base image is often a service whose profile is not enabled, so that it never runs. */
-const itemOf = ({ loaded }: BuildSource, key: string): Item<Service> | undefined =>
+const itemOf = ({ loaded }: BuildSource, key: string): ComposeItem<ProjectService> | undefined =>
   loaded.services.get(key) ?? loaded.inactiveServices.get(key);
 
 const refusal = ({ loaded }: BuildSource, key: string, path: readonly string[], problem: string) =>

@@ -5,7 +5,7 @@ import { lastLine } from '../../../base/tail.ts';
 import { builderOf, buildIn } from '../../../compose/built-images.ts';
 import { isWithin } from '../../../compose/project/entries.ts';
 import type { Project } from '../../../compose/project/load-project.ts';
-import type { Mount, Service } from '../../../compose/project/schema.ts';
+import type { ComposeMount, ProjectService } from '../../../compose/project/schema.ts';
 import { nameList } from '../../../report/words.ts';
 import type { DeployDraft } from '../deploy-plan.ts';
 import { type InspectedImage, type InspectedImages, pathsWithFiles } from './built-image.ts';
@@ -14,7 +14,7 @@ import { mayBeRunning, translateDraft } from './proposed-stack.ts';
 /** A built service loses the bind of its source code, such as `.:/app`, so its image must have that code. */
 
 /** The relative binds that the service has in its files, and not in the deployed project. */
-export function droppedBindsOf(key: string, written: Project, deployed: Project): readonly Mount[] {
+export function droppedBindsOf(key: string, written: Project, deployed: Project): readonly ComposeMount[] {
   const mountsIn = ({ services }: Project) => services.get(key)?.value.volumes ?? [];
   return mountsIn(written).filter(
     ({ isRelative, target }) => isRelative && !mountsIn(deployed).some((mount) => mount.target === target),
@@ -62,7 +62,7 @@ export async function checkSourceBinds(
 
 function sourceBindOf(
   key: string,
-  { source = '', target }: Mount,
+  { source = '', target }: ComposeMount,
   image: InspectedImage,
   { loaded, project }: DeployDraft,
 ) {
@@ -89,7 +89,7 @@ function sourceBindOf(
 }
 
 /** As Docker combines them: a service's entrypoint also removes the image's command. */
-function commandOf({ entrypoint, command }: Service, { Config }: InspectedImage): readonly string[] {
+function commandOf({ entrypoint, command }: ProjectService, { Config }: InspectedImage): readonly string[] {
   if (entrypoint) return [...entrypoint, ...(command ?? [])];
   return [...(Config?.Entrypoint ?? []), ...(command ?? Config?.Cmd ?? [])];
 }

@@ -1,6 +1,6 @@
 import { overridesImageCheck } from '../../../compose/built-images.ts';
 import { failedReleaseOf } from '../../../compose/failed-releases.ts';
-import type { Service } from '../../../compose/project/schema.ts';
+import type { ProjectService } from '../../../compose/project/schema.ts';
 import { withoutRoutedPorts } from '../../../compose/routed-ports.ts';
 import type { ComposeService } from '../../../compose/stack-file.ts';
 import { durationOf } from '../../../compose/translate/translation.ts';
@@ -62,7 +62,7 @@ function checkOf({ Config }: InspectedImage): ImageCheck | undefined {
 
 /** A worker inherits the HTTP check of its web server's image. It would never pass, and Swarm would kill it. */
 function isOwnCheck(key: string, translated: ComposeService, draft: DeployDraft): boolean {
-  const service: Service = draft.loaded.services.get(key)?.value ?? {};
+  const service: ProjectService = draft.loaded.services.get(key)?.value ?? {};
   if (isJob(translated) || overridesImageCheck(service)) return false;
   const isRouted = proposedEntryOf(draft).routes?.some((route) => route.service === key);
   const hasPorts = [service.ports, service.expose].some((ports) => Array.isArray(ports) && ports.length > 0);

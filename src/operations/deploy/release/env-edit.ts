@@ -3,10 +3,10 @@ import { envAssignments, type Position, readEnvFile } from '../../../compose/env
 
 /** Reads and edits single variables of an env file. Pure. */
 
-export type Values = Readonly<Record<string, string>>;
+export type EnvValues = Readonly<Record<string, string>>;
 
 /** Null if the content is no env file. */
-export function valuesIn(bytes: Buffer): Values | null {
+export function valuesIn(bytes: Buffer): EnvValues | null {
   try {
     return readEnvFile(bytes, '', undefined, { inherited: () => undefined, earlier: {} });
   } catch {
@@ -14,7 +14,7 @@ export function valuesIn(bytes: Buffer): Values | null {
   }
 }
 
-export const differingNames = (a: Values, b: Values): readonly string[] =>
+export const differingNames = (a: EnvValues, b: EnvValues): readonly string[] =>
   Object.keys({ ...a, ...b }).filter((name) => a[name] !== b[name]);
 
 /** The start and the end of each assignment of a variable. */

@@ -1,8 +1,8 @@
-import type { Finding } from '../../../model/finding.ts';
+import type { DoctorFinding } from '../../../model/finding.ts';
 import type { NetworkRemediation } from '../../../model/network.ts';
 
 /** A `skep doctor` finding for a swarm: the problem, its impact, and remediations. */
-export interface SwarmFinding extends Pick<Finding, 'check' | 'level' | 'saw'> {
+export interface SwarmFinding extends Pick<DoctorFinding, 'check' | 'level' | 'saw'> {
   readonly effect?: string;
   readonly cures?: readonly NetworkRemediation[];
 }

@@ -5,7 +5,7 @@ import {
 } from '@aws-sdk/client-auto-scaling';
 import { ok } from '../../../base/result.ts';
 import type { AsyncResult } from '../../../model/problem.ts';
-import type { Stack } from '../cloudformation/stacks.ts';
+import type { DescribedStack } from '../cloudformation/stacks.ts';
 import { callAws } from '../problems.ts';
 import type { Group, GroupSettings } from './groups.ts';
 
@@ -23,7 +23,7 @@ const NAMES: Readonly<Record<keyof GroupSettings, string>> = {
  * The group's expected settings, from skep's template and the stack's parameters and outputs. A setting that the stack
  * does not report is left as it is.
  */
-const expectedSettingsOf = ({ parameters, outputs }: Stack, actual: GroupSettings): GroupSettings => ({
+const expectedSettingsOf = ({ parameters, outputs }: DescribedStack, actual: GroupSettings): GroupSettings => ({
   minSize: 0,
   healthCheckType: 'EC2',
   protectsNewInstances: true,
@@ -36,7 +36,7 @@ const expectedSettingsOf = ({ parameters, outputs }: Stack, actual: GroupSetting
  * Describes drift in the group's settings. Call only while the stack is stable, because a stack update also changes the
  * group.
  */
-export const settingDifferences = ({ name, settings }: Group, stack: Stack): readonly string[] => {
+export const settingDifferences = ({ name, settings }: Group, stack: DescribedStack): readonly string[] => {
   const expected = expectedSettingsOf(stack, settings);
   return (Object.keys(NAMES) as (keyof GroupSettings)[])
     .filter((key) => `${settings[key]}` !== `${expected[key]}`)
@@ -48,14 +48,14 @@ export const settingDifferences = ({ name, settings }: Group, stack: Stack): rea
  * replace them forever. skep cannot correct this, because that requires permission to launch instances (User Guide,
  * "Control launch template usage").
  */
-export const hasLaunchTemplateDrift = ({ settings }: Group, stack: Stack): boolean =>
+export const hasLaunchTemplateDrift = ({ settings }: Group, stack: DescribedStack): boolean =>
   settings.launchTemplateVersion !== expectedSettingsOf(stack, settings).launchTemplateVersion;
 
 /** Restores all settings but the launch template. */
 export async function restoreSettings(
   client: AutoScalingClient,
   group: Group,
-  stack: Stack,
+  stack: DescribedStack,
   signal: AbortSignal,
 ): AsyncResult {
   const { launchTemplateVersion: _, ...expected } = expectedSettingsOf(stack, group.settings);

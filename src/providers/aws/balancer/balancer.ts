@@ -12,7 +12,7 @@ import { changeName, type DesiredStack, differencesFrom } from '../cloudformatio
 import { lastFailure, oldAccountRemediation } from '../cloudformation/failure.ts';
 import { removeStack } from '../cloudformation/remove.ts';
 import { actionForStatus, isCreateFailed, stackRemediation } from '../cloudformation/stack-status.ts';
-import type { Stack } from '../cloudformation/stacks.ts';
+import type { DescribedStack } from '../cloudformation/stacks.ts';
 import { baseStack } from '../names.ts';
 import { callAws } from '../problems.ts';
 import { termOf } from '../swarm/swarm-options.ts';
@@ -73,7 +73,7 @@ export function createBalancer({ owner, cloudformation, autoscaling, clock }: Ba
   }
 
   /** Returns the cause if the same change failed recently, otherwise null. */
-  async function failureOf(desired: DesiredBalancer, stack: Stack, signal: AbortSignal): Promise<string | null> {
+  async function failureOf(desired: DesiredBalancer, stack: DescribedStack, signal: AbortSignal): Promise<string | null> {
     if (!isCreateFailed(stack.status) && stack.status !== 'UPDATE_ROLLBACK_COMPLETE') return null;
     const failure = await lastFailure(cloudformation, stack.id, signal);
     const { parameters } = stack;

@@ -9,7 +9,7 @@ import { targetsPrefix } from '../names.ts';
 
 type Balancer = z.output<typeof awsBalancerSchema>;
 
-export interface Listener {
+export interface DeclaredListener {
   readonly port: number;
   /** Target port on the nodes. */
   readonly to: number;
@@ -24,8 +24,8 @@ export interface Listener {
 }
 
 /** Returns one listener per port. A load balancer allows only one per port number, so TCP and UDP share it. */
-export function listenersOf({ listeners }: Balancer, publishedPorts: readonly string[]): readonly Listener[] {
-  const byPort = new Map<number, Listener>();
+export function listenersOf({ listeners }: Balancer, publishedPorts: readonly string[]): readonly DeclaredListener[] {
+  const byPort = new Map<number, DeclaredListener>();
   for (const { port, to, certificate, proxyProtocol } of listeners)
     byPort.set(port, { port, to, protocol: certificate ? 'TLS' : 'TCP', certificate, proxyProtocol, follows: [] });
   for (const text of publishedPorts) {
@@ -48,8 +48,8 @@ interface BaseStackOutputs {
 }
 
 /** Logical IDs are built from immutable properties, so an update never replaces a resource under the same ID. */
-const targetProtocolOf = ({ protocol }: Listener): string => (protocol === 'TLS' ? 'TCP' : protocol);
-const targetsName = (config: Listener): string =>
+const targetProtocolOf = ({ protocol }: DeclaredListener): string => (protocol === 'TLS' ? 'TCP' : protocol);
+const targetsName = (config: DeclaredListener): string =>
   `Targets${config.port}${targetProtocolOf(config).replace('_', '')}${config.to === config.port ? '' : `To${config.to}`}`;
 
 /** Logical ID of the DNS record that the load balancer is created with. */
@@ -64,7 +64,7 @@ const get = (name: string, attribute: string) => ({ 'Fn::GetAtt': [name, attribu
 export function balancerTemplate(
   cluster: ClusterName,
   { from, dns, scheme, crossZone }: Balancer,
-  listeners: readonly Listener[],
+  listeners: readonly DeclaredListener[],
   { subnets, nodes }: BaseStackOutputs,
   record: string,
   hasRoutes = false,
@@ -156,7 +156,7 @@ const PROXY_DRAIN = {
   'target_health_state.unhealthy.draining_interval_seconds': '60',
 } as const;
 
-function targets(cluster: ClusterName, config: Listener, hasRoutes: boolean) {
+function targets(cluster: ClusterName, config: DeclaredListener, hasRoutes: boolean) {
   const protocol = targetProtocolOf(config);
   const hasUdp = protocol !== 'TCP';
   // The checks of a target group with the PROXY protocol carry its header, which the proxy would reject.
@@ -189,7 +189,7 @@ function targets(cluster: ClusterName, config: Listener, hasRoutes: boolean) {
  * The logical ID contains only the port, so that TCP changes to TLS in place. Creating a second listener on that port
  * would fail.
  */
-function listener(config: Listener) {
+function listener(config: DeclaredListener) {
   const Properties = {
     LoadBalancerArn: ref('Balancer'),
     Port: config.port,

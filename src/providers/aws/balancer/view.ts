@@ -6,20 +6,20 @@ import type { ClusterRef } from '../../refs.ts';
 import type { Group } from '../autoscaling/groups.ts';
 import { type DesiredStack, differencesFrom } from '../cloudformation/desired-stack.ts';
 import { actionForStatus, currentOutputsOf, describeWait, isCreateFailed } from '../cloudformation/stack-status.ts';
-import type { Outputs, Stack } from '../cloudformation/stacks.ts';
+import type { Outputs, DescribedStack } from '../cloudformation/stacks.ts';
 import { balancerStack, baseStack, poolOf, poolStack, TAG, tagsOf, targetsPrefix } from '../names.ts';
 import type { Sweep } from '../sweeps.ts';
-import { balancerTemplate, FIRST_RECORD, type Listener, listenersOf, recordName } from './template.ts';
+import { balancerTemplate, FIRST_RECORD, type DeclaredListener, listenersOf, recordName } from './template.ts';
 
 /** Pure functions for the observed and desired state of a cluster's load balancer. */
 
 /** Null if the stack does not exist or is still in review. */
-export function balancerOf({ cluster }: ClusterRef, { stacks }: Sweep): Stack | null {
+export function balancerOf({ cluster }: ClusterRef, { stacks }: Sweep): DescribedStack | null {
   const stack = stacks.get(balancerStack(cluster));
   return stack && actionForStatus(stack.status) !== 'make' ? stack : null;
 }
 
-export const isOwnedBy = ({ tags }: Stack, { cluster }: ClusterRef, owner: string): boolean =>
+export const isOwnedBy = ({ tags }: DescribedStack, { cluster }: ClusterRef, owner: string): boolean =>
   tags[TAG.owner] === owner && tags[TAG.cluster] === cluster;
 
 /** The load balancer's target groups, keyed by logical ID. */
@@ -53,7 +53,7 @@ export function isBalancerWanted(ref: ClusterRef, sweep: Sweep, publishedPorts: 
 }
 
 /** The stack whose operation or outputs skep awaits before it changes the load balancer, or null. */
-export function awaitedStackOf(ref: ClusterRef, sweep: Sweep): Stack | null {
+export function awaitedStackOf(ref: ClusterRef, sweep: Sweep): DescribedStack | null {
   const [stack, base] = [balancerOf(ref, sweep), sweep.stacks.get(baseStack(ref.cluster))];
   const action = stack && actionForStatus(stack.status);
   if (action === 'wait') return stack;
@@ -63,7 +63,7 @@ export function awaitedStackOf(ref: ClusterRef, sweep: Sweep): Stack | null {
 }
 
 export interface DesiredBalancer extends DesiredStack {
-  readonly listeners: readonly Listener[];
+  readonly listeners: readonly DeclaredListener[];
   /**
    * The same stack with a new logical ID for the DNS record, for use if the first record would be replaced. Null if
    * there is no such record.

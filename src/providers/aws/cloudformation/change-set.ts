@@ -16,7 +16,7 @@ import { callAws } from '../problems.ts';
 import { hasTemplateChanged, parametersForNewTemplate, templateInput } from './changed-template.ts';
 import { changeName, type DesiredStack, isAsDesired } from './desired-stack.ts';
 import { describeChangeSet } from './held.ts';
-import type { Stack } from './stacks.ts';
+import type { DescribedStack } from './stacks.ts';
 
 /** CloudFormation has no error code for an empty change, only these fixed messages. Its emulators use them too. */
 export const NO_CHANGES = /No updates are to be performed|didn't contain changes/;
@@ -50,7 +50,7 @@ export interface ChangeSet {
 
 export function changeSetFor(
   desired: DesiredStack,
-  stack: Stack | null,
+  stack: DescribedStack | null,
   { client, role, term, suffix }: ChangeSetOptions,
   signal: AbortSignal,
 ): ChangeSet {
@@ -121,7 +121,7 @@ const asParameters = (parameters: DesiredStack['parameters']): Parameter[] =>
   Object.entries(parameters).map(([ParameterKey, ParameterValue]) => ({ ParameterKey, ParameterValue }));
 
 /** Lists every parameter of the stack's current template, so that none reverts to its default. */
-const changedParameters = (stack: Stack, desired: DesiredStack): Parameter[] =>
+const changedParameters = (stack: DescribedStack, desired: DesiredStack): Parameter[] =>
   Object.keys(stack.parameters).map((ParameterKey) => {
     const ParameterValue = desired.parameters[ParameterKey];
     return ParameterValue === undefined || isAsDesired(stack, desired, ParameterKey)

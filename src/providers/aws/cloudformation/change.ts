@@ -5,7 +5,7 @@ import { type AsyncResult, refused } from '../../../model/problem.ts';
 import { changeSetFor, NO_CHANGES } from './change-set.ts';
 import type { DesiredStack } from './desired-stack.ts';
 import { heldChangeOf, replaces } from './held.ts';
-import type { Stack } from './stacks.ts';
+import type { DescribedStack } from './stacks.ts';
 
 export interface ChangeOptions {
   readonly client: CloudFormationClient;
@@ -29,7 +29,7 @@ const CHANGE_SET_TIMEOUT_MS = 30_000;
  */
 export async function changeStack(
   desired: DesiredStack,
-  stack: Stack | null,
+  stack: DescribedStack | null,
   options: ChangeOptions,
   signal: AbortSignal,
 ): AsyncResult<'held' | undefined> {

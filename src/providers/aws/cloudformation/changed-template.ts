@@ -1,10 +1,10 @@
 import { type CloudFormationClient, GetTemplateSummaryCommand, type Parameter } from '@aws-sdk/client-cloudformation';
 import { TAG } from '../names.ts';
 import { type DesiredStack, isAsDesired } from './desired-stack.ts';
-import type { Stack } from './stacks.ts';
+import type { DescribedStack } from './stacks.ts';
 
 /** Whether the custom template differs from the one that the stack was deployed with. */
-export const hasTemplateChanged = (stack: Stack, { customTemplate, tags }: DesiredStack): boolean =>
+export const hasTemplateChanged = (stack: DescribedStack, { customTemplate, tags }: DesiredStack): boolean =>
   customTemplate !== undefined && stack.tags[TAG.template] !== tags[TAG.template];
 
 export const templateInput = ({ template, customTemplate }: DesiredStack) =>
@@ -16,7 +16,7 @@ export const templateInput = ({ template, customTemplate }: DesiredStack) =>
  */
 export async function parametersForNewTemplate(
   client: CloudFormationClient,
-  stack: Stack,
+  stack: DescribedStack,
   desired: DesiredStack,
   signal: AbortSignal,
 ): Promise<readonly Parameter[]> {

@@ -1,7 +1,7 @@
 import { CloudFormationClient } from '@aws-sdk/client-cloudformation';
 import { suppressNodeVersionWarning } from '../node-support.ts';
 import { requestHandler } from '../request-handler.ts';
-import type { Identity } from '../role.ts';
+import type { ClientIdentity } from '../role.ts';
 
 /** CloudFormation usually responds within 1 s, or 3 s for a large page of stacks. */
 const REQUEST_TIMEOUT_MS = 10_000;
@@ -10,7 +10,7 @@ const CONNECT_TIMEOUT_MS = 1_000;
 const ATTEMPTS = 5;
 
 /** Uses the SDK's default region, credentials and endpoint, including `AWS_ENDPOINT_URL_CLOUDFORMATION`. */
-export function createCloudFormation(identity: Identity = {}): CloudFormationClient {
+export function createCloudFormation(identity: ClientIdentity = {}): CloudFormationClient {
   suppressNodeVersionWarning();
   return new CloudFormationClient({
     ...identity,

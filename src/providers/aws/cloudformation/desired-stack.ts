@@ -1,7 +1,7 @@
 import { canonicalJson, sha256 } from '../../../model/hash.ts';
 import { withoutUrlSecrets } from '../../../model/spec-changes.ts';
 import { digestTag } from '../names.ts';
-import type { Stack } from './stacks.ts';
+import type { DescribedStack } from './stacks.ts';
 
 export interface DesiredStack {
   readonly name: string;
@@ -38,7 +38,7 @@ const HIDDEN = '****';
  * Whether a stack parameter has its desired value, as far as skep can tell. A masked value is compared by the digest of
  * the value that CloudFormation last accepted.
  */
-export function isAsDesired(stack: Stack, { parameters, digests = {} }: DesiredStack, key: string): boolean {
+export function isAsDesired(stack: DescribedStack, { parameters, digests = {} }: DesiredStack, key: string): boolean {
   const [actual, digest] = [stack.parameters[key], digests[key]];
   if (digest === undefined) return actual === parameters[key];
   return stack.tags[digestTag(key)] === digest && (actual === HIDDEN || actual === parameters[key]);
@@ -48,7 +48,7 @@ export function isAsDesired(stack: Stack, { parameters, digests = {} }: DesiredS
 const SECRET_PARAMETERS = ['EngineConfig', 'UserDataBefore', 'UserDataAfter'];
 
 /** Describes how a stack differs from its desired state. Ignores parameters that the stack's current template lacks. */
-export function differencesFrom(stack: Stack, desired: DesiredStack): readonly string[] {
+export function differencesFrom(stack: DescribedStack, desired: DesiredStack): readonly string[] {
   const { parameters, digests = {} } = desired;
   const sourced = Object.keys(digests).filter((key) => key in stack.parameters);
   const without = (values: Readonly<Record<string, string>>, keys: readonly string[]) =>
@@ -83,7 +83,7 @@ export function differencesFrom(stack: Stack, desired: DesiredStack): readonly s
  * Returns a deterministic name for the change that brings `stack` to its desired state. CloudFormation stores it as the
  * change set name and on every resulting event.
  */
-export function changeName({ parameters, digests = {}, tags }: DesiredStack, stack: Stack | null): string {
+export function changeName({ parameters, digests = {}, tags }: DesiredStack, stack: DescribedStack | null): string {
   // Exclude secret values, which could be guessed from the hash.
   const hidden = Object.fromEntries(
     Object.keys(digests).flatMap((key) => (stack?.parameters[key] ? [[key, HIDDEN]] : [])),

@@ -1,7 +1,7 @@
 import { type CloudFormationClient, DescribeStackEventsCommand, type StackEvent } from '@aws-sdk/client-cloudformation';
 import { SKEP } from '../../../model/commands.ts';
 import { ACCOUNT_STACK } from '../names.ts';
-import type { Stack } from './stacks.ts';
+import type { DescribedStack } from './stacks.ts';
 
 /** How the last operation on a stack failed. */
 export interface Failure {
@@ -65,13 +65,13 @@ export async function lastFailure(
  */
 export const blockingFailure = (
   client: CloudFormationClient,
-  { id, status }: Stack,
+  { id, status }: DescribedStack,
   signal: AbortSignal,
 ): Promise<Failure | null> =>
   lastFailure(client, id, signal, status === 'UPDATE_ROLLBACK_FAILED' ? START_OR_ROLLBACK_STATUSES : START_STATUSES);
 
 /** @param failure the result of `blockingFailure` */
-export const describeFailed = ({ status }: Stack, failure: Failure | null): string =>
+export const describeFailed = ({ status }: DescribedStack, failure: Failure | null): string =>
   failure ? `the stack is ${status}: ${failure.cause}` : `the stack is ${status}`;
 
 /** Null unless the stack role was denied a read that the current account template allows. */

@@ -8,7 +8,7 @@ import { canonicalJson, sha256 } from '../../../model/hash.ts';
 import type { HeldChange } from '../../../model/observed.ts';
 import { changeName, type DesiredStack, differencesFrom } from './desired-stack.ts';
 import type { StackAction } from './stack-status.ts';
-import type { Stack } from './stacks.ts';
+import type { DescribedStack } from './stacks.ts';
 
 /**
  * A held change is a change set that would destroy something irreplaceable. It stays in CloudFormation, unexecuted,
@@ -129,7 +129,7 @@ function digestOf({ ChangeSetId, Changes }: DescribeChangeSetCommandOutput): str
 export function heldChangeOf(
   described: DescribeChangeSetCommandOutput,
   desired: DesiredStack,
-  stack: Stack | null,
+  stack: DescribedStack | null,
 ): HeldChange | null {
   const effects = stack === null ? [] : destructiveEffectsOf(described, desired);
   if (stack === null || effects.length === 0) return null;
@@ -144,7 +144,7 @@ export function heldChangeOf(
 /** A stack, its desired state, and the differences. */
 interface StackDiff {
   readonly desired: DesiredStack | null;
-  readonly stack: Stack | null;
+  readonly stack: DescribedStack | null;
   readonly action: StackAction;
   /** The differences that a stack update would correct now. */
   readonly changes: readonly string[];

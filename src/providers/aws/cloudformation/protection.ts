@@ -1,6 +1,6 @@
 import type { CloudFormationClient } from '@aws-sdk/client-cloudformation';
 import type { Clock } from '../../../base/clock.ts';
-import { readStack, type Stack } from './stacks.ts';
+import { readStack, type DescribedStack } from './stacks.ts';
 
 /** How long a read that found the declared protection is trusted. CloudFormation's rate limit allows no read in each observation. */
 const RECHECK_MS = 300_000;
@@ -13,7 +13,7 @@ export function createProtectionReader(client: CloudFormationClient, clock: Cloc
   /** By stack ID. A protection that differs from the spec is not stored, so its correction is observed. */
   const confirmed = new Map<string, { readonly isProtected: boolean; readonly at: number }>();
 
-  return async (stack: Stack, isDeclared: boolean, signal: AbortSignal): Promise<Stack> => {
+  return async (stack: DescribedStack, isDeclared: boolean, signal: AbortSignal): Promise<DescribedStack> => {
     if (stack.isProtected !== null) return stack;
     const now = clock.monotonic();
     for (const [id, { at }] of confirmed) if (now - at >= RECHECK_MS) confirmed.delete(id);

@@ -6,7 +6,7 @@ import {
 import type { Result } from '../../../base/result.ts';
 import type { Problem } from '../../../model/problem.ts';
 import { callAws } from '../problems.ts';
-import type { Stack } from './stacks.ts';
+import type { DescribedStack } from './stacks.ts';
 
 /**
  * Starts deleting a stack in any state. Uses the ARN, so that a retry cannot delete a newer stack with the same name.
@@ -14,7 +14,7 @@ import type { Stack } from './stacks.ts';
  */
 export function removeStack(
   client: CloudFormationClient,
-  { id, name, isProtected }: Stack,
+  { id, name, isProtected }: DescribedStack,
   signal: AbortSignal,
 ): Promise<Result<void, Problem>> {
   return callAws(`the stack ${name}`, signal, async () => {
@@ -25,7 +25,7 @@ export function removeStack(
 
 export function protectStack(
   client: CloudFormationClient,
-  { name }: Stack,
+  { name }: DescribedStack,
   isProtected: boolean,
   signal: AbortSignal,
 ): Promise<Result<void, Problem>> {

@@ -1,7 +1,7 @@
 import type { StackStatus } from '@aws-sdk/client-cloudformation';
 import { AWS_CLI } from '../../../model/commands.ts';
 import { isPoolStack } from '../names.ts';
-import type { Outputs, Stack } from './stacks.ts';
+import type { Outputs, DescribedStack } from './stacks.ts';
 
 /**
  * The action for a declared stack. A stack that is no longer declared is deleted, unless the action is `wait`.
@@ -55,11 +55,11 @@ export const actionForStatus = (status: StackStatus, keepsFailure = false): Stac
   keepsFailure && status === 'CREATE_FAILED' ? 'person' : (STACK_ACTIONS[status] ?? 'person');
 
 /** The outputs, if they describe the stack's current resources. Null means unknown, and never justifies a change. */
-export const currentOutputsOf = (stack: Stack | null | undefined): Outputs | null =>
+export const currentOutputsOf = (stack: DescribedStack | null | undefined): Outputs | null =>
   stack && STACK_ACTIONS[stack.status] === 'change' ? stack.outputs : null;
 
 /** Why skep waits for a stack. */
-export const describeWait = ({ name, status }: Stack): string =>
+export const describeWait = ({ name, status }: DescribedStack): string =>
   STACK_ACTIONS[status] === 'change'
     ? `CloudFormation has not reported the outputs of ${name}`
     : `${name} is ${status}`;

@@ -8,7 +8,7 @@ import {
 export type Outputs = Readonly<Record<string, string>>;
 
 /** A stack as CloudFormation describes it. */
-export interface Stack {
+export interface DescribedStack {
   readonly name: string;
   /** The stack's ARN, which is unique even if the name is reused. */
   readonly id: string;
@@ -30,8 +30,8 @@ export interface Stack {
 export async function listStacks(
   client: CloudFormationClient,
   signal: AbortSignal,
-): Promise<ReadonlyMap<string, Stack>> {
-  const stacks = new Map<string, Stack>();
+): Promise<ReadonlyMap<string, DescribedStack>> {
+  const stacks = new Map<string, DescribedStack>();
   let NextToken: string | undefined;
   do {
     const page = await client.send(new DescribeStacksCommand(NextToken ? { NextToken } : {}), { abortSignal: signal });
@@ -49,7 +49,7 @@ export async function readStack(
   client: CloudFormationClient,
   StackName: string,
   abortSignal: AbortSignal,
-): Promise<Stack | null> {
+): Promise<DescribedStack | null> {
   const response = await client
     .send(new DescribeStacksCommand({ StackName }), { abortSignal })
     .catch((error: Error) => {
@@ -63,7 +63,7 @@ export async function readStack(
   return stack.status === 'DELETE_COMPLETE' ? null : stack;
 }
 
-export function stackOf(stack: SdkStack): Stack {
+export function stackOf(stack: SdkStack): DescribedStack {
   const pairs = (list: readonly (readonly [string | undefined, string | undefined])[]) =>
     Object.fromEntries(list.flatMap(([key, value]) => (key === undefined ? [] : [[key, value ?? '']])));
   const { StackName: name, StackId: id, StackStatus: status } = stack;

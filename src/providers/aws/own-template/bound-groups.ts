@@ -1,7 +1,7 @@
 import type { AutoScalingClient } from '@aws-sdk/client-auto-scaling';
 import { type CloudFormationClient, DescribeStackResourcesCommand } from '@aws-sdk/client-cloudformation';
 import { listGroups } from '../autoscaling/groups.ts';
-import type { Stack } from '../cloudformation/stacks.ts';
+import type { DescribedStack } from '../cloudformation/stacks.ts';
 import type { PoolGroup } from '../stacks/pool-groups.ts';
 import type { BoundPool } from './own-stack.ts';
 
@@ -21,7 +21,7 @@ export function createBoundGroups(cloudformation: CloudFormationClient, autoscal
   }
 
   async function namesIn(
-    stack: Stack,
+    stack: DescribedStack,
     groups: readonly string[],
     signal: AbortSignal,
   ): Promise<ReadonlyMap<string, string>> {
@@ -38,7 +38,7 @@ export function createBoundGroups(cloudformation: CloudFormationClient, autoscal
   }
 
   /** Returns the groups that exist in the stack. Rejects with SDK errors. */
-  return async (stack: Stack, pools: readonly BoundPool[], signal: AbortSignal): Promise<readonly PoolGroup[]> => {
+  return async (stack: DescribedStack, pools: readonly BoundPool[], signal: AbortSignal): Promise<readonly PoolGroup[]> => {
     const logicalIds = pools.map(({ group }) => group);
     const names = await namesIn(stack, logicalIds, signal);
     const physicalIds = logicalIds.flatMap((group) => names.get(group) || []);

@@ -26,7 +26,7 @@ export interface ParameterValues {
   readonly errors: readonly string[];
 }
 
-export interface ValuesOptions extends SourceOptions {
+export interface ValuesOptions extends ParameterSourceOptions {
   /** Gets or creates the cluster's digest key. */
   readonly digestKey: (
     ref: Pick<ClusterRef, 'cluster'> & { readonly term: number },
@@ -80,7 +80,7 @@ const digestOf = (key: string, name: string, value: string): string =>
     .digest('hex')
     .slice(0, 32);
 
-export interface SourceOptions {
+export interface ParameterSourceOptions {
   /** Absolute path of the specs directory. */
   readonly specs: string;
   /** Reads an environment variable of the skep process. */
@@ -98,7 +98,7 @@ const MAX_BYTES = MAX_VALUE * 4 + 2;
 export async function readSource(
   { fromEnv, fromFile = '' }: ParameterSource,
   from: string,
-  { specs, variable }: SourceOptions,
+  { specs, variable }: ParameterSourceOptions,
 ): Promise<Result<string, string>> {
   const description = fromEnv === undefined ? `the file ${fromFile}` : `the variable ${fromEnv}`;
   const content =

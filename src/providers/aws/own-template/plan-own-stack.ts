@@ -1,6 +1,6 @@
 import type { ClusterRef } from '../../refs.ts';
 import type { ClusterStack } from '../stacks/cluster-stacks.ts';
-import { planStack, type StackPlan } from '../stacks/stack-plan.ts';
+import { planStack, type CloudFormationPlan } from '../stacks/stack-plan.ts';
 import { type BoundPool, boundPools, desiredCustomStack } from './own-stack.ts';
 import type { ParameterValues } from './parameter-values.ts';
 
@@ -14,7 +14,7 @@ export function planCustomStack(
   existing: ClusterStack | undefined,
   { values, hasAgent }: { readonly values: ParameterValues; readonly hasAgent: boolean },
   options: Parameters<typeof desiredCustomStack>[3],
-): StackPlan {
+): CloudFormationPlan {
   const pools = boundPools(ref);
   const counts = new Map(pools.map((pool) => [pool.pool, countOf(pool, existing, hasAgent)]));
   const plan = planStack(desiredCustomStack(ref, counts, values, options), existing, ref, hasAgent);

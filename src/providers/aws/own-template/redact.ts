@@ -1,7 +1,7 @@
 import { fail, type Result } from '../../../base/result.ts';
 import type { Problem } from '../../../model/problem.ts';
 import type { DesiredStack } from '../cloudformation/desired-stack.ts';
-import type { Stack } from '../cloudformation/stacks.ts';
+import type { DescribedStack } from '../cloudformation/stacks.ts';
 import { digestTag } from '../names.ts';
 
 /** AWS error messages may contain all or part of a parameter value, such as a password that a database rejected. */
@@ -14,7 +14,7 @@ export const secretsOf = ({ parameters, digests = {}, isUnread = false }: Desire
   isUnread ? null : Object.keys(digests).map((name) => parameters[name] ?? '');
 
 /** Redacts an AWS message about an existing stack if necessary. The message may predate the current secret values. */
-export function redactStackMessage(message: string, desired: DesiredStack | null, { tags }: Stack): string {
+export function redactStackMessage(message: string, desired: DesiredStack | null, { tags }: DescribedStack): string {
   if (desired === null) return message;
   const isCurrent = Object.entries(desired.digests ?? {}).every(([name, digest]) => tags[digestTag(name)] === digest);
   return redactSecrets(message, isCurrent ? secretsOf(desired) : null);

@@ -3,17 +3,17 @@ import { ok, type Result } from '../../../base/result.ts';
 import type { Problem } from '../../../model/problem.ts';
 import { hasTemplateChanged } from '../cloudformation/changed-template.ts';
 import type { DesiredStack } from '../cloudformation/desired-stack.ts';
-import type { Stack } from '../cloudformation/stacks.ts';
+import type { DescribedStack } from '../cloudformation/stacks.ts';
 import { callAws } from '../problems.ts';
 import { requestHandler } from '../request-handler.ts';
-import type { Identity } from '../role.ts';
+import type { ClientIdentity } from '../role.ts';
 
 /**
  * Templates that are too large to send inline. skep uploads them to the user's S3 bucket for CloudFormation to fetch.
  */
 export interface StoredTemplates {
   /** Uploads the template unless the stack already uses it. Idempotent, because the object is content-addressed. */
-  put(desired: DesiredStack, stack: Stack | null, signal: AbortSignal): Promise<Result<void, Problem>>;
+  put(desired: DesiredStack, stack: DescribedStack | null, signal: AbortSignal): Promise<Result<void, Problem>>;
   close(): void;
 }
 
@@ -24,7 +24,7 @@ const UPLOAD_TIMEOUT_MS = 30_000;
  * Uses the SDK's default region, credentials and endpoint, including `AWS_ENDPOINT_URL_S3`. The bucket's settings
  * determine encryption.
  */
-export function createStoredTemplates(identity: Identity = {}): StoredTemplates {
+export function createStoredTemplates(identity: ClientIdentity = {}): StoredTemplates {
   let client: Promise<S3Client> | null = null;
 
   async function createClient(): Promise<S3Client> {

@@ -1,6 +1,6 @@
 import { USER_DATA_BUDGET_BYTES } from '../../../model/cluster-spec/aws-schema.ts';
 import type { DesiredStack } from '../cloudformation/desired-stack.ts';
-import type { Stack } from '../cloudformation/stacks.ts';
+import type { DescribedStack } from '../cloudformation/stacks.ts';
 
 /**
  * Pools created by skep 0.3 retain their original template. Its boot script lacks the setting that lets Docker 28 and
@@ -24,14 +24,14 @@ exec "$0"
 `;
 
 /** Whether skep 0.3 created the cluster. All later base templates have this parameter. */
-export const isLegacyBase = (base: Stack): boolean => !('SubnetBits' in base.parameters);
+export const isLegacyBase = (base: DescribedStack): boolean => !('SubnetBits' in base.parameters);
 
 /**
  * Adds the setting only if the pool's machines are being replaced anyway. A different script creates a new launch
  * template version, and 0.3 agents cannot report that their machines are still up to date, so skep would replace them
  * all.
  */
-export function withAlpnWorkaround(desired: DesiredStack, stack: Stack | undefined): DesiredStack {
+export function withAlpnWorkaround(desired: DesiredStack, stack: DescribedStack | undefined): DesiredStack {
   const { MachineHash, UserDataBefore = '' } = desired.parameters;
   const current = stack?.parameters;
   if (!current || (current.MachineHash === MachineHash && current.UserDataBefore === UserDataBefore)) return desired;

@@ -1,10 +1,10 @@
 import type { ClusterRef } from '../../refs.ts';
 import type { DesiredStack } from '../cloudformation/desired-stack.ts';
 import { actionForStatus, currentOutputsOf, isCreateFailed } from '../cloudformation/stack-status.ts';
-import type { Stack } from '../cloudformation/stacks.ts';
+import type { DescribedStack } from '../cloudformation/stacks.ts';
 import { ACCOUNT_STACK } from '../names.ts';
 import { type ClusterStack, stacksOf } from '../stacks/cluster-stacks.ts';
-import { planStack, type StackPlan } from '../stacks/stack-plan.ts';
+import { planStack, type CloudFormationPlan } from '../stacks/stack-plan.ts';
 import type { Sweep } from '../sweeps.ts';
 import { desiredBase, desiredPools, type PoolOptions } from './desired-stacks.ts';
 import { isLegacyBase, withAlpnWorkaround } from './legacy-pools.ts';
@@ -19,11 +19,11 @@ export function planStacks(
   sweep: Sweep,
   options: PoolOptions,
   hashes: ReadonlyMap<string, string> = new Map(),
-): readonly StackPlan[] {
+): readonly CloudFormationPlan[] {
   const existing = new Map(
     stacksOf(ref, sweep, options.owner).map((clusterStack) => [clusterStack.stack.name, clusterStack]),
   );
-  const planFor = (desired: DesiredStack): StackPlan => planStack(desired, existing.get(desired.name), ref);
+  const planFor = (desired: DesiredStack): CloudFormationPlan => planStack(desired, existing.get(desired.name), ref);
   const nodeBoundary = sweep.stacks.get(ACCOUNT_STACK)?.outputs?.NodeBoundary;
   const baseStackSpec = desiredBase(ref, { ...options, nodeBoundary });
   const base = planFor({
@@ -50,7 +50,7 @@ export function planStacks(
  * @param mayDelete false while the base stack's outputs are unavailable. Every pool then appears undeclared, so none may be
  *   deleted
  */
-function planSurplus({ stack, groups }: ClusterStack, mayDelete: boolean): StackPlan {
+function planSurplus({ stack, groups }: ClusterStack, mayDelete: boolean): CloudFormationPlan {
   const { name, status } = stack;
   // A terminating instance may still await its drain, which needs the stack's lifecycle hook.
   const isEmpty = mayDelete && groups.every(({ group }) => group.instances.length + group.terminating.length === 0);
@@ -68,7 +68,7 @@ function planSurplus({ stack, groups }: ClusterStack, mayDelete: boolean): Stack
 }
 
 /** A stack retains its template, and version 1 does not support additional node policies. */
-const policiesError = ({ parameters }: DesiredStack, stack: Stack | undefined): string | null =>
+const policiesError = ({ parameters }: DesiredStack, stack: DescribedStack | undefined): string | null =>
   parameters.NodePolicies && stack && !isCreateFailed(stack.status) && !('NodePolicies' in stack.parameters)
     ? 'its template is version 1, which does not attach nodePolicies: see docs/reference/aws-reference.md to attach them manually'
     : null;
@@ -83,8 +83,8 @@ const FEATURE_PARAMETERS: readonly string[] = ['EnableCloudWatchLogs'];
  */
 function retainFeaturesInUse(
   desired: DesiredStack,
-  stack: Stack,
-  pools: readonly StackPlan[],
+  stack: DescribedStack,
+  pools: readonly CloudFormationPlan[],
   hashes: ReadonlyMap<string, string>,
 ): DesiredStack {
   const used = FEATURE_PARAMETERS.filter(
@@ -95,7 +95,7 @@ function retainFeaturesInUse(
 }
 
 /** Whether any machine in the pool is, or may be, outdated. */
-const hasOutdatedMachines = ({ desired, groups }: StackPlan, hashes: ReadonlyMap<string, string>): boolean =>
+const hasOutdatedMachines = ({ desired, groups }: CloudFormationPlan, hashes: ReadonlyMap<string, string>): boolean =>
   groups
     .flatMap(({ group }) => [...group.instances, ...group.terminating])
     .some(({ id }) => desired === null || hashes.get(id) !== desired.parameters.MachineHash);

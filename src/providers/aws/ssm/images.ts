@@ -7,10 +7,10 @@ import type { ClusterRef } from '../../refs.ts';
 import { suppressNodeVersionWarning } from '../node-support.ts';
 import { callAws } from '../problems.ts';
 import { requestHandler } from '../request-handler.ts';
-import type { Identity } from '../role.ts';
+import type { ClientIdentity } from '../role.ts';
 
 /** Resolves AMIs from the Systems Manager parameters in which AWS and other vendors publish them. */
-export interface Images {
+export interface AmiResolver {
   /** Returns the AMI ID in the parameter, cached for an hour. Fails with `refused` if it holds none. */
   named(parameter: string, signal: AbortSignal): Promise<Result<string, Problem>>;
   /** Returns the decrypted value of a SecureString parameter, uncached. */
@@ -25,7 +25,7 @@ const CALL_TIMEOUT_MS = 10_000;
 const IMAGE = /^ami-[0-9a-f]{8,17}$/;
 
 /** Uses the SDK's default region, credentials and endpoint, including `AWS_ENDPOINT_URL_SSM`. */
-export function createImages({ clock, ...identity }: Identity & { readonly clock: Clock }): Images {
+export function createImages({ clock, ...identity }: ClientIdentity & { readonly clock: Clock }): AmiResolver {
   const cache = new Map<string, { readonly id: string; readonly at: number }>();
   let client: Promise<SSMClient> | null = null;
 
@@ -58,7 +58,7 @@ export function createImages({ clock, ...identity }: Identity & { readonly clock
   };
 }
 
-async function createClient(identity: Identity): Promise<SSMClient> {
+async function createClient(identity: ClientIdentity): Promise<SSMClient> {
   const { SSMClient } = await import('@aws-sdk/client-ssm');
   suppressNodeVersionWarning();
   return new SSMClient({ ...identity, requestHandler: requestHandler({ requestMs: CALL_TIMEOUT_MS }) });
@@ -77,7 +77,7 @@ export interface DesiredImage {
 /** A parameter is resolved once. The record pins that image, even if the parameter changes later. */
 export async function imageOf(
   { spec, images: recorded = {} }: ClusterRef,
-  images: Pick<Images, 'named'>,
+  images: Pick<AmiResolver, 'named'>,
   signal: AbortSignal,
 ): Promise<Result<DesiredImage, Problem>> {
   const { id = null, ssm = null } = spec.spec.aws?.image ?? {};

@@ -2,7 +2,7 @@ import type { UnmanagedResource } from '../../../model/observed.ts';
 import type { ClusterRef } from '../../refs.ts';
 import { deletedTargetGroups } from '../balancer/view.ts';
 import { actionForStatus, isCreateFailed } from '../cloudformation/stack-status.ts';
-import type { Stack } from '../cloudformation/stacks.ts';
+import type { DescribedStack } from '../cloudformation/stacks.ts';
 import { baseStack, isPoolStack, poolOf, TAG } from '../names.ts';
 import { hasCustomTemplate } from '../own-template/own-stack.ts';
 import type { Sweep } from '../sweeps.ts';
@@ -10,15 +10,15 @@ import type { PoolGroup } from './pool-groups.ts';
 
 /** An existing stack of a cluster. */
 export interface ClusterStack {
-  readonly stack: Stack;
+  readonly stack: DescribedStack;
   /** Empty if the stack has no group or its creation failed. */
   readonly groups: readonly PoolGroup[];
 }
 
-const stacksNamedFor = ({ cluster }: ClusterRef, { stacks }: Sweep): readonly Stack[] =>
+const stacksNamedFor = ({ cluster }: ClusterRef, { stacks }: Sweep): readonly DescribedStack[] =>
   [...stacks.values()].filter(({ name }) => name === baseStack(cluster) || poolOf(cluster, name) !== null);
 
-const isManaged = (ref: ClusterRef, { tags }: Stack, owner: string): boolean =>
+const isManaged = (ref: ClusterRef, { tags }: DescribedStack, owner: string): boolean =>
   tags[TAG.owner] === owner && tags[TAG.cluster] === ref.cluster && TAG.template in tags === hasCustomTemplate(ref);
 
 /**
@@ -41,7 +41,7 @@ export const stacksOf = (ref: ClusterRef, sweep: Sweep, owner: string): readonly
  * Stacks that are still in review. They are empty, so they matter only when the cluster is deleted. CloudFormation has
  * not tagged them yet, so they are matched by name, which is unique in an account.
  */
-export const stacksInReview = (ref: ClusterRef, sweep: Sweep, owner: string): readonly Stack[] =>
+export const stacksInReview = (ref: ClusterRef, sweep: Sweep, owner: string): readonly DescribedStack[] =>
   stacksNamedFor(ref, sweep).filter(
     ({ status, tags }) => status === 'REVIEW_IN_PROGRESS' && (tags[TAG.owner] ?? owner) === owner,
   );
@@ -53,7 +53,7 @@ export const unmanagedStacksOf = (ref: ClusterRef, sweep: Sweep, owner: string):
     .filter((stack) => actionForStatus(stack.status) !== 'make' && !isManaged(ref, stack, owner))
     .map(({ name, tags }) => ({ what: `stack ${name}`, why: unmanagedReason(tags, owner) }));
 
-function unmanagedReason(tags: Stack['tags'], owner: string): string {
+function unmanagedReason(tags: DescribedStack['tags'], owner: string): string {
   const stackOwner = tags[TAG.owner];
   if (!stackOwner) return `it has no tag ${TAG.owner}`;
   if (stackOwner !== owner) return `it belongs to owner ${stackOwner}`;

@@ -9,10 +9,10 @@ import { setTargets } from '../autoscaling/targets.ts';
 import { changeStack } from '../cloudformation/change.ts';
 import { changeName, type DesiredStack } from '../cloudformation/desired-stack.ts';
 import { protectStack, removeStack } from '../cloudformation/remove.ts';
-import type { Stack } from '../cloudformation/stacks.ts';
+import type { DescribedStack } from '../cloudformation/stacks.ts';
 import type { StoredTemplates } from '../s3/stored-templates.ts';
 import { correctGroup } from './pool-groups.ts';
-import type { StackPlan } from './stack-plan.ts';
+import type { CloudFormationPlan } from './stack-plan.ts';
 import type { Refusal } from './view.ts';
 
 export interface CorrectStackOptions {
@@ -34,7 +34,7 @@ export interface CorrectStackOptions {
  * needed. If a stack update is held, the other settings are still corrected.
  */
 export async function correctStack(
-  { desired, stack, groups, hasAgent, action, changes }: StackPlan,
+  { desired, stack, groups, hasAgent, action, changes }: CloudFormationPlan,
   { spec }: ClusterRef,
   options: CorrectStackOptions,
   signal: AbortSignal,
@@ -70,7 +70,7 @@ export async function correctStack(
 
 async function change(
   desired: DesiredStack,
-  stack: Stack | null,
+  stack: DescribedStack | null,
   options: CorrectStackOptions,
   signal: AbortSignal,
 ): AsyncResult<'held' | undefined> {

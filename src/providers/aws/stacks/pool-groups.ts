@@ -12,7 +12,7 @@ import {
 } from '../autoscaling/processes.ts';
 import { resizeGroup } from '../autoscaling/resize.ts';
 import { restoreSettings, settingDifferences } from '../autoscaling/restore.ts';
-import type { Stack } from '../cloudformation/stacks.ts';
+import type { DescribedStack } from '../cloudformation/stacks.ts';
 import type { BoundPool } from '../own-template/own-stack.ts';
 
 /** The Auto Scaling group of a pool. */
@@ -27,7 +27,7 @@ export interface PoolGroup {
 
 /** The stack that contains a group. */
 interface StackContext {
-  readonly stack: Stack;
+  readonly stack: DescribedStack;
   readonly spec: ClusterSpec;
   /** Agents can drain the stack's machines. */
   readonly hasAgent: boolean;

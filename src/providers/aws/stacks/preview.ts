@@ -4,17 +4,17 @@ import type { ChangeOptions } from '../cloudformation/change.ts';
 import { changeSetFor, NO_CHANGES } from '../cloudformation/change-set.ts';
 import type { DesiredStack } from '../cloudformation/desired-stack.ts';
 import { destructiveEffectsOf } from '../cloudformation/held.ts';
-import type { Stack } from '../cloudformation/stacks.ts';
+import type { DescribedStack } from '../cloudformation/stacks.ts';
 import { redactResult, secretsOf } from '../own-template/redact.ts';
 import type { StoredTemplates } from '../s3/stored-templates.ts';
-import type { StackPlan } from './stack-plan.ts';
+import type { CloudFormationPlan } from './stack-plan.ts';
 
 /**
  * Previews the changes to stacks that differ from the cluster spec. New stacks are not previewed: the whole template
  * would be created, and a change set would already create the stack.
  */
 export async function previewStacks(
-  plans: readonly StackPlan[],
+  plans: readonly CloudFormationPlan[],
   options: Parameters<typeof previewChange>[2] & { readonly templates: Pick<StoredTemplates, 'put'> },
   signal: AbortSignal,
 ): Promise<Result<readonly string[], Problem>> {
@@ -48,7 +48,7 @@ const CHANGE_SET_TIMEOUT_MS = 30_000;
  */
 export async function previewChange(
   desired: DesiredStack,
-  stack: Stack,
+  stack: DescribedStack,
   options: Omit<ChangeOptions, 'term' | 'confirmed'>,
   signal: AbortSignal,
 ): Promise<Result<readonly string[], Problem>> {

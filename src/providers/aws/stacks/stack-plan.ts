@@ -1,7 +1,7 @@
 import type { ClusterRef } from '../../refs.ts';
 import { type DesiredStack, differencesFrom } from '../cloudformation/desired-stack.ts';
 import { actionForStatus, isCreateFailed, type StackAction } from '../cloudformation/stack-status.ts';
-import type { Stack } from '../cloudformation/stacks.ts';
+import type { DescribedStack } from '../cloudformation/stacks.ts';
 import type { ClusterStack } from './cluster-stacks.ts';
 import { groupDifferences, type PoolGroup } from './pool-groups.ts';
 
@@ -9,12 +9,12 @@ import { groupDifferences, type PoolGroup } from './pool-groups.ts';
  * The desired state, observed state and next action of one stack. With the built-in templates, a cluster has several
  * stacks with at most one group each. With a custom template, one stack has all groups.
  */
-export interface StackPlan {
+export interface CloudFormationPlan {
   readonly name: string;
   /** Null if the cluster spec no longer declares this stack. */
   readonly desired: DesiredStack | null;
   /** Null if the stack does not exist or is still in review. */
-  readonly stack: Stack | null;
+  readonly stack: DescribedStack | null;
   readonly groups: readonly PoolGroup[];
   /** Whether agents can drain the stack's machines. Can be false only with a custom template. */
   readonly hasAgent: boolean;
@@ -31,7 +31,7 @@ export function planStack(
   existing: ClusterStack | undefined,
   { spec }: ClusterRef,
   hasAgent = true,
-): StackPlan {
+): CloudFormationPlan {
   const { name } = desired;
   const withName = (text: string): string => `${name}: ${text}`;
   const base = { name, desired, hasAgent, changes: [] };

@@ -13,10 +13,10 @@ import {
 } from '../cloudformation/failure.ts';
 import { findHeld } from '../cloudformation/held.ts';
 import { describeWait, stackRemediation } from '../cloudformation/stack-status.ts';
-import type { Stack } from '../cloudformation/stacks.ts';
+import type { DescribedStack } from '../cloudformation/stacks.ts';
 import { redactSecrets, redactStackMessage, secretsOf } from '../own-template/redact.ts';
 import type { PoolGroup } from './pool-groups.ts';
-import type { StackPlan } from './stack-plan.ts';
+import type { CloudFormationPlan } from './stack-plan.ts';
 
 /** Delay before retrying a failed or rejected change. A different change is attempted immediately. */
 const RETRY_DELAY_MS = 600_000;
@@ -48,7 +48,7 @@ type Stuck = NonNullable<SharedInfrastructure['stuck']>;
  * SDK errors.
  */
 export async function viewStacks(
-  plans: readonly StackPlan[],
+  plans: readonly CloudFormationPlan[],
   options: ViewOptions,
   signal: AbortSignal,
 ): Promise<SharedInfrastructure> {
@@ -78,14 +78,14 @@ export async function viewStacks(
   };
 }
 
-const stuckOf = ({ name }: StackPlan, reason: string, release: string): Stuck => ({
+const stuckOf = ({ name }: CloudFormationPlan, reason: string, release: string): Stuck => ({
   why: `${name}: ${reason}`,
   release,
 });
 
 /** Finds a stack that needs manual repair or cannot match the cluster spec. */
 async function faultIn(
-  plans: readonly StackPlan[],
+  plans: readonly CloudFormationPlan[],
   { client }: ViewOptions,
   signal: AbortSignal,
 ): Promise<Stuck | null> {
@@ -105,14 +105,14 @@ async function faultIn(
   return faulty ? stuckOf(faulty, faulty.desired?.fault ?? '', release) : null;
 }
 
-const nameOfChange = (desired: DesiredStack, { action, stack }: StackPlan): string =>
+const nameOfChange = (desired: DesiredStack, { action, stack }: CloudFormationPlan): string =>
   changeName(desired, action === 'recreate' ? null : stack);
 
 /** A request from a computer whose clock is ahead counts only once its time has come, so that it causes one retry. */
 const isRetryDue = (failedAt: number, { now, retriedAt = 0 }: ViewOptions): boolean =>
   now - failedAt >= RETRY_DELAY_MS || (failedAt < retriedAt && retriedAt <= now);
 
-function refusalIn(plans: readonly StackPlan[], options: ViewOptions): Stuck | null {
+function refusalIn(plans: readonly CloudFormationPlan[], options: ViewOptions): Stuck | null {
   const { refusals } = options;
   if (refusals.size === 0) return null;
   for (const plan of plans) {
@@ -126,7 +126,7 @@ function refusalIn(plans: readonly StackPlan[], options: ViewOptions): Stuck | n
 }
 
 async function failureIn(
-  plans: readonly StackPlan[],
+  plans: readonly CloudFormationPlan[],
   options: ViewOptions,
   signal: AbortSignal,
 ): Promise<Stuck | null> {
@@ -162,7 +162,7 @@ function missingBoundaryRemediation(
 }
 
 /** Why a pool's group cannot launch instances as declared, or null. */
-function launchBlockerOf(plan: StackPlan, { group, bound }: PoolGroup): Stuck | null {
+function launchBlockerOf(plan: CloudFormationPlan, { group, bound }: PoolGroup): Stuck | null {
   const { desired, stack, action, changes } = plan;
   // A pending stack update will correct the launch template.
   const isStable = action === 'change' && desired !== null && changes.length === 0;
@@ -173,7 +173,7 @@ function launchBlockerOf(plan: StackPlan, { group, bound }: PoolGroup): Stuck | 
   return isPaused(group) ? stuckOf(plan, PAUSED, resumeLaunchesCommand(group)) : null;
 }
 
-const growable = (plans: readonly StackPlan[]): readonly string[] =>
+const growable = (plans: readonly CloudFormationPlan[]): readonly string[] =>
   plans.flatMap((plan) => plan.groups.flatMap((poolGroup) => (launchBlockerOf(plan, poolGroup) ? [] : poolGroup.pool)));
 
 /**
@@ -182,7 +182,7 @@ const growable = (plans: readonly StackPlan[]): readonly string[] =>
  */
 export async function viewDeletingStacks(
   client: CloudFormationClient,
-  stacks: readonly { readonly stack: Stack; readonly desired: DesiredStack | null }[],
+  stacks: readonly { readonly stack: DescribedStack; readonly desired: DesiredStack | null }[],
   signal: AbortSignal,
 ): Promise<SharedInfrastructure> {
   const state = stacks.length === 0 ? 'absent' : 'partial';

@@ -2,7 +2,7 @@
 export type Columns = Readonly<Record<string, string | number | boolean>>;
 
 /** A write succeeds only if all parts of its condition hold. */
-export interface Condition {
+export interface WriteCondition {
   /** Columns that must have this value. */
   readonly is?: Columns;
   /** Columns that the stored item must not have. */
@@ -20,7 +20,7 @@ export interface Expression {
 }
 
 /** The condition in DynamoDB's syntax. Names are replaced by placeholders, since DynamoDB reserves some 570 words. */
-export function expressionOf({ is = {}, lacks = [], atMost = {}, orAbsent }: Condition): Expression {
+export function expressionOf({ is = {}, lacks = [], atMost = {}, orAbsent }: WriteCondition): Expression {
   const names: Record<string, string> = { '#pk': 'pk' };
   const values: Record<string, string | number | boolean> = {};
   const name = (column: string): string => {

@@ -1,6 +1,6 @@
 import { promisify } from 'node:util';
 import { gunzip, gzip } from 'node:zlib';
-import type { Condition } from './condition.ts';
+import type { WriteCondition } from './condition.ts';
 import { folderOf } from './keys.ts';
 import type { Row } from './row.ts';
 import type { Table } from './table.ts';
@@ -31,7 +31,7 @@ const signal = new AbortController().signal;
 async function rejectIfFenced(written: Promise<{ readonly taken: boolean }>, name: string): Promise<void> {
   if (!(await written).taken) throw new Error(`${name} was written under a later term`);
 }
-const fencingCondition = (term: number | null): Condition | null =>
+const fencingCondition = (term: number | null): WriteCondition | null =>
   term === null ? null : { atMost: { term }, orAbsent: true };
 
 export function createTableFiles(table: Table, owner: string): TableFiles {

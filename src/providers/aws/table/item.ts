@@ -2,7 +2,7 @@ import type { z } from 'zod';
 import { fail, ok, type Result } from '../../../base/result.ts';
 import type { Problem } from '../../../model/problem.ts';
 import { callAws } from '../problems.ts';
-import type { Columns, Condition } from './condition.ts';
+import type { Columns, WriteCondition } from './condition.ts';
 import type { Key } from './keys.ts';
 import type { Row } from './row.ts';
 import type { Table } from './table.ts';
@@ -40,7 +40,7 @@ export async function writeItem<T>(
   key: Key,
   format: ItemFormat<T>,
   value: T,
-  condition: Condition | null,
+  condition: WriteCondition | null,
   signal: AbortSignal,
 ): Promise<Result<void, Problem>> {
   const row = encode(format, value, table.writer);

@@ -8,7 +8,7 @@ import type { Table } from './table.ts';
  * The details that a worker needs to join a swarm. The controller is not permitted to read this item. The manager join
  * token is never stored in the table.
  */
-export interface JoinInfo {
+export interface PublishedJoinInfo {
   /** Addresses of all reachable managers, `host:port`. */
   readonly addresses: readonly string[];
   /** A secret. */
@@ -17,7 +17,7 @@ export interface JoinInfo {
   readonly revision: number;
 }
 
-export const JOIN_INFO: ItemFormat<JoinInfo> = {
+export const JOIN_INFO: ItemFormat<PublishedJoinInfo> = {
   what: 'the swarm join information',
   format: 1,
   schema: z.object({ addresses: z.array(z.string()), workerToken: z.string(), revision: z.int() }),
@@ -36,8 +36,8 @@ export function writeJoinInfo(
   table: Table,
   cluster: ClusterName,
   swarm: SwarmId,
-  previous: JoinInfo | null,
-  next: Omit<JoinInfo, 'revision'>,
+  previous: PublishedJoinInfo | null,
+  next: Omit<PublishedJoinInfo, 'revision'>,
   signal: AbortSignal,
 ) {
   const condition = previous ? { is: { revision: previous.revision } } : { orAbsent: true as const };

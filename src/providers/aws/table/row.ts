@@ -1,5 +1,5 @@
 import type { AttributeValue } from '@aws-sdk/client-dynamodb';
-import { type Columns, type Condition, expressionOf } from './condition.ts';
+import { type Columns, type WriteCondition, expressionOf } from './condition.ts';
 import type { Key } from './keys.ts';
 
 /**
@@ -36,7 +36,7 @@ export function rowOf({ pk, sk, body, ...rest }: Attributes): Row {
 }
 
 /** The condition parameters of a write. If the condition fails, DynamoDB returns the stored item. */
-export function conditional(condition: Condition | null) {
+export function conditional(condition: WriteCondition | null) {
   if (!condition) return {};
   const { values, ...expression } = expressionOf(condition);
   return {

@@ -1,5 +1,5 @@
 import { ConditionalCheckFailedException, DeleteItemCommand, PutItemCommand } from '@aws-sdk/client-dynamodb';
-import type { Columns, Condition } from './condition.ts';
+import type { Columns, WriteCondition } from './condition.ts';
 import type { Key } from './keys.ts';
 import { createRequests, type RequestsOptions } from './requests.ts';
 import { attribute, attributes, conditional, keyOf, type Row, rowOf } from './row.ts';
@@ -30,9 +30,9 @@ export interface Table {
     signal: AbortSignal,
   ): Promise<readonly Row[]>;
   /** Replaces the item. A write still counts as successful if its response was lost and the SDK retried it. */
-  write(key: Key, row: Row, condition: Condition | null, signal: AbortSignal): Promise<WriteOutcome>;
+  write(key: Key, row: Row, condition: WriteCondition | null, signal: AbortSignal): Promise<WriteOutcome>;
   /** Succeeds if the item does not exist. */
-  remove(key: Key, condition: Condition | null, signal: AbortSignal): Promise<WriteOutcome>;
+  remove(key: Key, condition: WriteCondition | null, signal: AbortSignal): Promise<WriteOutcome>;
 }
 
 export interface TableOptions extends RequestsOptions {

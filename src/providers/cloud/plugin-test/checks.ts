@@ -1,5 +1,5 @@
 import { isPublic } from '../../../model/hosts/public-address.ts';
-import type { ListedMachine, PluginResponse } from '../program/protocol.ts';
+import type { PluginMachine, PluginResponse } from '../program/protocol.ts';
 import { isSecretName } from '../program/without-secrets.ts';
 import { logIn } from './log-in.ts';
 import { CheckFailed, CheckSkipped, type PluginSession, type TestMachine } from './session.ts';
@@ -31,7 +31,7 @@ function expectErrorKind(response: PluginResponse, kind: string): string {
   return error.message;
 }
 
-const machinesNamed = (machines: readonly ListedMachine[], name: string): readonly ListedMachine[] =>
+const machinesNamed = (machines: readonly PluginMachine[], name: string): readonly PluginMachine[] =>
   machines.filter((machine) => machine.name === name && machine.state !== 'deleting');
 
 /** The first check. */
@@ -165,7 +165,7 @@ export const CHECKS_WITH_MACHINE: readonly Check[] = [
       await session.send(request, signal, { endAfterMs: tookMs / 2 });
       const isKilled = session.clock.monotonic() - startedAt >= tookMs / 2 + GRACE_MS;
       await session.sendWithRetry(request, signal);
-      const isRequested = ({ name }: ListedMachine): boolean => name === request.machine.name;
+      const isRequested = ({ name }: PluginMachine): boolean => name === request.machine.name;
       for (const machine of (await session.waitForListing((machines) => machines.some(isRequested), signal)).filter(
         isRequested,
       ))
@@ -176,7 +176,7 @@ export const CHECKS_WITH_MACHINE: readonly Check[] = [
   {
     description: 'gives machines a private address',
     async run(session, signal, { machine: { id } }) {
-      const isReached = ({ id: candidateId, address }: ListedMachine): boolean =>
+      const isReached = ({ id: candidateId, address }: PluginMachine): boolean =>
         candidateId === id && address !== null;
       const machine = (await session.waitForListing((machines) => machines.some(isReached), signal)).find(isReached);
       if (!machine) throw new CheckFailed('the machine still has no address after one minute');

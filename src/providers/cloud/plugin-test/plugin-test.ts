@@ -1,7 +1,7 @@
 import { resolve } from 'node:path';
 import type { PluginTest, PluginTestFinding, PluginTestRequest } from '../../../model/plugin-test.ts';
 import { DEFAULT_PLUGIN_DIR, findPlugin } from '../program/find-program.ts';
-import type { ListedMachine } from '../program/protocol.ts';
+import type { PluginMachine } from '../program/protocol.ts';
 import {
   CHECKS_BEFORE_CREATE,
   CHECKS_WITH_MACHINE,
@@ -100,7 +100,7 @@ async function clean(session: PluginSession, signal: AbortSignal): Promise<reado
   // A recently requested machine may be listed late.
   const isComplete = (names: readonly string[]): boolean => [...unanswered].every((name) => names.includes(name));
   const leftovers: string[] = [];
-  const report = ({ name, id }: ListedMachine, reason: string) => leftovers.push(`machine ${name} (${id}): ${reason}`);
+  const report = ({ name, id }: PluginMachine, reason: string) => leftovers.push(`machine ${name} (${id}): ${reason}`);
   for (const machine of await session.waitForListing(
     (machines) => isComplete(machines.map(({ name }) => name)),
     signal,

@@ -2,7 +2,7 @@ import { randomBytes } from 'node:crypto';
 import type { Clock } from '../../../base/clock.ts';
 import type { PluginTestRequest } from '../../../model/plugin-test.ts';
 import { type HostKey, newHostKey } from '../host-key.ts';
-import type { ListedMachine, PluginResponse, Request } from '../program/protocol.ts';
+import type { PluginMachine, PluginResponse, PluginRequest } from '../program/protocol.ts';
 import { type PluginCommand, runProgram } from '../program/run-program.ts';
 import { tagsFor } from '../tags.ts';
 import { userDataOf } from '../user-data.ts';
@@ -22,7 +22,7 @@ export class CheckSkipped extends Error {}
 
 /** The machine that most checks use. */
 export interface TestMachine {
-  readonly machine: ListedMachine;
+  readonly machine: PluginMachine;
   /** In `known_hosts` format. */
   readonly hostKey: string;
   /** How long the plugin took to create it. */
@@ -66,24 +66,24 @@ export interface PluginSession {
   readonly requested: ReadonlySet<string>;
   /** The requested machines for which the plugin gave no conclusive response. */
   readonly unanswered: ReadonlySet<string>;
-  send(request: Request, signal: AbortSignal, overrides?: RequestOverrides): Promise<PluginResponse>;
+  send(request: PluginRequest, signal: AbortSignal, overrides?: RequestOverrides): Promise<PluginResponse>;
   /** Retries while the cloud is busy or the response is inconclusive, as skep does. */
-  sendWithRetry(request: Request, signal: AbortSignal): Promise<PluginResponse>;
+  sendWithRetry(request: PluginRequest, signal: AbortSignal): Promise<PluginResponse>;
   /** Builds a create request for a machine whose name ends in `name`, with its host key. */
-  buildCreateRequest(name: string): { readonly request: Extract<Request, { do: 'create' }>; readonly hostKey: HostKey };
+  buildCreateRequest(name: string): { readonly request: Extract<PluginRequest, { do: 'create' }>; readonly hostKey: HostKey };
   /** Lists the machines that have this test's tag. */
-  listMachines(signal: AbortSignal): Promise<readonly ListedMachine[]>;
+  listMachines(signal: AbortSignal): Promise<readonly PluginMachine[]>;
   /** Polls the listing until `predicate` holds or the lag limit passes, and returns the test's machines. */
   waitForListing(
-    predicate: (machines: readonly ListedMachine[]) => boolean,
+    predicate: (machines: readonly PluginMachine[]) => boolean,
     signal: AbortSignal,
-  ): Promise<readonly ListedMachine[]>;
-  delete(machine: Pick<ListedMachine, 'id' | 'name'>, signal: AbortSignal): Promise<void>;
+  ): Promise<readonly PluginMachine[]>;
+  delete(machine: Pick<PluginMachine, 'id' | 'name'>, signal: AbortSignal): Promise<void>;
   /**
    * Waits out the longest listing lag seen so far, then deletes and returns the machines with this name prefix. Call
    * this after deleting them: any that remain are duplicates.
    */
-  deleteLateMachines(prefix: string, signal: AbortSignal): Promise<readonly ListedMachine[]>;
+  deleteLateMachines(prefix: string, signal: AbortSignal): Promise<readonly PluginMachine[]>;
 }
 
 export function createPluginSession({
@@ -104,7 +104,7 @@ export function createPluginSession({
   let longestLagMs = PAUSE_MS;
 
   async function send(
-    request: Request,
+    request: PluginRequest,
     signal: AbortSignal,
     overrides: RequestOverrides = {},
   ): Promise<PluginResponse> {
@@ -126,7 +126,7 @@ export function createPluginSession({
     return response;
   }
 
-  async function sendWithRetry(request: Request, signal: AbortSignal): Promise<PluginResponse> {
+  async function sendWithRetry(request: PluginRequest, signal: AbortSignal): Promise<PluginResponse> {
     const startedAt = clock.monotonic();
     for (let attemptsLeft = MAX_ATTEMPTS; ; ) {
       const response = await send(request, signal);
@@ -137,7 +137,7 @@ export function createPluginSession({
     }
   }
 
-  async function listMachines(signal: AbortSignal): Promise<readonly ListedMachine[]> {
+  async function listMachines(signal: AbortSignal): Promise<readonly PluginMachine[]> {
     const response = await sendWithRetry({ do: 'list' }, signal);
     if ('listing' in response) return response.listing.machines.filter(({ tags }) => tags['skep-owner'] === owner);
     throw new CheckFailed(
@@ -145,7 +145,7 @@ export function createPluginSession({
     );
   }
 
-  async function waitForListing(predicate: (machines: readonly ListedMachine[]) => boolean, signal: AbortSignal) {
+  async function waitForListing(predicate: (machines: readonly PluginMachine[]) => boolean, signal: AbortSignal) {
     const startedAt = clock.monotonic();
     for (;;) {
       const machines = await listMachines(signal);
@@ -193,10 +193,10 @@ export function createPluginSession({
     },
   };
 
-  async function remove({ id, name }: Pick<ListedMachine, 'id' | 'name'>, signal: AbortSignal): Promise<void> {
+  async function remove({ id, name }: Pick<PluginMachine, 'id' | 'name'>, signal: AbortSignal): Promise<void> {
     const response = await sendWithRetry({ do: 'delete', machine: { id, name } }, signal);
     if ('error' in response) throw new CheckFailed(`delete: ${response.error.message}`);
-    const isListed = (machine: ListedMachine): boolean => machine.id === id && machine.state !== 'deleting';
+    const isListed = (machine: PluginMachine): boolean => machine.id === id && machine.state !== 'deleting';
     const remaining = await waitForListing((machines) => !machines.some(isListed), signal);
     if (remaining.some(isListed)) throw new CheckFailed(`${name} is still listed a minute after it was deleted`);
   }

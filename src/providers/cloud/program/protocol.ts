@@ -14,7 +14,7 @@ const VERSION = 1;
 export type Tags = Readonly<Record<string, string>>;
 
 /** The spec's `spec.cloud.machine` block. Opaque to skep. */
-export type Settings = Readonly<Record<string, unknown>>;
+export type MachineSettings = Readonly<Record<string, unknown>>;
 
 interface NewMachine {
   readonly name: string;
@@ -30,7 +30,7 @@ interface MachineRef {
 }
 
 /** Each request is one run of the plugin. */
-export type Request =
+export type PluginRequest =
   | { readonly do: 'list' | 'about' }
   | { readonly do: 'create'; readonly machine: NewMachine }
   | { readonly do: 'delete' | 'start'; readonly machine: MachineRef }
@@ -38,10 +38,10 @@ export type Request =
 
 export interface Requester {
   readonly owner: string;
-  readonly settings: Settings;
+  readonly settings: MachineSettings;
 }
 
-export const requestText = ({ owner, settings }: Requester, request: Request): string =>
+export const requestText = ({ owner, settings }: Requester, request: PluginRequest): string =>
   `${JSON.stringify({ v: VERSION, owner, settings, ...request })}\n`;
 
 const optionalOrNull = <T extends z.ZodType>(type: T) => type.nullish().transform((value) => value ?? null);
@@ -65,7 +65,7 @@ const machineSchema = z.object({
 });
 
 /** A machine as listed by the plugin. */
-export type ListedMachine = z.output<typeof machineSchema> & {
+export type PluginMachine = z.output<typeof machineSchema> & {
   /** The cost according to `about`. Undefined if unknown. */
   readonly cost?: Cost;
 };
@@ -80,8 +80,8 @@ const listingSchema = z.object({
 });
 
 /** All machines with skep's tags in this account, of all owners. */
-export type Listing = Omit<z.output<typeof listingSchema>, 'machines'> & {
-  readonly machines: readonly ListedMachine[];
+export type MachineListing = Omit<z.output<typeof listingSchema>, 'machines'> & {
+  readonly machines: readonly PluginMachine[];
   /** The cloud's catalog. Undefined if the plugin does not report it. */
   readonly about?: Catalog;
 };
@@ -154,7 +154,7 @@ export interface MutationResult {
 
 export type PluginResponse =
   | { readonly error: PluginError }
-  | { readonly listing: Listing }
+  | { readonly listing: MachineListing }
   | { readonly about: Catalog }
   | { readonly done: MutationResult };
 
@@ -162,7 +162,7 @@ export type PluginResponse =
  * Parses the output of a plugin that exited with 0. Anything but a complete response is `unclear`.
  * @param excerpt returns the start of the output without secrets, for the error message
  */
-export function parseResponse(request: Request['do'], text: string, excerpt: () => string): PluginResponse {
+export function parseResponse(request: PluginRequest['do'], text: string, excerpt: () => string): PluginResponse {
   let body: unknown;
   try {
     body = JSON.parse(text);

@@ -3,7 +3,7 @@ import { assertSpawned } from '../../../base/assert-spawned.ts';
 import type { Clock } from '../../../base/clock.ts';
 import { SLEEP_CANCELLED } from '../../../base/clock.ts';
 import { withOutboundSettings } from '../../../base/http/trust.ts';
-import { type PluginResponse, parseResponse, type Request, type Requester, requestText, unclear } from './protocol.ts';
+import { type PluginResponse, parseResponse, type PluginRequest, type Requester, requestText, unclear } from './protocol.ts';
 import { failureReasonOf, withoutSecrets } from './without-secrets.ts';
 
 /** A cloud query takes seconds, but creating or deleting a machine may take minutes. */
@@ -48,7 +48,7 @@ const spawnErrorMessage = ({ message }: Error): string => `the plugin could not 
 async function run(
   { command, args }: PluginCommand,
   requester: Requester,
-  request: Request,
+  request: PluginRequest,
   { env, clock, hear = () => {}, graceMs = GRACE_MS, ...options }: RunOptions,
   signal: AbortSignal,
 ): Promise<PluginResponse> {

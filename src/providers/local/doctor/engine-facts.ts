@@ -1,6 +1,6 @@
 import type { Clock } from '../../../base/clock.ts';
 import { type Engine, SUPPORTED_API } from '../../../docker/engine.ts';
-import type { EngineFacts, EngineNetwork, PublishedPort } from '../../../model/hosts/host-facts.ts';
+import type { EngineFacts, EngineNetwork, ContainerPublishedPort } from '../../../model/hosts/host-facts.ts';
 import { LABEL } from '../../../model/swarm/labels.ts';
 import { type ContainerRow, type NetworkRow, nameOf } from '../resources.ts';
 import { dataRootsOf, type StorageInfo } from './host-facts.ts';
@@ -80,7 +80,7 @@ const networkOf = ({ Name, Labels, IPAM }: NetworkRow): EngineNetwork => ({
   subnets: (IPAM?.Config ?? []).flatMap(({ Subnet }) => Subnet ?? []),
 });
 
-function portsOf(row: PortRow): PublishedPort[] {
+function portsOf(row: PortRow): ContainerPublishedPort[] {
   const cluster = row.Labels?.[LABEL.cluster] ?? null;
   return (row.Ports ?? []).flatMap(({ IP, PublicPort, Type }) =>
     PublicPort === undefined || Type !== 'tcp'

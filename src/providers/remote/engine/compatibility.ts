@@ -2,7 +2,7 @@ import { DISABLE_LIVE_RESTORE, ON_SERVER } from '../../../model/commands.ts';
 import { compareVersions, describeEngineBug, isInReleaseRange } from '../../../model/swarm/engine-bugs.ts';
 
 /** What skep knows about a host before it changes the host's engine. */
-export interface EngineFacts {
+export interface CompatibilityFacts {
   /** The running version. Null if no engine is running. */
   readonly runningVersion: string | null;
   /** The version that apt would install. Null if Docker's own repository must be queried first. */
@@ -19,7 +19,7 @@ export interface EngineFacts {
  * Parses the fields that `checkScript` prints after `facts`. Returns null if an upgrade is already running.
  * @param now when the output arrived, in ms since the epoch
  */
-export function parseFacts(text: string, now: number): EngineFacts | null {
+export function parseFacts(text: string, now: number): CompatibilityFacts | null {
   const [time, offer, running = '-', driver = '', liveRestore, encrypted = ''] = text.split(' ');
   if (!time || offer === undefined) return null;
   return {
@@ -63,7 +63,7 @@ export function findIncompatibility({
   liveRestore,
   encrypted,
   aheadMs,
-}: EngineFacts): string | null {
+}: CompatibilityFacts): string | null {
   if (Math.abs(aheadMs) > MAX_CLOCK_SKEW_MS) {
     const skew = `${Math.round(Math.abs(aheadMs) / 60_000)} min ${aheadMs > 0 ? 'ahead of' : 'behind'}`;
     return `the host's clock is ${skew} that of skep, which breaks certificate validation: run ${ON_SERVER.enableNtp()} on the machine with the wrong time`;

@@ -5,7 +5,7 @@ import type { SshMachines } from '../../../model/hosts/ssh-machines.ts';
 import { engineVersionMismatch } from '../../../model/hosts/stale-engine.ts';
 import type { ClusterName, MachineId } from '../../../model/ids.ts';
 import { type Problem, refused } from '../../../model/problem.ts';
-import type { Connections } from '../connections.ts';
+import type { RemoteConnections } from '../connections.ts';
 import { sshTargetOf } from '../ssh/ssh-args.ts';
 import type { Tunnels } from '../ssh/tunnels.ts';
 import { type InstallEngine, isEngineUnverified } from './install-engine.ts';
@@ -25,7 +25,7 @@ export type EnsureEngine = (
 
 export interface EnsureEngineOptions {
   readonly sshMachines: SshMachines;
-  readonly connections: Connections;
+  readonly connections: RemoteConnections;
   readonly tunnels: Tunnels;
   readonly installEngine: InstallEngine;
   /** See `RemoteOptions`. */

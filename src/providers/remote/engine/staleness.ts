@@ -5,7 +5,7 @@ import type { SshMachines } from '../../../model/hosts/ssh-machines.ts';
 import { isDrainedForUpgrade, staleEngine } from '../../../model/hosts/stale-engine.ts';
 import type { ClusterName } from '../../../model/ids.ts';
 import type { Machine } from '../../../model/observed.ts';
-import type { Connections } from '../connections.ts';
+import type { RemoteConnections } from '../connections.ts';
 import { sshTargetOf } from '../ssh/ssh-args.ts';
 import { isEngineUnverified } from './install-engine.ts';
 import type { UpgradeBlockers } from './upgrade-blockers.ts';
@@ -23,7 +23,7 @@ export type Staleness = (
 
 export function createStaleness(
   sshMachines: SshMachines,
-  connections: Connections,
+  connections: RemoteConnections,
   blockers: UpgradeBlockers,
 ): Staleness {
   /**

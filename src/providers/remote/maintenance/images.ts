@@ -5,7 +5,7 @@ import type { ClusterSpec } from '../../../model/cluster-spec/schema.ts';
 import { type DiskUse, exceedsDiskLimit, type UnusedImage } from '../../../model/hosts/disk-use.ts';
 import type { ClusterName, MachineId } from '../../../model/ids.ts';
 import type { Infrastructure } from '../../infrastructure.ts';
-import type { Connections } from '../connections.ts';
+import type { RemoteConnections } from '../connections.ts';
 import { parseDiskSpace } from './parse-conditions.ts';
 
 /** A full disk is often slow too. */
@@ -14,7 +14,7 @@ const REQUEST_TIMEOUT_MS = 60_000;
 const VOLUME_SCAN_INTERVAL_MS = 6 * 3_600_000;
 
 /** Tracks and removes unused service images, if the cluster spec enables it. */
-export interface Images {
+export interface ImageCleanup {
   /**
    * Returns a handler that reads disk usage from `hostConditionsScript` output. Undefined if image cleanup is
    * disabled.
@@ -49,11 +49,11 @@ interface Listeners {
 
 /** @param closing aborts all requests */
 export function createImages(
-  connections: Pick<Connections, 'to'>,
+  connections: Pick<RemoteConnections, 'to'>,
   { onFull, onSpaceFreed }: Listeners,
   clock: Clock,
   closing: AbortSignal,
-): Images {
+): ImageCleanup {
   const histories = new Map<string, DiskHistory>();
   const keyOf = (cluster: ClusterName, machine: MachineId): string => `${cluster}/${machine}`;
 

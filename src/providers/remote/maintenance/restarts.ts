@@ -15,14 +15,14 @@ const STATE_TIMEOUT_MS = 10_000;
 /** Allows for starting the engine and then a container. */
 const RESTART_TIMEOUT_MS = 180_000;
 
-export interface Restarts {
+export interface HostReboots {
   /** The phase of the last reboot. Undefined if there was none or the server is unreachable. */
   stateOf(host: ObservedHost, member: ListedMember | null, signal: AbortSignal): Promise<Machine['restart']>;
   readonly restartMachine: NonNullable<Infrastructure['restartMachine']>;
 }
 
 /** Reboots servers that skep did not create. */
-export function createRestarts(sshMachines: SshMachines, tunnels: Tunnels, conditions: HostConditionMonitor): Restarts {
+export function createRestarts(sshMachines: SshMachines, tunnels: Tunnels, conditions: HostConditionMonitor): HostReboots {
   return {
     async stateOf({ id, sshMachine, engine, silence }, member, signal) {
       const isUp = engine !== null || silence?.kind === 'docker-silent';

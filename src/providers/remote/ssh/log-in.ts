@@ -33,7 +33,7 @@ export interface Masters {
 }
 
 /** Logs in to hosts through their bastions. Only the bastion connections are cached here. */
-export interface Logins {
+export interface SshLogins {
   /** Calls `operation` with everything that ssh needs to connect to the host. */
   withPrepared<T>(target: SshTarget, operation: (login: PreparedLogin) => Promise<T>): Promise<T>;
   open(target: SshTarget): Promise<Tunnel>;
@@ -43,7 +43,7 @@ export interface Logins {
 }
 
 /** @param masters if set, tunnels run over these connections instead of their own */
-export function createLogins(clock: Clock, signal: AbortSignal, spawn?: Spawn, masters?: Masters): Logins {
+export function createLogins(clock: Clock, signal: AbortSignal, spawn?: Spawn, masters?: Masters): SshLogins {
   /**
    * The socket directory, with mode 0700. Its name is short because a socket path is limited to 108 bytes, of which ssh
    * needs 17.

@@ -13,7 +13,7 @@ import { gone, unreachableResult } from '../problems.ts';
 import { isReached, machineOf } from '../reach.ts';
 import { ENGINE_UPGRADE_MS, REBOOT_MS } from '../times.ts';
 import type { World, WorldMachine } from '../world.ts';
-import type { Cause } from '../world-store.ts';
+import type { ChangeCause } from '../world-store.ts';
 
 type HostAction = (machine: WorldMachine, world: World, now: number) => Result<void, Problem>;
 type Machines = Pick<
@@ -36,7 +36,7 @@ export function createHostMachines(
   sshMachines: SshMachines,
   clock: Clock,
 ): Required<Machines> {
-  const onHost = (ref: ClusterRef, id: MachineId, cause: Cause, signal: AbortSignal, action: HostAction): AsyncResult =>
+  const onHost = (ref: ClusterRef, id: MachineId, cause: ChangeCause, signal: AbortSignal, action: HostAction): AsyncResult =>
     worlds.change(ref.cluster, cause, signal, ({ world, now }) => {
       const machine = world ? machineOf(world, id) : undefined;
       return world && machine && isReached(machine)

@@ -1,10 +1,10 @@
 import type { DataAction } from '../../../model/data/data-work.ts';
 import type { DatabaseMethodName } from '../../../model/data/snapshot.ts';
 import { loginVariables, TASK_ACCESS } from './database-login.ts';
-import { asLines, type Job, type JobContext } from './job.ts';
+import { asLines, type ScriptJob, type JobContext } from './job.ts';
 import { backupTags } from './snapshots.ts';
 import { isAnonymousVolume } from './sources.ts';
-import { findTask, type TaskContainer } from './task-container.ts';
+import { findTask, type TaskContainerDetails } from './task-container.ts';
 
 /** Jobs that run the database's own client against the server of the service's task. */
 
@@ -12,7 +12,7 @@ export async function dumpJob(
   method: DatabaseMethodName,
   action: Extract<DataAction, { kind: 'backup' }>,
   { engine, service, signal }: JobContext,
-): Promise<Job> {
+): Promise<ScriptJob> {
   const task = await findTask(engine, service, signal);
   const mounts = [
     ...task.mountPoints.map(({ source, target }) => ({ target: target ?? '', isVolatile: isAnonymousVolume(source) })),
@@ -29,7 +29,7 @@ export async function dumpJob(
 export async function legacyUndoJob(
   { way: method, before, mark }: Extract<DataAction, { kind: 'undo'; way: DatabaseMethodName }>,
   { engine, service, signal }: JobContext,
-): Promise<Job> {
+): Promise<ScriptJob> {
   const task = await findTask(engine, service, signal);
   return taskJob(`undo-${method}.sh`, method, task, { SKEP_BEFORE: before, SKEP_MARK: mark });
 }
@@ -37,9 +37,9 @@ export async function legacyUndoJob(
 const taskJob = (
   script: string,
   method: DatabaseMethodName,
-  task: TaskContainer,
+  task: TaskContainerDetails,
   variables: Readonly<Record<string, string>>,
-): Job => ({
+): ScriptJob => ({
   script,
   variables: { SKEP_WAY: method, ...loginVariables(method, task), ...variables },
   hostConfig: TASK_ACCESS,

@@ -1,5 +1,5 @@
 import type { DatabaseMethodName } from '../../../model/data/snapshot.ts';
-import type { TaskContainer } from './task-container.ts';
+import type { TaskContainerDetails } from './task-container.ts';
 
 const DEFAULT_PATH = '/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin';
 
@@ -16,7 +16,7 @@ const SETTINGS: Readonly<Record<DatabaseMethodName, Readonly<Record<string, read
 /** The variables with which database-task.sh logs in to the task's server. */
 export function loginVariables(
   method: DatabaseMethodName,
-  { pid, env }: Pick<TaskContainer, 'pid' | 'env'>,
+  { pid, env }: Pick<TaskContainerDetails, 'pid' | 'env'>,
 ): Record<string, string> {
   const setting = (name: string): string =>
     env.findLast((entry) => entry.startsWith(`${name}=`))?.slice(name.length + 1) ?? '';

@@ -1,15 +1,15 @@
 import { shellQuote } from '../../../base/shell-quote.ts';
 import { isSystemPath } from '../../../model/data/admission.ts';
-import type { DataAction, Stage } from '../../../model/data/data-work.ts';
+import type { DataAction, StageAction } from '../../../model/data/data-work.ts';
 import { holdsDatabase } from '../../../model/data/database-directory.ts';
 import type { DatabaseMethodName } from '../../../model/data/snapshot.ts';
 import { withDatabaseSetup } from '../database-setup.ts';
 import { loginVariables, TASK_ACCESS } from './database-login.ts';
-import { asLines, type Job, type JobContext, type Mount } from './job.ts';
+import { asLines, type ScriptJob, type JobContext, type ContainerMount } from './job.ts';
 import { runScript } from './script-container.ts';
 import { mountsFor, pathOf } from './sources.ts';
 import { createStaging, STAGED } from './staging.ts';
-import { runningTask, type TaskContainer } from './task-container.ts';
+import { runningTask, type TaskContainerDetails } from './task-container.ts';
 import { readTemplate, startTwin } from './twin.ts';
 import { EXCHANGE, isolatedMount, type TaskTemplate, TWIN_LABELS } from './twin-spec.ts';
 
@@ -18,7 +18,7 @@ import { EXCHANGE, isolatedMount, type TaskTemplate, TWIN_LABELS } from './twin-
 /** What the twin gets instead of one of the service's volumes or bind mounts. */
 interface Area {
   readonly source: string;
-  readonly mount: Omit<Mount, 'Target'>;
+  readonly mount: Omit<ContainerMount, 'Target'>;
   readonly isFile: boolean;
   /** Paths in the data container. */
   readonly stagedPath: string;
@@ -27,7 +27,7 @@ interface Area {
 
 interface StagingLayout {
   readonly areas: readonly Area[];
-  readonly mounts: readonly Mount[];
+  readonly mounts: readonly ContainerMount[];
   readonly variables: Readonly<Record<string, string>>;
 }
 
@@ -35,7 +35,7 @@ export async function loadDumpJob(
   method: DatabaseMethodName,
   action: Extract<DataAction, { kind: 'stage' | 'prove' }>,
   context: JobContext,
-): Promise<Job> {
+): Promise<ScriptJob> {
   const { engine, service, signal } = context;
   const template = upgraded(await readTemplate(context), action.upgrade);
   const serviceMounts = template.ContainerSpec.Mounts ?? [];
@@ -44,9 +44,9 @@ export async function loadDumpJob(
     action.kind === 'stage'
       ? await stagingSpace(template, action, context)
       : await scratchSpace(serviceMounts, task, context);
-  const areaOf = ({ Source, ReadOnly }: Mount) =>
+  const areaOf = ({ Source, ReadOnly }: ContainerMount) =>
     ReadOnly ? undefined : layout.areas.find(({ source }) => source === Source);
-  const twinMounts = serviceMounts.flatMap((mount): readonly Mount[] => {
+  const twinMounts = serviceMounts.flatMap((mount): readonly ContainerMount[] => {
     const area = areaOf(mount);
     if (!area) return isolatedMount(mount);
     return [area.isFile ? { ...mount, ReadOnly: true } : { ...area.mount, Target: mount.Target }];
@@ -79,7 +79,7 @@ export async function loadDumpJob(
 }
 
 /** The task template that the service will have after a major upgrade. */
-const upgraded = (template: TaskTemplate, upgrade: Stage['upgrade']): TaskTemplate =>
+const upgraded = (template: TaskTemplate, upgrade: StageAction['upgrade']): TaskTemplate =>
   upgrade ? { ...template, ContainerSpec: withDatabaseSetup(template.ContainerSpec, upgrade) } : template;
 
 /**
@@ -88,7 +88,7 @@ const upgraded = (template: TaskTemplate, upgrade: Stage['upgrade']): TaskTempla
  */
 async function stagingSpace(
   { ContainerSpec }: TaskTemplate,
-  action: Stage,
+  action: StageAction,
   context: JobContext,
 ): Promise<StagingLayout> {
   const staged = (ContainerSpec.Mounts ?? []).filter(
@@ -117,8 +117,8 @@ async function stagingSpace(
 
 /** Volumes that are removed with the twin. The task's own mounts are there read-only, for their configuration files. */
 async function scratchSpace(
-  serviceMounts: readonly Mount[],
-  task: TaskContainer | null,
+  serviceMounts: readonly ContainerMount[],
+  task: TaskContainerDetails | null,
   context: JobContext,
 ): Promise<StagingLayout> {
   const live = task?.mounts ?? [];
@@ -127,7 +127,7 @@ async function scratchSpace(
   );
   const binds = live.filter(({ Type }) => Type === 'bind');
   const variables = { SKEP_PATHS: asLines(binds.map(({ Target }) => Target)) };
-  const probe: Job = { script: 'probe-mounts.sh', mounts: binds, variables, isOffline: true };
+  const probe: ScriptJob = { script: 'probe-mounts.sh', mounts: binds, variables, isOffline: true };
   const files = binds.length > 0 ? (await runScript(context, probe)).split('\n') : [];
   const areas = sources.map((source, index) => ({
     source,

@@ -1,6 +1,6 @@
 import type { DataAction } from '../../../model/data/data-work.ts';
 import { frozenBackupJob } from './freeze.ts';
-import { asLines, type Job, type JobContext } from './job.ts';
+import { asLines, type ScriptJob, type JobContext } from './job.ts';
 import { readDataMounts } from './service-mounts.ts';
 import { backupTags } from './snapshots.ts';
 import { mountsFor, pathOf } from './sources.ts';
@@ -11,7 +11,7 @@ type Backup = Extract<DataAction, { kind: 'backup' }>;
 const SCRIPT = 'backup-files.sh';
 
 /** Backs up the mounts of the running task, or `sources` while the service is stopped. */
-export async function fileBackupJob(action: Backup, context: JobContext): Promise<Job> {
+export async function fileBackupJob(action: Backup, context: JobContext): Promise<ScriptJob> {
   const { sources } = action;
   if (!sources) {
     const { mounts, mountPoints } = await findTask(context.engine, context.service, context.signal);

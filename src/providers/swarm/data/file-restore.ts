@@ -1,8 +1,8 @@
 import { posix } from 'node:path';
 import { z } from 'zod';
 import { isSystemPath } from '../../../model/data/admission.ts';
-import type { Stage } from '../../../model/data/data-work.ts';
-import { asLines, type Job, type JobContext, type MountPoint } from './job.ts';
+import type { StageAction } from '../../../model/data/data-work.ts';
+import { asLines, type ScriptJob, type JobContext, type MountPoint } from './job.ts';
 import { jsonLines, matching } from './result.ts';
 import { runScript } from './script-container.ts';
 import { readDataMounts, type ServiceMount } from './service-mounts.ts';
@@ -28,7 +28,7 @@ interface SnapshotContents extends MountSet<MountPoint & { readonly isFile: bool
   readonly bytes: number;
 }
 
-export async function stageFilesJob(action: Stage, context: JobContext): Promise<Job> {
+export async function stageFilesJob(action: StageAction, context: JobContext): Promise<ScriptJob> {
   const declared = await readDataMounts(context);
   if (!declared) throw new Error(`the service ${context.service} does not exist`);
   const isExcluded = (source: string): boolean => action.exclude?.includes(source) === true;
@@ -68,7 +68,7 @@ export async function stageFilesJob(action: Stage, context: JobContext): Promise
 }
 
 /** Restores the whole snapshot into an anonymous volume, which is removed with the data container. */
-export async function verifyFilesJob({ backup }: { readonly backup: string }, context: JobContext): Promise<Job> {
+export async function verifyFilesJob({ backup }: { readonly backup: string }, context: JobContext): Promise<ScriptJob> {
   const target = sideOf(context.service, (await readDataMounts(context)) ?? []);
   const contents = await inspectSnapshot(backup, target, context);
   // The test must not pass for a backup that a restore would refuse.

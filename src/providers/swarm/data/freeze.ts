@@ -2,7 +2,7 @@ import type { Engine } from '../../../docker/engine.ts';
 import { removeVolume } from '../../../docker/label-volume.ts';
 import { isSystemPath } from '../../../model/data/admission.ts';
 import { LABEL } from '../../../model/swarm/labels.ts';
-import { asLines, type Job, type JobContext, type Mount } from './job.ts';
+import { asLines, type ScriptJob, type JobContext, type ContainerMount } from './job.ts';
 import { inspectVolume } from './journal.ts';
 import { startScript, stopAndRemove } from './script-container.ts';
 import { usersOf } from './sources.ts';
@@ -17,7 +17,7 @@ const MIN_PAUSE_SECONDS = 3;
 /** Docker's defaults. */
 const HEALTH_DEFAULTS = { intervalSeconds: 30, retries: 3 };
 
-const MOUNTS: readonly Mount[] = [
+const MOUNTS: readonly ContainerMount[] = [
   { Type: 'bind', Source: '/sys/fs/cgroup', Target: '/cgroups' },
   {
     Type: 'volume',
@@ -46,7 +46,7 @@ export function longestPauseSeconds(check: Healthcheck | null | undefined): numb
 }
 
 /** Starts the watchdog. `mounts` are those of the service's task, below /data. */
-export async function frozenBackupJob(mounts: readonly Mount[], tags: string, context: JobContext): Promise<Job> {
+export async function frozenBackupJob(mounts: readonly ContainerMount[], tags: string, context: JobContext): Promise<ScriptJob> {
   const { engine, signal } = context;
   const users = await usersOf(
     engine,

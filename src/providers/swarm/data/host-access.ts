@@ -1,6 +1,6 @@
 import { posix } from 'node:path';
 import { isWithin } from '../../../model/data/admission.ts';
-import { asLines, type Job, type Mount, type NodeContext } from './job.ts';
+import { asLines, type ScriptJob, type ContainerMount, type NodeContext } from './job.ts';
 import { runScript } from './script-container.ts';
 
 /**
@@ -45,7 +45,7 @@ const KERNEL_MASKS = [
 const MAX_MASKS = 2_000;
 
 /** A job without network or credentials that sees the whole node, read-only. */
-export const readingJob = (script: string, variables: Variables): Job => ({
+export const readingJob = (script: string, variables: Variables): ScriptJob => ({
   script,
   isOffline: true,
   variables: { SKEP_HOST: HOST, SKEP_VOLUMES: VOLUMES, ...variables },
@@ -62,7 +62,7 @@ export async function renamingJob(
   script: string,
   { paths, volumes = [] }: Scope,
   variables: Variables,
-): Promise<Job> {
+): Promise<ScriptJob> {
   const roots = rootsOf(paths);
   const directories = directoriesLeadingTo(paths, roots);
   const listing = readingJob('list-entries.sh', { SKEP_PATHS: asLines(directories) });
@@ -78,7 +78,7 @@ export async function renamingJob(
   const targetOf = (path: string): string => (path === '/' ? HOST : HOST + path);
   // Docker creates a missing directory only for `Binds`, whose syntax cannot express a colon.
   const hasColon = (path: string): boolean => path.includes(':');
-  const mounts: readonly Mount[] = [
+  const mounts: readonly ContainerMount[] = [
     ...roots.filter(hasColon).map((Source) => ({ Type: 'bind', Source, Target: targetOf(Source) })),
     ...[...new Set(volumes)].map((name) => ({ Type: 'volume', Source: name, Target: `${VOLUMES}/${name}` })),
   ];

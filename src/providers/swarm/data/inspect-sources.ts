@@ -1,6 +1,6 @@
 import { z } from 'zod';
 import {
-  type Admission,
+  type SourceAdmission,
   admit,
   boundDirectoryOf,
   isPlainVolume,
@@ -34,7 +34,7 @@ export interface InspectedSource extends ObservedSource {
   readonly location?: z.output<typeof locationSchema>;
   /** A volume that the node does not have. */
   readonly isMissing: boolean;
-  readonly admission: Admission;
+  readonly admission: SourceAdmission;
 }
 
 /** The directory in which Docker's local driver keeps its volumes. */

@@ -4,7 +4,7 @@ import { holdsDatabase } from '../../../model/data/database-directory.ts';
 import type { DatabaseMethodName } from '../../../model/data/snapshot.ts';
 import { isLocalFolder } from '../../../model/swarm/local-data-item.ts';
 import { dumpJob } from './database-jobs.ts';
-import type { Job, JobContext, Mount } from './job.ts';
+import type { ScriptJob, JobContext, ContainerMount } from './job.ts';
 import { awaitUnused, expectUnused } from './sources.ts';
 import { readTemplate, startIsolatedServer } from './twin.ts';
 import { isolatedMount } from './twin-spec.ts';
@@ -13,7 +13,7 @@ import { isolatedMount } from './twin-spec.ts';
 const EXIT_WAIT_MS = 120_000;
 
 /** Also a directory such as /run/postgresql, where clients on the node could reach the server's socket. */
-const belongsToNode = ({ Type, Source = '' }: Mount): boolean =>
+const belongsToNode = ({ Type, Source = '' }: ContainerMount): boolean =>
   Type === 'bind' && (!isLocalFolder(Source) || isSystemPath(Source));
 
 /**
@@ -24,7 +24,7 @@ export async function isolatedDumpJob(
   method: DatabaseMethodName,
   action: Extract<DataAction, { kind: 'backup' }>,
   context: JobContext,
-): Promise<Job> {
+): Promise<ScriptJob> {
   const { engine, signal } = context;
   const template = await readTemplate(context);
   const { Mounts, Env } = template.ContainerSpec;

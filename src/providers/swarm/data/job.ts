@@ -4,7 +4,7 @@ import type { ClusterName } from '../../../model/ids.ts';
 import type { BackupRepository } from '../../service-data.ts';
 
 /** A mount in the format of the Docker API. */
-export interface Mount {
+export interface ContainerMount {
   readonly Type: string;
   /** Missing: an anonymous volume, which is removed with the container. */
   readonly Source?: string;
@@ -23,12 +23,12 @@ export interface MountPoint {
 }
 
 /** A script to run in a container of the restic image, and what the script needs. */
-export interface Job {
+export interface ScriptJob {
   /** A file name in programs/data. */
   readonly script: string;
   /** Sent over standard input and exported, so they may contain secrets. */
   readonly variables?: Readonly<Record<string, string>>;
-  readonly mounts?: readonly Mount[];
+  readonly mounts?: readonly ContainerMount[];
   /** Overrides fields of the container's HostConfig. */
   readonly hostConfig?: Readonly<Record<string, unknown>>;
   /** The container gets no network and no repository credentials. */

@@ -6,14 +6,14 @@ import { fileBackupJob } from './file-backup.ts';
 import { stageFilesJob, verifyFilesJob } from './file-restore.ts';
 import { removeWatchdog } from './freeze.ts';
 import { isolatedDumpJob } from './isolated-dump.ts';
-import type { Job, JobContext } from './job.ts';
+import type { ScriptJob, JobContext } from './job.ts';
 import { moveJob } from './move-jobs.ts';
 import { discardJob } from './staging.ts';
 import { swapJob } from './swap.ts';
 import { removeTwin } from './twin.ts';
 
 /** Creates the action's resources on the node, and returns the script to run. Rejects with a user-facing message. */
-export async function prepareJob(action: DataAction, context: JobContext): Promise<Job> {
+export async function prepareJob(action: DataAction, context: JobContext): Promise<ScriptJob> {
   switch (action.kind) {
     case 'backup':
       if (action.way === 'files') return fileBackupJob(action, context);

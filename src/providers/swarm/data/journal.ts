@@ -42,9 +42,9 @@ const planSchema = z.object({
   areas: z.array(areaSchema).readonly(),
 });
 export type Area = z.output<typeof areaSchema>;
-export type Plan = z.output<typeof planSchema>;
+export type SwapPlan = z.output<typeof planSchema>;
 
-export interface Journal extends Plan {
+export interface Journal extends SwapPlan {
   readonly volume: string;
   /** On the node. */
   readonly path: string;
@@ -88,7 +88,7 @@ export async function listJournals(engine: Engine, signal: AbortSignal): Promise
   }));
 }
 
-export async function createJournal(engine: Engine, plan: Plan, signal: AbortSignal): Promise<Journal> {
+export async function createJournal(engine: Engine, plan: SwapPlan, signal: AbortSignal): Promise<Journal> {
   const Labels = { [LABEL.kind]: VOLUME_KIND.journal, [LABEL.data]: 'discard', [LABEL.restore]: JSON.stringify(plan) };
   const Name = `skep-restore-${plan.service}${plan.mark}`;
   const { Mountpoint } = await createVolume(engine, { Name, Labels }, signal);
@@ -100,7 +100,7 @@ export async function createJournal(engine: Engine, plan: Plan, signal: AbortSig
  * @param near a volume of Docker's local driver, or the bind mount for a sibling directory
  */
 export function replacedDirectory(
-  { service, mark }: Pick<Plan, 'service' | 'mark'>,
+  { service, mark }: Pick<SwapPlan, 'service' | 'mark'>,
   index: number,
   near: { readonly path: string; readonly isSibling: boolean },
 ): Area['replaced'] {

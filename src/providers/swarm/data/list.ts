@@ -1,5 +1,5 @@
 import { z } from 'zod';
-import type { Listing } from '../../../model/data/data-work.ts';
+import type { SnapshotListing } from '../../../model/data/data-work.ts';
 import type { NodeContext } from './job.ts';
 import { jsonLines, matching } from './result.ts';
 import { runScript } from './script-container.ts';
@@ -11,7 +11,7 @@ const CONNECT_SECONDS = 30;
 const noRepositorySchema = z.object({ hasRepository: z.literal(false) });
 
 /** Lists the snapshots that are tagged with the cluster name `clusterName`. */
-export async function listSnapshots(context: NodeContext, clusterName: string): Promise<Listing> {
+export async function listSnapshots(context: NodeContext, clusterName: string): Promise<SnapshotListing> {
   const variables = { SKEP_CLUSTER: clusterName, SKEP_CONNECT_SECONDS: String(CONNECT_SECONDS) };
   const messages = jsonLines(await runScript(context, { script: 'list.sh', variables }));
   if (matching(messages, noRepositorySchema).length > 0) return { hasRepository: false, snapshots: [] };

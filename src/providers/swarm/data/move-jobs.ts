@@ -3,7 +3,7 @@ import { LABEL } from '../../../model/swarm/labels.ts';
 import { deleteRequested } from './deletion.ts';
 import { renamingJob, withoutDeletion } from './host-access.ts';
 import { type InspectedSource, inspectSources } from './inspect-sources.ts';
-import { asLines, type Job, type JobContext, JobError } from './job.ts';
+import { asLines, type ScriptJob, type JobContext, JobError } from './job.ts';
 import { createVolume, replacedDirectory, VOLUME_KIND } from './journal.ts';
 import { runScript } from './script-container.ts';
 import { mountsFor, pathOf } from './sources.ts';
@@ -16,7 +16,7 @@ type MoveAction = Extract<DataAction, { kind: 'copy' | 'aside' } | { kind: 'rest
 export const isFinalCopy = (action: DataAction): boolean =>
   action.kind === 'copy' ? action.round === 'last' : 'isOfMove' in action && !action.isAhead;
 
-export async function moveJob(action: MoveAction, context: JobContext): Promise<Job> {
+export async function moveJob(action: MoveAction, context: JobContext): Promise<ScriptJob> {
   const { sources } = action;
   const mounts = mountsFor(sources);
   const paths = { SKEP_SOURCES: asLines(sources.map(pathOf)) };
@@ -84,7 +84,7 @@ async function retireJob(
   inspected: readonly InspectedSource[],
   mark: string,
   isOver: boolean,
-): Promise<Job> {
+): Promise<ScriptJob> {
   const { engine, service, signal } = context;
   // The other node has a newer version of moved data, so that data does not block the removal of this node.
   const outdated = mark.startsWith('_moved_') && { [LABEL.data]: 'discard' };

@@ -14,7 +14,7 @@ import { createFrameSplitter } from '../../../docker/exec-stream.ts';
 import { isStatus } from '../../../docker/problems.ts';
 import { pullImage } from '../../../docker/pull.ts';
 import { LABEL } from '../../../model/swarm/labels.ts';
-import type { Job, NodeContext } from './job.ts';
+import type { ScriptJob, NodeContext } from './job.ts';
 import { failureOf } from './result.ts';
 import { expectUnused } from './sources.ts';
 
@@ -42,7 +42,7 @@ export interface WaitingScript {
   readonly input: Duplex;
 }
 
-export interface Output {
+export interface ContainerOutput {
   readonly out: string;
   readonly err: string;
 }
@@ -52,7 +52,7 @@ export async function startScript(
   context: NodeContext,
   name: string,
   labels: Readonly<Record<string, string>>,
-  job: Job,
+  job: ScriptJob,
 ): Promise<string> {
   const script = await startIdleContainer(context, name, labels, job);
   await releaseScript(context, script, job, `\n${exportLines(context, job)}`);
@@ -71,7 +71,7 @@ export async function startWaitingScript(...args: Parameters<typeof startScript>
 export async function releaseScript(
   { engine, signal }: NodeContext,
   { input }: WaitingScript,
-  job: Job,
+  job: ScriptJob,
   variables = '',
 ): Promise<void> {
   try {
@@ -123,7 +123,7 @@ async function startIdleContainer(
  * Runs a short script next to the data container and returns its standard output. Rejects with the script's error.
  * The container is removed afterwards.
  */
-export async function runScript(context: NodeContext, job: Job): Promise<string> {
+export async function runScript(context: NodeContext, job: ScriptJob): Promise<string> {
   const { engine, signal } = context;
   const name = `skep-data-${randomBytes(6).toString('hex')}`;
   try {
@@ -146,7 +146,7 @@ export async function readLog(
   container: string,
   options: { readonly tail?: number; readonly follow?: true },
   signal: AbortSignal,
-): Promise<Output> {
+): Promise<ContainerOutput> {
   const query = { stdout: true, stderr: true, ...options };
   const stream = await engine.stream({ method: 'GET', path: `/containers/${container}/logs`, query }, signal);
   const chunks: Record<number, Buffer[]> = { 1: [], 2: [] };
@@ -159,7 +159,7 @@ export async function readLog(
 function containerSpec(
   { cluster, repository }: NodeContext,
   labels: Readonly<Record<string, string>>,
-  job: Job,
+  job: ScriptJob,
 ): Readonly<Record<string, unknown>> {
   return {
     Image: repository.image,
@@ -192,7 +192,7 @@ function scriptFiles(): Readonly<Record<string, string>> {
   );
 }
 
-function exportLines({ cluster, swarm, repository }: NodeContext, job: Job): string {
+function exportLines({ cluster, swarm, repository }: NodeContext, job: ScriptJob): string {
   const credentials = job.isOffline
     ? {}
     : {

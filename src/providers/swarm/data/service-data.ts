@@ -11,7 +11,7 @@ import { LABEL } from '../../../model/swarm/labels.ts';
 import type { BackupRepository, DataRef, ServiceData } from '../../service-data.ts';
 import { deletionStep } from './deletion.ts';
 import { createFinisher } from './finishing.ts';
-import { type Job, type JobContext, JobError, type NodeContext } from './job.ts';
+import { type ScriptJob, type JobContext, JobError, type NodeContext } from './job.ts';
 import { prepareJob, removeJobResources } from './jobs.ts';
 import { inspectVolume } from './journal.ts';
 import { listSnapshots } from './list.ts';
@@ -209,7 +209,7 @@ async function startWork(work: DataWork, context: JobContext, standbys: Standbys
   await startScript(context, DATA_CONTAINER, { [LABEL.work]: work.id }, job);
 }
 
-async function jobOf({ service, act }: DataWork, context: JobContext): Promise<Job> {
+async function jobOf({ service, act }: DataWork, context: JobContext): Promise<ScriptJob> {
   const job = await prepareJob(act, context);
   return { ...job, variables: { SKEP_SERVICE: service, ...job.variables } };
 }

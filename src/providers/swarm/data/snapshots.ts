@@ -1,5 +1,5 @@
 import { z } from 'zod';
-import type { Listing } from '../../../model/data/data-work.ts';
+import type { SnapshotListing } from '../../../model/data/data-work.ts';
 import { BACKUP_METHODS, type BackupMethodName, type Snapshot, TAG } from '../../../model/data/snapshot.ts';
 import type { MountPoint } from './job.ts';
 
@@ -42,7 +42,7 @@ export const mountsInTags = (tags: readonly string[]): readonly MountPoint[] =>
   });
 
 /** The backups among restic's snapshots, oldest first. A repository may also hold snapshots that skep did not create. */
-export function backupsAmong(snapshots: z.output<typeof resticSnapshotsSchema>): Listing['snapshots'] {
+export function backupsAmong(snapshots: z.output<typeof resticSnapshotsSchema>): SnapshotListing['snapshots'] {
   const allTags = new Set(snapshots.flatMap(({ tags }) => tags ?? []));
   return snapshots
     .flatMap(({ id, time, hostname, tags, summary }): readonly Snapshot[] => {

@@ -2,7 +2,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import type { Engine } from '../../../docker/engine.ts';
 import { isSystemPath } from '../../../model/data/admission.ts';
 import { LABEL } from '../../../model/swarm/labels.ts';
-import { JobError, type Mount } from './job.ts';
+import { JobError, type ContainerMount } from './job.ts';
 import { SERVICE_NAME_LABEL } from './task-container.ts';
 
 /** A source is a volume name or the absolute path of a bind mount. */
@@ -14,7 +14,7 @@ export const isAnonymousVolume = (source: string): boolean => /^[0-9a-f]{64}$/.t
 export const pathOf = (source: string): string => (isBind(source) ? `/data${source}` : `/data/${source}`);
 
 /** The node's own directories are read-only. */
-export const mountsFor = (sources: readonly string[]): readonly Mount[] =>
+export const mountsFor = (sources: readonly string[]): readonly ContainerMount[] =>
   sources.map((source) => ({
     Type: isBind(source) ? 'bind' : 'volume',
     Source: source,

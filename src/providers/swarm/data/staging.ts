@@ -5,7 +5,7 @@ import { LABEL } from '../../../model/swarm/labels.ts';
 import { deleteRequested } from './deletion.ts';
 import { renamingJob } from './host-access.ts';
 import { type InspectedSource, inspectSources, volumesDirectoryOf } from './inspect-sources.ts';
-import { asLines, type Job, type JobContext, type Mount } from './job.ts';
+import { asLines, type ScriptJob, type JobContext, type ContainerMount } from './job.ts';
 import {
   type Area,
   areaTable,
@@ -31,7 +31,7 @@ const JOURNAL = '/skep-journal';
 interface StagingArea {
   readonly source: string;
   /** An empty directory. Add a `Target` to mount it. For a file, the staged file is `fileName` in that directory. */
-  readonly mount: Pick<Mount, 'Type' | 'Source'>;
+  readonly mount: Pick<ContainerMount, 'Type' | 'Source'>;
   /** Null: the source is a directory. */
   readonly fileName: string | null;
   /** The source exists on this node. Mounting a volume that does not exist would create it. */
@@ -43,7 +43,7 @@ export interface Staging {
   /** The requested sources that the admission check has left out, as sentences. */
   readonly caveat: string;
   /** For the job that fills the areas: see programs/data/staging.sh. */
-  readonly mounts: readonly Mount[];
+  readonly mounts: readonly ContainerMount[];
   readonly variables: Readonly<Record<string, string>>;
 }
 
@@ -164,7 +164,7 @@ async function createSibling(
   const Target = '/directory';
   // The syntax of `Binds` cannot express a colon, and `CreateMountpoint` requires Docker 23.
   const needsMount = Source.includes(':');
-  const job: Job = {
+  const job: ScriptJob = {
     script: 'set-owner.sh',
     isOffline: true,
     variables: { SKEP_OWNER: owner, SKEP_MODE: mode },
@@ -181,7 +181,7 @@ async function createSibling(
 }
 
 /** The job for the `discard` action. */
-export async function discardJob({ mark }: { readonly mark: string }, context: JobContext): Promise<Job> {
+export async function discardJob({ mark }: { readonly mark: string }, context: JobContext): Promise<ScriptJob> {
   const journals = (await journalsOf(context)).filter((journal) => journal.mark === mark);
   return discardScript(context, journals, mark);
 }
@@ -189,7 +189,7 @@ export async function discardJob({ mark }: { readonly mark: string }, context: J
 const journalsOf = async ({ engine, service, signal }: JobContext): Promise<readonly Journal[]> =>
   (await listJournals(engine, signal)).filter((journal) => journal.service === service);
 
-async function discardScript(context: JobContext, journals: readonly Journal[], mark: string): Promise<Job> {
+async function discardScript(context: JobContext, journals: readonly Journal[], mark: string): Promise<ScriptJob> {
   const created = journals.flatMap(({ areas }) => areas.filter(({ isNew }) => isNew));
   const job = await renamingJob(
     context,

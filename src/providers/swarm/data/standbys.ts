@@ -1,6 +1,6 @@
 import type { Engine } from '../../../docker/engine.ts';
 import { LABEL } from '../../../model/swarm/labels.ts';
-import type { Job, NodeContext } from './job.ts';
+import type { ScriptJob, NodeContext } from './job.ts';
 import { releaseScript, startWaitingScript, stopAndRemove, type WaitingScript } from './script-container.ts';
 
 export const STANDBY_CONTAINER = 'skep-data-standby';
@@ -11,9 +11,9 @@ export const STANDBY_CONTAINER = 'skep-data-standby';
  */
 export interface Standbys {
   /** Starts a standby container in the background, in place of the node's previous one. */
-  start(context: NodeContext, workId: string, job: () => Promise<Job>): void;
+  start(context: NodeContext, workId: string, job: () => Promise<ScriptJob>): void;
   /** Gives the work's standby container this name and releases it. False: there is no usable one. */
-  release(context: NodeContext, workId: string, name: string, job: Job): Promise<boolean>;
+  release(context: NodeContext, workId: string, name: string, job: ScriptJob): Promise<boolean>;
   /** Makes the cluster's standby containers exit, which frees their repository locks. */
   dismiss(cluster: string): void;
 }

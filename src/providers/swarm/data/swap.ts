@@ -2,7 +2,7 @@ import { z } from 'zod';
 import type { Swap } from '../../../model/data/data-work.ts';
 import { LABEL } from '../../../model/swarm/labels.ts';
 import { readingJob, renamingJob } from './host-access.ts';
-import { asLines, type Job, type JobContext, JobError, type Mount } from './job.ts';
+import { asLines, type ScriptJob, type JobContext, JobError, type ContainerMount } from './job.ts';
 import {
   areaTable,
   createJournal,
@@ -31,7 +31,7 @@ const NOT_STAGED = 'no staged data was found on the node. Run the restore again'
 const NOT_RESTORED = 'the data that the restore replaced is not on this node, so the restore cannot be undone';
 
 /** For the node's GNU cp: see programs/data/copy-files.sh. */
-const NODE_PROGRAMS: Mount = {
+const NODE_PROGRAMS: ContainerMount = {
   Type: 'bind',
   Source: '/usr',
   Target: '/node-usr',
@@ -49,7 +49,7 @@ interface SwapJournals {
   readonly interrupted: readonly Journal[];
 }
 
-export async function swapJob(action: Swap, context: JobContext): Promise<Job> {
+export async function swapJob(action: Swap, context: JobContext): Promise<ScriptJob> {
   const { own, undone, interrupted } = await findJournals(action, context);
   const swapped = own ? [...interrupted, own] : interrupted;
   const areas = swapped.flatMap((journal) => journal.areas);

@@ -1,9 +1,9 @@
 import type { Engine } from '../../../docker/engine.ts';
 import { isLocalFolder } from '../../../model/swarm/local-data-item.ts';
-import type { Mount, MountPoint } from './job.ts';
+import type { ContainerMount, MountPoint } from './job.ts';
 
 /** The data-related properties of a task's container on one node. */
-export interface TaskContainer {
+export interface TaskContainerDetails {
   /** The host PID of the container's main process. */
   readonly pid: number;
   /** The image ID, which always resolves on this node. */
@@ -11,7 +11,7 @@ export interface TaskContainer {
   /** `NAME=value`. */
   readonly env: readonly string[];
   /** The task's volumes and bind mounts, as read-only mounts below `/data` for the data container. */
-  readonly mounts: readonly Mount[];
+  readonly mounts: readonly ContainerMount[];
   /** Where they are mounted in the task's container. */
   readonly mountPoints: readonly MountPoint[];
 }
@@ -33,20 +33,20 @@ interface ContainerInspect {
 export const SERVICE_NAME_LABEL = 'com.docker.swarm.service.name';
 
 /** Rejects with a user-facing message if no task of the service runs on this engine. */
-export async function findTask(engine: Engine, service: string, signal: AbortSignal): Promise<TaskContainer> {
+export async function findTask(engine: Engine, service: string, signal: AbortSignal): Promise<TaskContainerDetails> {
   const task = await runningTask(engine, service, signal);
   if (!task) throw new Error(`no task of ${service} is running on the node`);
   return task;
 }
 
 /** Null if no task of the service runs on this engine. */
-export async function runningTask(engine: Engine, service: string, signal: AbortSignal): Promise<TaskContainer | null> {
+export async function runningTask(engine: Engine, service: string, signal: AbortSignal): Promise<TaskContainerDetails | null> {
   const query = { filters: { label: [`${SERVICE_NAME_LABEL}=${service}`], status: ['running'] } };
   const path = '/containers/json';
   const [first] = await engine.call<readonly { readonly Id: string }[]>({ method: 'GET', path, query }, signal);
   if (!first) return null;
   const task = await engine.call<ContainerInspect>({ method: 'GET', path: `/containers/${first.Id}/json` }, signal);
-  const mounts = task.Mounts.flatMap(({ Type, Name, Source, RW }): readonly Mount[] => {
+  const mounts = task.Mounts.flatMap(({ Type, Name, Source, RW }): readonly ContainerMount[] => {
     const common = { ReadOnly: true };
     if (Type === 'volume' && Name) return [{ ...common, Type, Source: Name, Target: `/data/${Name}` }];
     if (Type === 'bind' && RW && isLocalFolder(Source)) return [{ ...common, Type, Source, Target: `/data${Source}` }];

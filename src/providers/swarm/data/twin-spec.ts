@@ -2,7 +2,7 @@ import { isSystemPath } from '../../../model/data/admission.ts';
 import type { DatabaseMethodName } from '../../../model/data/snapshot.ts';
 import { LABEL } from '../../../model/swarm/labels.ts';
 import { isLocalFolder } from '../../../model/swarm/local-data-item.ts';
-import type { Mount } from './job.ts';
+import type { ContainerMount } from './job.ts';
 
 /** The volume that the twin shares with the data container, and its path in both. */
 export const EXCHANGE = { Type: 'volume', Source: 'skep-twin', Target: '/skep-twin' } as const;
@@ -20,7 +20,7 @@ export interface TaskTemplate {
     readonly Command?: readonly string[] | null;
     readonly Args?: readonly string[] | null;
     readonly Env?: readonly string[] | null;
-    readonly Mounts?: readonly Mount[] | null;
+    readonly Mounts?: readonly ContainerMount[] | null;
   };
   readonly Resources?: { readonly Limits?: object | null } | null;
 }
@@ -30,7 +30,7 @@ export interface TwinPlan {
   readonly nodeId: string;
   readonly networkId: string;
   /** What the twin mounts instead of each of the service's mounts. */
-  readonly mounts: readonly Mount[];
+  readonly mounts: readonly ContainerMount[];
 }
 
 /** The name of the twin's service and network. A node has at most one twin. */
@@ -93,7 +93,7 @@ export function isolatedServerSpec(template: TaskTemplate, plan: TwinPlan) {
  * Replaces a mount that has no staging space. Returns no mount for sockets and devices, which work even when they are
  * mounted read-only, a read-only mount for the node's own files, and an anonymous volume for other writable mounts.
  */
-export function isolatedMount(mount: Mount): readonly Mount[] {
+export function isolatedMount(mount: ContainerMount): readonly ContainerMount[] {
   const { Type, Source = '', Target, ReadOnly } = mount;
   if (Type === 'tmpfs') return [mount];
   if (Type === 'bind' && !isLocalFolder(Source))

@@ -5,7 +5,7 @@ import { isStatus } from '../../../docker/problems.ts';
 import type { DatabaseMethodName } from '../../../model/data/snapshot.ts';
 import { LABEL } from '../../../model/swarm/labels.ts';
 import type { ApiNode, ApiTask } from '../api.ts';
-import type { JobContext, Mount } from './job.ts';
+import type { JobContext, ContainerMount } from './job.ts';
 import { SERVICE_NAME_LABEL } from './task-container.ts';
 import {
   commandOf,
@@ -46,7 +46,7 @@ export async function startTwin(
   context: JobContext,
   method: DatabaseMethodName,
   template: TaskTemplate,
-  mounts: readonly Mount[],
+  mounts: readonly ContainerMount[],
 ): Promise<readonly string[]> {
   const { engine, signal } = context;
   const container = await createTwin(context, template, (place) => twinSpec(template, { method, mounts, ...place }));
@@ -66,7 +66,7 @@ export async function startIsolatedServer(
   context: JobContext,
   method: DatabaseMethodName,
   template: TaskTemplate,
-  mounts: readonly Mount[],
+  mounts: readonly ContainerMount[],
 ): Promise<string> {
   await createTwin(context, template, (place) => isolatedServerSpec(template, { method, mounts, ...place }));
   return twinName(await nodeIdOf(context.engine, context.signal));

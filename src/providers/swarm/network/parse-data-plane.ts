@@ -4,7 +4,7 @@ import {
   type LoadBalancer,
   type NftablesFlush,
   namespaceOf,
-  type Route,
+  type IpRoute,
   type VirtualService,
 } from '../../../model/network/data-plane.ts';
 import type { NetworkProbeRequest } from '../../../model/network.ts';
@@ -63,7 +63,7 @@ export function parseDataPlane(
 }
 
 /** Parses a line of `ip route`, such as `10.0.0.0/16 via 10.0.0.1 dev eth1`. */
-function parseRoute(line: string): Route {
+function parseRoute(line: string): IpRoute {
   const [destination = ''] = line.split(' ');
   return {
     destination: destination.includes('/') ? destination : `${destination}/32`,

@@ -2,9 +2,9 @@ import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import {
   countsTowardCapacity,
-  type Group,
+  type GroupRecord,
   LAUNCHING,
-  type Member,
+  type GroupMember,
   type RollingUpdateConfig,
   TERMINATING,
 } from '../../../../src/local-aws/services/autoscaling/group.ts';
@@ -20,10 +20,10 @@ import { createGroup } from '../../../../src/local-aws/services/autoscaling/sett
 
 const launch = (key: string) => ({ key, template: null, properties: {} });
 const subnets = ['a', 'b', 'c'].map((zone) => ({ id: `subnet-${zone}`, zone }));
-const base: Group = { ...createGroup('web', 'k1', 0), max: 20, launches: [launch('one')], subnets };
+const base: GroupRecord = { ...createGroup('web', 'k1', 0), max: 20, launches: [launch('one')], subnets };
 
 /** Does at once all that is decided, until nothing is left to do. */
-function live(group: Group, now = 0, history?: (members: readonly Member[], group: Group) => void): Group {
+function live(group: GroupRecord, now = 0, history?: (members: readonly GroupMember[], group: GroupRecord) => void): GroupRecord {
   let next = group;
   for (let step = 0; step < 200; step++) {
     const before = next;
@@ -38,8 +38,8 @@ function live(group: Group, now = 0, history?: (members: readonly Member[], grou
   throw new Error('it does not end');
 }
 
-const there = ({ members }: Group): readonly Member[] => members.filter(countsTowardCapacity);
-const zones = (group: Group): string =>
+const there = ({ members }: GroupRecord): readonly GroupMember[] => members.filter(countsTowardCapacity);
+const zones = (group: GroupRecord): string =>
   there(group)
     .map(({ subnet }) => subnet.zone)
     .sort()
@@ -122,7 +122,7 @@ describe('an Auto Scaling group', () => {
   it('respects suspended processes', () => {
     const grown = live({ ...base, desired: 2 });
     const ill = { ...grown, members: grown.members.map((member) => ({ ...member, isHealthy: false })) };
-    const ids = ({ members }: Group) => members.filter(({ endingAt }) => endingAt === null).map(({ id }) => id);
+    const ids = ({ members }: GroupRecord) => members.filter(({ endingAt }) => endingAt === null).map(({ id }) => id);
     const suspended = (process: string) => ({ suspended: { [process]: 'by hand' } });
     expect(ids(live({ ...base, desired: 2, ...suspended('Launch') }))).toEqual([]);
     expect(ids(live({ ...grown, desired: 0, ...suspended('Terminate') }))).toEqual(ids(grown));
@@ -137,7 +137,7 @@ describe('a rolling update', () => {
   const rolling: RollingUpdateConfig = { batch: 1, leastInService: 0, awaitsSignals: false, pauseMs: 0, suspends: [] };
 
   /** The number of members after each decision, with those that are outdated. */
-  function roll(group: Group) {
+  function roll(group: GroupRecord) {
     const history: string[] = [];
     const end = live(group, 0, (members, now) => {
       const said = `${members.length} (${members.filter((member) => isOutdated(now, member)).length} old)`;
@@ -145,7 +145,7 @@ describe('a rolling update', () => {
     });
     return { end, history };
   }
-  const outdated = (count: number): Group => ({
+  const outdated = (count: number): GroupRecord => ({
     ...live({ ...base, desired: count }),
     launches: [launch('one'), launch('two')],
   });

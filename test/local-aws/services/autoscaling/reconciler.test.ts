@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest';
 import { fail, ok } from '../../../../src/base/result.ts';
-import type { Group } from '../../../../src/local-aws/services/autoscaling/group.ts';
+import type { GroupRecord } from '../../../../src/local-aws/services/autoscaling/group.ts';
 import { createGroupReconciler } from '../../../../src/local-aws/services/autoscaling/reconciler.ts';
 import { createGroup } from '../../../../src/local-aws/services/autoscaling/settings.ts';
 import type { Machines } from '../../../../src/local-aws/services/ec2/instances.ts';
@@ -31,7 +31,7 @@ function createWorld() {
     let left = resources;
     const isAlive = (): boolean => left-- > 0;
     const never = new Promise<never>(() => {});
-    const collection: Collection<Group> = {
+    const collection: Collection<GroupRecord> = {
       get: (id) => JSON.parse(documents.get(id) ?? 'null'),
       put(id, group) {
         if (isDiskFull) throw new Error('the disk is full');
@@ -89,7 +89,7 @@ function createWorld() {
 
 const subnets = [{ id: '', zone: 'a' }];
 const launches = [{ key: 'one', template: null, properties: {} }];
-const group: Group = { ...createGroup('web', 'k', 0), max: 9, desired: 3, subnets, launches };
+const group: GroupRecord = { ...createGroup('web', 'k', 0), max: 9, desired: 3, subnets, launches };
 
 it('an instance is requested once, whatever happens to its group meanwhile', async () => {
   const world = createWorld();

@@ -2,7 +2,7 @@ import { expect, it, vi } from 'vitest';
 import { type Clock, systemClock } from '../../../../src/base/clock.ts';
 import type { Engine, EngineCall } from '../../../../src/docker/engine.ts';
 import { EngineError } from '../../../../src/docker/engine-error.ts';
-import type { Member } from '../../../../src/local-aws/services/elb/balancer-config.ts';
+import type { BackendServer } from '../../../../src/local-aws/services/elb/balancer-config.ts';
 import { openBalancers } from '../../../../src/local-aws/services/elb/balancers.ts';
 import type { StackResource } from '../../../../src/local-aws/template/stack.ts';
 
@@ -46,7 +46,7 @@ it('load balancers are notified once per change, again after a failure or a rest
     await new Promise((later) => setTimeout(later, 5));
     return heard.splice(0);
   };
-  let members: readonly Member[] = [{ id: 'i-1', address: '10.0.0.3' }];
+  let members: readonly BackendServer[] = [{ id: 'i-1', address: '10.0.0.3' }];
   const { handlers, close } = openBalancers({
     ...{ engine, clock, image: async () => '', owners: () => [{ account: '1', region: 'eu' }] },
     contextOf: () => ({ resources: [balancer], membersOf: () => members }),

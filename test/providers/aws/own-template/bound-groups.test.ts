@@ -1,11 +1,11 @@
 import type { AutoScalingClient } from '@aws-sdk/client-auto-scaling';
 import type { CloudFormationClient, DescribeStackResourcesCommandInput } from '@aws-sdk/client-cloudformation';
 import { expect, it } from 'vitest';
-import type { Stack } from '../../../../src/providers/aws/cloudformation/stacks.ts';
+import type { DescribedStack } from '../../../../src/providers/aws/cloudformation/stacks.ts';
 import { createBoundGroups } from '../../../../src/providers/aws/own-template/bound-groups.ts';
 
 const { signal } = new AbortController();
-const stack = { id: 'arn:1', name: 'skep-edge-Base' } as Stack;
+const stack = { id: 'arn:1', name: 'skep-edge-Base' } as DescribedStack;
 const pool = (name: string, group: string) => ({
   ...{ pool: name, group, countParameter: 'Size', count: 1, machineHash: '' },
 });

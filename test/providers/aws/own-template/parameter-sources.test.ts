@@ -6,7 +6,7 @@ import { beforeEach, describe, expect, it, onTestFinished } from 'vitest';
 import { clusterSpecSchema } from '../../../../src/model/cluster-spec/schema.ts';
 import type { ClusterName } from '../../../../src/model/ids.ts';
 import { changeName } from '../../../../src/providers/aws/cloudformation/desired-stack.ts';
-import type { Stack } from '../../../../src/providers/aws/cloudformation/stacks.ts';
+import type { DescribedStack } from '../../../../src/providers/aws/cloudformation/stacks.ts';
 import { createAwsInfrastructure } from '../../../../src/providers/aws/infrastructure.ts';
 import { getOrCreateDigestKey } from '../../../../src/providers/aws/table/digest-key.ts';
 import type { ClusterRef } from '../../../../src/providers/refs.ts';
@@ -215,7 +215,7 @@ describe('parameters from a file or variable', () => {
 
   it('affect names only through their digest', () => {
     const desired = { name: 'edge', template: '', parameters: { Secret: FIRST }, digests: { Secret: 'd1' }, tags: {} };
-    const stack = { parameters: { Secret: FIRST }, tags: {} } as unknown as Stack;
+    const stack = { parameters: { Secret: FIRST }, tags: {} } as unknown as DescribedStack;
     const name = changeName(desired, stack);
     const seen = { ...stack, parameters: { Secret: THIRD } };
     expect(changeName({ ...desired, parameters: { Secret: SECOND } }, seen)).toBe(name);

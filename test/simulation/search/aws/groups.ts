@@ -1,7 +1,7 @@
 import type { Clock } from '../../../../src/base/clock.ts';
 import { ServiceError } from '../../../../src/local-aws/protocol/service.ts';
 import { isListed } from '../../../../src/local-aws/services/autoscaling/describe.ts';
-import type { Group, Member } from '../../../../src/local-aws/services/autoscaling/group.ts';
+import type { GroupRecord, GroupMember } from '../../../../src/local-aws/services/autoscaling/group.ts';
 import {
   withStarted,
   withTerminated,
@@ -23,7 +23,7 @@ export const SUBNET = 'subnet-a';
 
 /** The emulator's Auto Scaling service. Its instances are machines of the simulated world, and it has no lifecycle hooks. */
 export interface Groups {
-  of(cluster: ClusterName): readonly Group[];
+  of(cluster: ClusterName): readonly GroupRecord[];
   /** What a pool's stack does: creates the group, or gives it a launch template for this machine hash. */
   declare(cluster: ClusterName, pool: string, hash: string, max: number): void;
   /** Returns false, and deletes nothing, if the group has instances. */
@@ -33,17 +33,17 @@ export interface Groups {
 }
 
 export function createGroups(clock: Clock, nature: WorldStore): Groups {
-  const groups = new Map<string, { readonly cluster: ClusterName; group: Group }>();
-  const get = (name: string): Group | null => groups.get(name)?.group ?? null;
-  function change(name: string, next: (group: Group) => Group): Group | null {
+  const groups = new Map<string, { readonly cluster: ClusterName; group: GroupRecord }>();
+  const get = (name: string): GroupRecord | null => groups.get(name)?.group ?? null;
+  function change(name: string, next: (group: GroupRecord) => GroupRecord): GroupRecord | null {
     const entry = groups.get(name);
     if (entry) entry.group = reconcileGroup(next(entry.group), clock.now());
     return get(name);
   }
-  const list = (): readonly Group[] => [...groups.values()].map(({ group }) => group);
+  const list = (): readonly GroupRecord[] => [...groups.values()].map(({ group }) => group);
   const service = autoScaling(() => ({ get, change, list }) as GroupReconciler, clock);
 
-  async function launch(cluster: ClusterName, name: string, { id, launch: hash }: Member, worlds: WorldStore) {
+  async function launch(cluster: ClusterName, name: string, { id, launch: hash }: GroupMember, worlds: WorldStore) {
     const request = { id: id as MachineId, pool: poolOf(cluster, name) ?? '', zone: 'a', hash };
     await worlds.change(cluster, worlds === nature ? null : 'grow-pool', signal, ({ world, now }) => {
       if (!world || machineOf(world, request.id)) return;
@@ -54,7 +54,7 @@ export function createGroups(clock: Clock, nature: WorldStore): Groups {
     change(name, (group) => withStarted(group, id, 'known', clock.now()));
   }
 
-  async function terminate(cluster: ClusterName, name: string, { id }: Member, worlds: WorldStore) {
+  async function terminate(cluster: ClusterName, name: string, { id }: GroupMember, worlds: WorldStore) {
     await worlds.change(cluster, worlds === nature ? null : 'remove-machine', signal, ({ world }) => {
       if (world) world.machines = world.machines.filter((machine) => machine.id !== id);
     });
@@ -118,7 +118,7 @@ export function createGroups(clock: Clock, nature: WorldStore): Groups {
 }
 
 /** A group as the pool template creates it. */
-const newGroup = (name: string, createdAt: number): Group => ({
+const newGroup = (name: string, createdAt: number): GroupRecord => ({
   ...{ name, key: `${name} ${createdAt}`, createdAt, min: 0, max: 0, desired: 0, launched: {}, launches: [] },
   ...{ subnets: [{ id: SUBNET, zone: 'a' }], protectsNew: true, healthCheck: { type: 'EC2', graceS: 0 } },
   ...{ suspended: {}, balancers: { targetGroups: [], classic: [] }, tags: [], hooks: [] },

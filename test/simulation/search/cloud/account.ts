@@ -1,13 +1,13 @@
 import type { Clock } from '../../../../src/base/clock.ts';
 import type { ClusterName, MachineId } from '../../../../src/model/ids.ts';
 import { MAX_LISTING_LAG_MS } from '../../../../src/providers/cloud/machine-claim.ts';
-import type { ListedMachine, PluginResponse, Request, Tags } from '../../../../src/providers/cloud/program/protocol.ts';
+import type { PluginMachine, PluginResponse, PluginRequest, Tags } from '../../../../src/providers/cloud/program/protocol.ts';
 import { parseTags } from '../../../../src/providers/cloud/tags.ts';
 import { newMachine } from '../../../../src/providers/simulated/infrastructure.ts';
 import { halt } from '../../../../src/providers/simulated/members.ts';
 import { machineOf } from '../../../../src/providers/simulated/reach.ts';
 import { createWorld, type World, type WorldMachine } from '../../../../src/providers/simulated/world.ts';
-import type { Cause, WorldStore } from '../../../../src/providers/simulated/world-store.ts';
+import type { ChangeCause, WorldStore } from '../../../../src/providers/simulated/world-store.ts';
 import type { ScenarioEvent } from '../../../../src/simulation/scenario.ts';
 import { count, type Simulation } from '../../../../src/simulation/simulation.ts';
 
@@ -42,7 +42,7 @@ export interface Account {
   /** Machines that skep wanted to delete and that are not its own. */
   readonly wronged: string[];
   /** Answers as a program would. Machines are made and deleted in `worlds`. */
-  ask(owner: string, request: Request, worlds: WorldStore): Promise<PluginResponse>;
+  ask(owner: string, request: PluginRequest, worlds: WorldStore): Promise<PluginResponse>;
   /** Of two machines with one name, this one is the node from now on. */
   choose(id: string): void;
   spoil(act: CloudAct): void;
@@ -80,7 +80,7 @@ export function createAccount({ clock, worlds: nature, injectedFaults: counts }:
 
   const isThere = ({ goneAt }: Thing): boolean => goneAt === null;
 
-  function listed(thing: Thing): ListedMachine {
+  function listed(thing: Thing): PluginMachine {
     const { id, name, zone, tags, createdAt, isNode, isHalf } = thing;
     const world = isNode ? nature.read(clusterIn(thing)) : null;
     const machine = world ? machineOf(world, name as MachineId) : undefined;
@@ -116,7 +116,7 @@ export function createAccount({ clock, worlds: nature, injectedFaults: counts }:
     }
   }
 
-  async function make(machine: RequestedMachine, worlds: WorldStore, cause: Cause, isHalf = false): Promise<string> {
+  async function make(machine: RequestedMachine, worlds: WorldStore, cause: ChangeCause, isHalf = false): Promise<string> {
     const { name, zone, tags } = machine;
     ids += 1;
     const others = things.filter((each) => isThere(each) && each.name === name && each.isNode);
@@ -128,7 +128,7 @@ export function createAccount({ clock, worlds: nature, injectedFaults: counts }:
     return thing.id;
   }
 
-  const boot = (thing: Thing, worlds: WorldStore, cause: Cause): Promise<void> =>
+  const boot = (thing: Thing, worlds: WorldStore, cause: ChangeCause): Promise<void> =>
     worlds.change(clusterIn(thing), cause, signal, (draft) => {
       const { owner, cluster, pool, zone, hash } = parseTags(thing);
       draft.world ??= createWorld(cluster as ClusterName, owner, thing.id, draft.now);
@@ -196,7 +196,7 @@ export function createAccount({ clock, worlds: nature, injectedFaults: counts }:
     return { done: { id: null } };
   }
 
-  const onWorld = (cluster: ClusterName, cause: Cause, worlds: WorldStore, act: (world: World, now: number) => void) =>
+  const onWorld = (cluster: ClusterName, cause: ChangeCause, worlds: WorldStore, act: (world: World, now: number) => void) =>
     worlds.change(cluster, cause, signal, ({ world, now }) => void (world && act(world, now)));
 
   return {
@@ -250,10 +250,10 @@ export function createAccount({ clock, worlds: nature, injectedFaults: counts }:
 export const isEngineOff = (machine: WorldMachine | null | undefined): boolean =>
   machine?.state === 'stopped' && machine.detail === 'stopped by skep';
 
-type RequestedMachine = Extract<Request, { do: 'create' }>['machine'];
+type RequestedMachine = Extract<PluginRequest, { do: 'create' }>['machine'];
 const LISTS: readonly How[] = ['denied', 'silent', 'empty', 'elsewhere', 'lacks-one', 'late-list'];
 const NO_ANSWER: PluginResponse = { error: { kind: 'unclear', message: 'it exited with SIGKILL', retryAfterMs: null } };
-const STATES: Readonly<Record<WorldMachine['state'], ListedMachine['state']>> = {
+const STATES: Readonly<Record<WorldMachine['state'], PluginMachine['state']>> = {
   ...{ made: 'starting', booting: 'starting', running: 'running', stopped: 'stopped' },
 };
 const clusterIn = (thing: Pick<Thing, 'tags'>): ClusterName => parseTags(thing).cluster as ClusterName;

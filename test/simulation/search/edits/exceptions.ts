@@ -1,5 +1,5 @@
 import type { ClusterStatus, StatusFile } from '../../../../src/model/status/status.ts';
-import type { Entry } from '../../../../src/simulation/trace.ts';
+import type { TraceEntry } from '../../../../src/simulation/trace.ts';
 
 /** What skep cannot prevent, and must report instead. The reference documents each case, and each run counts them. */
 export const EXCEPTIONS = {
@@ -29,7 +29,7 @@ export const describeUnreported = ({ name, subject }: Exception): string =>
   `${EXCEPTIONS[name].what}, and no notice ${EXCEPTIONS[name].notice} names ${subject}`;
 
 /** The notices of all statuses that were written since then, in the time of the trace. */
-export const noticesSince = (entries: readonly Entry[], since: number): NonNullable<Notices> =>
+export const noticesSince = (entries: readonly TraceEntry[], since: number): NonNullable<Notices> =>
   entries.flatMap((entry) =>
     entry.kind === 'status' && entry.at >= since ? ((JSON.parse(entry.text) as StatusFile).status?.notices ?? []) : [],
   );

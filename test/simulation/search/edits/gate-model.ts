@@ -3,7 +3,7 @@ import { admit } from '../../../../src/controller/plan/data/admit.ts';
 import { advanceData } from '../../../../src/controller/plan/data/advance.ts';
 import { changeOf } from '../../../../src/controller/plan/data/change.ts';
 import { handOverOf } from '../../../../src/controller/plan/data/one-writer.ts';
-import type { Placement } from '../../../../src/controller/plan/data/placement.ts';
+import type { DataPlacement } from '../../../../src/controller/plan/data/placement.ts';
 import { type LiveSituation, situationOf } from '../../../../src/controller/plan/situation.ts';
 import { versionHold } from '../../../../src/controller/plan/stacks/checks/version-hold.ts';
 import type { StackSituation } from '../../../../src/controller/plan/stacks/stack-plan.ts';
@@ -148,7 +148,7 @@ export function createGateModel(spec: { readonly deletionPolicy: string; readonl
     services = services.filter(({ name }) => !names.includes(name));
   }
 
-  function submit(stack: Files[number], { name, hash, image = '' }: DesiredService, placement?: Placement): void {
+  function submit(stack: Files[number], { name, hash, image = '' }: DesiredService, placement?: DataPlacement): void {
     const { file } = renderedOf(stack.name, stack.compose);
     const service = file.services[name.slice(stack.name.length + 1)] ?? {};
     const { labels = {}, placement: { constraints = [] } = {}, replicas = 1, mode } = service.deploy ?? {};

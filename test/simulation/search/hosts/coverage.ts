@@ -1,5 +1,5 @@
 import type { ScenarioResult } from '../../../../src/simulation/run-schedule.ts';
-import { type Change, changesOf, reconcileEntriesOf } from '../../../../src/simulation/trace.ts';
+import { type TracedChange, changesOf, reconcileEntriesOf } from '../../../../src/simulation/trace.ts';
 import type { About } from '../about.ts';
 
 export const ABOUT: About = {
@@ -40,23 +40,23 @@ export const ABOUT: About = {
 };
 
 type Traced = Pick<ScenarioResult, 'trace'>;
-const upgrades = ({ trace }: Traced): readonly Change[] => changesOf(trace, 'remake-machine');
-const removals = ({ trace }: Traced): readonly Change[] => changesOf(trace, 'remove-machine');
+const upgrades = ({ trace }: Traced): readonly TracedChange[] => changesOf(trace, 'remake-machine');
+const removals = ({ trace }: Traced): readonly TracedChange[] => changesOf(trace, 'remove-machine');
 
 /** The host that a change is about. */
-function hostOf({ hosts }: Change) {
+function hostOf({ hosts }: TracedChange) {
   return hosts?.before.find(
     (host) => JSON.stringify(hosts.after.find(({ id }) => id === host.id)) !== JSON.stringify(host),
   );
 }
 
-function isOfManager(change: Change): boolean {
+function isOfManager(change: TracedChange): boolean {
   const node = hostOf(change)?.membership?.node;
   return change.before?.swarms.some(({ peers }) => peers.some((peer) => peer.node === node)) ?? false;
 }
 
 /** Only the record changes then, since skep cannot reach the host. */
-const isSilent = (change: Change): boolean => hostOf(change) === undefined;
+const isSilent = (change: TracedChange): boolean => hostOf(change) === undefined;
 
 function isLostInUpgrade(ran: Traced): boolean {
   return upgrades(ran).some((change) => {

@@ -3,7 +3,7 @@ import { SKEP } from '../../../../src/model/commands.ts';
 import { LABEL } from '../../../../src/model/swarm/labels.ts';
 import type { World } from '../../../../src/providers/simulated/world.ts';
 import { siteStatusIn } from '../../../../src/simulation/stacks/site.ts';
-import { type Change, changesOf, type Invariant, reconcileEntriesOf } from '../../../../src/simulation/trace.ts';
+import { type TracedChange, changesOf, type Invariant, reconcileEntriesOf } from '../../../../src/simulation/trace.ts';
 import { isBad, NEVER_HEALTHY_TAGS, SITE } from './application.ts';
 import { WITHDRAWAL_INVARIANTS } from './withdrawals.ts';
 
@@ -13,7 +13,7 @@ const withdrawalsIn = (world: World | null): readonly string[] =>
   Object.values(shopIn(world)?.deployment?.services ?? {}).flatMap(({ withdrawal }) => withdrawal?.why ?? []);
 
 /** The rollback that a write of the record starts, if no operator asked for it. */
-function automaticRollbackIn({ before, after }: Pick<Change, 'before' | 'after'>) {
+function automaticRollbackIn({ before, after }: Pick<TracedChange, 'before' | 'after'>) {
   const rollback = shopIn(after)?.rollback;
   return rollback?.by === null && shopIn(before)?.rollback?.at !== rollback.at ? rollback : undefined;
 }

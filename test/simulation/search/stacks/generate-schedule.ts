@@ -2,7 +2,7 @@ import { seededRandom } from '../../../../src/base/random.ts';
 import { type Dice, diceOf } from '../../../../src/simulation/dice.ts';
 import { CONTROLLER_FAILURES, FAULTS, MACHINE_FAILURES } from '../../../../src/simulation/random-events.ts';
 import type { EventKind, Scenario, TimedEvent } from '../../../../src/simulation/scenario.ts';
-import { composeName, type Kind } from '../../../../src/simulation/stacks/compose.ts';
+import { composeName, type SimulatedServiceKind } from '../../../../src/simulation/stacks/compose.ts';
 import { STANDS_MS } from '../draw-arc.ts';
 import type { Written } from '../draw-spec.ts';
 import { edit, withSpec } from '../drawn-documents.ts';
@@ -18,7 +18,7 @@ const STREAM = 0x57ac;
 const RELEASE_STREAM = 0x7e1e;
 const NAMES = ['shop', 'proxy', 'mail'] as const;
 const SERVICES = ['web', 'api', 'tidy'] as const;
-const KINDS: readonly Kind[] = [
+const KINDS: readonly SimulatedServiceKind[] = [
   'plain',
   'plain',
   'safe',

@@ -27,13 +27,13 @@ import { firstUnplaceable, imagePullsOf } from './eligible-nodes.ts';
  * which it may run must have its image.
  */
 
-export type CheckResult =
+export type DeploymentCheckResult =
   | { readonly plan: StackPlan }
   /** The deployment may start. `record` includes an operator's override. */
   | { readonly record: StackRecord | undefined; readonly warnings: readonly string[] };
 
 /** @param reason what the deployment changes */
-export function checkDeployment(stack: StackSituation, previous: StackRecord | undefined, reason: string): CheckResult {
+export function checkDeployment(stack: StackSituation, previous: StackRecord | undefined, reason: string): DeploymentCheckResult {
   const { observed, declared, desired, liveServices, situation } = stack;
   const hold = composeHold(stack, previous);
   if (hold) return { plan: hold };

@@ -2,7 +2,7 @@ import { volatileDataAdvice, volatileDataOf } from '../../../../model/data/volat
 import { nodesRunning } from '../../../../model/data/volume-locations.ts';
 import type { StackRecord } from '../../../../model/stack-record.ts';
 import { isDiscarded } from '../../../../model/swarm/local-data-item.ts';
-import type { Finding } from '../../data/change.ts';
+import type { DataFinding } from '../../data/change.ts';
 import { differingFields, isComparable, servicePairsOf } from '../diff/comparison.ts';
 import type { StackSituation } from '../stack-plan.ts';
 
@@ -14,7 +14,7 @@ export function volatileTaskFindings(
   stack: StackSituation,
   names: readonly string[],
   record: StackRecord | undefined,
-): readonly Finding[] {
+): readonly DataFinding[] {
   return servicePairsOf(stack).flatMap(([declared, service]) => {
     const { name } = service;
     const directory = volatileDataOf(service);

@@ -8,9 +8,9 @@ import type { StackRecord } from '../../../../model/stack-record.ts';
 import type { StackStep } from '../../../../model/step.ts';
 import { LABEL } from '../../../../model/swarm/labels.ts';
 import { admit } from '../../data/admit.ts';
-import { type Change, changeOf } from '../../data/change.ts';
+import { type DataChange, changeOf } from '../../data/change.ts';
 import { handOverOf } from '../../data/one-writer.ts';
-import type { Placement } from '../../data/placement.ts';
+import type { DataPlacement } from '../../data/placement.ts';
 import { isJob, occupiesNode } from '../../drains/placement.ts';
 import { imageGate } from '../checks/image-gate.ts';
 import { routeHold } from '../checks/route-hold.ts';
@@ -163,8 +163,8 @@ export const preservedSettingsOf = ({ observed, desired, liveServices }: StackSi
 /** Adds the pins. A database is also updated stop-first, whatever its files say. */
 function withPlacements(
   settings: LiveSettings,
-  placements: ReadonlyMap<string, Placement>,
-  { declared }: Change,
+  placements: ReadonlyMap<string, DataPlacement>,
+  { declared }: DataChange,
   keepsTasks: (name: string) => boolean,
 ): LiveSettings {
   const placed = declared.flatMap(({ name, constraints: own, database, otherDatabase, isDiscarded }) => {

@@ -2,7 +2,7 @@ import { durationMs } from '../../../../model/cluster-spec/duration.ts';
 import { userOf } from '../../../../model/data/data-users.ts';
 import type { DeploymentRecord, ServiceChangeRecord } from '../../../../model/deployment.ts';
 import { pinnedNodeFromLabels } from '../../../../model/policy/pinned-node.ts';
-import type { Release, StackRecord } from '../../../../model/stack-record.ts';
+import type { HealthyRelease, StackRecord } from '../../../../model/stack-record.ts';
 import type { Member, ServiceView, SwarmView } from '../../../../model/swarm/swarm-view.ts';
 import { isJob } from '../../drains/placement.ts';
 import { dependenciesOf } from '../deployment/order.ts';
@@ -20,7 +20,7 @@ const MAX_EXTENSION_MS = 30 * 60_000;
 const RECOVERY_MS = 30_000;
 
 /** When the watch of a release ends. It starts again after each outage, and is incomplete if it then reaches its bound. */
-export function watchOf({ declared }: StackSituation, { at }: Release, { services }: DeploymentRecord) {
+export function watchOf({ declared }: StackSituation, { at }: HealthyRelease, { services }: DeploymentRecord) {
   const lengthMs = durationMs(declared.watch ?? DEFAULT_WATCH);
   const restarts = Object.values(services).flatMap(({ outage }) =>
     outage ? (outage.endedAt ?? Number.POSITIVE_INFINITY) : [],

@@ -1,5 +1,5 @@
 import { isSameJson } from '../../../../model/same-json.ts';
-import type { Release, StackRecord } from '../../../../model/stack-record.ts';
+import type { HealthyRelease, StackRecord } from '../../../../model/stack-record.ts';
 
 /**
  * How a stack's releases are stored. The record has a size limit, so all but the two newest have only the services that
@@ -8,7 +8,7 @@ import type { Release, StackRecord } from '../../../../model/stack-record.ts';
 
 const STORED_WHOLE = 2;
 
-type ByService = Pick<Release, 'services' | 'verified' | 'images'>;
+type ByService = Pick<HealthyRelease, 'services' | 'verified' | 'images'>;
 
 function only({ services, verified, images = {} }: ByService, isIncluded: (name: string) => boolean) {
   const pick = <T>(entries: Readonly<Record<string, T>>) =>
@@ -17,7 +17,7 @@ function only({ services, verified, images = {} }: ByService, isIncluded: (name:
 }
 
 /** Newest first. */
-export function releasesOf(record: Pick<StackRecord, 'releases' | 'olderReleases'> | undefined): readonly Release[] {
+export function releasesOf(record: Pick<StackRecord, 'releases' | 'olderReleases'> | undefined): readonly HealthyRelease[] {
   const releases = [...(record?.releases ?? [])];
   for (const { without, ...release } of record?.olderReleases ?? []) {
     const newer = releases.at(-1) ?? release;
@@ -32,7 +32,7 @@ export function releasesOf(record: Pick<StackRecord, 'releases' | 'olderReleases
   return releases;
 }
 
-export function withReleases({ olderReleases: _, ...record }: StackRecord, releases: readonly Release[]): StackRecord {
+export function withReleases({ olderReleases: _, ...record }: StackRecord, releases: readonly HealthyRelease[]): StackRecord {
   const entryOf = ({ services, verified, images }: ByService, name: string) => [
     services[name],
     verified[name] ?? null,

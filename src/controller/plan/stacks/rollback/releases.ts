@@ -1,7 +1,7 @@
 import { isOneShot } from '../../../../model/jobs/one-shot.ts';
 import { isDeclaredCompatible } from '../../../../model/restart-risks.ts';
 import { isSameJson } from '../../../../model/same-json.ts';
-import type { Release, StackRecord } from '../../../../model/stack-record.ts';
+import type { HealthyRelease, StackRecord } from '../../../../model/stack-record.ts';
 import { LABEL } from '../../../../model/swarm/labels.ts';
 import type { ServiceView } from '../../../../model/swarm/swarm-view.ts';
 import type { StackSituation } from '../stack-plan.ts';
@@ -20,7 +20,7 @@ export const currentRelease = ({ desired }: StackSituation, { releases: [latest]
   latest?.hash === desired.hash ? latest : undefined;
 
 /** The releases to which the files with this hash can be rolled back, newest first. */
-export const targetsOf = (record: StackRecord, filesHash: string): readonly Release[] =>
+export const targetsOf = (record: StackRecord, filesHash: string): readonly HealthyRelease[] =>
   releasesOf(record)
     .filter(({ hash, failure }) => hash !== filesHash && failure === undefined)
     .slice(0, MAX_TARGETS);
@@ -29,7 +29,7 @@ export const targetsOf = (record: StackRecord, filesHash: string): readonly Rele
 export function withCurrentRelease(stack: StackSituation, record: StackRecord, at = stack.situation.now): StackRecord {
   const { desired, liveServices } = stack;
   if (currentRelease(stack, record)) return record;
-  const release: Release = {
+  const release: HealthyRelease = {
     hash: desired.hash,
     at,
     commit: record.commit,
@@ -40,7 +40,7 @@ export function withCurrentRelease(stack: StackSituation, record: StackRecord, a
   return withReleases(record, [release, ...targetsOf(record, desired.hash)]);
 }
 
-export function mapReleases(record: StackRecord, change: (release: Release) => Release): StackRecord {
+export function mapReleases(record: StackRecord, change: (release: HealthyRelease) => HealthyRelease): StackRecord {
   const releases = releasesOf(record);
   const changed = releases.map(change);
   return changed.every((release, i) => release === releases[i]) ? record : withReleases(record, changed);
@@ -89,22 +89,22 @@ export function withEventsSince({ desired, liveServices }: StackSituation, recor
 /** Includes migrations that are not declared as jobs. Erring here only keeps a rollback from touching a service. */
 const hasRunOnce = (service: ServiceView): boolean => isOneShot(service) || (service.deployment?.done ?? 0) > 0;
 
-export const isMigration = (service: ServiceView, { jobs }: Release): boolean =>
+export const isMigration = (service: ServiceView, { jobs }: HealthyRelease): boolean =>
   hasRunOnce(service) || jobs.includes(service.name);
 
 /** Excludes a job that the release no longer declared, and that was removed only after the release became healthy. */
-export const jobsRunSince = (release: Release, services: readonly ServiceView[]): readonly ServiceView[] =>
+export const jobsRunSince = (release: HealthyRelease, services: readonly ServiceView[]): readonly ServiceView[] =>
   changedSince(release, services).filter(
     (service) =>
       isMigration(service, release) && (service.name in release.services || !release.jobs.includes(service.name)),
   );
 
 /** The services that have another version than in the release, or are not part of it. */
-export const changedSince = (release: Release, services: readonly ServiceView[]): readonly ServiceView[] =>
+export const changedSince = (release: HealthyRelease, services: readonly ServiceView[]): readonly ServiceView[] =>
   services.filter(({ name, labels }) => labels[LABEL.deployed] !== release.services[name]);
 
 export const withFailure = (record: StackRecord, hash: string, failure: string): StackRecord =>
   mapReleases(record, (release) => (release.hash === hash ? { failure, ...release } : release));
 
-export const describeRelease = ({ commit }: Release, isLatest = true): string =>
+export const describeRelease = ({ commit }: HealthyRelease, isLatest = true): string =>
   `${isLatest ? 'the last' : 'an earlier'} healthy deployment${commit ? ` (commit ${commit.slice(0, 8)})` : ''}`;

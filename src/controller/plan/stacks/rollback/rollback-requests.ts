@@ -2,7 +2,7 @@ import { SKEP } from '../../../../model/commands.ts';
 import type { Intent } from '../../../../model/record.ts';
 import { limitedTo, refusalOf } from '../../../../model/rollback-risks.ts';
 import { filesHashOf, rollbackRequestOf } from '../../../../model/stack.ts';
-import type { Release, Rollback, StackRecord } from '../../../../model/stack-record.ts';
+import type { HealthyRelease, Rollback, StackRecord } from '../../../../model/stack-record.ts';
 import { REQUEUE_MS, type StackPlan, type StackSituation } from '../stack-plan.ts';
 import { withFailedVersions } from './failed-versions.ts';
 import { releasesOf, withReleases } from './release-list.ts';
@@ -60,7 +60,7 @@ const inEffect = (rollback: Rollback | undefined): Rollback['replaces'] =>
 export function startRollback(
   stack: StackSituation,
   record: StackRecord,
-  target: Release,
+  target: HealthyRelease,
   request: Pick<Rollback, 'by' | 'why' | 'services' | 'agreed'>,
 ): StackPlan {
   const { desired, situation } = stack;
@@ -83,7 +83,7 @@ export function startRollback(
   };
 }
 
-export const describeTarget = (record: StackRecord, { from }: Rollback, release: Release): string =>
+export const describeTarget = (record: StackRecord, { from }: Rollback, release: HealthyRelease): string =>
   describeRelease(release, targetsOf(record, from)[0]?.hash === release.hash);
 
 /** The files are deployed like new ones, with a new watch, even if they have failed. */

@@ -3,7 +3,7 @@ import { NO_SERVICE, unservedHostsOf } from '../../../../model/rollback-risks.ts
 import { isSameJson } from '../../../../model/same-json.ts';
 import { withoutCertificateFaults } from '../../../../model/sites/http-check.ts';
 import { routeUrlOf, unreadyRouteOf } from '../../../../model/sites/route.ts';
-import type { Release, Rollback, StackRecord } from '../../../../model/stack-record.ts';
+import type { HealthyRelease, Rollback, StackRecord } from '../../../../model/stack-record.ts';
 import type { RollbackTarget } from '../../../../model/status/rollback-status.ts';
 import { STACK_RECHECK_MS, type StackPlan, type StackSituation } from '../stack-plan.ts';
 import { currentRelease, mapReleases } from './releases.ts';
@@ -31,7 +31,7 @@ export function withRoutesNoted(stack: StackSituation, record: StackRecord, { st
   return mapReleases(record, (release) => (release === current ? { ...release, routes } : release));
 }
 
-export function routeChangesOf(release: Release, stack: StackSituation): Pick<RollbackTarget, 'routes'> {
+export function routeChangesOf(release: HealthyRelease, stack: StackSituation): Pick<RollbackTarget, 'routes'> {
   const routes = upstreamsOf(stack).flatMap(([host, current]) => {
     const { service, port } = release.routes?.[host] ?? current;
     const from = `${current.service}:${current.port}`;
@@ -55,7 +55,7 @@ export function unpassedChecksOf(stack: StackSituation, at = 0) {
 export function withRouteChecks(
   stack: StackSituation,
   rollback: Rollback,
-  release: Release,
+  release: HealthyRelease,
   deployed: StackPlan,
 ): { readonly plan: StackPlan; readonly isComplete: boolean } {
   if (deployed.state !== 'Healthy') return { plan: deployed, isComplete: false };

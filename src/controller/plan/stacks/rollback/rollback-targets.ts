@@ -4,7 +4,7 @@ import { databaseVersionOf, formatVersion, majorChangeOf } from '../../../../mod
 import { copiesOfSources, isCurrent } from '../../../../model/data/volumes.ts';
 import { isoTime } from '../../../../model/iso-time.ts';
 import { dataMountsOf, isDeclaredCompatible } from '../../../../model/restart-risks.ts';
-import type { Release, Rollback, StackRecord } from '../../../../model/stack-record.ts';
+import type { HealthyRelease, Rollback, StackRecord } from '../../../../model/stack-record.ts';
 import type { RollbackTarget, ServiceStep } from '../../../../model/status/rollback-status.ts';
 import { LABEL } from '../../../../model/swarm/labels.ts';
 import type { ServiceView } from '../../../../model/swarm/swarm-view.ts';
@@ -41,7 +41,7 @@ export function majorVersionRefusal(
 /** Docker lists services in no fixed order. */
 const byService = (a: ServiceStep, b: ServiceStep): number => a.service.localeCompare(b.service);
 
-export function targetOf(release: Release, stack: StackSituation, record: StackRecord): RollbackTarget {
+export function targetOf(release: HealthyRelease, stack: StackSituation, record: StackRecord): RollbackTarget {
   const { liveServices } = stack;
   const { hash, at, commit, services, images = {}, jobsSince = [], backups = {} } = release;
   const changed = changedSince(release, liveServices)
@@ -101,7 +101,7 @@ export function cancelStepsOf(stack: StackSituation, { failedVersions = {}, depl
   return [...changed, ...removed.map((service) => stepOf(service, {}, stack))].sort(byService);
 }
 
-type WayBackStatus = Pick<StackPlan, 'lastHealthy' | 'rollback' | 'rollbackTargets'>;
+type RollbackStatusFields = Pick<StackPlan, 'lastHealthy' | 'rollback' | 'rollbackTargets'>;
 
 /** @param rollback the rollback that is in effect, if any */
 export function wayBackStatusOf(
@@ -109,7 +109,7 @@ export function wayBackStatusOf(
   record: StackRecord,
   rollback?: Rollback,
   isComplete = false,
-): WayBackStatus {
+): RollbackStatusFields {
   const releases = targetsOf(record, rollback?.from ?? stack.desired.hash);
   const release = rollback ? releases.find(({ hash }) => hash === rollback.to) : releases[0];
   if (!release) return {};

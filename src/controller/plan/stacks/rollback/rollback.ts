@@ -1,7 +1,7 @@
 import { SKEP } from '../../../../model/commands.ts';
 import { userOf } from '../../../../model/data/data-users.ts';
 import { versionedMountsOf } from '../../../../model/restart-risks.ts';
-import type { Release, Rollback, StackRecord } from '../../../../model/stack-record.ts';
+import type { HealthyRelease, Rollback, StackRecord } from '../../../../model/stack-record.ts';
 import { confirmation } from '../../confirmation.ts';
 import { imageGate, lostImagesOf } from '../checks/image-gate.ts';
 import { splitAtRollback } from '../deployment/deployment-record.ts';
@@ -95,7 +95,7 @@ export function evaluateRollback(
 const isNamed = (name: string) => (service: { readonly name: string }) => service.name === name;
 
 /** The stack without its jobs, and without the services to which the rollback does not apply. */
-function withinRollback(stack: StackSituation, { services }: Rollback, release: Release): StackSituation {
+function withinRollback(stack: StackSituation, { services }: Rollback, release: HealthyRelease): StackSituation {
   const { declared, desired, liveServices } = stack;
   const jobs = [
     ...release.jobs,
@@ -119,7 +119,7 @@ function abandon(record: StackRecord, rollback: Rollback, because: string): Stac
 }
 
 /** An older image may not understand, or may damage, the data that a newer one has written. */
-function start(stack: StackSituation, record: StackRecord, rollback: Rollback, release: Release): StackPlan {
+function start(stack: StackSituation, record: StackRecord, rollback: Rollback, release: HealthyRelease): StackPlan {
   const { observed, desired, liveServices, situation } = stack;
   const pairs = servicePairsOf(stack);
   // The record may lack the images of a release that skep 0.7 saved, so the request could not be checked.

@@ -3,7 +3,7 @@ import type { Clock } from '../../../../base/clock.ts';
 import { RequestTimeoutError, withTimeout } from '../../../../base/limit.ts';
 import { fail, ok, type Result } from '../../../../base/result.ts';
 import { isSameJson } from '../../../../model/same-json.ts';
-import type { Caller } from '../../../protocol/service.ts';
+import type { AwsCaller } from '../../../protocol/service.ts';
 import type { Collection, Store } from '../../../store.ts';
 import type { ResourceHandler, ResourceHandlers } from '../../../template/handler.ts';
 import { type Json, type JsonMap, textAt } from '../../../template/json.ts';
@@ -80,7 +80,7 @@ const DEFAULT_SERVICE_TIMEOUT_S = 3_600;
  */
 export function customHandlers(options: CustomOptions): ResourceHandlers {
   const { store, clock, random, templateOf, keyOf } = options;
-  const collectionOf = ({ account, region }: Caller): Collection<CustomResourceState> =>
+  const collectionOf = ({ account, region }: AwsCaller): Collection<CustomResourceState> =>
     store.collection('custom resource', { account, region });
 
   /** A user-supplied executable takes precedence over the template's function. */

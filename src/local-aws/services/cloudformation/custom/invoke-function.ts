@@ -1,7 +1,7 @@
 import { join } from 'node:path';
 import { fail, ok, type Result } from '../../../../base/result.ts';
 import { tryEngineCall } from '../../../../docker/problems.ts';
-import type { Caller } from '../../../protocol/service.ts';
+import type { AwsCaller } from '../../../protocol/service.ts';
 import { type Json, jsonAt, ownProperty, textAt } from '../../../template/json.ts';
 import type { StackContext } from '../../../template/resource-type.ts';
 import type { StackResource } from '../../../template/stack.ts';
@@ -17,8 +17,8 @@ import type { CustomResourceProvider, CustomResourceRequest } from './resource-p
 interface FunctionProvidersOptions {
   readonly functions: Functions;
   /** The resources of all stacks. */
-  resourcesIn(owner: Caller): readonly StackResource[];
-  findIn(owner: Caller): ResourceLookup;
+  resourcesIn(owner: AwsCaller): readonly StackResource[];
+  findIn(owner: AwsCaller): ResourceLookup;
   /** Directory for the output of failed functions. */
   readonly logs: string;
 }

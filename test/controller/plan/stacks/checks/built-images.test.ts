@@ -1,6 +1,6 @@
 import { describe, expect, it, vi } from 'vitest';
 import { fail, ok } from '../../../../../src/base/result.ts';
-import type { Stacks } from '../../../../../src/controller/stacks/stacks.ts';
+import type { StackDeployer } from '../../../../../src/controller/stacks/stacks.ts';
 import type { MachineId } from '../../../../../src/model/ids.ts';
 import { shippedImageName } from '../../../../../src/model/shipped-images.ts';
 import { rollbackRequestOf } from '../../../../../src/model/stack.ts';
@@ -73,7 +73,7 @@ describe('a deployment of a built image', () => {
 
   it('is not checked on the nodes again, unless its service has data', async () => {
     const cluster = await aBuiltCluster();
-    const start = vi.spyOn(Reflect.get(cluster.sim.ports, 'stacks') as Stacks, 'start');
+    const start = vi.spyOn(Reflect.get(cluster.sim.ports, 'stacks') as StackDeployer, 'start');
     const checks = () => start.mock.calls.filter(([, , { kind }]) => kind === 'check-deployment').length;
     await cluster.release(V2);
     expect([await cluster.images(), checks()]).toEqual([[V2], 0]);

@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import type { Stacks } from '../../../../../src/controller/stacks/stacks.ts';
+import type { StackDeployer } from '../../../../../src/controller/stacks/stacks.ts';
 import { aReleaseCluster, migration } from '../release-cluster.ts';
 
 const V1 = { web: { image: 'web:1' }, api: { image: 'api:1' } };
@@ -68,7 +68,7 @@ describe('the check before a deployment', () => {
       { sim: { ports } }: Awaited<ReturnType<typeof aReleaseCluster>>,
       isDown: (index: number) => boolean,
     ) {
-      const { stacks } = ports as typeof ports & { readonly stacks: Stacks };
+      const { stacks } = ports as typeof ports & { readonly stacks: StackDeployer };
       const { observe } = stacks;
       const unknown = { problem: 'no route', isUnknown: true } as const;
       stacks.observe = async (...args) =>

@@ -1,10 +1,10 @@
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { releasesOf, withReleases } from '../../../../../src/controller/plan/stacks/rollback/release-list.ts';
-import type { Release } from '../../../../../src/model/stack-record.ts';
+import type { HealthyRelease } from '../../../../../src/model/stack-record.ts';
 
 const RECORD = { hash: 'h', at: 0, commit: null, services: {}, isClean: true };
-const aRelease = (fields: Partial<Release>): Release => ({
+const aRelease = (fields: Partial<HealthyRelease>): HealthyRelease => ({
   ...{ hash: 'h', at: 0, commit: null, jobs: [], services: {}, verified: {}, images: {} },
   ...fields,
 });
