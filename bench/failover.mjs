@@ -60,6 +60,6 @@ async function alone() {
   process.kill(place.pid, 'SIGSTOP');
   const took = await skep();
   process.kill(place.pid, 'SIGCONT');
-  await place.until(NAME, 'mended', ({ phase }) => phase !== 'Ready');
+  await place.until(NAME, 'repaired', ({ phase }) => phase !== 'Ready');
   return took;
 }

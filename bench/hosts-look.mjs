@@ -148,8 +148,8 @@ async function skepsLook(dir, count) {
     ...['  managers: {count: 3}', `  workers: [{name: web, count: ${count - 3}}]`, '  hosts:', '    machines:'],
     ...Array.from({ length: count }, line),
   ].join('\n');
-  const { spec, complaints } = parseFile('bench.yaml', text).documents[0];
-  if (spec === null) throw new Error(JSON.stringify(complaints));
+  const { spec, errors } = parseFile('bench.yaml', text).documents[0];
+  if (spec === null) throw new Error(JSON.stringify(errors));
   // On a busy machine a host that is slow is not silent: nothing is given up here.
   const clock = { ...systemClock, sleep: (ms, signal) => systemClock.sleep(ms * 100, signal) };
   const options = {

@@ -25,7 +25,7 @@ spec:
 
 const desiredOf = (log, count = WORKERS) => {
   const [document] = parseFile('large.yaml', Buffer.from(text(log, count))).documents;
-  if (!document?.spec) throw new Error(JSON.stringify(document?.complaints));
+  if (!document?.spec) throw new Error(JSON.stringify(document?.errors));
   return expand(document.spec, { path: 'large.yaml', line: 1, commit: null });
 };
 
@@ -40,12 +40,12 @@ export function largeCluster() {
   const nodes = [...pool('managers', 7), ...pool('web', WORKERS)].map((node, i) => nodeOf(node, i, old, desired));
   const swarm = swarmOf(nodes, desired);
   const record = recordOf(old, desired, swarm.id);
-  const carriers = { state: 'ready', differences: [], forwardTo: [], leftovers: 1, images: {} };
+  const shared = { state: 'ready', differences: [], forwardTo: [], leftovers: 1, images: {} };
   const observed = {
     cluster: 'large',
     now: NOW,
     record: ok(record),
-    infrastructure: ok({ machines: nodes.map(({ machine }) => machine), carriers, strangers: [] }),
+    infrastructure: ok({ machines: nodes.map(({ machine }) => machine), shared, unmanaged: [] }),
     swarm: ok(swarm),
     host: null,
   };

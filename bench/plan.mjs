@@ -29,7 +29,7 @@ const fold = () =>
     desired,
     failed: [],
     record,
-    nextLookAt: null,
+    nextReconcileAt: null,
     controller: { owner: FACTS.owner, id: 'bench', term: 1 },
   });
 /** Each plan gets a new look, because the planner caches facts about a look, and the next plan must not profit from that. */

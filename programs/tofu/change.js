@@ -1,4 +1,4 @@
-import { Trouble, troubleOf } from './command.js';
+import { PluginError, pluginErrorOf } from './command.js';
 import { initialise, keepValues } from './directory.js';
 import { look } from './look.js';
 import { apply, keepMachine, planFor, readState, refresh } from './plan.js';
@@ -18,7 +18,7 @@ export async function change(folder, take) {
   try {
     return await changeTo(folder, seen, requests);
   } catch (error) {
-    if (!(error instanceof Trouble)) throw error;
+    if (!(error instanceof PluginError)) throw error;
     if (requests.length === 1) return new Map([[first, error.answer]]);
   }
   // One of them may be wrong, and the others right.
@@ -42,7 +42,7 @@ async function lookWithoutRest(folder, request) {
   const hasRest = resource_changes.some(({ change }) => isRest(change));
   if (!hasRest) return { ...seen, state, begun };
   const [error] = await apply(folder, seen.plan);
-  if (error) throw troubleOf(error.message);
+  if (error) throw pluginErrorOf(error.message);
   return { ...seen, state: await readState(folder), begun };
 }
 
@@ -72,7 +72,7 @@ async function changeTo(folder, seen, requests) {
 
   const whyNot = (key) => {
     const own = errors.find(({ address }) => address?.endsWith(`[${JSON.stringify(key)}]`));
-    return troubleOf((own ?? errors[0])?.message ?? 'OpenTofu did not apply the change, and reported no error').answer;
+    return pluginErrorOf((own ?? errors[0])?.message ?? 'OpenTofu did not apply the change, and reported no error').answer;
   };
   for (const each of decided.values()) {
     const { make, remove: keys } = each;
@@ -93,7 +93,7 @@ const stateByKey = async (folder) => new Map((await readState(folder)).map((each
 async function remove(folder, machines, keys) {
   for (const key of keys) delete machines[key];
   const [error] = await apply(folder, await planFor(folder, machines, { isToRead: false }), { gone: keys });
-  if (error) throw troubleOf(error.message);
+  if (error) throw pluginErrorOf(error.message);
 }
 
 const without = (machines, keys) => Object.fromEntries(Object.entries(machines).filter(([key]) => !keys.has(key)));
@@ -104,7 +104,7 @@ function decide({ state, listed, plan, begun }, { do: what, owner, settings, mac
   if (what === 'end') {
     const isOfCluster = ({ tags }) => isOurs({ tags }) && tags['skep-cluster'] === cluster;
     if (listed.some((each) => isOfCluster(each) && each.state !== 'deleting'))
-      return { answer: new Trouble('busy', `${cluster} still has machines`).answer };
+      return { answer: new PluginError('busy', `${cluster} still has machines`).answer };
     // No list ever had these.
     const rest = state.filter(({ key }) => plan.machines[key] && isOfCluster(plan.machines[key]));
     return rest.length === 0 ? { answer: {} } : { remove: rest.map(({ key }) => key) };
@@ -126,4 +126,4 @@ function decide({ state, listed, plan, begun }, { do: what, owner, settings, mac
   return there && !isOurs(there) ? { answer: refusal('it belongs to another owner') } : { remove: [known.key] };
 }
 
-const refusal = (message) => new Trouble('refused', message).answer;
+const refusal = (message) => new PluginError('refused', message).answer;

@@ -4,7 +4,7 @@ import { join } from 'node:path';
 import process from 'node:process';
 
 /** An error of the protocol. */
-export class Trouble extends Error {
+export class PluginError extends Error {
   constructor(kind, message) {
     super(message);
     this.kind = kind;
@@ -30,8 +30,8 @@ const KINDS = [
   ],
 ];
 
-export const troubleOf = (message) =>
-  new Trouble(KINDS.find(([, pattern]) => pattern.test(message))?.[0] ?? 'refused', message);
+export const pluginErrorOf = (message) =>
+  new PluginError(KINDS.find(([, pattern]) => pattern.test(message))?.[0] ?? 'refused', message);
 
 const COMMANDS = ['tofu', 'terraform'];
 /** A second signal makes OpenTofu forget what it is making. */
@@ -49,7 +49,7 @@ process.on('SIGTERM', () => {
 export async function tofu(folder, ...args) {
   const files = [join(folder, 'stdout'), join(folder, 'stderr')];
   for (const command of COMMANDS) {
-    if (isStopped) throw new Trouble('busy', 'the command was interrupted');
+    if (isStopped) throw new PluginError('busy', 'the command was interrupted');
     const outputs = files.map((file) => openSync(file, 'w'));
     const env = { ...process.env, TF_IN_AUTOMATION: '1', TF_INPUT: '0', CHECKPOINT_DISABLE: '1' };
     running = spawn(command, args, { stdio: ['ignore', ...outputs], env, detached: true });
@@ -65,14 +65,14 @@ export async function tofu(folder, ...args) {
     if (ended.signal) throw new Error(`${command} ${args[0]} was killed by ${ended.signal}`);
     return { out, errors: ended.code === 0 ? [] : errorsIn(out, said) };
   }
-  throw new Trouble('refused', `neither ${COMMANDS.join(' nor ')} is in skep's PATH`);
+  throw new PluginError('refused', `neither ${COMMANDS.join(' nor ')} is in skep's PATH`);
 }
 
 /** What it wrote to standard output. Throws why it failed. */
 export async function outputOf(...command) {
   const { out, errors } = await tofu(...command);
   const [first] = errors;
-  if (first) throw troubleOf(first.message);
+  if (first) throw pluginErrorOf(first.message);
   return out;
 }
 

@@ -2,19 +2,19 @@ import { createHash } from 'node:crypto';
 import { existsSync, mkdirSync, readdirSync, readFileSync, renameSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import process from 'node:process';
-import { outputOf, Trouble } from './command.js';
+import { outputOf, PluginError } from './command.js';
 
 const NOTE = '.skep/initialised';
 const IS_MODULE_FILE = /\.(tf|tofu)(\.json)?$/;
 
 /** Works in the module's directory from now on: paths are short there, which sockets need. */
 export function enterModule(directory) {
-  if (!directory) throw new Trouble('refused', 'specify a module directory instead of tofu: see docs/guides/clouds.md');
+  if (!directory) throw new PluginError('refused', 'specify a module directory instead of tofu: see docs/guides/clouds.md');
   process.chdir(directory);
   try {
     mkdirSync('.skep', { recursive: true });
   } catch ({ message }) {
-    throw new Trouble('refused', `skep must be able to write to the module directory: ${message}`);
+    throw new PluginError('refused', `skep must be able to write to the module directory: ${message}`);
   }
 }
 

@@ -1,4 +1,4 @@
-import { Trouble } from './command.js';
+import { PluginError } from './command.js';
 import { valuesOfMachines } from './directory.js';
 import { objection, planFor } from './plan.js';
 
@@ -26,7 +26,7 @@ export async function look(folder, state, { owner, settings }, { isToRead }) {
   const withThem = () =>
     planFor(folder, all, { isToRead }).catch((error) => {
       // Another run may be making or deleting them just now. A list without their addresses is better than none.
-      if (isToRead && error instanceof Trouble) return first;
+      if (isToRead && error instanceof PluginError) return first;
       throw error;
     });
   const plan = left.length === 0 ? first : await withThem();
@@ -37,12 +37,12 @@ export async function look(folder, state, { owner, settings }, { isToRead }) {
 function listOf(plan) {
   const { planned_values, output_changes } = plan.shown;
   if (!planned_values?.outputs?.machines)
-    throw new Trouble('refused', 'the module has no output "machines": see docs/guides/clouds.md');
+    throw new PluginError('refused', 'the module has no output "machines": see docs/guides/clouds.md');
   const { after, after_unknown: unknown } = output_changes?.machines ?? {};
   const value = planned_values.outputs.machines.value ?? after;
   const hasUnknown = ({ id, name, tags } = {}) => JSON.stringify([id, name, tags]).includes('true');
   if (unknown === true || (Array.isArray(unknown) && unknown.some((each) => each === true || hasUnknown(each))))
-    throw new Trouble('refused', objection(plan) ?? 'the output "machines" of the module is not known before an apply');
-  if (!Array.isArray(value)) throw new Trouble('refused', 'the output "machines" of the module is not a list');
+    throw new PluginError('refused', objection(plan) ?? 'the output "machines" of the module is not known before an apply');
+  if (!Array.isArray(value)) throw new PluginError('refused', 'the output "machines" of the module is not a list');
   return value.filter(({ tags }) => tags?.['skep-owner']);
 }

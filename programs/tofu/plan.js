@@ -1,7 +1,7 @@
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import process from 'node:process';
-import { outputOf, Trouble, tofu } from './command.js';
+import { outputOf, PluginError, tofu } from './command.js';
 import { keepValues } from './directory.js';
 
 /** The resource of a module that makes the machines. */
@@ -59,7 +59,7 @@ export function refresh(folder, machines, addresses) {
 /** Applies a plan that does only what was asked for. Answers the errors of single machines. */
 export async function apply(folder, plan, { made = NOBODY, gone = NOBODY } = {}) {
   const problem = objection(plan, made, gone);
-  if (problem !== null) throw new Trouble('refused', problem);
+  if (problem !== null) throw new PluginError('refused', problem);
   // OpenTofu refuses a plan whose variables differ from those in this file. An interrupted run leaves them to the next.
   keepValues(plan.machines);
   const { errors } = await tofu(folder, 'apply', '-json', '-input=false', WAIT, plan.file);

@@ -32,7 +32,10 @@ const HASH_TAG = 'skep:machine-hash';
 export const GROUP_TAG = 'aws:autoscaling:groupName';
 const DOCUMENT = 'dynamic/instance-identity/document';
 
-export async function readIdentity(metadata: MetadataClient, signal: AbortSignal): Promise<Result<InstanceIdentity, Problem>> {
+export async function readIdentity(
+  metadata: MetadataClient,
+  signal: AbortSignal,
+): Promise<Result<InstanceIdentity, Problem>> {
   const document = await readRequired(metadata, DOCUMENT, signal);
   if (!document.ok) return document;
   const parsed = documentSchema.safeParse(parseJson(document.value));
@@ -64,7 +67,11 @@ export async function readIdentity(metadata: MetadataClient, signal: AbortSignal
 export const readTag = (metadata: MetadataClient, key: string, signal: AbortSignal) =>
   metadata.read(`meta-data/tags/instance/${key}`, signal);
 
-async function readRequired(metadata: MetadataClient, path: string, signal: AbortSignal): Promise<Result<string, Problem>> {
+async function readRequired(
+  metadata: MetadataClient,
+  path: string,
+  signal: AbortSignal,
+): Promise<Result<string, Problem>> {
   const read = await metadata.read(path, signal);
   if (!read.ok) return read;
   return read.value === null ? fail({ kind: 'gone', what: `${path} in the instance metadata` }) : ok(read.value);

@@ -5,7 +5,9 @@ import type { Report } from '../providers/aws/table/report.ts';
 import type { MetadataClient } from './metadata.ts';
 
 /** A termination notice for this instance, in the format of a report. */
-export type TerminationNotice = NonNullable<Report['leaving']> & { readonly cause: 'spot' | 'terminating' | 'rebalance' };
+export type TerminationNotice = NonNullable<Report['leaving']> & {
+  readonly cause: 'spot' | 'terminating' | 'rebalance';
+};
 
 /**
  * Most urgent first: a spot interruption gives two minutes, a lifecycle hook its own timeout, and a rebalance
@@ -24,7 +26,10 @@ const SOURCES: readonly { readonly path: string; readonly read: (text: string) =
  * Returns the most urgent notice, even if another source is unreadable. Returns null only if all sources were read and
  * none has a notice.
  */
-export async function readNotice(metadata: MetadataClient, signal: AbortSignal): Promise<Result<TerminationNotice | null, Problem>> {
+export async function readNotice(
+  metadata: MetadataClient,
+  signal: AbortSignal,
+): Promise<Result<TerminationNotice | null, Problem>> {
   let problem: Problem | null = null;
   for (const { path, read } of SOURCES) {
     const response = await metadata.read(path, signal);

@@ -17,8 +17,12 @@ const withTag = (image: string): string => (/[:@][^/]*$/.test(image) ? image : `
 export const buildIn = ({ services }: Project, key: string): Build | undefined => buildOf(services.get(key)?.value);
 
 /** The names under which Compose may have tagged the image of a service with `build`. */
-export const builtNamesOf = (project: Project, stack: string, key: string, service?: ProjectService): readonly string[] =>
-  service?.image ? [service.image] : [`${project.name ?? stack}-${key}`, `${stack}-${key}`];
+export const builtNamesOf = (
+  project: Project,
+  stack: string,
+  key: string,
+  service?: ProjectService,
+): readonly string[] => (service?.image ? [service.image] : [`${project.name ?? stack}-${key}`, `${stack}-${key}`]);
 
 /** The service whose `build` produces this service's image: itself, or one whose image it names. */
 export function builderOf(project: Project, stack: string, key: string): string | undefined {
@@ -34,7 +38,13 @@ export function builderOf(project: Project, stack: string, key: string): string 
 export const overridesImageCheck = ({ healthcheck }: ProjectService): boolean =>
   healthcheck?.test !== undefined || healthcheck?.disable === true;
 
-const healthcheckOf = ({ test, interval, timeout, startPeriod, retries }: ImageCheck): ProjectService['healthcheck'] => ({
+const healthcheckOf = ({
+  test,
+  interval,
+  timeout,
+  startPeriod,
+  retries,
+}: ImageCheck): ProjectService['healthcheck'] => ({
   test,
   ...(interval && { interval: durationMs(interval) }),
   ...(timeout && { timeout: durationMs(timeout) }),

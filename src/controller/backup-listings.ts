@@ -1,6 +1,6 @@
 import type { Clock } from '../base/clock.ts';
 import { fail, type Result } from '../base/result.ts';
-import type { SnapshotListing, ObservedListing } from '../model/data/data-work.ts';
+import type { ObservedListing, SnapshotListing } from '../model/data/data-work.ts';
 import type { MachineId } from '../model/ids.ts';
 import { describeProblem } from '../model/problem.ts';
 import type { ClusterRef } from '../providers/refs.ts';

@@ -85,14 +85,14 @@ async function perform(
       return records.swap(ref.cluster, step.seenRevision, step.next, signal);
     case 'forget-record':
       return records.swap(ref.cluster, step.seenRevision, null, signal);
-    case 'ensure-carriers': {
+    case 'ensure-infrastructure': {
       const { forwardTo, confirmed = [] } = step;
       return infrastructure.ensure(ref, { forwardTo, confirmed }, signal);
     }
     case 'follow-ports':
       if (!infrastructure.followPorts) throw new Error('this provider does not support following published ports');
       return infrastructure.followPorts(ref, { ports: step.ports, forwardTo: step.forwardTo }, signal);
-    case 'destroy-carriers':
+    case 'destroy-infrastructure':
       return infrastructure.destroy(ref, signal);
     case 'grow-pool':
       return infrastructure.resize(ref, { pool: step.pool, count: step.count, machines: step.machines }, signal);
@@ -119,7 +119,7 @@ async function perform(
     case 'repair-network':
       if (!infrastructure.repairNetwork) throw new Error('this provider does not support network repairs');
       return infrastructure.repairNetwork(ref, step.machine, step, signal);
-    case 'mend-way':
+    case 'repair-forwarding-entries':
       if (!infrastructure.repairForwardingEntries)
         throw new Error('this provider does not support repairing FDB or neighbor entries');
       return infrastructure.repairForwardingEntries(ref, step.machine, step.entries, signal);

@@ -45,7 +45,7 @@ export async function gatherInputs(
       : undefined;
   const lookup = await findRecord(cluster, candidates, Object.values(reconciliation.providers), signal, document);
   const { provider } = lookup;
-  if (lookup.record.ok) reconciliation.noteFound?.(lookup.record.value);
+  if (lookup.record.ok) reconciliation.onRecordRead?.(lookup.record.value);
   const mayBeCreated = initialDeclared.kind !== 'absent' || initialDeclared.absence.suspicion !== null;
   const record = await persistIntents(cluster, provider, lookup.record, reconciliation, mayBeCreated);
   const currentRecord = record.ok ? record.value : null;
@@ -106,13 +106,13 @@ async function observeDataWork(
 ): Promise<ObservedData | undefined> {
   if (!data || !stores || !(ref.spec.spec.backups || record?.backups)) return undefined;
   const listing = listings?.observe(ref);
-  const idle = { helper: ok(null), trouble: null, ...(listing && { listing }) };
+  const idle = { helper: ok(null), repositoryError: null, ...(listing && { listing }) };
   const work = record?.backups?.work;
   if (!work || work.isOver) return idle;
   const helper = await data.observe(ref, work.machine, signal);
   if (!helper.ok || helper.value?.id === work.id || !needsRepository(work.act)) return { ...idle, helper };
   const repository = await stores.read(ref, signal);
-  return { ...idle, helper, trouble: repository.ok ? null : repository.problem };
+  return { ...idle, helper, repositoryError: repository.ok ? null : repository.problem };
 }
 
 function providersNamed(
@@ -137,7 +137,7 @@ function emptyObservation(cluster: ClusterName, record: Observed['record'], now:
     cluster,
     now,
     record,
-    infrastructure: { ok: true, value: { machines: [], shared, strangers: [] } },
+    infrastructure: { ok: true, value: { machines: [], shared, unmanaged: [] } },
     swarm: { ok: true, value: null },
   };
 }

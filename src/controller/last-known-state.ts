@@ -35,11 +35,11 @@ function withLastDiskContents(observed: Observed, previousStatus: StatusFile | n
   const { machines, leftDisks } = infrastructure.value;
   const value: InfrastructureView = {
     ...infrastructure.value,
-    machines: machines.map((m) => (m.things === null ? { ...m, things: lastContents[m.id] ?? null } : m)),
-    ...(leftDisks && { leftDisks: leftDisks.map((d) => ({ ...d, things: lastContents[d.machine] ?? null })) }),
+    machines: machines.map((m) => (m.localData === null ? { ...m, localData: lastContents[m.id] ?? null } : m)),
+    ...(leftDisks && { leftDisks: leftDisks.map((d) => ({ ...d, localData: lastContents[d.machine] ?? null })) }),
   };
   return { ...observed, infrastructure: { ok: true, value } };
 }
 
 const hasUnknownDiskContents = ({ machines, leftDisks = [] }: InfrastructureView): boolean =>
-  leftDisks.length > 0 || machines.some(({ things }) => things === null);
+  leftDisks.length > 0 || machines.some(({ localData }) => localData === null);

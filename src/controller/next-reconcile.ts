@@ -157,7 +157,7 @@ export function isRepeatedFailure({ step, problem }: FailedSteps[number], previo
 
 /** A failed deletion is reported as a hold, but is still retried (docs/contributing/safety.md, S12). */
 const isRetryingDeletion = ({ batch, holds }: Plan): boolean =>
-  holds.length > 0 && batch.some((s) => s.kind === 'destroy-carriers');
+  holds.length > 0 && batch.some((s) => s.kind === 'destroy-infrastructure');
 
 /**
  * Whether the previous reconciliation planned the same batch. Record writes never count as repeats, because their

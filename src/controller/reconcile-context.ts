@@ -93,7 +93,7 @@ export interface Reconciliation extends ReconcileDeps {
   /** Called when the intent is on the record, or when its cluster does not exist. */
   readonly intentDone: (id: string) => Promise<void>;
   /** Passes the record to the loop as it was read, before any write. Omitted if the loop does not need it. */
-  readonly noteFound?: (record: ClusterRecord | null) => void;
+  readonly onRecordRead?: (record: ClusterRecord | null) => void;
   /** Passes the resulting record (null if there is none) to the loop, which saves the loop a read. */
   readonly onRecordResult: (record: ClusterRecord | null) => void;
   /** Returns the author of the spec at this path, or null if git cannot tell. Omitted if authorship is not needed. */

@@ -5,7 +5,7 @@ import type { ClusterName } from '../model/ids.ts';
 import type { Observed } from '../model/observed.ts';
 import type { Forecast, Plan } from '../model/plan.ts';
 import type { ClusterRecord } from '../model/record.ts';
-import { isSameStep } from '../model/step.ts';
+import { isSameStep, publishedKindOf } from '../model/step.ts';
 import type { Provider } from '../providers/provider.ts';
 import { execute, type StepResult } from './execute.ts';
 import { gatherInputs } from './gather-inputs.ts';
@@ -46,7 +46,7 @@ type Inputs = Awaited<ReturnType<typeof gatherInputs>>;
 interface Planned extends Inputs {
   readonly plan: Plan;
   /** The part of the status input that executing the batch does not change. */
-  readonly statusInput: Omit<StatusInput, 'before' | 'forecast' | 'failed' | 'record' | 'nextLookAt'>;
+  readonly statusInput: Omit<StatusInput, 'before' | 'forecast' | 'failed' | 'record' | 'nextReconcileAt'>;
   /** Computed on first use, so that the batch does not wait for it. */
   forecast(): StatusInput['forecast'];
 }
@@ -135,7 +135,7 @@ async function executeBatch(
         forecast: forecast(),
         failed: [],
         record: record.ok ? record.value : null,
-        nextLookAt: context.clock.now(),
+        nextReconcileAt: context.clock.now(),
       }),
     );
   }
@@ -159,7 +159,7 @@ async function reportStatus(
   const delayMs = delayOf(outcome, context.retryMs);
   const nextRecord = recordAfter(observed, results);
   if (record.ok) context.onRecordResult(nextRecord);
-  const nextLookAt = delayMs === null ? null : context.clock.now() + delayMs;
+  const nextReconcileAt = delayMs === null ? null : context.clock.now() + delayMs;
   const lastHash = observed.record.ok ? observed.record.value?.specHash : nextRecord?.specHash;
   const isNewSpec = nextRecord !== null && nextRecord.specHash !== lastHash;
   const author = isNewSpec ? await context.authorOf?.(nextRecord.source.path) : null;
@@ -171,7 +171,7 @@ async function reportStatus(
     failed: failuresOf(results),
     done,
     record: nextRecord,
-    nextLookAt,
+    nextReconcileAt,
     author,
     stackAuthors: await stackAuthorsOf(done, desired, before?.status, context, observed.stacks),
   });
@@ -252,7 +252,7 @@ function effectsOf(
     clock: context.clock,
     failpoint: context.failpoint,
     mayStart: context.mayStart,
-    onStart: (step) => context.sink.emit('SKP301', { what: step.kind }),
+    onStart: (step) => context.sink.emit('SKP301', { what: publishedKindOf(step) }),
   };
 }
 

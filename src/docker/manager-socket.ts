@@ -17,7 +17,7 @@ export interface ManagerSocket {
 
 export interface SocketOptions {
   /** The prefix of the error that a client gets when dialling fails. */
-  readonly trouble?: string;
+  readonly errorPrefix?: string;
   /** Receives the first bytes that the client sends on each connection. */
   readonly onRequest?: (head: Buffer) => void;
   /** Called when the transport of a connection fails, before the client notices. */
@@ -64,12 +64,12 @@ export async function openManagerSocket(
 }
 
 async function proxyConnection(socket: Socket, dial: Dial, options: SocketOptions, signal: AbortSignal): Promise<void> {
-  const { trouble = 'no manager is reachable', onRequest, onLost } = options;
+  const { errorPrefix = 'no manager is reachable', onRequest, onLost } = options;
   const connection = await dial(signal);
-  if (!connection.ok) return respondWithError(socket, `${trouble}: ${describeProblem(connection.problem)}`);
+  if (!connection.ok) return respondWithError(socket, `${errorPrefix}: ${describeProblem(connection.problem)}`);
   const stream = connection.value;
   if (socket.destroyed) return closeStream(stream);
-  if (!stream.readable) return respondWithError(socket, `${trouble}: the connection was closed`);
+  if (!stream.readable) return respondWithError(socket, `${errorPrefix}: the connection was closed`);
   stream.on('error', (error) => {
     if (error instanceof ConnectionLost) onLost?.(error);
     socket.destroy();

@@ -3,7 +3,7 @@ import { describeError } from '../base/events.ts';
 import type { Random } from '../base/random.ts';
 import { readScope } from './protocol/caller.ts';
 import { readQuery } from './protocol/query.ts';
-import { type OutputMap, type AwsService, ServiceError } from './protocol/service.ts';
+import { type AwsService, type OutputMap, ServiceError } from './protocol/service.ts';
 import { toXml } from './protocol/xml.ts';
 import type { JsonMap } from './template/json.ts';
 

@@ -1,6 +1,6 @@
 import type { Clock } from '../base/clock.ts';
 import { pageOf } from './protocol/page.ts';
-import { type Action, type OutputMap, type AwsService, ServiceError } from './protocol/service.ts';
+import { type Action, type AwsService, type OutputMap, ServiceError } from './protocol/service.ts';
 import { textAt } from './template/json.ts';
 
 /**

@@ -9,7 +9,11 @@ const CONNECT_TIMEOUT_MS = 10_000;
 const RETRY_MS = 100;
 
 /** Connects to the region that another process is serving, or opens it. Takes over if that process exits. */
-export async function findRegion(options: OpenRegionOptions, deps: RegionDeps, signal: AbortSignal): Promise<RegionClient> {
+export async function findRegion(
+  options: OpenRegionOptions,
+  deps: RegionDeps,
+  signal: AbortSignal,
+): Promise<RegionClient> {
   const { clock } = deps;
   let server = await serveRegion(options, deps, signal);
   let url = server?.url ?? (await readAddress(options));

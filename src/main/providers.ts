@@ -40,14 +40,14 @@ export async function buildProvider(kind: ProviderKind, deps: ProviderDeps, log?
         import('../providers/cloud/provider.ts'),
         import('./host-texts.ts'),
       ]);
-      const [notes, orders] = await Promise.all([openHostTexts(deps, 'cloud'), openHostTexts(deps, 'orders')]);
+      const [cloudTexts, orders] = await Promise.all([openHostTexts(deps, 'cloud'), openHostTexts(deps, 'orders')]);
       return createCloudProvider({
         owner,
         clock,
         random,
         failpoint,
         specs: deps.specs,
-        textStore: notes,
+        textStore: cloudTexts,
         orders,
         env: process.env,
       });

@@ -79,5 +79,5 @@ function exitCodeOf(outcome: ControllerEnd, sink: EventSink): number {
   if (outcome.kind === 'stopped') return 0;
   const failed = outcome.clusters.filter((cluster) => !cluster.ok);
   for (const { name, because } of failed) sink.emit('SKP203', { cluster: name, what: because });
-  return failed.length === 0 && outcome.complaints.length === 0 && !outcome.vanished ? 0 : 1;
+  return failed.length === 0 && outcome.errors.length === 0 && !outcome.vanished ? 0 : 1;
 }

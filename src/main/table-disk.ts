@@ -2,7 +2,7 @@ import { basename, dirname } from 'node:path';
 import type { DiskAccess } from '../controller/store/disk.ts';
 import type { TableFiles } from '../providers/aws/table/files.ts';
 
-/** Implements `Disk` on a DynamoDB table. `/intents/x.json` maps to `x.json` in the folder `intents`. */
+/** Implements `DiskAccess` on a DynamoDB table. `/intents/x.json` maps to `x.json` in the folder `intents`. */
 export function createTableDisk(files: TableFiles): DiskAccess {
   const folderOf = (path: string): string => path.replace(/^\//, '');
   async function readText(path: string): Promise<string> {

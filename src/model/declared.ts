@@ -11,7 +11,7 @@ export type Declared =
       readonly behind?: string;
     }
   /** The file exists but is invalid. The last valid spec stays in effect. */
-  | { readonly kind: 'broken'; readonly complaints: readonly SpecValidationError[] }
+  | { readonly kind: 'broken'; readonly errors: readonly SpecValidationError[] }
   /** Several specs use the name. None is applied. */
   | { readonly kind: 'conflict'; readonly places: readonly Source[] }
   /** No spec uses the name. safety.md 9 defines when that means deletion. */

@@ -119,7 +119,7 @@ export interface Machine {
   /** Only on AWS. Omitted if EC2 did not respond, and the engine did. */
   readonly instance?: InstanceView;
   /** The disk's contents, as last reported by the engine. Null if never reported. Omitted by older agents. */
-  readonly things?: readonly LocalDataItem[] | null;
+  readonly localData?: readonly LocalDataItem[] | null;
 }
 
 /** The state that a machine's own engine reports, queried through the provider. */
@@ -146,13 +146,10 @@ export interface EngineView {
 
 export interface InfrastructureView {
   readonly machines: readonly Machine[];
-  /**
-   * Resources that the machines share: the network and forwarder on `local`, the stacks on AWS. Status files use this
-   * name.
-   */
+  /** Resources that the machines share: the network and forwarder on `local`, the stacks on AWS. */
   readonly shared: SharedInfrastructure;
   /** Unmanaged resources that appear to belong to this cluster. They are reported and never modified. */
-  readonly strangers: readonly UnmanagedResource[];
+  readonly unmanaged: readonly UnmanagedResource[];
   /** Disks left by manually removed machines, if any. */
   readonly leftDisks?: readonly LeftDisk[];
   /** The disks that outlived their EC2 instances, if any. Unlike `leftDisks`, only an operator deletes them. */
@@ -227,7 +224,7 @@ export interface LeftDisk {
   /** The volume on the host's engine. */
   readonly volume: string;
   /** The disk's contents, as in `Machine`. */
-  readonly things: readonly LocalDataItem[] | null;
+  readonly localData: readonly LocalDataItem[] | null;
   /**
    * True if the disk is still in use, e.g. by a machine that is being removed. No action is taken yet, but what is
    * known about the disk must be retained.

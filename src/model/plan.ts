@@ -78,7 +78,7 @@ export interface Difference {
   readonly change: string;
 }
 
-export type ForecastStep = Step & { readonly note: StepImpact };
+export type ForecastStep = Step & { readonly impact: StepImpact };
 
 /** The expected impact of a step, shown to operators in advance. */
 export interface StepImpact {

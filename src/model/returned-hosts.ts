@@ -17,7 +17,7 @@ export interface SurvivingSwarm {
 /** The current state of the managers that were declared lost (`lost.ts`). */
 export interface LostManagerStates {
   readonly returned: readonly ReturnedMachine[];
-  readonly strangers: readonly UnmanagedResource[];
+  readonly unmanaged: readonly UnmanagedResource[];
   /** Why the remaining managers are unreachable. */
   readonly unreachable: ReadonlyMap<MachineId, string>;
 }
@@ -37,16 +37,16 @@ export function classifyReturnedManager(
   info: ReportedSwarmInfo,
   lost: LostManager,
   { members, respondingIds }: SurvivingSwarm,
-): Exclude<ReturnedMachine['as'], 'stopped'> | 'stranger' {
+): Exclude<ReturnedMachine['as'], 'stopped'> | 'unmanaged' {
   if (info.LocalNodeState === 'inactive') return 'free';
   const self = members?.find(({ id }) => id === info.NodeID);
   if (self?.manager?.reachability === 'reachable') return 'free';
-  if (info.Cluster?.ID) return info.Cluster.ID === lost.swarm ? 'member' : 'stranger';
+  if (info.Cluster?.ID) return info.Cluster.ID === lost.swarm ? 'member' : 'unmanaged';
   const swarmNodeIds = new Set([...respondingIds, ...(members ?? []).map(({ id }) => id)]);
   const sharesNodes = [...(info.RemoteManagers ?? []).map(({ NodeID }) => NodeID), info.NodeID].some((id) =>
     swarmNodeIds.has(id),
   );
-  return sharesNodes ? 'member' : 'stranger';
+  return sharesNodes ? 'member' : 'unmanaged';
 }
 
 interface LostManagerContext {
@@ -60,7 +60,7 @@ interface LostManagerContext {
 export function withReturned(
   view: InfrastructureView,
   { cluster, swarm, lost = [] }: LostManagerContext,
-  { returned, strangers, unreachable }: LostManagerStates,
+  { returned, unmanaged, unreachable }: LostManagerStates,
 ): InfrastructureView {
   if (lost.length === 0) return view;
   const isOff = (id: MachineId): boolean => returned.some((machine) => machine.id === id && machine.as === 'stopped');
@@ -76,7 +76,7 @@ export function withReturned(
   }
   return {
     ...view,
-    strangers: [...view.strangers, ...strangers],
+    unmanaged: [...view.unmanaged, ...unmanaged],
     refused: [...(view.refused ?? []), ...lost.map(({ machine }) => ({ id: machine, why: refusalReason(machine) }))],
     ...(returned.length > 0 && { returned }),
   };

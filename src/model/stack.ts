@@ -206,7 +206,7 @@ export interface ObservedStack {
   /** Keyed by service. Missing where the docker client did not translate the service. */
   readonly specs?: Readonly<Record<string, DeclaredSpec>>;
   /** Null if nothing is in progress. */
-  readonly doing: StackWork | null;
+  readonly inProgress: StackWork | null;
   /** This controller's last operation on the stack. Null if there is none yet. */
   readonly last: (StackWork & WorkResult) | null;
   /** The result of this controller's last check of a deployment. Omitted while a check runs, and if there was none. */

@@ -27,7 +27,7 @@ export interface MachineRequest {
 export type Step = { readonly why: string } & (
   | { readonly kind: 'write-record'; readonly next: ClusterRecord; readonly seenRevision: number | null }
   | {
-      readonly kind: 'ensure-carriers';
+      readonly kind: 'ensure-infrastructure';
       readonly forwardTo: readonly string[];
       /** The digests of held changes that an operator confirmed. */
       readonly confirmed?: readonly string[];
@@ -75,7 +75,11 @@ export type Step = { readonly why: string } & (
   /** Reboots a drained server, once for each `at`, and tests its engine when it is back up. */
   | { readonly kind: 'restart-machine'; readonly machine: MachineId; readonly at: number }
   /** Repairs a server's FDB and neighbor entries for tasks on other servers. */
-  | { readonly kind: 'mend-way'; readonly machine: MachineId; readonly entries: readonly FaultyEntry[] }
+  | {
+      readonly kind: 'repair-forwarding-entries';
+      readonly machine: MachineId;
+      readonly entries: readonly FaultyEntry[];
+    }
   /** Repairs a server's load balancers or neighbor tables. `faults` are the keys of network faults. */
   | {
       readonly kind: 'repair-network';
@@ -203,7 +207,7 @@ export type Step = { readonly why: string } & (
       readonly copies: readonly ImageCopy[];
       readonly removals: readonly { readonly machine: MachineId; readonly image: string }[];
     }
-  | { readonly kind: 'destroy-carriers' }
+  | { readonly kind: 'destroy-infrastructure' }
   | { readonly kind: 'forget-record'; readonly seenRevision: number }
 );
 
@@ -237,13 +241,23 @@ export interface StepKey {
   readonly target?: string | undefined;
 }
 
+/** The kinds that have another name in status files, plans and events. Those names are released, and cannot change. */
+const PUBLISHED_KINDS: Partial<Record<StepKind, string>> = {
+  'ensure-infrastructure': 'ensure-carriers',
+  'destroy-infrastructure': 'destroy-carriers',
+  'repair-forwarding-entries': 'mend-way',
+};
+
+/** The kind of a step as users and stored files see it. */
+export const publishedKindOf = ({ kind }: Step): string => PUBLISHED_KINDS[kind] ?? kind;
+
 export function stepKeyOf(step: Step): StepKey {
   const target = targetOf(step);
-  return { kind: step.kind, ...(target !== undefined && { target }) };
+  return { kind: publishedKindOf(step), ...(target !== undefined && { target }) };
 }
 
 export function isSameStep(key: StepKey | undefined, step: Step): boolean {
-  return key?.kind === step.kind && key.target === targetOf(step);
+  return key?.kind === publishedKindOf(step) && key.target === targetOf(step);
 }
 
 function targetOf(step: Step): string | undefined {
@@ -279,7 +293,7 @@ export function describeStep(step: Step): string {
   switch (step.kind) {
     case 'write-record':
       return 'update the cluster record';
-    case 'ensure-carriers':
+    case 'ensure-infrastructure':
       return 'provision the cluster infrastructure';
     case 'follow-ports':
       if (step.ports.length === 0) return 'update port forwarding to the nodes';
@@ -321,7 +335,7 @@ export function describeStep(step: Step): string {
       return `upgrade ${step.machine} in place`;
     case 'restart-machine':
       return `restart ${step.machine}`;
-    case 'mend-way':
+    case 'repair-forwarding-entries':
       return `restore FDB entries on ${step.machine} for ${step.entries.length === 1 ? 'a task' : `${step.entries.length} tasks`}`;
     case 'repair-network':
       return `repair Docker's networking on ${step.machine}`;
@@ -370,7 +384,7 @@ export function describeStep(step: Step): string {
     }
     case 'list-backups':
       return 'list the backups in the repository';
-    case 'destroy-carriers':
+    case 'destroy-infrastructure':
       return 'remove the cluster infrastructure';
     case 'forget-record':
       return 'remove the cluster record';

@@ -48,7 +48,7 @@ interface NotifyDeps {
 
 /** The delivery state of one receiver. */
 interface ReceiverState {
-  troubles: readonly TrackedAlert[];
+  alerts: readonly TrackedAlert[];
   /** True until the receiver has received a message. */
   isNew: boolean;
   /** See `credentialsOf`: those in the notify file, and those with which the last message was delivered. */
@@ -113,11 +113,11 @@ export async function notify(
         lastText = text;
         return parseReceivers(text);
       },
-      (error) => ({ receivers: [], complaints: isOptional && error.code === 'ENOENT' ? [] : [describeError(error)] }),
+      (error) => ({ receivers: [], errors: isOptional && error.code === 'ENOENT' ? [] : [describeError(error)] }),
     );
-    const errors = parsed.complaints.join('; ');
+    const errors = parsed.errors.join('; ');
     if (errors !== fileErrors.join('; ') && errors !== '') sink.emit('SKP513', { what: `${file}: ${errors}` });
-    fileErrors = parsed.complaints;
+    fileErrors = parsed.errors;
     return parsed.receivers;
   }
 
@@ -154,7 +154,7 @@ export async function notify(
     // skep 0.7 did not store which credentials had worked.
     const login = { credentials, provenCredentials: provenCredentials[id] ?? credentials };
     const state = {
-      troubles: alerts,
+      alerts,
       isNew: !sentAlerts[id],
       ...login,
       ...delays,
@@ -172,7 +172,7 @@ export async function notify(
       const key = `${receiver} ${alert.cluster} ${idOf(alert)} ${alert.toldAt}`;
       if (receiver !== id || adopted.has(key)) continue;
       adopted.add(key);
-      state.troubles = withSentAlert(state.troubles, alert, clock.monotonic());
+      state.alerts = withSentAlert(state.alerts, alert, clock.monotonic());
       state.isNew = false;
     }
     if (adopted.size > before) await persistSentAlerts();
@@ -183,8 +183,8 @@ export async function notify(
     if (!state) return;
     await adoptObserverAlerts(receiver, state);
     const [now, monotonic] = [clock.now(), clock.monotonic()];
-    state.troubles = updateAlerts(state.troubles, rows, monotonic);
-    const due = state.isNew ? null : alertChangesOf(state.troubles, { now, monotonic });
+    state.alerts = updateAlerts(state.alerts, rows, monotonic);
+    const due = state.isNew ? null : alertChangesOf(state.alerts, { now, monotonic });
     const needsHello = !due && (state.isNew || state.credentials !== state.provenCredentials);
     const changes = needsHello ? NO_CHANGES : due;
     // An identical message about a later problem must get a new ID.
@@ -194,7 +194,7 @@ export async function notify(
     if (monotonic < (isUrgent ? state.restsUntil : state.quietUntil)) return;
     const buildMessage = needsHello
       ? () => helloMessage({ rows, fleet })
-      : () => messageOf(changes, state.troubles, { rows, fleet }, (candidate) => fitsReceiver(receiver, candidate));
+      : () => messageOf(changes, state.alerts, { rows, fleet }, (candidate) => fitsReceiver(receiver, candidate));
     const message = buildMessage();
     const text = JSON.stringify(message);
     const id = state.failed?.text === text ? state.failed.id : `msg_${random.id(20)}`;
@@ -214,9 +214,9 @@ export async function notify(
     }
     sink.emit('SKP511', { what: `${target}: ${message.title}` });
     const wasNew = state.isNew;
-    const alerts = afterDelivery(state.troubles, changes, now);
+    const alerts = afterDelivery(state.alerts, changes, now);
     Object.assign(state, {
-      troubles: alerts,
+      alerts,
       isNew: false,
       provenCredentials: state.credentials,
       quietUntil: monotonic + MIN_MESSAGE_INTERVAL_MS,
@@ -230,8 +230,8 @@ export async function notify(
   }
 
   async function persistSentAlerts(): Promise<void> {
-    for (const [id, { troubles, isNew, provenCredentials: proven }] of states) {
-      const sent = troubles.flatMap((alert) => toSentAlert(alert) ?? []);
+    for (const [id, { alerts, isNew, provenCredentials: proven }] of states) {
+      const sent = alerts.flatMap((alert) => toSentAlert(alert) ?? []);
       if (isNew) continue;
       sentAlerts[id] = sent;
       provenCredentials[id] = proven;

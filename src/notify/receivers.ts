@@ -29,7 +29,7 @@ const HEARTBEAT = 'heartbeat';
 interface NotifyFile {
   readonly receivers: readonly Receiver[];
   readonly heartbeats: readonly Heartbeat[];
-  readonly complaints: readonly string[];
+  readonly errors: readonly string[];
 }
 
 /** A file that cannot be read has no receivers. The notifier reports that. */
@@ -66,7 +66,7 @@ export function parseReceivers(text: string): NotifyFile {
         `line ${index + 1}: the key is longer than the ${MAX_KEY_BYTES} bytes that Standard Webhooks allows, so the receiver may reject skep's signatures`,
       );
   }
-  return { receivers, heartbeats, complaints: errors };
+  return { receivers, heartbeats, errors: errors };
 }
 
 const UNEXPECTED_TEXT = 'unexpected text after the URL';

@@ -1,7 +1,7 @@
 import { fromIsoTime } from '../model/iso-time.ts';
 import { DEFAULT_ALERT_DELAY_MS } from '../model/problems/alert-policy.ts';
 import { lacksCertificate, routeUrlOf } from '../model/sites/route.ts';
-import { troubleDelayMs } from '../model/status/alert-reasons.ts';
+import { alertDelayOf } from '../model/status/alert-reasons.ts';
 import type { IndexFile, IndexProblem, SentAlert } from '../model/status/fleet-status.ts';
 import { DOCUMENT_MISSING } from '../model/status/pending-deletion.ts';
 
@@ -45,7 +45,7 @@ const problemsOfRow = ({ problems, troubles = [] }: Row): readonly IndexProblem[
     id: reason,
     reason,
     severity: 'error',
-    alert: { reason, because, delayMs: troubleDelayMs(reason) },
+    alert: { reason, because, delayMs: alertDelayOf(reason) },
   }));
 
 /** A resolution waits for two alert delays at most if others are clearing, and then for the next message. */

@@ -70,7 +70,7 @@ export const holdsOf = ({ holds, complaints }: ClusterStatus): ClusterStatus['ho
   complaints.length === 0 ? holds : holds.filter(({ reason }) => reason !== 'SpecInvalid');
 
 const validationErrorBranches = ({ complaints }: ClusterStatus): Branch[] =>
-  complaints.map((complaint) => branch('✗', complaint, '', 'bad'));
+  complaints.map((error) => branch('✗', error, '', 'bad'));
 
 /** A warning shown above stale node and service data. */
 const staleBranch = ({ staleSince, nodes }: ClusterStatus): Branch[] =>

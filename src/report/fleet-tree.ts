@@ -87,8 +87,8 @@ export function directoryProblemBranches(
 ): Branch[] {
   const branches: Branch[] = [];
   if (source?.vanished) branches.push(branch('✗', `the specs directory is missing: ${source.directory}`, '', 'bad'));
-  for (const complaint of source?.complaints.filter((message) => !alreadyShown.has(message)) ?? [])
-    branches.push(branch('✗', complaint, '', 'bad'));
+  for (const error of source?.complaints.filter((message) => !alreadyShown.has(message)) ?? [])
+    branches.push(branch('✗', error, '', 'bad'));
   for (const { name, places } of source?.conflicts ?? []) {
     branches.push(
       branch('✗', `two cluster specs are called ${name}: ${places.join(', ')}`, 'neither is applied', 'bad'),

@@ -14,11 +14,11 @@ export function visibleForecast(forecast: Forecast): Forecast {
   const batches: (readonly ForecastStep[])[] = [];
   let waitMs = 0;
   for (const batch of forecast.batches) {
-    waitMs += batch[0]?.note.waitMs ?? 0;
+    waitMs += batch[0]?.impact.waitMs ?? 0;
     const steps = batch.filter((step) => !isBookkeepingStep(step));
     if (steps.length === 0) continue;
     const batchWaitMs = waitMs;
-    batches.push(steps.map((step) => ({ ...step, note: { ...step.note, waitMs: batchWaitMs } })));
+    batches.push(steps.map((step) => ({ ...step, impact: { ...step.impact, waitMs: batchWaitMs } })));
     waitMs = 0;
   }
   return { ...forecast, batches };

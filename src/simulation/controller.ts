@@ -25,7 +25,7 @@ import type { SimulatedProcess } from './process.ts';
 import { count, PATHS, type PlannerFunction, type Simulation } from './simulation.ts';
 import { generatedComposeRenderer } from './stacks/compose.ts';
 import { clusterOfSite, siteStatusIn } from './stacks/site.ts';
-import type { TraceEntry, ReconcileEntry } from './trace.ts';
+import type { ReconcileEntry, TraceEntry } from './trace.ts';
 import { type ActiveReconcile, type ActiveReconciles, tracedProvider } from './traced-provider.ts';
 
 /** The defaults of `skep run`. */

@@ -1,7 +1,7 @@
 import { describeEvent } from '../base/events.ts';
 import { describeStep } from '../model/step.ts';
 import type { World } from '../providers/simulated/world.ts';
-import type { TraceEntry, Trace, Violation } from './trace.ts';
+import type { Trace, TraceEntry, Violation } from './trace.ts';
 
 /**
  * Formats a trace as text: time, process, event and a summary of the world. Invariant violations appear in

@@ -176,7 +176,7 @@ export type ScenarioEvent = { readonly cluster: number } & (
     }
   /** A user rolls a stack back, cancels that, retries it, or runs a command that its status names. */
   | {
-      readonly kind: 'way-back';
+      readonly kind: 'rollback-command';
       readonly command: 'rollback' | 'earlier' | 'service' | 'cancel' | 'retry' | 'advice';
       readonly roll: number;
     }

@@ -80,7 +80,7 @@ function memoizeRecent<T>(read: (text: string) => T): (text: string) => T {
 }
 
 const documentsIn = memoizeRecent((text) =>
-  parseFile('end.yaml', text).documents.map(({ name, spec, complaints }) => ({
+  parseFile('end.yaml', text).documents.map(({ name, spec, errors: complaints }) => ({
     name,
     hash: spec !== null && complaints.length === 0 ? specHashOf(spec) : null,
   })),

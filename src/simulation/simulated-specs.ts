@@ -102,12 +102,12 @@ export function createSimulatedSpecs(sim: Simulation, first: Files, folder: stri
     for (const hint of [...watchers]) hint();
   }
   function commit(files: Files): void {
-    removals.note(filesOf(newest), files);
+    removals.track(filesOf(newest), files);
     newest = add({ files, parent: newest });
     checkOutVersion(newest);
   }
   add({ files: first, parent: null });
-  removals.note({}, first);
+  removals.track({}, first);
   checkOutVersion(newest);
 
   return {
@@ -172,7 +172,7 @@ function createRemovals() {
   const clustersByPath = new Map<string, Set<ClusterName>>();
   const removed = new Set<ClusterName>();
   return {
-    note(before: Files, after: Files): void {
+    track(before: Files, after: Files): void {
       for (const [path, text] of Object.entries(after)) {
         clustersByPath.set(path, new Set([...(clustersByPath.get(path) ?? []), ...namesIn(text)]));
       }

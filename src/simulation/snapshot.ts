@@ -5,7 +5,7 @@ import type { ClusterRecord } from '../model/record.ts';
 import type { Member, SwarmView } from '../model/swarm/swarm-view.ts';
 import { viewMachine, viewSwarm } from '../providers/simulated/view.ts';
 import type { World, WorldSwarm } from '../providers/simulated/world.ts';
-import type { TracedChange, ReconcileEntry } from './trace.ts';
+import type { ReconcileEntry, TracedChange } from './trace.ts';
 
 /** A cluster's observed or true state, in a common form so that one rule can check both. */
 export interface ClusterSnapshot {
@@ -69,7 +69,10 @@ export function removedBy({ before, after }: TracedChange): readonly string[] {
 }
 
 /** Members whose desired role the change modified, with the new role. */
-export function rolesChangedBy({ before, after }: TracedChange): readonly { readonly node: string; readonly to: string }[] {
+export function rolesChangedBy({
+  before,
+  after,
+}: TracedChange): readonly { readonly node: string; readonly to: string }[] {
   const previousRoles = new Map(before?.swarms.flatMap((swarm) => swarm.members.map((m) => [m.id, m.role])));
   return (after?.swarms ?? []).flatMap((swarm) =>
     swarm.members

@@ -2,7 +2,7 @@ import { join } from 'node:path';
 import { badInput } from '../base/exit.ts';
 import type { ProviderKind } from '../model/ids.ts';
 import type { Paths } from '../model/paths.ts';
-import { type SpecEdit, changeText, sizeChange } from './change-spec.ts';
+import { changeText, type SpecEdit, sizeChange } from './change-spec.ts';
 import { allLocatedSpecs, formatValidationErrors, type LocatedSpec, readSpecArgument } from './spec-files.ts';
 import { documentSpans, setInText, valueIn } from './yaml-edit/yaml-text.ts';
 
@@ -61,7 +61,7 @@ spec:
 async function copySpecFrom(from: string, options: NewSpecOptions, cwd: string): Promise<string> {
   const { file, document } = selectSpec(allLocatedSpecs(await readSpecArgument(from, cwd)), from, options.name);
   const { spec } = document;
-  if (spec === null) throw badInput(formatValidationErrors(document.complaints).join('\n'));
+  if (spec === null) throw badInput(formatValidationErrors(document.errors).join('\n'));
   const sourceSpan = documentSpans(file.text).find(({ name }) => name === document.name);
   if (sourceSpan === undefined) throw badInput(`${from}: metadata.name is not plain text`);
   const isFirst = documentSpans(file.text)[0]?.name === sourceSpan.name;

@@ -35,11 +35,11 @@ export async function assertSpecUnchanged(path: string, shown: string, before: s
 
 /** Parses the text of a file and returns the spec of cluster `name`. Throws if it is invalid. */
 export function checkSpec(shown: string, text: string, name: string): ClusterSpec {
-  const { documents, complaints } = parseFile(shown, text);
+  const { documents, errors: fileErrors } = parseFile(shown, text);
   const matching = documents.filter((document) => document.name === name);
   // The parser reports an invalid name as null, so consider unnamed documents too.
   const relevant = matching.length > 0 ? matching : documents.filter((document) => document.name === null);
-  const errors = [...complaints, ...relevant.flatMap((document) => document.complaints)];
+  const errors = [...fileErrors, ...relevant.flatMap((document) => document.errors)];
   if (errors.length > 0) throw badInput([...formatValidationErrors(errors), 'Nothing was written.'].join('\n'));
   const spec = matching[0]?.spec;
   if (!spec || matching.length > 1)

@@ -15,7 +15,7 @@ export interface SpecFile {
   readonly shown: string;
   readonly text: string;
   readonly documents: readonly ParsedDocument[];
-  readonly complaints: readonly SpecValidationError[];
+  readonly errors: readonly SpecValidationError[];
 }
 
 /**
@@ -60,7 +60,7 @@ export async function readSpecArgument(argument: string, cwd: string, root = cwd
   try {
     const files = await readSpecs(path, root);
     return files.map((file) =>
-      file.path === path && isEmpty(file) ? { ...file, complaints: [emptyFileError(file)] } : file,
+      file.path === path && isEmpty(file) ? { ...file, errors: [emptyFileError(file)] } : file,
     );
   } catch (error) {
     const { code, message } = error as NodeJS.ErrnoException;
@@ -74,8 +74,8 @@ const noSpecsMessage = (specs: string): string =>
   `no cluster is declared here: ${specs} does not exist. ${SKEP.init('root@SERVER')} sets one up on your own server; ${SKEP.runDemo()} creates a demo cluster`;
 
 /** Compose files contain no cluster specs, which is not an error. */
-const isEmpty = ({ path, documents, complaints }: SpecFile): boolean =>
-  documents.length + complaints.length === 0 && !path.split(sep).includes('stacks');
+const isEmpty = ({ path, documents, errors }: SpecFile): boolean =>
+  documents.length + errors.length === 0 && !path.split(sep).includes('stacks');
 
 const emptyFileError = ({ shown: path }: SpecFile): SpecValidationError => ({
   path,
@@ -98,8 +98,8 @@ async function parseSpecFile(path: string, root: string, bytes: Uint8Array): Pro
     import('../model/cluster-spec/text.ts'),
   ]);
   const displayPath = displayPathOf(path, root);
-  const { documents, complaints } = parseFile(displayPath, bytes);
-  return { path, shown: displayPath, text: specText(bytes), documents, complaints };
+  const { documents, errors } = parseFile(displayPath, bytes);
+  return { path, shown: displayPath, text: specText(bytes), documents, errors };
 }
 
 function unreadableSpecFile(
@@ -108,7 +108,7 @@ function unreadableSpecFile(
   toError: (displayPath: string) => SpecValidationError,
 ): SpecFile {
   const displayPath = displayPathOf(path, root);
-  return { path, shown: displayPath, text: '', documents: [], complaints: [toError(displayPath)] };
+  return { path, shown: displayPath, text: '', documents: [], errors: [toError(displayPath)] };
 }
 
 const displayPathOf = (path: string, root: string): string => relative(root, path).split(sep).join('/') || path;
@@ -128,8 +128,8 @@ export const specsNamed = (files: readonly SpecFile[], name: string): readonly L
 export const describeSpecLocation = ({ file, document }: LocatedSpec): string => `${file.shown}:${document.line}`;
 
 export const validationErrorsIn = (file: SpecFile): readonly SpecValidationError[] => [
-  ...file.complaints,
-  ...file.documents.flatMap((document) => document.complaints),
+  ...file.errors,
+  ...file.documents.flatMap((document) => document.errors),
 ];
 
 /** One validation error for each spec that reuses the name of an earlier one. */

@@ -68,11 +68,11 @@ export async function firstToken(file: string, user: string): Promise<string | n
 export function createGrants(file: string, sink: EventSink): () => Promise<readonly Grant[]> {
   let lastReported = '';
   return async () => {
-    const { grants, complaints } = await readFile(file).then(
+    const { grants, errors } = await readFile(file).then(
       (bytes) => parseGrants(decodeText(bytes)),
-      (error) => ({ grants: [], complaints: [describeError(error)] }),
+      (error) => ({ grants: [], errors: [describeError(error)] }),
     );
-    const message = complaints.join('; ');
+    const message = errors.join('; ');
     if (message !== lastReported && message !== '') sink.emit('SKP505', { what: `${file}: ${message}` });
     lastReported = message;
     return grants;
@@ -104,19 +104,17 @@ function userOfGrant(grant: Grant, forwardedUser: string | undefined): WebUser {
 }
 
 /** Errors never quote the line, which contains a secret. */
-function parseGrants(text: string): { readonly grants: readonly Grant[]; readonly complaints: readonly string[] } {
+function parseGrants(text: string): { readonly grants: readonly Grant[]; readonly errors: readonly string[] } {
   const grants: Grant[] = [];
-  const complaints: string[] = [];
+  const errors: string[] = [];
   for (const [index, line] of text.split('\n').entries()) {
     if (/^\s*(#|$)/.test(line)) continue;
     const [, permission, name, token] = LINE.exec(line.trim()) ?? [];
     if (permission && name && token) grants.push({ permission, name: name.replace(/\s+/g, ' '), token });
     else
-      complaints.push(
-        `line ${index + 1} is invalid: expected act or view, a name, and a token of at least 16 characters`,
-      );
+      errors.push(`line ${index + 1} is invalid: expected act or view, a name, and a token of at least 16 characters`);
   }
-  return { grants, complaints };
+  return { grants, errors };
 }
 
 /** Compares in constant time. */

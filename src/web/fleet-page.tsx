@@ -46,7 +46,8 @@ export function toneOf(row: FleetRow): Tone {
  */
 export function worstFirst(rows: readonly FleetRow[]): readonly FleetRow[] {
   const isDeleting = ({ phase }: FleetRow): number => Number(phase === 'Deleting');
-  const weight = ({ troubles = [] }: FleetRow): number => (troubles.some(isSwarmWideHold) ? 2 : Number(troubles.length > 0));
+  const weight = ({ troubles = [] }: FleetRow): number =>
+    troubles.some(isSwarmWideHold) ? 2 : Number(troubles.length > 0);
   return [...rows].sort(
     (a, b) => isDeleting(b) - isDeleting(a) || bySeverity(toneOf(a), toneOf(b)) || weight(b) - weight(a),
   );

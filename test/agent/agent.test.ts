@@ -43,7 +43,7 @@ describe('an agent', () => {
   let through: (string | undefined)[];
   let token: string;
   let leavingMs: number;
-  let things: readonly LocalDataItem[];
+  let localData: readonly LocalDataItem[];
   let stop: AbortController;
   let ended: Promise<void>;
   let sink: Collected;
@@ -56,7 +56,7 @@ describe('an agent', () => {
       const isManager = view.members.some(({ id, manager }) => id === NODE && manager);
       return ok({ ...engine, swarm: 'active', nodeId: NODE, isManager, ...(isManager ? { peers: [NODE] } : {}) });
     },
-    localData: async () => ok(things),
+    localData: async () => ok(localData),
     observe: async () => ok(view),
     invitation: async () => ok({ swarm: view.id, token, managers: ['10.0.0.1:2377'] }),
     async initSwarm() {
@@ -118,7 +118,7 @@ describe('an agent', () => {
     through = [];
     token = 'SWMTKN-one';
     leavingMs = 0;
-    things = [];
+    localData = [];
     view = managed();
     sink = collectEvents();
   });
@@ -175,7 +175,7 @@ describe('an agent', () => {
       start();
       await clock.step(3_000);
       expect(await report()).toMatchObject({ things: [] });
-      things = [pg];
+      localData = [pg];
       must(await startAgentPoll(table, CLUSTER, 4, signal));
       await clock.step(2_000);
       expect(await report()).toMatchObject({ look: 1, things: [pg] });

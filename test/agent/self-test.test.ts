@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { runSelfTest, type AgentSelfTestOptions } from '../../src/agent/self-test.ts';
+import { type AgentSelfTestOptions, runSelfTest } from '../../src/agent/self-test.ts';
 import { ok } from '../../src/base/result.ts';
 import type { ClusterName } from '../../src/model/ids.ts';
 import type { InstanceRole } from '../../src/model/self-test.ts';

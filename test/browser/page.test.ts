@@ -30,7 +30,7 @@ const HANGS_MS = 180_000;
 const CHROMIUM = '/usr/bin/chromium-headless-shell';
 const NAMES = '--host-resolver-rules=MAP ops.example 127.0.0.1';
 /** What the browser complains of, the content policy among it. */
-const complaints: string[] = [];
+const errors: string[] = [];
 
 const spec = (name: string, workers: number, more = ''): string => `apiVersion: skep/v1alpha1
 kind: ClusterSpec
@@ -55,9 +55,9 @@ async function open(path: string, options: Parameters<Browser['newContext']>[0] 
   const page = await context.newPage();
   page.on('console', (message) => {
     // Chromium drops its connections when a test engine next to it creates a network interface.
-    if (message.type() === 'error' && !message.text().includes('ERR_NETWORK_CHANGED')) complaints.push(message.text());
+    if (message.type() === 'error' && !message.text().includes('ERR_NETWORK_CHANGED')) errors.push(message.text());
   });
-  page.on('pageerror', (error) => void complaints.push(String(error)));
+  page.on('pageerror', (error) => void errors.push(String(error)));
   await visit(page, `${url}?token=${token}`);
   if (path !== '') await visit(page, url + path);
   return page;
@@ -69,7 +69,7 @@ beforeAll(async () => {
   await start('0');
   token = (await readFile(join(workspace.state, 'web-token'), 'utf8')).trim().split(' ').at(-1) ?? '';
 });
-beforeEach(() => void complaints.splice(0));
+beforeEach(() => void errors.splice(0));
 // Open pages go on asking.
 afterEach(async () => void (await Promise.all(browser.contexts().map((context) => context.close()))));
 afterAll(async () => {
@@ -84,7 +84,7 @@ it('an open page shows a committed cluster becoming Ready', async () => {
   await workspace.commit('shop.yaml', spec('shop', 2, '  deletionPolicy: Confirm\n'));
   await page.getByRole('heading', { name: 'shop' }).waitFor();
   await page.getByText('5 of 5 nodes ready').waitFor();
-  expect(complaints).toEqual([]);
+  expect(errors).toEqual([]);
 });
 
 it('the page shows a killed node and its replacement in place', async () => {
@@ -116,7 +116,7 @@ it('the page shows the progress and changes of a rollout, and counts its nodes a
   await page.getByText('5 of 5 nodes ready').waitFor();
   await page.getByRole('link', { name: 'History', exact: true }).click();
   await page.getByText('engine.config.debug: changed').first().waitFor();
-  expect(complaints).toEqual([]);
+  expect(errors).toEqual([]);
 });
 
 it('a held deletion is confirmed on the page by typing the cluster name', async () => {
@@ -131,7 +131,7 @@ it('a held deletion is confirmed on the page by typing the cluster name', async 
   await page.getByRole('button', { name: 'Delete the cluster' }).click();
   await page.locator('.phase', { hasText: 'Deleted' }).waitFor();
   await workspace.untilPhase('shop', 'Deleted');
-  expect(complaints).toEqual([]);
+  expect(errors).toEqual([]);
 });
 
 it("a page left open past midnight adds dates to the previous day's times", async () => {
@@ -243,5 +243,5 @@ it('the page counts down to a pending deletion, and the primary button prevents 
   await page.locator('.phase', { hasText: 'Paused' }).waitFor();
   await page.getByRole('link', { name: 'Resume…' }).click();
   await page.getByText('This starts the deletion of last').waitFor();
-  expect(complaints).toEqual([]);
+  expect(errors).toEqual([]);
 });

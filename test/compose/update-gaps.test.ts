@@ -9,10 +9,10 @@ const gapsOf = (services: Readonly<Record<string, object>>): readonly string[] =
 
 describe('the warning about failed requests during updates', () => {
   it('is given once for all services, with compose file lines that fix it', () => {
-    const [said, ...cures] = gapsOf({ api: { ports }, web: { ports, deploy: { replicas: 2 } }, db: {} });
+    const [said, ...remediations] = gapsOf({ api: { ports }, web: { ports, deploy: { replicas: 2 } }, db: {} });
     expect(said).toBe('requests to api, web may fail during updates. To fix this, set:');
-    expect(cures).toHaveLength(2);
-    const [order = '', check = ''] = cures;
+    expect(remediations).toHaveLength(2);
+    const [order = '', check = ''] = remediations;
     expect(order).toContain('under deploy.update_config (api)');
     const healed = {
       ports,

@@ -36,7 +36,7 @@ function planOf(first: Version, second: Version, labels?: Readonly<Record<string
   const { image } = first.service ?? {};
   const swarm = { services: [aService('shop_web', { labels: own, ...(image && { image }) })] } as unknown as SwarmView;
   const desired = ok(desiredFrom('shop', fileOf(second), writtenOf(second)));
-  return serviceDifferences([{ name: 'shop', desired, doing: null, last: null }], swarm)[0]?.change;
+  return serviceDifferences([{ name: 'shop', desired, inProgress: null, last: null }], swarm)[0]?.change;
 }
 
 describe('a plan for a service', () => {
@@ -113,7 +113,7 @@ describe('a tag from the env file', () => {
     followed: { filesHash: 'h', images: { [image]: next } },
   });
   const changeOf = (desired: ReturnType<typeof desiredFrom>, services: readonly object[]) =>
-    serviceDifferences([{ name: 'shop', desired: ok(desired), doing: null, last: null }], {
+    serviceDifferences([{ name: 'shop', desired: ok(desired), inProgress: null, last: null }], {
       services,
     } as unknown as SwarmView)[0]?.change;
 

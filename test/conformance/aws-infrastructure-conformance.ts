@@ -268,7 +268,7 @@ export function awsInfrastructureConformance(name: string, start: () => Promise<
       const other = provider('me');
       const view = await see(other, ref());
       expect(view.shared).toMatchObject({ state: 'absent', leftovers: 0 });
-      expect(view.strangers).toHaveLength(3);
+      expect(view.unmanaged).toHaveLength(3);
       expect(await other.infrastructure.ensure(ref(), { forwardTo: [] }, signal)).toMatchObject({ ok: false });
       expect(await other.infrastructure.destroy(ref(), signal)).toEqual({ ok: true });
       expect(await grow(other, ref(), 'web', 1)).toMatchObject({ ok: false });

@@ -39,8 +39,8 @@ export function infrastructureConformance(name: string, makeSubject: MakeSubject
     afterAll(() => subject.cleanup(), TEST_LIMIT_MS);
 
     it('observes nothing for a cluster that was never created', async () => {
-      const { machines, shared, strangers } = await look();
-      expect({ machines, strangers }).toEqual({ machines: [], strangers: [] });
+      const { machines, shared, unmanaged } = await look();
+      expect({ machines, unmanaged }).toEqual({ machines: [], unmanaged: [] });
       expect(shared).toMatchObject({ state: 'absent', leftovers: 0 });
     });
 
@@ -163,7 +163,7 @@ export function infrastructureConformance(name: string, makeSubject: MakeSubject
       const other = subject.newProvider('other');
       const view = must(await other.infrastructure.observe(ref, signal));
       expect(view.machines).toEqual([]);
-      expect(view.strangers.length).toBeGreaterThan(0);
+      expect(view.unmanaged.length).toBeGreaterThan(0);
       expect(kindOf(await grow(other, ref, [machine(one)]))).not.toBe('ok');
       await other.infrastructure.removeMachine(ref, machine(one).id, signal);
       await other.infrastructure.destroy(ref, signal);

@@ -14,13 +14,13 @@ const plain = ({ name, isGlobal, hostPort }: PlainService): NewService => ({
 export function simulatedActs(worlds: WorldStore): OutsideActs {
   const acts = createActions(worlds);
   const HARM = { frozen: [acts.freeze, acts.thaw], 'cut off': [acts.cutOff, acts.heal] } as const;
-  const mend = async (how: keyof typeof HARM, cluster: ClusterName, machine: MachineId): Promise<void> =>
+  const restore = async (how: keyof typeof HARM, cluster: ClusterName, machine: MachineId): Promise<void> =>
     must(await HARM[how][1](cluster, machine));
   return {
     killMachine: async ({ cluster }, machine) => must(await acts.killMachine(cluster, machine)),
     async harmMachine({ cluster }, machine, how) {
       must(await HARM[how][0](cluster, machine));
-      return () => mend(how, cluster, machine);
+      return () => restore(how, cluster, machine);
     },
     removeNetwork: async ({ cluster }) => must(await acts.damageInfrastructure(cluster, 'the network is missing')),
     deployService: async ({ cluster }, _, service) =>

@@ -352,12 +352,12 @@ export function swarmConformance(
 
       it('marks a frozen or partitioned worker as Down, and it returns as the same node', async () => {
         const nodes = await Promise.all([ids[2], ids[3]].map(nodeIdOf));
-        const mends = [
+        const restores = [
           await subject.harmMachine(ref, ids[2], 'frozen'),
           await subject.harmMachine(ref, ids[3], 'cut off'),
         ];
         await subject.eventually(async () => expect(await states(nodes)).toEqual(['down', 'down']), SWARM_LIMIT_MS);
-        for (const mend of mends) await mend();
+        for (const restore of restores) await restore();
         await subject.eventually(async () => expect(await states(nodes)).toEqual(['ready', 'ready']), SWARM_LIMIT_MS);
       });
 

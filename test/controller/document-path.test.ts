@@ -27,7 +27,7 @@ it('every provider call receives the path of the spec in effect, to resolve rela
   expect(new Set(told)).toEqual(new Set([source.path]));
 
   told.splice(0);
-  sim.say({ kind: 'broken', complaints: [] });
+  sim.say({ kind: 'broken', errors: [] });
   await sim.pass();
   expect(new Set(told)).toEqual(new Set([source.path]));
 });

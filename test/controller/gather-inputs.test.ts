@@ -24,7 +24,12 @@ it('an observation does not treat a deployment as done if it finished after the 
   } as unknown as Provider;
   const stacks = {
     observe: async () => [
-      { name: 'shop', desired: null, doing: isOver ? null : WORK, last: isOver ? { ...WORK, problem: null } : null },
+      {
+        name: 'shop',
+        desired: null,
+        inProgress: isOver ? null : WORK,
+        last: isOver ? { ...WORK, problem: null } : null,
+      },
     ],
     images: { observe: async () => undefined },
   } as unknown as StackDeployer;
@@ -32,5 +37,5 @@ it('an observation does not treat a deployment as done if it finished after the 
   const { ports, cluster } = createSimulatedController();
   const declared = async () => ({ kind: 'document', desired }) as const;
   const seen = await gatherInputs(cluster, null, { ...ports, declared, providers: perKind(() => provider), stacks });
-  expect(seen.observed.stacks).toMatchObject([{ doing: WORK, last: null }]);
+  expect(seen.observed.stacks).toMatchObject([{ inProgress: WORK, last: null }]);
 });

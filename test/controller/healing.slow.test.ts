@@ -31,10 +31,12 @@ describe('a failed node', () => {
     await sim.acts.freeze(sim.cluster, id);
     const since = sim.clock.now();
     const way = await sim.keep(10 * MINUTE);
-    const sick = way.map(({ status }) => status).filter(({ because }) => because.includes(id));
-    expect(sick.some(({ because }) => /replaced unless it recovers by/.test(because))).toBe(true);
-    expect(new Set(sick.map(({ phase }) => phase))).toEqual(new Set(['Degraded']));
-    expect(sick.every((s) => s.conditions.some((c) => c.type === 'Remediating' && c.status === 'True'))).toBe(true);
+    const unhealthy = way.map(({ status }) => status).filter(({ because }) => because.includes(id));
+    expect(unhealthy.some(({ because }) => /replaced unless it recovers by/.test(because))).toBe(true);
+    expect(new Set(unhealthy.map(({ phase }) => phase))).toEqual(new Set(['Degraded']));
+    expect(unhealthy.every((s) => s.conditions.some((c) => c.type === 'Remediating' && c.status === 'True'))).toBe(
+      true,
+    );
     expect(sim.status().status.conditions.map((c) => c.type)).not.toContain('Remediating');
     expect(await namesOf(sim)).not.toContain(id);
     await expectConverged(sim, 3, 2);

@@ -337,7 +337,7 @@ describe('a hold', () => {
       'leave',
       'demote',
       'remove-member',
-      'destroy-carriers',
+      'destroy-infrastructure',
       'forget-record',
       'init-swarm',
     ];

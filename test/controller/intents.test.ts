@@ -91,7 +91,7 @@ describe('an intent', () => {
   });
 
   it.each([
-    ['whose spec is invalid', { kind: 'broken', complaints: [] }],
+    ['whose spec is invalid', { kind: 'broken', errors: [] }],
     [
       'whose directory is gone',
       { kind: 'absent', absence: { ...ABSENT, suspicion: { why: 'it is gone', cure: 'bring it back' } } },

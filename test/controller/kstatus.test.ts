@@ -16,7 +16,7 @@ type SimulatedController = ReturnType<typeof createSimulatedController>;
 
 const BROKEN: Declared = {
   kind: 'broken',
-  complaints: [{ path: 'demo.yaml', line: 3, column: 1, message: 'unknown key "conut"' }],
+  errors: [{ path: 'demo.yaml', line: 3, column: 1, message: 'unknown key "conut"' }],
 };
 const CONFLICT: Declared = {
   kind: 'conflict',

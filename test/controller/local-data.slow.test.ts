@@ -142,7 +142,7 @@ describe('a manually removed machine whose disk remains', () => {
           async observe(...ask) {
             const seen = await world.infrastructure.observe(...ask);
             const leftDisks = [...disks].map((machine) => {
-              const disk = { machine, pool: 'web', volume: 'v1', things: null };
+              const disk = { machine, pool: 'web', volume: 'v1', localData: null };
               return going.has(machine) ? ({ ...disk, isUsed: true } as const) : disk;
             });
             return seen.ok ? { ok: true, value: { ...seen.value, leftDisks } } : seen;

@@ -77,7 +77,7 @@ const withOlderAgents = (world: Provider): Provider => ({
     async observe(...ask) {
       const seen = await world.infrastructure.observe(...ask);
       if (!seen.ok) return seen;
-      return ok({ ...seen.value, machines: seen.value.machines.map(({ things: _, ...machine }) => machine) });
+      return ok({ ...seen.value, machines: seen.value.machines.map(({ localData: _, ...machine }) => machine) });
     },
   },
 });

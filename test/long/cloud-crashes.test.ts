@@ -63,7 +63,7 @@ describe('a swarm on machines from a cloud plugin', () => {
   it('is created from images with no Docker or another version, without duplicates, despite a controller crash', async () => {
     const made = followContainers('cloud-crash', CLUSTER, 'create');
     await workspace.commit('rent.yaml', JSON.stringify(document()));
-    const left = new Set(['ensure-carriers:during', 'grow-pool:during', 'grow-pool:after']);
+    const left = new Set(['ensure-infrastructure:during', 'grow-pool:during', 'grow-pool:after']);
     await killing(workspace, cloudEngine.engine, left, untilReady);
     expect([...left]).toEqual([]);
     expect(await made.stop()).toHaveLength(2);
@@ -94,7 +94,7 @@ describe('a swarm on machines from a cloud plugin', () => {
 
   it('is deleted completely after confirmation, despite a controller crash', async () => {
     await workspace.uncommit('rent.yaml');
-    const left = new Set(['remove-machine:during', 'destroy-carriers:before']);
+    const left = new Set(['remove-machine:during', 'destroy-infrastructure:before']);
     await killing(workspace, cloudEngine.engine, left, async () => {
       const told = await workspace.until(CLUSTER, 'held', ({ status }) => status.phase === 'Held', 60_000);
       expect(told.status.holds[0]?.release).toContain(`skep confirm ${CLUSTER}`);

@@ -9,7 +9,7 @@ import { localSpec } from '../support/real-cluster/local-spec.ts';
 /** Every kind of effect of a life. */
 const CREATING = [
   'write-record',
-  'ensure-carriers',
+  'ensure-infrastructure',
   'grow-pool',
   'load-image',
   'init-swarm',
@@ -19,7 +19,7 @@ const CREATING = [
   'write-status',
 ];
 const SCALING = ['remove-machine', 'remove-member'];
-const DELETING = ['destroy-carriers', 'forget-record'];
+const DELETING = ['destroy-infrastructure', 'forget-record'];
 /**
  * Where controllers die in the course of one life. After a death before an effect it comes again, and so does the point after it. `during` is
  * between the parts of an effect or between request and answer: often it has then taken place, and what is after it does not come.

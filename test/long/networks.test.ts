@@ -35,10 +35,10 @@ it.each(ENTRY_FAULTS)(
       let acts = 0;
       /** For each reconciliation that saw the fault, the number of probes that had detected it. */
       const detections: number[] = [];
-      await world.until('mended', ({ steps, lost, network }) => {
+      await world.until('repaired', ({ steps, lost, network }) => {
         expect(lost.length).toBeLessThanOrEqual(1);
         detections.push(...(network?.faults.map(({ looks }) => looks) ?? []));
-        acts += steps.filter((kind) => kind === 'mend-way').length;
+        acts += steps.filter((kind) => kind === 'repair-forwarding-entries').length;
         return acts > 0;
       });
       // The third probe confirms the fault, and the repair follows at once. The reconciliations until then are no

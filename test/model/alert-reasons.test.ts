@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import type { MachineId } from '../../src/model/ids.ts';
-import { troubleDelayMs, troublesOf } from '../../src/model/status/alert-reasons.ts';
+import { alertDelayOf, alertReasonsOf } from '../../src/model/status/alert-reasons.ts';
 import { type ClusterStatus, PHASES } from '../../src/model/status/status.ts';
 import { aStatus } from '../cli/support/status-builder.ts';
 import { createSimulatedController } from '../support/planner/simulated-controller.ts';
@@ -12,28 +12,28 @@ const hold = (reason: ClusterStatus['holds'][number]['reason'], what = 'it') => 
   since: '2026-01-01T00:00:00Z',
   release: 'that',
 });
-const reasonsOf = (status: ClusterStatus) => troublesOf(status).map(({ reason }) => reason);
-const troubles = (overrides: Partial<ClusterStatus>) => reasonsOf(aStatus('demo', overrides).status);
+const reasonsOf = (status: ClusterStatus) => alertReasonsOf(status).map(({ reason }) => reason);
+const reasonsWith = (overrides: Partial<ClusterStatus>) => reasonsOf(aStatus('demo', overrides).status);
 
-describe('troublesOf', () => {
+describe('alertReasonsOf', () => {
   it('lists each hold reason once, and a degraded cluster', () => {
     const holds = [hold('Braked', 'a'), hold('Braked', 'b'), hold('QuorumLost')];
-    expect(troubles({ phase: 'Held', holds })).toEqual(['QuorumLost', 'Braked']);
-    expect(troubles({ phase: 'Degraded', holds: [hold('Braked')] })).toEqual(['Braked', 'Degraded']);
+    expect(reasonsWith({ phase: 'Held', holds })).toEqual(['QuorumLost', 'Braked']);
+    expect(reasonsWith({ phase: 'Degraded', holds: [hold('Braked')] })).toEqual(['Braked', 'Degraded']);
   });
 
   it('reports unencrypted traffic without delay, even during a rollout', () => {
     const fault = { nodes: ['w1'], service: null, what: 'cleartext', answer: 'restart', since: '2026-01-01T00:00:00Z' };
     const unreached = (['NameLost', 'TrafficUnencrypted'] as const).map((kind) => ({ ...fault, kind }));
-    expect(troubles({ phase: 'Updating', unreached }).map((reason) => [reason, troubleDelayMs(reason)])).toEqual([
+    expect(reasonsWith({ phase: 'Updating', unreached }).map((reason) => [reason, alertDelayOf(reason)])).toEqual([
       ['TrafficUnencrypted', 0],
     ]);
   });
 
   it('finds no problem in operator-requested holds, or in a cluster that is updating', () => {
-    expect(troubles({ phase: 'Paused', holds: [hold('Paused')] })).toEqual([]);
-    expect(troubles({ phase: 'Held', holds: [hold('OutsideWindow')] })).toEqual([]);
-    for (const phase of PHASES.filter((one) => one !== 'Degraded')) expect(troubles({ phase }), phase).toEqual([]);
+    expect(reasonsWith({ phase: 'Paused', holds: [hold('Paused')] })).toEqual([]);
+    expect(reasonsWith({ phase: 'Held', holds: [hold('OutsideWindow')] })).toEqual([]);
+    for (const phase of PHASES.filter((one) => one !== 'Degraded')) expect(reasonsWith({ phase }), phase).toEqual([]);
   });
 
   it('reports a rejected step in a cluster that was never ready', async () => {
@@ -44,7 +44,7 @@ describe('troublesOf', () => {
       status: 'True',
       reason: 'StepRefused',
     } as ClusterStatus['conditions'][0];
-    expect(troubles({ phase: 'Creating', conditions: [stalled] })).toEqual(['StepRefused']);
+    expect(reasonsWith({ phase: 'Creating', conditions: [stalled] })).toEqual(['StepRefused']);
   });
 
   it('gives the problem and its remediation, also for a stack that needs manual repair', () => {
@@ -54,12 +54,12 @@ describe('troublesOf', () => {
       state,
       since: '2026-01-01T00:00:00Z',
     }));
-    expect(troublesOf(aStatus('demo', { phase: 'Held', holds: [hold('Braked')], stacks }).status)).toEqual([
+    expect(alertReasonsOf(aStatus('demo', { phase: 'Held', holds: [hold('Braked')], stacks }).status)).toEqual([
       { reason: 'Braked', because: 'held: it, because so; to resolve: that' },
       { reason: 'StacksNotReady', because: 'stack web: docker refused it' },
     ]);
-    expect(troubles({ stacks: stacks.slice(0, 1) })).toEqual([]);
-    expect(troubles({ stacks, simulated: true })).toEqual([]);
+    expect(reasonsWith({ stacks: stacks.slice(0, 1) })).toEqual([]);
+    expect(reasonsWith({ stacks, simulated: true })).toEqual([]);
   });
 
   it('reports a lost quorum, where the fault tolerance is unknown', async () => {

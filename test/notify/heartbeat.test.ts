@@ -99,6 +99,6 @@ describe('a heartbeat', () => {
 
   it('receives no alerts, and needs exactly a URL', () => {
     const parsed = parseReceivers('heartbeat https://a.example/x\nheartbeat\nheartbeat https://a.example/x y');
-    expect([parsed.receivers.length, parsed.heartbeats.length, parsed.complaints.length]).toEqual([0, 1, 2]);
+    expect([parsed.receivers.length, parsed.heartbeats.length, parsed.errors.length]).toEqual([0, 1, 2]);
   });
 });

@@ -11,7 +11,7 @@ import { createVirtualClock } from '../../src/base/virtual-clock.ts';
 import type { StatusStore } from '../../src/controller/store/status-files.ts';
 import type { FleetName } from '../../src/model/fleet-name.ts';
 import type { ClusterName } from '../../src/model/ids.ts';
-import { troublesOf } from '../../src/model/status/alert-reasons.ts';
+import { alertReasonsOf } from '../../src/model/status/alert-reasons.ts';
 import type { IndexFile, SentAlertsFile } from '../../src/model/status/fleet-status.ts';
 import { notify } from '../../src/notify/notify.ts';
 import { RECEIVER_KINDS } from '../../src/notify/receivers.ts';
@@ -192,7 +192,7 @@ describe('notifications', () => {
   it('alert once on a persistent problem, and again after a day', async () => {
     const fleet = await aKnownFleet();
     fleet.rows = [{ ...FINE, ...DEGRADED }];
-    expect(await fleet.lead(110_000), 'skep mends most things in this time').toEqual([]);
+    expect(await fleet.lead(110_000), 'skep repairs most things in this time').toEqual([]);
     expect(await fleet.lead(10 * MINUTE)).toEqual(['shop is unhealthy']);
     expect(got.at(-1)?.body.text).toBe('shop is unhealthy\nDegraded. waits: shop-web-x1y2 joins');
     fleet.rows = [{ ...FINE, ...degraded('waits: another sentence') }];
@@ -213,7 +213,7 @@ describe('notifications', () => {
       since: '',
     };
     const { status } = aStatus('shop', { phase: 'Held', holds: [{ ...hold, release: 'restore the cluster spec' }] });
-    fleet.rows = [{ ...FINE, phase: 'Held', troubles: [...troublesOf(status)] }];
+    fleet.rows = [{ ...FINE, phase: 'Held', troubles: [...alertReasonsOf(status)] }];
     expect(await fleet.lead(10 * MINUTE)).toEqual(['shop waits for confirmation']);
     expect(String(got.at(-1)?.body.text).split('\n')[1]).toBe(
       'its spec was removed, and skep retains the cluster until an operator decides, because its deletionPolicy is Confirm. What you can do: restore the cluster spec',

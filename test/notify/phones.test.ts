@@ -192,7 +192,7 @@ describe('the notify file', () => {
     expect(parseReceivers(text)).toMatchObject({
       receivers: [{ url: 'https://s.test/a#b', line: 2 }],
       heartbeats: [{ url: 'https://h.test/a' }],
-      complaints: [],
+      errors: [],
     });
   });
 

@@ -11,13 +11,13 @@ const FLEET = { managers: 3, workers: { web: 4 } } as const;
 /** Keeps a cluster until it is Ready again, for this long at most, and answers of what a receiver would be told. */
 async function toldOf(sim: SimulatedController, ms: number): Promise<readonly string[]> {
   const told = new Set<string>();
-  let troubles: readonly TrackedAlert[] = [];
+  let alerts: readonly TrackedAlert[] = [];
   for (const end = sim.clock.now() + ms; sim.clock.now() < end; ) {
     await sim.pass();
     const { status } = sim.status();
     const [now, monotonic] = [sim.clock.now(), sim.clock.monotonic()];
-    troubles = updateAlerts(troubles, [indexRowOf(sim.status())], monotonic);
-    for (const { reason } of alertChangesOf(troubles, { now, monotonic })?.firing ?? []) told.add(reason);
+    alerts = updateAlerts(alerts, [indexRowOf(sim.status())], monotonic);
+    for (const { reason } of alertChangesOf(alerts, { now, monotonic })?.firing ?? []) told.add(reason);
     if (status.phase === 'Ready') break;
     await sim.clock.step(LOOK_MS / 2);
   }

@@ -8,7 +8,7 @@ const LOOK_MS = 10_000;
 /** What one receiver is told while the fleet goes through these times: minutes, then the troubles of each cluster. */
 function told(...times: readonly (readonly [minutes: number, troubles: Readonly<Record<string, string>>])[]) {
   const news: string[] = [];
-  let troubles: readonly TrackedAlert[] = [];
+  let alerts: readonly TrackedAlert[] = [];
   let monotonic = 0;
   for (const [minutes, now] of times) {
     const rows = Object.entries(now).map(([name, words]) => ({
@@ -16,12 +16,12 @@ function told(...times: readonly (readonly [minutes: number, troubles: Readonly<
       troubles: words.split(' ').map((reason) => ({ reason })),
     }));
     for (const end = monotonic + minutes * 60_000; monotonic < end; monotonic += LOOK_MS) {
-      troubles = updateAlerts(troubles, rows as unknown as IndexFile['clusters'], monotonic);
-      const found = alertChangesOf(troubles, { now: monotonic, monotonic });
+      alerts = updateAlerts(alerts, rows as unknown as IndexFile['clusters'], monotonic);
+      const found = alertChangesOf(alerts, { now: monotonic, monotonic });
       if (!found) continue;
       const begun = found.firing.map(({ cluster, reason }) => `${cluster} ${reason}`);
       news.push([...begun, ...found.resolved.map((name) => `${name} over`)].join(', '));
-      troubles = afterDelivery(troubles, found, monotonic);
+      alerts = afterDelivery(alerts, found, monotonic);
     }
   }
   return news;
@@ -90,11 +90,11 @@ describe('alert tracking', () => {
   });
 
   it('is not affected by wall clock jumps', () => {
-    const [trouble] = updateAlerts(
+    const [alert] = updateAlerts(
       [],
       [{ name: 'a', troubles: [{ reason: 'Degraded' }] }] as unknown as IndexFile['clusters'],
       0,
     );
-    expect(alertChangesOf(trouble ? [trouble] : [], { now: 9e12, monotonic: LOOK_MS })).toBeNull();
+    expect(alertChangesOf(alert ? [alert] : [], { now: 9e12, monotonic: LOOK_MS })).toBeNull();
   });
 });

@@ -44,7 +44,7 @@ describe('the parser thread', () => {
     const began = performance.now();
     const [slow, next] = await Promise.all([parse('slow.yaml', SLOW), parse('demo.yaml', DEMO)]);
     clearInterval(beating);
-    expect(slow.complaints).toEqual([
+    expect(slow.errors).toEqual([
       {
         path: 'slow.yaml',
         line: 1,
@@ -61,7 +61,7 @@ describe('the parser thread', () => {
   it("does not count time spent in the queue against a file's timeout", async () => {
     const { parse } = open();
     const results = await Promise.all([parse('a', SLOW), parse('b', SLOW), parse('demo.yaml', DEMO)]);
-    expect(results.map((result) => result.complaints.length)).toEqual([1, 1, 0]);
+    expect(results.map((result) => result.errors.length)).toEqual([1, 1, 0]);
   });
 
   it('accepts a result that arrived in time while the main thread was busy', async () => {
@@ -71,7 +71,7 @@ describe('the parser thread', () => {
     await new Promise((resolve) => setImmediate(resolve)); // the job is posted
     const began = performance.now();
     while (performance.now() - began < 2 * LIMIT_MS);
-    expect((await answer).complaints).toEqual([]);
+    expect((await answer).errors).toEqual([]);
   });
 
   it('survives a file that needs too much memory', async () => {
@@ -81,17 +81,15 @@ describe('the parser thread', () => {
         new Worker(THREAD, { resourceLimits: { maxOldGenerationSizeMb: 48, maxYoungGenerationSizeMb: 8 } }),
     });
     const greedy = await parser.parse('greedy.yaml', `[${'[],'.repeat(340_000)}]`);
-    expect(greedy.complaints.map((c) => c.message)).toEqual([
-      'the file takes too much memory to parse; skep will retry',
-    ]);
+    expect(greedy.errors.map((c) => c.message)).toEqual(['the file takes too much memory to parse; skep will retry']);
     expect((await parser.parse('demo.yaml', DEMO)).documents[0]?.name).toBe('demo');
   });
 
   it('reports an error when it cannot start, and when it is closed', async () => {
     parser = createParser({ timeoutMs: LIMIT_MS, startThread: () => new Worker(new URL('file:///nowhere.js')) });
-    expect((await parser.parse('demo.yaml', DEMO)).complaints[0]?.message).toMatch(/^the file crashed the parser: /);
+    expect((await parser.parse('demo.yaml', DEMO)).errors[0]?.message).toMatch(/^the file crashed the parser: /);
     await parser.close();
-    expect((await parser.parse('demo.yaml', DEMO)).complaints[0]?.message).toMatch(/closed/);
+    expect((await parser.parse('demo.yaml', DEMO)).errors[0]?.message).toMatch(/closed/);
   });
 
   it('is restarted when it dies between two files', async () => {
@@ -123,6 +121,6 @@ describe('the parser thread', () => {
     const { parse, close } = open();
     const results = Promise.all([parse('a', SLOW), parse('b', DEMO)]);
     await close();
-    for (const { complaints } of await results) expect(complaints[0]?.message).toMatch(/closed/);
+    for (const { errors } of await results) expect(errors[0]?.message).toMatch(/closed/);
   });
 });

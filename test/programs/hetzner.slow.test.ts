@@ -116,7 +116,7 @@ describe('the hetzner plugin', () => {
       const all = [cloud.servers, cloud.networks, cloud.firewalls, cloud.placement_groups];
       let isOver = false;
       for (let moment = 1; !isOver; moment++) {
-        for (const things of all) things.length = 0;
+        for (const resources of all) resources.length = 0;
         cloud.asked.length = 0;
         const killer = new AbortController();
         cloud.fault = () => {

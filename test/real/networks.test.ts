@@ -32,8 +32,8 @@ describe('the overlay networks of a swarm with repair enabled', () => {
       for (const [server, how] of faults) await world.spoil(server, how);
       const servers = faults.map(([server]) => server);
       let acts = 0;
-      await world.until('mended', ({ steps }) => {
-        acts += steps.filter((kind) => kind === 'mend-way').length;
+      await world.until('repaired', ({ steps }) => {
+        acts += steps.filter((kind) => kind === 'repair-forwarding-entries').length;
         return acts === servers.length;
       });
       await well();

@@ -86,14 +86,14 @@ describe('a swarm whose networks fail while Docker reports no problem', () => {
 });
 
 describe('network repair', () => {
-  const mends = { network: 'Mend' };
+  const withRepair = { network: 'Mend' };
   const fault = (how: 'gone' | 'astray' | 'names', roll = 0.1) =>
     [100_000, { kind: 'network', how, roll, ms: 0 }] as const;
 
   it.each(['gone', 'astray'] as const)(
     'restores a forwarding entry that is %s, without restarting a task',
     async (how) => {
-      const { phases } = await lived(mends, fault(how));
+      const { phases } = await lived(withRepair, fault(how));
       expect(phases.map(({ phase }) => phase)).toEqual(['Degraded', 'Ready']);
       expect(phases[0]?.because).toMatch(
         /^w\d (is missing the VXLAN forwarding \(FDB\) or neighbor entry for|has a wrong VXLAN forwarding \(FDB\) entry for) shop .*; skep is repairing it/,
@@ -104,19 +104,19 @@ describe('network repair', () => {
   );
 
   it('restores a missing DNS record with one service restart', async () => {
-    const { phases } = await lived(mends, fault('names'));
+    const { phases } = await lived(withRepair, fault('names'));
     expect(phases.at(-1)).toMatchObject({ phase: 'Ready', restarts: 1 });
   });
 
   it('does nothing when many services lose their DNS records at once', async () => {
     const more = ['a', 'b', 'c'].map((name) => [90_000, { kind: 'deploy', service: { name, replicas: 3 } }] as const);
-    const { phases } = await lived(mends, ...more, [150_000, fault('names')[1]]);
+    const { phases } = await lived(withRepair, ...more, [150_000, fault('names')[1]]);
     expect(phases.at(-1)).toMatchObject({ phase: 'Degraded', restarts: 0 });
   });
 
   it('does nothing when the service has local data', async () => {
     const service = { name: 'db', replicas: 3, localData: ['data'] };
-    const { end } = await lived(mends, [90_000, { kind: 'deploy', service }], [150_000, fault('names', 0.9)[1]]);
+    const { end } = await lived(withRepair, [90_000, { kind: 'deploy', service }], [150_000, fault('names', 0.9)[1]]);
     expect(end).toMatchObject({ phase: 'Degraded', because: expect.stringContaining('--force db') });
   });
 });

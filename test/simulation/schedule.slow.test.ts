@@ -25,7 +25,7 @@ describe('a schedule', () => {
     const { trace, broken } = await checkScenario({ ...generateScenario(2), events: [] });
     expect(broken).toEqual([]);
     const causes = new Set(trace.entries.flatMap((e) => (e.kind === 'change' ? [e.cause] : [])));
-    for (const cause of ['write-record', 'ensure-carriers', 'grow-pool', 'init-swarm', 'set-node'] as const) {
+    for (const cause of ['write-record', 'ensure-infrastructure', 'grow-pool', 'init-swarm', 'set-node'] as const) {
       expect(causes).toContain(cause);
     }
     expect([...(trace.end?.statuses.values() ?? [])].map(({ status }) => status.phase)).toEqual(['Ready']);

@@ -97,7 +97,7 @@ it('the advised commands stop a silent instance with data, and start it again', 
   const machine = async () => (await see(subject, ref)).machines[0];
   const state = async () => (await machine())?.instance?.state;
   async function release(): Promise<string> {
-    const withData = { ...(await machine()), things: [{ kind: 'volume', name: 'db' }] } as Machine;
+    const withData = { ...(await machine()), localData: [{ kind: 'volume', name: 'db' }] } as Machine;
     return localDataHold({ machine: withData, member: null }, null, 'replace')?.release ?? '';
   }
   await expect.poll(state).toBe('running');
@@ -122,7 +122,7 @@ it('the advised command moves a manager out of the zone that has the majority', 
   async function notice() {
     const value = {
       ...(await see(subject, ref)),
-      machines: (await managers()).map((each) => ({ ...each, things: [] })),
+      machines: (await managers()).map((each) => ({ ...each, localData: [] })),
     };
     const desired = expand(ref.spec, { path: '', line: 1, commit: null });
     return zoneNotices(anObserved({ infrastructure: { ok: true, value } }), desired, aRecord({ firstReadyAt: 1 }))[0];

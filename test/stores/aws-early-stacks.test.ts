@@ -3,7 +3,7 @@ import { CreateStackCommand, type Parameter } from '@aws-sdk/client-cloudformati
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import type { ClusterName } from '../../src/model/ids.ts';
 import type { DesiredStack } from '../../src/providers/aws/cloudformation/desired-stack.ts';
-import { listStacks, type DescribedStack } from '../../src/providers/aws/cloudformation/stacks.ts';
+import { type DescribedStack, listStacks } from '../../src/providers/aws/cloudformation/stacks.ts';
 import { desiredBase, desiredPools } from '../../src/providers/aws/shipped/desired-stacks.ts';
 import { type Aws, type Overrides, providerOn, refOf, see, settle, startAws } from '../support/aws/aws-provider.ts';
 import { parseTemplate } from '../support/aws/cloudformation-template.ts';

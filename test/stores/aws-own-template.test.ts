@@ -252,10 +252,10 @@ describe('a cluster with a custom template', () => {
     await settle(subject, ref());
     const shipped = refOf(cluster);
     const seen = await see(providerOn(aws), shipped);
-    expect(seen).toMatchObject({ machines: [], strangers: [{ what: `stack skep-${cluster}-Base` }] });
+    expect(seen).toMatchObject({ machines: [], unmanaged: [{ what: `stack skep-${cluster}-Base` }] });
     cluster = `o${++count}` as ClusterName;
     await settle(providerOn(aws), refOf(cluster));
-    expect((await see(subject, ref())).strangers).toEqual([
+    expect((await see(subject, ref())).unmanaged).toEqual([
       { what: `stack skep-${cluster}-Base`, why: "it was created from skep's built-in template" },
     ]);
     expect(await subject.infrastructure.ensure(ref(), { forwardTo: [] }, signal)).toMatchObject({ ok: false });

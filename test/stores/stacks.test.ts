@@ -18,7 +18,7 @@ import { blockingFailure, describeFailed, lastFailure } from '../../src/provider
 import { findHeld } from '../../src/providers/aws/cloudformation/held.ts';
 import { protectStack, removeStack } from '../../src/providers/aws/cloudformation/remove.ts';
 import { actionForStatus, stackRemediation } from '../../src/providers/aws/cloudformation/stack-status.ts';
-import { listStacks, type DescribedStack } from '../../src/providers/aws/cloudformation/stacks.ts';
+import { type DescribedStack, listStacks } from '../../src/providers/aws/cloudformation/stacks.ts';
 import { viewDeletingStacks } from '../../src/providers/aws/stacks/view.ts';
 import { openAwsTerminal } from '../support/aws/aws-terminal.ts';
 import { runAdvice } from '../support/run-advice.ts';

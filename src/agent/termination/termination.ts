@@ -6,7 +6,7 @@ import type { EngineView } from '../../model/observed.ts';
 import { describeProblem, type Problem } from '../../model/problem.ts';
 import type { TerminationHook } from '../../providers/aws/termination-hook.ts';
 import type { MetadataClient } from '../metadata.ts';
-import { type TerminationNotice, readNotice } from '../notice.ts';
+import { readNotice, type TerminationNotice } from '../notice.ts';
 import { type StepDownOptions, stepDown } from './step-down.ts';
 
 /** Watches for a termination notice, reports it, and delays termination until the node has left its swarm. */
@@ -49,13 +49,17 @@ const HEARTBEAT_RETRY_MS = 15_000;
  * left the swarm. While the engine is unreachable only heartbeats are sent, and ending the hook is left to the
  * controller.
  */
-export function hookActionFor(notice: TerminationNotice | null, engine: EngineView | null): 'heartbeat' | 'complete' | null {
+export function hookActionFor(
+  notice: TerminationNotice | null,
+  engine: EngineView | null,
+): 'heartbeat' | 'complete' | null {
   if (notice?.cause !== 'terminating') return null;
   return engine?.swarm === 'inactive' ? 'complete' : 'heartbeat';
 }
 
 /** A rebalance recommendation is not a termination yet: the controller replaces the node first. */
-export const isTerminating = (notice: TerminationNotice | null): boolean => notice !== null && notice.cause !== 'rebalance';
+export const isTerminating = (notice: TerminationNotice | null): boolean =>
+  notice !== null && notice.cause !== 'rebalance';
 
 export function createTermination(options: TerminationOptions): Termination {
   const { metadata, engine: readEngine, findHook, clock, sink } = options;

@@ -31,7 +31,10 @@ export interface AwsDemoOptions {
 }
 
 /** Runs the commands of the AWS guide against the emulator, waits for Ctrl-C, and deletes the cluster. */
-export async function runAwsDemo({ directory, variables, archive }: AwsDemoOptions, context: CliContext): Promise<number> {
+export async function runAwsDemo(
+  { directory, variables, archive }: AwsDemoOptions,
+  context: CliContext,
+): Promise<number> {
   // No profile, endpoint or directory of the user may apply.
   const ownSetting = /^(AWS_|SKEP_(SPECS|STATUS|STATE|OWNER|TABLE|INSTALLED|CONTROLLER_OF)$)/;
   const inherited = Object.entries(context.env).filter(([name]) => !ownSetting.test(name));

@@ -39,7 +39,11 @@ export async function runStackDown(
 }
 
 /** The command that retains the resources that failed to delete. Empty if none failed. */
-export async function retainResourcesHint(name: string, stackId: string, region: RegionClient): Promise<readonly string[]> {
+export async function retainResourcesHint(
+  name: string,
+  stackId: string,
+  region: RegionClient,
+): Promise<readonly string[]> {
   const stuck = (await resourcesOf(stackId, region)).filter(({ ResourceStatus }) => ResourceStatus === 'DELETE_FAILED');
   const names = stuck.map(({ LogicalResourceId }) => LogicalResourceId);
   return names.length === 0

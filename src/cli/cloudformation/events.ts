@@ -1,5 +1,5 @@
 import { CliError } from '../../base/exit.ts';
-import type { RegionClient, ApiStackEvent } from '../../local-aws/client/region.ts';
+import type { ApiStackEvent, RegionClient } from '../../local-aws/client/region.ts';
 import { ON_CONTROLLER_HOST } from '../../model/commands.ts';
 import { printable } from '../../report/printable.ts';
 import { timeOfDay } from '../../report/time.ts';

@@ -1,4 +1,4 @@
-import type { RegionClient, ApiStackResource } from '../../local-aws/client/region.ts';
+import type { ApiStackResource, RegionClient } from '../../local-aws/client/region.ts';
 import type { CliContext } from '../context.ts';
 import { captureDocker } from '../swarm/docker-context.ts';
 

@@ -1,6 +1,6 @@
 import { EXIT } from '../../base/exit.ts';
 import { findStack, listStacks, resourcesOf } from '../../local-aws/client/find-stack.ts';
-import type { RegionClient, ApiStack } from '../../local-aws/client/region.ts';
+import type { ApiStack, RegionClient } from '../../local-aws/client/region.ts';
 import { ON_CONTROLLER_HOST, SKEP } from '../../model/commands.ts';
 import { tableWidthOf } from '../../report/paint.ts';
 import { printable, printableDeep, printableJson } from '../../report/printable.ts';

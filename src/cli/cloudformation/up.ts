@@ -2,7 +2,7 @@ import { pathToFileURL } from 'node:url';
 import { badInput, CliError } from '../../base/exit.ts';
 import { findStack } from '../../local-aws/client/find-stack.ts';
 import { chooseParameters } from '../../local-aws/client/parameters.ts';
-import type { RegionClient, ApiStack } from '../../local-aws/client/region.ts';
+import type { ApiStack, RegionClient } from '../../local-aws/client/region.ts';
 import { imageTag, isImageTag } from '../../local-aws/template/image-tags.ts';
 import { printable } from '../../report/printable.ts';
 import { printStderr } from '../command.ts';

@@ -47,7 +47,7 @@ export const addLs: AddCommand = ({ program, context, action }) => {
       if (flags.output === 'json') print(context, printableJson({ kind: 'ClusterList', items: rows }));
       else print(context, table(printableDeep(rows), tableWidthOf(context.stdout, context.env)));
       const unparsed = files.filter(
-        (file) => file.complaints.length > 0 || file.documents.some(({ name }) => name === null),
+        (file) => file.errors.length > 0 || file.documents.some(({ name }) => name === null),
       );
       for (const { path, shown } of unparsed)
         printStderr(

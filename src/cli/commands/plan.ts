@@ -39,14 +39,14 @@ export const addPlan: AddCommand = ({ program, context, action }) => {
       const { observed = null, changeSets = false } = flags;
       if (observed !== null && changeSets)
         throw badInput('--change-sets cannot be used with --observed, which does not query the provider');
-      const { plans, complaints } = await collectPlans({ files, observed, changeSets }, paths, context);
-      const errorLines = formatValidationErrors(complaints);
+      const { plans, errors } = await collectPlans({ files, observed, changeSets }, paths, context);
+      const errorLines = formatValidationErrors(errors);
       for (const line of errorLines) printStderr(context, line);
       await printPlans(plans, errorLines, flags.output, context);
       const refused = plans.filter((plan) => refusalOf(plan) !== null);
       for (const plan of refused)
         printStderr(context, printable(`${plan.location}: the controller would refuse this spec: ${refusalOf(plan)}`));
-      if (complaints.length > 0 || refused.length > 0) return EXIT.badInput;
+      if (errors.length > 0 || refused.length > 0) return EXIT.badInput;
       if (plans.some(({ observationErrors }) => observationErrors.length > 0)) {
         printStderr(
           context,

@@ -1,7 +1,7 @@
 import { relative } from 'node:path';
 import { CliError, EXIT } from '../../base/exit.ts';
 import type { Paths } from '../../model/paths.ts';
-import { type PreparedDeployment, type DeploySession, runDeployment } from '../../operations/deploy/deploy.ts';
+import { type DeploySession, type PreparedDeployment, runDeployment } from '../../operations/deploy/deploy.ts';
 import type { DeployContext } from '../../operations/deploy/deploy-context.ts';
 import type { DeployRequest } from '../../operations/deploy/deploy-plan.ts';
 import { findValidSpec } from '../../operations/deploy/draft-deployment.ts';

@@ -15,7 +15,7 @@ import type { Paths } from '../../model/paths.ts';
 import { traitsOf } from '../../model/provider-traits.ts';
 import { isSameJson } from '../../model/same-json.ts';
 import { printable } from '../../report/printable.ts';
-import { type SpecDraft, draftSpec, type NewSpecOptions } from '../../spec-files/new-spec.ts';
+import { draftSpec, type NewSpecOptions, type SpecDraft } from '../../spec-files/new-spec.ts';
 import { checkSpec, saveSpec } from '../../spec-files/save-spec.ts';
 import { describeSpecLocation, type LocatedSpec, readSpecDirectory, specsNamed } from '../../spec-files/spec-files.ts';
 import { hasAwsSettings, type LaunchFlags } from '../aws/launch-flags.ts';

@@ -30,7 +30,11 @@ export interface EventLogQuery {
 const historyPath = (state: string): string => join(state, 'history.sqlite');
 
 /** The latest entries, oldest first. Reads the history or, if there is none, the changes listed in the status files. */
-export async function readLog(query: EventLogQuery, paths: Paths, context: CliContext): Promise<readonly EventLogEntry[]> {
+export async function readLog(
+  query: EventLogQuery,
+  paths: Paths,
+  context: CliContext,
+): Promise<readonly EventLogEntry[]> {
   if (paths.table !== undefined) return fromTable(paths.table, query, paths, context);
   const path = historyPath(paths.state);
   const exists = await access(path).then(

@@ -4,7 +4,7 @@ import { join } from 'node:path';
 import { CliError, EXIT } from '../../base/exit.ts';
 import { authorizeKeys, type ManagerKey, verifyLogins } from '../../install/managers/access.ts';
 import { setUpCopy, uploadRelease } from '../../install/managers/add-copies.ts';
-import { type Installation, findCopies, type Managers } from '../../install/managers/find-copies.ts';
+import { findCopies, type ManagerCopy, type Managers } from '../../install/managers/find-copies.ts';
 import { managerDestination } from '../../install/managers/manager-files.ts';
 import { leaseWarnings } from '../../install/managers/prerequisites.ts';
 import { deliverQueuedRequests, isTakeover, queuedRequests } from '../../install/managers/queued-requests.ts';
@@ -137,7 +137,7 @@ async function applyPlan(
   { minReadyMs }: InstallOptions,
   paths: Paths,
   context: CliContext,
-): Promise<Installation> {
+): Promise<ManagerCopy> {
   const { cluster, located } = opened;
   const { targets, reached } = plan;
   const names = targets.map(({ server }) => server.name);
@@ -196,7 +196,7 @@ export async function waitForControllers(managers: Managers, context: CliContext
 }
 
 /** Why a copy is not yet a working leader or standby. */
-function problemOf({ report, machine, hasCurrentStatus }: Installation, leader: Installation | null): string | null {
+function problemOf({ report, machine, hasCurrentStatus }: ManagerCopy, leader: ManagerCopy | null): string | null {
   if (report === null) return 'skep is not running';
   if (report.problem !== null) return report.problem;
   if (report.role !== 'leader' && report.role !== 'standby') return `skep has the role ${report.role}`;
@@ -208,8 +208,8 @@ function problemOf({ report, machine, hasCurrentStatus }: Installation, leader: 
 async function waitForCopies(
   managers: Managers,
   context: CliContext,
-  check: (copy: Installation, leader: Installation | null) => string | null,
-): Promise<Installation> {
+  check: (copy: ManagerCopy, leader: ManagerCopy | null) => string | null,
+): Promise<ManagerCopy> {
   const { clock, signal } = context;
   const deadline = clock.monotonic() + HEALTH_TIMEOUT_MS;
   for (;;) {

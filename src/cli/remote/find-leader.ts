@@ -1,5 +1,5 @@
 import { CliError } from '../../base/exit.ts';
-import { type Installation, describeAbsence, findCopies, type Managers } from '../../install/managers/find-copies.ts';
+import { describeAbsence, findCopies, type ManagerCopy, type Managers } from '../../install/managers/find-copies.ts';
 import { printStderr } from '../command.ts';
 import type { CliContext } from '../context.ts';
 
@@ -11,7 +11,7 @@ const POLL_MS = 1_000;
  * Returns the copy on which a command runs: the leader or, without a quorum, an observer. Waits during a failover.
  * @param preferred the observer to choose, if it is one
  */
-export async function waitForCopy(managers: Managers, context: CliContext, preferred?: string): Promise<Installation> {
+export async function waitForCopy(managers: Managers, context: CliContext, preferred?: string): Promise<ManagerCopy> {
   const { clock, signal } = context;
   const deadline = clock.monotonic() + FAILOVER_TIMEOUT_MS;
   for (let polls = 0; ; polls++) {

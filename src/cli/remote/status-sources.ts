@@ -1,7 +1,7 @@
 import { describeError } from '../../base/events.ts';
 import { CliError } from '../../base/exit.ts';
 import { parseJson } from '../../base/parse-json.ts';
-import { type Installation, describeAbsence, findCopies } from '../../install/managers/find-copies.ts';
+import { describeAbsence, findCopies, type ManagerCopy } from '../../install/managers/find-copies.ts';
 import { controllerStack, runsOnInstance, tableOf } from '../../model/aws-controller.ts';
 import { isoTime } from '../../model/iso-time.ts';
 import type { ControllerFile } from '../../model/status/fleet-status.ts';
@@ -109,7 +109,7 @@ export const tableSource = (shared: TableStateAccess, table: string): StatusSour
 });
 
 /** Until a new leader has reconciled the cluster, its status is the predecessor's, which names the wrong leader. */
-function withCurrentLeader(cluster: string, { files, report }: Installation): Installation['files'] {
+function withCurrentLeader(cluster: string, { files, report }: ManagerCopy): ManagerCopy['files'] {
   const name = `${cluster}.json`;
   const file = parseJson({ parse: (value) => value as StatusFile }, files[name] ?? '');
   const listed = file?.status.controllers;
@@ -125,7 +125,7 @@ function withCurrentLeader(cluster: string, { files, report }: Installation): In
 }
 
 /** The copy's heartbeat, on this computer's clock. */
-function controllerOf({ files, clockLagMs }: Installation): ControllerFile | null {
+function controllerOf({ files, clockLagMs }: ManagerCopy): ControllerFile | null {
   return parseJson({ parse: (value) => shifted(value as ControllerFile, clockLagMs) }, files['_controller.json'] ?? '');
 }
 

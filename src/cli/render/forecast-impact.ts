@@ -16,9 +16,9 @@ const MIN_SHOWN_MS = 2_000;
 export function describeBatch(batch: readonly ForecastStep[]): string {
   const [first] = batch;
   if (!first) return '';
-  const { waitMs, marginAfter } = first.note;
-  const durationMs = Math.max(...batch.map(({ note }) => note.takesMs));
-  const interrupted = [...new Set(batch.flatMap(({ note }) => note.blinks))];
+  const { waitMs, marginAfter } = first.impact;
+  const durationMs = Math.max(...batch.map(({ impact }) => impact.takesMs));
+  const interrupted = [...new Set(batch.flatMap(({ impact }) => impact.blinks))];
   const isMembership = batch.some(({ kind }) => kind === 'promote' || kind === 'demote');
   const parts = [
     ...(waitMs > 0 ? [`after ${formatEstimate(waitMs)}`] : []),

@@ -1,6 +1,6 @@
 import { isSimulated } from '../../model/provider-traits.ts';
 import type { PlanList } from '../../model/status/plan-list.ts';
-import { describeStepPresent } from '../../model/step.ts';
+import { describeStepPresent, publishedKindOf } from '../../model/step.ts';
 import { isPending, type Planned } from '../../operations/preview/planned.ts';
 import { summarize, sumSummaries } from './summary.ts';
 
@@ -21,11 +21,11 @@ export function planJson(plans: readonly Planned[]): PlanList {
       differences: [...plan.forecast.differences],
       batches: plan.forecast.batches.map((batch) =>
         batch.map((step) => ({
-          kind: step.kind,
+          kind: publishedKindOf(step),
           what: describeStepPresent(step),
           why: step.why,
-          ...step.note,
-          blinks: [...step.note.blinks],
+          ...step.impact,
+          blinks: [...step.impact.blinks],
         })),
       ),
       isCut: plan.forecast.isCut,

@@ -84,7 +84,7 @@ function countStep(step: Step, created: Set<string>, removed: Set<string>, chang
     case 'load-image':
     case 'remake-machine':
     case 'restart-machine':
-    case 'mend-way':
+    case 'repair-forwarding-entries':
     case 'repair-network':
     case 'remove-images':
     case 'begin-data-work':
@@ -99,9 +99,9 @@ function countStep(step: Step, created: Set<string>, removed: Set<string>, chang
     case 'list-backups':
     case 'supply-images':
     case 'write-record':
-    case 'ensure-carriers':
+    case 'ensure-infrastructure':
     case 'follow-ports':
-    case 'destroy-carriers':
+    case 'destroy-infrastructure':
     case 'forget-record':
     case 'check-deployment':
     case 'save-release':

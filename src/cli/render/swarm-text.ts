@@ -36,12 +36,12 @@ export function swarmText(
   const heading = `${cluster ?? (isLocalhost ? 'This swarm' : survey?.destination)}: ${size}. Checked in ${Math.max(1, Math.round(durationMs / 1_000))} s; nothing was changed.`;
   const localizeCommands = (text: string): string => (cluster === null ? onManager(text) : withName(text, cluster));
 
-  const renderFinding = ({ level, saw, effect, cures = [] }: SwarmFinding): readonly string[] => {
+  const renderFinding = ({ level, saw, effect, remediations = [] }: SwarmFinding): readonly string[] => {
     const { sign, tone } = LEVEL_STYLE[level];
     return [
       ...wrapWithPrefix(`${sign} `, printable(saw), width).map((line) => paint(tone, line)),
       ...(effect === undefined ? [] : wrapWithPrefix('    ', printable(effect), width)),
-      ...cures.flatMap(({ description, command }) => {
+      ...remediations.flatMap(({ description, command }) => {
         const descriptionLines =
           description === ''
             ? []
@@ -61,8 +61,8 @@ export function swarmText(
     findings.filter(({ level }) => level !== 'ok'),
     findings.filter(({ level }) => level === 'ok'),
   ];
-  const hasManagerCommands = problems.some(({ cures = [] }) =>
-    cures.some(({ command = '' }) => onManager(command) !== command),
+  const hasManagerCommands = problems.some(({ remediations = [] }) =>
+    remediations.some(({ command = '' }) => onManager(command) !== command),
   );
   return [
     ...wrapWithPrefix('', printable(heading), width),
@@ -87,8 +87,8 @@ function wrapWithPrefix(prefix: string, text: string, width: number): readonly s
 
 /** Converts swarm findings to the machine-readable format. */
 export const asFindings = (findings: readonly SwarmFinding[], cluster: string | null): readonly DoctorFinding[] =>
-  findings.map(({ check, level, saw, effect, cures = [] }) => {
-    const remediation = cures
+  findings.map(({ check, level, saw, effect, remediations = [] }) => {
+    const remediation = remediations
       .map(({ description, command }) =>
         command === undefined ? description : `${description ? `${description}: ` : ''}${command}`,
       )

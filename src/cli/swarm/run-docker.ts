@@ -13,7 +13,7 @@ export interface DockerTarget {
   readonly name: string;
   readonly dial: (signal: AbortSignal) => Promise<Result<Duplex, Problem>>;
   /** See `SocketOptions`. */
-  readonly trouble?: string;
+  readonly errorPrefix?: string;
 }
 
 /**
@@ -38,7 +38,7 @@ export async function runDocker(
   const execs: string[] = [];
   // Never aborted: on a signal, the client is stopped before its connections are closed.
   const socket = await openManagerSocket(target.dial, new AbortController().signal, {
-    ...(target.trouble !== undefined && { trouble: target.trouble }),
+    ...(target.errorPrefix !== undefined && { errorPrefix: target.errorPrefix }),
     onLost: (error) => connectionErrors.push(error),
     onRequest: (head) => execs.push(...attachedExecOf(head)),
   });

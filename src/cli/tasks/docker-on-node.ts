@@ -21,7 +21,11 @@ export async function runDockerOnNode(
   const { signal } = new AbortController();
   const connect = () => provider.reach(file.metadata.name as ClusterName, machine, null, signal);
   const preopened = Array.from({ length: CONNECTIONS }, connect);
-  const target = { name: machine, dial: () => preopened.shift() ?? connect(), trouble: `${machine} cannot be reached` };
+  const target = {
+    name: machine,
+    dial: () => preopened.shift() ?? connect(),
+    errorPrefix: `${machine} cannot be reached`,
+  };
   try {
     return await runDocker(target, args, context, prefix);
   } finally {

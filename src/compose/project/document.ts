@@ -5,7 +5,7 @@ import { normalizeBuild, type WrittenPath } from './build.ts';
 import { type Fields, isFields } from './field-types.ts';
 import { merge, without } from './merge.ts';
 import type { Reader, Values } from './reader.ts';
-import { includeSchema, SECTION_SCHEMAS, SECTIONS, type Section, type ProjectService } from './schema.ts';
+import { includeSchema, type ProjectService, SECTION_SCHEMAS, SECTIONS, type Section } from './schema.ts';
 import { discardedPathsOf, locateIn, plainValueOf, type SourceNode } from './source.ts';
 
 /** Interpolates and validates one document of a Compose file, before it is merged with any other. Pure. */

@@ -21,7 +21,10 @@ export const isWithin = (directory: string, path: string): boolean =>
 
 /** Reads only what is inside `root`, also after following symbolic links. */
 export function diskEntries(root: string): ReadEntry {
-  const outside: FileEntry = { kind: 'refused', reason: `is outside of ${root}, the only directory that a stack may read` };
+  const outside: FileEntry = {
+    kind: 'refused',
+    reason: `is outside of ${root}, the only directory that a stack may read`,
+  };
   return (path) => {
     if (!isWithin(root, path)) return outside;
     try {

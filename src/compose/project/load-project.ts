@@ -4,7 +4,7 @@ import { variableAdviceOf } from '../variable-advice.ts';
 import type { ComposeItem, VariableUse } from './document.ts';
 import { mergeFiles } from './merge-files.ts';
 import type { Reader, Values } from './reader.ts';
-import { type SectionDefinition, SECTIONS, type Section, type ProjectService } from './schema.ts';
+import { type ProjectService, SECTIONS, type Section, type SectionDefinition } from './schema.ts';
 import { locateIn } from './source.ts';
 
 /** Loads a project as `docker compose config` does, without a shell environment or the network. Pure. */

@@ -1,18 +1,18 @@
 import { dirname, join, resolve } from 'node:path';
 import {
   type ComposeDocument,
-  emptyModel,
   type ComposeItem,
+  emptyModel,
+  type FileScope,
   isRemote,
   type Model,
   readDocument,
-  type FileScope,
   type VariableUse,
 } from './document.ts';
 import type { Fields } from './field-types.ts';
 import { merge, without } from './merge.ts';
 import type { Reader, Values } from './reader.ts';
-import { SECTIONS, type ProjectService } from './schema.ts';
+import { type ProjectService, SECTIONS } from './schema.ts';
 import { locateIn, parseSource } from './source.ts';
 
 /** Merges Compose files with those that they include and extend. Pure. */
@@ -57,7 +57,11 @@ export function mergeFiles(
     return model;
   }
 
-  function loadInclude(include: ComposeDocument['includes'][number], outer: FileScope, trail: readonly string[]): Model {
+  function loadInclude(
+    include: ComposeDocument['includes'][number],
+    outer: FileScope,
+    trail: readonly string[],
+  ): Model {
     const { path: written = [], env_file: envFiles, project_directory: projectDirectory, location } = include;
     const files = written.map((path) => resolve(outer.directory, path));
     const cycle = files.find((path) => trail.includes(path));
@@ -80,7 +84,13 @@ export function mergeFiles(
     return { ...document.model, services: new Map(services) };
   }
 
-  function extend(key: string, item: ComposeItem, document: ComposeDocument, values: Values, trail: readonly ComposeItem[]): ComposeItem {
+  function extend(
+    key: string,
+    item: ComposeItem,
+    document: ComposeDocument,
+    values: Values,
+    trail: readonly ComposeItem[],
+  ): ComposeItem {
     const { extends: reference, ...own } = item.value as ProjectService;
     if (!reference) return item;
     const { service = '', file } = reference;

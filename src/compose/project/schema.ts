@@ -216,5 +216,7 @@ export type SectionDefinition<S extends Section> = z.output<(typeof SECTION_SCHE
 
 /** The loader makes the source of a relative bind absolute, and sets `isRelative`. */
 export type ComposeMount = z.output<typeof mount> & { readonly isRelative?: true };
-export type ProjectService = Omit<SectionDefinition<'services'>, 'volumes'> & { readonly volumes?: readonly ComposeMount[] | undefined };
+export type ProjectService = Omit<SectionDefinition<'services'>, 'volumes'> & {
+  readonly volumes?: readonly ComposeMount[] | undefined;
+};
 export type ServiceKey = keyof typeof SERVICE_FIELDS;

@@ -81,7 +81,10 @@ function mountOf(
   return { type, source: withoutTemplates(source), ...common, bind: compact({ propagation: bind?.propagation }) };
 }
 
-function checkNodeView({ source = '', target }: ComposeMount, { key, service, translation, warn }: ServiceContext): void {
+function checkNodeView(
+  { source = '', target }: ComposeMount,
+  { key, service, translation, warn }: ServiceContext,
+): void {
   if (!NODE_VIEW.test(source) || isGlobal(service) || service.deploy?.placement?.constraints?.length) return;
   const { traefik } = translation;
   const risk = source.endsWith('.sock') ? ', and on a manager it controls the swarm' : '';
@@ -172,7 +175,11 @@ function dataVolume(mount: ComposeMount, context: ServiceContext): string {
 const isRoot = ({ user = 'root' }: ProjectService): boolean => /^(root|0|)(:|$)/.test(user);
 
 /** A directory has its owner on the host. A new volume has that of its mount point in the image, or belongs to root. */
-function checkOwner({ source, target, read_only: isReadOnly }: ComposeMount, shown: string, context: ServiceContext): void {
+function checkOwner(
+  { source, target, read_only: isReadOnly }: ComposeMount,
+  shown: string,
+  context: ServiceContext,
+): void {
   const { service, translation, warn } = context;
   const isPrepared = Object.keys(service.depends_on ?? {}).some((key) => {
     const other = translation.project.services.get(key)?.value;

@@ -16,7 +16,10 @@ const HOST_NETWORK = 'skep-host';
 
 const isBridge = (mode: string): boolean => mode === 'bridge' || mode === 'default';
 
-export const attachmentsOf = ({ networks = {}, network_mode: mode }: ProjectService): NonNullable<ProjectService['networks']> =>
+export const attachmentsOf = ({
+  networks = {},
+  network_mode: mode,
+}: ProjectService): NonNullable<ProjectService['networks']> =>
   mode && !isBridge(mode) ? {} : Object.keys(networks).length > 0 ? networks : { default: {} };
 
 /** A link is `SERVICE` or `SERVICE:ALIAS`. */

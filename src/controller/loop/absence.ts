@@ -4,7 +4,7 @@ import type { ClusterName } from '../../model/ids.ts';
 import { fromIsoTime, isoTime } from '../../model/iso-time.ts';
 import type { SourceFile } from '../../model/status/fleet-status.ts';
 import type { SpecValidationError } from '../../model/validation-error.ts';
-import { type AcceptedSpec, ancestorDirectories, type NameDeclaration, explainAbsence } from './absence-reasons.ts';
+import { type AcceptedSpec, ancestorDirectories, explainAbsence, type NameDeclaration } from './absence-reasons.ts';
 import type { SourceView } from './source-view.ts';
 
 /** The current leader's state for missing specs, initialized from the `_source.json` of the previous leader. */
@@ -181,8 +181,8 @@ export function declaredFor(
   const places = view.conflicts.get(name);
   if (places) return { kind: 'conflict', places };
   const fileErrors = accepted ? fileErrorsAt(accepted, tracker.lastSeen.get(name) ?? accepted, view) : [];
-  const complaints = view.brokenNames.get(name) ?? fileErrors;
-  if (complaints.length > 0) return { kind: 'broken', complaints };
+  const errors = view.brokenNames.get(name) ?? fileErrors;
+  if (errors.length > 0) return { kind: 'broken', errors };
   const tracked = tracker.absences.get(name);
   return {
     kind: 'absent',
@@ -235,8 +235,8 @@ function seenIn(claims: readonly NameDeclaration[], commit: string | null): Read
 function claimsOf(view: SourceView): readonly NameDeclaration[] {
   const valid = [...view.documents.values()].map(({ cluster, source }) => ({ ...source, name: cluster }));
   const duplicates = [...view.conflicts].flatMap(([name, places]) => places.map((source) => ({ ...source, name })));
-  const broken = [...view.brokenNames].flatMap(([name, complaints]) =>
-    complaints.slice(0, 1).map(({ path, line }) => ({ name, path, line })),
+  const broken = [...view.brokenNames].flatMap(([name, errors]) =>
+    errors.slice(0, 1).map(({ path, line }) => ({ name, path, line })),
   );
   return [...valid, ...duplicates, ...broken];
 }

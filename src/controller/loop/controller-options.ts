@@ -68,6 +68,6 @@ export type ControllerExit =
   | {
       readonly kind: 'rested';
       readonly clusters: readonly SettledCluster[];
-      readonly complaints: readonly SpecValidationError[];
+      readonly errors: readonly SpecValidationError[];
       readonly vanished: boolean;
     };

@@ -210,7 +210,7 @@ function fingerprintOf(declared: Declared): { kind: string; location: string } {
     case 'document':
       return { kind: declared.desired.specHash, location: JSON.stringify(declared.desired.source) };
     case 'broken':
-      return { kind: 'broken', location: JSON.stringify(declared.complaints) };
+      return { kind: 'broken', location: JSON.stringify(declared.errors) };
     case 'conflict':
       return { kind: 'conflict', location: JSON.stringify(declared.places) };
     case 'absent': {

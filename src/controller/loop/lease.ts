@@ -31,7 +31,7 @@ export interface LeaderOptions extends StandbyOptions {
 }
 
 /**
- * Runs leader election until `onLeading` finishes on its own or `signal` aborts. `mayBegin` is never true for two
+ * Runs leader election until `onLeading` finishes on its own or `signal` aborts. `mayStart` is never true for two
  * controllers at once. The leader holds the lease until its work has stopped and then releases it, so that the next
  * leader can start immediately.
  */

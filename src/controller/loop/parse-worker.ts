@@ -154,7 +154,7 @@ function processCpuMs(): number {
 export function abortedParse(path: string, message: string): ParseResult {
   return {
     documents: [],
-    complaints: [{ path, line: 1, column: 1, message: `the file ${message}; skep will retry` }],
+    errors: [{ path, line: 1, column: 1, message: `the file ${message}; skep will retry` }],
     isRefused: true,
   };
 }

@@ -63,9 +63,9 @@ export function foldListing(rawListing: DirectoryListing): SourceView {
   for (const [path, message] of listing.readErrors) fileErrors.set(path, [{ path, line: 1, column: 1, message }]);
   const suspectPaths = new Set(listing.readErrors.keys());
   for (const { path, parsed } of listing.files) {
-    const errors = [...parsed.complaints, ...parsed.documents.flatMap((document) => document.complaints)];
+    const errors = [...parsed.errors, ...parsed.documents.flatMap((document) => document.errors)];
     if (errors.length > 0) fileErrors.set(path, errors);
-    if (parsed.complaints.length > 0 || parsed.documents.some(({ kind }) => kind === 'unsure')) suspectPaths.add(path);
+    if (parsed.errors.length > 0 || parsed.documents.some(({ kind }) => kind === 'unsure')) suspectPaths.add(path);
     for (const document of parsed.documents) {
       if (document.name === null) continue;
       const claim = { source: { path, line: document.line, commit: listing.commit }, document };
@@ -79,8 +79,8 @@ export function foldListing(rawListing: DirectoryListing): SourceView {
     if (!claim) continue;
     const { source, document } = claim;
     if (others.length > 0) conflicts.set(name, [source, ...others.map((other) => other.source)]);
-    else if (document.spec && document.complaints.length === 0) documents.set(name, desiredOf(document, source));
-    else brokenNames.set(name, document.complaints);
+    else if (document.spec && document.errors.length === 0) documents.set(name, desiredOf(document, source));
+    else brokenNames.set(name, document.errors);
   }
   const { files, readErrors: unreadable, ...rest } = listing;
   return {

@@ -151,7 +151,7 @@ export function createSource(options: SourceOptions): SpecSource {
         if (!bytes) {
           // The file was not read, because it is too large or already cached.
           if (!known || size > MAX_FILE_BYTES)
-            return { path, parsed: { documents: [], complaints: [tooLarge(path, size)] } };
+            return { path, parsed: { documents: [], errors: [tooLarge(path, size)] } };
           next.set(path, known);
           return { path, parsed: known.parsed };
         }

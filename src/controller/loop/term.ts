@@ -105,7 +105,7 @@ export async function runTerm(
   if (leadership.signal.aborted) return null;
   const errors = [...(cache.view()?.fileErrors.values() ?? [])].flat();
   const vanished = cache.view()?.vanished === true;
-  return { kind: 'rested', clusters: settledTracker.results(cache.clusters()), complaints: errors, vanished };
+  return { kind: 'rested', clusters: settledTracker.results(cache.clusters()), errors, vanished };
 
   /** A disk or table that fails is no bug in skep. The controller steps down, and tries again in a later term. */
   async function prepareStatuses(): Promise<boolean> {
@@ -217,7 +217,7 @@ export async function runTerm(
         await inbox.remove(id);
         cache.removeIntent(id);
       },
-      noteFound: (record) => checkRecordTerm(key, record),
+      onRecordRead: (record) => checkRecordTerm(key, record),
       onRecordResult(record) {
         termWatch.recordReconciled(key, record);
         cache.setRecord(key, record);

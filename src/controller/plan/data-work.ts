@@ -17,8 +17,8 @@ const ROUTINE: readonly string[] = ['backup', 'prove', 'forget', 'discard'];
 
 /** Null if the work is running, or has not started yet. */
 export function workResultOf(work: RecordedWork, situation: LiveSituation): DataResult | null {
-  const { helper, trouble } = situation.data ?? { helper: { ok: true, value: null }, trouble: null };
-  if (trouble !== null) return { problem: trouble };
+  const { helper, repositoryError } = situation.data ?? { helper: { ok: true, value: null }, repositoryError: null };
+  if (repositoryError !== null) return { problem: repositoryError };
   const node = situation.nodes.find(({ machine }) => machine.id === work.machine);
   if (!node) return { problem: `${work.machine} no longer exists`, isCut: true };
   const container = helper.ok && helper.value?.id === work.id ? helper.value : null;
@@ -38,7 +38,7 @@ export function workResultOf(work: RecordedWork, situation: LiveSituation): Data
 export function workErrorOf({ id }: RecordedWork, { data }: Situation): string | null {
   if (data && !data.helper.ok) return describeProblem(data.helper.problem);
   const helper = data?.helper.ok ? data.helper.value : null;
-  return helper?.id === id && helper.result === null ? (helper.trouble ?? null) : null;
+  return helper?.id === id && helper.result === null ? (helper.lastError ?? null) : null;
 }
 
 export function startWorkSteps(

@@ -50,7 +50,10 @@ export function dueAt(lastCorrection: ClusterRecord['corrections'][string] | und
  * Corrects a difference now, or when its backoff expires. The difference counts as drift if this spec was once fully
  * applied.
  */
-export function correctWithBackoff(difference: DriftDifference, { desired, record, now }: Situation): DriftCorrectionPlan {
+export function correctWithBackoff(
+  difference: DriftDifference,
+  { desired, record, now }: Situation,
+): DriftCorrectionPlan {
   const { subject, changes, step } = difference;
   const correction = record.corrections[subject];
   const { count = 0 } = correction ?? {};

@@ -47,7 +47,7 @@ function decideNodes(situation: Situation) {
   const others = nodes.filter((node) => !unhealthyNodes.has(node) && !terminatingNodes.includes(node));
   const rolloutPlan = isLive(situation) ? planRollout(situation, others, triageResult.checked) : null;
   const removals = [
-    ...(rolloutPlan?.leavers ?? []),
+    ...(rolloutPlan?.leavingNodes ?? []),
     ...triageResult.toReplace,
     ...planTerminatingNodes(terminatingNodes, situation),
   ];
@@ -150,7 +150,7 @@ function planNodes(situation: Situation, fullSituation: Situation) {
     rollout,
     sizePlan,
     restarts: rolloutPlan?.restarts,
-    health: startPlan.notes,
+    health: startPlan.markers,
     corrections: memberPlan.corrections,
     missingDataSteps: missingData.steps,
   };
@@ -214,8 +214,8 @@ function recordUpdatesOf(
     ...(fullSituation.stacks.length > 0 && { stacks: stacks.records }),
     copies: isLive(fullSituation) ? advanceData(fullSituation, stacks.records) : undefined,
     versionChanges: versionChangesOf(fullSituation),
-    ...(backups && { backups: backups.note }),
-    ...(jobs && { jobs: jobs.notes }),
+    ...(backups && { backups: backups.nextRecord }),
+    ...(jobs && { jobs: jobs.records }),
     isSpread: rebalancePlan.isFinished,
     ...(restarts && { restarts }),
     renewals: networkRepair.renewals,

@@ -141,7 +141,7 @@ function planInOrder(declared: Declared, observed: Observed, facts: PlanFacts): 
     const resumePlan = planStoppedServices(situation);
     const { steps, waits } = planFenceRemovals(situation);
     if (resumePlan === null) return { ...EMPTY, batch: [...fallbackSteps, ...steps], waits, differences, holds };
-    const next = nextRecord(situation, { ready: false, backups: resumePlan.note });
+    const next = nextRecord(situation, { ready: false, backups: resumePlan.nextRecord });
     const recordSteps = next ? [recordStep(next, recordWriteReason(record, next))] : [];
     const batch = [...recordSteps, ...steps, ...resumePlan.steps];
     return { ...EMPTY, batch, waits: [resumePlan.wait, ...waits], differences, holds };
@@ -220,7 +220,7 @@ const waitingPlan = (description: string): Plan => ({
 function planCreation(declared: Declared, observed: Observed, facts: PlanFacts): Plan {
   if (declared.kind === 'conflict')
     return { ...EMPTY, holds: [conflictHold(declared.places.map((location) => `${location.path}:${location.line}`))] };
-  if (declared.kind === 'broken') return { ...EMPTY, holds: [specErrorsHold(declared.complaints)] };
+  if (declared.kind === 'broken') return { ...EMPTY, holds: [specErrorsHold(declared.errors)] };
   if (declared.kind !== 'document') return EMPTY;
   const { desired } = declared;
   const infrastructure = observed.infrastructure.ok ? observed.infrastructure.value : null;

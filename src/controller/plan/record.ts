@@ -1,13 +1,13 @@
 import type { BackupsRecord } from '../../model/data/backups.ts';
 import { legacyFieldsOf, needsLegacyFields } from '../../model/data/legacy-volumes.ts';
 import { pendingRequests } from '../../model/data/requests.ts';
-import { type VolumeCopy, packCopies } from '../../model/data/volumes.ts';
+import { packCopies, type VolumeCopy } from '../../model/data/volumes.ts';
 import type { Desired } from '../../model/desired.ts';
 import type { HealthMarker } from '../../model/health-marker.ts';
 import { MANAGERS, type MachineId } from '../../model/ids.ts';
 import { deletionDigestOf } from '../../model/instance.ts';
 import type { InfrastructureView } from '../../model/observed.ts';
-import { durationsAfter, type DurationSample } from '../../model/policy/durations.ts';
+import { type DurationSample, durationsAfter } from '../../model/policy/durations.ts';
 import type { PoolSizes } from '../../model/policy/pool-size.ts';
 import { labelKeys } from '../../model/read-record.ts';
 import type { Applied, ClusterRecord, Intent, Rebalance, Rollout, ServiceRestart } from '../../model/record.ts';

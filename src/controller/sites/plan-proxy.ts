@@ -4,7 +4,13 @@ import { STACK_LABEL } from '../../model/stack.ts';
 import { LABEL } from '../../model/swarm/labels.ts';
 import { readCaddyConfig, type ServedRoute } from './caddy-config.ts';
 import { ORDER_HISTORY_MS } from './order-schedule.ts';
-import { type ProxyApiNetwork, type ProxyApiService, objectsOf, type ProxyState, type StoredObject } from './proxy-store.ts';
+import {
+  objectsOf,
+  type ProxyApiNetwork,
+  type ProxyApiService,
+  type ProxyState,
+  type StoredObject,
+} from './proxy-store.ts';
 
 /** Decides what the proxy serves, and what is no longer needed. Pure. */
 
@@ -44,7 +50,10 @@ export function conflictOf(
 }
 
 /** Docker resets the update status when it accepts an update, and sets it a moment later. */
-export function isUpdating({ UpdateStatus: update, Spec, PreviousSpec, UpdatedAt }: ProxyApiService, now: number): boolean {
+export function isUpdating(
+  { UpdateStatus: update, Spec, PreviousSpec, UpdatedAt }: ProxyApiService,
+  now: number,
+): boolean {
   if (update?.State === undefined)
     return PreviousSpec !== undefined && now - Date.parse(UpdatedAt) < MAX_UPDATE_START_MS;
   const limitMs = Math.max(MAX_UPDATE_MS, (MAX_UPDATE_DELAYS * (Spec.UpdateConfig?.Delay ?? 0)) / 1e6);
@@ -131,7 +140,8 @@ export type ProxyPlan = ReturnType<typeof planProxy>;
  */
 export function planProxy(state: ProxyState, routes: readonly PlannedRoute[]) {
   const attached = networksOf(state, PROXY_SERVICE) ?? [];
-  const rankOf = (network: ProxyApiNetwork): number => (network.Internal ? 2 : 0) + (attached.includes(network) ? 0 : 1);
+  const rankOf = (network: ProxyApiNetwork): number =>
+    (network.Internal ? 2 : 0) + (attached.includes(network) ? 0 : 1);
   const byId = (a: ProxyApiNetwork, b: ProxyApiNetwork): number => (a.Id < b.Id ? -1 : 1);
   const { upstreams } = readCaddyConfig(currentConfigOf(state)?.data);
   const served: ServedRoute[] = [];

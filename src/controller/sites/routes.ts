@@ -275,9 +275,9 @@ function statusIn(statuses: readonly RouteStatus[], { stack, host, service, port
 
 /** Until Docker has completed the update of a service, its old tasks may serve, or a rollback may bring them back. */
 function runsCurrentFiles({ stack, service }: Route, { stacks, swarm, withdrawn = [] }: SyncRequest): boolean {
-  const { desired, doing } = stacks.find(({ name }) => name === stack) ?? {};
+  const { desired, inProgress } = stacks.find(({ name }) => name === stack) ?? {};
   const live = swarm.services.find(({ name }) => name === service);
-  if (!desired?.ok || doing || !live || live.updating || live.deployment?.runsOnlyOldTasks) return false;
+  if (!desired?.ok || inProgress || !live || live.updating || live.deployment?.runsOnlyOldTasks) return false;
   if (withdrawn.some((one) => one.service === service && one.hash === live.labels[LABEL.deployed])) return true;
   return desired.value.services.some(({ name, hash }) => name === service && hash === live.labels[LABEL.deployed]);
 }

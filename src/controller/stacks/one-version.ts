@@ -26,9 +26,9 @@ function isAccepted({ desired, rollback }: ObservedStack, record: StackRecord | 
   return desired.ok && hashes.includes(desired.value.hash);
 }
 
-function withheld({ name, doing, last, pulled, release }: ObservedStack, problem: string): ObservedStack {
+function withheld({ name, inProgress, last, pulled, release }: ObservedStack, problem: string): ObservedStack {
   const desired = { ...fail(problem), isWithheld: true } as const;
-  return { name, desired, doing, last, ...(pulled && { pulled }), ...(release && { release }) };
+  return { name, desired, inProgress, last, ...(pulled && { pulled }), ...(release && { release }) };
 }
 
 /**

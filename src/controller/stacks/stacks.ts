@@ -258,7 +258,7 @@ export function createStacks(options: StacksOptions): StackDeployer {
           versions: versionsOf(ref, name, rendered.value, recorded[name]),
         }),
       ...(declared && { specs: declared }),
-      doing: running.get(key)?.work ?? null,
+      inProgress: running.get(key)?.work ?? null,
       last: results.get(key) ?? null,
       ...(pulled && { pulled }),
       ...rollback,

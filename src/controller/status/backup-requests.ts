@@ -14,7 +14,7 @@ export function backupRequestsOf(input: StatusInput): Pick<ClusterStatus, 'backu
   if (!record) return before?.status.backupRequests ? { backupRequests: before.status.backupRequests } : {};
   const { results = [], operation, work } = record.backups ?? {};
   const helper = observed.data?.helper.ok ? observed.data.helper.value : null;
-  const detail = helper && helper.id === work?.id && !helper.result ? (helper.trouble ?? helper.progress) : undefined;
+  const detail = helper && helper.id === work?.id && !helper.result ? (helper.lastError ?? helper.progress) : undefined;
   const phase = operation && `${describePhase(operation)}${detail === undefined ? '' : `: ${detail}`}`;
   const backupRequests = [
     ...results.map((result) =>

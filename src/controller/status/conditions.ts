@@ -69,9 +69,9 @@ export function messagesOf(
   return { because, summary: verdict.message };
 }
 
-export function describeNextReconcile({ nextLookAt, observed }: StatusInput): string {
-  if (nextLookAt === null) return 'when something changes';
-  return nextLookAt - observed.now <= SOON_MS ? 'in a moment' : `at ${formatUtcTime(nextLookAt)}`;
+export function describeNextReconcile({ nextReconcileAt, observed }: StatusInput): string {
+  if (nextReconcileAt === null) return 'when something changes';
+  return nextReconcileAt - observed.now <= SOON_MS ? 'in a moment' : `at ${formatUtcTime(nextReconcileAt)}`;
 }
 
 function readyCondition({ ready, reason, message }: ClusterVerdict, input: StatusInput): Condition {

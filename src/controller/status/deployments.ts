@@ -1,7 +1,7 @@
 import { isoTime } from '../../model/iso-time.ts';
 import type { Observed } from '../../model/observed.ts';
 import type { ClusterStatus } from '../../model/status/status.ts';
-import { type ReportedDeployment, MAX_DEPLOYMENTS } from '../../model/status/trends.ts';
+import { MAX_DEPLOYMENTS, type ReportedDeployment } from '../../model/status/trends.ts';
 import { type StackStep, startsDeployment } from '../../model/step.ts';
 import type { StatusInput } from './status-input.ts';
 
@@ -68,4 +68,9 @@ function withStarted(
 }
 
 /** For a deployment of files that were edited again before the commit. */
-const withoutCommit = ({ commit: _, author: _author, subject: _subject, ...rest }: ReportedDeployment): ReportedDeployment => rest;
+const withoutCommit = ({
+  commit: _,
+  author: _author,
+  subject: _subject,
+  ...rest
+}: ReportedDeployment): ReportedDeployment => rest;

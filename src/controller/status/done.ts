@@ -12,7 +12,7 @@ type RecentAction = NonNullable<ClusterStatus['done']>[number];
 const REPORTED_STEP_KINDS: readonly StepKind[] = [
   ...(['start-machine', 'remove-machine', 'remake-machine', 'restart-machine', 'force-new-cluster'] as const),
   ...([
-    'mend-way',
+    'repair-forwarding-entries',
     'repair-network',
     'restart-service',
     'rebalance-service',

@@ -8,7 +8,10 @@ import type { ClusterVerdict } from './verdict.ts';
 const MAX_HISTORY_ENTRIES = 10;
 
 /** A change starts when Ready becomes False, and ends when Ready becomes True or the cluster is deleted. */
-export function historyOf(verdict: ClusterVerdict, { before, observed, record }: StatusInput): ClusterStatus['history'] {
+export function historyOf(
+  verdict: ClusterVerdict,
+  { before, observed, record }: StatusInput,
+): ClusterStatus['history'] {
   const history = before?.status.history ?? [];
   if (!verdict.ready) return history;
   const previousReady = before?.status.conditions.find((condition) => condition.type === 'Ready');

@@ -66,7 +66,7 @@ function protectionNotices({ id, pool, instance }: Machine, cluster: string): re
 function customTemplateNotices(machine: Machine, { swarm }: Observed, { pools }: Desired): readonly Notice[] {
   const { id, engine, instance } = machine;
   const isDiscarding = pools.some(({ name, localData }) => name === machine.pool && localData === 'Discard');
-  if (!swarm.ok || !swarm.value || !engine || !machine.things || instance?.isDiskKept || isDiscarding) return [];
+  if (!swarm.ok || !swarm.value || !engine || !machine.localData || instance?.isDiskKept || isDiscarding) return [];
   const member = swarm.value.members.find((one) => one.id === engine.nodeId) ?? null;
   if (localDataHold({ machine, member }, swarm.value, 'replace') === null) return [];
   return [

@@ -18,11 +18,11 @@ export function observedCountsOf(
   if (infrastructure.ok && swarm.ok) {
     const counts = countNodes(desired, infrastructure.value, swarm.value, record);
     const unmanaged = unmanagedMembers(desired?.spec ?? record?.spec ?? null, infrastructure.value, swarm.value);
-    return { ...counts, strangers: [...infrastructure.value.strangers, ...unmanaged] };
+    return { ...counts, strangers: [...infrastructure.value.unmanaged, ...unmanaged] };
   }
   if (last === null) {
     const machines = infrastructure.ok ? infrastructure.value : EMPTY_INFRASTRUCTURE;
-    return { ...countNodes(desired, machines, null, record), strangers: [...machines.strangers] };
+    return { ...countNodes(desired, machines, null, record), strangers: [...machines.unmanaged] };
   }
   const lastCounts = countsOf(last);
   const staleSince = last.staleSince ?? isoTime(now);
@@ -72,7 +72,7 @@ function stillRunning(
 const EMPTY_INFRASTRUCTURE: InfrastructureView = {
   machines: [],
   shared: { state: 'absent', differences: [], forwardTo: null, leftovers: 0, images: {} },
-  strangers: [],
+  unmanaged: [],
 };
 
 function countsOf(last: ClusterStatus): StatusCounts {

@@ -183,7 +183,9 @@ function unknownHashNotices(
 
 function outdatedAgentNotices({ infrastructure }: Observed): Notice[] {
   const machines = infrastructure.ok ? infrastructure.value.machines : [];
-  const outdated = machines.filter(({ engine, things }) => engine !== null && things === undefined).map(({ id }) => id);
+  const outdated = machines
+    .filter(({ engine, localData }) => engine !== null && localData === undefined)
+    .map(({ id }) => id);
   if (outdated.length === 0) return [];
   const message = `the agents on ${outdated.join(', ')} are older than this skep and do not report local data: skep may remove a node that still has the volume of a rescheduled task`;
   const remediation = `before nodes are replaced, check that there is no such volume (${ON_SERVER.listVolumes()} on the node), or upgrade the agent there`;

@@ -124,10 +124,10 @@ function pendingUpdateNotices(conditions: readonly MachineCondition[]): readonly
 function unhealthyHostNotices({ machine, condition }: MachineCondition): readonly Notice[] {
   const messages = HOST_CONDITION_MESSAGES[condition.sign]?.(condition, machine);
   if (!messages) return [];
-  return [{ ...hostSick(machine.id, condition.sign), what: `${machine.id}: ${messages[0]}`, cure: messages[1] }];
+  return [{ ...unhealthyHost(machine.id, condition.sign), what: `${machine.id}: ${messages[0]}`, cure: messages[1] }];
 }
 
-const hostSick = (machine: MachineId, condition: HostConditionName) =>
+const unhealthyHost = (machine: MachineId, condition: HostConditionName) =>
   ({ kind: 'HostSick', subject: nodeSubject(machine), condition }) as const;
 
 const diskKeyOf = (machine: MachineId, imagesAt = ''): string => `${machine} ${imagesAt}`;
@@ -149,7 +149,7 @@ function fullDiskNotices({ infrastructure, swarm, record, stacks = [] }: Observe
       const message = `${machine}: ${diskName} is more than ${spec.spec.care?.images?.above} full, and skep has no image to remove there${suffix}`;
       return [
         diskKeyOf(machine, imagesAt),
-        { ...hostSick(machine, 'DiskFull'), what: message, cure: FREE_DISK_SPACE_ADVICE },
+        { ...unhealthyHost(machine, 'DiskFull'), what: message, cure: FREE_DISK_SPACE_ADVICE },
       ];
     }),
   );
@@ -160,8 +160,8 @@ const GB = 1_000_000_000;
 const roughGigabytes = (bytes: number): number => Number((bytes / GB).toPrecision(1));
 
 const FREE_DISK_SPACE_ADVICE = `free up disk space: ${ON_SERVER.showDiskUse()} on the server shows Docker's share, and du finds the rest`;
-const volumesOn = ({ things }: Machine): string =>
-  (things ?? [])
+const volumesOn = ({ localData }: Machine): string =>
+  (localData ?? [])
     .flatMap(({ kind, name }) => (kind === 'volume' ? [name] : []))
     .slice(0, MAX_NAMES_LISTED)
     .join(', ');

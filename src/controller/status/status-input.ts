@@ -21,7 +21,7 @@ export interface StatusInput extends VerdictInput {
   /** The start of the last period in which no controller ran, in ms since the epoch. */
   readonly lastOutageAt?: number | null;
   /** The next scheduled reconciliation, in ms since the epoch. Null for the next resync. */
-  readonly nextLookAt: number | null;
+  readonly nextReconcileAt: number | null;
   readonly controllerNotices?: StatusFile['status']['notices'];
   readonly lastPush?: StatusFile['status']['lastPush'];
   readonly controllers?: StatusFile['status']['controllers'];

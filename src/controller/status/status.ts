@@ -9,7 +9,7 @@ import { healthProblemsOf } from '../../model/status/health.ts';
 import { lastDiskContentsIn } from '../../model/status/last-disk-contents.ts';
 import type { ClusterStatus, StatusFile } from '../../model/status/status.ts';
 import { toStoredInfrastructure } from '../../model/status/stored-infrastructure.ts';
-import { describeStep, describeStepPresent, type Step, stepKeyOf } from '../../model/step.ts';
+import { describeStep, describeStepPresent, publishedKindOf, type Step, stepKeyOf } from '../../model/step.ts';
 import { formatValidationError } from '../../model/validation-error.ts';
 import { confirmation } from '../plan/lifecycle/deletion-due.ts';
 import { backupHistoryOf } from './backup-history.ts';
@@ -115,7 +115,7 @@ function statusFileOf(input: StatusInput): StatusFile {
       warnings: [...(desired?.warnings ?? [])],
       ...(notices.length > 0 ? { notices } : {}),
       ...alertSettingsOf(input),
-      complaints: declared.kind === 'broken' ? declared.complaints.map(formatValidationError) : [],
+      complaints: declared.kind === 'broken' ? declared.errors.map(formatValidationError) : [],
       ...withSizes(counts, input.plan.sizes),
       ...observedCostOf(input),
       endpoints: endpointsOf(desired, observed),
@@ -144,7 +144,7 @@ function statusFileOf(input: StatusInput): StatusFile {
       ...taskHistoryOf({ ...counts, stacks }, input),
       ...backupHistoryOf(backups, input),
       ...upcomingOf(input),
-      nextLookAt: input.nextLookAt === null ? null : isoTime(input.nextLookAt),
+      nextLookAt: input.nextReconcileAt === null ? null : isoTime(input.nextReconcileAt),
       ...lastFailureOf(input),
       observation: {
         now: observed.now,
@@ -246,12 +246,12 @@ function outagesOf({ plan: { unreached = [] } }: StatusInput): Pick<ClusterStatu
 function planStatus({ plan, forecast, before }: StatusInput): ClusterStatus['plan'] {
   if (forecast === 'unchanged') return before?.status.plan ?? null;
   if (forecast === null || forecast.batches.length === 0) return null;
-  const summarize = (step: Step) => ({ kind: step.kind, what: describeStepPresent(step), why: step.why });
+  const summarize = (step: Step) => ({ kind: publishedKindOf(step), what: describeStepPresent(step), why: step.why });
   const steps = forecast.batches.flat().slice(0, MAX_FORECAST_STEPS);
   return {
     digest: forecast.digest,
     nextBatch: plan.batch.map((step) => ({ ...summarize(step), ...stepKeyOf(step) })),
-    road: steps.map((step) => ({ ...summarize(step), ...step.note, blinks: [...step.note.blinks] })),
+    road: steps.map((step) => ({ ...summarize(step), ...step.impact, blinks: [...step.impact.blinks] })),
     estimate: { ...forecast.estimate, isCut: forecast.isCut },
   };
 }

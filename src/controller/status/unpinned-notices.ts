@@ -39,7 +39,7 @@ export function unpinnedServiceNotices(
     for (const { service, data } of leftBehind({ machine, member }, value)) {
       const volumes = data.filter((name) => !isSystemPath(name) && needsOwnDisk(service, name));
       if (volumes.length === 0 || service.displaced || unpinned.has(service.id)) continue;
-      const copies = nodesWithOtherCopies(service, volumes, value, (id) => machineOf(id)?.things);
+      const copies = nodesWithOtherCopies(service, volumes, value, (id) => machineOf(id)?.localData);
       unpinned.set(service.id, { service, volumes, member, copies });
     }
   }

@@ -49,7 +49,7 @@ export function evaluateCluster(
   problems: readonly HealthProblem[] = [],
 ): ClusterVerdict {
   const { declared, plan, record, observed } = input;
-  const validationErrors = declared.kind === 'broken' ? declared.complaints : [];
+  const validationErrors = declared.kind === 'broken' ? declared.errors : [];
   // Without the record, nothing is known about the cluster. It must not appear new or deleted.
   if (!observed.record.ok) return unreadableRecordVerdict(input, previous?.phase ?? null);
   if (record?.deletion) return deletingVerdict(input);
@@ -171,7 +171,11 @@ function deletingVerdict(input: VerdictInput): ClusterVerdict {
 }
 
 /** @param previousRecord the record before this reconciliation */
-function deletedVerdict(plan: Plan, previous: PreviousStatus | null, previousRecord: ClusterRecord | null): ClusterVerdict {
+function deletedVerdict(
+  plan: Plan,
+  previous: PreviousStatus | null,
+  previousRecord: ClusterRecord | null,
+): ClusterVerdict {
   const wait = plan.waits[0]?.what;
   if (wait) return reconcilingVerdict('Pending', 'Looking', wait);
   return {

@@ -3,7 +3,7 @@ import { backsUp, describeDatabase, userOf } from '../../model/data/data-users.t
 import { recordedCopies } from '../../model/data/legacy-volumes.ts';
 import { servicesInMove } from '../../model/data/move.ts';
 import { nodesRunning } from '../../model/data/volume-locations.ts';
-import { type VolumeCopy, isCurrent } from '../../model/data/volumes.ts';
+import { isCurrent, type VolumeCopy } from '../../model/data/volumes.ts';
 import { isoTime } from '../../model/iso-time.ts';
 import type { ClusterRecord } from '../../model/record.ts';
 import type { ClusterStatus } from '../../model/status/status.ts';

@@ -38,7 +38,7 @@ function remediationFor({ namedBy, pools: [{ zones }] }: Desired, crowded: reado
   if (namedBy === 'document')
     return `in spec.hosts.machines, replace one of these managers with a server in zone ${zone}`;
   const allow = zones.length > 0 && !zones.includes(zone) ? `add ${zone} to spec.managers.zones, then ` : '';
-  const spare = crowded.find(({ things }) => things?.every(({ kind }) => kind === 'free'));
+  const spare = crowded.find(({ localData }) => localData?.every(({ kind }) => kind === 'free'));
   if (!spare) return `${allow}move the local data off one of these managers, and replace it`;
   const how = namedBy === 'provider' ? AWS_CLI.replaceInstance(spare.id) : 'remove its machine';
   return `${allow}replace ${spare.id}, which has no local data, and its replacement goes to zone ${zone}: ${how}`;

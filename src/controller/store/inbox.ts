@@ -51,7 +51,11 @@ export async function enqueueIntent(
 }
 
 /** Whether the intent is still pending. Used by CLI commands. */
-export async function isIntentPending(stateDirectory: string, id: string, disk: DiskAccess = realDisk): Promise<boolean> {
+export async function isIntentPending(
+  stateDirectory: string,
+  id: string,
+  disk: DiskAccess = realDisk,
+): Promise<boolean> {
   return disk.size(join(intentsDirectory(stateDirectory), `${id}.json`)).then(
     () => true,
     () => false,

@@ -7,7 +7,7 @@ import type { StatusFile } from '../../model/status/status.ts';
 import { type DiskAccess, realDisk } from './disk.ts';
 import { createStatusReader, readJson } from './status-reader.ts';
 
-/** How long the status file of a deleted cluster is retained (docs/contributing/glossary.md: tombstone). */
+/** How long the status file of a deleted cluster is retained, as a tombstone. */
 export const TOMBSTONE_MS = 24 * 3_600_000;
 
 /**

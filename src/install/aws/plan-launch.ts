@@ -245,7 +245,12 @@ export const agentVersionOf = ({ spec }: ClusterSpec): string | null =>
   /\/releases\/([^/]+)-[0-9a-f]{12}\.tgz$/.exec(spec.aws?.agent?.source ?? '')?.[1] ?? null;
 
 /** @param record the text of the cluster's record, whose spec is the one that the nodes run */
-function assertCompatible({ version }: SkepRelease, installed: string | null, record: string | null, local: ClusterSpec) {
+function assertCompatible(
+  { version }: SkepRelease,
+  installed: string | null,
+  record: string | null,
+  local: ClusterSpec,
+) {
   if (installed !== null && isNewerMinor(versionOfRelease(installed), version))
     throw new CliError(
       `The controller runs skep ${versionOfRelease(installed)}, and skep ${version} cannot use the state that it wrote. Use skep ${minorOf(installed)} or later.`,

@@ -33,10 +33,13 @@ export function watchReleases({ account, cluster, bucket, table, clock }: WatchO
     const agentFault = agent && (await releaseFault(account.bucket(bucket), agent));
     // An installation uploads only the controller's release. If that is intact, the nodes must change to it.
     const source = agent && own && !ownFault && spec?.spec.aws?.agent?.source.replace(agent.key, own.key);
-    const agentCure = source
+    const agentRemediation = source
       ? `replace the nodes, one at a time: ${SKEP.updateAgent(cluster, { source, sha256 })}`
       : SKEP.install(cluster);
-    return [...noticesOf('node', agentFault, agentCure), ...noticesOf('controller', ownFault, SKEP.install(cluster))];
+    return [
+      ...noticesOf('node', agentFault, agentRemediation),
+      ...noticesOf('controller', ownFault, SKEP.install(cluster)),
+    ];
   }
 
   return {

@@ -35,9 +35,9 @@ export interface ControllerRun {
   /** The managers whose copies have registered. A demoted manager is dropped. */
   copies(): readonly string[];
   /** Passes on a record that the controller read or wrote. */
-  noteRecord(record: ClusterRecord): void;
+  rememberRecord(record: ClusterRecord): void;
   /** Call when the swarm responds and no recovery is in progress. */
-  noteRecovered(): void;
+  markRecovered(): void;
   publish(request: PublishRequest): Promise<PublishResult>;
 }
 

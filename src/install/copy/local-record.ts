@@ -10,7 +10,7 @@ export interface LocalRecord {
   get(): ClusterRecord | null;
   /** Why the stored record cannot be parsed. Null if it can. */
   unreadable(): string | null;
-  note(record: ClusterRecord): void;
+  remember(record: ClusterRecord): void;
   refresh(signal: AbortSignal): Promise<void>;
   refreshIfDue(signal: AbortSignal): Promise<void>;
 }
@@ -20,7 +20,7 @@ export function createLocalRecord(swarm: LocalSwarm, link: RaftLink, clock: Cloc
   let unreadable: string | null = null;
   let askedAt = Number.NEGATIVE_INFINITY;
 
-  function note(record: ClusterRecord): void {
+  function remember(record: ClusterRecord): void {
     // Revisions start over in a new swarm, and when a cluster is adopted again.
     const isSameLife = known?.swarmId === record.swarmId && known.firstReadyAt === record.firstReadyAt;
     if (known === null || !isSameLife || compareRecordVersions(record, known) >= 0) known = record;
@@ -31,13 +31,13 @@ export function createLocalRecord(swarm: LocalSwarm, link: RaftLink, clock: Cloc
     const read = await swarm.record(hasQuorum(link.view()), signal);
     if (read.ok) unreadable = null;
     else if (read.problem.kind === 'unreadable') unreadable = describeProblem(read.problem);
-    if (read.ok && read.value) note(read.value);
+    if (read.ok && read.value) remember(read.value);
   }
 
   return {
     get: () => known,
     unreadable: () => unreadable,
-    note,
+    remember,
     refresh,
     async refreshIfDue(signal) {
       const isNewQuorum = askedAt < (link.view().steadySince ?? askedAt);

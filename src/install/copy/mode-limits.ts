@@ -37,7 +37,7 @@ export function declaredFor(
     return { kind: 'document', desired: expand(record.spec, record.source, record.sizes) };
   const invalid = (message: string): Declared => ({
     kind: 'broken',
-    complaints: [{ path: record?.source.path ?? '.', line: 1, column: 1, message }],
+    errors: [{ path: record?.source.path ?? '.', line: 1, column: 1, message }],
   });
   if (listed.kind === 'absent')
     return invalid('the cluster spec is missing, and skep never deletes the swarm that it is installed on');
@@ -47,7 +47,7 @@ export function declaredFor(
 }
 
 /** Removes the steps that the run's mode does not allow. */
-export function limitedPlanner(planner: Planner, run: Pick<ControllerRun, 'mode' | 'noteRecovered'>): Planner {
+export function limitedPlanner(planner: Planner, run: Pick<ControllerRun, 'mode' | 'markRecovered'>): Planner {
   return {
     plan(declared, observed, facts) {
       const mode = run.mode();
@@ -56,7 +56,7 @@ export function limitedPlanner(planner: Planner, run: Pick<ControllerRun, 'mode'
       const plan = planner.plan(declared, observed, { ...facts, term });
       const isRecovering = record?.intents.some(({ kind }) => kind === 'recover') === true;
       if (mode === 'recover' && record && !isRecovering && observed.swarm.ok && observed.swarm.value)
-        run.noteRecovered();
+        run.markRecovered();
       // Without a record the cluster was released, and the plan would create it again.
       const mayAct = record !== null && (mode === 'manage' || (mode === 'recover' && isRecovering));
       return mayAct ? plan : { ...plan, batch: [], ...(plan.mayChangeRoutes && { mayChangeRoutes: false }) };

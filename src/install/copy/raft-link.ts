@@ -35,7 +35,7 @@ const MAX_UPDATE_ATTEMPTS = 5;
 export function createRaftLink(swarm: LocalSwarm, clock: Clock, { callMs }: LeaseTimes): RaftLink {
   let view: RaftView = { state: null, error: null, readAt: null, steadySince: null, leaseSeenAt: clock.monotonic() };
 
-  function note(state: SharedState | null): void {
+  function remember(state: SharedState | null): void {
     const now = clock.monotonic();
     const wasSteady = view.readAt !== null && now - view.readAt < LONG_OUTAGE_MS;
     const isSame = isSameLease(state?.lease ?? null, view.state?.lease ?? null);
@@ -46,12 +46,12 @@ export function createRaftLink(swarm: LocalSwarm, clock: Clock, { callMs }: Leas
   async function read(signal: AbortSignal): Promise<StoredState> {
     try {
       const stored = await withTimeout(clock, RAFT_READ_TIMEOUT_MS, signal, (inner) => swarm.read(inner));
-      note(stored.state);
+      remember(stored.state);
       return {
         state: stored.state,
         async replace(next, outer) {
           const isReplaced = await withTimeout(clock, callMs, outer, (inner) => stored.replace(next, inner));
-          if (isReplaced) note(next);
+          if (isReplaced) remember(next);
           return isReplaced;
         },
       };

@@ -71,11 +71,11 @@ export function createSupervisor(options: SupervisorOptions): Supervisor {
     record: record.get,
     peers: watch.peers,
     copies: () => Object.keys(facts().raft.state?.copies ?? {}),
-    noteRecord(found) {
-      record.note(found);
+    rememberRecord(found) {
+      record.remember(found);
       resignIfRequired();
     },
-    noteRecovered() {
+    markRecovered() {
       if (leading) leading.recoveredAt ??= clock.monotonic();
       resignIfRequired();
     },

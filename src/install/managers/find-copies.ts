@@ -17,7 +17,7 @@ export interface Managers extends ServerAccess {
 }
 
 /** The skep that is installed on one manager. */
-export interface Installation {
+export interface ManagerCopy {
   readonly machine: string;
   /** Null unless the process is running. */
   readonly report: CopyReport | null;
@@ -30,12 +30,12 @@ export interface Installation {
 }
 
 export interface Copies {
-  readonly copies: readonly Installation[];
+  readonly copies: readonly ManagerCopy[];
   /** One line for each server that did not respond. */
   readonly failures: readonly string[];
-  readonly leader: (Installation & { readonly report: CopyReport }) | null;
+  readonly leader: (ManagerCopy & { readonly report: CopyReport }) | null;
   /** The leader, or else the copy whose status is the most current. Null if none was found. */
-  readonly best: Installation | null;
+  readonly best: ManagerCopy | null;
 }
 
 const REPORT_FILE = '_copy.json';
@@ -53,7 +53,7 @@ async function readCopy(
   access: ServerAccess,
   machine: string,
   { clock }: { readonly clock: Clock },
-): Promise<Installation | null> {
+): Promise<ManagerCopy | null> {
   const status = `${access.cluster}.json`;
   const names = [REPORT_FILE, status, '_controller.json', '_source.json'];
   const options = { limitMs: REQUEST_TIMEOUT_MS };
@@ -93,7 +93,7 @@ export async function findCopies(
 ): Promise<Copies> {
   const found = new AbortController();
   const access = { ...managers, signal: AbortSignal.any([managers.signal, found.signal]) };
-  const copies: Installation[] = [];
+  const copies: ManagerCopy[] = [];
   const failures: string[] = [];
   const asked = new Set<string>();
 
@@ -118,8 +118,8 @@ export async function findCopies(
   const inPool = managers.machines.filter(({ pool }) => pool === MANAGERS);
   await Promise.all((inPool.length > 0 ? inPool : managers.machines).map(({ name }) => ask(name)));
 
-  const rank = ({ report }: Installation): number => ROLE_ORDER.indexOf(report?.role);
-  const termOf = ({ report }: Installation): number => report?.term ?? 0;
+  const rank = ({ report }: ManagerCopy): number => ROLE_ORDER.indexOf(report?.role);
+  const termOf = ({ report }: ManagerCopy): number => report?.term ?? 0;
   copies.sort((a, b) => rank(a) - rank(b) || termOf(b) - termOf(a) || (a.machine < b.machine ? -1 : 1));
   const [best = null] = copies;
   const leader = best?.report?.role === 'leader' ? { ...best, report: best.report } : null;

@@ -1,6 +1,6 @@
 import { parseJson } from '../../base/parse-json.ts';
 import type { Files } from '../../model/installed/file-set.ts';
-import { knownHostsOf, PUSHED_PATHS, type SshRoute, routesSchema, sshConfigOf } from '../../model/installed/routes.ts';
+import { knownHostsOf, PUSHED_PATHS, routesSchema, type SshRoute, sshConfigOf } from '../../model/installed/routes.ts';
 import { decodeFile, encodeFile } from '../../spec-files/delivery/cluster-files.ts';
 
 /** How the routes from the managers to the servers are stored in a file set. */

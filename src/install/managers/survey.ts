@@ -2,7 +2,7 @@ import { CliError } from '../../base/exit.ts';
 import { parseJson } from '../../base/parse-json.ts';
 import type { HostEntry } from '../../model/cluster-spec/hosts-schema.ts';
 import { type InstalledConfig, installedConfigSchema } from '../../model/installed/layout.ts';
-import { type SshRoute, routeSchema } from '../../model/installed/routes.ts';
+import { routeSchema, type SshRoute } from '../../model/installed/routes.ts';
 import { failuresOf, runOnServer, type ScriptOutput, type ServerAccess } from './server-scripts.ts';
 
 /** What survey.sh found on a server. */

@@ -13,7 +13,7 @@ import { setUpCopy, uploadRelease } from './add-copies.ts';
 import { missingPrerequisites, type Needs } from './prerequisites.ts';
 import type { SkepRelease } from './release-source.ts';
 import { failuresOf, runOnServer, type ServerAccess } from './server-scripts.ts';
-import { type ServerFacts, type ManagerSurvey, surveyServers } from './survey.ts';
+import { type ManagerSurvey, type ServerFacts, surveyServers } from './survey.ts';
 
 /** The leader's work: a copy of skep on every manager and on no other server, and only their keys authorized. */
 

@@ -11,7 +11,7 @@ import {
   isProjectPath,
 } from '../../spec-files/delivery/cluster-files.ts';
 import type { LocatedSpec } from '../../spec-files/spec-files.ts';
-import type { Installation } from './find-copies.ts';
+import type { ManagerCopy } from './find-copies.ts';
 import { routesIn } from './routes.ts';
 import { runOnServer, type ServerAccess } from './server-scripts.ts';
 
@@ -26,7 +26,7 @@ const LEASE_RECREATION_MS = 3_000;
 export function serversOutsideSpec(
   declared: readonly string[],
   fileSet: FileSet | null,
-  copies: readonly Pick<Installation, 'report'>[],
+  copies: readonly Pick<ManagerCopy, 'report'>[],
 ): { readonly inUse: readonly string[]; readonly removed: readonly string[] } {
   const routes = routesIn(fileSet?.pushed?.files ?? {});
   const registered = copies.flatMap(({ report }) => report?.copies.map(({ machine }) => machine) ?? []);

@@ -126,7 +126,11 @@ async function waitForLeader(managers: Managers, context: UpgradeContext) {
 }
 
 /** Returns one line per manager, with the release that it runs afterwards. */
-async function rollBack(managers: Managers, targets: readonly UpgradeTarget[], WRITER: string): Promise<readonly string[]> {
+async function rollBack(
+  managers: Managers,
+  targets: readonly UpgradeTarget[],
+  WRITER: string,
+): Promise<readonly string[]> {
   const lines: string[] = [];
   const failures = await failuresOf(targets, async ({ server: { name }, release }) => {
     const current = (await runOnServer(managers, name, 'roll-back', { RELEASE: release.id, WRITER })).value('current');

@@ -1,5 +1,5 @@
 import { badInput } from '../../base/exit.ts';
-import type { RegionClient, ApiStack, ApiStackResource } from './region.ts';
+import type { ApiStack, ApiStackResource, RegionClient } from './region.ts';
 
 export async function listStacks({ call }: RegionClient): Promise<readonly ApiStack[]> {
   const stacks: ApiStack[] = [];

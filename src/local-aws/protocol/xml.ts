@@ -1,4 +1,4 @@
-import type { ResponseValue, OutputMap } from './service.ts';
+import type { OutputMap, ResponseValue } from './service.ts';
 
 /** @param entry the element name that the service uses for list entries */
 export function toXml(map: OutputMap, entry: 'member' | 'item'): string {

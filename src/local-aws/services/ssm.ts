@@ -3,7 +3,7 @@ import type { Clock } from '../../base/clock.ts';
 import { ok } from '../../base/result.ts';
 import { sha256 } from '../../model/hash.ts';
 import { readInput } from '../protocol/read-input.ts';
-import { type AwsCaller, type OutputMap, type AwsService, ServiceError } from '../protocol/service.ts';
+import { type AwsCaller, type AwsService, type OutputMap, ServiceError } from '../protocol/service.ts';
 import type { Collection, Store } from '../store.ts';
 import type { ResourceHandler, ResourceHandlers } from '../template/handler.ts';
 import { textAt } from '../template/json.ts';

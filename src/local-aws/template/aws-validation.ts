@@ -17,7 +17,10 @@ const PARAMETER_TYPE = new RegExp(
 const TEMPLATE_QUOTAS = { Parameters: 200, Mappings: 200, Resources: 500, Outputs: 200 } as const;
 
 /** Errors for which AWS would reject a template, even though the emulator could run it. */
-export function awsValidationErrors(template: ParsedTemplate, resources: readonly ResourceDefinition[]): readonly string[] {
+export function awsValidationErrors(
+  template: ParsedTemplate,
+  resources: readonly ResourceDefinition[],
+): readonly string[] {
   const { Parameters = {} } = template;
   const sizes = Object.entries(TEMPLATE_QUOTAS).map(([part, limit]) => {
     const size = Object.keys(template[part as keyof typeof TEMPLATE_QUOTAS] ?? {}).length;

@@ -1,9 +1,12 @@
 import { isSameJson } from '../../model/same-json.ts';
-import { evaluate, type EvaluationScope } from './evaluate.ts';
+import { type EvaluationScope, evaluate } from './evaluate.ts';
 import { isMap, type Json, type JsonMap, listAt, ownProperty } from './json.ts';
 
 /** Evaluates all conditions of a template. Conditions can reference parameters and mappings, but not resources. */
-export function evaluateConditions(definitions: JsonMap, scope: Omit<EvaluationScope, 'isMet' | 'resources'>): EvaluationScope['isMet'] {
+export function evaluateConditions(
+  definitions: JsonMap,
+  scope: Omit<EvaluationScope, 'isMet' | 'resources'>,
+): EvaluationScope['isMet'] {
   /** Null while a condition is being evaluated, to detect cycles. */
   const results = new Map<string, boolean | null>();
 

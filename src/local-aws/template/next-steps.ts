@@ -1,8 +1,8 @@
 import { isSameJson } from '../../model/same-json.ts';
-import { evaluate, type EvaluationScope } from './evaluate.ts';
+import { type EvaluationScope, evaluate } from './evaluate.ts';
 import type { JsonMap } from './json.ts';
 import type { ResourceDefinition } from './resolved-template.ts';
-import { type AppliedDefinition, expectedValues, type Stack, type StackResource, type ResourceStep } from './stack.ts';
+import { type AppliedDefinition, expectedValues, type ResourceStep, type Stack, type StackResource } from './stack.ts';
 import { keyOf, requiresReplacement, typeOf } from './types.ts';
 
 interface NextSteps {
@@ -79,7 +79,10 @@ const mergeDependencies = (previous: StackResource, needs: readonly string[]): r
 ];
 
 /** Resources that are no longer desired are deleted last, each after its dependents. */
-function cleanupSteps({ resources, operation }: Stack, settled: ReadonlyMap<string, StackResource>): readonly ResourceStep[] {
+function cleanupSteps(
+  { resources, operation }: Stack,
+  settled: ReadonlyMap<string, StackResource>,
+): readonly ResourceStep[] {
   const merged = resources.map((existing) => {
     const current = settled.get(existing.name);
     return current?.key === existing.key ? current : existing;
@@ -112,7 +115,10 @@ function evaluateDefinition(
 }
 
 /** Only resource references remain unevaluated in a resolved template. */
-export const scopeOf = (settled: ReadonlyMap<string, StackResource>, reportError: EvaluationScope['reportError']): EvaluationScope => ({
+export const scopeOf = (
+  settled: ReadonlyMap<string, StackResource>,
+  reportError: EvaluationScope['reportError'],
+): EvaluationScope => ({
   values: new Map(),
   mappings: {},
   exports: new Map(),

@@ -6,9 +6,9 @@ import { nextSteps } from './next-steps.ts';
 import {
   type AppliedDefinition,
   expectedValues,
+  type ResourceStep,
   type Stack,
   type StackResource,
-  type ResourceStep,
   withNextPhase,
   withStepFinished,
   withStepStarted,
@@ -93,7 +93,10 @@ export function previewChanges(initial: Stack): Preview | string {
 }
 
 /** A best guess for the resources whose changes could not be predicted. */
-function guessRemainingChanges({ desired, resources }: Stack, predicted: readonly PreviewedChange[]): readonly PreviewedChange[] {
+function guessRemainingChanges(
+  { desired, resources }: Stack,
+  predicted: readonly PreviewedChange[],
+): readonly PreviewedChange[] {
   const remaining = (desired?.resources ?? []).filter(({ name }) => !predicted.some((change) => change.name === name));
   const surplus = resources.filter(({ name }) => !desired?.resources.some((resource) => resource.name === name));
   return [

@@ -2,14 +2,14 @@ import { emptyValuesIn, MAX_BODY_BYTES } from '../../model/cloudformation/templa
 import { awsValidationErrors } from './aws-validation.ts';
 import { type Bundle, isSupported, missingTemplateMessage, NESTED_STACK_TYPE, nestedIn } from './bundle.ts';
 import { evaluateConditions } from './conditions.ts';
-import { evaluate, resourcesIn, type EvaluationScope } from './evaluate.ts';
+import { type EvaluationScope, evaluate, resourcesIn } from './evaluate.ts';
 import { staticAddressWarning } from './fixed-addresses.ts';
 import { type Json, type JsonMap, ownProperty } from './json.ts';
 import { bindParameters } from './parameters.ts';
-import type { TemplateOutput, ResolvedTemplate, ResourceDefinition } from './resolved-template.ts';
+import type { ResolvedTemplate, ResourceDefinition, TemplateOutput } from './resolved-template.ts';
 import { FUNCTION, type StackContext } from './resource-type.ts';
 import { closedSwarmPorts } from './swarm-ports.ts';
-import { DELETION_POLICIES, parseTemplateStructure, type ParsedTemplate } from './template-schema.ts';
+import { DELETION_POLICIES, type ParsedTemplate, parseTemplateStructure } from './template-schema.ts';
 import { typeOf } from './types.ts';
 import { unknownPolicyWarning } from './unknown-policies.ts';
 
@@ -75,7 +75,11 @@ export function resolveTemplate(text: string, options: ResolveOptions): Resoluti
   const isEnabled = ({ Condition }: { readonly Condition?: string | undefined }): boolean =>
     Condition === undefined || isMet(Condition);
   const enabledResources = Object.entries(Resources).filter(([, resource]) => isEnabled(resource));
-  const scope: EvaluationScope = { ...baseScope, isMet, resources: new Map(enabledResources.map(([name]) => [name, null])) };
+  const scope: EvaluationScope = {
+    ...baseScope,
+    isMet,
+    resources: new Map(enabledResources.map(([name]) => [name, null])),
+  };
   reportUnsupportedTypes(enabledResources, isMade, reportError);
 
   const definitions = enabledResources.map(([name, resource]) => {

@@ -4,8 +4,8 @@ import { nextSteps } from './next-steps.ts';
 import {
   type HandlerResult,
   hasPhaseFailed,
-  type Stack,
   type ResourceStep,
+  type Stack,
   withNextPhase,
   withOperationFailure,
   withStepFinished,

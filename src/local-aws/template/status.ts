@@ -1,6 +1,6 @@
 import type { Result } from '../../base/result.ts';
 import { nextSteps } from './next-steps.ts';
-import { type HandlerResult, hasPhaseFailed, type Stack, type ResourceStep } from './stack.ts';
+import { type HandlerResult, hasPhaseFailed, type ResourceStep, type Stack } from './stack.ts';
 
 const STATUS_VERBS = { create: 'CREATE', update: 'UPDATE', delete: 'DELETE', retain: 'DELETE' } as const;
 

@@ -1,4 +1,4 @@
-import { parseTemplateStructure, type ParsedTemplate } from './template-schema.ts';
+import { type ParsedTemplate, parseTemplateStructure } from './template-schema.ts';
 
 interface ParameterSummary {
   readonly name: string;

@@ -3,7 +3,7 @@ import { tmpdir } from 'node:os';
 import { basename, join } from 'node:path';
 import { OWN_ROOT, OWN_TARGET, releaseInDirectory } from '../../install/managers/release-source.ts';
 import { routesIn } from '../../install/managers/routes.ts';
-import { type SyncOptions, type CopySyncResult, syncCopies } from '../../install/managers/sync-copies.ts';
+import { type CopySyncResult, type SyncOptions, syncCopies } from '../../install/managers/sync-copies.ts';
 import { destinationText } from '../../model/cluster-spec/ssh-destination.ts';
 import { SKEP } from '../../model/commands.ts';
 import { filesOf } from '../../model/installed/file-set.ts';

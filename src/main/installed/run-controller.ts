@@ -160,12 +160,12 @@ export async function runController(run: ControllerRun, deps: ControllerRunDeps)
               notices: await notices(),
               controllers: controllerRoles(run, config.machine),
               declared: async (read) => declaredFor(run, await context.declared(read), read),
-              noteFound(found) {
-                if (found) run.noteRecord(found);
-                context.noteFound?.(found);
+              onRecordRead(found) {
+                if (found) run.rememberRecord(found);
+                context.onRecordRead?.(found);
               },
               onRecordResult(left) {
-                if (left) run.noteRecord(left);
+                if (left) run.rememberRecord(left);
                 context.onRecordResult(left);
               },
             } satisfies Parameters<typeof parts.reconcile>[1];

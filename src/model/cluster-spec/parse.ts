@@ -16,12 +16,12 @@ import { warningsOf } from './warnings.ts';
 export interface ParsedFile {
   readonly documents: readonly ParsedDocument[];
   /** File-level errors: size, encoding or nesting. If there are any, there are no documents. */
-  readonly complaints: readonly SpecValidationError[];
+  readonly errors: readonly SpecValidationError[];
   /** Names that occur in the file without declaring a cluster: in comments, or as the names of other resources. */
   readonly mentions?: readonly string[];
 }
 
-/** A document is valid if `spec` is set and `complaints` is empty. */
+/** A document is valid if `spec` is set and `errors` is empty. */
 export interface ParsedDocument {
   /**
    * May be known even if the rest is invalid. Null if the name is unreadable or invalid, or the document is not a
@@ -37,7 +37,7 @@ export interface ParsedDocument {
   readonly line: number;
   readonly spec: ClusterSpec | null;
   /** In file order. */
-  readonly complaints: readonly SpecValidationError[];
+  readonly errors: readonly SpecValidationError[];
   readonly warnings: readonly string[];
 }
 
@@ -67,12 +67,12 @@ const isStackFile = (path: string, text: string): boolean =>
  */
 export function parseFile(path: string, content: string | Uint8Array): ParsedFile {
   const checked: Text = typeof content === 'string' ? checkText(path, content) : bytesToText(path, content);
-  if (!checked.ok) return { documents: [], complaints: [checked.complaint] };
-  if (isStackFile(path, checked.text)) return { documents: [], complaints: [] };
+  if (!checked.ok) return { documents: [], errors: [checked.error] };
+  if (isStackFile(path, checked.text)) return { documents: [], errors: [] };
   const { documents, lines, tooDeepAt } = compose(checked.text);
   if (tooDeepAt !== null) {
     const message = `nested too deeply (allowed: ${MAX_DEPTH} levels)`;
-    return { documents: [], complaints: [validationErrorAt(path, lines, tooDeepAt, message)] };
+    return { documents: [], errors: [validationErrorAt(path, lines, tooDeepAt, message)] };
   }
   const parsed = documents
     .filter((document) => !isEmpty(document))
@@ -80,7 +80,7 @@ export function parseFile(path: string, content: string | Uint8Array): ParsedFil
   const mentions = [...new Set([...namesInComments(checked.text), ...parsed.flatMap(({ mention }) => mention ?? [])])];
   return {
     documents: parsed.map(({ mention: _, ...document }) => document),
-    complaints: [],
+    errors: [],
     ...(mentions.length > 0 && { mentions }),
   };
 }
@@ -131,7 +131,7 @@ function parseDocument(
     ...(isOther ? { kind: 'other', ...(name && { mention: name }) } : isUnsure && { kind: 'unsure' }),
     line: lines.linePos(root.offset).line,
     spec: isValid ? checked.data : null,
-    complaints: toValidationErrors(path, lines, artifact === null ? reported : [artifact]),
+    errors: toValidationErrors(path, lines, artifact === null ? reported : [artifact]),
     warnings: isValid ? warningsOf(checked.data) : [],
   };
 }

@@ -23,7 +23,9 @@ export interface ObservedSource {
  * `own`: it may be moved and replaced. `shared`: other nodes may mount it too, so it is never moved, and replaced only
  * while all its users are stopped. `system`: it belongs to the node, and is never moved or replaced.
  */
-export type SourceAdmission = { readonly kind: 'own' } | { readonly kind: 'shared' | 'system'; readonly reason: string };
+export type SourceAdmission =
+  | { readonly kind: 'own' }
+  | { readonly kind: 'shared' | 'system'; readonly reason: string };
 
 const below = (parent: string, names: string): readonly string[] => names.split(' ').map((name) => `${parent}/${name}`);
 

@@ -1,4 +1,4 @@
-import { type VolumeCopy, copiesUsedBy, type Disk, isBind } from './volumes.ts';
+import { copiesUsedBy, type Disk, isBind, type VolumeCopy } from './volumes.ts';
 
 /** The disk on which a pinned or backed-up service last ran with its data. A view of its copies. */
 export interface DataDisk extends Disk {
@@ -14,7 +14,10 @@ export interface DataDisk extends Disk {
 }
 
 /** Undefined if the service is neither pinned nor backed up, or has data on several nodes. */
-export function dataDiskOf(service: Parameters<typeof copiesUsedBy>[0], copies: readonly VolumeCopy[]): DataDisk | undefined {
+export function dataDiskOf(
+  service: Parameters<typeof copiesUsedBy>[0],
+  copies: readonly VolumeCopy[],
+): DataDisk | undefined {
   const own = copiesUsedBy(service, copies).filter(
     ({ isPinned, isScratch, backup, mark }) => mark ?? backup ?? (isPinned && !isScratch),
   );

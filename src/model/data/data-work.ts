@@ -233,7 +233,7 @@ export interface DataHelper {
   /** Null while still running. */
   readonly result: DataResult | null;
   /** The error that the container is currently retrying, if it reports one. */
-  readonly trouble?: string;
+  readonly lastError?: string;
   /** The current activity, such as `loading the dump`, if reported. */
   readonly progress?: string;
 }
@@ -250,7 +250,11 @@ export interface SnapshotListing {
 export interface ObservedListing {
   readonly isRunning: boolean;
   /** The last completed one, with the time at which it ended and the machine that ran it. */
-  readonly last?: { readonly at: number; readonly machine: MachineId; readonly result: Result<SnapshotListing, string> };
+  readonly last?: {
+    readonly at: number;
+    readonly machine: MachineId;
+    readonly result: Result<SnapshotListing, string>;
+  };
   /** How many listings in a row have failed. */
   readonly failures?: number;
 }
@@ -263,6 +267,6 @@ export interface ObservedData {
   /** Null if there is no container, or no work on the record. */
   readonly helper: Result<DataHelper | null, Problem>;
   /** Why the repository's credentials cannot be read. Null if they can, or are not needed now. */
-  readonly trouble: string | null;
+  readonly repositoryError: string | null;
   readonly listing?: ObservedListing;
 }

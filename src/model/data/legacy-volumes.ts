@@ -5,7 +5,6 @@ import type { ServiceView } from '../swarm/swarm-view.ts';
 import { dataDiskOf } from './data-disks.ts';
 import { userOf } from './data-users.ts';
 import {
-  type VolumeCopy,
   type DataRecord,
   type Disk,
   isBind,
@@ -13,6 +12,7 @@ import {
   isTemplate,
   nodesOfCopies,
   unpackCopies,
+  type VolumeCopy,
 } from './volumes.ts';
 
 /** The fields in which skep 0.7 recorded where data is, by service. They are imported, and written for as long as it may lead. */

@@ -1,7 +1,7 @@
 import type { NodeId } from '../ids.ts';
 import { hasSharedBinds, type LocalDataItem } from '../swarm/local-data-item.ts';
 import type { ServiceView, SwarmView } from '../swarm/swarm-view.ts';
-import { type VolumeCopy, copiesUsedBy, isBind, nodesOfCopies } from './volumes.ts';
+import { copiesUsedBy, isBind, nodesOfCopies, type VolumeCopy } from './volumes.ts';
 
 /** Host names of the nodes that run a task of the service, sorted. */
 export function nodesRunning({ id }: Pick<ServiceView, 'id'>, { tasks, members }: SwarmView): readonly string[] {

@@ -56,7 +56,7 @@ const copySchema = z.object({
   isUnplaced: flag,
   backup: optional(z.enum(BACKUP_METHODS)),
   database: optional(databaseSchema),
-  /** See the table at `Copy`. */
+  /** See the table at `VolumeCopy`. */
   mark: optional(z.enum(['lost', 'superseded', 'emptied', 'abandoned'])),
   /** The keys of the confirmed findings about this copy, until the change has happened or is reverted. */
   allowed: optional(z.array(z.string())),

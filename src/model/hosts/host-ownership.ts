@@ -178,5 +178,5 @@ export function classifyHosts(observed: ObservedHosts): ClassifiedHosts {
       refused.push({ id, why: reason, ...(isUnmanagedSwarm && host.swarm && { unkept: host.swarm }) });
     return [];
   });
-  return { owned, strangers: unmanaged, refused };
+  return { owned, unmanaged: unmanaged, refused };
 }

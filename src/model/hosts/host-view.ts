@@ -13,19 +13,19 @@ import {
 import type { UnreachableCause } from './unreachable-cause.ts';
 
 /** Details that skep queries only on hosts that belong to the cluster. */
-export type HostDetails = Pick<Machine, 'things' | 'stale' | 'signs' | 'skippedChecks' | 'restart' | 'disk'>;
+export type HostDetails = Pick<Machine, 'localData' | 'stale' | 'signs' | 'skippedChecks' | 'restart' | 'disk'>;
 
 export interface ClassifiedHosts {
   readonly owned: readonly { readonly host: ObservedHost; readonly machine: Machine }[];
   /** Hosts in the spec that no pool can use. */
   readonly refused: readonly RefusedMachine[];
-  readonly strangers: readonly UnmanagedResource[];
+  readonly unmanaged: readonly UnmanagedResource[];
 }
 
 /** @param details the details of the hosts that belong to the cluster */
 export function viewHosts(
   observed: ObservedHosts,
-  { owned, strangers, refused }: ClassifiedHosts,
+  { owned, unmanaged, refused }: ClassifiedHosts,
   details: ReadonlyMap<MachineId, HostDetails>,
 ): InfrastructureView {
   const excluded = observed.hosts
@@ -37,7 +37,7 @@ export function viewHosts(
     machines: all.sort((a, b) => (a.id < b.id ? -1 : 1)),
     // Hosts have no shared infrastructure.
     shared: { state: 'ready', differences: [], forwardTo: null, leftovers: 0, images: {} },
-    strangers,
+    unmanaged,
     ...(excluded.length > 0 && { benched: excluded }),
     ...(refused.length > 0 && { refused }),
   };

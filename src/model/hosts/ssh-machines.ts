@@ -60,7 +60,7 @@ export interface SshMachines {
   exclude(cluster: ClusterName, machine: MachineId, timestamp: number): void;
   /** Records the current node IDs of the cluster's machines. */
   recordNodeIds(cluster: ClusterName, machines: readonly Pick<Machine, 'id' | 'engine'>[]): void;
-  /** Notes the retry requests among the record's intents. A retry of `nodes` clears the exclusions from before it. */
+  /** Records the retry requests among the record's intents. A retry of `nodes` clears the exclusions from before it. */
   applyRetries(cluster: ClusterName, intents: readonly RetryIntent[]): void;
   /** When an operator last asked to retry this subject, in ms since the epoch. 0 if never. */
   retriedAt(cluster: ClusterName, subject: RetrySubject): number;

@@ -20,7 +20,7 @@ export interface SwarmInspection {
   /** One entry for each ready member. */
   readonly servers: readonly CheckedServer[];
   /** The contents of each node's disk. Null or omitted if unknown. */
-  readonly things?: ReadonlyMap<NodeId, readonly LocalDataItem[] | null>;
+  readonly localData?: ReadonlyMap<NodeId, readonly LocalDataItem[] | null>;
 }
 
 export interface CheckedServer {

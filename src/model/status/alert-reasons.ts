@@ -13,7 +13,7 @@ interface AlertReason {
 }
 
 /**
- * The reasons of troubles besides holds and the phase. Do not add any: they would change the results of `skep wait`,
+ * The reasons that are listed besides holds and the phase. Do not add any: they would change the results of `skep wait`,
  * and the rule `SkepHeld` that skep 0.7.0 shipped fires for every reason that it does not know.
  */
 const RELEASED_REASONS: readonly string[] = [
@@ -30,8 +30,8 @@ const RELEASED_REASONS: readonly string[] = [
   'ControllerTask',
 ];
 
-/** How long a trouble must last before `skep wait --well-for` fails, in ms. */
-export const troubleDelayMs = (reason: string): number => delayOfPolicy(catalogRowOf(reason).alert);
+/** How long a problem must last before `skep wait --well-for` fails, in ms. */
+export const alertDelayOf = (reason: string): number => delayOfPolicy(catalogRowOf(reason).alert);
 
 /** A simulated cluster has no real stacks, backups or servers, so only the problems of its nodes, tasks and receivers count. */
 export const appliesTo = (
@@ -42,17 +42,17 @@ export const appliesTo = (
 
 /**
  * The view behind `skep_cluster_trouble` and `skep wait --well-for`: one problem for each reason, in the order of
- * `RANKS`. A healthy rollout, a pause and a closed maintenance window are not troubles.
+ * `RANKS`. A healthy rollout, a pause and a closed maintenance window are not listed.
  */
-export function troublesOf(status: ClusterStatus, problems = problemsOf(status)): readonly AlertReason[] {
-  const troubles = new Map<string, string>();
+export function alertReasonsOf(status: ClusterStatus, problems = problemsOf(status)): readonly AlertReason[] {
+  const reasons = new Map<string, string>();
   for (const problem of [...problems].sort((a, b) => rankOf(a) - rankOf(b))) {
     const { reason, text } = notificationOf(problem);
-    const isTrouble = problem.source === 'hold' || problem.source === 'cluster' || RELEASED_REASONS.includes(reason);
-    if (isTrouble && alertPolicyOf(problem) !== 'never' && appliesTo(status, problem) && !troubles.has(reason))
-      troubles.set(reason, text);
+    const isListed = problem.source === 'hold' || problem.source === 'cluster' || RELEASED_REASONS.includes(reason);
+    if (isListed && alertPolicyOf(problem) !== 'never' && appliesTo(status, problem) && !reasons.has(reason))
+      reasons.set(reason, text);
   }
-  return [...troubles].map(([reason, because]) => ({ reason, because }));
+  return [...reasons].map(([reason, because]) => ({ reason, because }));
 }
 
 const RANKS: Partial<Record<ClusterProblem['source'], number>> = { network: 1, hold: 2, cluster: 3, stack: 4 };

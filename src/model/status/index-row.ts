@@ -1,5 +1,5 @@
 import { problemsOf } from '../problems/collect.ts';
-import { troublesOf } from './alert-reasons.ts';
+import { alertReasonsOf } from './alert-reasons.ts';
 import { countReadyNodes } from './count-ready-nodes.ts';
 import type { IndexFile } from './fleet-status.ts';
 import { headlineProblemOf } from './health.ts';
@@ -40,7 +40,7 @@ export function indexRowOf({ metadata: { name }, status }: StatusFile): IndexFil
     outdated: status.pools.reduce((sum, pool) => sum + pool.outdated, 0),
     margin: status.managers?.margin ?? null,
     troubles: [
-      ...troublesOf(
+      ...alertReasonsOf(
         status,
         all.filter(({ isMuted }) => !isMuted),
       ),

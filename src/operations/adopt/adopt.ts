@@ -18,7 +18,7 @@ import { printable } from '../../report/printable.ts';
 import { isBookkeepingStep } from '../../report/shown-forecast.ts';
 import { isAlive, readController } from '../../report/status-files.ts';
 import { plural } from '../../report/words.ts';
-import { type SpecEdit, changeText } from '../../spec-files/change-spec.ts';
+import { changeText, type SpecEdit } from '../../spec-files/change-spec.ts';
 import { adoptionBlockersOf, describeSwarm } from '../../spec-files/describe-swarm.ts';
 import { checkSpec, saveSpec } from '../../spec-files/save-spec.ts';
 import { describeSpecLocation, readSpecDirectory, specsNamed } from '../../spec-files/spec-files.ts';

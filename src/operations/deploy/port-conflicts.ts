@@ -33,7 +33,7 @@ export async function assertPortsFree(plan: DeployPlan, caller: Caller): Promise
       .filter(({ labels }) => !isReplaced(labels[STACK_LABEL]))
       .flatMap(({ name, ports = [], hostPorts }) => portsOf(name, ports, hostPorts)),
   ];
-  const planned: ObservedStack = { name: stack.name, desired: ok(rendered.desired), doing: null, last: null };
+  const planned: ObservedStack = { name: stack.name, desired: ok(rendered.desired), inProgress: null, last: null };
   const routeConflicts = withoutRouteConflicts(spec, [planned, ...(startsProxy ? others : [])]);
   const published = (observedServices(status) ?? [])
     .filter(({ labels }) => labels[STACK_LABEL] === stack.name)

@@ -18,7 +18,7 @@ export const PRIVATE_MANIFEST = '.skep-copied.private.json';
 /** Has the new files until they are moved into place. Its own `.gitignore` hides what a killed run leaves there. */
 const STAGING = '.skep-staging';
 const PRIVATE = 'private';
-/** Starts the manifest's keys for the fields of `Origin`. skep 0.8 skips them as paths outside the copy. */
+/** Starts the manifest's keys for the fields of `ProjectOrigin`. skep 0.8 skips them as paths outside the copy. */
 const ORIGIN = '/';
 
 /** Path → the digest of the content that skep wrote. */
@@ -43,7 +43,9 @@ export interface CopyPlan {
   readonly privatePaths: readonly string[];
 }
 
-export async function readManifest(copy: string): Promise<{ readonly manifest: Manifest; readonly origin: ProjectOrigin }> {
+export async function readManifest(
+  copy: string,
+): Promise<{ readonly manifest: Manifest; readonly origin: ProjectOrigin }> {
   async function entriesOf(name: string) {
     const text = await readFile(join(copy, name), 'utf8').catch(() => '');
     return Object.entries(parseJson(z.record(z.string(), z.string()), text) ?? {});
@@ -86,7 +88,11 @@ export function entriesAfterCopy(
   };
 }
 
-export async function planCopy(files: readonly CopiedFile[], previous: Manifest, origin: ProjectOrigin): Promise<CopyPlan> {
+export async function planCopy(
+  files: readonly CopiedFile[],
+  previous: Manifest,
+  origin: ProjectOrigin,
+): Promise<CopyPlan> {
   const [write, remove, edited] = [[] as CopiedFile[], [] as string[], [] as string[]];
   const manifest = new Map<string, string>();
   const seen = new Map<string, Buffer | null>();

@@ -41,7 +41,10 @@ export function checkTestNode(result: NodeTestResult, { cluster, local }: LocalC
  * An error for a declared cluster, because the engine would reject its nodes. Only a warning for the demo, which skep
  * generates with working settings.
  */
-function unprivilegedOnlyFinding(extraSettings: Readonly<Record<string, unknown>>, cluster: string | null): DoctorFinding {
+function unprivilegedOnlyFinding(
+  extraSettings: Readonly<Record<string, unknown>>,
+  cluster: string | null,
+): DoctorFinding {
   const message = 'a node runs only in unprivileged mode';
   const fields = Object.entries(extraSettings).map(([field, value]) => `${field}: ${formatYamlValue(value)}`);
   const remediation = `set in spec.local: {${fields.join(', ')}}`;

@@ -97,7 +97,9 @@ async function collectSwarmInspection(
     return { node, ssh: '', error: null, signs: null, network };
   });
   const localData = new Map(
-    machines.flatMap(({ engine, things: items }) => (engine?.nodeId && items ? [[engine.nodeId, items] as const] : [])),
+    machines.flatMap(({ engine, localData: items }) =>
+      engine?.nodeId && items ? [[engine.nodeId, items] as const] : [],
+    ),
   );
   const view = withDisplacements(swarm.value, recordedCopies(storedRecord, swarm.value.services));
   return ok({
@@ -108,6 +110,6 @@ async function collectSwarmInspection(
     faults,
     ports: networkReport?.ports ?? [],
     servers,
-    things: localData,
+    localData,
   });
 }

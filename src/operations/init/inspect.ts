@@ -52,8 +52,8 @@ async function findCluster(
   const all = allLocatedSpecs(files);
   // After a syntax error, a document may have no name, and its cluster would look new.
   const broken = files.find(
-    ({ complaints, documents, text }) =>
-      complaints.length > 0 || (text.includes('ClusterSpec') && documents.some(({ kind }) => kind === 'unsure')),
+    ({ errors, documents, text }) =>
+      errors.length > 0 || (text.includes('ClusterSpec') && documents.some(({ kind }) => kind === 'unsure')),
   );
   if (broken) throw badInput(`${broken.shown} has errors: ${SKEP.validate(broken.path)}`);
   const names = all.flatMap(({ document: { name, spec } }) =>

@@ -4,7 +4,7 @@ import { type ClusterName, MANAGERS, type MachineId } from '../../model/ids.ts';
 import type { Paths } from '../../model/paths.ts';
 import type { Provider } from '../../providers/provider.ts';
 import type { ClusterRef } from '../../providers/refs.ts';
-import { appendTo, type SpecEdit, changeText } from '../../spec-files/change-spec.ts';
+import { appendTo, changeText, type SpecEdit } from '../../spec-files/change-spec.ts';
 import { findClusterSpec } from '../../spec-files/find-spec.ts';
 import { checkSpec, saveSpec } from '../../spec-files/save-spec.ts';
 import { adopt } from '../adopt/adopt.ts';

@@ -41,7 +41,7 @@ export interface PlanOptions {
 
 export interface CollectedPlans {
   readonly plans: readonly Planned[];
-  readonly complaints: readonly SpecValidationError[];
+  readonly errors: readonly SpecValidationError[];
 }
 
 /** Plans all requested clusters. Read-only. */
@@ -74,7 +74,7 @@ export async function collectPlans(options: PlanOptions, paths: Paths, deps: Pre
       const plan = await planOne(subject, source, options, deps);
       if (plan !== null) plans.push(plan);
     }
-    return { plans, complaints: errors };
+    return { plans, errors: errors };
   } finally {
     await source.close();
   }

@@ -46,7 +46,7 @@ export function emptyObservation(cluster: ClusterName, now: number): Observed {
     cluster,
     now,
     record: { ok: true, value: null },
-    infrastructure: { ok: true, value: { machines: [], shared, strangers: [] } },
+    infrastructure: { ok: true, value: { machines: [], shared, unmanaged: [] } },
     swarm: { ok: true, value: null },
   };
 }

@@ -8,11 +8,11 @@ import { evaluateHealth, type ServiceHealth } from '../../model/service/health.t
 import { idleCauseOf } from '../../model/service/idle-cause.ts';
 import {
   hasExited,
+  type InspectedMount,
+  type InspectedPort,
   isServing,
   newestFirst,
-  type InspectedPort,
   type ServiceInspection,
-  type InspectedMount,
   type TaskDetail,
   type TaskUsage,
   type UpdateState,

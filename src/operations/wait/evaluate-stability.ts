@@ -1,4 +1,4 @@
-import { troubleDelayMs, troublesOf } from '../../model/status/alert-reasons.ts';
+import { alertDelayOf, alertReasonsOf } from '../../model/status/alert-reasons.ts';
 import { crashLoopsOf } from '../../model/status/health.ts';
 import type { StatusFile } from '../../model/status/status.ts';
 import { evaluateWait, failed, type WaitResult, type WaitTarget, waiting } from './evaluate-wait.ts';
@@ -37,7 +37,7 @@ export function evaluateStability(
   target: WaitTarget,
   wellForMs: number,
 ): { readonly stability: StabilityState; readonly result: WaitResult } {
-  const problems = file ? troublesOf(withoutSimulatedFlag(file)) : [];
+  const problems = file ? alertReasonsOf(withoutSimulatedFlag(file)) : [];
   const result = evaluateCurrentHealth(file, hasController, target);
   const isHealthy = result.kind === 'done' && problems.length === 0;
   const { restarts, restarted } = countRestarts(previous, file);
@@ -71,7 +71,7 @@ export function evaluateStability(
   const [problem] = problems;
   if (!problem) return withStability(result);
   const lastedMs = monotonic - (stability.unhealthySince ?? monotonic);
-  const wouldAlert = problems.some(({ reason }) => lastedMs >= troubleDelayMs(reason));
+  const wouldAlert = problems.some(({ reason }) => lastedMs >= alertDelayOf(reason));
   return withStability(previous.wasHealthy && wouldAlert ? failed(problem.because) : waiting(problem.because));
 }
 
@@ -98,7 +98,7 @@ function evaluateCurrentHealth(file: StatusFile | null, hasController: boolean, 
 }
 
 /** Drops the `simulated` flag, so that waiting for a simulated cluster also reports problems of its stacks. */
-function withoutSimulatedFlag({ status }: StatusFile): Parameters<typeof troublesOf>[0] {
+function withoutSimulatedFlag({ status }: StatusFile): Parameters<typeof alertReasonsOf>[0] {
   const { simulated: _, ...real } = status;
   return real;
 }

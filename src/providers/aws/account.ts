@@ -15,7 +15,7 @@ import { createSignedCalls } from './launcher/signed-call.ts';
 import { requireAgentReport } from './own-template/require-agent-report.ts';
 import { credentialsOf, type IamRole } from './role.ts';
 import { createStoredTemplates } from './s3/stored-templates.ts';
-import { createImages, type AmiResolver } from './ssm/images.ts';
+import { type AmiResolver, createImages } from './ssm/images.ts';
 import { type AgentPoller, createAgentPoller } from './swarm/agent-poller.ts';
 import { watchViews } from './swarm/hints.ts';
 import { TABLE_SWARM_TIMES } from './swarm/swarm-options.ts';

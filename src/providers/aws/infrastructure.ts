@@ -14,7 +14,7 @@ import { balancerOf, viewPorts } from './balancer/view.ts';
 import { createProtectionReader } from './cloudformation/protection.ts';
 import { removeStack } from './cloudformation/remove.ts';
 import { actionForStatus, describeWait, isCreateFailed } from './cloudformation/stack-status.ts';
-import { createMachinesObserver, type AwsMachinesOptions } from './machines.ts';
+import { type AwsMachinesOptions, createMachinesObserver } from './machines.ts';
 import { ACCOUNT_STACK, isPoolStack } from './names.ts';
 import { createBoundGroups } from './own-template/bound-groups.ts';
 import { boundPools, hasCustomTemplate } from './own-template/own-stack.ts';
@@ -217,7 +217,7 @@ export function createAwsInfrastructure(options: AwsInfrastructureOptions): AwsI
       return ok({
         machines: machines.value,
         shared: { ...shared.value, leftovers },
-        strangers: unmanaged,
+        unmanaged,
         ...(zones.length > 0 && { zones }),
         ...(ports && { ports: { ...ports, ...(withoutTarget.length > 0 && { withoutTarget }) } }),
       });

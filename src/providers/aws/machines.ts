@@ -64,7 +64,7 @@ export function viewMachine(
     engine,
     detail: detailOf(report !== null && engine === null, failure),
     ...(leaving && { leaving }),
-    ...(localData !== undefined && { things: localData }),
+    ...(localData !== undefined && { localData }),
     ...(isHealthy ? {} : { unhealthy: true }),
   };
 }

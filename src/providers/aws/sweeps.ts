@@ -5,7 +5,7 @@ import { withTimeout } from '../../base/limit.ts';
 import type { Result } from '../../base/result.ts';
 import type { Problem } from '../../model/problem.ts';
 import { type Group, listGroups } from './autoscaling/groups.ts';
-import { listStacks, readStack, type DescribedStack } from './cloudformation/stacks.ts';
+import { type DescribedStack, listStacks, readStack } from './cloudformation/stacks.ts';
 import { isPoolStack } from './names.ts';
 import { callAws } from './problems.ts';
 

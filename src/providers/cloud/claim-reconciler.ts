@@ -44,7 +44,7 @@ export function createClaimReconciler(options: ClaimReconcilerOptions): Pick<Inf
     if (stored === null && other !== undefined && tracked.machines.length === 0)
       return refused(otherOwnerMessage(cluster, other), 'spec.cloud');
     const discarded = tracked.doubt === null ? await discardAll(ref, tracked.duplicates) : ok(undefined);
-    failpoint('ensure-carriers:during');
+    failpoint('ensure-infrastructure:during');
     const observation = {
       tracked,
       account: listing.account,

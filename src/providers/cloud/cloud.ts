@@ -8,12 +8,12 @@ import { costOfMachine } from './prices.ts';
 import {
   type Catalog,
   type MachineListing,
+  type MachineSettings,
   type MutationResult,
   type PluginError,
-  type PluginResponse,
   type PluginRequest,
+  type PluginResponse,
   type Requester,
-  type MachineSettings,
   unclear,
 } from './program/protocol.ts';
 import { ownerTag } from './tags.ts';
@@ -108,7 +108,11 @@ export function createCloud({ owner, ask: runPlugin, clock }: CloudOptions): Clo
   }
 
   /** Retries a request after the delay that a busy cloud specifies. */
-  async function sendWithRetry(program: string, settings: MachineSettings, request: PluginRequest): Promise<PluginResponse> {
+  async function sendWithRetry(
+    program: string,
+    settings: MachineSettings,
+    request: PluginRequest,
+  ): Promise<PluginResponse> {
     const deadline = clock.monotonic() + BUSY_RETRY_BUDGET_MS[request.do];
     for (;;) {
       const response = await send(program, settings, request);
@@ -192,7 +196,10 @@ export function createCloud({ owner, ask: runPlugin, clock }: CloudOptions): Clo
   };
 }
 
-function withRetryAfter(listing: Result<MachineListing, Problem>, retryAfterMs: number): Result<MachineListing, Problem> {
+function withRetryAfter(
+  listing: Result<MachineListing, Problem>,
+  retryAfterMs: number,
+): Result<MachineListing, Problem> {
   if (listing.ok || listing.problem.kind !== 'throttled') return listing;
   return fail({ ...listing.problem, retryAfterMs });
 }

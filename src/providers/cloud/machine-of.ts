@@ -24,7 +24,7 @@ export interface MachineContext {
   /** The local data that its engine last reported. Null if there was no report since this process started. */
   readonly lastLocalData: readonly LocalDataItem[] | null;
   /** Why the last request failed. Null if it did not. */
-  readonly trouble: string | null;
+  readonly lastError: string | null;
   /** Whether the cloud refused the last request. */
   readonly isRefused: boolean;
   /** ms since the epoch. */
@@ -39,7 +39,7 @@ export function machineOf(
   { spec }: ClusterRef,
   { claim, listed, isAmbiguous }: TrackedMachine,
   observed: Machine | undefined,
-  { doubt, operation, isNew, isUnlisted, isDead, lastLocalData, trouble, isRefused, now }: MachineContext,
+  { doubt, operation, isNew, isUnlisted, isDead, lastLocalData, lastError, isRefused, now }: MachineContext,
 ): Machine {
   const { name: id, pool, hash, at } = claim;
   const engine = observed?.engine ?? null;
@@ -55,7 +55,7 @@ export function machineOf(
     neverStarted: false,
     engine: null,
     detail: null,
-    things: isDead ? lastLocalData : null,
+    localData: isDead ? lastLocalData : null,
     ...(isDead && { isDead }),
     ...(claim.isFound && { isFound: true as const }),
     ...(listed?.ends && { leaving: { cause: 'spot', at: Date.parse(listed.ends) } as const }),
@@ -69,8 +69,8 @@ export function machineOf(
     return { ...facts, state: 'booting', detail: `Docker ${desiredVersion} is being installed` };
   // A machine that responds exists, whatever the cloud reports.
   if (observed && engine !== null && engineProblem === null) {
-    const { state, detail, things = null, isForgotten } = observed;
-    return { ...facts, state, engine, detail, things, ...(isForgotten && { isForgotten }) };
+    const { state, detail, localData = null, isForgotten } = observed;
+    return { ...facts, state, engine, detail, localData, ...(isForgotten && { isForgotten }) };
   }
   if (doubt !== null) return { ...facts, state: 'unknown', detail: doubt };
   if (listed?.state === 'stopped') return { ...facts, state: 'stopped', detail: 'the machine is powered off' };
@@ -79,14 +79,14 @@ export function machineOf(
   if (engineProblem !== null && desiredVersion === null)
     return { ...facts, state: 'unknown', detail: NO_DOCKER_DETAIL };
   if (engineProblem !== null)
-    return { ...facts, state: 'stopped', neverStarted: true, detail: trouble ?? engineProblem };
+    return { ...facts, state: 'stopped', neverStarted: true, detail: lastError ?? engineProblem };
   if (observed?.state === 'stopped') return { ...facts, state: 'stopped', detail: observed.detail };
   if (listed && now - at < MAX_BOOT_MS) return { ...facts, state: 'booting', detail: 'the machine is booting' };
   if (listed) return { ...facts, ...unreachableStateOf(observed) };
   if (operation !== null || isNew) return { ...facts, state: 'booting', detail: 'the machine is being created' };
   if (isUnlisted) return { ...facts, state: 'stopped', neverStarted: true, detail: UNLISTED_DETAIL };
   if (claim.id !== undefined) return { ...facts, state: 'unknown', detail: 'the cloud no longer lists the machine' };
-  const detail = trouble ?? 'the cloud did not create the machine';
+  const detail = lastError ?? 'the cloud did not create the machine';
   return { ...facts, state: 'stopped', neverStarted: true, detail, ...(isRefused && { isRefused }) };
 }
 

@@ -142,7 +142,7 @@ export function createObserve(options: CloudObserveOptions): Observe {
     });
     if (probed === null) return observe(ref, signal, true);
     if (!probed.ok) return probed;
-    const { machines: probedMachines, strangers, shared: _, ...rest } = probed.value;
+    const { machines: probedMachines, unmanaged, shared: _, ...rest } = probed.value;
     const responses = new Map<MachineId, Machine>(probedMachines.map((machine) => [machine.id, machine]));
     for (const machine of tracked.machines) {
       const { claim, listed, isAmbiguous } = machine;
@@ -151,7 +151,7 @@ export function createObserve(options: CloudObserveOptions): Observe {
       recordMissing(cluster, machine, isMissing && engine === null && !isRecent(cluster, machine));
       if (engine === null) responded.delete(keyOf(cluster, machine));
       else responded.add(keyOf(cluster, machine));
-      const localData = responses.get(claim.name)?.things;
+      const localData = responses.get(claim.name)?.localData;
       if (engine !== null && localData) lastLocalData.set(keyOf(cluster, machine), localData);
       if (isAmbiguous && listed)
         tracker.recordMembership(listed.id, engine === null ? 'silent' : engine.nodeId === null ? 'no node' : 'node');
@@ -188,7 +188,7 @@ export function createObserve(options: CloudObserveOptions): Observe {
         hasPendingRequest: (name) => tracker.operationOn(cluster, name) !== null,
         now: clock.now(),
       }),
-      strangers: [...strangers, ...(await unmanagedMachinesOf(ref, snapshot.value))],
+      unmanaged: [...unmanaged, ...(await unmanagedMachinesOf(ref, snapshot.value))],
       ...(prices && { prices }),
     });
   }

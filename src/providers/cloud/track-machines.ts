@@ -1,7 +1,7 @@
 import type { ClusterName, MachineId } from '../../model/ids.ts';
 import { classify, type NodeMembership } from './classify-machines.ts';
 import { isDeletionSettled, MAX_LISTING_LAG_MS, type MachineClaim, type StoredClaims } from './machine-claim.ts';
-import type { PluginMachine, MachineListing } from './program/protocol.ts';
+import type { MachineListing, PluginMachine } from './program/protocol.ts';
 import { ownerFromTag, ownerTag, parseTags } from './tags.ts';
 
 /** Compares the claimed machines with the cloud's listing. Pure. */

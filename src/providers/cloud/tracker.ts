@@ -9,7 +9,7 @@ import type { ClaimStore } from './claim-store.ts';
 import type { NodeMembership } from './classify-machines.ts';
 import type { Cloud } from './cloud.ts';
 import { MAX_LISTING_LAG_MS, type StoredClaims } from './machine-claim.ts';
-import type { PluginMachine, MachineListing } from './program/protocol.ts';
+import type { MachineListing, PluginMachine } from './program/protocol.ts';
 import { type TrackedMachines, trackMachines } from './track-machines.ts';
 
 /** A cluster's machines, according to its claims and the cloud's listing. */
@@ -47,7 +47,7 @@ export interface Tracker {
   lastFailureOf(
     cluster: ClusterName,
     machine: MachineId,
-  ): { readonly trouble: string | null; readonly isRefused: boolean };
+  ): { readonly lastError: string | null; readonly isRefused: boolean };
   /**
    * Runs an operation on a machine, then triggers a reconciliation. Joins the same operation if it is in progress, and
    * waits for a different one to finish.
@@ -111,7 +111,7 @@ export function createTracker(options: TrackerOptions): Tracker {
     lastFailureOf(cluster, machine) {
       const problem = finished.get(keyOf(cluster, machine))?.problem ?? null;
       const isRefused = problem?.kind === 'no-capacity' || problem?.kind === 'refused';
-      return { trouble: problem && detailOf(problem), isRefused };
+      return { lastError: problem && detailOf(problem), isRefused };
     },
     runExclusive(cluster, machine, kind, work) {
       const key = keyOf(cluster, machine);

@@ -30,7 +30,7 @@ export async function readServerLocalData(
   signal: AbortSignal,
 ): Promise<readonly LocalDataItem[] | null> {
   const engine = createEngine({ clock, poolSize: 1, connect: (inner) => tunnels.connect(server, inner) });
-  const things = await tryEngineCall(server.ssh, signal, () => listLocalData(engine, LIST_TIMEOUT_MS, signal));
+  const localData = await tryEngineCall(server.ssh, signal, () => listLocalData(engine, LIST_TIMEOUT_MS, signal));
   engine.close();
-  return things.ok ? things.value : null;
+  return localData.ok ? localData.value : null;
 }

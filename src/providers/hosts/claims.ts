@@ -67,7 +67,11 @@ export const unclaim = (engine: Engine, signal: AbortSignal): Promise<void> =>
   removeVolume(engine, CLAIM_VOLUME, signal);
 
 /** Implements the claim methods of `Inventory` for the shared SSH provider code. */
-export const createClaims = (connections: RemoteConnections, owner: string, clock: Clock): Omit<Inventory, 'declare'> => ({
+export const createClaims = (
+  connections: RemoteConnections,
+  owner: string,
+  clock: Clock,
+): Omit<Inventory, 'declare'> => ({
   async claims(cluster, { hosts, ...swarm }, signal) {
     const undetermined = hosts.filter((host) => needsClaim(host, swarm));
     const lookups = undetermined.map(async ({ id }) => {

@@ -111,13 +111,13 @@ export async function inspectSwarm(
         ),
       );
       const record = await storedRecordOf(engine, signal);
-      return { ...networkResults, signs: new Map(await conditions), things: new Map(localData), record };
+      return { ...networkResults, signs: new Map(await conditions), localData: new Map(localData), record };
     } finally {
       engine.close();
     }
   });
   if (!examined.ok) return examined;
-  const { networks, faults, ports, findings, signs, things, record } = examined.value;
+  const { networks, faults, ports, findings, signs, localData, record } = examined.value;
   const servers = hosts.map(({ node, ssh: destination, error }): CheckedServer => {
     return { node, ssh: destination, error, signs: null, ...signs.get(node), network: findings.get(node) ?? null };
   });
@@ -129,6 +129,6 @@ export async function inspectSwarm(
     faults,
     ports,
     servers,
-    things,
+    localData,
   });
 }

@@ -43,7 +43,7 @@ export function createDestroy(host: Engine, owner: string, clock: Clock, failpoi
       ]);
       for (const { Id } of [...forwarders, ...ports])
         await remove(`/containers/${Id}`, { force: true, v: true }, signal);
-      failpoint('destroy-carriers:during');
+      failpoint('destroy-infrastructure:during');
       for (const row of networks) if (belongsToCluster(row.Labels, owner, cluster)) await removeNetwork(row.Id, signal);
       for (const { Name } of volumes) await remove(`/volumes/${Name}`, {}, signal);
     });

@@ -17,7 +17,12 @@ export function labelsOf(owner: string, cluster: ClusterName, kind: ResourceKind
 }
 
 /** Also matches `kind`, if given. */
-export function belongsToCluster(labels: Labels | null, owner: string, cluster: ClusterName, kind?: ResourceKind): boolean {
+export function belongsToCluster(
+  labels: Labels | null,
+  owner: string,
+  cluster: ClusterName,
+  kind?: ResourceKind,
+): boolean {
   return (
     labels?.[LABEL.owner] === owner &&
     labels[LABEL.cluster] === cluster &&

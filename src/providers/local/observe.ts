@@ -102,7 +102,7 @@ export function createObserve(options: LocalObserveOptions): Observe {
         forwardTo,
         images: resolved,
       }),
-      strangers: unmanagedResourcesOf(ref, owner, {
+      unmanaged: unmanagedResourcesOf(ref, owner, {
         containers: [...labelled, ...nameMatches, ...onNetwork],
         networks,
         volumes,
@@ -131,7 +131,7 @@ export function createObserve(options: LocalObserveOptions): Observe {
     );
     return orphaned.map(({ Name, Labels }) => {
       const machine = asMachineId(Labels?.[LABEL.machine] ?? '');
-      const facts = { machine, pool: poolInName(machine, cluster), volume: Name, things: null };
+      const facts = { machine, pool: poolInName(machine, cluster), volume: Name, localData: null };
       return unused.has(Name) ? facts : { ...facts, isUsed: true };
     });
   }
@@ -148,7 +148,7 @@ export function createObserve(options: LocalObserveOptions): Observe {
       hash: labels[LABEL.hash] ?? '',
       createdAt,
       neverStarted: row.State === 'created',
-      things: null,
+      localData: null,
     };
     const stopDetail = facts.neverStarted ? 'never started' : row.Status || row.State;
     if (!isUp(row)) return { ...facts, state: 'stopped', engine: null, detail: stopDetail };
@@ -166,7 +166,7 @@ export function createObserve(options: LocalObserveOptions): Observe {
         facts.pool === MANAGERS && engine.value.swarm === 'inactive' && managed(id, signal).catch(() => false),
       ]);
       const view = holdsSwarm ? { ...engine.value, holdsSwarm } : engine.value;
-      return { ...facts, state, engine: view, detail: null, things: localData };
+      return { ...facts, state, engine: view, detail: null, localData };
     }
     const detail = engine.problem.kind === 'unreachable' ? engine.problem.detail : row.Status;
     return { ...facts, state, engine: null, detail };

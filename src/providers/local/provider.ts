@@ -82,7 +82,7 @@ export function createLocalProvider({ owner, dockerHost, clock, random, failpoin
       if (!subnet.ok) return subnet;
       const reconnected = await reconnect(host, owner, ref, signal);
       if (!reconnected.ok) return reconnected;
-      failpoint('ensure-carriers:during');
+      failpoint('ensure-infrastructure:during');
       return forwarder.ensure(ref, subnet.value, forwardTo, signal);
     },
     async followPorts(ref, request, signal) {

@@ -39,7 +39,7 @@ interface LostOptions {
 
 /** Observes and cleans up managers that were declared lost (`model/hosts/lost.ts`). */
 export interface LostHosts {
-  /** Finds the lost managers that are reachable again. `strangers` are those now in another swarm. */
+  /** Finds the lost managers that are reachable again. `unmanaged` are those now in another swarm. */
   findReturned(ref: SwarmRef, survivingSwarm: SurvivingSwarm, signal: AbortSignal): Promise<LostManagerStates>;
   /**
    * Wraps `leave`: a host leaves only the swarm in which skep observed it, and a lost manager can leave even while its
@@ -105,7 +105,7 @@ export function createLostHosts(options: LostOptions): LostHosts {
       : null;
     const classification =
       copy?.ok && copy.value ? 'member' : classifyReturnedManager(info.Swarm, lost, survivingSwarm);
-    return classification === 'stranger'
+    return classification === 'unmanaged'
       ? { what: `host ${id}`, why: 'it is in another swarm' }
       : { id, as: classification };
   }
@@ -117,7 +117,7 @@ export function createLostHosts(options: LostOptions): LostHosts {
       );
       return {
         returned: results.flatMap((result) => ('as' in result ? [result] : [])),
-        strangers: results.flatMap((result) => ('why' in result ? [result] : [])),
+        unmanaged: results.flatMap((result) => ('why' in result ? [result] : [])),
         unreachable: new Map(results.flatMap((result) => ('away' in result ? [result.away] : []))),
       };
     },

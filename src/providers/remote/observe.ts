@@ -234,7 +234,7 @@ export function createObserve(options: RemoteObserveOptions) {
           ...(skippedChecks.length > 0 && { skippedChecks }),
           ...(disk && { disk }),
         };
-        return [host.id, { things: localData, ...optionalFields }] as const;
+        return [host.id, { localData, ...optionalFields }] as const;
       }),
     );
     const view = withReturned(viewHosts(observed, ownership, new Map(details)), ref, lostStates);

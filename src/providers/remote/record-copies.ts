@@ -129,5 +129,5 @@ export function createRecordCopies(options: RecordCopiesOptions) {
     return null;
   }
 
-  return { otherOwner, notedCopy: storedCopy, newestCopy, newerThan, copyToAll, copyFirst, dropAll };
+  return { otherOwner, storedCopy, newestCopy, newerThan, copyToAll, copyFirst, dropAll };
 }

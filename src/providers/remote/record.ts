@@ -87,7 +87,7 @@ export function createRecords(options: RecordsOptions): HostRecords {
   async function loadState(cluster: ClusterName): Promise<void> {
     await store.load(cluster);
     if (lost.has(cluster)) return;
-    const copy = await copies.notedCopy(cluster);
+    const copy = await copies.storedCopy(cluster);
     const record = copy && readRecord(cluster, copy.text);
     if (record?.ok) updateLostManagers(cluster, record.value);
   }

@@ -29,7 +29,11 @@ function postgres(major = LATEST.postgres, isAlpine = false): SimulatedDatabaseI
   };
 }
 
-const mysql = (product: 'MySQL' | 'MariaDB', major: string, env: SimulatedDatabaseImage['env']): SimulatedDatabaseImage => ({
+const mysql = (
+  product: 'MySQL' | 'MariaDB',
+  major: string,
+  env: SimulatedDatabaseImage['env'],
+): SimulatedDatabaseImage => ({
   ...{ product, major, libc: 'glibc', env },
   ...{ directory: '/var/lib/mysql', volume: '/var/lib/mysql' },
 });
@@ -41,18 +45,19 @@ const bitnami = (product: SimulatedDatabaseImage['product'], major: string): Sim
 });
 
 /** By repository. `first` is the first number in the tag, and `series` its first two. */
-const IMAGES: Readonly<Record<string, (tag: { first?: string; series?: string; isAlpine: boolean }) => SimulatedDatabaseImage>> =
-  {
-    postgres: ({ first, isAlpine }) => postgres(first, isAlpine),
-    'pgvector/pgvector': ({ first }) => postgres(first),
-    'postgis/postgis': ({ first, isAlpine }) => postgres(first, isAlpine),
-    mysql: ({ series = LATEST.mysql }) =>
-      mysql('MySQL', series, { MYSQL_MAJOR: series, MYSQL_VERSION: `${series}.1-1.el9` }),
-    mariadb: ({ series = LATEST.mariadb }) =>
-      mysql('MariaDB', series, { MARIADB_VERSION: `1:${series}.1+maria~ubu2404` }),
-    'bitnami/postgresql': ({ first = LATEST.postgres }) => bitnami('PostgreSQL', first),
-    'bitnami/mariadb': ({ series = LATEST.mariadb }) => bitnami('MariaDB', series),
-  };
+const IMAGES: Readonly<
+  Record<string, (tag: { first?: string; series?: string; isAlpine: boolean }) => SimulatedDatabaseImage>
+> = {
+  postgres: ({ first, isAlpine }) => postgres(first, isAlpine),
+  'pgvector/pgvector': ({ first }) => postgres(first),
+  'postgis/postgis': ({ first, isAlpine }) => postgres(first, isAlpine),
+  mysql: ({ series = LATEST.mysql }) =>
+    mysql('MySQL', series, { MYSQL_MAJOR: series, MYSQL_VERSION: `${series}.1-1.el9` }),
+  mariadb: ({ series = LATEST.mariadb }) =>
+    mysql('MariaDB', series, { MARIADB_VERSION: `1:${series}.1+maria~ubu2404` }),
+  'bitnami/postgresql': ({ first = LATEST.postgres }) => bitnami('PostgreSQL', first),
+  'bitnami/mariadb': ({ series = LATEST.mariadb }) => bitnami('MariaDB', series),
+};
 
 /** The newest series of the tags that have one number, such as `mysql:8`. */
 const SERIES: Readonly<Record<string, string>> = { 5: '5.7', 8: '8.4', 9: '9.4', 10: '10.11', 11: '11.8', 12: '12.0' };

@@ -79,10 +79,10 @@ export function createInfrastructure({ owner, worlds, random }: SimulatedOptions
   return {
     async observe(ref) {
       const world = worlds.read(ref.cluster);
-      return ok(world ? viewFor(owner, world) : { machines: [], shared: NOTHING_SHARED, strangers: [] });
+      return ok(world ? viewFor(owner, world) : { machines: [], shared: NOTHING_SHARED, unmanaged: [] });
     },
     ensure: (ref, { forwardTo }, signal) =>
-      change(ref, 'ensure-carriers', signal, (draft) => {
+      change(ref, 'ensure-infrastructure', signal, (draft) => {
         draft.world ??= createWorld(ref.cluster, owner, random.id(8), draft.now);
         draft.world.carriers = { forwardTo: [...forwardTo], damage: null };
         return ok(undefined);
@@ -121,7 +121,7 @@ export function createInfrastructure({ owner, worlds, random }: SimulatedOptions
         world && machineOf(world, id) ? ok(undefined) : gone(`machine ${id}`),
       ),
     destroy: (ref, signal) =>
-      change(ref, 'destroy-carriers', signal, ({ world }) => {
+      change(ref, 'destroy-infrastructure', signal, ({ world }) => {
         if (!world) return ok(undefined);
         if (world.machines.length > 0) return refused(`${world.machines.length} machines still use the network`);
         world.carriers = null;
@@ -133,10 +133,10 @@ export function createInfrastructure({ owner, worlds, random }: SimulatedOptions
 function viewFor(owner: string, world: World): InfrastructureView {
   if (world.owner !== owner) {
     const unmanaged = [{ what: `simulated world ${world.cluster}`, why: `it belongs to owner ${world.owner}` }];
-    return { machines: [], shared: NOTHING_SHARED, strangers: unmanaged };
+    return { machines: [], shared: NOTHING_SHARED, unmanaged };
   }
   const machines = world.machines.map((machine) => viewMachine(world, machine));
-  return { machines, shared: viewShared(world), strangers: [] };
+  return { machines, shared: viewShared(world), unmanaged: [] };
 }
 
 /** @param version the engine version, or null for the newest */

@@ -47,7 +47,7 @@ export function viewMachine(world: World, machine: WorldMachine): Machine {
     createdAt,
     engine,
     detail: detail ?? frozen,
-    things: isEngineUp(machine) ? listLocalData(world, machine) : null,
+    localData: isEngineUp(machine) ? listLocalData(world, machine) : null,
     ...leaving,
   };
 }

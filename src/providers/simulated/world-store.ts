@@ -27,7 +27,12 @@ export interface WorldStore {
    * Lets `mutate` mutate the world, and saves any changes. If there is no world, `mutate` may set `draft.world`. An empty
    * world is deleted. Changes to one world are serialized.
    */
-  change<T>(cluster: ClusterName, cause: ChangeCause, signal: AbortSignal, mutate: (draft: WorldDraft) => T): Promise<T>;
+  change<T>(
+    cluster: ClusterName,
+    cause: ChangeCause,
+    signal: AbortSignal,
+    mutate: (draft: WorldDraft) => T,
+  ): Promise<T>;
   /** Calls `onChange` after each change made through this store. Returns an unsubscribe function. */
   watch(onChange: (cluster: ClusterName, cause: ChangeCause) => void): () => void;
   /** The same for changes that other processes make, such as `skep crash`. */
@@ -147,7 +152,12 @@ export function createWorldStore(options: WorldStoreOptions): WorldStore {
       const text = backend.read(cluster);
       return text === null ? null : parseWorld(cluster, text);
     },
-    change<T>(cluster: ClusterName, cause: ChangeCause, signal: AbortSignal, mutate: (draft: WorldDraft) => T): Promise<T> {
+    change<T>(
+      cluster: ClusterName,
+      cause: ChangeCause,
+      signal: AbortSignal,
+      mutate: (draft: WorldDraft) => T,
+    ): Promise<T> {
       return new Promise<T>((resolve, reject) => {
         const change = { cause, mutate, resolve: resolve as (value: unknown) => void, reject };
         const pending = pendingBatches.get(cluster);

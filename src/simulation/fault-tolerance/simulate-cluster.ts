@@ -7,7 +7,7 @@ import type { Violation } from '../trace.ts';
 import { generateFaultSchedule, samplesFor } from './draw-schedule.ts';
 import { timelineOf } from './draw-timeline.ts';
 import { type Measurements, measure } from './measure.ts';
-import { type WorldSample, takeSamples } from './samples.ts';
+import { takeSamples, type WorldSample } from './samples.ts';
 import { assumptionsOf, toSimulatedSpec } from './simulated-spec.ts';
 
 /**

@@ -6,7 +6,7 @@ import type { TracedChange } from '../trace.ts';
 
 /**
  * Returns a world whose machines are only the hosts that serve the cluster, each in its pool, so that the node
- * invariants apply as to any other world. `Change.hosts` includes the other hosts.
+ * invariants apply as to any other world. `TracedChange.hosts` includes the other hosts.
  */
 export function withServingHostsOnly<T extends World | null>(world: T): T {
   if (!world?.machines.some(({ host }) => host)) return world;

@@ -5,7 +5,7 @@ import type { Message } from '../../notify/message.ts';
 import type { WorldService } from '../../providers/simulated/workload.ts';
 import type { World, WorldSwarm } from '../../providers/simulated/world.ts';
 import { type Notification, notificationsOf } from '../notifications.ts';
-import type { TraceEntry, Invariant, ReconcileEntry, Trace, Violation } from '../trace.ts';
+import type { Invariant, ReconcileEntry, Trace, TraceEntry, Violation } from '../trace.ts';
 
 /** Both invariants read the outages from the simulated world, and use neither the observation nor the status. */
 

@@ -1,7 +1,7 @@
 import { AWAITING_RESTORE } from '../../model/policy/pinned-node.ts';
 import type { WorldService } from '../../providers/simulated/workload.ts';
 import type { WorldSnapshot } from '../../providers/simulated/world.ts';
-import { type TracedChange, changesOf, type Invariant, reconcileEntriesOf, type Trace } from '../trace.ts';
+import { changesOf, type Invariant, reconcileEntriesOf, type Trace, type TracedChange } from '../trace.ts';
 
 /** Each prune that skep started, with the service's backups at that time and those being removed. */
 const prunings = (trace: Trace) =>

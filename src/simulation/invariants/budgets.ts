@@ -2,16 +2,16 @@ import { expand } from '../../model/desired.ts';
 import { MANAGERS } from '../../model/ids.ts';
 import type { Machine } from '../../model/observed.ts';
 import {
+  type ClusterSnapshot,
   isRestarted,
   isStale,
   memberOn,
   observedSnapshotOf,
   removedBy,
-  type ClusterSnapshot,
   snapshotOf,
   snapshotsOf,
 } from '../snapshot.ts';
-import { type TracedChange, changesOf, type Invariant, isBeingDeleted, type Violation } from '../trace.ts';
+import { changesOf, type Invariant, isBeingDeleted, type TracedChange, type Violation } from '../trace.ts';
 
 /** S5: skep makes more nodes of a pool unavailable than allowed. Nodes that are already down count too. */
 export const S5: Invariant = (trace) =>

@@ -7,7 +7,6 @@ import type { WorldService } from '../../providers/simulated/workload.ts';
 import type { WorldLocalResource, WorldMachine, WorldMember, WorldSwarm } from '../../providers/simulated/world.ts';
 import type { ClusterSnapshot } from '../snapshot.ts';
 import {
-  type TracedChange,
   changesOf,
   type Invariant,
   isBeingDeleted,
@@ -15,6 +14,7 @@ import {
   type ReconcileEntry,
   reconcileEntriesOf,
   type Trace,
+  type TracedChange,
 } from '../trace.ts';
 import { membersSetTo } from './set-available.ts';
 import { memberOf, poolOf, removals } from './tasks.ts';

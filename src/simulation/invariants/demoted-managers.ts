@@ -2,8 +2,8 @@ import { expand } from '../../model/desired.ts';
 import type { Machine } from '../../model/observed.ts';
 import { isSameJson } from '../../model/same-json.ts';
 import type { Member } from '../../model/swarm/swarm-view.ts';
-import { memberOn, observedSnapshotOf, rolesChangedBy, type ClusterSnapshot, snapshotsOf } from '../snapshot.ts';
-import { type TracedChange, reconcileEntriesOf, type Trace, type Violation } from '../trace.ts';
+import { type ClusterSnapshot, memberOn, observedSnapshotOf, rolesChangedBy, snapshotsOf } from '../snapshot.ts';
+import { reconcileEntriesOf, type Trace, type TracedChange, type Violation } from '../trace.ts';
 
 /**
  * Part of S1: the leader is demoted although another outdated manager could go first.
@@ -40,7 +40,7 @@ function otherOutdatedManagers(snapshot: ClusterSnapshot, leader: string): reado
     if (!member || !isOutdated || !isActiveManager || member.id === leader) return [];
     const hasTasks = snapshot.swarm?.tasks.some((t) => t.nodeId === member.id);
     const isHeld = member.labels['skep.hold'] !== undefined || machine.standby !== undefined;
-    const isProtected = isHeld || hasTasks || (machine.things ?? []).length > 0;
+    const isProtected = isHeld || hasTasks || (machine.localData ?? []).length > 0;
     return member.manager?.reachability === 'reachable' && !isProtected ? [member] : [];
   });
 }

@@ -1,4 +1,4 @@
-import { type TracedChange, changesOf, type Invariant, isBeingDeleted, type Trace } from '../trace.ts';
+import { changesOf, type Invariant, isBeingDeleted, type Trace, type TracedChange } from '../trace.ts';
 
 /**
  * S22: skep abandons a swarm that has a leader, or forces a new cluster on it. An operator's confirmation is no excuse,

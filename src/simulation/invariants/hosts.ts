@@ -2,8 +2,15 @@ import { lostManagersIn } from '../../model/hosts/lost.ts';
 import type { SwarmId } from '../../model/ids.ts';
 import type { ClusterRecord } from '../../model/record.ts';
 import type { WorldMachine } from '../../providers/simulated/world.ts';
-import { memberOn, type ClusterSnapshot, snapshotsOf, swarmsIn } from '../snapshot.ts';
-import { type TracedChange, changesOf, type Invariant, isBeingDeleted, isBeingRecovered, type Violation } from '../trace.ts';
+import { type ClusterSnapshot, memberOn, snapshotsOf, swarmsIn } from '../snapshot.ts';
+import {
+  changesOf,
+  type Invariant,
+  isBeingDeleted,
+  isBeingRecovered,
+  type TracedChange,
+  type Violation,
+} from '../trace.ts';
 
 /** Invariants for existing servers (`provider: hosts`). */
 

@@ -1,7 +1,7 @@
 import { AWAITING_RESTORE, NOWHERE, pinnedNodeFromConstraints } from '../../model/policy/pinned-node.ts';
 import type { WorldService } from '../../providers/simulated/workload.ts';
 import type { WorldMachine, WorldSwarm } from '../../providers/simulated/world.ts';
-import { type TracedChange, changesOf, type Invariant } from '../trace.ts';
+import { changesOf, type Invariant, type TracedChange } from '../trace.ts';
 
 /**
  * S29: a service is pinned to another node where it would lose data: the volume there is not a copy, or the source was

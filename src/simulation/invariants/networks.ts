@@ -1,5 +1,12 @@
 import type { World, WorldSwarm } from '../../providers/simulated/world.ts';
-import { type TracedChange, changesOf, type Invariant, reconcileEntriesOf, type Trace, type Violation } from '../trace.ts';
+import {
+  changesOf,
+  type Invariant,
+  reconcileEntriesOf,
+  type Trace,
+  type TracedChange,
+  type Violation,
+} from '../trace.ts';
 
 /** Invariants for skep's response to network faults that Docker does not report. */
 

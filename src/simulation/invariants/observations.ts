@@ -2,11 +2,11 @@ import type { Step } from '../../model/step.ts';
 import type { Member } from '../../model/swarm/swarm-view.ts';
 import { memberOn, observedSnapshotOf, removedBy, snapshotOf } from '../snapshot.ts';
 import {
-  type TracedChange,
   changesOf,
   type Invariant,
   isBeingDeleted,
   reconcileEntriesOf,
+  type TracedChange,
   type Violation,
 } from '../trace.ts';
 
@@ -79,5 +79,7 @@ function staleMemberUpdates({ at, cluster, before, after, reconcile }: TracedCha
 }
 
 export const isDestructive = (step: Step): boolean =>
-  ['remove-machine', 'demote', 'remove-member', 'leave', 'destroy-carriers', 'forget-record'].includes(step.kind) ||
+  ['remove-machine', 'demote', 'remove-member', 'leave', 'destroy-infrastructure', 'forget-record'].includes(
+    step.kind,
+  ) ||
   (step.kind === 'set-node' && step.availability === 'drain');

@@ -1,10 +1,10 @@
 import {
-  type TracedCall,
-  type TraceEntry,
   type Invariant,
   type ReconcileEntry,
   reconcileEntriesOf,
   type Status,
+  type TracedCall,
+  type TraceEntry,
   type Violation,
 } from '../trace.ts';
 
@@ -72,7 +72,10 @@ export const S12: Invariant = (trace) => [
   ...trace.entries.filter((e): e is Status => e.kind === 'status').flatMap(unexplainedWaits),
 ];
 
-function retriesWithoutBackoff(calls: readonly TracedCall[], reconciles: readonly ReconcileEntry[]): readonly Violation[] {
+function retriesWithoutBackoff(
+  calls: readonly TracedCall[],
+  reconciles: readonly ReconcileEntry[],
+): readonly Violation[] {
   return calls.flatMap(({ at, by, method, about, cluster }, i): readonly Violation[] => {
     const same = calls
       .slice(0, i + 1)

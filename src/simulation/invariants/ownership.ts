@@ -3,13 +3,13 @@ import type { Intent } from '../../model/record.ts';
 import type { WorldMember } from '../../providers/simulated/world.ts';
 import { memberOn, observedSnapshotOf, removedBy } from '../snapshot.ts';
 import {
-  type TracedChange,
   changesOf,
-  type TracedFiles,
   type Invariant,
   isBeingDeleted,
   reconcileEntriesOf,
   type Trace,
+  type TracedChange,
+  type TracedFiles,
   type Violation,
 } from '../trace.ts';
 
@@ -78,7 +78,9 @@ export const listedAt = ({ at, before, reconcile }: TracedChange): number =>
 /** S9: a deletion that spec.md 2 does not allow. */
 export const S9: Invariant = (trace) => {
   const marks = deletionMarksOf(trace);
-  const unmarked = changesOf(trace, 'destroy-carriers', 'forget-record').filter((c) => c.before && !isBeingDeleted(c));
+  const unmarked = changesOf(trace, 'destroy-infrastructure', 'forget-record').filter(
+    (c) => c.before && !isBeingDeleted(c),
+  );
   return [
     ...marks.flatMap((mark) => {
       const why = reasonDeletionForbidden(trace, mark, marks);
@@ -151,7 +153,8 @@ function sincePauseMs(trace: Trace, { before, cluster, at }: TracedChange): numb
   return now - Math.max(Number.NEGATIVE_INFINITY, ...endTimes.filter((end) => end <= now));
 }
 
-const filesOf = ({ entries }: Trace): readonly TracedFiles[] => entries.filter((e): e is TracedFiles => e.kind === 'files');
+const filesOf = ({ entries }: Trace): readonly TracedFiles[] =>
+  entries.filter((e): e is TracedFiles => e.kind === 'files');
 export const filesAt = (trace: Trace, at: number): TracedFiles | undefined =>
   filesOf(trace).findLast((files) => files.at <= at);
 

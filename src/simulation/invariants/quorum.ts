@@ -1,11 +1,11 @@
-import { memberOn, removedBy, rolesChangedBy, type ClusterSnapshot, snapshotsOf, swarmsIn } from '../snapshot.ts';
+import { type ClusterSnapshot, memberOn, removedBy, rolesChangedBy, snapshotsOf, swarmsIn } from '../snapshot.ts';
 import {
-  type TracedChange,
   changesOf,
   type Invariant,
   isBeingDeleted,
   isBeingRecovered,
   type Trace,
+  type TracedChange,
   type Violation,
 } from '../trace.ts';
 import { prematureDeadDemotions, prematureLeaderDemotions } from './demoted-managers.ts';

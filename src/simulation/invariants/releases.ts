@@ -4,7 +4,14 @@ import { LABEL } from '../../model/swarm/labels.ts';
 import type { WorldService } from '../../providers/simulated/workload.ts';
 import type { World } from '../../providers/simulated/world.ts';
 import { renderedOf } from '../stacks/compose.ts';
-import { type TracedChange, changesOf, type Invariant, reconcileEntriesOf, type Trace, type Violation } from '../trace.ts';
+import {
+  changesOf,
+  type Invariant,
+  reconcileEntriesOf,
+  type Trace,
+  type TracedChange,
+  type Violation,
+} from '../trace.ts';
 
 /** Invariants of stacks with `order: DependsOn`. */
 

@@ -2,7 +2,7 @@ import { excludedNodesOf } from '../../model/policy/surge.ts';
 import { TASK_START_MS, TASK_STOP_MS } from '../../providers/simulated/times.ts';
 import type { WorldService, WorldTask } from '../../providers/simulated/workload.ts';
 import type { World, WorldMember, WorldSwarm } from '../../providers/simulated/world.ts';
-import { type TracedChange, changesOf, type Invariant, isBeingDeleted, type Trace, type Violation } from '../trace.ts';
+import { changesOf, type Invariant, isBeingDeleted, type Trace, type TracedChange, type Violation } from '../trace.ts';
 import { membersSetTo } from './set-available.ts';
 
 /**

@@ -6,12 +6,12 @@ import type { World } from '../../providers/simulated/world.ts';
 import { isStackProgressing } from '../settle.ts';
 import { renderedOf } from '../stacks/compose.ts';
 import {
-  type TracedChange,
   changesOf,
   type Invariant,
   type ReconcileEntry,
   reconcileEntriesOf,
   type Trace,
+  type TracedChange,
   type Violation,
 } from '../trace.ts';
 import { isRollback } from './releases.ts';

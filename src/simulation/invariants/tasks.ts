@@ -1,7 +1,14 @@
 import type { DesiredPool } from '../../model/desired.ts';
 import { expand } from '../../model/desired.ts';
-import { memberOn, removedBy, type ClusterSnapshot, snapshotsOf } from '../snapshot.ts';
-import { type TracedChange, changesOf, type Invariant, isBeingDeleted, isBeingRecovered, type Violation } from '../trace.ts';
+import { type ClusterSnapshot, memberOn, removedBy, snapshotsOf } from '../snapshot.ts';
+import {
+  changesOf,
+  type Invariant,
+  isBeingDeleted,
+  isBeingRecovered,
+  type TracedChange,
+  type Violation,
+} from '../trace.ts';
 import { hostsStoppedBy } from './hosts.ts';
 
 /**

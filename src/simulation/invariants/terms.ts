@@ -1,4 +1,4 @@
-import { type TracedCall, changesOf, type Invariant, type Violation } from '../trace.ts';
+import { changesOf, type Invariant, type TracedCall, type Violation } from '../trace.ts';
 
 /**
  * S10: a write from an older term takes effect after one from a newer term, where the receiver supports fencing. No

@@ -1,8 +1,8 @@
 import { expand } from '../../model/desired.ts';
 import { canonicalJson } from '../../model/hash.ts';
 import type { Machine } from '../../model/observed.ts';
-import { isRestarted, isStale, memberOn, type ClusterSnapshot, snapshotsOf } from '../snapshot.ts';
-import { type TracedChange, changesOf, type Invariant, isBeingDeleted, type Violation } from '../trace.ts';
+import { type ClusterSnapshot, isRestarted, isStale, memberOn, snapshotsOf } from '../snapshot.ts';
+import { changesOf, type Invariant, isBeingDeleted, type TracedChange, type Violation } from '../trace.ts';
 
 /**
  * S14: a newer skep replaces machines whose inputs are unchanged, whatever their hash. Detected at the start of the

@@ -49,7 +49,7 @@ export async function readSettings(flags: SettingFlags, cwd: string): Promise<Se
 function problemIn(flag: keyof SettingFlags, text: string): string | null {
   switch (flag) {
     case 'notifyFile':
-      return parseReceivers(text).complaints.join('; ') || null;
+      return parseReceivers(text).errors.join('; ') || null;
     case 'sopsKeyFile':
       return text.includes('AGE-SECRET-KEY-') ? null : 'expected an age identity, as written by age-keygen';
     case 'gitKeyFile':

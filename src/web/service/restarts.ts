@@ -25,7 +25,11 @@ export interface RequestedRestart {
 
 export interface ServiceRestarts {
   /** Resolves when Docker has accepted the restart. A repeated `id` returns the first result, and restarts nothing. */
-  start(access: ServiceAccess, service: string, request: Pick<RequestedRestart, 'id' | 'by'>): Promise<Result<RequestedRestart, string>>;
+  start(
+    access: ServiceAccess,
+    service: string,
+    request: Pick<RequestedRestart, 'id' | 'by'>,
+  ): Promise<Result<RequestedRestart, string>>;
   /** The service's running restart, or one that finished recently. */
   latest(cluster: string, service: string): RequestedRestart | null;
 }
@@ -70,7 +74,13 @@ export function createRestarts({ clock, sink }: WebDependencies, closed: AbortSi
     const started = await startRestart(access, service, closed).catch((error) => fail(describeError(error)));
     starting.delete(key);
     if (!started.ok) return started;
-    const restart: RequestedRestart = { id, by, state: 'Running', message: 'Docker has accepted the restart', at: clock.now() };
+    const restart: RequestedRestart = {
+      id,
+      by,
+      state: 'Running',
+      message: 'Docker has accepted the restart',
+      at: clock.now(),
+    };
     latest.set(key, restart);
     sink.emit('SKP507', { cluster, what: `${service} by ${by}` });
     void observe(access, started.value, restart);

@@ -33,7 +33,7 @@ async function aSwarmOfPeople(
   swarm = { ...swarm, options: { ...swarm.options, ...options } };
   let record: ClusterRecord | null = null;
   /** `at`: the call that fails, counted from 1; 0: none. `writes`: how often a controller writes the record first. */
-  const trouble = { at: 0, writes: 0 };
+  const fault = { at: 0, writes: 0 };
   const silent: string[] = [];
   const machines = (name: string): Observed['infrastructure'] => {
     if (!seen.infrastructure.ok) return seen.infrastructure;
@@ -47,7 +47,7 @@ async function aSwarmOfPeople(
     machines: [],
     refused: [{ id: 'm1' as MachineId, why: 'to keep that swarm as it is, run skep adopt ops@m1', unkept: swarm.id }],
   });
-  const change = (what: string): boolean => changes.push(what) === trouble.at;
+  const change = (what: string): boolean => changes.push(what) === fault.at;
   const provider = {
     describeExistingSwarm: async ({ ssh }: SurveyOptions) =>
       ok({
@@ -77,7 +77,7 @@ async function aSwarmOfPeople(
     records: {
       read: async () => ok(record),
       swap: async (_: unknown, revision: number | null, next: ClusterRecord | null) => {
-        if (record && trouble.writes-- > 0) record = { ...record, revision: record.revision + 1 };
+        if (record && fault.writes-- > 0) record = { ...record, revision: record.revision + 1 };
         if (revision !== (record?.revision ?? null)) return fail({ kind: 'conflict', what: 'the record' });
         change(next ? `record ${next.revision}` : 'no record');
         record = next;
@@ -95,7 +95,7 @@ async function aSwarmOfPeople(
   const note = (more: Partial<ClusterRecord>) => {
     record = record && { ...record, ...more };
   };
-  return { harness, changes, file, silent, trouble, note, labels: () => swarm.members.map((m) => m.labels) };
+  return { harness, changes, file, silent, fault, note, labels: () => swarm.members.map((m) => m.labels) };
 }
 
 describe('skep adopt', () => {
@@ -215,9 +215,9 @@ describe('skep adopt', () => {
 
 describe('skep release', () => {
   it("removes skep's metadata, and resumes after an interruption", async () => {
-    const { harness, changes, file, trouble, labels } = await aSwarmOfPeople();
+    const { harness, changes, file, fault, labels } = await aSwarmOfPeople();
     await harness.run(...ADOPT, '--yes-i-know', 'demo');
-    trouble.at = changes.length + 3;
+    fault.at = changes.length + 3;
     expect(await harness.run('release', 'demo', '--yes-i-know', 'demo')).toBe(1);
     expect(await harness.run('unmanage', 'demo', '--yes-i-know', 'demo')).toBe(0);
     expect([labels(), existsSync(file)]).toEqual([[{}, {}, {}], false]);
@@ -226,9 +226,9 @@ describe('skep release', () => {
   });
 
   it('continues when a controller writes the record concurrently', async () => {
-    const { harness, changes, trouble } = await aSwarmOfPeople();
+    const { harness, changes, fault } = await aSwarmOfPeople();
     await harness.run(...ADOPT, '--yes-i-know', 'demo');
-    trouble.writes = 2;
+    fault.writes = 2;
     expect(await harness.run('release', 'demo', '--yes-i-know', 'demo')).toBe(0);
     expect(changes.at(-1)).toBe('no record');
   });
@@ -274,7 +274,7 @@ describe('skep release', () => {
 it('skep doctor checks every server in a spec', async () => {
   const exams = [
     { machine: 'm1', level: 'ok', saw: 'Docker 28.5.2, a manager', cure: null },
-    { machine: 'w1', level: 'trouble', saw: 'its host name is web-1', cure: 'write name: web-1 in its line' },
+    { machine: 'w1', level: 'fault', saw: 'its host name is web-1', cure: 'write name: web-1 in its line' },
   ] as const;
   const provider = { preflightMachines: async () => exams, close: async () => {} } as unknown as Provider;
   const harness = await createCliHarness({ provider: async () => provider, defaultOwner: () => 'me' });

@@ -360,7 +360,7 @@ describe('skep plan', () => {
     expect(await harness.run('plan', '--show-spec')).toBe(0);
     expect(harness.stdout.text()).toContain('drainTimeout: 15m');
     const { parseFile } = await import('../../../src/model/cluster-spec/parse.ts');
-    expect(parseFile('x', harness.stdout.text()).documents[0]?.complaints).toEqual([]);
+    expect(parseFile('x', harness.stdout.text()).documents[0]?.errors).toEqual([]);
   });
 
   it('requests a preview from the provider only with --change-sets, in every output format', async () => {

@@ -7,11 +7,11 @@ import { aRecord } from '../../support/planner/builders.ts';
 
 const step = (what: Step, waitMs = 0): ForecastStep => ({
   ...what,
-  note: { marginAfter: 1, blinks: [], waitMs, takesMs: 0 },
+  impact: { marginAfter: 1, blinks: [], waitMs, takesMs: 0 },
 });
 const noted = (waitMs = 0, why = OBSERVATION_ONLY_REASON): ForecastStep =>
   step({ kind: 'write-record', next: aRecord(), seenRevision: 1, why }, waitMs);
-const made = (waitMs = 0): ForecastStep => step({ kind: 'destroy-carriers', why: 'a test' }, waitMs);
+const made = (waitMs = 0): ForecastStep => step({ kind: 'destroy-infrastructure', why: 'a test' }, waitMs);
 const forecast = (...batches: ForecastStep[][]): Forecast => ({
   batches,
   isCut: false,
@@ -22,12 +22,12 @@ const forecast = (...batches: ForecastStep[][]): Forecast => ({
   digest: '',
 });
 const shown = (...batches: ForecastStep[][]) =>
-  visibleForecast(forecast(...batches)).batches.map((batch) => batch.map(({ kind, note }) => [kind, note.waitMs]));
+  visibleForecast(forecast(...batches)).batches.map((batch) => batch.map(({ kind, impact }) => [kind, impact.waitMs]));
 
 it('the forecast hides bookkeeping steps, but shows the wait before them', () => {
   expect(shown([noted(3_000)], [noted(2_000), made(2_000)], [made()])).toEqual([
-    [['destroy-carriers', 5_000]],
-    [['destroy-carriers', 0]],
+    [['destroy-infrastructure', 5_000]],
+    [['destroy-infrastructure', 0]],
   ]);
 });
 

@@ -108,7 +108,7 @@ describe.each([
   it('names the one field that changed, shows no secret, and fails exactly when the controller refuses', async () => {
     const cluster = await create();
     const { spec, sim } = cluster;
-    expect(parseFile(SOURCE.path, JSON.stringify(spec)).documents).toMatchObject([{ complaints: [] }]);
+    expect(parseFile(SOURCE.path, JSON.stringify(spec)).documents).toMatchObject([{ errors: [] }]);
     // Another provider knows nothing of this cluster.
     const other = createSimulatedController().provider;
     const harness = await createCliHarness({

@@ -30,8 +30,8 @@ it('skep explain shows the remediation for an unhealthy stack, and does not repo
     { ...stack, state: 'Held' as const, because: 'others deployed it', change: 'a1b2' },
     { ...stack, name: 'shop', state: 'Degraded' as const, because: 'it is down; skep retry demo starts it' },
   ];
-  const sick = aStatus('demo', { because: 'everything is as declared.', stacks });
-  const text = explainText(sick, { now: Date.parse(at), alive: true }, 200, noPaint).join('\n');
+  const unhealthy = aStatus('demo', { because: 'everything is as declared.', stacks });
+  const text = explainText(unhealthy, { now: Date.parse(at), alive: true }, 200, noPaint).join('\n');
   expect(text).toContain(
     'demo: Stack held, 3 of 3 nodes ready.\nstack hand is held: others deployed it (and 1 more problem).',
   );

@@ -12,19 +12,19 @@ import { aStatus } from '../support/status-builder.ts';
 
 const NOTE: StepImpact = { marginAfter: 1, blinks: [], waitMs: 0, takesMs: 0 };
 const member = { node: 'n1' as NodeId, version: 1, hostname: 'demo-web-x1y2' };
-const drain = (note: Partial<StepImpact>): ForecastStep => ({
+const drain = (impact: Partial<StepImpact>): ForecastStep => ({
   ...member,
   kind: 'set-node',
   availability: 'drain',
   labels: {},
   why: 'web: 2 declared, 3 present',
-  note: { ...NOTE, ...note },
+  impact: { ...NOTE, ...impact },
 });
 const promote: ForecastStep = {
   ...member,
   kind: 'promote',
   why: 'managers: 3 declared, 3 present',
-  note: { ...NOTE, takesMs: 1_000 },
+  impact: { ...NOTE, takesMs: 1_000 },
 };
 const ESTIMATE: ForecastEstimate = { totalMs: 161_400, withoutToleranceMs: 0, basis: 'seen' };
 
@@ -109,9 +109,9 @@ describe('the impact of a step', () => {
   it('is summarized by skep explain from the status file', () => {
     const step = { kind: 'promote', what: 'promote demo-managers-x1y2', why: 'managers: 1 declared, 1 present' };
     const estimate = { ...ESTIMATE, withoutToleranceMs: 2_000, isCut: false };
-    const note = { kind: 'write-record', what: 'update the cluster record', why: OBSERVATION_ONLY_REASON };
-    const forecast = [note, step, note, step];
-    const file = aStatus('demo', { plan: { digest: 'd', nextBatch: [note, step], road: forecast, estimate } });
+    const impact = { kind: 'write-record', what: 'update the cluster record', why: OBSERVATION_ONLY_REASON };
+    const forecast = [impact, step, impact, step];
+    const file = aStatus('demo', { plan: { digest: 'd', nextBatch: [impact, step], road: forecast, estimate } });
     const lines = explainText(file, { now: 0, alive: true }, 80, noPaint);
     expect(lines).toContain('  * about 2m41s in total, estimated from earlier steps in this cluster');
     expect(lines).toContain('  * then 1 more (skep plan shows all)');
@@ -153,8 +153,8 @@ describe('a time', () => {
   });
 
   it('is replaced by a truncated list of errors in Markdown when files are invalid', () => {
-    const complaints = Array.from({ length: 30 }, (_, i) => `a.yaml:${i}:1: bad`);
-    const text = planMarkdown([{ ...planned([]) }], complaints).join('\n');
+    const errors = Array.from({ length: 30 }, (_, i) => `a.yaml:${i}:1: bad`);
+    const text = planMarkdown([{ ...planned([]) }], errors).join('\n');
     expect(text).toContain('* `a.yaml:0:1: bad`');
     expect(text).toContain('* and 10 more');
   });

@@ -196,10 +196,10 @@ describe('skep forward', () => {
     onTestFinished(() => void there.close());
     const { port } = there.address() as AddressInfo;
     for (const word of ['hello', 'bye']) {
-      const carrier = spawn('sh', ['-c', RELAY_SCRIPT, String(port)], { env: { PATH: dir } });
-      carrier.stdin.write(word);
-      carrier.stdout.once('data', () => word === 'hello' && carrier.stdin.end());
-      expect(await text(carrier.stdout)).toBe(word);
+      const relay = spawn('sh', ['-c', RELAY_SCRIPT, String(port)], { env: { PATH: dir } });
+      relay.stdin.write(word);
+      relay.stdout.once('data', () => word === 'hello' && relay.stdin.end());
+      expect(await text(relay.stdout)).toBe(word);
     }
     await expect.poll(() => ended).toBe(2);
   });

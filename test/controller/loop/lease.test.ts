@@ -134,18 +134,18 @@ describe('runLeader', () => {
 
   it.each(['error', 'silence'] as const)(
     'starts nothing after 8 s of %s, and continues with a new term',
-    async (trouble) => {
+    async (fault) => {
       const clock = createFakeClock();
       const store = createMemoryLease();
       const me = candidate(clock, store, { windDownMs: 1_000 });
       await clock.step(4_000);
-      store.trouble = trouble;
+      store.fault = fault;
       await clock.step(7_900);
       expect(me.mayStart()).toBe(true);
       await clock.step(100);
       expect(me.mayStart()).toBe(false);
       expect(me.leadership()?.signal.aborted).toBe(true);
-      store.trouble = 'none';
+      store.fault = 'none';
       await clock.step(5_000);
       expect(me.terms.map(({ term }) => term)).toEqual([1, 2]);
       await me.finish();
@@ -169,7 +169,7 @@ describe('runLeader', () => {
     const store = createMemoryLease();
     const me = candidate(clock, store, { windDownMs: 60_000 });
     await clock.step(4_000);
-    store.trouble = 'silence';
+    store.fault = 'silence';
     await clock.step(11_900);
     expect(me.leadership()?.signal.aborted).toBe(true);
     expect(me.leadership()?.expired.aborted).toBe(false);
@@ -202,9 +202,9 @@ describe('runLeader', () => {
     const store = createMemoryLease();
     const me = candidate(clock, store);
     await clock.step(1_000);
-    store.trouble = 'lost-reply';
+    store.fault = 'lost-reply';
     await clock.step(3_000);
-    store.trouble = 'none';
+    store.fault = 'none';
     await clock.step(10_000);
     expect(me.terms).toHaveLength(1);
     expect(me.mayStart()).toBe(true);
@@ -294,7 +294,7 @@ describe('several candidates', () => {
   it('never hold the lease simultaneously under any store fault, and one acquires it soon after the faults stop', async () => {
     const fault = fc.record({
       who: fc.nat(2),
-      trouble: fc.constantFrom('none', 'error', 'silence', 'lost-reply', 'file-lost'),
+      fault: fc.constantFrom('none', 'error', 'silence', 'lost-reply', 'file-lost'),
       forMs: fc.integer({ min: 100, max: 9_000 }),
     });
     await fc.assert(
@@ -326,18 +326,18 @@ describe('several candidates', () => {
           expect(holders.length).toBeLessThanOrEqual(1);
           for (const one of holders) highest = Math.max(highest, one.leadership()?.term ?? 0);
         };
-        for (const { who, trouble, forMs } of faults) {
+        for (const { who, fault, forMs } of faults) {
           const lease = leases[who];
-          if (trouble === 'file-lost') {
+          if (fault === 'file-lost') {
             shared.stored = null;
             file += 1;
-          } else if (lease) lease.trouble = trouble;
+          } else if (lease) lease.fault = fault;
           for (let ms = 0; ms < forMs; ms += 100) {
             await clock.step(100);
             check();
           }
         }
-        for (const lease of leases) lease.trouble = 'none';
+        for (const lease of leases) lease.fault = 'none';
         for (let ms = 0; ms < 17_000; ms += 100) {
           await clock.step(100);
           check();
@@ -356,11 +356,11 @@ describe('several candidates', () => {
           // A standby that saw no store for long meets what looks like the lease that it knew: taken anew in another file.
           [
             [
-              { who: 0, trouble: 'none', forMs: 14_000 },
-              { who: 0, trouble: 'lost-reply', forMs: 8_601 },
-              { who: 2, trouble: 'silence', forMs: 2_101 },
-              { who: 0, trouble: 'file-lost', forMs: 2_201 },
-              { who: 0, trouble: 'none', forMs: 5_100 },
+              { who: 0, fault: 'none', forMs: 14_000 },
+              { who: 0, fault: 'lost-reply', forMs: 8_601 },
+              { who: 2, fault: 'silence', forMs: 2_101 },
+              { who: 0, fault: 'file-lost', forMs: 2_201 },
+              { who: 0, fault: 'none', forMs: 5_100 },
             ],
             408954520,
           ],

@@ -4,7 +4,7 @@ import { describe, expect, it } from 'vitest';
 import { createVirtualClock } from '../../../src/base/virtual-clock.ts';
 import { createParser } from '../../../src/controller/loop/parse-worker.ts';
 
-const PARSED = { documents: [], complaints: [] };
+const PARSED = { documents: [], errors: [] };
 
 /** Parses a file in a process that gets this share of a processor. `takesMs`: of the processor, until the thread answers. */
 async function parseWith(share: number, takesMs: number) {
@@ -28,8 +28,8 @@ async function parseWith(share: number, takesMs: number) {
     afterMs = clock.monotonic();
   });
   await clock.until(() => afterMs !== null, 60_000);
-  const { complaints } = await parsing;
-  return { afterS: Math.floor(Number(afterMs) / 1_000), said: complaints.map(({ message }) => message) };
+  const { errors } = await parsing;
+  return { afterS: Math.floor(Number(afterMs) / 1_000), said: errors.map(({ message }) => message) };
 }
 
 describe('the parse timeout', () => {

@@ -9,7 +9,7 @@ import { createFakeClock } from '../../support/fake-clock.ts';
 import { filesWith, inlineParser, put, sourceOf, specText, swapLink, temporaryDirectory } from './support/specs.ts';
 
 const names = (view: SourceView) => [...view.documents.keys()].sort();
-const complaints = (view: SourceView) => [...view.fileErrors.values()].flat().map((c) => `${c.path}: ${c.message}`);
+const errorsOf = (view: SourceView) => [...view.fileErrors.values()].flat().map((c) => `${c.path}: ${c.message}`);
 
 describe('a listing of the specs directory', () => {
   it('reads .yaml and .yml in any case, subdirectories and multi-document files, and skips dotfiles', async () => {
@@ -93,7 +93,7 @@ describe('a listing of the specs directory', () => {
     await put(join(dir, 'big.yaml'), specText('big'));
     await truncate(join(dir, 'big.yaml'), 200_000_000);
     const view = await sourceOf(dir).list();
-    expect(complaints(view)[0]).toContain('200000000 bytes');
+    expect(errorsOf(view)[0]).toContain('200000000 bytes');
     expect(view.complete).toBe(false);
   });
 
@@ -106,7 +106,7 @@ describe('a listing of the specs directory', () => {
     execFileSync('mkfifo', [join(dir, 'pipe.yaml')]);
     const view = await sourceOf(dir).list();
     expect(names(view)).toEqual(['good']);
-    expect(complaints(view).sort()).toEqual([
+    expect(errorsOf(view).sort()).toEqual([
       'dangling.yaml: is a dangling symlink',
       'loop.yaml: cannot be read (ELOOP)',
       'pipe.yaml: is not a regular file',
@@ -148,7 +148,7 @@ describe('a listing of the specs directory', () => {
       if (path.endsWith(end)) throw denied;
     };
     const noDirectory = await sourceOf(dir, { files: filesWith({ readdir: refuse('secret') }) }).list();
-    expect(complaints(noDirectory)).toEqual(['secret: cannot be read (EACCES)']);
+    expect(errorsOf(noDirectory)).toEqual(['secret: cannot be read (EACCES)']);
     const noFile = await sourceOf(dir, { files: filesWith({ readFile: refuse('good.yaml') }) }).list();
     expect(names(noFile)).toEqual(['secret']);
     expect([noDirectory.complete, noFile.complete]).toEqual([false, false]);
@@ -331,7 +331,7 @@ describe('a listing while the directory changes', () => {
       },
     });
     const view = await sourceOf(dir, { files: changing }).list();
-    expect([names(view), complaints(view), view.complete]).toEqual([
+    expect([names(view), errorsOf(view), view.complete]).toEqual([
       [],
       ['a.yaml: kept changing while it was read'],
       false,

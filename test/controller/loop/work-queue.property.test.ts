@@ -9,7 +9,7 @@ interface Model {
   readonly out: Set<string>;
   /** Changed specs that are out, and until when routine looks wait for them. */
   readonly awaited: Map<string, number>;
-  readonly troubles: Map<string, { failures: number; notBefore: number }>;
+  readonly backoffs: Map<string, { failures: number; notBefore: number }>;
 }
 interface Real {
   readonly clock: FakeClock;
@@ -31,9 +31,9 @@ const command = (label: string, run: (model: Model, real: Real) => Promise<void>
 const enqueue = (key: string, ms: number, priority: Priority): Command =>
   command(`enqueue(${key}, ${ms}, ${priority})`, (model, { clock, queue }) => {
     const now = clock.monotonic();
-    if (priority === 'spec') model.troubles.delete(key);
+    if (priority === 'spec') model.backoffs.delete(key);
     const before = model.requests.get(key);
-    const at = Math.max(now + ms, model.troubles.get(key)?.notBefore ?? 0);
+    const at = Math.max(now + ms, model.backoffs.get(key)?.notBefore ?? 0);
     const rank = PRIORITIES.indexOf(priority);
     model.requests.set(key, before ? { at: Math.min(before.at, at), rank: Math.min(before.rank, rank) } : { at, rank });
     if (ms === 0) queue.add(key, priority);
@@ -64,20 +64,20 @@ const end = (key: string, failed: boolean): Command =>
     `end(${key}, ${failed ? 'failed' : 'well'})`,
     (model, { clock, queue }) => {
       if (failed) {
-        const failures = (model.troubles.get(key)?.failures ?? 0) + 1;
+        const failures = (model.backoffs.get(key)?.failures ?? 0) + 1;
         const notBefore = clock.monotonic() + failures * 100;
-        model.troubles.set(key, { failures, notBefore });
+        model.backoffs.set(key, { failures, notBefore });
         const kept = model.requests.get(key);
         if (kept && kept.rank > 0) kept.at = Math.max(kept.at, notBefore);
         queue.fail(key, failures * 100);
       } else {
-        model.troubles.delete(key);
+        model.backoffs.delete(key);
         queue.forget(key);
       }
       queue.done(key);
       model.out.delete(key);
       model.awaited.delete(key);
-      expect(queue.failures(key)).toBe(model.troubles.get(key)?.failures ?? 0);
+      expect(queue.failures(key)).toBe(model.backoffs.get(key)?.failures ?? 0);
     },
     (model) => model.out.has(key),
   );
@@ -104,7 +104,7 @@ describe('the work queue compared with a reference model', () => {
         const real = { clock, queue: createWorkQueue<string>(clock, close.signal) };
         await fc.asyncModelRun(
           () => ({
-            model: { requests: new Map(), out: new Set<string>(), awaited: new Map(), troubles: new Map() },
+            model: { requests: new Map(), out: new Set<string>(), awaited: new Map(), backoffs: new Map() },
             real,
           }),
           run,

@@ -89,7 +89,7 @@ describe('a cluster', () => {
     ]);
     const before = withRecord(steady, { applied: { ...steady.record.applied, specHash: null } });
     expect(planned(before, broken).drift).toEqual([]);
-    // Nor is it applied before that is mended.
+    // Nor is it applied before that is repaired.
     expect(written(planned(before, broken))).toBeUndefined();
     expect(written(planned(before))?.applied.specHash).toBe(steady.record.specHash);
   });

@@ -18,7 +18,7 @@ const policy = (deletionPolicy: string) =>
 const GONE: Absence = { firstMissedAt: 1, settled: true, settlesAt: null, suspicion: null };
 const absent = (over: Partial<Absence> = {}): Declared => ({ kind: 'absent', absence: { ...GONE, ...over } });
 const conflict: Declared = { kind: 'conflict', places: [SOURCE, { ...SOURCE, line: 9 }] };
-const broken: Declared = { kind: 'broken', complaints: [] };
+const broken: Declared = { kind: 'broken', errors: [] };
 const problem = (kind: 'unreachable' | 'unreadable') =>
   ({ ok: false, problem: { kind, what: 'it', detail: 'no answer' } }) as Observed['record'] &
     Observed['infrastructure'];

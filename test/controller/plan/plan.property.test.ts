@@ -102,7 +102,14 @@ describe('a plan for any observed state', () => {
     fc.assert(
       fc.property(situations(), fc.constantFrom('record', 'infrastructure', 'swarm'), (at, part) => {
         const kinds = planned(at, { [part]: { ok: false, problem } }).batch.map((s) => s.kind);
-        const taking = ['remove-machine', 'remove-member', 'set-node', 'promote', 'init-swarm', 'destroy-carriers'];
+        const taking = [
+          'remove-machine',
+          'remove-member',
+          'set-node',
+          'promote',
+          'init-swarm',
+          'destroy-infrastructure',
+        ];
         expect(kinds.filter((k) => taking.includes(k))).toEqual([]);
       }),
       RUNS,

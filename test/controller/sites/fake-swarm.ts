@@ -5,7 +5,7 @@ import { describeEvent } from '../../../src/base/events.ts';
 import { fail, ok } from '../../../src/base/result.ts';
 import type { orderCertificate } from '../../../src/controller/sites/acme.ts';
 import type { proxyServiceOf } from '../../../src/controller/sites/proxy-service.ts';
-import { type ProxyApiNetwork, createProxyStore } from '../../../src/controller/sites/proxy-store.ts';
+import { createProxyStore, type ProxyApiNetwork } from '../../../src/controller/sites/proxy-store.ts';
 import { type SyncDeps, syncRoutes } from '../../../src/controller/sites/sync-routes.ts';
 import type { Engine, EngineCall } from '../../../src/docker/engine.ts';
 import { EngineError } from '../../../src/docker/engine-error.ts';

@@ -27,7 +27,7 @@ async function aController(...hosts: string[]) {
   const routes = createRoutes({ specs: '' } as never, deps.clock);
   onTestFinished(routes.close);
   const desired = ok({ services: [{ name: 'shop_web', hash: 'new' }] });
-  const stacks = [{ name: 'shop', desired, doing: null }] as unknown as ObservedStack[];
+  const stacks = [{ name: 'shop', desired, inProgress: null }] as unknown as ObservedStack[];
 
   /** Returns the status from before the pass that it starts. */
   async function reconcile(declared: readonly object[], web: Partial<ServiceView> = {}) {
@@ -145,8 +145,8 @@ describe('a changed port', () => {
         ...{ liveServices: [], situation: { swarm: aSwarmView(), httpChecks, routes } },
       };
       const deployment = { services: { shop_web: {} }, passingChecks: [`route ${url}`] };
-      const note = { hash: 'new', releases: [{ hash: 'new', at: 0 }] };
-      expect(failedChecks(stack as never, { note, deployment } as never)).toHaveLength(counts ? 1 : 0);
+      const stackRecord = { hash: 'new', releases: [{ hash: 'new', at: 0 }] };
+      expect(failedChecks(stack as never, { stackRecord, deployment } as never)).toHaveLength(counts ? 1 : 0);
     });
   });
 });

@@ -61,7 +61,7 @@ async function installed(versionOf: (n: number) => Record<string, string>) {
   async function list(): Promise<void> {
     const { documents, brokenNames, version } = await source.list();
     const desired = documents.get(DEMO);
-    sim.say(desired ? { kind: 'document', desired } : { kind: 'broken', complaints: brokenNames.get(DEMO) ?? [] });
+    sim.say(desired ? { kind: 'document', desired } : { kind: 'broken', errors: brokenNames.get(DEMO) ?? [] });
     const isListingCurrent = (path: string) => version && source.isListed?.(version, path);
     Object.assign(sim.ports, { isListingCurrent: hooks.isChecked ? isListingCurrent : undefined });
   }

@@ -4,7 +4,7 @@ import { describePortConflict, withoutSharedPorts } from '../../../src/controlle
 
 const look = (name: string, ...ports: string[]) => {
   const services = [{ name: `${name}_web`, hash: '1', ports, isLive: false }];
-  return { name, desired: ok({ hash: '1', services }), doing: null, last: null };
+  return { name, desired: ok({ hash: '1', services }), inProgress: null, last: null };
 };
 
 describe('a routing mesh port', () => {

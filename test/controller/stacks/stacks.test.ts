@@ -75,7 +75,7 @@ it('docker receives a decrypted secret in a file that only skep can read, and th
   expect(seen).toEqual(['opened', 0o600]);
   expect(existsSync(path)).toBe(false);
   expect(await deployer.observe(ref, {}, NEVER)).toMatchObject([
-    { doing: null, last: { kind: 'deploy', problem: null } },
+    { inProgress: null, last: { kind: 'deploy', problem: null } },
   ]);
 });
 

@@ -57,7 +57,9 @@ describe('the list of recent actions', () => {
   });
 
   it('lists a repeated step once, and a removed machine once', () => {
-    expect(toldAfter([0, removed('w1', 'sick')], [1_000, removed('w1', 'sick'), forgot('w1')])).toHaveLength(1);
+    expect(toldAfter([0, removed('w1', 'unhealthy')], [1_000, removed('w1', 'unhealthy'), forgot('w1')])).toHaveLength(
+      1,
+    );
     expect(toldAfter([0, forgot('w1')])).toMatchObject([{ what: 'removed swarm node w1' }]);
   });
 

@@ -13,9 +13,9 @@ const W1 = 'demo-web-0001';
 const FOLDER = { kind: 'folder', name: '/srv/db' } as const;
 
 /** A database on w1, of two workers. */
-function noticed(over: Partial<ServiceView> = {}, pool: object = {}, things: readonly LocalDataItem[] = []) {
+function noticed(over: Partial<ServiceView> = {}, pool: object = {}, localData: readonly LocalDataItem[] = []) {
   const workers = [{ name: 'web', count: 2, ...pool }];
-  const world = withMachine(aSituation({ managers: 1, web: 2 }, { spec: { workers } }), W1, { things });
+  const world = withMachine(aSituation({ managers: 1, web: 2 }, { spec: { workers } }), W1, { localData });
   const services = [aService('db', { localData: ['db-data'], ...over })];
   const swarm = { ok: true, value: { ...world.swarm, services, tasks: [aTask('db', `n-${W1}`)] } } as const;
   return unpinnedServiceNotices(seen(world, { swarm }), aDesired({ spec: { workers } }));
@@ -25,7 +25,7 @@ describe('the notices about a service that runs on w1, while w2 has a volume of 
   const W2 = 'demo-web-0002';
   function notices(nodes: readonly string[], over: Partial<ServiceView> = {}) {
     const world = withMachine(aSituation({ managers: 1, web: 2 }, {}), W2, {
-      things: [{ kind: 'volume', name: 'db-data' }],
+      localData: [{ kind: 'volume', name: 'db-data' }],
     });
     const services = [aService('db', { localData: ['db-data'], replicas: 1, ...over })];
     const swarm = { ok: true, value: { ...world.swarm, services, tasks: [aTask('db', `n-${W1}`)] } } as const;

@@ -37,7 +37,7 @@ interface Options {
 
 function kinds({ swarm = {}, host = null, images = {}, record = {}, declared = 3, hash }: Options): string[] {
   const infrastructure = anInfrastructure(
-    hash === undefined ? [] : [aMachine('demo-managers-0001', { hash, things: [] })],
+    hash === undefined ? [] : [aMachine('demo-managers-0001', { hash, localData: [] })],
   );
   const observed: Observed = anObserved({
     swarm: { ok: true, value: aSwarm({ members: managers(3), ...swarm }) },
@@ -165,12 +165,12 @@ describe('notices', () => {
 
   it('OlderAgent when an engine responds but its agent does not report local data', () => {
     const told = (machine: Partial<Machine>): string[] => {
-      const value = anInfrastructure([aMachine('i-1', { things: [] }), aMachine('i-2', machine)]);
+      const value = anInfrastructure([aMachine('i-1', { localData: [] }), aMachine('i-2', machine)]);
       const observed = anObserved({ infrastructure: { ok: true, value } });
       return noticesOf(observed, null, null).map(({ kind, what }) => `${kind} ${what}`);
     };
     expect(told({})).toEqual([expect.stringMatching(/^OlderAgent the agents on i-2 are older/)]);
-    expect(told({ things: null })).toEqual([]);
+    expect(told({ localData: null })).toEqual([]);
     expect(told({ engine: null })).toEqual([]);
   });
 

@@ -12,7 +12,7 @@ function prod(signs: Readonly<Record<string, readonly HostCondition[]>>) {
     aMachine(name, {
       pool: name.startsWith('m') ? 'managers' : 'web',
       zone: 'abc'[index % 3] ?? '',
-      things: [],
+      localData: [],
       ...(shown.length && { signs: shown }),
     }),
   );

@@ -13,7 +13,7 @@ it('a held in-place upgrade is reported as an update, not a problem, when it res
   const phaseWith = (over: Parameters<typeof aRecord>[0]) => {
     const record = aRecord({ firstReadyAt: START, ...over });
     const observed = anObserved({ record: { ok: true, value: record } });
-    const told = { declared: { kind: 'broken', complaints: [] }, observed, plan: WAITS, record, failed: [] };
+    const told = { declared: { kind: 'broken', errors: [] }, observed, plan: WAITS, record, failed: [] };
     return evaluateCluster(told as unknown as VerdictInput, { phase: 'Held', observedGeneration: record.generation })
       .phase;
   };

@@ -13,13 +13,13 @@ function setUp(file = 'state/history.sqlite') {
   const directory = mkdtempSync(join(tmpdir(), 'skep-history-'));
   const path = join(directory, file);
   const clock = createFakeClock();
-  const trouble = collectEvents();
-  const history = createHistory(path, clock, trouble);
+  const sink = collectEvents();
+  const history = createHistory(path, clock, sink);
   onTestFinished(() => {
     history.close();
     rmSync(directory, { recursive: true, force: true });
   });
-  return { directory, path, clock, trouble, history };
+  return { directory, path, clock, sink, history };
 }
 
 const texts = (path: string, query = {}) => readEvents(path, { limit: 100, ...query }).map(({ text }) => text);
@@ -62,33 +62,33 @@ describe('the history store', () => {
     ],
     ['the whole state directory', (path: string) => rm(join(path, '..'), { recursive: true })],
   ])('starts over when %s is deleted while it is open', async (_, remove) => {
-    const { path, trouble, history } = setUp();
+    const { path, sink, history } = setUp();
     history.emit('SKP407');
     await remove(path);
     history.emit('SKP408');
     history.emit('SKP401');
     expect(texts(path)).toEqual(['controller stopped', 'lease acquired']);
-    expect(trouble.events).toEqual([]);
+    expect(sink.events).toEqual([]);
   });
 
   it('moves a corrupt file aside, reports that, and starts over', async () => {
-    const { directory, path, trouble, history } = setUp('history.sqlite');
+    const { directory, path, sink, history } = setUp('history.sqlite');
     history.emit('SKP407');
     history.close();
     await writeFile(path, 'no database at all, though long enough to be taken for one'.repeat(20));
     history.emit('SKP408');
     history.emit('SKP401');
     expect(texts(path)).toEqual(['lease acquired']);
-    expect(trouble.codes()).toEqual(['SKP414']);
+    expect(sink.codes()).toEqual(['SKP414']);
     expect(await readdir(directory)).toContain('history.sqlite.damaged');
   });
 
   it('never throws when it cannot write, and reports the failure once', async () => {
-    const { directory, path, trouble, history } = setUp('file/history.sqlite');
+    const { directory, path, sink, history } = setUp('file/history.sqlite');
     await writeFile(join(directory, 'file'), 'in the way');
     history.emit('SKP407');
     history.emit('SKP408');
-    expect(trouble.codes()).toEqual(['SKP413']);
+    expect(sink.codes()).toEqual(['SKP413']);
     await rm(join(directory, 'file'));
     history.emit('SKP401');
     expect(texts(path)).toEqual(['lease acquired']);

@@ -26,10 +26,10 @@ describe('an installed copy', () => {
   ])('takes only the steps that its mode allows (%s, case %#)', (mode, found, steps, isRecovered) => {
     let wasNoted = false;
     const plan = () => ({ batch: [{ kind: 'deploy' }] }) as unknown as Plan;
-    const noteRecovered = (): void => {
+    const markRecovered = (): void => {
       wasNoted = true;
     };
-    const planner = limitedPlanner({ plan, forecast: () => null }, { mode: () => mode, noteRecovered });
+    const planner = limitedPlanner({ plan, forecast: () => null }, { mode: () => mode, markRecovered });
     const observed = anObserved({ record: ok(found), swarm: ok(aSwarm()) });
     expect(planner.plan({} as never, observed, { term: 1 } as never).batch).toHaveLength(steps);
     expect(wasNoted).toBe(isRecovered);
@@ -48,7 +48,9 @@ describe('an installed copy', () => {
 
   it('ignores the specs of other clusters', async () => {
     const both = new Map([record.cluster, 'staging'].map((name) => [name, {}]));
-    const source = { list: async () => ({ documents: both, brokenNames: both, conflicts: both }) } as unknown as SpecSource;
+    const source = {
+      list: async () => ({ documents: both, brokenNames: both, conflicts: both }),
+    } as unknown as SpecSource;
     const { documents, brokenNames, conflicts } = await ownClusterOnly(source, record.cluster).list();
     expect([documents, brokenNames, conflicts].flatMap((names) => [...names.keys()])).toEqual(['demo', 'demo', 'demo']);
   });

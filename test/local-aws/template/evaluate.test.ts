@@ -1,11 +1,19 @@
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
-import { evaluate, type ReturnValues, resourcesIn, type EvaluationScope } from '../../../src/local-aws/template/evaluate.ts';
+import {
+  type EvaluationScope,
+  evaluate,
+  type ReturnValues,
+  resourcesIn,
+} from '../../../src/local-aws/template/evaluate.ts';
 import type { Json } from '../../../src/local-aws/template/json.ts';
 
 const MACHINE: ReturnValues = { ref: 'i-1', attributes: { PrivateIp: '10.0.0.7', 'Outputs.Deep': 'a/b' } };
 
-function scopeOf(machine: ReturnValues | null, reportError = (message: string): void => expect.fail(message)): EvaluationScope {
+function scopeOf(
+  machine: ReturnValues | null,
+  reportError = (message: string): void => expect.fail(message),
+): EvaluationScope {
   return {
     values: new Map<string, Json>([
       ['AWS::Region', 'eu-west-1'],

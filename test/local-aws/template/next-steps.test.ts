@@ -6,8 +6,8 @@ import {
   createStack,
   deleteStack,
   type HandlerResult,
-  type Stack,
   type ResourceStep,
+  type Stack,
   updateStack,
 } from '../../../src/local-aws/template/stack.ts';
 

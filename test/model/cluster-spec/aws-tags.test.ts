@@ -18,7 +18,7 @@ spec:
     tags: ${JSON.stringify(tags)}${made}
 `;
   const [document] = parseFile('a.yaml', Buffer.from(text)).documents;
-  return { spec: document?.spec, said: (document?.complaints ?? []).map(({ message }) => message).join('\n') };
+  return { spec: document?.spec, said: (document?.errors ?? []).map(({ message }) => message).join('\n') };
 }
 const many = (count: number, name: string) =>
   Object.fromEntries(Array.from({ length: count }, (_, i) => [name + i, 'x']));

@@ -16,7 +16,7 @@ ${spec}  aws:
     region: eu-west-3
 ${aws}`;
   const [document] = parseFile('a.yaml', Buffer.from(text)).documents;
-  return { aws: document?.spec?.spec.aws, said: (document?.complaints ?? []).map(({ message }) => message).join('\n') };
+  return { aws: document?.spec?.spec.aws, said: (document?.errors ?? []).map(({ message }) => message).join('\n') };
 }
 const own = (source = 'file: Docker.tmpl', pools = POOLS, more = '') =>
   `    template:\n      ${source}\n      ${pools}\n${more}`;

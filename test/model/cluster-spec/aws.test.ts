@@ -20,7 +20,7 @@ spec:
 ${more}${aws}
 `;
   const [document] = parseFile('a.yaml', Buffer.from(text)).documents;
-  return { spec: document?.spec ?? null, said: (document?.complaints ?? []).map(({ message }) => message).join('\n') };
+  return { spec: document?.spec ?? null, said: (document?.errors ?? []).map(({ message }) => message).join('\n') };
 }
 const POOLS =
   '  managers: {count: 1}\n  workers: [{name: web, count: 1}, {name: big, count: 1, machine: {instanceType: m6i.large, spot: true}}]';
@@ -33,7 +33,7 @@ function good(more = POOLS, aws = AWS) {
 describe('an AWS spec', () => {
   it('is still valid with every default filled in', () => {
     const { spec } = good();
-    expect(parseFile('a.yaml', JSON.stringify(spec)).documents).toMatchObject([{ complaints: [], spec }]);
+    expect(parseFile('a.yaml', JSON.stringify(spec)).documents).toMatchObject([{ errors: [], spec }]);
   });
 
   it.each([

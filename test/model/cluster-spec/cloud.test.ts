@@ -15,13 +15,13 @@ spec:
     pools: {web: {size: 2}}
 `;
 
-const complaints = (text: string): readonly string[] =>
+const errors = (text: string): readonly string[] =>
   parseFile('prod.yaml', text).documents.flatMap((document) =>
-    document.complaints.map(({ line, column, message }) => `${line}:${column} ${message}`),
+    document.errors.map(({ line, column, message }) => `${line}:${column} ${message}`),
   );
 
 it('a cloud spec names a plugin and its machine settings', () => {
-  expect(complaints(GOOD)).toEqual([]);
+  expect(errors(GOOD)).toEqual([]);
 });
 
 it.each([
@@ -34,12 +34,12 @@ it.each([
   ['name: web, ', 'name: web, machine: {spot: true}, ', 'machine: applies only to provider aws: use spec.cloud.pools'],
   ['size: 2', 'size: {a: 1}', 'spec.cloud.pools.web.size'],
 ])('%s → %s is a validation error', (from, to, told) => {
-  expect(complaints(GOOD.replace(from, to)).join('\n')).toContain(told);
+  expect(errors(GOOD.replace(from, to)).join('\n')).toContain(told);
 });
 
 it('host maintenance requires SSH access, and reboots apply only to servers that are not replaced', () => {
   const withCare = (care: string, provider = 'cloud') =>
-    complaints(GOOD.replace('provider: cloud', `provider: ${provider}\n  care: ${care}`)).join('\n');
+    errors(GOOD.replace('provider: cloud', `provider: ${provider}\n  care: ${care}`)).join('\n');
   expect(withCare('{reboot: Report, images: {above: 80%}}')).toBe('');
   expect(withCare('{reboot: WhenNeeded}')).toContain('(provider hosts); machines on cloud are replaced');
   expect(withCare('{images: {above: 80%}}', 'local')).toContain(

@@ -10,8 +10,8 @@ const files = readdirSync(EXAMPLES).filter((name) => /\.ya?ml$/.test(name));
 it('example specs exist', () => expect(files.length).toBeGreaterThanOrEqual(4));
 
 it.each(files)('example %s is valid', (name) => {
-  const { documents, complaints } = parseFile(name, readFileSync(new URL(name, EXAMPLES)));
-  expect([...complaints, ...documents.flatMap((d) => d.complaints)]).toEqual([]);
+  const { documents, errors } = parseFile(name, readFileSync(new URL(name, EXAMPLES)));
+  expect([...errors, ...documents.flatMap((d) => d.errors)]).toEqual([]);
   expect(documents.length).toBeGreaterThan(0);
 });
 

@@ -91,8 +91,8 @@ const spec: fc.Arbitrary<ClusterSpec> = fc
 it('a spec printed with all defaults parses to the same spec', () => {
   fc.assert(
     fc.property(spec, (wanted) => {
-      const { documents, complaints } = parseFile('edge.yaml', formatSpec(wanted));
-      expect([...complaints, ...documents.flatMap((d) => d.complaints)]).toEqual([]);
+      const { documents, errors } = parseFile('edge.yaml', formatSpec(wanted));
+      expect([...errors, ...documents.flatMap((d) => d.errors)]).toEqual([]);
       expect(documents.map((d) => d.spec)).toEqual([wanted]);
     }),
     { numRuns: 300 },

@@ -8,20 +8,20 @@ import { GOOD } from './example-spec.ts';
 function check(content: string | Uint8Array): ReturnType<typeof parseFile> {
   const parsed = parseFile('x.yaml', content);
   const lines = typeof content === 'string' ? content.split('\n').length : Number.POSITIVE_INFINITY;
-  for (const complaint of [...parsed.complaints, ...parsed.documents.flatMap((d) => d.complaints)]) {
-    expect(complaint.line).toBeGreaterThanOrEqual(1);
-    expect(complaint.line).toBeLessThanOrEqual(lines);
-    expect(complaint.column).toBeGreaterThanOrEqual(1);
-    expect(complaint.message).not.toMatch(/\n|undefined|\[object/);
-    expect(complaint.message.length).toBeLessThan(500);
+  for (const error of [...parsed.errors, ...parsed.documents.flatMap((d) => d.errors)]) {
+    expect(error.line).toBeGreaterThanOrEqual(1);
+    expect(error.line).toBeLessThanOrEqual(lines);
+    expect(error.column).toBeGreaterThanOrEqual(1);
+    expect(error.message).not.toMatch(/\n|undefined|\[object/);
+    expect(error.message.length).toBeLessThan(500);
   }
-  for (const { spec, complaints } of parsed.documents) expect(spec === null).toBe(complaints.length > 0);
+  for (const { spec, errors } of parsed.documents) expect(spec === null).toBe(errors.length > 0);
   return parsed;
 }
 
 function firstMessage(content: string | Uint8Array): string | undefined {
-  const { complaints, documents } = check(content);
-  return (complaints[0] ?? documents[0]?.complaints[0])?.message;
+  const { errors, documents } = check(content);
+  return (errors[0] ?? documents[0]?.errors[0])?.message;
 }
 
 /**
@@ -145,19 +145,19 @@ describe('the parser on malicious files', () => {
 
   it('reports the position of an invalid byte', () => {
     const bytes = Buffer.concat([Buffer.from('a: é\nb: '), Buffer.from([0xff]), Buffer.from('\n')]);
-    expect(parseFile('x.yaml', bytes).complaints[0]).toMatchObject({ line: 2, column: 4 });
+    expect(parseFile('x.yaml', bytes).errors[0]).toMatchObject({ line: 2, column: 4 });
   });
 
   it('reports too many aliases once', () => {
     const text = `${GOOD}a: &a x\nb: [${'*a, '.repeat(150)}]\n`;
-    const messages = check(text).documents[0]?.complaints.map((c) => c.message);
+    const messages = check(text).documents[0]?.errors.map((c) => c.message);
     expect(messages?.filter((m) => m.startsWith('too many aliases'))).toHaveLength(1);
   });
 
   it('parses a file of the maximum size, and rejects one more byte', () => {
     const fill = (bytes: number) => Buffer.from(`${GOOD}#${'x'.repeat(bytes - GOOD.length - 1)}`);
     expect(check(fill(MAX_FILE_BYTES)).documents[0]?.name).toBe('edge');
-    expect(check(fill(MAX_FILE_BYTES + 1)).complaints).toHaveLength(1);
+    expect(check(fill(MAX_FILE_BYTES + 1)).errors).toHaveLength(1);
   });
 
   it('handles the maximum number of keys, distinct or identical, within seconds', () => {

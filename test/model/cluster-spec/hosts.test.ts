@@ -16,13 +16,13 @@ spec:
       - {name: s1, ssh: s1}
 `;
 
-const complaints = (text: string): readonly string[] =>
+const errors = (text: string): readonly string[] =>
   parseFile('prod.yaml', text).documents.flatMap((document) =>
-    document.complaints.map(({ line, column, message }) => `${line}:${column} ${message}`),
+    document.errors.map(({ line, column, message }) => `${line}:${column} ${message}`),
   );
 
 it('a hosts spec has one entry per server, and a pool may rely on spares', () => {
-  expect(complaints(GOOD)).toEqual([]);
+  expect(errors(GOOD)).toEqual([]);
 });
 
 it.each([
@@ -63,22 +63,20 @@ it.each([
   ['  hosts:', '  care: {images: {unusedFor: 7d}}\n  hosts:', 'spec.care.images.above'],
   ['10.0.0.21', '10.0.0', 'not an IPv4 address (allowed: one such as 10.0.0.21)'],
 ])('%s → %s', (from, to, expected) => {
-  expect(complaints(GOOD.replace(from, to)).join('\n')).toContain(expected);
+  expect(errors(GOOD.replace(from, to)).join('\n')).toContain(expected);
 });
 
 it.each(['b', 'ops@b,c:22', '[ops@b, c]'])('a hosts spec accepts the bastion %s', (jump) =>
   expect(
-    complaints(GOOD.replace('  hosts:', `  hosts:\n    ssh: {jump: ${jump.startsWith('[') ? jump : `"${jump}"`}}`)),
+    errors(GOOD.replace('  hosts:', `  hosts:\n    ssh: {jump: ${jump.startsWith('[') ? jump : `"${jump}"`}}`)),
   ).toEqual([]),
 );
 
 it('a hosts spec with all defaults filled in is valid', () => {
   const [document] = parseFile('prod.yaml', GOOD).documents;
-  expect(complaints(JSON.stringify(document?.spec))).toEqual([]);
+  expect(errors(JSON.stringify(document?.spec))).toEqual([]);
 });
 
 it('a missing spec.hosts block is reported', () => {
-  expect(complaints(GOOD.slice(0, GOOD.indexOf('  hosts:')))).toEqual([
-    '5:13 spec.provider: hosts requires spec.hosts',
-  ]);
+  expect(errors(GOOD.slice(0, GOOD.indexOf('  hosts:')))).toEqual(['5:13 spec.provider: hosts requires spec.hosts']);
 });

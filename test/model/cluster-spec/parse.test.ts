@@ -4,9 +4,9 @@ import { clusterNameSchema } from '../../../src/model/cluster-spec/schema.ts';
 import { GOOD } from './example-spec.ts';
 
 /** `line:column message` of everything wrong with a text, file or document. */
-function complaintsOf(text: string): string[] {
-  const { documents, complaints } = parseFile('edge.yaml', text);
-  return [...complaints, ...documents.flatMap((d) => d.complaints)].map((c) => `${c.line}:${c.column} ${c.message}`);
+function errorsOf(text: string): string[] {
+  const { documents, errors } = parseFile('edge.yaml', text);
+  return [...errors, ...documents.flatMap((d) => d.errors)].map((c) => `${c.line}:${c.column} ${c.message}`);
 }
 
 function change(from: string, to: string): string {
@@ -16,7 +16,7 @@ function change(from: string, to: string): string {
 
 describe('a directory named stacks', () => {
   it('may hold compose files without errors, and existing cluster specs', () => {
-    const nothing = { documents: [], complaints: [] };
+    const nothing = { documents: [], errors: [] };
     expect(parseFile('stacks/shop/compose.yaml', 'services: {web: {image: [')).toEqual(nothing);
     expect(parseFile('old/stacks/edge.yaml', GOOD).documents[0]?.name).toBe('edge');
     expect(parseFile('stacks.yaml', 'services: {}').documents).toHaveLength(1);
@@ -27,7 +27,7 @@ describe('a valid file', () => {
   it('yields a spec with all defaults filled in', () => {
     const [document, ...more] = parseFile('edge.yaml', GOOD).documents;
     expect(more).toEqual([]);
-    expect(document).toMatchObject({ name: 'edge', line: 1, complaints: [], warnings: [] });
+    expect(document).toMatchObject({ name: 'edge', line: 1, errors: [], warnings: [] });
     expect(document?.spec?.spec).toMatchObject({
       deletionPolicy: 'Delete',
       swarm: { dataPathPort: 4789 },
@@ -43,16 +43,16 @@ describe('a valid file', () => {
 
   it.each(['{maxSurge: 0, maxUnavailable: 1}', '{maxSurge: 10%}', '{maxUnavailable: 50%}'])(
     'accepts the rollout settings %s',
-    (rollout) => expect(complaintsOf(change('rollout: {drainTimeout: 5m}', `rollout: ${rollout}`))).toEqual([]),
+    (rollout) => expect(errorsOf(change('rollout: {drainTimeout: 5m}', `rollout: ${rollout}`))).toEqual([]),
   );
 
   it.each(['', '# nothing\n', '---\n---\n# nothing\n', '\uFEFF'])('has no specs when it is empty: %j', (text) => {
-    expect(parseFile('edge.yaml', text)).toEqual({ documents: [], complaints: [] });
+    expect(parseFile('edge.yaml', text)).toEqual({ documents: [], errors: [] });
   });
 
   it('gives each document its own line number, and keeps valid ones beside invalid ones', () => {
     const { documents } = parseFile('edge.yaml', `# first\n${GOOD}---\n${change('count: 3', 'count: 4')}`);
-    expect(documents.map((d) => [d.line, d.spec !== null, d.complaints.map((c) => c.line)])).toEqual([
+    expect(documents.map((d) => [d.line, d.spec !== null, d.errors.map((c) => c.line)])).toEqual([
       [2, true, []],
       [29, false, [41]],
     ]);
@@ -82,20 +82,20 @@ describe('a valid file', () => {
     );
     const labels = parseFile('edge.yaml', text).documents[0]?.spec?.spec.workers[1]?.nodeLabels;
     expect(labels).toEqual({ tier: 'db', disk: 'nvme' });
-    expect(complaintsOf(text.replace('disk: nvme', 'disk: 1'))[0]).toMatch(/nodeLabels.disk: expected a string/);
+    expect(errorsOf(text.replace('disk: nvme', 'disk: 1'))[0]).toMatch(/nodeLabels.disk: expected a string/);
   });
 
   it.each(['---\n\uFEFF', '\uFEFF---\n', '...\n\uFEFF'])(
     'may be concatenated from files with a byte order mark: %j',
     (between) => {
       const text = `\uFEFF${GOOD}${between}${change('name: edge', 'name: lab')}`;
-      expect(complaintsOf(text)).toEqual([]);
+      expect(errorsOf(text)).toEqual([]);
       expect(parseFile('edge.yaml', text).documents.map(({ name }) => name)).toEqual(['edge', 'lab']);
     },
   );
 
   it('counts columns without the byte order mark, and CRLF as one line break', () => {
-    expect(complaintsOf(`\uFEFF${change('kind: ClusterSpec', 'kind: Cluster')}`.replaceAll('\n', '\r\n'))).toEqual([
+    expect(errorsOf(`\uFEFF${change('kind: ClusterSpec', 'kind: Cluster')}`.replaceAll('\n', '\r\n'))).toEqual([
       '2:7 kind: "Cluster" is not allowed (allowed: ClusterSpec)',
     ]);
   });
@@ -124,7 +124,7 @@ describe('the cluster name', () => {
 describe('validation errors', () => {
   it('are all reported at once, in file order', () => {
     const text = change('count: 3', 'count: three').replace('local:', 'locl:').replace('zones: [a]', 'zones: [z]');
-    expect(complaintsOf(text).map((line) => line.split(' ')[0])).toEqual(['13:12', '17:15', '23:3']);
+    expect(errorsOf(text).map((line) => line.split(' ')[0])).toEqual(['13:12', '17:15', '23:3']);
   });
 
   it.each([
@@ -132,11 +132,11 @@ describe('validation errors', () => {
     ['a manifest', 'apiVersion: v1\nkind: Service\nmetadata: {name: edge}\n'],
     ["a chart's values", 'replicas: 1\nimage: nginx\n'],
   ])('are a single error for %s, which is not a ClusterSpec', (_, text) => {
-    expect(complaintsOf(text)).toEqual([expect.stringMatching(/^1:1 this is not a ClusterSpec/)]);
+    expect(errorsOf(text)).toEqual([expect.stringMatching(/^1:1 this is not a ClusterSpec/)]);
   });
 
   it('are only counted beyond the first hundred', () => {
-    const lines = complaintsOf(`${GOOD}${Array.from({ length: 150 }, (_, i) => `k${i}: 1`).join('\n')}`);
+    const lines = errorsOf(`${GOOD}${Array.from({ length: 150 }, (_, i) => `k${i}: 1`).join('\n')}`);
     expect(lines).toHaveLength(101);
     expect(lines.at(-1)).toMatch(/and 50 more$/);
   });
@@ -149,7 +149,7 @@ describe('an unresolved merge conflict', () => {
     ['\r\n', conflict.replaceAll('\n', '\r\n')],
   ])('is the only error reported, with its line number, for line ending %j', (_, text) => {
     const line = conflict.split('\n').indexOf('<<<<<<< HEAD') + 1;
-    expect(complaintsOf(text)).toEqual([expect.stringMatching(`^${line}:1 unresolved merge conflict`)]);
+    expect(errorsOf(text)).toEqual([expect.stringMatching(`^${line}:1 unresolved merge conflict`)]);
     expect(parseFile('edge.yaml', text).documents).toMatchObject([{ name: 'edge', spec: null }]);
   });
 });
@@ -166,14 +166,14 @@ describe('a stray character from a chat, editor or word processor', () => {
     ['a wide space', indented, `${line(indented, '\u2003')}:1 found an invisible character \\(U\\+2003\\)`],
     ['a no-break space after a key', inKey, `${line(inKey, '\u00a0')}:16 found a no-break space`],
     ['a tab', tabbed, `${line(tabbed, '\t')}:1 tab used for indentation`],
-  ])('is the only error reported, with its position: %s', (_, text, complaint) => {
-    expect(complaintsOf(text)).toEqual([expect.stringMatching(`^${complaint}`)]);
+  ])('is the only error reported, with its position: %s', (_, text, error) => {
+    expect(errorsOf(text)).toEqual([expect.stringMatching(`^${error}`)]);
   });
 
   it('is allowed inside a string', () => {
     const text = change('name: edge', 'name: edge\n  annotations: {note: "far:\u00a010\u00a0km"}');
-    expect(complaintsOf(text)).toEqual([]);
-    expect(complaintsOf(text.replace('count: 3', 'count: 2'))).toEqual([expect.stringMatching(/managers.count/)]);
+    expect(errorsOf(text)).toEqual([]);
+    expect(errorsOf(text.replace('count: 3', 'count: 2'))).toEqual([expect.stringMatching(/managers.count/)]);
   });
 
   it('does not affect a commit hash of digits and an e, which YAML parses as infinity', () => {

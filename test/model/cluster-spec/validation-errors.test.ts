@@ -299,9 +299,9 @@ describe('a validation error has the position of the mistake and the allowed val
     ['apiVersion', '%YAML 1.1\n---\napiVersion', '2:1 YAML 1.1 (allowed: 1.2)'],
   ])('%s → %s', (from, to, ...expected) => {
     expect(GOOD).toContain(from);
-    const { documents, complaints } = parseFile('edge.yaml', GOOD.replace(from, to));
-    const lines = documents.flatMap((d) => d.complaints).map((c) => `${c.line}:${c.column} ${c.message}`);
-    expect(complaints).toEqual([]);
+    const { documents, errors } = parseFile('edge.yaml', GOOD.replace(from, to));
+    const lines = documents.flatMap((d) => d.errors).map((c) => `${c.line}:${c.column} ${c.message}`);
+    expect(errors).toEqual([]);
     expect(documents[0]?.spec).toBeNull();
     if (expected[0]?.endsWith('invalid YAML: ')) expect(lines[0]).toMatch(expected[0]);
     else expect(lines).toEqual(expected);
@@ -312,8 +312,8 @@ describe('a validation error has the position of the mistake and the allowed val
       'zones: [a, b]',
       'subnet: 10.200.7.0/24',
     );
-    expect(parseFile('edge.yaml', text).documents[0]?.complaints).toEqual([]);
-    expect(parseFile('edge.yaml', `${text}    cgroup: x\n`).documents[0]?.complaints).toHaveLength(1);
+    expect(parseFile('edge.yaml', text).documents[0]?.errors).toEqual([]);
+    expect(parseFile('edge.yaml', `${text}    cgroup: x\n`).documents[0]?.errors).toHaveLength(1);
   });
 
   it('allows drained managers only if a worker can run tasks', () => {
@@ -322,7 +322,7 @@ describe('a validation error has the position of the mistake and the allowed val
         / {2}workers:[\s\S]*(?= {2}rollout: \{drainTimeout: 5m\})/,
         workers,
       );
-      return parseFile('edge.yaml', text).documents[0]?.complaints.map((c) => `${c.line}:${c.column} ${c.message}`);
+      return parseFile('edge.yaml', text).documents[0]?.errors.map((c) => `${c.line}:${c.column} ${c.message}`);
     };
     const none = [
       '14:19 spec.managers.availability: "Drain" leaves no node for tasks (allowed: Active, or a worker pool with a count above 0)',

@@ -164,10 +164,10 @@ describe('networkRemediationsOf', () => {
         const address = dataAddress(i);
         return address ? { ...server, dataAddress: address } : server;
       });
-      const cures = detectNetworkFaults(findings, swarm).flatMap((fault) =>
+      const remediations = detectNetworkFaults(findings, swarm).flatMap((fault) =>
         networkRemediationsOf(fault, { ...swarm, servers }),
       );
-      return cures.map(({ command, description }) => command ?? description).join('\n');
+      return remediations.map(({ command, description }) => command ?? description).join('\n');
     };
     const lostEntry = askedAll(FIVE, undefined, {
       m1: { entries: [{ ...entry('w1', 'no-way'), namespace: '1-shop' }] },

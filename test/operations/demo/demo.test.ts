@@ -105,7 +105,7 @@ describe('the demo', () => {
       'Provider: simulated. No real resources are created.',
       'Why: no Docker engine answers',
     ]);
-    expect(documents).toMatchObject([{ name: 'demo', complaints: [], spec: { spec: { provider: 'simulated' } } }]);
+    expect(documents).toMatchObject([{ name: 'demo', errors: [], spec: { spec: { provider: 'simulated' } } }]);
   });
 
   it('writes nothing and runs no checks when a spec already exists', async () => {

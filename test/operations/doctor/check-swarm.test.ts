@@ -41,7 +41,7 @@ describe('the swarm checks of skep doctor', () => {
   it("repeat the firewall command for a swarm on public addresses, with every node's address", () => {
     const seen = withMembers(({ hostname }) => ({ address: hostname === 'w2' ? '203.0.113.12' : '10.0.0.1' }));
     const [finding] = wrongIn(seen).filter(({ saw }) => saw.includes('public address on w2,'));
-    expect(finding?.cures?.[0]?.command).toMatch(/-s [\d.,]*10\.0\.0\.1,[\d.,]*203\.0\.113\.12.*--dport 4789/);
+    expect(finding?.remediations?.[0]?.command).toMatch(/-s [\d.,]*10\.0\.0\.1,[\d.,]*203\.0\.113\.12.*--dport 4789/);
   });
 
   it('repeat it for a private swarm whose server also has a public address', () => {
@@ -51,8 +51,8 @@ describe('the swarm checks of skep doctor', () => {
     });
     expect(wrongIn(withAddresses('10.0.0.1', '172.17.0.1'))).toEqual([]);
     const [finding] = wrongIn(withAddresses('10.0.0.1', '203.0.113.12'));
-    expect(finding?.cures?.[0]?.command).toContain('--dport 4789');
-    expect(finding?.cures?.[0]?.command).not.toContain('203.0.113.12');
+    expect(finding?.remediations?.[0]?.command).toContain('--dport 4789');
+    expect(finding?.remediations?.[0]?.command).not.toContain('203.0.113.12');
   });
 
   it('count only services whose DNS name a server resolved', () => {
@@ -68,14 +68,14 @@ describe('the swarm checks of skep doctor', () => {
       {
         level: 'trouble',
         saw: 'w2 is down: the swarm receives no heartbeats from the node',
-        cures: [{}, { command: 'skep docker NAME -- node rm --force id-w2' }],
+        remediations: [{}, { command: 'skep docker NAME -- node rm --force id-w2' }],
       },
     ]);
   });
 
   it('advise demoting a manager before removing it', () => {
     const seen = withMembers(({ hostname }) => (hostname === 'm3' ? { state: 'down' } : {}));
-    expect(wrongIn(seen)[0]?.cures?.flatMap(({ command = [] }) => command)).toEqual([
+    expect(wrongIn(seen)[0]?.remediations?.flatMap(({ command = [] }) => command)).toEqual([
       'skep docker NAME -- node demote id-m3',
       'skep docker NAME -- node rm --force id-m3',
     ]);
@@ -92,7 +92,7 @@ describe('the swarm checks of skep doctor', () => {
   ])('explain the risk of %s, and what to run', (_, gone, saw, types) => {
     const [finding] = wrongIn(withMembers(({ hostname }) => (gone.includes(hostname) ? null : {})));
     expect(finding).toMatchObject({ level: 'warning', saw });
-    expect(finding?.cures?.map(({ command }) => command)).toEqual(types);
+    expect(finding?.remediations?.map(({ command }) => command)).toEqual(types);
   });
 
   it('warn when the swarm cannot tolerate another manager failure', () => {
@@ -105,7 +105,7 @@ describe('the swarm checks of skep doctor', () => {
     const services = [aService('db', { id: 'db0', localData: ['data'], labels: NO_BACKUP })];
     const swarm = { ...well.swarm, services, tasks: [aTask('db', idOf('w1'), { serviceId: 'db0' })] };
     const bind = { command: 'skep docker NAME -- service update --constraint-add node.hostname==w1 db' };
-    expect(wrongIn(aSwarmInspection({ swarm }))).toMatchObject([{ check: 'data', cures: [bind] }]);
+    expect(wrongIn(aSwarmInspection({ swarm }))).toMatchObject([{ check: 'data', remediations: [bind] }]);
     const fault = {
       kind: 'NameLost',
       key: 'NameLost db0',
@@ -115,7 +115,7 @@ describe('the swarm checks of skep doctor', () => {
       effect: 'It is unknown.',
     } as const;
     const restart = { command: 'skep docker NAME -- service update --force db' };
-    expect(wrongIn(aSwarmInspection({ swarm, faults: [fault] }))[0]).toMatchObject({ cures: [bind, restart] });
+    expect(wrongIn(aSwarmInspection({ swarm, faults: [fault] }))[0]).toMatchObject({ remediations: [bind, restart] });
   });
 
   describe('never pin a database to a volume that may be an empty copy', () => {
@@ -125,7 +125,7 @@ describe('the swarm checks of skep doctor', () => {
     const faults = [
       { kind: 'NameLost', key: 'k', servers: [], service: { id: 'db0', name: 'db' }, saw: '', effect: '' } as const,
     ];
-    const things = new Map([[idOf('m1'), [{ kind: 'volume', name: 'data' } as const]]]);
+    const localData = new Map([[idOf('m1'), [{ kind: 'volume', name: 'data' } as const]]]);
     const stopped = { ...onW1, id: 'old', nodeId: idOf('m1'), desired: 'shutdown' };
 
     it.each<[string, Partial<SwarmInspection>, string, string]>([
@@ -135,7 +135,7 @@ describe('the swarm checks of skep doctor', () => {
         'db runs on w1, but its earlier volume data is on m1',
         'm1',
       ],
-      ['another server has the volume too', { swarm, things }, 'db runs on w1, and data may also be on m1', 'NODE'],
+      ['another server has the volume too', { swarm, localData }, 'db runs on w1, and data may also be on m1', 'NODE'],
       [
         'an unreachable server ran it before',
         { swarm: { ...swarm, tasks: [onW1, stopped] } },

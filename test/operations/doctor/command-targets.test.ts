@@ -7,18 +7,18 @@ const finding = {
   check: 'network',
   level: 'trouble',
   saw: 'packets get lost',
-  cures: [
+  remediations: [
     { description: 'let them in', command: 'iptables -I INPUT', on: idOf('w1') },
     { description: '', command: 'iptables -A INPUT', on: idOf('w1') },
     { description: 'restart its tasks', command: 'skep docker NAME -- service update --force api' },
   ],
 } as const;
 const { swarm } = aSwarmInspection();
-const [, , restart] = finding.cures;
+const [, , restart] = finding.remediations;
 
 describe('a command for one server', () => {
   it('names the server when the user manages it', () => {
-    expect(withCommandTargets(finding, swarm, () => null).cures).toEqual([
+    expect(withCommandTargets(finding, swarm, () => null).remediations).toEqual([
       { description: 'let them in, on w1', command: 'iptables -I INPUT' },
       { description: '', command: 'iptables -A INPUT' },
       restart,
@@ -26,12 +26,12 @@ describe('a command for one server', () => {
   });
 
   it('runs on the controller host for machines that skep created', () => {
-    expect(withCommandTargets(finding, swarm, (machine, command) => `docker exec ${machine} ${command}`).cures).toEqual(
-      [
-        { description: 'let them in', command: 'docker exec w1 iptables -I INPUT' },
-        { description: '', command: 'docker exec w1 iptables -A INPUT' },
-        restart,
-      ],
-    );
+    expect(
+      withCommandTargets(finding, swarm, (machine, command) => `docker exec ${machine} ${command}`).remediations,
+    ).toEqual([
+      { description: 'let them in', command: 'docker exec w1 iptables -I INPUT' },
+      { description: '', command: 'docker exec w1 iptables -A INPUT' },
+      restart,
+    ]);
   });
 });

@@ -36,8 +36,11 @@ const said = (findings: readonly DoctorFinding[], check: DoctorFinding['check'])
     .filter((one) => one.check === check)
     .map(({ level, saw, cure }) => `${level}: ${saw}${cure ? ` → ${cure}` : ''}`);
 
-const onEngine = (overrides: Partial<EngineFacts>, check: DoctorFinding['check'], local: Partial<Local> = {}): string[] =>
-  said(checkEngine({ answers: true, facts: anEngine(overrides) }, [aWanted(local)]), check);
+const onEngine = (
+  overrides: Partial<EngineFacts>,
+  check: DoctorFinding['check'],
+  local: Partial<Local> = {},
+): string[] => said(checkEngine({ answers: true, facts: anEngine(overrides) }, [aWanted(local)]), check);
 const onHost = (overrides: Partial<HostFacts> | null, check: DoctorFinding['check'], nodes = 3): string[] =>
   said(checkHost(anEngine({ host: overrides && aHost(overrides) }), [aWanted({}, { nodes })]), check);
 

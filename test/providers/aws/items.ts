@@ -28,7 +28,11 @@ export const aFounding: FounderClaim = {
   options: { ...DEFAULT_SWARM_OPTIONS, addressPools: ['10.200.0.0/16'], subnetSize: 24, dataPathPort: 4789 },
   swarm: SWARM,
 };
-const joining: PublishedJoinInfo = { addresses: ['10.0.0.5:2377', '10.0.1.5:2377'], workerToken: 'SWMTKN-1-x-y', revision: 2 };
+const joining: PublishedJoinInfo = {
+  addresses: ['10.0.0.5:2377', '10.0.1.5:2377'],
+  workerToken: 'SWMTKN-1-x-y',
+  revision: 2,
+};
 export const aRequest: NodeRequest = { id: 'r1', term: 4, verb: 'join', limitMs: 60_000 };
 export const anOrder: Order = {
   id: 'o1',

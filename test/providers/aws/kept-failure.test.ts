@@ -66,13 +66,13 @@ async function pool(onStackFailure: string, status: StackStatus) {
   const view = await viewStacks(plans, { client, now: 0, images: {}, refusals: new Map() }, signal);
   const templates = { put: async () => ({ ok: true }) as never };
   const by = { cloudformation: client, templates, clock: createFakeClock(), role: 'role', term: 1, confirmed: [] };
-  const mended = await correctStack(plan, ref, { ...by, autoscaling: client as never, refusals: new Map() }, signal);
-  return { view, plan, mended, asked };
+  const corrected = await correctStack(plan, ref, { ...by, autoscaling: client as never, refusals: new Map() }, signal);
+  return { view, plan, corrected, asked };
 }
 
 describe('a stack that failed to create', () => {
   it('is kept if the spec says so, and reports the failure and the remediation', async () => {
-    const { view, plan, mended, asked } = await pool('Keep', 'CREATE_FAILED');
+    const { view, plan, corrected, asked } = await pool('Keep', 'CREATE_FAILED');
     expect(view).toMatchObject({
       state: 'partial',
       differences: [`${POOL}: the stack could not be created (CREATE_FAILED)`],
@@ -82,12 +82,12 @@ describe('a stack that failed to create', () => {
       },
       growable: [],
     });
-    expect([plan.groups, mended, asked]).toEqual([[], { ok: true }, []]);
+    expect([plan.groups, corrected, asked]).toEqual([[], { ok: true }, []]);
   });
 
   it('is deleted otherwise', async () => {
-    const { view, mended, asked } = await pool('Rollback', 'CREATE_FAILED');
-    expect([view.stuck, mended.ok]).toEqual([undefined, true]);
+    const { view, corrected, asked } = await pool('Rollback', 'CREATE_FAILED');
+    expect([view.stuck, corrected.ok]).toEqual([undefined, true]);
     expect(asked.some((command) => command instanceof DeleteStackCommand)).toBe(true);
   });
 
@@ -99,7 +99,7 @@ describe('a stack that failed to create', () => {
 
 describe('a stack that failed to update', () => {
   it('reports the first failure and the remediation, and its pool can still grow', async () => {
-    const { view, mended, asked } = await pool('Keep', 'UPDATE_FAILED');
+    const { view, corrected, asked } = await pool('Keep', 'UPDATE_FAILED');
     expect(view).toMatchObject({
       state: 'partial',
       stuck: {
@@ -108,7 +108,7 @@ describe('a stack that failed to update', () => {
       },
       growable: ['managers'],
     });
-    expect([mended, asked]).toEqual([{ ok: true }, []]);
+    expect([corrected, asked]).toEqual([{ ok: true }, []]);
   });
 });
 

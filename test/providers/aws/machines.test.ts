@@ -58,12 +58,12 @@ describe('the local data of a machine', () => {
     viewMachine(instance, stack, report && { report, isFresh: false }, TOLD);
 
   it("is taken from the agent's last report, however old", () => {
-    expect(seen({ ...aReport, things }).things).toEqual(things);
+    expect(seen({ ...aReport, things }).localData).toEqual(things);
   });
 
   it('is unknown if no agent ever reported, and omitted by an agent of an earlier release', () => {
     const { things: _, ...older } = aReport;
-    expect(seen(null).things).toBeNull();
-    expect('things' in seen(older)).toBe(false);
+    expect(seen(null).localData).toBeNull();
+    expect('localData' in seen(older)).toBe(false);
   });
 });

@@ -27,7 +27,7 @@ const web = (desired: number): PoolGroup => ({
 const differences = (group: PoolGroup, hasAgent: boolean, isAtRest = true) =>
   groupDifferences(group, { stack, spec, hasAgent }, isAtRest);
 
-async function mended(group: PoolGroup, hasAgent: boolean): Promise<readonly unknown[]> {
+async function corrected(group: PoolGroup, hasAgent: boolean): Promise<readonly unknown[]> {
   const asked: unknown[] = [];
   const send = async ({ input }: { readonly input: unknown }) => void asked.push(input);
   expect(
@@ -41,19 +41,21 @@ async function mended(group: PoolGroup, hasAgent: boolean): Promise<readonly unk
 describe("a custom template's group that was resized outside skep", () => {
   it.each([5, 1])('is reset to the declared size if no machine has an agent: from %i', async (desired) => {
     expect(differences(web(desired), false)).toEqual([`edge-NodeAsg: DesiredCapacity is ${desired}, declared 2`]);
-    expect(await mended(web(desired), false)).toEqual([{ AutoScalingGroupName: 'edge-NodeAsg', DesiredCapacity: 2 }]);
+    expect(await corrected(web(desired), false)).toEqual([
+      { AutoScalingGroupName: 'edge-NodeAsg', DesiredCapacity: 2 },
+    ]);
   });
 
   it('keeps its size if agents drain the excess, or during a surge', async () => {
     expect(differences(web(3), true)).toEqual([]);
-    expect(await mended(web(3), true)).toEqual([]);
+    expect(await corrected(web(3), true)).toEqual([]);
   });
 
   it('has launches resumed that Auto Scaling suspended, although no machines are requested without an agent', async () => {
     const { group, ...pool } = web(2);
     const halted = { ...pool, group: { ...group, autoSuspended: ['Launch'] } };
     expect(differences(halted, false)).toEqual(['edge-NodeAsg: Auto Scaling has suspended Launch']);
-    expect(await mended(halted, false)).toEqual([
+    expect(await corrected(halted, false)).toEqual([
       { AutoScalingGroupName: 'edge-NodeAsg', ScalingProcesses: ['Launch'] },
     ]);
     expect(differences(halted, true)).toEqual([]);

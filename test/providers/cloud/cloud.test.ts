@@ -2,7 +2,7 @@ import { describe, expect, it } from 'vitest';
 import type { CloudBlock } from '../../../src/model/cluster-spec/cloud-schema.ts';
 import { describeProblem } from '../../../src/model/problem.ts';
 import { createCloud } from '../../../src/providers/cloud/cloud.ts';
-import type { PluginMachine, PluginResponse, MachineSettings } from '../../../src/providers/cloud/program/protocol.ts';
+import type { MachineSettings, PluginMachine, PluginResponse } from '../../../src/providers/cloud/program/protocol.ts';
 import { must } from '../../conformance/subject.ts';
 import { createFakeClock } from '../../support/fake-clock.ts';
 

@@ -17,10 +17,10 @@ interface Case {
   readonly says: Partial<Machine>;
   readonly version?: string;
   readonly isInstalling?: boolean;
-  readonly trouble?: string;
+  readonly lastError?: string;
 }
 
-async function look({ says, version, isInstalling = false, trouble }: Case): Promise<Machine | undefined> {
+async function look({ says, version, isInstalling = false, lastError }: Case): Promise<Machine | undefined> {
   const claim = { name: id, pool: 'web', zone: 'a', hash: 'v1:a', at: 0, id: '1' };
   const facts = { zone: 'a', address: '10.0.0.1', private: null, createdAt: null, ends: null, tags: {} };
   const listed = { id: '1', name: id, state: 'running', ...facts } as const;
@@ -41,13 +41,13 @@ async function look({ says, version, isInstalling = false, trouble }: Case): Pro
     read: async () => ok(seen),
     operationOn: () => (isInstalling ? 'install' : null),
     isNew: () => false,
-    lastFailureOf: () => ({ trouble: trouble ?? null, isRefused: false }),
+    lastFailureOf: () => ({ lastError: lastError ?? null, isRefused: false }),
   };
   const machine: Machine = {
     ...{ id, pool: 'web', zone: 'a', address: '10.0.0.1', hash: '', state: 'running', neverStarted: false },
     ...{ createdAt: 0, engine: null, detail: null, ...says },
   };
-  const view = { machines: [machine], shared: {}, strangers: [] } as unknown as InfrastructureView;
+  const view = { machines: [machine], shared: {}, unmanaged: [] } as unknown as InfrastructureView;
   const observe = createObserve({
     ...{ owner: 'me', clusters: async () => [], tracker: tracker as Tracker, clock: createFakeClock() },
     sshList: { sshMachines: undefined as never, idOf: () => null, set: () => {} },
@@ -77,7 +77,7 @@ describe('a new machine', () => {
     ],
     [
       'reports why Docker could not be installed',
-      { says: BARE, version: '28.5.2', trouble: 'apt has no docker-ce' },
+      { says: BARE, version: '28.5.2', lastError: 'apt has no docker-ce' },
       { state: 'stopped', detail: 'apt has no docker-ce' },
     ],
     [
@@ -117,7 +117,7 @@ it('a node with an undeclared Docker version is left unchanged until it is repla
 
 describe('an unreachable node', () => {
   const member = { ...engine, swarm: 'active', nodeId: 'node1' as NodeId } as const;
-  const things = [{ kind: 'volume', name: 'db' }] as const;
+  const localData = [{ kind: 'volume', name: 'db' }] as const;
 
   interface Silence {
     readonly isSilent?: boolean;
@@ -168,10 +168,10 @@ describe('an unreachable node', () => {
           news.abort();
           until.throwIfAborted();
         }
-        const answer = asked.length === 1 ? { engine: member, things } : { engine: null, things: null };
+        const answer = asked.length === 1 ? { engine: member, localData } : { engine: null, localData: null };
         const at = { pool: 'web', zone: 'a', address: '10.0.0.1', hash: '', neverStarted: false, createdAt: 0 };
         const machines = [{ id, ...at, state: 'running', detail: null, ...answer }];
-        return ok({ machines, shared: {}, strangers: [] } as unknown as InfrastructureView);
+        return ok({ machines, shared: {}, unmanaged: [] } as unknown as InfrastructureView);
       },
     });
     const ref = aCloudRef();
@@ -182,8 +182,8 @@ describe('an unreachable node', () => {
   }
 
   it('is dead if the cloud reports it stopped or deleted, and keeps its known local data', async () => {
-    expect((await silentNode('stopped')).seen).toMatchObject({ isDead: true, state: 'stopped', things });
-    expect((await silentNode(null)).seen).toMatchObject({ isDead: true, state: 'unknown', things });
+    expect((await silentNode('stopped')).seen).toMatchObject({ isDead: true, state: 'stopped', localData });
+    expect((await silentNode(null)).seen).toMatchObject({ isDead: true, state: 'unknown', localData });
   });
 
   it('is only unreachable while the cloud reports it running', async () => {

@@ -350,8 +350,8 @@ describe('another owner', () => {
       expect(await grow(['two2'], other)).toMatchObject(told);
       await other.infrastructure.removeMachine(ref, one, signal);
       await other.infrastructure.destroy(ref, signal);
-      const { machines, strangers } = await look(other);
-      expect([machines, strangers]).toEqual([
+      const { machines, unmanaged } = await look(other);
+      expect([machines, unmanaged]).toEqual([
         [],
         [expect.objectContaining({ why: expect.stringContaining('owner me') })],
       ]);
@@ -374,14 +374,14 @@ it('a machine is unmanaged if its cluster is neither declared nor recorded, and 
   const other = named('other');
   must(await grow(['one1'], provider, other));
   const why = expect.stringContaining('its cluster other no longer exists');
-  expect((await look()).strangers).toEqual([expect.objectContaining({ why })]);
+  expect((await look()).unmanaged).toEqual([expect.objectContaining({ why })]);
   provider.registerSpec?.(other);
-  expect((await look()).strangers).toEqual([]);
+  expect((await look()).unmanaged).toEqual([]);
   expect(must(await provider.listUnmanaged(signal))).toEqual([]);
   const record = aRecord({ cluster: other.cluster, spec: other.spec });
   must(await provider.records.swap(other.cluster, null, record, signal));
   must(await provider.records.swap(other.cluster, 1, null, signal));
-  expect((await look()).strangers).toEqual([expect.objectContaining({ why })]);
+  expect((await look()).unmanaged).toEqual([expect.objectContaining({ why })]);
   provider.registerSpec?.(other);
   blame({ list: 'denied' });
   await clock.step(6_000);

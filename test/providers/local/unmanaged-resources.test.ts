@@ -7,7 +7,7 @@ import { aContainer, aNetwork } from './host-engine.ts';
 describe('unmanagedResourcesOf', () => {
   const ref = aRef({ workers: { web: 1 } });
   const { cluster } = ref;
-  const strangers = (seen: Partial<Parameters<typeof unmanagedResourcesOf>[2]>) =>
+  const unmanaged = (seen: Partial<Parameters<typeof unmanagedResourcesOf>[2]>) =>
     unmanagedResourcesOf(ref, 'me', { containers: [], networks: [], volumes: [], ...seen });
   const ours = labelsOf('me', cluster, 'machine');
   const theirs = labelsOf('you', cluster, 'machine');
@@ -18,7 +18,7 @@ describe('unmanagedResourcesOf', () => {
     ["the forwarder's name", aContainer('skep-demo-forwarder')],
     ["a connection to the cluster's network", aContainer('guest', onNetwork)],
   ])('reports a container that has %s', (_, row) => {
-    expect(strangers({ containers: [row] })).toEqual([
+    expect(unmanaged({ containers: [row] })).toEqual([
       { what: `container ${row.Names[0]?.slice(1)}`, why: 'it has no skep label' },
     ]);
   });
@@ -28,7 +28,7 @@ describe('unmanagedResourcesOf', () => {
     const networks = [aNetwork('skep-demo', { Labels: labelsOf('you', cluster, 'network') })];
     const volumes = [{ Name: 'v', Labels: labelsOf('you', cluster, 'disk') }];
     const why = 'it belongs to owner you';
-    expect(strangers({ containers: [row, row], networks, volumes })).toEqual([
+    expect(unmanaged({ containers: [row, row], networks, volumes })).toEqual([
       { what: 'container demo-web-ab12', why },
       { what: 'network skep-demo', why },
       { what: 'volume v', why },
@@ -37,6 +37,6 @@ describe('unmanagedResourcesOf', () => {
 
   it('reports neither managed nor unrelated resources', () => {
     const containers = [aContainer('demo-web-ab12', { Labels: ours, ...onNetwork }), aContainer('demo-database')];
-    expect(strangers({ containers })).toEqual([]);
+    expect(unmanaged({ containers })).toEqual([]);
   });
 });

@@ -1,12 +1,12 @@
 import { expect, it } from 'vitest';
-import { createLoginCache, type CachedLogin } from '../../../src/providers/remote/ssh/login-cache.ts';
+import { createLoginCache, type OpenLogin } from '../../../src/providers/remote/ssh/login-cache.ts';
 import { createFakeClock } from '../../support/fake-clock.ts';
 
 const refused = (by: string) => Promise.reject(new Error(`${by}: Permission denied (publickey). Look at it`));
-const login = (): Promise<CachedLogin> => Promise.resolve({ ended: new Promise(() => {}), close: () => {} });
+const login = (): Promise<OpenLogin> => Promise.resolve({ ended: new Promise(() => {}), close: () => {} });
 
 /** Asks for logins every second, and tells when there were attempts, in seconds. */
-async function attempts(keys: readonly string[], seconds: number, open: (at: number) => Promise<CachedLogin>) {
+async function attempts(keys: readonly string[], seconds: number, open: (at: number) => Promise<OpenLogin>) {
   const clock = createFakeClock();
   const kept = createLoginCache(clock);
   const tried: number[] = [];

@@ -59,36 +59,36 @@ function aServer(say: () => string, ofW1?: string) {
     return networks.of(ref.cluster, machines);
   }
   const entry = { network: 'shop1', address: '10.0.1.3', server: 'w1' as NodeId, via: '192.0.2.2' };
-  const mend = () =>
+  const repairEntries = () =>
     networks.repairForwardingEntries(ref, 'm1' as MachineId, [{ ...entry, is: 'no-way' } as never], signal);
   const repair = (...faults: string[]) =>
     networks.repairNetwork(ref, 'm1' as MachineId, { node: 'm1' as NodeId, faults }, signal);
-  return { swarm, written, live, mend, repair };
+  return { swarm, written, live, repairEntries, repair };
 }
 
 describe('a forwarding entry under repair', () => {
   const LOST = 'entry 0 no-way 1-shop1';
 
   it('is written if the task still needs it and it is still missing', async () => {
-    const { live, mend, written } = aServer(() => LOST, 'data');
+    const { live, repairEntries, written } = aServer(() => LOST, 'data');
     await live(5_000);
-    expect(await mend()).toMatchObject({ ok: true });
+    expect(await repairEntries()).toMatchObject({ ok: true });
     expect(written).toEqual([expect.stringContaining('fdb replace 02:42:0a:00:01:03 dev vxlan0 dst 192.0.2.2 ')]);
   });
 
   it("points to the server's data path address", async () => {
-    const { live, mend, written } = aServer(() => LOST, 'data 198.51.100.2');
+    const { live, repairEntries, written } = aServer(() => LOST, 'data 198.51.100.2');
     await live(5_000);
-    expect(await mend()).toMatchObject({ ok: true });
+    expect(await repairEntries()).toMatchObject({ ok: true });
     expect(written).toEqual([expect.stringContaining(' dst 198.51.100.2 ')]);
   });
 
   it.each(['unknown ways not-root', 'data not-an-address'])(
     'is not written if its server reports "%s"',
     async (said) => {
-      const { live, mend, written } = aServer(() => LOST, said);
+      const { live, repairEntries, written } = aServer(() => LOST, said);
       await live(5_000);
-      expect(await mend()).toMatchObject({
+      expect(await repairEntries()).toMatchObject({
         ok: false,
         problem: { detail: expect.stringContaining('data path address') },
       });
@@ -101,10 +101,10 @@ describe('a forwarding entry under repair', () => {
     ['a task on another server has its address now', [taskOn('w2')], LOST],
     ['Docker has already repaired it', [taskOn('w1')], ''],
   ])('is not written when %s', async (_, tasks, said) => {
-    const { live, mend, written, swarm } = aServer(() => said, 'data');
+    const { live, repairEntries, written, swarm } = aServer(() => said, 'data');
     await live(5_000);
     swarm['/tasks'] = tasks;
-    expect(await mend()).toMatchObject({ ok: true });
+    expect(await repairEntries()).toMatchObject({ ok: true });
     expect(written).toEqual([]);
   });
 });

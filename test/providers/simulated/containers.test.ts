@@ -52,7 +52,7 @@ describe('a simulated service', () => {
       databaseData: ['shop_data'],
       database: { dataDirectory: environment.PGDATA },
     });
-    expect(machines.flatMap(({ things }) => things ?? [])).toMatchObject([
+    expect(machines.flatMap(({ localData }) => localData ?? [])).toMatchObject([
       { kind: 'volume', name: 'shop_data' },
       { kind: 'folder', name: '/srv/wal' },
       { kind: 'free', name: 'shop_nfs' },

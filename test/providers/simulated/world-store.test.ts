@@ -59,7 +59,7 @@ describe('world files', () => {
     must(await aProvider().infrastructure.ensure(ref, { forwardTo: [] }, signal));
     const before = readFileSync(file, 'utf8');
     await expect(broken.infrastructure.ensure(ref, { forwardTo: ['10.0.0.1'] }, signal)).rejects.toThrow('killed');
-    expect(hits).toEqual(['ensure-carriers:during']);
+    expect(hits).toEqual(['ensure-infrastructure:during']);
     expect(readFileSync(file, 'utf8')).toBe(before);
     expect(readdirSync(dir)).toEqual(['demo.json']);
   });

@@ -79,7 +79,7 @@ describe('a running data operation', () => {
       /^the repository does not respond/,
     ],
   ])('reports that %s', (_, last, why) => {
-    expect(runningStateOf(last).trouble).toMatch(why);
+    expect(runningStateOf(last).lastError).toMatch(why);
   });
 
   it.each([

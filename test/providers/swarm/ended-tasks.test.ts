@@ -37,14 +37,14 @@ function factsOf(service: ApiService, health: ExitHealthByTask | null) {
 
 describe('exited tasks recorded from a real engine', () => {
   const itself = 'the process exits on its own, without an error';
-  const sick = 'its health check is failing';
+  const unhealthy = 'its health check is failing';
   it.each([
-    ['later', 'a web service whose health check failed after some time', { givenUp: 1, why: sick }],
-    ['sick', 'one that was never healthy', { givenUp: 1, why: sick }],
+    ['later', 'a web service whose health check failed after some time', { givenUp: 1, why: unhealthy }],
+    ['sick', 'one that was never healthy', { givenUp: 1, why: unhealthy }],
     ['ends', 'one that ends at once, and publishes a port', { givenUp: 1, why: itself }],
     ['migrate', 'a migration', { done: 1, why: undefined, isOfThis: undefined }],
-    ['never', 'a service that Docker starts again and again', { why: sick }],
-    ['hard', 'one that had to be killed for its health check', { why: sick }],
+    ['never', 'a service that Docker starts again and again', { why: unhealthy }],
+    ['hard', 'one that had to be killed for its health check', { why: unhealthy }],
     ['looping', 'one whose program ends by itself again and again', { why: itself }],
   ])('%s: %s', (name, _, told) => {
     expect(degradedServiceIds(services, wanted)).toContain(serviceOf(name).ID);

@@ -6,7 +6,8 @@ import { listLocalData, localDataOf } from '../../../src/providers/swarm/list-lo
 type Volume = Parameters<typeof localDataOf>[0][number];
 type Container = Parameters<typeof localDataOf>[1][number];
 
-const said = (things: readonly LocalDataItem[]): readonly string[] => things.map(({ kind, name }) => `${kind} ${name}`);
+const said = (localData: readonly LocalDataItem[]): readonly string[] =>
+  localData.map(({ kind, name }) => `${kind} ${name}`);
 const aVolume = (Name: string, over: Partial<Volume> = {}): Volume => ({
   Name,
   Driver: 'local',

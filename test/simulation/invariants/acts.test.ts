@@ -4,7 +4,7 @@ import type { ClusterName } from '../../../src/model/ids.ts';
 import type { Intent } from '../../../src/model/record.ts';
 import type { World } from '../../../src/providers/simulated/world.ts';
 import { INVARIANTS } from '../../../src/simulation/invariants/all.ts';
-import type { TracedCall, TraceEntry, TracedFiles } from '../../../src/simulation/trace.ts';
+import type { TracedCall, TracedFiles, TraceEntry } from '../../../src/simulation/trace.ts';
 import { aSpec, SOURCE, type SpecOptions, START } from '../../support/planner/builders.ts';
 import { aLook, anEffect, aTrace, aWorld, CLUSTER, memberIn, PLAN, removeMachine } from '../support/a-trace.ts';
 

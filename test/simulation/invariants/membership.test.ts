@@ -111,8 +111,8 @@ describe('S1: a disallowed membership change', () => {
 
   it('detects a running manager being declared dead soon after it was seen healthy', () => {
     const well = aWorld({ managers: 3 });
-    const sick = edited(structuredClone(well), (w) => lose(w, 'managers-3'));
-    const afterMs = (at: number, world = sick) =>
+    const unhealthy = edited(structuredClone(well), (w) => lose(w, 'managers-3'));
+    const afterMs = (at: number, world = unhealthy) =>
       INVARIANTS.S1(
         aTrace([
           aLook(well, { at: 0 }),
@@ -124,7 +124,7 @@ describe('S1: a disallowed membership change', () => {
     expect(
       afterMs(
         20_000,
-        edited(structuredClone(sick), (w) => removeMachine(w, 'managers-3')),
+        edited(structuredClone(unhealthy), (w) => removeMachine(w, 'managers-3')),
       ),
     ).toEqual([]);
   });

@@ -2,7 +2,7 @@ import { describe, expect, it } from 'vitest';
 import type { Intent } from '../../../src/model/record.ts';
 import type { World } from '../../../src/providers/simulated/world.ts';
 import { INVARIANTS } from '../../../src/simulation/invariants/all.ts';
-import type { TraceEntry, TracedFiles, FollowedAdvice, ReconcileEntry } from '../../../src/simulation/trace.ts';
+import type { FollowedAdvice, ReconcileEntry, TracedFiles, TraceEntry } from '../../../src/simulation/trace.ts';
 import { START } from '../../support/planner/builders.ts';
 import { aLook, anEffect, aTrace, aWorld, CLUSTER, swarmIn } from '../support/a-trace.ts';
 

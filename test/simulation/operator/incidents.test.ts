@@ -5,7 +5,7 @@ import { reconcileEntriesOf } from '../../../src/simulation/trace.ts';
 import { generateOperatorScenario } from '../search/operator/generate-schedule.ts';
 import { checkScenario } from '../search/run-schedule.ts';
 
-/** The first drawn schedule with this trouble, without everything that is not needed for it. */
+/** The first drawn schedule with this incident, without everything that is not needed for it. */
 function storyWith(kind: EventKind['kind'], needs: readonly EventKind['kind'][] = []): Scenario {
   for (let seed = 1; seed < 500; seed += 1) {
     const story = generateOperatorScenario(seed);
@@ -81,7 +81,7 @@ it.each(['empty', 'elsewhere'] as const)(
       expect.objectContaining({ kind: 'followed', command: 'skep retry alpha --deleted-machines', refusal: null }),
     );
     const steps = looks.flatMap(({ plan }) => plan.batch.map(({ kind }) => kind));
-    expect(steps.filter((kind) => kind !== 'write-record' && kind !== 'ensure-carriers')).toEqual([]);
+    expect(steps.filter((kind) => kind !== 'write-record' && kind !== 'ensure-infrastructure')).toEqual([]);
     expect(phaseIn(ran)).toBe('Ready');
   },
 );

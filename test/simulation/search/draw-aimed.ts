@@ -103,13 +103,13 @@ export function drawAimed(dice: Dice, doc: Written): Arc {
   const occasion = (OCCASIONS[on] as DrawOccasion)(doc, dice);
   const from = occasion.from ?? STANDS_MS;
   const how = dice.pick([...HOWS, 'death', 'death'] as const);
-  const trouble: EventKind =
+  const fault: EventKind =
     how === 'death'
       ? { kind: 'die', on, calls: 1, side: dice.pick(['before', 'after']), downMs: dice.between(500, 5_000), roll: 0 }
       : { kind: 'fault', fault: { on, how, calls: dice.pick([1, 1, 2]), ms: dice.between(500, 10_000) } };
   return {
     spec: occasion.spec,
-    deeds: [{ at: from, deed: trouble }, ...occasion.deeds.map((deed, i) => ({ at: from + 10 + i * APART_MS, deed }))],
+    deeds: [{ at: from, deed: fault }, ...occasion.deeds.map((deed, i) => ({ at: from + 10 + i * APART_MS, deed }))],
     leastMs: occasion.leastMs ?? 60_000,
   };
 }

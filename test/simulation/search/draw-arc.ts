@@ -30,7 +30,7 @@ type DrawArc = (dice: Dice, doc: Written) => Arc;
 
 /** Each arc brings about what its name says. */
 const ARCS: Readonly<Record<string, DrawArc>> = {
-  'the first node of a rollout never comes up, and the next document mends it': (dice, doc) => {
+  'the first node of a rollout never comes up, and the next document repairs it': (dice, doc) => {
     const unavailable = dice.pick([0, 1, 1]);
     const base = withRollout(withWorkers(doc, dice.pick([2, 3])), {
       canary: true,

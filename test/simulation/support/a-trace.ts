@@ -5,7 +5,7 @@ import type { StepKind } from '../../../src/model/step.ts';
 import { worldService } from '../../../src/providers/simulated/workload.ts';
 import type { World, WorldMachine, WorldMember, WorldSwarm } from '../../../src/providers/simulated/world.ts';
 import { snapshotOf } from '../../../src/simulation/snapshot.ts';
-import type { TracedChange, TraceEntry, ReconcileEntry, Trace } from '../../../src/simulation/trace.ts';
+import type { ReconcileEntry, Trace, TracedChange, TraceEntry } from '../../../src/simulation/trace.ts';
 import { aRecord, aSpec, SOURCE, type SpecOptions, START } from '../../support/planner/builders.ts';
 
 /** Hand-made traces: a whole cluster, one effect on it, and what the pass saw that began the effect. */
@@ -155,7 +155,7 @@ export function aLook(world: World, over: Partial<ReconcileEntry> = {}): Reconci
         value: {
           machines,
           shared: { state: 'ready', differences: [], forwardTo: null, leftovers: 0, images: {} },
-          strangers: [],
+          unmanaged: [],
         },
       },
       swarm: { ok: true, value: swarm },

@@ -56,7 +56,7 @@ export function createContainerGroup(dockerHost: string, owner: string, table: T
     });
     const state = networks.length > 0 ? 'ready' : 'absent';
     const shared = { state, differences: [], forwardTo: null, leftovers: networks.length, images: {} } as const;
-    return ok({ machines, shared, strangers: [] });
+    return ok({ machines, shared, unmanaged: [] });
   }
 
   return {

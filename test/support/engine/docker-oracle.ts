@@ -89,17 +89,17 @@ export async function runningTasks(engine: RealEngine, manager: string, service:
 
 export async function eventually<T>(what: string, limitMs: number, look: () => Promise<T | false | null>): Promise<T> {
   const end = Date.now() + BUSY * limitMs;
-  let trouble: unknown = null;
+  let lastError: unknown = null;
   while (Date.now() < end) {
     const began = Date.now();
     try {
       const seen = await look();
       if (seen !== false && seen !== null) return seen;
     } catch (error) {
-      trouble = error;
+      lastError = error;
     }
     // A question takes CPU time that the system under test needs too: a second for the command `aws`.
     await sleep(Math.max(300, 3 * (Date.now() - began)));
   }
-  throw new Error(`not within ${BUSY * limitMs} ms: ${what}${trouble ? ` (${String(trouble)})` : ''}`);
+  throw new Error(`not within ${BUSY * limitMs} ms: ${what}${lastError ? ` (${String(lastError)})` : ''}`);
 }

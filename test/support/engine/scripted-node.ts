@@ -3,7 +3,7 @@ import { PassThrough, Readable } from 'node:stream';
 import type { Engine, EngineCall } from '../../../src/docker/engine.ts';
 import { EngineError } from '../../../src/docker/engine-error.ts';
 import type { ClusterName } from '../../../src/model/ids.ts';
-import type { JobContext, ContainerMount } from '../../../src/providers/swarm/data/job.ts';
+import type { ContainerMount, JobContext } from '../../../src/providers/swarm/data/job.ts';
 
 export const VOLUMES_DIRECTORY = '/var/lib/docker/volumes';
 

@@ -48,15 +48,15 @@ export function createSwarmApi(
     get: (manager, path, limitMs) => to(manager).call({ method: 'GET', path, limitMs }, never),
     post: (manager, path, body) => to(manager).call({ method: 'POST', path, body }, never),
     async ask<T>(path: string) {
-      let trouble: unknown = new Error(`no manager of ${cluster}`);
+      let lastError: unknown = new Error(`no manager of ${cluster}`);
       for (const manager of await api.managers()) {
         try {
           return await api.get<T>(manager, path, LIMIT_MS);
         } catch (error) {
-          trouble = error;
+          lastError = error;
         }
       }
-      throw trouble;
+      throw lastError;
     },
     close() {
       for (const engine of open.values()) engine.close();

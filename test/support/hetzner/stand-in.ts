@@ -21,7 +21,7 @@ interface Server {
   readonly [field: string]: unknown;
 }
 
-interface Thing {
+interface CloudResource {
   readonly id: number;
   readonly name: string;
   readonly labels: Readonly<Record<string, string>>;
@@ -32,9 +32,9 @@ export interface StandIn {
   /** What HCLOUD_ENDPOINT is. */
   readonly endpoint: string;
   readonly servers: Server[];
-  readonly networks: Thing[];
-  readonly firewalls: Thing[];
-  readonly placement_groups: Thing[];
+  readonly networks: CloudResource[];
+  readonly firewalls: CloudResource[];
+  readonly placement_groups: CloudResource[];
   /** Such as `POST /servers`. */
   readonly asked: string[];
   /** Says what goes wrong with a request. Null: nothing. */
@@ -80,7 +80,7 @@ const isNamed = (
 const isKind = (kind: string): kind is keyof typeof BODIES => kind in BODIES;
 
 export async function startHetzner(host?: Host): Promise<StandIn> {
-  const things: { [K in keyof typeof BODIES]: Thing[] } = {
+  const resources: { [K in keyof typeof BODIES]: CloudResource[] } = {
     servers: [],
     networks: [],
     firewalls: [],
@@ -88,10 +88,10 @@ export async function startHetzner(host?: Host): Promise<StandIn> {
   };
   let lastId = 4_000;
 
-  /** Whether all of the things are there. */
-  const known = (kind: keyof typeof BODIES, ids: readonly number[]): Thing[] =>
+  /** Whether all of the resources are there. */
+  const known = (kind: keyof typeof BODIES, ids: readonly number[]): CloudResource[] =>
     ids.map((id) => {
-      const found = things[kind].find((thing) => thing.id === id);
+      const found = resources[kind].find((resource) => resource.id === id);
       if (!found) throw invalid(`${kind} ${id} not found`);
       return found;
     });
@@ -113,8 +113,9 @@ export async function startHetzner(host?: Host): Promise<StandIn> {
       if (!(subnets as { network_zone: string }[]).some(({ network_zone }) => network_zone === location.network_zone))
         throw invalid('network has no subnet in the network zone of the location');
     const [group] = known('placement_groups', body.placement_group ? [body.placement_group] : []);
-    const isMember = ({ placement_group }: Thing) => (placement_group as Thing | null)?.id === group?.id;
-    if (group && things.servers.filter(isMember).length >= 10) throw new Refusal(422, 'placement_error');
+    const isMember = ({ placement_group }: CloudResource) =>
+      (placement_group as CloudResource | null)?.id === group?.id;
+    if (group && resources.servers.filter(isMember).length >= 10) throw new Refusal(422, 'placement_error');
     const id = ++lastId;
     const address = await host?.make({ name: body.name, userData: body.user_data });
     const number = id % 250;
@@ -152,13 +153,15 @@ export async function startHetzner(host?: Host): Promise<StandIn> {
   async function make(kind: keyof typeof BODIES, given: unknown): Promise<object> {
     const body = parse(BODIES[kind], given);
     const checkName = (): void => {
-      if (things[kind].some(({ name }) => name === body.name))
+      if (resources[kind].some(({ name }) => name === body.name))
         throw new Refusal(409, 'uniqueness_error', 'name is already used');
     };
     checkName();
-    const made = (kind === 'servers' ? await makeServer(body as never) : { id: ++lastId, ...thingOf(body) }) as Thing;
+    const made = (
+      kind === 'servers' ? await makeServer(body as never) : { id: ++lastId, ...thingOf(body) }
+    ) as CloudResource;
     checkName();
-    things[kind].push(made);
+    resources[kind].push(made);
     const more = {
       servers: { action: ACTION, next_actions: [], root_password: 'secret-of-root' },
       firewalls: { actions: [] },
@@ -166,10 +169,12 @@ export async function startHetzner(host?: Host): Promise<StandIn> {
     return { [kind.slice(0, -1)]: shown(made), ...more[kind as 'servers'] };
   }
 
-  /** What a thing looks like now. */
-  function shown({ user_data: _, ...thing }: Thing): object {
-    const uses = (server: Thing) => JSON.stringify(server.private_net).includes(`"network":${thing.id},`);
-    return 'ip_range' in thing ? { ...thing, servers: things.servers.filter(uses).map(({ id }) => id) } : thing;
+  /** What a resource looks like now. */
+  function shown({ user_data: _, ...resource }: CloudResource): object {
+    const uses = (server: CloudResource) => JSON.stringify(server.private_net).includes(`"network":${resource.id},`);
+    return 'ip_range' in resource
+      ? { ...resource, servers: resources.servers.filter(uses).map(({ id }) => id) }
+      : resource;
   }
 
   function list(kind: keyof typeof QUERIES, query: unknown): object {
@@ -179,8 +184,8 @@ export async function startHetzner(host?: Host): Promise<StandIn> {
       server_types: SERVER_TYPES,
       images: [...IMAGES, SNAPSHOT],
     };
-    const found = ((catalogue[kind] ?? things[kind as 'servers']) as readonly Thing[]).filter(
-      (thing) => (name === undefined || thing.name === name) && isSelected(thing.labels, more.label_selector),
+    const found = ((catalogue[kind] ?? resources[kind as 'servers']) as readonly CloudResource[]).filter(
+      (resource) => (name === undefined || resource.name === name) && isSelected(resource.labels, more.label_selector),
     );
     const sorted = more.sort === 'id:desc' ? found.toReversed() : found;
     const last = Math.max(1, Math.ceil(found.length / per_page));
@@ -191,11 +196,12 @@ export async function startHetzner(host?: Host): Promise<StandIn> {
     return { [kind]: sorted.slice((page - 1) * per_page, page * per_page).map(shown), meta: { pagination } };
   }
 
-  async function remove(kind: keyof typeof BODIES, thing: Thing): Promise<object | null> {
-    const isApplied = ({ public_net }: Thing) => JSON.stringify(public_net).includes(`"id":${thing.id},"status"`);
-    if (kind === 'firewalls' && things.servers.some(isApplied)) throw new Refusal(422, 'resource_in_use');
-    if (kind === 'servers') await host?.remove(thing.name);
-    things[kind].splice(things[kind].indexOf(thing), 1);
+  async function remove(kind: keyof typeof BODIES, resource: CloudResource): Promise<object | null> {
+    const isApplied = ({ public_net }: CloudResource) =>
+      JSON.stringify(public_net).includes(`"id":${resource.id},"status"`);
+    if (kind === 'firewalls' && resources.servers.some(isApplied)) throw new Refusal(422, 'resource_in_use');
+    if (kind === 'servers') await host?.remove(resource.name);
+    resources[kind].splice(resources[kind].indexOf(resource), 1);
     return kind === 'servers' ? { action: { ...ACTION, command: 'delete_server' } } : null;
   }
 
@@ -212,32 +218,32 @@ export async function startHetzner(host?: Host): Promise<StandIn> {
       return [200, list(kind as keyof typeof QUERIES, Object.fromEntries(url.searchParams))];
     if (!isKind(kind)) throw new Refusal(404, 'not_found');
     if (method === 'POST' && id === undefined) return [201, await make(kind, read(body))];
-    const thing = things[kind].find((each) => String(each.id) === id);
-    if (!thing) throw new Refusal(404, 'not_found', `${kind} with ID '${id}' not found`);
-    if (what === 'GET ') return [200, { [kind.slice(0, -1)]: shown(thing) }];
+    const resource = resources[kind].find((each) => String(each.id) === id);
+    if (!resource) throw new Refusal(404, 'not_found', `${kind} with ID '${id}' not found`);
+    if (what === 'GET ') return [200, { [kind.slice(0, -1)]: shown(resource) }];
     if (what === 'DELETE ') {
-      const said = await remove(kind, thing);
+      const said = await remove(kind, resource);
       return [said ? 200 : 204, said];
     }
     if (kind === 'servers' && what === 'POST actions/poweron') {
-      (thing as Server).status = 'running';
+      (resource as Server).status = 'running';
       return [201, { action: { ...ACTION, command: 'start_server' } }];
     }
     if (kind === 'networks' && what === 'POST actions/add_subnet') {
-      (thing.subnets as object[]).push({ ...parse(SUBNET, read(body)), gateway: '172.16.0.1' });
+      (resource.subnets as object[]).push({ ...parse(SUBNET, read(body)), gateway: '172.16.0.1' });
       return [201, { action: { ...ACTION, command: 'add_subnet' } }];
     }
     if (kind === 'servers' && what === 'POST actions/attach_to_network') {
       const { network, ip_range } = parse(ATTACHMENT, read(body));
       known('networks', [network]);
-      const ip = `${ip_range?.replace(/\.\d+\/.*/, '') ?? '172.16.0'}.${thing.id % 250}`;
-      (thing.private_net as object[]).push({ network, ip, alias_ips: [], mac_address: '86:00:ff:2a:7d:e1' });
+      const ip = `${ip_range?.replace(/\.\d+\/.*/, '') ?? '172.16.0'}.${resource.id % 250}`;
+      (resource.private_net as object[]).push({ network, ip, alias_ips: [], mac_address: '86:00:ff:2a:7d:e1' });
       return [201, { action: { ...ACTION, command: 'attach_to_network' } }];
     }
     throw new Refusal(405, 'method_not_allowed');
   }
 
-  const standIn = { ...things, asked: [] as string[], fault: (_: string): Fault | null => null };
+  const standIn = { ...resources, asked: [] as string[], fault: (_: string): Fault | null => null };
 
   async function handle(request: IncomingMessage, response: ServerResponse): Promise<void> {
     const url = new URL(request.url ?? '', 'http://stand-in');

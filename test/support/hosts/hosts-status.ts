@@ -106,7 +106,7 @@ export function worldOf({ spec = aHostsSpec(), hosts = {}, members = {}, bad = [
     record: { ok: true, value: isPreexisting ? null : record },
     infrastructure: {
       ok: true,
-      value: viewHosts(view, whose, new Map(whose.owned.map(({ host }) => [host.id, { things: [] }]))),
+      value: viewHosts(view, whose, new Map(whose.owned.map(({ host }) => [host.id, { localData: [] }]))),
     },
     swarm: { ok: true, value: isPreexisting ? null : { ...swarm, members: listed } },
   };
@@ -131,7 +131,7 @@ export function toldOf(story: Story) {
       before: null,
       desired,
       forecast: null,
-      nextLookAt: null,
+      nextReconcileAt: null,
       controller,
     },
   });

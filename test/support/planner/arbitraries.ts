@@ -5,7 +5,7 @@ import type { Member } from '../../../src/model/swarm/swarm-view.ts';
 import { aMember, aService, aTask, START } from './builders.ts';
 import { aNode, aSituation, draining, JOINING, type Situation } from './worlds.ts';
 
-/** Worlds that a planner may find, likely and unlikely ones: nodes in every state, strangers, doubles, tasks anywhere. */
+/** Worlds that a planner may find, likely and unlikely ones: nodes in every state, unmanaged, doubles, tasks anywhere. */
 
 const POOLS = ['managers', 'web', 'api'] as const;
 const overrides = () =>
@@ -36,13 +36,13 @@ export function situations(): fc.Arbitrary<Situation> {
     .record({
       overrides: overrides(),
       nodes: fc.array(node(), { maxLength: 7 }),
-      strangers: fc.nat(1),
+      unmanaged: fc.nat(1),
       ready: fc.boolean(),
       rollout: fc.constantFrom('fresh', 'moving', 'dipped', 'well', null),
       swarmId: fc.constantFrom<SwarmId | null>('swarm1' as SwarmId, 'swarm1' as SwarmId, 'swarm1' as SwarmId, null),
       founder: fc.constantFrom('demo-managers-0001', 'demo-managers-0009'),
     })
-    .map(({ overrides: { managers, web, api, force }, nodes, strangers, ready, rollout: state, swarmId, founder }) => {
+    .map(({ overrides: { managers, web, api, force }, nodes, unmanaged, ready, rollout: state, swarmId, founder }) => {
       const rollout = { onDrainTimeout: force ? 'Force' : 'Pause' };
       const workers = { web: { count: web, rollout }, ...(api === null ? {} : { api: { count: api, rollout } }) };
       const base = aSituation(
@@ -58,7 +58,7 @@ export function situations(): fc.Arbitrary<Situation> {
       const built = nodes.map((n, i) => build(n, i + 1));
       const members = [
         ...built.flatMap((b) => b.member ?? []),
-        ...Array.from({ length: strangers }, () => aMember('laptop', { state: 'down' })),
+        ...Array.from({ length: unmanaged }, () => aMember('laptop', { state: 'down' })),
       ];
       return {
         ...base,

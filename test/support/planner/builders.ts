@@ -172,14 +172,14 @@ export function anInfrastructure(machines: readonly Machine[], over: Partial<Inf
     leftovers: machines.length + 1,
     images: {},
   } as const;
-  return { machines, shared, strangers: [], ...over } satisfies InfrastructureView;
+  return { machines, shared, unmanaged: [], ...over } satisfies InfrastructureView;
 }
 
 /** A complete look at nothing: no record, no machines, no swarm. */
 export function anObserved(over: Partial<Observed> = {}): Observed {
   const nothing = {
     machines: [],
-    strangers: [],
+    unmanaged: [],
     shared: { ...anInfrastructure([]).shared, state: 'absent' },
   } as const;
   return {

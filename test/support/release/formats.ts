@@ -64,7 +64,7 @@ const ON_CLOUD = clusterSpecSchema.parse({
 
 export function documentOf(yaml: string): ClusterSpec {
   const [document] = parseFile('demo.yaml', yaml).documents;
-  if (!document?.spec || document.complaints.length > 0) throw new Error(JSON.stringify(document?.complaints));
+  if (!document?.spec || document.errors.length > 0) throw new Error(JSON.stringify(document?.errors));
   return document.spec;
 }
 

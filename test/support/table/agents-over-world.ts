@@ -82,10 +82,14 @@ export function createAgentsOverWorld({
     return ok({
       ...seen.value,
       shared: { ...shared, leftovers },
-      machines: machines.map(({ things: _, ...machine }) => {
+      machines: machines.map(({ localData: _, ...machine }) => {
         const answer = reports.value[running.indexOf(machine.id)] ?? null;
-        const things = answer === null ? null : answer.report.things;
-        return { ...machine, engine: usableReportOf(answer)?.engine ?? null, ...(things !== undefined && { things }) };
+        const localData = answer === null ? null : answer.report.things;
+        return {
+          ...machine,
+          engine: usableReportOf(answer)?.engine ?? null,
+          ...(localData !== undefined && { localData }),
+        };
       }),
     });
   };

@@ -23,8 +23,8 @@ export function createSimulatedNode(
       return engine ? ok(engine) : fail(silent);
     },
     async localData(signal) {
-      const things = (await me(signal))?.things;
-      return things ? ok(things) : fail(silent);
+      const localData = (await me(signal))?.localData;
+      return localData ? ok(localData) : fail(silent);
     },
     async observe(signal) {
       const self = await me(signal);

@@ -182,7 +182,7 @@ function missingData({ services }: DeclaredStack, situation: LiveSituation): rea
 const isOnSomeNode = (volume: string, { nodes, copies }: LiveSituation): boolean =>
   nodes.some(
     ({ machine, member }) =>
-      machine.things?.some(({ kind, name }) => kind !== 'container' && matchesMountName(name, volume)) &&
+      machine.localData?.some(({ kind, name }) => kind !== 'container' && matchesMountName(name, volume)) &&
       !copiesOfSources(copies, [volume]).some(
         ({ mark, disk }) => mark === 'emptied' && disk?.node === member?.hostname,
       ),

@@ -35,13 +35,13 @@ import { afterUpgrade } from './upgrade-result.ts';
 export interface BackupsPlan {
   readonly steps: readonly Step[];
   /** The state to persist in the record. Null if the spec declares no backups and no work is in progress. */
-  readonly note: BackupsRecord | null;
+  readonly nextRecord: BackupsRecord | null;
   readonly states: readonly BackupState[];
   /** When to reconcile again without an event, in ms. */
   readonly requeueAfterMs: number | null;
 }
 
-type BackupsDecision = Omit<BackupsPlan, 'states' | 'note'> & { readonly note: BackupsRecord };
+type BackupsDecision = Omit<BackupsPlan, 'states' | 'nextRecord'> & { readonly nextRecord: BackupsRecord };
 
 /** Poll intervals. A data container that exits causes no event. */
 const POLL_MS = { next: 250, stopped: 500, requested: 1_000, routine: 5_000, waiting: 30_000 };
@@ -55,11 +55,16 @@ const RESULTS = { max: 30, maxAgeMs: 86_400_000 };
 export function planBackups(situation: Situation): BackupsPlan | null {
   const declared = situation.desired.spec.spec.backups;
   if (situation.data === undefined || (!declared && !situation.record.backups) || !isLive(situation)) return null;
-  const { steps, note, requeueAfterMs } = decide(currentBackupsRecord(situation), situation);
-  if (declared) return { steps, note, states: statesOf(note, declared, situation), requeueAfterMs };
-  const isBusy = note.operation || note.work || isMoveInProgress(note.move);
-  const isDamaged = Object.values(note.services).some(({ halfSwappedOn }) => halfSwappedOn !== undefined);
-  return { steps, note: isBusy || isDamaged ? note : null, states: [], requeueAfterMs: isBusy ? requeueAfterMs : null };
+  const { steps, nextRecord, requeueAfterMs } = decide(currentBackupsRecord(situation), situation);
+  if (declared) return { steps, nextRecord, states: statesOf(nextRecord, declared, situation), requeueAfterMs };
+  const isBusy = nextRecord.operation || nextRecord.work || isMoveInProgress(nextRecord.move);
+  const isDamaged = Object.values(nextRecord.services).some(({ halfSwappedOn }) => halfSwappedOn !== undefined);
+  return {
+    steps,
+    nextRecord: isBusy || isDamaged ? nextRecord : null,
+    states: [],
+    requeueAfterMs: isBusy ? requeueAfterMs : null,
+  };
 }
 
 /** The recorded state, with one entry for each service that is backed up now. */
@@ -93,17 +98,17 @@ function decide(backups: BackupsRecord, situation: LiveSituation): BackupsDecisi
   if (backups.operation) return advance(backups, backups.operation, situation);
   const { work, ...idle } = backups;
   const movePlan = planMoves(situation);
-  if (movePlan) return { ...movePlan, note: { ...idle, ...movePlan.note } };
+  if (movePlan) return { ...movePlan, nextRecord: { ...idle, ...movePlan.nextRecord } };
   if (work)
     return {
       steps: [],
-      note: { ...idle, ...adoptWork(work, backups.services, situation) },
+      nextRecord: { ...idle, ...adoptWork(work, backups.services, situation) },
       requeueAfterMs: POLL_MS.next,
     };
   const upgraded = endAbandonedRestores(backups, situation.now);
-  if (upgraded !== backups) return { steps: [], note: upgraded, requeueAfterMs: POLL_MS.next };
+  if (upgraded !== backups) return { steps: [], nextRecord: upgraded, requeueAfterMs: POLL_MS.next };
   const declared = situation.desired.spec.spec.backups;
-  if (!declared) return { steps: [], note: backups, requeueAfterMs: null };
+  if (!declared) return { steps: [], nextRecord: backups, requeueAfterMs: null };
 
   const next = nextRequest(backups.services, situation);
   if (next) {
@@ -111,19 +116,19 @@ function decide(backups: BackupsRecord, situation: LiveSituation): BackupsDecisi
     if (decision.kind === 'start') return apply(backups, decision.transition, situation);
     if (decision.kind === 'end') {
       const results = withResult(backups, request.ref, request.service, decision, situation.now);
-      return { steps: [], note: { ...backups, results }, requeueAfterMs: POLL_MS.next };
+      return { steps: [], nextRecord: { ...backups, results }, requeueAfterMs: POLL_MS.next };
     }
     const services = { ...backups.services, [request.service]: decision.entry };
-    return { steps: decision.steps, note: { ...backups, services }, requeueAfterMs: POLL_MS.requested };
+    return { steps: decision.steps, nextRecord: { ...backups, services }, requeueAfterMs: POLL_MS.requested };
   }
   const upgrade = nextUpgrade(backups.services, situation);
   if (upgrade) return apply(backups, upgrade, situation);
   const released = releaseSteps(backups.services, situation);
-  if (released.length > 0) return { steps: released, note: backups, requeueAfterMs: POLL_MS.requested };
+  if (released.length > 0) return { steps: released, nextRecord: backups, requeueAfterMs: POLL_MS.requested };
   const routine = nextUpgradeCheck(backups.services, situation) ?? nextRoutine(backups.services, declared, situation);
   return routine
     ? apply(backups, routine, situation)
-    : { steps: [], note: backups, requeueAfterMs: idleMs(backups, situation) };
+    : { steps: [], nextRecord: backups, requeueAfterMs: idleMs(backups, situation) };
 }
 
 function idleMs({ services }: BackupsRecord, situation: LiveSituation): number | null {
@@ -148,7 +153,7 @@ function advance(backups: BackupsRecord, operation: Operation, situation: LiveSi
       };
     return {
       steps: cleanupWorkSteps(operation, situation),
-      note: { ...idle, services: { ...idle.services, ...upgraded }, ...(results && { results }) },
+      nextRecord: { ...idle, services: { ...idle.services, ...upgraded }, ...(results && { results }) },
       requeueAfterMs: POLL_MS.next,
     };
   }
@@ -191,7 +196,7 @@ function transitionOf(operation: Operation, input: PhaseInput): Transition {
 
 function apply(before: BackupsRecord, transition: Transition, { record, now }: LiveSituation): BackupsDecision {
   const { next: operation, work: action, entry, steps = [] } = transition;
-  if (!operation) return { steps, note: before, requeueAfterMs: POLL_MS.next };
+  if (!operation) return { steps, nextRecord: before, requeueAfterMs: POLL_MS.next };
   const { service, machine } = operation;
   const { work: current, ...rest } = before;
   const work =
@@ -199,7 +204,7 @@ function apply(before: BackupsRecord, transition: Transition, { record, now }: L
       ? current
       : action && { id: `${record.revision}-${service}`, machine, service, act: action, at: now };
   const services = entry && service in rest.services ? { ...rest.services, [service]: entry } : rest.services;
-  return { steps, note: { ...rest, operation, ...(work && { work }), services }, requeueAfterMs: POLL_MS.next };
+  return { steps, nextRecord: { ...rest, operation, ...(work && { work }), services }, requeueAfterMs: POLL_MS.next };
 }
 
 const withResult = (

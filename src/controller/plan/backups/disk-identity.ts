@@ -35,15 +35,15 @@ export const diskOf = (node: Node): Disk => ({
  * one image share an engine ID, so the host name must match too, and the volumes must exist.
  */
 export function hasDisk(node: Node, disk: Omit<DataDisk, 'missing'>): boolean | null {
-  const { engine, things } = node.machine;
+  const { engine, localData } = node.machine;
   if (hostnameOf(node) !== disk.node) return false;
   if (engine === null) return null;
   if (engine.nodeId === disk.nodeId) return true;
   if (hasOtherEngine(node, disk) || disk.hasSameEngine) return false;
-  if (things === null) return null;
+  if (localData === null) return null;
   // Older agents list no volumes, and a very long list ends in a placeholder such as "(3 more)".
-  const isListComplete = things !== undefined && !things.some(({ name }) => name.startsWith('('));
-  return !isListComplete || disk.volumes.every((volume) => things.some(({ name }) => name === volume));
+  const isListComplete = localData !== undefined && !localData.some(({ name }) => name.startsWith('('));
+  return !isListComplete || disk.volumes.every((volume) => localData.some(({ name }) => name === volume));
 }
 
 export const hasOtherEngine = ({ machine: { engine } }: Node, disk: Disk): boolean =>

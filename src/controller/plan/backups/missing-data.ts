@@ -160,7 +160,7 @@ export function isStoppedBySkep({ name }: ServiceView, { record }: LiveSituation
 }
 
 const isDeploying = ({ labels }: ServiceView, { stacks }: LiveSituation): boolean =>
-  stacks.some(({ name, doing }) => name === labels[STACK_LABEL] && doing?.kind === 'deploy');
+  stacks.some(({ name, inProgress }) => name === labels[STACK_LABEL] && inProgress?.kind === 'deploy');
 
 const acceptanceOf = ({ name }: ServiceView, { nodeId }: DataDisk, situation: LiveSituation) =>
   confirmation(situation, `start ${name} without the disk of ${nodeId}`);

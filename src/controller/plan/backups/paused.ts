@@ -10,7 +10,7 @@ import { planBackups } from './backups.ts';
 export interface StoppedServicesPlan {
   readonly steps: readonly Step[];
   /** The state to persist in the record first. */
-  readonly note: BackupsRecord | null;
+  readonly nextRecord: BackupsRecord | null;
   readonly wait: Wait;
 }
 
@@ -28,9 +28,17 @@ export function planStoppedServices(situation: Situation): StoppedServicesPlan |
   if (service === undefined) return null;
   const wait = { what: `${service} is started again`, recheckMs: RECHECK_MS };
   if (isMoving && move.phase !== 'return')
-    return { steps: [], note: { ...others, move: cancelMove(move, situation.now, 'the cluster was paused') }, wait };
+    return {
+      steps: [],
+      nextRecord: { ...others, move: cancelMove(move, situation.now, 'the cluster was paused') },
+      wait,
+    };
   const plan = planBackups(situation);
   return (
-    plan && { steps: plan.steps, note: plan.note, wait: { ...wait, recheckMs: plan.requeueAfterMs ?? RECHECK_MS } }
+    plan && {
+      steps: plan.steps,
+      nextRecord: plan.nextRecord,
+      wait: { ...wait, recheckMs: plan.requeueAfterMs ?? RECHECK_MS },
+    }
   );
 }

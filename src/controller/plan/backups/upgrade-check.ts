@@ -46,8 +46,8 @@ export function nextUpgradeCheck(
 }
 
 /** The temporary server has no registry credentials, so it cannot pull a private image itself. */
-const hasPulled = ({ name, doing }: ObservedStack, { record }: LiveSituation): boolean =>
-  doing?.kind !== 'check-deployment' && record.deployments?.[name]?.check?.refusal === undefined;
+const hasPulled = ({ name, inProgress }: ObservedStack, { record }: LiveSituation): boolean =>
+  inProgress?.kind !== 'check-deployment' && record.deployments?.[name]?.check?.refusal === undefined;
 
 export const withUpgradeCheck = (
   entry: ServiceBackupRecord,

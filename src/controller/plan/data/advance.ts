@@ -1,5 +1,5 @@
 import { isServerOn } from '../../../model/data/data-users.ts';
-import { type VolumeCopy, copiesOfSources, isCurrent } from '../../../model/data/volumes.ts';
+import { copiesOfSources, isCurrent, type VolumeCopy } from '../../../model/data/volumes.ts';
 import { isAwaitingRestore } from '../../../model/policy/pinned-node.ts';
 import { STACK_LABEL } from '../../../model/stack.ts';
 import type { StackRecord } from '../../../model/stack-record.ts';
@@ -13,8 +13,10 @@ import { futureUsers, nodeNamed, willBeMounted } from './users.ts';
  * The only writer of `data` in the record: what the swarm shows, and what operators have decided.
  * @param stacks the stacks' records as this reconciliation writes them
  */
-export const advanceData = (situation: LiveSituation, stacks: Readonly<Record<string, StackRecord>>): readonly VolumeCopy[] =>
-  confirmedCopies(situation, stacks).map((copy) => withLeftBehind(copy, situation));
+export const advanceData = (
+  situation: LiveSituation,
+  stacks: Readonly<Record<string, StackRecord>>,
+): readonly VolumeCopy[] => confirmedCopies(situation, stacks).map((copy) => withLeftBehind(copy, situation));
 
 /** An outdated copy on a node that has responded since, or that no operator replaced, does not keep its instance stopped. */
 function withLeftBehind(marked: VolumeCopy, situation: LiveSituation): VolumeCopy {
@@ -28,7 +30,10 @@ function withLeftBehind(marked: VolumeCopy, situation: LiveSituation): VolumeCop
   return before?.isLeftBehind || isReplaced ? { ...copy, isLeftBehind: true } : copy;
 }
 
-function confirmedCopies(situation: LiveSituation, stacks: Readonly<Record<string, StackRecord>>): readonly VolumeCopy[] {
+function confirmedCopies(
+  situation: LiveSituation,
+  stacks: Readonly<Record<string, StackRecord>>,
+): readonly VolumeCopy[] {
   const copies = currentCopies(situation);
   const confirmed = Object.values(stacks).flatMap(({ allowed = [] }) => allowed);
   if (confirmed.length === 0 && !copies.some(({ allowed, isGivenUp }) => allowed ?? isGivenUp)) return copies;

@@ -1,7 +1,7 @@
 import { type DataUser, declaredUserOf, nameOfPlace, placeOf, userOf } from '../../../model/data/data-users.ts';
 import { isSamePlace, type Place } from '../../../model/data/device.ts';
 import { nodesRunning } from '../../../model/data/volume-locations.ts';
-import { type VolumeCopy, copiesOfSources, isBind, isCurrent, isGuarded } from '../../../model/data/volumes.ts';
+import { copiesOfSources, isBind, isCurrent, isGuarded, type VolumeCopy } from '../../../model/data/volumes.ts';
 import type { DeclaredStack, ObservedStack } from '../../../model/stack.ts';
 import { meetsConstraints } from '../../../model/swarm/constraints.ts';
 import type { ServiceView } from '../../../model/swarm/swarm-view.ts';

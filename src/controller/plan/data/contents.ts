@@ -9,7 +9,7 @@ import {
 } from '../../../model/data/data-users.ts';
 import { nameAndTagOf } from '../../../model/data/database-image.ts';
 import { majorChangeOf } from '../../../model/data/database-version.ts';
-import { type VolumeCopy, copiesOfSources, describeCopy, isCurrent } from '../../../model/data/volumes.ts';
+import { copiesOfSources, describeCopy, isCurrent, type VolumeCopy } from '../../../model/data/volumes.ts';
 import { LABEL } from '../../../model/swarm/labels.ts';
 import { pendingChangesIn } from '../backups/version-changes.ts';
 import { type DataChange, type DataFinding, isPrecious, liveUserOf, type StackDeployment } from './change.ts';

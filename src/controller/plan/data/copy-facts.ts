@@ -1,7 +1,7 @@
 import { backsUp, contentsWrittenBy, type DataUser, isServerOn, userOf } from '../../../model/data/data-users.ts';
 import { nameAndTagOf } from '../../../model/data/database-image.ts';
 import { nodesRunning } from '../../../model/data/volume-locations.ts';
-import { type VolumeCopy, copiesOfSources, isCurrent } from '../../../model/data/volumes.ts';
+import { copiesOfSources, isCurrent, type VolumeCopy } from '../../../model/data/volumes.ts';
 import { isAwaitingRestore } from '../../../model/policy/pinned-node.ts';
 import { LABEL } from '../../../model/swarm/labels.ts';
 import type { ServiceView } from '../../../model/swarm/swarm-view.ts';
@@ -50,7 +50,11 @@ interface Backups {
   readonly awaitsBacker?: true;
 }
 
-function backupsOf({ source, backup }: VolumeCopy, services: readonly ServiceView[], situation: LiveSituation): Backups {
+function backupsOf(
+  { source, backup }: VolumeCopy,
+  services: readonly ServiceView[],
+  situation: LiveSituation,
+): Backups {
   if (situation.desired.spec.spec.backups === undefined) return {};
   const backer = services.map(userOf).find((user) => backsUp(user, source));
   if (backer) return { backer, ...(backer.backup && backer.backup !== 'none' && { method: backer.backup }) };
@@ -113,7 +117,11 @@ const isNoLongerServer = (
   );
 
 /** How the copy's users mount it. Without a writer, the recorded facts stay. */
-function mountFactsOf(copy: VolumeCopy, services: readonly ServiceView[], situation: LiveSituation): Partial<VolumeCopy> {
+function mountFactsOf(
+  copy: VolumeCopy,
+  services: readonly ServiceView[],
+  situation: LiveSituation,
+): Partial<VolumeCopy> {
   const { source } = copy;
   const all = services.map(userOf);
   const own = all.filter(({ name }) => copy.users.includes(name));
@@ -186,7 +194,11 @@ function staysAsked(
 }
 
 /** The recorded contents change only once a task of the new version has run on the data. A request alone changes nothing. */
-function writtenBy(server: ServiceView, copy: VolumeCopy, situation: LiveSituation): Pick<VolumeCopy, 'image' | 'database'> {
+function writtenBy(
+  server: ServiceView,
+  copy: VolumeCopy,
+  situation: LiveSituation,
+): Pick<VolumeCopy, 'image' | 'database'> {
   const user = userOf(server);
   const { operation } = situation.record.backups ?? {};
   const isRestored = operation?.kind === 'restore' && operation.service === server.name;

@@ -2,7 +2,14 @@ import { type DataUser, userOf } from '../../../model/data/data-users.ts';
 import { nameAndTagOf } from '../../../model/data/database-image.ts';
 import { isSamePlace } from '../../../model/data/device.ts';
 import { nodesRunning } from '../../../model/data/volume-locations.ts';
-import { type VolumeCopy, copiesOfSources, isBind, isCurrent, isGuarded, isTemplate } from '../../../model/data/volumes.ts';
+import {
+  copiesOfSources,
+  isBind,
+  isCurrent,
+  isGuarded,
+  isTemplate,
+  type VolumeCopy,
+} from '../../../model/data/volumes.ts';
 import type { ServiceView } from '../../../model/swarm/swarm-view.ts';
 import { newDataNodeOf } from '../backups/missing-data.ts';
 import type { LiveSituation } from '../situation.ts';
@@ -92,7 +99,8 @@ function withoutReadersCopies(
   placed: readonly ServiceView[],
 ): readonly VolumeCopy[] {
   const current = copies.filter(isCurrent);
-  const has = (services: readonly ServiceView[], { users }: VolumeCopy) => services.some(({ name }) => users.includes(name));
+  const has = (services: readonly ServiceView[], { users }: VolumeCopy) =>
+    services.some(({ name }) => users.includes(name));
   // skep 0.8 did not record whether a copy was written.
   const isRead = (copy: VolumeCopy): boolean =>
     !copy.database &&

@@ -1,7 +1,7 @@
 import type { DataDisk } from '../../../model/data/data-disks.ts';
 import { userOf } from '../../../model/data/data-users.ts';
 import { needsOwnDisk, nodesRunning } from '../../../model/data/volume-locations.ts';
-import { type VolumeCopy, isBind, isCurrent, isGuarded } from '../../../model/data/volumes.ts';
+import { isBind, isCurrent, isGuarded, type VolumeCopy } from '../../../model/data/volumes.ts';
 import {
   lacksPinConstraint,
   pinnedNodeFromConstraints,
@@ -169,7 +169,11 @@ function isVacated(source: string, copy: VolumeCopy, usage: Usage, situation: Li
 }
 
 /** What the record keeps of a copy that the service has left permanently. */
-function afterLeaving(source: string, copy: VolumeCopy, { service, shared, isScaledDown }: Usage): readonly VolumeCopy[] {
+function afterLeaving(
+  source: string,
+  copy: VolumeCopy,
+  { service, shared, isScaledDown }: Usage,
+): readonly VolumeCopy[] {
   if (shared.includes(copy)) return [{ ...copy, users: copy.users.filter((user) => user !== service.name) }];
   return isBind(source) ? [] : [{ ...copy, mark: copy.isGivenUp || isScaledDown ? 'abandoned' : 'superseded' }];
 }
@@ -182,14 +186,17 @@ function currentCopyOn(node: Node, source: string, copies: readonly VolumeCopy[]
   return { ...copy, disk: node.machine.engine === null && existing?.disk ? existing.disk : diskOf(node) };
 }
 
-const withUser = (copy: VolumeCopy, { name }: ServiceView): VolumeCopy => ({ ...copy, users: [...new Set([...copy.users, name])] });
+const withUser = (copy: VolumeCopy, { name }: ServiceView): VolumeCopy => ({
+  ...copy,
+  users: [...new Set([...copy.users, name])],
+});
 
 /** Whether the node is known not to have the copy. A listing may be missing, or cut off after 200 items. */
 export function isGoneFrom(node: Node, { source, disk, mark }: VolumeCopy): boolean {
-  const { things } = node.machine;
+  const { localData } = node.machine;
   if (disk && hasDisk(node, { ...disk, volumes: isBind(source) ? [] : [source] }) === false) return true;
   // Engines do not report an unused host directory.
-  if (!things || isBind(source) || things.some(({ name }) => name.startsWith('('))) return false;
+  if (!localData || isBind(source) || localData.some(({ name }) => name.startsWith('('))) return false;
   // Planners see an emptied volume as free, but only while this record of it exists.
   return mark === 'emptied' ? itemsOf(node, source).length === 0 : !hasLocally(node, source);
 }

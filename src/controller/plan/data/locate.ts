@@ -1,11 +1,11 @@
 import { type DataUser, userOf } from '../../../model/data/data-users.ts';
 import {
-  type VolumeCopy,
   copiesOfSources,
   isBind,
   isCurrent,
   isTemplate,
   nodesOfCopies,
+  type VolumeCopy,
 } from '../../../model/data/volumes.ts';
 import {
   lacksPinConstraint,
@@ -93,7 +93,12 @@ function locateByRecord(user: DataUser, { situation, future, copies }: DataChang
  * Null unless the live service mounts the source, and runs or is pinned.
  * @param recorded the nodes of the service's current copies
  */
-function locateByTasks(user: DataUser, source: string, recorded: readonly string[], change: DataChange): Location | null {
+function locateByTasks(
+  user: DataUser,
+  source: string,
+  recorded: readonly string[],
+  change: DataChange,
+): Location | null {
   const { situation } = change;
   const service = liveServiceOf(user, change);
   if (!service || !liveServicesBySource(situation).get(source)?.includes(service)) return null;

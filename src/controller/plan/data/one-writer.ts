@@ -2,7 +2,7 @@ import { composeKeyOf } from '../../../model/compose-key.ts';
 import { type DataUser, isServerOn, nameOfPlace, placeOf, userOf } from '../../../model/data/data-users.ts';
 import { nameAndTagOf } from '../../../model/data/database-image.ts';
 import { isSamePlace } from '../../../model/data/device.ts';
-import { type VolumeCopy, copiesOfSources, describeCopy, isTemplate } from '../../../model/data/volumes.ts';
+import { copiesOfSources, describeCopy, isTemplate, type VolumeCopy } from '../../../model/data/volumes.ts';
 import { LABEL } from '../../../model/swarm/labels.ts';
 import type { ServiceView } from '../../../model/swarm/swarm-view.ts';
 import { hostnameOf } from '../backups/disk-identity.ts';
@@ -201,7 +201,8 @@ function obstaclesTo(next: DataUser, source: string, pinnedTo: readonly string[]
   const mayBeInUse =
     predecessors.length > 0 || (isShared ? idleMsOf(copies, change) < RECENT_MS : copies.some(isReleased));
   const isSilent = ({ machine, member }: Node): boolean =>
-    (machine.engine === null || machine.things === null) && (isShared ? member?.state === 'ready' : targets.length > 0);
+    (machine.engine === null || machine.localData === null) &&
+    (isShared ? member?.state === 'ready' : targets.length > 0);
   const silent = mayBeInUse ? nodes.filter(isSilent) : [];
   return {
     toRemove: predecessors.filter(({ stack }) => stack === observed.name).map(({ name }) => name),

@@ -45,7 +45,12 @@ interface DataNodes {
 const ANYWHERE: DataPlacement = { findings: [], nodes: [] };
 
 /** @param keepsTasks the deployment replaces no task of the service, so it cannot move one away from its data */
-export function placementOf(declared: DesiredService, user: DataUser, change: DataChange, keepsTasks: boolean): DataPlacement {
+export function placementOf(
+  declared: DesiredService,
+  user: DataUser,
+  change: DataChange,
+  keepsTasks: boolean,
+): DataPlacement {
   const service = liveServiceOf(user, change);
   if (service && declared.data && pinnedNodeFromLabels(service.labels) === NOWHERE)
     return { ...ANYWHERE, home: NOWHERE };
@@ -122,7 +127,12 @@ function permanentPlacement(user: DataUser, data: DataNodes, change: DataChange)
 }
 
 /** Keeps the tasks that the deployment starts on the nodes with their data. */
-function temporaryPlacement(declared: DesiredService, user: DataUser, data: DataNodes, change: DataChange): DataPlacement {
+function temporaryPlacement(
+  declared: DesiredService,
+  user: DataUser,
+  data: DataNodes,
+  change: DataChange,
+): DataPlacement {
   const isAlone = !hasSharers(data.group);
   // A deployment starts no task of a scheduled job, or of a service without replicas.
   const startsNoTask =
@@ -160,7 +170,12 @@ function nodesOf(user: DataUser, all: readonly Location[], change: DataChange): 
   return (earlier.length > 0 ? earlier : pin !== null && hasLocalData ? [pin] : []).filter(isAllowed);
 }
 
-function homeObstacle(user: DataUser, nodes: readonly string[], hasNoData: boolean, change: DataChange): DataFinding | null {
+function homeObstacle(
+  user: DataUser,
+  nodes: readonly string[],
+  hasNoData: boolean,
+  change: DataChange,
+): DataFinding | null {
   const { name } = user;
   const { situation } = change;
   const final = (problem: string, advice: string): DataFinding => ({
@@ -179,7 +194,7 @@ function homeObstacle(user: DataUser, nodes: readonly string[], hasNoData: boole
       `choose one, e.g. node.hostname==${nodes[0]} under deploy.placement.constraints in the compose file, and then confirm leaving the other data`,
     );
   const eligible = dataNodesFor(user, situation).filter(({ member }) => meetsConstraints(user.constraints, member));
-  const silent = eligible.flatMap(({ machine, member }) => (machine.things === null ? member.hostname : []));
+  const silent = eligible.flatMap(({ machine, member }) => (machine.localData === null ? member.hostname : []));
   if (hasNoData && eligible.length > 1 && silent.length > 0)
     return final(
       `${name} starts only where its data is, and ${silent.join(', ')} has not reported whether it has the data`,

@@ -1,5 +1,5 @@
 import { type DataUser, userOf } from '../../../model/data/data-users.ts';
-import { type VolumeCopy, describeCopy, isBind, isTemplate } from '../../../model/data/volumes.ts';
+import { describeCopy, isBind, isTemplate, type VolumeCopy } from '../../../model/data/volumes.ts';
 import { formatUtcTime } from '../../../model/iso-time.ts';
 import { type DataChange, type DataFinding, liveUserOf } from './change.ts';
 import { type Candidate, volumeKeyOf } from './rename-candidates.ts';

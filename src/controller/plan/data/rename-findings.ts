@@ -1,5 +1,5 @@
 import type { DataUser } from '../../../model/data/data-users.ts';
-import { type VolumeCopy, describeCopy } from '../../../model/data/volumes.ts';
+import { describeCopy, type VolumeCopy } from '../../../model/data/volumes.ts';
 import { type DataChange, type DataFinding, isEmpty, liveUserOf } from './change.ts';
 import { describeReplacement, describeUnrelatedStart } from './rename-advice.ts';
 import { type Candidate, candidatesOf, type Loss, type Start } from './rename-candidates.ts';

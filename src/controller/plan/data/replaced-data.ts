@@ -1,7 +1,7 @@
 import { type DataUser, declaredUserOf, isServerOn, nameOfPlace, userOf } from '../../../model/data/data-users.ts';
 import { nameAndTagOf } from '../../../model/data/database-image.ts';
 import { describeDisplacement } from '../../../model/data/volume-locations.ts';
-import { type VolumeCopy, copiesOfSources, describeCopy, isGuarded } from '../../../model/data/volumes.ts';
+import { copiesOfSources, describeCopy, isGuarded, type VolumeCopy } from '../../../model/data/volumes.ts';
 import { type DataChange, type DataFinding, isEmpty, isPrecious, liveUserOf } from './change.ts';
 import { allows } from './locate.ts';
 import type { Loss, Start } from './rename-candidates.ts';
@@ -66,7 +66,11 @@ function startOf(next: DataUser, change: DataChange): Start {
 }
 
 /** The copies that the service uses, or was the last to write, and that it gets something else for. */
-function droppedBy({ next, live, added }: Start, precious: readonly VolumeCopy[], change: DataChange): readonly VolumeCopy[] {
+function droppedBy(
+  { next, live, added }: Start,
+  precious: readonly VolumeCopy[],
+  change: DataChange,
+): readonly VolumeCopy[] {
   const keeps = (names: readonly string[], source: string): boolean =>
     change.future.some(({ name, writes }) => names.includes(name) && writes.includes(source));
   const takesOver = copiesOfSources(change.known, added).some(({ users, source }) => !keeps(users, source));

@@ -6,8 +6,8 @@ import type { Member } from '../../../model/swarm/swarm-view.ts';
 import { acceptsTasks } from '../drains/placement.ts';
 import type { Node } from '../nodes.ts';
 import type { LiveSituation } from '../situation.ts';
-import { type DataChange, changeOf } from './change.ts';
-import { chooseNode, fitsOn, type DataGroup, groupOf } from './groups.ts';
+import { changeOf, type DataChange } from './change.ts';
+import { chooseNode, type DataGroup, fitsOn, groupOf } from './groups.ts';
 import { locate } from './locate.ts';
 import { discardsData } from './users.ts';
 

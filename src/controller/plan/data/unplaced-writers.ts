@@ -1,6 +1,6 @@
 import { userOf } from '../../../model/data/data-users.ts';
 import { nodesRunning } from '../../../model/data/volume-locations.ts';
-import { type VolumeCopy, isCurrent } from '../../../model/data/volumes.ts';
+import { isCurrent, type VolumeCopy } from '../../../model/data/volumes.ts';
 import { meetsConstraints } from '../../../model/swarm/constraints.ts';
 import type { ServiceView } from '../../../model/swarm/swarm-view.ts';
 import { diskOf, hostnameOf } from '../backups/disk-identity.ts';

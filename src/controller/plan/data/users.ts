@@ -60,7 +60,7 @@ export const holdsData = ({ isJob, isGlobal, isDiscarded: isDisposable }: DataUs
 
 /** What the node lists under this name. Empty too if its engine did not respond. */
 export const itemsOf = ({ machine }: Pick<Node, 'machine'>, source: string) =>
-  (machine.things ?? []).filter(
+  (machine.localData ?? []).filter(
     ({ kind, name }) => kind !== 'container' && matchesMountName(normalizeSource(name), source),
   );
 

@@ -60,7 +60,7 @@ function isPinned(service: ServiceView, member: Member, swarm: SwarmView): boole
  * next one starts. Anonymous volumes are identified by their container path.
  */
 function dataOn(machine: Machine | null, { localData, pluginData = [], labels }: ServiceView): readonly string[] {
-  const items = machine?.things;
+  const items = machine?.localData;
   const kindsOf = (data: string) =>
     (items ?? []).flatMap(({ kind, name }) => (matchesMountName(name, data) ? [kind] : []));
   return [

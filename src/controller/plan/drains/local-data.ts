@@ -32,7 +32,7 @@ export function localDataHold(
   if (isDiscarded(member?.labels) || machine.instance?.state === 'terminated') return null;
   const protectedData = protectedDataOn(machine, member, swarm?.services ?? [], swarm);
   const hasServed = (member !== null && !isJoining(member)) || machine.createdAt < recoveredAt || machine.isFound;
-  const isDataUnknown = machine.things === null && hasServed;
+  const isDataUnknown = machine.localData === null && hasServed;
   if (protectedData.length === 0 && !isDataUnknown) return null;
   // The label on a service that now runs elsewhere would also take the protection from its live data.
   const services = [...new Set(protectedData.flatMap(({ service }) => service ?? []))].filter(
@@ -115,13 +115,13 @@ export const unusedDisks = ({ leftDisks = [] }: Pick<InfrastructureView, 'leftDi
 
 /** Returns why a leftover disk is retained, or null if it may be removed. */
 export function diskRetentionReason(
-  { pool, things }: LeftDisk,
+  { pool, localData }: LeftDisk,
   { pools }: Desired,
   { services }: Pick<SwarmView, 'services'>,
 ): string | null {
   if (pools.find(({ name }) => name === pool)?.localData === 'Discard') return null;
-  if (things === null) return 'its contents are unknown';
-  const protectedData = protectedDataOf(things, services);
+  if (localData === null) return 'its contents are unknown';
+  const protectedData = protectedDataOf(localData, services);
   return protectedData.length > 0
     ? `it has data that no other node has: ${describeProtectedData(protectedData)}`
     : null;
@@ -137,14 +137,14 @@ interface ServiceData extends LocalDataItem {
  * queried.
  */
 function protectedDataOn(
-  { things }: Machine,
+  { localData: items }: Machine,
   member: Member | null,
   services: readonly ServiceView[],
   swarm: Pick<SwarmView, 'tasks'> | null,
 ): readonly ServiceData[] {
-  const protectedData = protectedDataOf(things ?? [], services);
+  const protectedData = protectedDataOf(items ?? [], services);
   if (member === null || swarm === null) return protectedData;
-  const free = (things ?? []).filter(({ kind }) => kind === 'free');
+  const free = (items ?? []).filter(({ kind }) => kind === 'free');
   const used = services.flatMap((service): readonly ServiceData[] => {
     const { id, name, localData } = service;
     const unlisted = localData.filter(

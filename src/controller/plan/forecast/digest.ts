@@ -14,7 +14,7 @@ function digestInputOf(step: Step): string {
   switch (step.kind) {
     case 'write-record':
       return 'write the record';
-    case 'ensure-carriers':
+    case 'ensure-infrastructure':
       return 'set up what carries the machines';
     case 'follow-ports':
       if (step.ports.length === 0) return 'correct which ports lead to the nodes';
@@ -57,7 +57,7 @@ function digestInputOf(step: Step): string {
       return `restart ${step.machine}`;
     case 'repair-network':
       return `repair the network of ${step.machine}`;
-    case 'mend-way':
+    case 'repair-forwarding-entries':
       return `restore on ${step.machine} where ${step.entries.length === 1 ? 'a task is' : `${step.entries.length} tasks are`}`;
     case 'remove-images':
       return `remove ${step.images.length} unused image${step.images.length === 1 ? '' : 's'} from ${step.machine}`;
@@ -92,7 +92,7 @@ function digestInputOf(step: Step): string {
       return workInputOf(step.work);
     case 'end-data-work':
       return `remove the container of a backup from ${step.machine}`;
-    case 'destroy-carriers':
+    case 'destroy-infrastructure':
       return 'remove what carried the machines';
     case 'forget-record':
       return 'remove the record';

@@ -64,10 +64,10 @@ export function stepMs(step: Step, before: Observed, durations: Durations): numb
     case 'promote':
     case 'demote':
     case 'remove-machine':
-    case 'ensure-carriers':
+    case 'ensure-infrastructure':
     case 'init-swarm':
     case 'force-new-cluster':
-    case 'destroy-carriers':
+    case 'destroy-infrastructure':
       return DEFAULT_MS.brief;
     default:
       return 0;
@@ -98,8 +98,8 @@ export function estimateOf(
   let margin = marginBefore ?? 0;
   let leavesAtMs = 0;
   for (const [i, batch] of batches.entries()) {
-    const ms = Math.max(...batch.map(({ note }) => note.waitMs + note.takesMs));
-    const after = batch[0]?.note.marginAfter ?? 0;
+    const ms = Math.max(...batch.map(({ impact }) => impact.waitMs + impact.takesMs));
+    const after = batch[0]?.impact.marginAfter ?? 0;
     totalMs += ms;
     const isChangingManagers = marginBefore !== null && first <= i && i <= last;
     if (isChangingManagers && Math.min(margin, after) <= 0) withoutToleranceMs += ms;
@@ -125,8 +125,8 @@ export function annotateSteps({ steps, before, after, waitMs, durations }: Batch
   const marginAfter = marginOf(after);
   return steps.map((step): ForecastStep => {
     const interrupted = servicesInterruptedBy(step, swarmOf(before));
-    const note: StepImpact = { marginAfter, blinks: interrupted, waitMs, takesMs: stepMs(step, before, durations) };
-    return { ...step, note };
+    const impact: StepImpact = { marginAfter, blinks: interrupted, waitMs, takesMs: stepMs(step, before, durations) };
+    return { ...step, impact };
   });
 }
 
@@ -183,7 +183,7 @@ export function makeForecast(
       const batch = annotateSteps({ steps: plan.batch, before: state, after, waitMs, durations });
       batches.push(batch);
       // Preparing machines while a rollout settles takes no extra time.
-      const takesMs = healthyRollout(state) ? Math.max(...batch.map((s) => s.note.takesMs)) : 0;
+      const takesMs = healthyRollout(state) ? Math.max(...batch.map((s) => s.impact.takesMs)) : 0;
       state = { ...after, now: after.now + takesMs };
       waitMs = 0;
     } else {

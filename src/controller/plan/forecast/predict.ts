@@ -241,7 +241,7 @@ function predictStep(observed: Observed, step: Step, desired: Desired): Observed
       return { ...observed, record: { ok: true, value: step.next } };
     case 'forget-record':
       return { ...observed, record: { ok: true, value: null } };
-    case 'ensure-carriers':
+    case 'ensure-infrastructure':
       return withInfrastructure(observed, ({ shared }) => {
         const held = (shared.held ?? []).filter(({ digest }) => !step.confirmed?.includes(digest));
         const differences = held.flatMap((change) => change.differences);
@@ -250,7 +250,7 @@ function predictStep(observed: Observed, step: Step, desired: Desired): Observed
       });
     case 'follow-ports':
       return withInfrastructure(observed, ({ ports }) => (ports ? { ports: withOpenPorts(ports, step) } : {}));
-    case 'destroy-carriers':
+    case 'destroy-infrastructure':
       return withInfrastructure(observed, ({ shared }) => ({ shared: { ...shared, state: 'absent', leftovers: 0 } }));
     case 'grow-pool':
       return withInfrastructure(observed, ({ machines }) => ({
@@ -328,7 +328,7 @@ function predictStep(observed: Observed, step: Step, desired: Desired): Observed
       }));
     case 'restart-machine':
       return withMachine(observed, step.machine, () => ({ restart: { at: step.at, is: 'over' } }));
-    case 'mend-way':
+    case 'repair-forwarding-entries':
     case 'repair-network':
       return withInfrastructure(observed, ({ network }) => (network ? { network: { ...network, faults: [] } } : {}));
     case 'remove-images':

@@ -156,14 +156,14 @@ export function planStarts(
   { unhealthy, checked, startable, toReplace, breakerReset }: Triage,
   staying: readonly Node[],
   situation: Situation,
-): { readonly steps: readonly Step[]; readonly waits: readonly Wait[]; readonly notes: readonly HealthMarker[] } {
+): { readonly steps: readonly Step[]; readonly waits: readonly Wait[]; readonly markers: readonly HealthMarker[] } {
   const stayingStartable = startable.filter((p) => staying.includes(p.node));
   const refused = stayingStartable.filter((p) => p.node.machine.isRefused);
   const stopped = stayingStartable.filter((p) => !refused.includes(p));
   // Start managers first, because workers need a manager to report to.
   const managers = stopped.filter((p) => p.pool.role === 'manager');
   const started = managers.length > 0 ? managers : stopped;
-  const failing = unhealthy.filter((p) => p.symptom.kind === 'sick' || p.symptom.kind === 'startup');
+  const failing = unhealthy.filter((p) => p.symptom.kind === 'unhealthy' || p.symptom.kind === 'startup');
   const neverJoinedNodes = toReplace.filter((c) => unhealthy.some((p) => p.node === c.node && neverJoined(p)));
   return {
     steps: [
@@ -185,7 +185,7 @@ export function planStarts(
         what: `${node.machine.id} is started after the managers`,
         recheckMs: UNHEALTHY_RECHECK_MS,
       })),
-    notes: nextHealthMarkers(situation.record.health, {
+    markers: nextHealthMarkers(situation.record.health, {
       nodes: checked.map((c) => c.node),
       unhealthy: failing.map((p) => p.node),
       started: started.map((p) => p.node),
@@ -211,7 +211,7 @@ function mayStart({ node, symptom }: UnhealthyNode, situation: Situation): boole
  */
 function isDue({ node, symptom, pool, since }: UnhealthyNode, { record, swarm, now }: Situation): boolean {
   // A machine that its provider reports as unhealthy will not recover.
-  if (symptom.kind === 'sick') return node.machine.unhealthy || now - since >= pool.health.unhealthyAfterMs;
+  if (symptom.kind === 'unhealthy') return node.machine.unhealthy || now - since >= pool.health.unhealthyAfterMs;
   if (symptom.kind === 'startup') return now - since >= OVERDUE_GRACE_MS;
   return swarm !== null || record.swarmId === null;
 }
@@ -225,7 +225,7 @@ function wasCircuitOpen(
   checked: readonly CheckedNode[],
   { health }: ClusterRecord,
 ): boolean {
-  if (symptom.kind !== 'sick' || pool.name === MANAGERS) return false;
+  if (symptom.kind !== 'unhealthy' || pool.name === MANAGERS) return false;
   const markedUnhealthy = new Set<string>(health.filter((n) => n.kind === 'bad').map((n) => n.machine));
   const healthy = checked.filter(
     ({ node: { machine } }) => machine.pool === pool.name && !markedUnhealthy.has(machine.id),
@@ -245,7 +245,7 @@ function waitFor(
 ): Wait {
   const mayBeNewManager = member?.state === 'ready' && member.manager?.reachability === 'unreachable';
   if (
-    symptom.kind === 'sick' &&
+    symptom.kind === 'unhealthy' &&
     mayBeNewManager &&
     now - since < Math.min(FIRST_CONTACT_MS, pool.health.unhealthyAfterMs)
   )
@@ -261,7 +261,7 @@ function waitFor(
         return { what: `${machine.id} is stopped, and its data was given up`, recheckMs: UNHEALTHY_RECHECK_MS };
       return until(Math.min(...starts) + START_WINDOW_MS, `was started ${starts.length} times, next attempt at`);
     }
-    case 'sick':
+    case 'unhealthy':
       return until(
         since + pool.health.unhealthyAfterMs,
         isReplaced ? 'and the node will be replaced unless it recovers by' : 'and skep waits for recovery until',

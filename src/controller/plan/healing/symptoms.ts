@@ -13,7 +13,7 @@ export const START_WINDOW_MS = 600_000;
 
 /** How a node is unhealthy. `startup` means that it did not join in time. */
 export interface Symptom {
-  readonly kind: 'stopped' | 'sick' | 'startup';
+  readonly kind: 'stopped' | 'unhealthy' | 'startup';
   /** The user-facing description of the problem. */
   readonly what: string;
 }
@@ -31,7 +31,7 @@ export function symptomOf(node: Node, situation: Situation): Symptom | null {
     return { kind: 'stopped', what: `the machine is stopped${machine.detail ? ` (${machine.detail})` : ''}` };
   if (situation.swarm === null && situation.record.swarmId !== null) return null;
   if (member === null && engine?.nodeId) {
-    return { kind: 'sick', what: `its engine reports node ID ${engine.nodeId}, which the swarm does not list` };
+    return { kind: 'unhealthy', what: `its engine reports node ID ${engine.nodeId}, which the swarm does not list` };
   }
   if (member === null || isJoining(member)) {
     const hasJoined = member?.state === 'ready' || member?.state === 'unknown';
@@ -40,11 +40,11 @@ export function symptomOf(node: Node, situation: Situation): Symptom | null {
       : { kind: 'startup', what: startupText(machine, member?.state, situation.swarm) };
   }
   if (member.state === 'down' || member.state === 'disconnected') {
-    return { kind: 'sick', what: `the swarm reports the node as ${member.state}` };
+    return { kind: 'unhealthy', what: `the swarm reports the node as ${member.state}` };
   }
   if (member.manager?.reachability === 'unreachable')
-    return { kind: 'sick', what: 'the other managers cannot reach the node' };
-  if (engine?.swarm === 'error') return { kind: 'sick', what: `its engine reports: ${engine.error ?? 'error'}` };
+    return { kind: 'unhealthy', what: 'the other managers cannot reach the node' };
+  if (engine?.swarm === 'error') return { kind: 'unhealthy', what: `its engine reports: ${engine.error ?? 'error'}` };
   return null;
 }
 

@@ -11,14 +11,14 @@ import { cronjobService, nextCronjobRun } from '../schedules/job-takeover.ts';
 import { cachedStartTimes } from '../schedules/times.ts';
 import { isLive, type LiveSituation, type Situation } from '../situation.ts';
 import type { StacksPlan } from '../stacks/stacks.ts';
-import { hasRunStarted, type ScheduledJob, nextJobRecord } from './job-state.ts';
+import { hasRunStarted, nextJobRecord, type ScheduledJob } from './job-state.ts';
 import { stateOf } from './state.ts';
 
 /** The steps and states of scheduled jobs. */
 export interface JobsPlan {
   readonly steps: readonly Step[];
   /** The state to persist, by service. */
-  readonly notes: Readonly<Record<string, JobRecord>>;
+  readonly records: Readonly<Record<string, JobRecord>>;
   readonly states: readonly JobState[];
   /** Delay until the next reconciliation. Null if nothing will be due. */
   readonly requeueAfterMs: number | null;
@@ -55,7 +55,7 @@ export function planJobs(
   const scheduler = cronjobService(situation.swarm);
   const isBusy = (stack: string | undefined): boolean =>
     deployments.some((step) => step.stack === stack) ||
-    situation.stacks.some(({ name, doing }) => name === stack && doing);
+    situation.stacks.some(({ name, inProgress }) => name === stack && inProgress);
   const records: Record<string, JobRecord> = {};
   const states: JobState[] = [];
   const steps: Step[] = [];
@@ -97,7 +97,7 @@ export function planJobs(
     steps.push({ kind: 'run-job', service: id, name, version, due: isoTime(run.due), replicas, why });
   }
   const soonest = Math.min(...recheckDelays, MAX_RECHECK_MS);
-  return { steps, notes: records, states, requeueAfterMs: recheckDelays.length > 0 ? soonest : null };
+  return { steps, records, states, requeueAfterMs: recheckDelays.length > 0 ? soonest : null };
 }
 
 /**

@@ -2,7 +2,7 @@ import { SKEP } from '../../../model/commands.ts';
 import { formatUtcTime } from '../../../model/iso-time.ts';
 import type { JobRecord, JobState } from '../../../model/jobs/job.ts';
 import { MAX_COUNTED_RUNS } from '../schedules/times.ts';
-import { type ScheduledJob, needsRerun } from './job-state.ts';
+import { needsRerun, type ScheduledJob } from './job-state.ts';
 
 const MISSED_REASONS: Readonly<Record<string, string>> = {
   away: 'skep was down, or the swarm was unreachable',

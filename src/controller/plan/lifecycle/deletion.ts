@@ -18,7 +18,7 @@ export function planDeletion(
   const { revision } = record;
   const { machines, shared, keptDisks = [] } = infrastructure;
   const { stuck } = shared;
-  const destroy: Step = { kind: 'destroy-carriers', why };
+  const destroy: Step = { kind: 'destroy-infrastructure', why };
   const holds = stuck ? [{ reason: 'StackNeedsHuman', what: describeStep(destroy), ...stuck } as const] : [];
   if (machines.length > 0) {
     // Only the operator can tell whether machines in an unknown state are gone.

@@ -47,7 +47,7 @@ export function effectiveSpec(declared: Declared, record: ClusterRecord): { desi
       };
     }
     case 'broken':
-      return { desired: lastValid(), holds: [specErrorsHold(declared.complaints)] };
+      return { desired: lastValid(), holds: [specErrorsHold(declared.errors)] };
     case 'conflict':
       return { desired: lastValid(), holds: [conflictHold(declared.places.map((p) => `${p.path}:${p.line}`))] };
     case 'absent':

@@ -81,8 +81,8 @@ function isPermanentlyGone({ hostname }: Member, { desired, infrastructure }: Si
     // A machine that left the swarm may be about to rejoin.
     !infrastructure.machines.some(({ id }) => id === hostname) &&
     traitsOf(desired.spec).detectsMachineLoss &&
-    disk?.things !== null &&
-    (disk?.things ?? []).length === 0
+    disk?.localData !== null &&
+    (disk?.localData ?? []).length === 0
   );
 }
 

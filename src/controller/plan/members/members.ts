@@ -142,7 +142,7 @@ export interface MembersPlan extends PartialPlan {
 export function planMembers(
   situation: Situation,
   leavingNodes: readonly LeavingNode[],
-  turnover: RolloutPlan | null,
+  rollout: RolloutPlan | null,
   unsafe: ReadonlyMap<Node, string>,
 ): MembersPlan {
   const leaving = new Set(leavingNodes.map((l) => l.node));
@@ -160,12 +160,12 @@ export function planMembers(
   }
   // Stopped machines are started before their nodes are changed.
   const running = staying.filter(({ machine }) => machine.state !== 'stopped' && !machine.isDead);
-  const admissible = staying.filter((n) => !turnover?.waiting.has(n));
-  const holdBack = turnover?.steps ?? [];
+  const admissible = staying.filter((n) => !rollout?.waiting.has(n));
+  const holdBack = rollout?.steps ?? [];
   const corrections = mergeCorrections([planOptions(situation, swarm), planNodeCorrections(situation, running)]);
   const retiring = {
-    retiring: situation.mayShrink ? (turnover?.retiring ?? []) : [],
-    retiringHold: turnover?.retiringHold ?? null,
+    retiring: situation.mayShrink ? (rollout?.retiring ?? []) : [],
+    retiringHold: rollout?.retiringHold ?? null,
   };
   const toReplace = leavingNodes.filter((l) => l.replaced);
   const managers = planManagerChanges(situation, admissible, toReplace, retiring);

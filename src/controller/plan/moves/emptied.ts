@@ -26,13 +26,13 @@ export function withoutEmptiedVolumes(
           pinnedNodes.length > 0 && pinnedNodes.every((pinnedNode) => pinnedNode !== null && pinnedNode !== hostname)
         );
       });
-    if (emptiedVolumes.length === 0 || !machine.things) return machine;
-    const dataSources = machine.things.map((dataSource) =>
+    if (emptiedVolumes.length === 0 || !machine.localData) return machine;
+    const dataSources = machine.localData.map((dataSource) =>
       dataSource.kind === 'volume' && emptiedVolumes.includes(dataSource.name)
         ? { ...dataSource, kind: 'free' as const }
         : dataSource,
     );
-    return { ...machine, things: dataSources };
+    return { ...machine, localData: dataSources };
   });
   return { ...infrastructure, machines };
 }

@@ -18,7 +18,7 @@ import { cancelMove, isStoppedByMove, type MoveObservation, planMove } from './m
 interface MovesPlan {
   readonly steps: readonly Step[];
   /** Must be on the record before the work starts. */
-  readonly note: Pick<BackupsRecord, 'move' | 'work'>;
+  readonly nextRecord: Pick<BackupsRecord, 'move' | 'work'>;
   readonly requeueAfterMs: number;
 }
 
@@ -53,12 +53,14 @@ export function planMoves(situation: LiveSituation): MovesPlan | null {
     const steps = [move.from, move.to].flatMap((hostname) =>
       cleanupWorkSteps({ ...work, machine: machineOf(hostname, situation) }, situation),
     );
-    return { steps, note: { move }, requeueAfterMs: REQUEUE_MS };
+    return { steps, nextRecord: { move }, requeueAfterMs: REQUEUE_MS };
   }
   const request = work
     ? undefined
     : record.intents.find((intent) => intent.kind === 'move' && intent.at > (move?.asked ?? 0));
-  return request ? { steps: [], note: { move: startMove(request, situation) }, requeueAfterMs: REQUEUE_MS } : null;
+  return request
+    ? { steps: [], nextRecord: { move: startMove(request, situation) }, requeueAfterMs: REQUEUE_MS }
+    : null;
 }
 
 /** A request to move the service to its source node cancels the move. */
@@ -84,7 +86,7 @@ function startMove({ service = '', to = '', at: requestedAt, limitMs = 0 }: Inte
     : movable.problem;
   if (!movable.ok || problem !== null)
     return { service, to, from: '', sources: [], replicas: 0, ...common, phase: 'over', why: problem ?? '' };
-  const dataSources = nodes.find(({ member }) => member?.hostname === to)?.machine.things;
+  const dataSources = nodes.find(({ member }) => member?.hostname === to)?.machine.localData;
   const isFresh =
     dataSources?.every(({ kind, name }) => kind === 'free' || !movable.value.sources.includes(name)) === true;
   const wasUnpinned = swarm.services.some((view) => view.name === service && pinnedNodeFromConstraints(view) === null);
@@ -100,10 +102,10 @@ function startMove({ service = '', to = '', at: requestedAt, limitMs = 0 }: Inte
 
 /** A volume that only a job mounts does not exist until the job has run on that node. */
 function isAbsentJobVolume(source: string, hostname: string, { nodes, swarm }: LiveSituation): boolean {
-  const things = nodes.find(({ member }) => member?.hostname === hostname)?.machine.things;
+  const items = nodes.find(({ member }) => member?.hostname === hostname)?.machine.localData;
   const users = swarm.services.filter(({ localData }) => localData.includes(source));
   // A name in parentheses stands for the rest of a listing that was cut off.
-  return users.every(isJob) && things?.every(({ name }) => name !== source && !name.startsWith('(')) === true;
+  return users.every(isJob) && items?.every(({ name }) => name !== source && !name.startsWith('(')) === true;
 }
 
 /** Why the next deployment of the stack would be held after the move. Null: the compose file allows the destination. */
@@ -138,13 +140,13 @@ function advanceMove(move: Move, situation: LiveSituation): MovesPlan {
   if (next.phase === move.phase && next.since === move.since && (work || operationForPhase(move) === null)) {
     const startSteps = work && result === null ? startWorkSteps(work, situation) : [];
     const state = { move: next, ...(work && { work }) };
-    return { steps: [...steps, ...startSteps], note: state, requeueAfterMs: pollInterval(next, situation.now) };
+    return { steps: [...steps, ...startSteps], nextRecord: state, requeueAfterMs: pollInterval(next, situation.now) };
   }
   // A canceled move leaves only copies on the destination.
   const renamedOn = move.phase === 'aside' ? move.from : move.phase === 'tidy' && move.isFresh && move.to;
   const emptied = result?.problem === null && renamedOn;
-  const { note, requeueAfterMs } = recordPhase(emptied ? { ...next, emptied } : next, situation);
-  return { steps: [...steps, ...standbysFor(next, situation)], note, requeueAfterMs };
+  const { nextRecord, requeueAfterMs } = recordPhase(emptied ? { ...next, emptied } : next, situation);
+  return { steps: [...steps, ...standbysFor(next, situation)], nextRecord, requeueAfterMs };
 }
 
 function pollInterval(move: Move, now: number): number {
@@ -169,7 +171,7 @@ function recordPhase(move: Move, situation: LiveSituation): MovesPlan {
   const work = workForPhase(move, situation);
   const finishedWork = move.phase === 'over' && previousWork ? { ...previousWork, isOver: true as const } : null;
   const workToRecord = work ?? finishedWork;
-  return { steps: [], note: { move, ...(workToRecord && { work: workToRecord }) }, requeueAfterMs: REQUEUE_MS };
+  return { steps: [], nextRecord: { move, ...(workToRecord && { work: workToRecord }) }, requeueAfterMs: REQUEUE_MS };
 }
 
 function workForPhase(move: Move, situation: LiveSituation): RecordedWork | null {

@@ -114,7 +114,7 @@ function repairOverlayEntries(situation: LiveSituation): Omit<NetworkRepairPlan,
     const isDue =
       !lastCorrection || now >= dueAt(lastCorrection, now) + (lastCorrection.at <= now ? FAST_PROBE_INTERVAL_MS : 0);
     const reason = 'FDB or neighbor entries are missing, although Docker reports no problem';
-    const step: Step = { kind: 'mend-way', machine: machine.id, entries: nodeEntries, why: reason };
+    const step: Step = { kind: 'repair-forwarding-entries', machine: machine.id, entries: nodeEntries, why: reason };
     return nodeEntries.length > 0 && isDue && machine.engine !== null && holdLabelOf(member) === null
       ? [{ step, subject }]
       : [];

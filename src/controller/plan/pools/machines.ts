@@ -208,7 +208,7 @@ function planInfrastructure({ desired, record, infrastructure, nodes, swarm }: S
   const forwardTo = swarm === null ? [...(shared.forwardTo ?? [])].sort() : readyAddresses(nodes);
   const confirmed = confirmedDigests(shared, record);
   const ensureStep = (reason: string): Step => ({
-    kind: 'ensure-carriers',
+    kind: 'ensure-infrastructure',
     forwardTo,
     ...(confirmed.length > 0 && { confirmed }),
     why: reason,

@@ -186,7 +186,7 @@ function prepareRestoreTarget(
   }
   if (shared.state !== 'ready') {
     const forwardTo = shared.forwardTo ?? [];
-    return planWithSteps([{ kind: 'ensure-carriers', forwardTo, why: 'the shared infrastructure is not ready' }]);
+    return planWithSteps([{ kind: 'ensure-infrastructure', forwardTo, why: 'the shared infrastructure is not ready' }]);
   }
   const [pool] = desired.pools;
   const machine = machines.find((candidate) => candidate.id === id);

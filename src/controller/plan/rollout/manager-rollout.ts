@@ -9,7 +9,7 @@ import { OUTDATED_REASON } from './workers-turn.ts';
 
 interface ManagerRolloutPlan {
   /** Nodes that have left Raft or never joined it. */
-  readonly leavers: readonly LeavingNode[];
+  readonly leavingNodes: readonly LeavingNode[];
   /** Nodes that are still in Raft, in demotion order. */
   readonly retiring: readonly Node[];
   /** Machines wanted above the declared count. */
@@ -41,7 +41,7 @@ export function planManagerRollout(
   const neededCount = Math.max(0, pool.count + (hasOutdated && !isAborted ? 1 : 0) - inRaft.length);
   const upToDate = candidates.filter((node) => !outdated.has(node));
   const surplus = upToDate.slice(0, Math.max(0, upToDate.length - neededCount));
-  const leavers: LeavingNode[] = [
+  const leavingNodes: LeavingNode[] = [
     ...demoted.map(
       (node): LeavingNode => ({
         node,
@@ -59,7 +59,7 @@ export function planManagerRollout(
   const isRaftHealthy = raft.n === pool.count && raft.reachable === raft.n && !isManagerChangeInProgress(raft);
   const surge =
     mayPrepare && isRaftHealthy && poolNodes.length === pool.count && snapshot.replaceable.length > 0 ? 1 : 0;
-  return { leavers, retiring, surge };
+  return { leavingNodes, retiring, surge };
 }
 
 const isLeader = ({ member }: Node): boolean => member?.manager?.leader === true;

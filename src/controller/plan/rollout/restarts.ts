@@ -13,7 +13,7 @@ import { isRestarting, waitFor } from '../healing/symptoms.ts';
 import { type LeavingNode, manualAvailabilityHold } from '../leaving-nodes.ts';
 import { intentOf, isAvailable, isLeaving, type Node } from '../nodes.ts';
 import type { LiveSituation, Situation } from '../situation.ts';
-import { type RolloutGate, isAborted } from './pace.ts';
+import { isAborted, type RolloutGate } from './pace.ts';
 import type { PoolSnapshot } from './pool-snapshots.ts';
 import { budgetExhausted, fitsDisruptionBudget, isStale, maintenanceHold, quorumWait } from './upgrade-in-place.ts';
 
@@ -82,14 +82,14 @@ function pendingRestartOf(node: Node, pool: PoolSnapshot, { desired, record, now
 
 export interface RebootPlan {
   /** The node being rebooted. It remains in its pool. */
-  readonly leavers: readonly LeavingNode[];
+  readonly leavingNodes: readonly LeavingNode[];
   readonly holds: readonly Hold[];
   readonly waits: readonly Wait[];
   /** The reboot state to persist. Unchanged if omitted. */
-  readonly notes?: readonly Restart[];
+  readonly records?: readonly Restart[];
 }
 
-const NO_RESTARTS: RebootPlan = { leavers: [], holds: [], waits: [] };
+const NO_RESTARTS: RebootPlan = { leavingNodes: [], holds: [], waits: [] };
 
 /**
  * @param isUpgrading an engine upgrade is in progress or next. A node that is already drained for it reboots in the
@@ -166,12 +166,12 @@ function startRestart(
     ...(isRequested && { isAsked: isRequested }),
     ...(needed !== undefined && { needed }),
   };
-  const leavers = isDrained ? [removalFor(node, restart)] : [];
+  const leavingNodes = isDrained ? [removalFor(node, restart)] : [];
   return {
     ...NO_RESTARTS,
-    leavers,
+    leavingNodes,
     waits: [{ what: `${id} restarts next: ${reason}`, recheckMs: REQUEUE_MS }],
-    notes: restartsWith(situation, restart),
+    records: restartsWith(situation, restart),
   };
 }
 
@@ -224,7 +224,7 @@ function advanceRestart(situation: LiveSituation, pools: readonly PoolSnapshot[]
   const { record, desired, now } = situation;
   const finished: RebootPlan = {
     ...NO_RESTARTS,
-    notes: restartsWith(situation, { ...restart, state: 'over', at: now }),
+    records: restartsWith(situation, { ...restart, state: 'over', at: now }),
   };
   if (restart.state === 'drains' || (node && isRefused(node, restart))) {
     const isStillRequired = restart.isAsked || desired.spec.spec.care?.reboot === 'WhenNeeded';
@@ -232,19 +232,19 @@ function advanceRestart(situation: LiveSituation, pools: readonly PoolSnapshot[]
     const isWithinBudget =
       pool !== undefined && node !== undefined && (isLeaving(node) || fitsDisruptionBudget(pool, node));
     if (!node?.member || !isWithinBudget || !isStillRequired || !situation.mayShrink || isAborted(record))
-      return { ...NO_RESTARTS, notes: restartsWithout(situation, restart) };
+      return { ...NO_RESTARTS, records: restartsWithout(situation, restart) };
   } else if (isRestartAbandoned(node, restart, situation)) return finished;
   else if (!node) return { ...NO_RESTARTS, holds: [unreachableAfterRebootHold(situation, restart)] };
   else if (isBackOnline(node, restart) || isDrainMarkGone(node)) return finished;
   // An operator reactivated the node before the reboot command was sent.
   else if (node.member?.availability !== 'drain' && !hasRestarted(node, restart))
-    return { ...NO_RESTARTS, notes: restartsWithout(situation, restart) };
+    return { ...NO_RESTARTS, records: restartsWithout(situation, restart) };
   const isDrained =
     restart.state === 'drains' &&
     drainOf(situation, node, restart).kind === 'over' &&
     (!node.member?.manager || quorumWait(situation) === null);
-  const notes = isDrained ? { notes: restartsWith(situation, { ...restart, state: 'restarts', at: now }) } : {};
-  return { ...NO_RESTARTS, leavers: [removalFor(node, restart)], ...notes };
+  const records = isDrained ? { records: restartsWith(situation, { ...restart, state: 'restarts', at: now }) } : {};
+  return { ...NO_RESTARTS, leavingNodes: [removalFor(node, restart)], ...records };
 }
 
 /** The server was drained, but a check found that it might not boot, so it has not rebooted. */

@@ -14,12 +14,12 @@ import { planManagerRollout } from './manager-rollout.ts';
 import { networkBlockingRollout, withPriorOutages } from './network-gate.ts';
 import {
   forcedRolloutIntent,
-  type RolloutGate,
   type GateInput,
   gateOf,
   isAborted,
   maintenanceWindowHold,
   nextRollout,
+  type RolloutGate,
   rolloutHealthOf,
 } from './pace.ts';
 import { type PoolSnapshot, poolSnapshotsOf } from './pool-snapshots.ts';
@@ -60,7 +60,7 @@ export function nextPoolOf(pools: readonly PoolSnapshot[]): NextPool | null {
 
 /** The surplus and outdated nodes to remove, and the surge machines that replace them. */
 export interface RolloutPlan extends PartialPlan, Retiring {
-  readonly leavers: readonly LeavingNode[];
+  readonly leavingNodes: readonly LeavingNode[];
   readonly surge: ReadonlyMap<string, number>;
   /** Spare machines, which are admitted when the next replacement may start. */
   readonly waiting: ReadonlySet<Node>;
@@ -117,20 +117,20 @@ export function planRollout(
         const isCanary = pool.poolNodes.every(isStale);
         return gateOf(situation, { ...checks, pool: pool.pool, isCanary, isCanaryNewest: false });
       });
-  const isUpgrading = upgrades.leavers.length + upgrades.waits.length > 0;
+  const isUpgrading = upgrades.leavingNodes.length + upgrades.waits.length > 0;
   const restarts = planRestarts(situation, pools, restartState, isUpgrading, ({ pool }, isRequested) =>
     gateOf(situation, { ...checks, pool, isCanary: false, isCanaryNewest: false, isAsked: isRequested }),
   );
-  const departing = new Set(poolPlans.flatMap((plan) => plan.leavers.map(({ node }) => node)));
-  const leavers = [
-    ...poolPlans.flatMap((plan) => plan.leavers),
-    ...undeclared.leavers,
-    ...[...restarts.leavers, ...upgrades.leavers].filter(({ node }) => !departing.has(node)),
+  const departing = new Set(poolPlans.flatMap((plan) => plan.leavingNodes.map(({ node }) => node)));
+  const leavingNodes = [
+    ...poolPlans.flatMap((plan) => plan.leavingNodes),
+    ...undeclared.leavingNodes,
+    ...[...restarts.leavingNodes, ...upgrades.leavingNodes].filter(({ node }) => !departing.has(node)),
   ];
   const isRolling = mayShrink && isOutdated && !(gate.open === false && gate.hold);
-  const steps = planHoldBack(situation, nodes, pools, leavers, isRolling);
+  const steps = planHoldBack(situation, nodes, pools, leavingNodes, isRolling);
   return {
-    leavers,
+    leavingNodes,
     retiring: poolPlans.flatMap((plan) => plan.retiring),
     retiringHold: pools.some(isFinishing) ? null : windowHold,
     surge: new Map(poolPlans.map((plan) => [plan.pool, plan.surge])),
@@ -153,7 +153,7 @@ export function planRollout(
       ...(finalCheck && 'recheckMs' in finalCheck ? [finalCheck] : []),
     ],
     rollout: isOutdated || finalCheck ? current : null,
-    ...(restarts.notes && { restarts: restarts.notes }),
+    ...(restarts.records && { restarts: restarts.records }),
   };
 }
 
@@ -178,7 +178,7 @@ function gateFor(
 
 interface PoolRolloutPlan {
   readonly pool: string;
-  readonly leavers: readonly LeavingNode[];
+  readonly leavingNodes: readonly LeavingNode[];
   readonly retiring: readonly Node[];
   readonly surge: number;
   readonly waiting: readonly Node[];
@@ -228,18 +228,22 @@ function planUndeclared(
   nodes: readonly Node[],
   pools: readonly PoolSnapshot[],
   isWindowOpen: boolean,
-): { leavers: readonly LeavingNode[]; kept: number; waits: readonly Wait[] } {
+): { leavingNodes: readonly LeavingNode[]; kept: number; waits: readonly Wait[] } {
   const undeclaredNodes = nodes.filter((node) => node.pool === null);
   const incompletePool = pools.find((snapshot) => snapshot.poolNodes.filter(isAdmitted).length < snapshot.pool.count);
-  const leavers: LeavingNode[] = [];
+  const leavingNodes: LeavingNode[] = [];
   let [deferredCount, waitingCount] = [0, 0];
   for (const node of undeclaredNodes) {
     const reason = `pool ${node.machine.pool} is not declared`;
     const isActive = isServing(node);
     if (isActive && !isWindowOpen) deferredCount += 1;
     else if (isActive && incompletePool) waitingCount += 1;
-    else leavers.push({ node, why: reason, intent: 'remove' });
+    else leavingNodes.push({ node, why: reason, intent: 'remove' });
   }
   const description = `nodes of undeclared pools are removed once ${incompletePool?.pool.name} has all its nodes`;
-  return { leavers, kept: deferredCount, waits: waitingCount > 0 ? [{ what: description, recheckMs: 1_000 }] : [] };
+  return {
+    leavingNodes,
+    kept: deferredCount,
+    waits: waitingCount > 0 ? [{ what: description, recheckMs: 1_000 }] : [],
+  };
 }

@@ -24,12 +24,12 @@ import type { PoolSnapshot } from './pool-snapshots.ts';
 
 export interface InPlaceUpgrades {
   /** The nodes being upgraded. They remain in their pools. */
-  readonly leavers: readonly LeavingNode[];
+  readonly leavingNodes: readonly LeavingNode[];
   readonly holds: readonly Hold[];
   readonly waits: readonly Wait[];
 }
 
-export const NO_UPGRADES: InPlaceUpgrades = { leavers: [], holds: [], waits: [] };
+export const NO_UPGRADES: InPlaceUpgrades = { leavingNodes: [], holds: [], waits: [] };
 
 export const isStale = ({ machine, pool }: Node): boolean => machine.stale !== undefined && pool !== null;
 
@@ -41,12 +41,12 @@ export function planInPlaceUpgrades(
 ): InPlaceUpgrades {
   const stale = pools.flatMap(({ poolNodes }) => poolNodes.filter(isStale));
   if (stale.length === 0 || !situation.mayShrink) return NO_UPGRADES;
-  // A blocked node whose old engine is still running serves in the meantime, because a node that is not a leaver is
+  // A blocked node whose old engine is still running serves in the meantime, because a node that is not a leavingNode is
   // reactivated.
   const inProgress = stale.filter(
     (node) => isBeingUpgraded(node) && (hasUpgradeStarted(node) || !node.machine.stale?.hindrance),
   );
-  if (inProgress.length > 0) return { ...NO_UPGRADES, leavers: inProgress.map(upgradeRemovalFor) };
+  if (inProgress.length > 0) return { ...NO_UPGRADES, leavingNodes: inProgress.map(upgradeRemovalFor) };
   // The spec lists the managers first.
   const next = pools.find(({ poolNodes }) => poolNodes.some(isStale));
   if (next === undefined) return NO_UPGRADES;
@@ -75,10 +75,11 @@ export function planInPlaceUpgrades(
   }));
   const unblocked = evaluated.flatMap(({ node, hold }) => (hold === null ? [node] : []));
   if (unblocked.length === 0) return { ...NO_UPGRADES, holds: evaluated.flatMap(({ hold }) => hold ?? []) };
-  if (next.pool.name === MANAGERS) return { ...NO_UPGRADES, leavers: unblocked.slice(0, 1).map(upgradeRemovalFor) };
+  if (next.pool.name === MANAGERS)
+    return { ...NO_UPGRADES, leavingNodes: unblocked.slice(0, 1).map(upgradeRemovalFor) };
   const withinBudget = workersWithinBudget(next, unblocked);
   return withinBudget.length > 0
-    ? { ...NO_UPGRADES, leavers: withinBudget.map(upgradeRemovalFor) }
+    ? { ...NO_UPGRADES, leavingNodes: withinBudget.map(upgradeRemovalFor) }
     : budgetExhausted(next, `upgrade the engines of ${next.pool.name}`);
 }
 

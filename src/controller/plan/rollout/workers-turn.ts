@@ -20,7 +20,7 @@ export interface WorkerRolloutLimits {
 }
 
 interface WorkerRolloutPlan {
-  readonly leavers: readonly LeavingNode[];
+  readonly leavingNodes: readonly LeavingNode[];
   /** Machines wanted above the declared count. */
   readonly surge: number;
   /** The number of healthy surplus nodes that may not be removed yet. */
@@ -42,10 +42,10 @@ export function planWorkers(
   const order = sortByRemovalOrder(poolNodes, outdated);
   let surplusCount = available.size - pool.count;
   let deferredCount = 0;
-  const leavers = new Map<Node, LeavingNode>();
+  const leavingNodes = new Map<Node, LeavingNode>();
   const remove = (node: Node): void => {
     const isOutdated = outdated.has(node);
-    leavers.set(node, {
+    leavingNodes.set(node, {
       node,
       why: isOutdated ? OUTDATED_REASON : surplusReason(snapshot),
       intent: isOutdated ? 'replace' : 'remove',
@@ -60,26 +60,26 @@ export function planWorkers(
     else if (isUnreachable ? surplusCount >= 0 : surplusCount > 0) remove(node);
   }
   if (!limits.keepSpares) for (const node of sparesIn(snapshot)) remove(node);
-  const remainingOutdated = order.filter((node) => outdated.has(node) && !leavers.has(node));
+  const remainingOutdated = order.filter((node) => outdated.has(node) && !leavingNodes.has(node));
   for (const node of remainingOutdated)
     if (isLeaving(node) || (limits.mayRemoveUnavailable && isFreelyRemovable(snapshot, node, checkedNodes)))
       remove(node);
   let startedCount = 0;
   const remainingBudget = (): number => surplusCount + pool.rollout.maxUnavailable;
   for (const node of snapshot.replaceable) {
-    if (leavers.has(node) || startedCount >= limits.maxStarts || remainingBudget() <= 0) continue;
+    if (leavingNodes.has(node) || startedCount >= limits.maxStarts || remainingBudget() <= 0) continue;
     remove(node);
     startedCount += 1;
   }
-  const remainingCount = snapshot.replaceable.filter((node) => !leavers.has(node)).length;
+  const remainingCount = snapshot.replaceable.filter((node) => !leavingNodes.has(node)).length;
   const dueCount = Math.max(limits.maxStarts - startedCount, limits.maxPrepared);
   const surge = poolNodes.length > pool.count ? 0 : Math.min(pool.rollout.maxSurge, dueCount, remainingCount);
   const isDue = limits.maxStarts > 0 || isReplacementInProgress(snapshot);
   const holds =
-    isDue && remainingCount > 0 && surge <= 0 && leavers.size === 0
+    isDue && remainingCount > 0 && surge <= 0 && leavingNodes.size === 0
       ? poolNodes.flatMap((node) => manualAvailabilityHold(node, `replace outdated nodes of ${pool.name}`))
       : [];
-  return { leavers: [...leavers.values()], surge: Math.max(0, surge), kept: deferredCount, holds };
+  return { leavingNodes: [...leavingNodes.values()], surge: Math.max(0, surge), kept: deferredCount, holds };
 }
 
 export const OUTDATED_REASON = 'it was created from another machine spec';

@@ -16,7 +16,7 @@ export function planDroppedTasks(situation: Situation): readonly Step[] {
     if (!dropped.has(id) || mode !== 'replicated' || updating || isUpdatePaused(service, swarm)) return [];
     const stack = stacks.find((candidate) => candidate.name === labels[STACK_LABEL]);
     const isPlaced = swarm.tasks.some(({ serviceId, nodeId }) => serviceId === id && nodeId !== null);
-    if (!stack || stack.doing?.kind === 'deploy' || isPlaced || nodesFor(service, swarm).length === 0) return [];
+    if (!stack || stack.inProgress?.kind === 'deploy' || isPlaced || nodesFor(service, swarm).length === 0) return [];
     const why = 'a node can run it again, but Docker no longer schedules its pending task';
     return [{ kind: 'restart-service', service: id, name, version, why }];
   });

@@ -9,12 +9,12 @@ import { emptyRecord, remainingBackoffMs, STACK_RECHECK_MS, type StackPlan } fro
 const REMOVING_HASH = 'going';
 
 /** Plans a stack that was removed from the spec, according to the cluster's `deletionPolicy`. */
-export function evaluateRemovedStack({ name, doing, last }: ObservedStack, situation: LiveSituation): StackPlan {
+export function evaluateRemovedStack({ name, inProgress, last }: ObservedStack, situation: LiveSituation): StackPlan {
   const { deletionPolicy } = situation.desired.spec.spec;
   const stackRecord = situation.record.deployments?.[name];
   const isRemoved = last?.kind === 'remove-deployment' && last.problem === null;
-  if (isRemoved || deletionPolicy === 'Retain') return { state: null, because: '', note: null };
-  if (doing?.kind === 'remove-deployment')
+  if (isRemoved || deletionPolicy === 'Retain') return { state: null, because: '', nextRecord: null };
+  if (inProgress?.kind === 'remove-deployment')
     return { state: 'Removing', because: 'Docker is removing the stack', recheckMs: STACK_RECHECK_MS };
   if (!situation.hasSpec) return { state: 'Healthy', because: 'the cluster spec is missing: no changes are made' };
   const approval = confirmation(situation, `remove ${name}`);
@@ -40,6 +40,6 @@ export function evaluateRemovedStack({ name, doing, last }: ObservedStack, situa
     recheckMs: STACK_RECHECK_MS,
     steps: [step],
     isAgain: problem !== null,
-    ...(stackRecord && { note: { ...rest, hash: REMOVING_HASH } }),
+    ...(stackRecord && { nextRecord: { ...rest, hash: REMOVING_HASH } }),
   };
 }

@@ -12,7 +12,7 @@ import type { LiveSituation, Situation } from '../situation.ts';
 
 /** Types and helpers shared by the stack planners. */
 
-/** The plan for one stack. A null `note` is removed from the record, and an omitted one is left unchanged. */
+/** The plan for one stack. A null `nextRecord` is removed from the record, and an omitted one is left unchanged. */
 export interface StackPlan
   extends Pick<StackState, 'lastHealthy' | 'rollback' | 'rollbackTargets' | 'lateFailure' | 'isRetryable'> {
   /** The deployment waits for a listing of the backup repository. */
@@ -30,7 +30,7 @@ export interface StackPlan
   readonly steps?: readonly StackStep[];
   /** True if the steps retry a failure or repeat a reverted correction, which increases the backoff. */
   readonly isAgain?: boolean;
-  readonly note?: StackRecord | null;
+  readonly nextRecord?: StackRecord | null;
   readonly drift?: Drift;
   readonly notices?: readonly string[];
   /** Set if services failed before the stack was healthy. `summary` is `because` without the advice. */

@@ -20,7 +20,7 @@ import { taskCountsOf } from './health/health.ts';
 import { withBackupResults } from './jobs/backup-first.ts';
 import { withRecordedResult } from './jobs/one-shot.ts';
 import { evaluateRemovedStack } from './removed.ts';
-import { withWayBack } from './rollback/automatic-rollback.ts';
+import { withAutomaticRollback } from './rollback/automatic-rollback.ts';
 import { withEventsSince } from './rollback/releases.ts';
 import { evaluateRollback } from './rollback/rollback.ts';
 import { afterRollback, applyRollbackRequest } from './rollback/rollback-requests.ts';
@@ -53,7 +53,7 @@ export function planStacks(situation: Situation, hasBeenReady: boolean, dataStep
       ? withConfirmations(observed, situation, (current) => evaluateStack(observed, current, states, dataSteps))
       : AWAITING_CLUSTER;
     const {
-      note,
+      nextRecord,
       state,
       because,
       recheckMs = null,
@@ -64,8 +64,8 @@ export function planStacks(situation: Situation, hasBeenReady: boolean, dataStep
       rollback,
       lateFailure,
     } = plan;
-    if (note === null) delete records[observed.name];
-    else if (note) records[observed.name] = note;
+    if (nextRecord === null) delete records[observed.name];
+    else if (nextRecord) records[observed.name] = nextRecord;
     const taskCounts = isLive(situation)
       ? taskCountsOf(servicesOf(observed.name, situation.swarm), situation.swarm)
       : { running: 0, declared: 0 };
@@ -115,8 +115,8 @@ export function planStacks(situation: Situation, hasBeenReady: boolean, dataStep
 }
 
 /** The deployment of the stack's files, if the plan has evaluated it. A rollback is part of the deployment that it undoes. */
-function deploymentIn({ note, rollback, outage }: StackPlan): StackState['deployment'] {
-  const { deployment, rollback: undoing } = note ?? {};
+function deploymentIn({ nextRecord, rollback, outage }: StackPlan): StackState['deployment'] {
+  const { deployment, rollback: undoing } = nextRecord ?? {};
   if (!deployment) return undefined;
   if (!undoing || deployment.hash === undoing.from) return deploymentStatusOf(deployment, outage);
   return { hash: undoing.from, phase: deployment.phase, ...(rollback?.isComplete && { result: 'RolledBack' }) };
@@ -124,7 +124,7 @@ function deploymentIn({ note, rollback, outage }: StackPlan): StackState['deploy
 
 const withCause = (deployment: StackState['deployment'], plan: StackPlan): StackState['deployment'] =>
   deployment?.result === 'Failed' || deployment?.result === 'RolledBack'
-    ? { ...deployment, cause: plan.note?.deployment?.failure ?? causeOf(plan) }
+    ? { ...deployment, cause: plan.nextRecord?.deployment?.failure ?? causeOf(plan) }
     : deployment;
 
 /** Includes the rollback of a failed manual update, after which the stack matches its files again. */
@@ -174,7 +174,7 @@ function evaluateStack(
   if ('plan' in requested) return requested.plan;
   const { record } = requested;
   if (record.rollback) return evaluateRollback(stack, record, record.rollback, advance);
-  return withWayBack(stack, record, withWithdrawals(stack, record, advance));
+  return withAutomaticRollback(stack, record, withWithdrawals(stack, record, advance));
 }
 
 /** The services that skep has stopped for a data operation, or null. */

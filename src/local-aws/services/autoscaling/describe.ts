@@ -2,7 +2,7 @@ import { sha256 } from '../../../model/hash.ts';
 import type { AwsCaller, OutputMap } from '../../protocol/service.ts';
 import { textAt } from '../../template/json.ts';
 import { groupArn, uuid } from '../../template/resource-type.ts';
-import type { GroupRecord, Hook, GroupMember } from './group.ts';
+import type { GroupMember, GroupRecord, Hook } from './group.ts';
 
 /** The API representation of a group. */
 export const describeGroup = (group: GroupRecord, caller: AwsCaller): OutputMap => ({

@@ -10,9 +10,9 @@ import { type Signals, signalAddressesOf, signalsAwaited } from '../ec2/signals.
 import { decodeUserData } from '../ec2/user-data.ts';
 import {
   countsTowardCapacity,
+  type GroupMember,
   type GroupRecord,
   isProcessActive,
-  type GroupMember,
   type RollingUpdateConfig,
   withMembers,
 } from './group.ts';

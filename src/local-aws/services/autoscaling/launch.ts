@@ -1,7 +1,7 @@
 import type { AwsCaller } from '../../protocol/service.ts';
 import { isMap, type JsonMap, jsonAt, ownProperty, textAt } from '../../template/json.ts';
 import { type InstanceSpec, type ResourceLookup, specOf } from '../ec2/instance-spec.ts';
-import type { GroupRecord, Launch, GroupMember } from './group.ts';
+import type { GroupMember, GroupRecord, Launch } from './group.ts';
 
 /** A group's account and region, and the resources that it can reference. */
 export interface GroupContext {
@@ -42,7 +42,11 @@ export function launchOf(launchProperties: JsonMap, find: ResourceLookup): Launc
 }
 
 /** The instance spec of a group member, with the tags of its group, its launch template and Auto Scaling. */
-export function specFor(group: GroupRecord, { launch: key, subnet }: GroupMember, { owner, find }: GroupContext): InstanceSpec {
+export function specFor(
+  group: GroupRecord,
+  { launch: key, subnet }: GroupMember,
+  { owner, find }: GroupContext,
+): InstanceSpec {
   const launch = group.launches.find((candidate) => candidate.key === key);
   const placement = subnet.id ? { SubnetId: subnet.id } : { AvailabilityZone: subnet.zone };
   const spec = specOf({ ...launch?.properties, ...placement }, owner, find);

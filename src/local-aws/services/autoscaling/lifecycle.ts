@@ -1,10 +1,10 @@
 import {
+  type GroupMember,
   type GroupRecord,
   type Hook,
   isProcessActive,
   LAUNCHING,
   type LifecycleAction,
-  type GroupMember,
   TERMINATING,
   withMembers,
 } from './group.ts';
@@ -19,8 +19,11 @@ const MAX_TIMEOUT_MULTIPLE = 100;
 /** An instance that exits sooner than this counts as a failed launch. */
 const MIN_UPTIME_MS = 60_000;
 
-export const updateMember = (group: GroupRecord, id: string, update: (member: GroupMember) => GroupMember): GroupRecord =>
-  withMembers(group, (member) => (member.id === id ? update(member) : member));
+export const updateMember = (
+  group: GroupRecord,
+  id: string,
+  update: (member: GroupMember) => GroupMember,
+): GroupRecord => withMembers(group, (member) => (member.id === id ? update(member) : member));
 
 const startLifecycleActions = (hooks: readonly Hook[], transition: string, now: number): readonly LifecycleAction[] =>
   hooks

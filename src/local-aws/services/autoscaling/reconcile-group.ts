@@ -2,9 +2,9 @@ import { sha256 } from '../../../model/hash.ts';
 import {
   countsTowardCapacity,
   currentLaunchKey,
+  type GroupMember,
   type GroupRecord,
   isProcessActive,
-  type GroupMember,
   type RollingUpdateConfig,
   type Subnet,
 } from './group.ts';

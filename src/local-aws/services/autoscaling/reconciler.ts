@@ -3,7 +3,7 @@ import type { Clock } from '../../../base/clock.ts';
 import { isSameJson } from '../../../model/same-json.ts';
 import type { Collection } from '../../store.ts';
 import type { Machines } from '../ec2/instances.ts';
-import type { GroupRecord, GroupMember } from './group.ts';
+import type { GroupMember, GroupRecord } from './group.ts';
 import { type GroupContext, specFor, withLaunch } from './launch.ts';
 import { withFailed, withObservation, withStarted, withTerminated } from './lifecycle.ts';
 import { reconcileGroup } from './reconcile-group.ts';

@@ -10,7 +10,7 @@ import {
   isListed,
   terminationActivity,
 } from './describe.ts';
-import { countsTowardCapacity, type GroupRecord, type GroupMember, withMembers } from './group.ts';
+import { countsTowardCapacity, type GroupMember, type GroupRecord, withMembers } from './group.ts';
 import {
   withDeregistering,
   withForcedDeletion,
@@ -72,7 +72,11 @@ export function autoScaling(
   }
 
   /** Updates the instances that a request lists. */
-  const changeMembers = (input: JsonMap, caller: AwsCaller, next: (member: GroupMember) => GroupMember): Record<string, never> => {
+  const changeMembers = (
+    input: JsonMap,
+    caller: AwsCaller,
+    next: (member: GroupMember) => GroupMember,
+  ): Record<string, never> => {
     const ids = stringListIn(ownProperty(input, 'InstanceIds')) ?? [];
     return change(input, caller, (group) => {
       const unknownId = ids.find((id) => !group.members.some((member) => member.id === id && isListed(member)));
@@ -86,7 +90,11 @@ export function autoScaling(
    * Takes instances out of service or returns them, which raises the desired capacity. Only an instance that was
    * detached from a group can be attached to it.
    */
-  function changeState(input: JsonMap, caller: AwsCaller, [from, to]: readonly [GroupMember['state'], GroupMember['state']]) {
+  function changeState(
+    input: JsonMap,
+    caller: AwsCaller,
+    [from, to]: readonly [GroupMember['state'], GroupMember['state']],
+  ) {
     const ids = stringListIn(ownProperty(input, 'InstanceIds')) ?? [];
     const shouldDecrement = textAt(input, 'ShouldDecrementDesiredCapacity') === 'true';
     const capacityDelta = to === 'InService' ? ids.length : shouldDecrement ? -ids.length : 0;
@@ -98,7 +106,8 @@ export function autoScaling(
         throw validationError(
           `AutoScalingGroup ${name} has min-size=${min}, max-size=${max}, and desired-size=${desired}. Change its sizes first.`,
         );
-      const withNewState = (member: GroupMember): GroupMember => (ids.includes(member.id) ? { ...member, state: to } : member);
+      const withNewState = (member: GroupMember): GroupMember =>
+        ids.includes(member.id) ? { ...member, state: to } : member;
       return withMembers({ ...group, desired: desired + capacityDelta }, withNewState);
     });
     return { Activities: [] };

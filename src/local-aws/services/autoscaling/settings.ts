@@ -32,7 +32,11 @@ export const createGroup = (name: string, key: string, createdAt: number): Group
  * Applies settings from a template or an API request, which use the same AWS names. Unspecified settings are preserved,
  * including a manually set desired capacity.
  */
-export function withSettings(group: GroupRecord, properties: JsonMap, context: GroupContext): Result<GroupRecord, string> {
+export function withSettings(
+  group: GroupRecord,
+  properties: JsonMap,
+  context: GroupContext,
+): Result<GroupRecord, string> {
   const text = (name: string, fallback: string): string => textAt(properties, name) || fallback;
   const number = (name: string, fallback: number): number => Number(text(name, String(fallback)));
   const [min, max] = [number('MinSize', group.min), number('MaxSize', group.max)];
@@ -76,7 +80,10 @@ export function withSettings(group: GroupRecord, properties: JsonMap, context: G
   if (!launchOf(next.launched, context.find)) return fail('the launch template or launch configuration does not exist');
   const hooks = listAt(properties, 'LifecycleHookSpecificationList');
   return ok(
-    hooks.reduce<GroupRecord>((updated, hook) => withHook(updated, hookOf(textAt(hook, 'LifecycleHookName'), hook)), current),
+    hooks.reduce<GroupRecord>(
+      (updated, hook) => withHook(updated, hookOf(textAt(hook, 'LifecycleHookName'), hook)),
+      current,
+    ),
   );
 }
 

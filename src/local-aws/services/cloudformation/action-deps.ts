@@ -6,7 +6,7 @@ import { type StackContext, uuid } from '../../template/resource-type.ts';
 import { summarise } from '../../template/summary.ts';
 import { type OperationPlan, type OperationPlanOptions, planStack } from './plan.ts';
 import type { StackReconciler } from './reconciler.ts';
-import { newRecord, type EmulatedStackRecord, statusOf } from './record.ts';
+import { type EmulatedStackRecord, newRecord, statusOf } from './record.ts';
 import type { EmulatedStackStore } from './records.ts';
 import type { Fetch } from './requests.ts';
 import type { Revision } from './revision.ts';

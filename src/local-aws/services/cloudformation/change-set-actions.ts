@@ -1,5 +1,11 @@
 import { pageOf } from '../../protocol/page.ts';
-import { type AwsCaller, type OutputMap, type AwsService, ServiceError, validationError } from '../../protocol/service.ts';
+import {
+  type AwsCaller,
+  type AwsService,
+  type OutputMap,
+  ServiceError,
+  validationError,
+} from '../../protocol/service.ts';
 import type { Collection, Store } from '../../store.ts';
 import { type JsonMap, listAt, textAt } from '../../template/json.ts';
 import { type ActionDeps, assertUnusedToken, assertUpdatable, createRecord, plan } from './action-deps.ts';

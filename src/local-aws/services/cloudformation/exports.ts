@@ -1,6 +1,6 @@
 import { outputsOf } from '../../template/outputs.ts';
 import type { Stack } from '../../template/stack.ts';
-import { rootOf, type EmulatedStackRecord } from './record.ts';
+import { type EmulatedStackRecord, rootOf } from './record.ts';
 
 interface StackExport {
   readonly name: string;
@@ -27,7 +27,10 @@ export const importersOf = (name: string, records: readonly EmulatedStackRecord[
 /**
  * Why a stack cannot be deleted: another stack imports one of its exports, or an export of one of its nested stacks.
  */
-export function reasonCannotDelete({ id }: EmulatedStackRecord, records: readonly EmulatedStackRecord[]): string | null {
+export function reasonCannotDelete(
+  { id }: EmulatedStackRecord,
+  records: readonly EmulatedStackRecord[],
+): string | null {
   const isInTree = (record: EmulatedStackRecord): boolean => rootOf(record, records) === id;
   const others = records.filter((record) => !isInTree(record));
   const conflicts = records.filter(isInTree).map((record) => exportConflictOf(record, null, others));

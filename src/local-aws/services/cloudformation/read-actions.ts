@@ -1,5 +1,5 @@
 import { pageOf } from '../../protocol/page.ts';
-import { type AwsCaller, type OutputMap, type AwsService, validationError } from '../../protocol/service.ts';
+import { type AwsCaller, type AwsService, type OutputMap, validationError } from '../../protocol/service.ts';
 import { type JsonMap, listAt, ownProperty, textAt } from '../../template/json.ts';
 import { TEMPLATE_METADATA_KEY } from '../../template/resolve-template.ts';
 import { summarise, unresolvedIn } from '../../template/summary.ts';

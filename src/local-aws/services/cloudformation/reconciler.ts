@@ -4,7 +4,7 @@ import { fail } from '../../../base/result.ts';
 import type { AwsCaller } from '../../protocol/service.ts';
 import type { HandlerOperation, ResourceHandler } from '../../template/handler.ts';
 import { runStack } from '../../template/run-stack.ts';
-import { deleteStack, type Stack, type ResourceStep, withOperationFailure } from '../../template/stack.ts';
+import { deleteStack, type ResourceStep, type Stack, withOperationFailure } from '../../template/stack.ts';
 import { resourceStatus } from '../../template/status.ts';
 import { contextOf, type EmulatedStackRecord, statusOf, withStack } from './record.ts';
 import type { EmulatedStackStore } from './records.ts';

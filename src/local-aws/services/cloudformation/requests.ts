@@ -26,7 +26,11 @@ export function describedStackIn(input: JsonMap, records: EmulatedStackStore): E
 }
 
 /** Loads the template that a request contains or references, together with its nested templates. */
-export async function templateIn(input: JsonMap, previous: Revision | undefined, fetch: Fetch): Promise<TemplateSource> {
+export async function templateIn(
+  input: JsonMap,
+  previous: Revision | undefined,
+  fetch: Fetch,
+): Promise<TemplateSource> {
   const [body, url] = [textAt(input, 'TemplateBody'), textAt(input, 'TemplateURL')];
   if (isFlagSet(input, 'UsePreviousTemplate') && previous) return previous;
   if ((body === '') === (url === '')) throw validationError('Either Template URL or Template Body must be specified.');

@@ -3,7 +3,7 @@ import { outputsOf } from '../../template/outputs.ts';
 import type { StackResource } from '../../template/stack.ts';
 import { stackReason } from '../../template/status.ts';
 import type { TemplateSummary } from '../../template/summary.ts';
-import { rootOf, type EmulatedStackRecord, statusOf } from './record.ts';
+import { type EmulatedStackRecord, rootOf, statusOf } from './record.ts';
 import type { StackEvent } from './records.ts';
 import { parametersOf, type Revision } from './revision.ts';
 
@@ -112,7 +112,13 @@ export const resourceOf = (resources: readonly StackResource[], name: string): S
   resources.findLast((resource) => resource.name === name && resource.stage !== 'deleting') ??
   resources.find((resource) => resource.name === name);
 
-export const describeTemplate = ({ description, parameters, types, capabilities, iamTypes }: TemplateSummary): OutputMap => ({
+export const describeTemplate = ({
+  description,
+  parameters,
+  types,
+  capabilities,
+  iamTypes,
+}: TemplateSummary): OutputMap => ({
   Description: description || undefined,
   Parameters: parameters.map(({ name, type, description, defaultValue, isSecret, allowed }) => ({
     ParameterKey: name,

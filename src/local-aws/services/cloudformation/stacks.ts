@@ -2,7 +2,7 @@ import type { AwsService } from '../../protocol/service.ts';
 import type { Store } from '../../store.ts';
 import { NESTED_STACK_TYPE } from '../../template/bundle.ts';
 import { dispatch, handlerOf, type ResourceHandlers } from '../../template/handler.ts';
-import type { Stack, ResourceStep } from '../../template/stack.ts';
+import type { ResourceStep, Stack } from '../../template/stack.ts';
 import { storedParameters } from '../ssm.ts';
 import type { ActionDeps } from './action-deps.ts';
 import { changeSetActions } from './change-set-actions.ts';

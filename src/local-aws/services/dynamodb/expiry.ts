@@ -1,5 +1,5 @@
 import type { Clock } from '../../../base/clock.ts';
-import { type StorageKey, storageKeyOf, type EmulatedTable } from './definition.ts';
+import { type EmulatedTable, type StorageKey, storageKeyOf } from './definition.ts';
 import type { TableStore } from './table-store.ts';
 import { ownProperty } from './value.ts';
 

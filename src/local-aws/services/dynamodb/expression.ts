@@ -8,7 +8,7 @@ import {
   type Term,
   UPDATE_FUNCTIONS,
 } from './operators.ts';
-import { hasConflictingPaths, type AttributePath } from './path.ts';
+import { type AttributePath, hasConflictingPaths } from './path.ts';
 import { RESERVED_WORDS } from './reserved.ts';
 import { type Item, ownProperty, validationException } from './value.ts';
 

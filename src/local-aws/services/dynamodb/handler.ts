@@ -5,7 +5,7 @@ import { ServiceError } from '../../protocol/service.ts';
 import type { ResourceHandler, ResourceHandlers } from '../../template/handler.ts';
 import { textAt } from '../../template/json.ts';
 import type { HandlerResult } from '../../template/stack.ts';
-import { checkDefinition, type TableDefinition, definitionSchema } from './definition.ts';
+import { checkDefinition, definitionSchema, type TableDefinition } from './definition.ts';
 import type { TableStore } from './table-store.ts';
 
 /** Resource handlers for `AWS::DynamoDB::Table`. */

@@ -1,6 +1,6 @@
 import { isSameJson } from '../../../model/same-json.ts';
 import type { AttributePath } from './path.ts';
-import { compare, type ValueKind, kindOf, type Value, validationException } from './value.ts';
+import { compare, kindOf, type Value, type ValueKind, validationException } from './value.ts';
 
 /** A node of an expression's syntax tree. */
 export type Term =

@@ -1,5 +1,5 @@
 import type { OutputMap } from '../../protocol/service.ts';
-import { indexOf, keysOf, type StorageKey, storageKeyOf, type EmulatedTable } from './definition.ts';
+import { type EmulatedTable, indexOf, keysOf, type StorageKey, storageKeyOf } from './definition.ts';
 import { matchesCondition } from './evaluate.ts';
 import { createExpressions } from './expression.ts';
 import type { Term } from './operators.ts';

@@ -1,7 +1,7 @@
 import type { Clock } from '../../../base/clock.ts';
 import { sha256 } from '../../../model/hash.ts';
 import { readInput } from '../../protocol/read-input.ts';
-import { type AwsCaller, type OutputMap, type AwsService, ServiceError } from '../../protocol/service.ts';
+import { type AwsCaller, type AwsService, type OutputMap, ServiceError } from '../../protocol/service.ts';
 import { changeDefinition } from './change-definition.ts';
 import { checkDefinition, describe, type EmulatedTable } from './definition.ts';
 import { createExpiry } from './expiry.ts';

@@ -1,6 +1,6 @@
 import type { Database } from 'better-sqlite3';
 import type { AwsCaller } from '../../protocol/service.ts';
-import type { StorageKey, EmulatedTable } from './definition.ts';
+import type { EmulatedTable, StorageKey } from './definition.ts';
 import type { Item } from './value.ts';
 
 /** Selects and orders items. */

@@ -1,6 +1,6 @@
 import { type OutputMap, ServiceError } from '../../protocol/service.ts';
 import { changeItem } from './change-item.ts';
-import { checkIndexed, keysOf, type StorageKey, storageKeyOf, type EmulatedTable } from './definition.ts';
+import { checkIndexed, type EmulatedTable, keysOf, type StorageKey, storageKeyOf } from './definition.ts';
 import { matchesCondition } from './evaluate.ts';
 import { createExpressions, type Expressions } from './expression.ts';
 import { type AttributePath, project } from './path.ts';

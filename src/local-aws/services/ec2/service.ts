@@ -2,7 +2,7 @@ import type { Clock } from '../../../base/clock.ts';
 import type { Result } from '../../../base/result.ts';
 import { ON_CONTROLLER_HOST } from '../../../model/commands.ts';
 import { pageOf } from '../../protocol/page.ts';
-import { type AwsCaller, type OutputMap, type AwsService, ServiceError } from '../../protocol/service.ts';
+import { type AwsCaller, type AwsService, type OutputMap, ServiceError } from '../../protocol/service.ts';
 import type { Store } from '../../store.ts';
 import { zonesOf } from '../../template/evaluate.ts';
 import { type JsonMap, jsonAt, listAt, ownProperty, textAt } from '../../template/json.ts';

@@ -1,4 +1,4 @@
-import { type AwsCaller, type OutputMap, type AwsService, ServiceError } from '../../protocol/service.ts';
+import { type AwsCaller, type AwsService, type OutputMap, ServiceError } from '../../protocol/service.ts';
 import type { Store } from '../../store.ts';
 import { listAt, textAt } from '../../template/json.ts';
 import { filterIn } from './filters.ts';

@@ -1,7 +1,7 @@
 import { listAt, textAt } from '../../template/json.ts';
 import type { StackResource } from '../../template/stack.ts';
 import { CLASSIC, isTls, listenersOf, type Pool, poolsIn, type Routing } from './listeners.ts';
-import type { RuleCondition, FixedResponse } from './rules.ts';
+import type { FixedResponse, RuleCondition } from './rules.ts';
 
 /** The account state that load balancers depend on. */
 export interface BalancerContext {

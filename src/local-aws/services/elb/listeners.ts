@@ -1,6 +1,6 @@
 import { type Json, type JsonMap, listAt, textAt } from '../../template/json.ts';
 import type { StackResource } from '../../template/stack.ts';
-import { type RuleCondition, type FixedResponse, fixedResponseIn, rulesOf } from './rules.ts';
+import { type FixedResponse, fixedResponseIn, type RuleCondition, rulesOf } from './rules.ts';
 
 /** The model shared by classic and v2 load balancers. */
 

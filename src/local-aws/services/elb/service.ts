@@ -1,4 +1,4 @@
-import { type AwsCaller, type OutputMap, type AwsService, ServiceError } from '../../protocol/service.ts';
+import { type AwsCaller, type AwsService, type OutputMap, ServiceError } from '../../protocol/service.ts';
 import { type JsonMap, listAt, textAt } from '../../template/json.ts';
 import type { StackResource } from '../../template/stack.ts';
 import { type BalancerContext, targetsOf, vpcOf } from './balancer-config.ts';

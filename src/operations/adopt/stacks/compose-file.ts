@@ -1,6 +1,6 @@
 import { STACK_LABEL } from '../../../model/stack.ts';
 import { composeService } from './compose-service.ts';
-import { createDeclarations, type ComposeEntry, nonEmpty, omitUndefined } from './declarations.ts';
+import { type ComposeEntry, createDeclarations, nonEmpty, omitUndefined } from './declarations.ts';
 import type { LiveService, LiveSwarm } from './live-swarm.ts';
 
 /** A compose file before serialization. Values are literal: `$` is not escaped yet. */

@@ -5,7 +5,7 @@ import { excludedNodesOf, withSurge } from '../../../model/policy/surge.ts';
 import { isSameJson } from '../../../model/same-json.ts';
 import { STACK_IMAGE_LABEL } from '../../../model/stack.ts';
 import { LABEL } from '../../../model/swarm/labels.ts';
-import { type Declarations, type ComposeEntry, nonEmpty, omitUndefined, withoutStackLabel } from './declarations.ts';
+import { type ComposeEntry, type Declarations, nonEmpty, omitUndefined, withoutStackLabel } from './declarations.ts';
 import type { FileReference, MountSpec, PortSpec, ServiceSpec, UpdateSpec } from './live-swarm.ts';
 
 /**

@@ -14,7 +14,9 @@ export interface Declarations {
   secret(reference: FileReference): string;
   config(reference: FileReference): string;
   /** All entries referenced so far. */
-  all(): Readonly<Record<'networks' | 'volumes' | 'secrets' | 'configs', Readonly<Record<string, ComposeEntry | null>>>>;
+  all(): Readonly<
+    Record<'networks' | 'volumes' | 'secrets' | 'configs', Readonly<Record<string, ComposeEntry | null>>>
+  >;
 }
 
 /** False for the predefined networks of every engine, which do not support service aliases. */

@@ -20,7 +20,7 @@ export function checkBackups({ swarm, managedBy }: SwarmInspection, spec: Cluste
       level: 'warning',
       saw: `skep does not back up the volumes of ${formatList(names)}`,
       effect: 'Unless something else backs them up, the volumes are lost if their server is lost.',
-      cures: [
+      remediations: [
         {
           description: `configure a restic repository in spec.backups${spec ? '' : ', once skep manages the swarm'}: docs/guides/backups.md`,
         },

@@ -30,7 +30,7 @@ function checkSingleProxy({ members, services, tasks }: SwarmView): readonly Swa
       level: 'warning',
       saw: `port 80 or 443 is served only by ${formatList(names)} on ${node.hostname}`,
       effect: `Web clients fail when ${node.hostname} is drained, reboots or crashes.`,
-      cures: [
+      remediations: [
         {
           description:
             'run the proxy on at least two nodes, behind a load balancer with a health check: see docs/guides/ports.md#highly-available-address',
@@ -63,7 +63,7 @@ function checkIdleTimeout({ swarm, networks }: SwarmInspection): readonly SwarmF
       level: 'warning',
       saw: `connections to the virtual IP of ${formatList(names)} are dropped after 15 idle minutes`,
       effect: 'A client that reuses such a connection gets "connection reset by peer".',
-      cures: [
+      remediations: [
         {
           description:
             "in the database's stack file, set sysctls: {net.ipv4.tcp_keepalive_time: 600}, or deploy.endpoint_mode: dnsrr. Both restart its tasks",

@@ -22,7 +22,7 @@ export function checkExposure({ swarm: { members, init }, servers }: SwarmInspec
       level: 'warning',
       saw: `the swarm listens on a public address on ${formatList(exposed)}, and skep cannot check whether a firewall protects its ports`,
       effect: `UDP ${port} is unauthenticated: whoever reaches it can send packets to your containers.`,
-      cures: [
+      remediations: [
         {
           description: "unless a firewall already limits the swarm's ports to its servers, run as root on each of them",
           command: ON_SERVER.limitSwarmPorts(addresses, port),

@@ -25,7 +25,7 @@ function checkNodeStates({ members }: SwarmView): readonly SwarmFinding[] {
     check: 'members',
     level: 'warning',
     saw: `the swarm has a new leader, which has no heartbeat from ${formatList(unknownNodes)} yet`,
-    cures: [{ description: 'check again in a moment' }],
+    remediations: [{ description: 'check again in a moment' }],
   };
   const downFindings = downNodes.map(
     ({ id, hostname, state, manager }): SwarmFinding => ({
@@ -33,7 +33,7 @@ function checkNodeStates({ members }: SwarmView): readonly SwarmFinding[] {
       level: 'trouble',
       saw: `${hostname} is ${state}: the swarm receives no heartbeats from the node`,
       effect: 'Its tasks run elsewhere if there is capacity. Its local data does not move with them.',
-      cures: [
+      remediations: [
         { description: 'start the server and Docker' },
         // Docker does not remove a manager until it is demoted.
         ...(manager
@@ -91,7 +91,7 @@ function checkQuorum({ members }: SwarmView): readonly SwarmFinding[] {
         level: 'warning',
         saw: 'there is only one manager',
         effect: `If the manager fails, ${outageEffect} If its disk is lost, so is the swarm.`,
-        cures: promote,
+        remediations: promote,
       },
     ];
   if (n % 2 === 0)
@@ -104,7 +104,7 @@ function checkQuorum({ members }: SwarmView): readonly SwarmFinding[] {
           n === 2
             ? `If either manager fails, ${outageEffect}`
             : 'The extra manager adds a point of failure, but no fault tolerance.',
-        cures: [...promote, ...demote],
+        remediations: [...promote, ...demote],
       },
     ];
   const tolerance =
@@ -130,7 +130,7 @@ function checkEngineVersions({ members }: SwarmView): readonly SwarmFinding[] {
         check: 'engine',
         level: 'warning',
         saw: message,
-        cures: [{ description: `upgrade Docker to ${bug.better ?? bug.until} or later, one server at a time` }],
+        remediations: [{ description: `upgrade Docker to ${bug.better ?? bug.until} or later, one server at a time` }],
       },
     ];
   });
@@ -143,7 +143,7 @@ function checkEngineVersions({ members }: SwarmView): readonly SwarmFinding[] {
         check: 'engine',
         level: 'warning',
         saw,
-        cures: [{ description: UPGRADE_UNMAINTAINED_ENGINE }],
+        remediations: [{ description: UPGRADE_UNMAINTAINED_ENGINE }],
       }),
     ),
     hostsByVersion.size > 1
@@ -151,7 +151,7 @@ function checkEngineVersions({ members }: SwarmView): readonly SwarmFinding[] {
           check: 'engine',
           level: 'warning',
           saw: `Docker versions differ: ${versions.join(', ')}`,
-          cures: [{ description: 'upgrade the older engines one server at a time, draining each first' }],
+          remediations: [{ description: 'upgrade the older engines one server at a time, draining each first' }],
         }
       : { check: 'engine', level: 'ok', saw: `Docker ${[...hostsByVersion.keys()].join()} on all servers` },
   ];

@@ -19,7 +19,7 @@ export function checkSwarmNetwork(inspection: SwarmInspection): readonly SwarmFi
     const failsClients =
       fault.kind === 'PacketsTooLarge' || (fault.kind === 'SubnetOverlap' && fault.ports !== undefined);
     const level = isNetworkNotice(fault.kind) && !failsClients ? 'warning' : 'trouble';
-    return { check: 'network', level, saw: fault.saw, effect: fault.effect, cures: remediations };
+    return { check: 'network', level, saw: fault.saw, effect: fault.effect, remediations };
   });
   const probes = checked.flatMap(({ network: probe }) => probe ?? []);
   const openPaths = new Set(
@@ -64,7 +64,7 @@ function checkAddressExhaustion(swarm: SwarmNetworks): readonly SwarmFinding[] {
       level: isFull ? 'trouble' : 'warning',
       saw: `the network ${name} is ${isFull ? 'full' : 'nearly full'}: ${free} of ${size} addresses are free (${used})`,
       effect: 'Without a free address, new tasks wait or are rejected, and Docker does not report the cause.',
-      cures: [
+      remediations: [
         {
           description: 'run fewer tasks on this network, or create a larger one: --subnet with /22 has 1021 addresses',
         },

@@ -87,7 +87,7 @@ export function checkRebuild(
 function missingFinding(category: string, names: readonly string[], remediation: string): readonly SwarmFinding[] {
   if (names.length === 0) return [];
   const message = `a rebuild would lack ${category}: ${[...new Set(names)].sort().join(', ')}`;
-  return [{ check: 'rebuild', level: 'warning', saw: message, cures: [{ description: remediation }] }];
+  return [{ check: 'rebuild', level: 'warning', saw: message, remediations: [{ description: remediation }] }];
 }
 
 const unknownFinding = (reason: string): SwarmFinding => ({

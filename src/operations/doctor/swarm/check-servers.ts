@@ -32,7 +32,7 @@ export function checkServers(inspection: SwarmInspection, now: number): readonly
       check,
       level: condition === 'DiskReadOnly' ? 'trouble' : 'warning',
       saw: what,
-      cures: [{ description: cure }],
+      remediations: [{ description: cure }],
     };
   };
   const skipped = (select: (server: CheckedServer) => readonly SkippedCheck[] | undefined): readonly Notice[] =>
@@ -76,7 +76,7 @@ function uncheckedServers(inspection: SwarmInspection): readonly SwarmFinding[] 
       check: 'servers',
       level: 'warning',
       saw: message,
-      cures: [{ description: 'make sure that this command succeeds without a prompt', command }],
+      remediations: [{ description: 'make sure that this command succeeds without a prompt', command }],
     };
   });
   if (servers.length > 0) return findings;
@@ -105,7 +105,7 @@ function asObserved(
       detail: null,
       signs: server?.signs ?? [],
       skippedChecks: (server && skippedOf(server)) ?? [],
-      things: [],
+      localData: [],
     };
   });
   const shared = { state: 'ready', differences: [], forwardTo: null, leftovers: 0, images: {} } as const;
@@ -113,7 +113,7 @@ function asObserved(
     cluster: 'NAME' as ClusterName,
     now,
     record: { ok: true, value: null },
-    infrastructure: { ok: true, value: { machines, shared, strangers: [] } },
+    infrastructure: { ok: true, value: { machines, shared, unmanaged: [] } },
     swarm: { ok: true, value: swarm },
   };
 }

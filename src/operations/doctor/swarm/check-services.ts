@@ -57,7 +57,7 @@ const checkGlobalServices = ({ services, members }: SwarmView): readonly SwarmFi
     if (mode !== 'global' || !failure || updating) return [];
     const { message, nextStep } = diagnose(failure, members);
     const saw = `the global service ${name} fails on ${failure.node ?? 'a node'}: ${message}`;
-    return [{ check: 'services', level: 'warning', saw, cures: [{ description: nextStep }] }];
+    return [{ check: 'services', level: 'warning', saw, remediations: [{ description: nextStep }] }];
   });
 
 interface UnpinnedService {
@@ -75,11 +75,11 @@ interface UnpinnedService {
  * data is less critical or self-replicated. So are bind mounts: Docker does not start a task where the directory is
  * missing.
  */
-export function unpinnedServices({ swarm, things }: SwarmInspection): readonly UnpinnedService[] {
+export function unpinnedServices({ swarm, localData }: SwarmInspection): readonly UnpinnedService[] {
   const candidates = swarm.members.flatMap((member) =>
-    leftBehind({ machine: null, member }, swarm).flatMap(({ service, data: localData }) => {
-      const volumes = localData.filter((name) => !name.startsWith('/'));
-      const copies = nodesWithOtherCopies(service, volumes, swarm, (node) => things?.get(node));
+    leftBehind({ machine: null, member }, swarm).flatMap(({ service, data: sources }) => {
+      const volumes = sources.filter((name) => !name.startsWith('/'));
+      const copies = nodesWithOtherCopies(service, volumes, swarm, (node) => localData?.get(node));
       const dataOn = service.displaced?.from[0] ?? (copies.length > 0 ? 'NODE' : member.hostname);
       return volumes.length > 0 ? [{ service, volumes, member, copies, dataOn }] : [];
     }),
@@ -93,7 +93,7 @@ export function unpinnedServices({ swarm, things }: SwarmInspection): readonly U
 function checkDisplacedData(inspection: SwarmInspection): readonly SwarmFinding[] {
   const displaced = displacedVolumeNotices(inspection.swarm, 'NAME').map(({ what, cure }): SwarmFinding => {
     const effect = 'The service may be running on an empty volume.';
-    return { check: 'data', level: 'trouble', saw: what, effect, cures: [{ description: cure }] };
+    return { check: 'data', level: 'trouble', saw: what, effect, remediations: [{ description: cure }] };
   });
   const suspects = unpinnedServices(inspection).filter(
     ({ service, copies }) => !service.displaced && copies.length > 0,
@@ -108,7 +108,7 @@ function checkDisplacedData(inspection: SwarmInspection): readonly SwarmFinding[
       level: 'warning',
       saw: message,
       effect,
-      cures: [{ description: remediation, command: REMEDIATION_COMMANDS.pinToNode(service.name, dataOn) }],
+      remediations: [{ description: remediation, command: REMEDIATION_COMMANDS.pinToNode(service.name, dataOn) }],
     };
   });
   return [...displaced, ...possible];
@@ -131,7 +131,7 @@ function checkUnpinnedData(inspection: SwarmInspection): readonly SwarmFinding[]
       level: 'warning',
       saw: `${descriptions.join(', ')} may be rescheduled to another server without ${isSingle ? 'its' : 'their'} data`,
       effect: `After a failure or an update, ${isSingle ? 'the service' : 'the services'} can start with empty volumes. The data stays on the original node.`,
-      cures: [
+      remediations: [
         ...unpinned.map(({ service, member }, i) => ({
           description:
             i > 0

@@ -24,7 +24,7 @@ export function checkSwarm(
     ...checkSwarmNetwork(inspection),
     // On machines that skep creates, the provider controls the firewall.
     ...(spec === null || spec.spec.hosts ? checkExposure(inspection) : []),
-    ...checkMembers(inspection.swarm).map((finding) => (spec ? { ...finding, cures: [] } : finding)),
+    ...checkMembers(inspection.swarm).map((finding) => (spec ? { ...finding, remediations: [] } : finding)),
     ...checkServices(inspection),
     ...checkClientAccess(inspection),
     ...checkBackups(inspection, spec),

@@ -13,8 +13,8 @@ export function withCommandTargets(
   { members }: SwarmView,
   localCommandFor: (machine: MachineId, command: string) => string | null,
 ): SwarmFinding {
-  if (finding.cures === undefined) return finding;
-  const remediations = finding.cures.map(({ on, ...remediation }): NetworkRemediation => {
+  if (finding.remediations === undefined) return finding;
+  const targeted = finding.remediations.map(({ on, ...remediation }): NetworkRemediation => {
     if (on === undefined || remediation.command === undefined) return remediation;
     const name = members.find(({ id }) => id === on)?.hostname ?? on;
     const localCommand = localCommandFor(name as MachineId, remediation.command);
@@ -22,5 +22,5 @@ export function withCommandTargets(
       ? { ...remediation, description: remediation.description && `${remediation.description}, on ${name}` }
       : { ...remediation, command: localCommand };
   });
-  return { ...finding, cures: remediations };
+  return { ...finding, remediations: targeted };
 }

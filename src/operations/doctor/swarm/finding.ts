@@ -4,5 +4,5 @@ import type { NetworkRemediation } from '../../../model/network.ts';
 /** A `skep doctor` finding for a swarm: the problem, its impact, and remediations. */
 export interface SwarmFinding extends Pick<DoctorFinding, 'check' | 'level' | 'saw'> {
   readonly effect?: string;
-  readonly cures?: readonly NetworkRemediation[];
+  readonly remediations?: readonly NetworkRemediation[];
 }

@@ -73,7 +73,11 @@ export function createBalancer({ owner, cloudformation, autoscaling, clock }: Ba
   }
 
   /** Returns the cause if the same change failed recently, otherwise null. */
-  async function failureOf(desired: DesiredBalancer, stack: DescribedStack, signal: AbortSignal): Promise<string | null> {
+  async function failureOf(
+    desired: DesiredBalancer,
+    stack: DescribedStack,
+    signal: AbortSignal,
+  ): Promise<string | null> {
     if (!isCreateFailed(stack.status) && stack.status !== 'UPDATE_ROLLBACK_COMPLETE') return null;
     const failure = await lastFailure(cloudformation, stack.id, signal);
     const { parameters } = stack;

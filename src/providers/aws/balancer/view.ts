@@ -6,10 +6,10 @@ import type { ClusterRef } from '../../refs.ts';
 import type { Group } from '../autoscaling/groups.ts';
 import { type DesiredStack, differencesFrom } from '../cloudformation/desired-stack.ts';
 import { actionForStatus, currentOutputsOf, describeWait, isCreateFailed } from '../cloudformation/stack-status.ts';
-import type { Outputs, DescribedStack } from '../cloudformation/stacks.ts';
+import type { DescribedStack, Outputs } from '../cloudformation/stacks.ts';
 import { balancerStack, baseStack, poolOf, poolStack, TAG, tagsOf, targetsPrefix } from '../names.ts';
 import type { Sweep } from '../sweeps.ts';
-import { balancerTemplate, FIRST_RECORD, type DeclaredListener, listenersOf, recordName } from './template.ts';
+import { balancerTemplate, type DeclaredListener, FIRST_RECORD, listenersOf, recordName } from './template.ts';
 
 /** Pure functions for the observed and desired state of a cluster's load balancer. */
 

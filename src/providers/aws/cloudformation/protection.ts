@@ -1,6 +1,6 @@
 import type { CloudFormationClient } from '@aws-sdk/client-cloudformation';
 import type { Clock } from '../../../base/clock.ts';
-import { readStack, type DescribedStack } from './stacks.ts';
+import { type DescribedStack, readStack } from './stacks.ts';
 
 /** How long a read that found the declared protection is trusted. CloudFormation's rate limit allows no read in each observation. */
 const RECHECK_MS = 300_000;

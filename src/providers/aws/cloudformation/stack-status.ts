@@ -1,7 +1,7 @@
 import type { StackStatus } from '@aws-sdk/client-cloudformation';
 import { AWS_CLI } from '../../../model/commands.ts';
 import { isPoolStack } from '../names.ts';
-import type { Outputs, DescribedStack } from './stacks.ts';
+import type { DescribedStack, Outputs } from './stacks.ts';
 
 /**
  * The action for a declared stack. A stack that is no longer declared is deleted, unless the action is `wait`.

@@ -38,7 +38,11 @@ export function createBoundGroups(cloudformation: CloudFormationClient, autoscal
   }
 
   /** Returns the groups that exist in the stack. Rejects with SDK errors. */
-  return async (stack: DescribedStack, pools: readonly BoundPool[], signal: AbortSignal): Promise<readonly PoolGroup[]> => {
+  return async (
+    stack: DescribedStack,
+    pools: readonly BoundPool[],
+    signal: AbortSignal,
+  ): Promise<readonly PoolGroup[]> => {
     const logicalIds = pools.map(({ group }) => group);
     const names = await namesIn(stack, logicalIds, signal);
     const physicalIds = logicalIds.flatMap((group) => names.get(group) || []);

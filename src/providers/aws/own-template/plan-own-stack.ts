@@ -1,6 +1,6 @@
 import type { ClusterRef } from '../../refs.ts';
 import type { ClusterStack } from '../stacks/cluster-stacks.ts';
-import { planStack, type CloudFormationPlan } from '../stacks/stack-plan.ts';
+import { type CloudFormationPlan, planStack } from '../stacks/stack-plan.ts';
 import { type BoundPool, boundPools, desiredCustomStack } from './own-stack.ts';
 import type { ParameterValues } from './parameter-values.ts';
 

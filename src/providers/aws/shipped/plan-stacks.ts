@@ -4,7 +4,7 @@ import { actionForStatus, currentOutputsOf, isCreateFailed } from '../cloudforma
 import type { DescribedStack } from '../cloudformation/stacks.ts';
 import { ACCOUNT_STACK } from '../names.ts';
 import { type ClusterStack, stacksOf } from '../stacks/cluster-stacks.ts';
-import { planStack, type CloudFormationPlan } from '../stacks/stack-plan.ts';
+import { type CloudFormationPlan, planStack } from '../stacks/stack-plan.ts';
 import type { Sweep } from '../sweeps.ts';
 import { desiredBase, desiredPools, type PoolOptions } from './desired-stacks.ts';
 import { isLegacyBase, withAlpnWorkaround } from './legacy-pools.ts';

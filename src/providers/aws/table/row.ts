@@ -1,5 +1,5 @@
 import type { AttributeValue } from '@aws-sdk/client-dynamodb';
-import { type Columns, type WriteCondition, expressionOf } from './condition.ts';
+import { type Columns, expressionOf, type WriteCondition } from './condition.ts';
 import type { Key } from './keys.ts';
 
 /**

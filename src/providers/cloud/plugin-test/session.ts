@@ -2,7 +2,7 @@ import { randomBytes } from 'node:crypto';
 import type { Clock } from '../../../base/clock.ts';
 import type { PluginTestRequest } from '../../../model/plugin-test.ts';
 import { type HostKey, newHostKey } from '../host-key.ts';
-import type { PluginMachine, PluginResponse, PluginRequest } from '../program/protocol.ts';
+import type { PluginMachine, PluginRequest, PluginResponse } from '../program/protocol.ts';
 import { type PluginCommand, runProgram } from '../program/run-program.ts';
 import { tagsFor } from '../tags.ts';
 import { userDataOf } from '../user-data.ts';
@@ -70,7 +70,10 @@ export interface PluginSession {
   /** Retries while the cloud is busy or the response is inconclusive, as skep does. */
   sendWithRetry(request: PluginRequest, signal: AbortSignal): Promise<PluginResponse>;
   /** Builds a create request for a machine whose name ends in `name`, with its host key. */
-  buildCreateRequest(name: string): { readonly request: Extract<PluginRequest, { do: 'create' }>; readonly hostKey: HostKey };
+  buildCreateRequest(name: string): {
+    readonly request: Extract<PluginRequest, { do: 'create' }>;
+    readonly hostKey: HostKey;
+  };
   /** Lists the machines that have this test's tag. */
   listMachines(signal: AbortSignal): Promise<readonly PluginMachine[]>;
   /** Polls the listing until `predicate` holds or the lag limit passes, and returns the test's machines. */

@@ -3,7 +3,14 @@ import { assertSpawned } from '../../../base/assert-spawned.ts';
 import type { Clock } from '../../../base/clock.ts';
 import { SLEEP_CANCELLED } from '../../../base/clock.ts';
 import { withOutboundSettings } from '../../../base/http/trust.ts';
-import { type PluginResponse, parseResponse, type PluginRequest, type Requester, requestText, unclear } from './protocol.ts';
+import {
+  type PluginRequest,
+  type PluginResponse,
+  parseResponse,
+  type Requester,
+  requestText,
+  unclear,
+} from './protocol.ts';
 import { failureReasonOf, withoutSecrets } from './without-secrets.ts';
 
 /** A cloud query takes seconds, but creating or deleting a machine may take minutes. */

@@ -1,6 +1,6 @@
 import type { Clock } from '../../../base/clock.ts';
 import { type Engine, SUPPORTED_API } from '../../../docker/engine.ts';
-import type { EngineFacts, EngineNetwork, ContainerPublishedPort } from '../../../model/hosts/host-facts.ts';
+import type { ContainerPublishedPort, EngineFacts, EngineNetwork } from '../../../model/hosts/host-facts.ts';
 import { LABEL } from '../../../model/swarm/labels.ts';
 import { type ContainerRow, type NetworkRow, nameOf } from '../resources.ts';
 import { dataRootsOf, type StorageInfo } from './host-facts.ts';

@@ -22,7 +22,11 @@ export interface HostReboots {
 }
 
 /** Reboots servers that skep did not create. */
-export function createRestarts(sshMachines: SshMachines, tunnels: Tunnels, conditions: HostConditionMonitor): HostReboots {
+export function createRestarts(
+  sshMachines: SshMachines,
+  tunnels: Tunnels,
+  conditions: HostConditionMonitor,
+): HostReboots {
   return {
     async stateOf({ id, sshMachine, engine, silence }, member, signal) {
       const isUp = engine !== null || silence?.kind === 'docker-silent';

@@ -4,14 +4,14 @@ import { withTimeout } from '../../../base/limit.ts';
 import { tailOf } from '../../../base/tail.ts';
 import { NotReached } from '../../../docker/not-reached.ts';
 import type { Spawn } from './engine-by-ssh.ts';
-import { createLoginCache, type CachedLogin } from './login-cache.ts';
+import { createLoginCache, type OpenLogin } from './login-cache.ts';
 import { bastionsOf, connectionArgs, type SshTarget } from './ssh-args.ts';
 import { parseSshError } from './ssh-errors.ts';
 
 /** The same login timeout as for a host. */
 const LOGIN_TIMEOUT_MS = 15_000;
 
-interface Bastion extends CachedLogin {
+interface Bastion extends OpenLogin {
   /** The ControlPath of the master connection. */
   readonly control: string;
 }

@@ -9,7 +9,7 @@ const RETRY_MS = 3_000;
 const INITIAL_BACKOFF_MS = 15_000;
 const MAX_BACKOFF_MS = 60_000;
 
-export interface CachedLogin {
+export interface OpenLogin {
   /** Resolves when the connection ends, for any reason. */
   readonly ended: Promise<void>;
   close(): void;
@@ -28,7 +28,7 @@ interface CachedLogin<T> {
  * Caches SSH connections until they close. Reconnecting costs 0.6 s. Denied logins are retried with exponential
  * backoff. If a bastion denies the login, only one of its hosts retries on behalf of all.
  */
-export interface LoginCache<T extends CachedLogin> {
+export interface LoginCache<T extends OpenLogin> {
   /** Returns null if there is no login, or it failed and may be retried. */
   find(key: string): Promise<T> | null;
   /** Caches a pending login. */
@@ -39,7 +39,7 @@ export interface LoginCache<T extends CachedLogin> {
   close(): Promise<void>;
 }
 
-export function createLoginCache<T extends CachedLogin>(clock: Clock): LoginCache<T> {
+export function createLoginCache<T extends OpenLogin>(clock: Clock): LoginCache<T> {
   const entries = new Map<string, CachedLogin<T>>();
   const refusals = new Map<string, { count: number; until: number }>();
 

@@ -9,7 +9,7 @@ import { NotReached } from '../../../docker/not-reached.ts';
 import { ON_SERVER } from '../../../model/commands.ts';
 import type { Spawn } from './engine-by-ssh.ts';
 import { createEngineStreams } from './engine-streams.ts';
-import type { CachedLogin } from './login-cache.ts';
+import type { OpenLogin } from './login-cache.ts';
 import {
   type Greeting,
   greetingArgs,
@@ -26,7 +26,7 @@ const LOGIN_TIMEOUT_MS = 15_000;
 const GREETING_TIMEOUT_MS = 3_000;
 
 /** An SSH master connection to a host, which carries streams to its engine. */
-export interface Tunnel extends CachedLogin {
+export interface Tunnel extends OpenLogin {
   /** Opens a stream to the host's engine. Rejects with a user-facing message. */
   connect(): Promise<Duplex>;
   /** The ControlPath through which other ssh processes share this connection. */

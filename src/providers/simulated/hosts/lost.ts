@@ -30,11 +30,11 @@ export function observeLostManagers(
     else if (!machine || !isReached(machine)) unreachable.set(id, machine?.host?.closed?.said ?? 'no response');
     else {
       const classification = classifyLostHost(world, machine, one, survivingSwarm);
-      if (classification === 'stranger') unmanaged.push({ what: `host ${id}`, why: 'it is in another swarm' });
+      if (classification === 'unmanaged') unmanaged.push({ what: `host ${id}`, why: 'it is in another swarm' });
       else returned.push({ id, as: classification });
     }
   }
-  return { returned, strangers: unmanaged, unreachable };
+  return { returned, unmanaged, unreachable };
 }
 
 function classifyLostHost(world: World, machine: WorldMachine, lost: LostManager, survivingSwarm: SurvivingSwarm) {

@@ -36,7 +36,13 @@ export function createHostMachines(
   sshMachines: SshMachines,
   clock: Clock,
 ): Required<Machines> {
-  const onHost = (ref: ClusterRef, id: MachineId, cause: ChangeCause, signal: AbortSignal, action: HostAction): AsyncResult =>
+  const onHost = (
+    ref: ClusterRef,
+    id: MachineId,
+    cause: ChangeCause,
+    signal: AbortSignal,
+    action: HostAction,
+  ): AsyncResult =>
     worlds.change(ref.cluster, cause, signal, ({ world, now }) => {
       const machine = world ? machineOf(world, id) : undefined;
       return world && machine && isReached(machine)
@@ -121,7 +127,7 @@ export function createHostMachines(
         return ok(undefined);
       }),
     repairForwardingEntries: (ref, id, entries, signal) =>
-      onHost(ref, id, 'mend-way', signal, (_machine, world) => {
+      onHost(ref, id, 'repair-forwarding-entries', signal, (_machine, world) => {
         const isRepaired = (fault: WorldNetworkFault): boolean =>
           fault.kind === 'entry' && fault.on === id && entries.some(({ address }) => address === fault.task);
         world.troubles = (world.troubles ?? []).filter((fault) => !isRepaired(fault));
@@ -133,7 +139,7 @@ export function createHostMachines(
         return ok(undefined);
       }),
     destroy: (ref, signal) =>
-      worlds.change(ref.cluster, 'destroy-carriers', signal, ({ world }) => {
+      worlds.change(ref.cluster, 'destroy-infrastructure', signal, ({ world }) => {
         for (const machine of world?.machines ?? []) {
           const claim = isReached(machine) ? machine.host?.claim : null;
           if (machine.host && claim?.owner === owner && claim.cluster === ref.cluster) machine.host.claim = null;

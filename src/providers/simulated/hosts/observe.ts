@@ -113,13 +113,13 @@ function hostDetailsOf(
 ): HostDetails {
   const machine = machineOf(world, id);
   // During an upgrade only the engine is down, and SSH still works.
-  if (!machine || (engine === null && machine.host?.upgrade === undefined)) return { things: null };
+  if (!machine || (engine === null && machine.host?.upgrade === undefined)) return { localData: null };
   const localData = engine && listLocalData(world, machine);
   const { version } = spec.engine;
   const difference = version === null ? null : staleEngine(engine, member, version);
   const { needsRestart, restart, images } = machine.host ?? {};
   return {
-    things: localData,
+    localData,
     ...(difference && { stale: { what: difference, hindrance: upgradeBlockerOf(machine) } }),
     ...(needsRestart && { signs: [{ sign: 'RebootNeeded', what: needsRestart.what, since: needsRestart.since }] }),
     ...(restart && isDrainedForUpgrade(member) && { restart }),

@@ -63,7 +63,7 @@ export function createSimulatedHosts({ owner, clock, worlds, random, faults }: S
     async observe({ cluster, spec, swarm = null, lost = [], lastNetwork }) {
       if (spec.spec.hosts) sshMachines.declare(cluster, spec.spec.hosts);
       const world = worlds.read(cluster);
-      if (!world) return ok({ machines: [], shared: NOTHING_SHARED, strangers: [] });
+      if (!world) return ok({ machines: [], shared: NOTHING_SHARED, unmanaged: [] });
       const view = observeSimulatedHosts(world, { owner, sshMachines: sshMachines.of(cluster), spec, swarm, lost });
       sshMachines.recordNodeIds(cluster, view.machines);
       const network = spec.spec.care?.network === 'Off' ? undefined : watch.of(cluster, view.machines, lastNetwork);

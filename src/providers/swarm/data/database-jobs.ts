@@ -1,7 +1,7 @@
 import type { DataAction } from '../../../model/data/data-work.ts';
 import type { DatabaseMethodName } from '../../../model/data/snapshot.ts';
 import { loginVariables, TASK_ACCESS } from './database-login.ts';
-import { asLines, type ScriptJob, type JobContext } from './job.ts';
+import { asLines, type JobContext, type ScriptJob } from './job.ts';
 import { backupTags } from './snapshots.ts';
 import { isAnonymousVolume } from './sources.ts';
 import { findTask, type TaskContainerDetails } from './task-container.ts';

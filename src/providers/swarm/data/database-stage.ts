@@ -5,7 +5,7 @@ import { holdsDatabase } from '../../../model/data/database-directory.ts';
 import type { DatabaseMethodName } from '../../../model/data/snapshot.ts';
 import { withDatabaseSetup } from '../database-setup.ts';
 import { loginVariables, TASK_ACCESS } from './database-login.ts';
-import { asLines, type ScriptJob, type JobContext, type ContainerMount } from './job.ts';
+import { asLines, type ContainerMount, type JobContext, type ScriptJob } from './job.ts';
 import { runScript } from './script-container.ts';
 import { mountsFor, pathOf } from './sources.ts';
 import { createStaging, STAGED } from './staging.ts';

@@ -7,7 +7,7 @@ import { isStatus, oneLine } from '../../../docker/problems.ts';
 import type { DataResult } from '../../../model/data/data-work.ts';
 import { type FinishingStep, withCaveat } from './finishing.ts';
 import { HOST, renamingJob, TRASH, VOLUMES } from './host-access.ts';
-import { asLines, type ScriptJob, type NodeContext } from './job.ts';
+import { asLines, type NodeContext, type ScriptJob } from './job.ts';
 import { inspectVolume, listJournals } from './journal.ts';
 import { jsonLines, matching } from './result.ts';
 import { runScript, startWaitingScript } from './script-container.ts';

@@ -1,6 +1,6 @@
 import type { DataAction } from '../../../model/data/data-work.ts';
 import { frozenBackupJob } from './freeze.ts';
-import { asLines, type ScriptJob, type JobContext } from './job.ts';
+import { asLines, type JobContext, type ScriptJob } from './job.ts';
 import { readDataMounts } from './service-mounts.ts';
 import { backupTags } from './snapshots.ts';
 import { mountsFor, pathOf } from './sources.ts';

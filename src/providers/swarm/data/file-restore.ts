@@ -2,7 +2,7 @@ import { posix } from 'node:path';
 import { z } from 'zod';
 import { isSystemPath } from '../../../model/data/admission.ts';
 import type { StageAction } from '../../../model/data/data-work.ts';
-import { asLines, type ScriptJob, type JobContext, type MountPoint } from './job.ts';
+import { asLines, type JobContext, type MountPoint, type ScriptJob } from './job.ts';
 import { jsonLines, matching } from './result.ts';
 import { runScript } from './script-container.ts';
 import { readDataMounts, type ServiceMount } from './service-mounts.ts';

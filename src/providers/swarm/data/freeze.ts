@@ -2,7 +2,7 @@ import type { Engine } from '../../../docker/engine.ts';
 import { removeVolume } from '../../../docker/label-volume.ts';
 import { isSystemPath } from '../../../model/data/admission.ts';
 import { LABEL } from '../../../model/swarm/labels.ts';
-import { asLines, type ScriptJob, type JobContext, type ContainerMount } from './job.ts';
+import { asLines, type ContainerMount, type JobContext, type ScriptJob } from './job.ts';
 import { inspectVolume } from './journal.ts';
 import { startScript, stopAndRemove } from './script-container.ts';
 import { usersOf } from './sources.ts';
@@ -46,7 +46,11 @@ export function longestPauseSeconds(check: Healthcheck | null | undefined): numb
 }
 
 /** Starts the watchdog. `mounts` are those of the service's task, below /data. */
-export async function frozenBackupJob(mounts: readonly ContainerMount[], tags: string, context: JobContext): Promise<ScriptJob> {
+export async function frozenBackupJob(
+  mounts: readonly ContainerMount[],
+  tags: string,
+  context: JobContext,
+): Promise<ScriptJob> {
   const { engine, signal } = context;
   const users = await usersOf(
     engine,

@@ -1,6 +1,6 @@
 import { posix } from 'node:path';
 import { isWithin } from '../../../model/data/admission.ts';
-import { asLines, type ScriptJob, type ContainerMount, type NodeContext } from './job.ts';
+import { asLines, type ContainerMount, type NodeContext, type ScriptJob } from './job.ts';
 import { runScript } from './script-container.ts';
 
 /**

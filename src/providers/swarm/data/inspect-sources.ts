@@ -1,10 +1,10 @@
 import { z } from 'zod';
 import {
-  type SourceAdmission,
   admit,
   boundDirectoryOf,
   isPlainVolume,
   type ObservedSource,
+  type SourceAdmission,
   SYSTEM_DIRECTORIES,
 } from '../../../model/data/admission.ts';
 import { readingJob } from './host-access.ts';

@@ -4,7 +4,7 @@ import { holdsDatabase } from '../../../model/data/database-directory.ts';
 import type { DatabaseMethodName } from '../../../model/data/snapshot.ts';
 import { isLocalFolder } from '../../../model/swarm/local-data-item.ts';
 import { dumpJob } from './database-jobs.ts';
-import type { ScriptJob, JobContext, ContainerMount } from './job.ts';
+import type { ContainerMount, JobContext, ScriptJob } from './job.ts';
 import { awaitUnused, expectUnused } from './sources.ts';
 import { readTemplate, startIsolatedServer } from './twin.ts';
 import { isolatedMount } from './twin-spec.ts';

@@ -6,7 +6,7 @@ import { fileBackupJob } from './file-backup.ts';
 import { stageFilesJob, verifyFilesJob } from './file-restore.ts';
 import { removeWatchdog } from './freeze.ts';
 import { isolatedDumpJob } from './isolated-dump.ts';
-import type { ScriptJob, JobContext } from './job.ts';
+import type { JobContext, ScriptJob } from './job.ts';
 import { moveJob } from './move-jobs.ts';
 import { discardJob } from './staging.ts';
 import { swapJob } from './swap.ts';

@@ -3,7 +3,7 @@ import { LABEL } from '../../../model/swarm/labels.ts';
 import { deleteRequested } from './deletion.ts';
 import { renamingJob, withoutDeletion } from './host-access.ts';
 import { type InspectedSource, inspectSources } from './inspect-sources.ts';
-import { asLines, type ScriptJob, type JobContext, JobError } from './job.ts';
+import { asLines, type JobContext, JobError, type ScriptJob } from './job.ts';
 import { createVolume, replacedDirectory, VOLUME_KIND } from './journal.ts';
 import { runScript } from './script-container.ts';
 import { mountsFor, pathOf } from './sources.ts';

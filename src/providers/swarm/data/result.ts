@@ -88,7 +88,7 @@ export function runningStateOf(stderr: string): Omit<DataHelper, 'id'> {
   const progress = lines.findLast((line) => line.startsWith(PROGRESS))?.slice(PROGRESS.length);
   return {
     result: null,
-    ...(persistentError !== null && { trouble: persistentError }),
+    ...(persistentError !== null && { lastError: persistentError }),
     ...(progress !== undefined && { progress }),
   };
 }

@@ -14,7 +14,7 @@ import { createFrameSplitter } from '../../../docker/exec-stream.ts';
 import { isStatus } from '../../../docker/problems.ts';
 import { pullImage } from '../../../docker/pull.ts';
 import { LABEL } from '../../../model/swarm/labels.ts';
-import type { ScriptJob, NodeContext } from './job.ts';
+import type { NodeContext, ScriptJob } from './job.ts';
 import { failureOf } from './result.ts';
 import { expectUnused } from './sources.ts';
 

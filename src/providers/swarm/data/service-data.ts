@@ -11,7 +11,7 @@ import { LABEL } from '../../../model/swarm/labels.ts';
 import type { BackupRepository, DataRef, ServiceData } from '../../service-data.ts';
 import { deletionStep } from './deletion.ts';
 import { createFinisher } from './finishing.ts';
-import { type ScriptJob, type JobContext, JobError, type NodeContext } from './job.ts';
+import { type JobContext, JobError, type NodeContext, type ScriptJob } from './job.ts';
 import { prepareJob, removeJobResources } from './jobs.ts';
 import { inspectVolume } from './journal.ts';
 import { listSnapshots } from './list.ts';

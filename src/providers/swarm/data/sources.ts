@@ -2,7 +2,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import type { Engine } from '../../../docker/engine.ts';
 import { isSystemPath } from '../../../model/data/admission.ts';
 import { LABEL } from '../../../model/swarm/labels.ts';
-import { JobError, type ContainerMount } from './job.ts';
+import { type ContainerMount, JobError } from './job.ts';
 import { SERVICE_NAME_LABEL } from './task-container.ts';
 
 /** A source is a volume name or the absolute path of a bind mount. */

@@ -5,7 +5,7 @@ import { LABEL } from '../../../model/swarm/labels.ts';
 import { deleteRequested } from './deletion.ts';
 import { renamingJob } from './host-access.ts';
 import { type InspectedSource, inspectSources, volumesDirectoryOf } from './inspect-sources.ts';
-import { asLines, type ScriptJob, type JobContext, type ContainerMount } from './job.ts';
+import { asLines, type ContainerMount, type JobContext, type ScriptJob } from './job.ts';
 import {
   type Area,
   areaTable,

@@ -1,6 +1,6 @@
 import type { Engine } from '../../../docker/engine.ts';
 import { LABEL } from '../../../model/swarm/labels.ts';
-import type { ScriptJob, NodeContext } from './job.ts';
+import type { NodeContext, ScriptJob } from './job.ts';
 import { releaseScript, startWaitingScript, stopAndRemove, type WaitingScript } from './script-container.ts';
 
 export const STANDBY_CONTAINER = 'skep-data-standby';

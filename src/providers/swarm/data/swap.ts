@@ -2,7 +2,7 @@ import { z } from 'zod';
 import type { Swap } from '../../../model/data/data-work.ts';
 import { LABEL } from '../../../model/swarm/labels.ts';
 import { readingJob, renamingJob } from './host-access.ts';
-import { asLines, type ScriptJob, type JobContext, JobError, type ContainerMount } from './job.ts';
+import { asLines, type ContainerMount, type JobContext, JobError, type ScriptJob } from './job.ts';
 import {
   areaTable,
   createJournal,

@@ -40,7 +40,11 @@ export async function findTask(engine: Engine, service: string, signal: AbortSig
 }
 
 /** Null if no task of the service runs on this engine. */
-export async function runningTask(engine: Engine, service: string, signal: AbortSignal): Promise<TaskContainerDetails | null> {
+export async function runningTask(
+  engine: Engine,
+  service: string,
+  signal: AbortSignal,
+): Promise<TaskContainerDetails | null> {
   const query = { filters: { label: [`${SERVICE_NAME_LABEL}=${service}`], status: ['running'] } };
   const path = '/containers/json';
   const [first] = await engine.call<readonly { readonly Id: string }[]>({ method: 'GET', path, query }, signal);

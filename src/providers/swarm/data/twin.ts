@@ -5,7 +5,7 @@ import { isStatus } from '../../../docker/problems.ts';
 import type { DatabaseMethodName } from '../../../model/data/snapshot.ts';
 import { LABEL } from '../../../model/swarm/labels.ts';
 import type { ApiNode, ApiTask } from '../api.ts';
-import type { JobContext, ContainerMount } from './job.ts';
+import type { ContainerMount, JobContext } from './job.ts';
 import { SERVICE_NAME_LABEL } from './task-container.ts';
 import {
   commandOf,

@@ -1,10 +1,10 @@
 import {
   type DataPlane,
   type HostFirewall,
+  type IpRoute,
   type LoadBalancer,
   type NftablesFlush,
   namespaceOf,
-  type IpRoute,
   type VirtualService,
 } from '../../../model/network/data-plane.ts';
 import type { NetworkProbeRequest } from '../../../model/network.ts';

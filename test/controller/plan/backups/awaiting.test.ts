@@ -50,14 +50,14 @@ describe('the deployment of a stack', () => {
     const desired = aDesired({ spec });
     let world = aSituation({ managers: 1, web: 2 }, {}, { spec: desired.spec, specHash: desired.specHash, ...record });
     for (const { id } of world.machines)
-      world = withMachine(world, id, { things: id === volumeOn ? [{ kind: 'volume', name: 'shop_pg' }] : [] });
+      world = withMachine(world, id, { localData: id === volumeOn ? [{ kind: 'volume', name: 'shop_pg' }] : [] });
     const result = typeof listed === 'string' ? fail(listed) : ok({ hasRepository: true, snapshots: listed ?? [] });
     const listing = { isRunning: false, last: { at: listedAt, machine: HOME as MachineId, result } };
     const observed = {
       swarm: ok({ ...world.swarm, services: live, tasks: [] }),
       now: START,
-      stacks: [{ name: 'shop', desired: ok({ hash: 'h', services }), doing: null, last: null }],
-      data: { helper: ok(null), trouble: null, ...(listed !== null && { listing }) },
+      stacks: [{ name: 'shop', desired: ok({ hash: 'h', services }), inProgress: null, last: null }],
+      data: { helper: ok(null), repositoryError: null, ...(listed !== null && { listing }) },
     };
     const at = situationOf(desired, world.record, anInfrastructure(world.machines), observed, FACTS, true);
     const { states, steps, needsListing } = planStacks(at, true);

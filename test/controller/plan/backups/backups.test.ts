@@ -26,7 +26,7 @@ describe('scheduled backups', () => {
   it('dump databases before they copy files, also the first time', () => {
     const uploads = aService('shop_app', { localData: ['pictures'], labels: FILES.labels });
     const world = aBackupWorld([uploads, DB]);
-    world.note({ services: { shop_app: { since: world.now - MINUTE }, shop_db: { since: world.now } } });
+    world.storeBackups({ services: { shop_app: { since: world.now - MINUTE }, shop_db: { since: world.now } } });
     world.now += 1.5 * MINUTE;
     world.repeat(1, {}, 0);
     world.repeat(1, {}, MINUTE);
@@ -38,7 +38,7 @@ describe('scheduled backups', () => {
   it('are not overdue before the first one was due', () => {
     const world = aBackupWorld([DB], { ...BACKUPS, at: '* * * * *' });
     world.tasksRun = false;
-    world.note({ services: { shop_db: { since: world.now } } });
+    world.storeBackups({ services: { shop_db: { since: world.now } } });
     world.now += 3 * MINUTE;
     expect(world.state()?.state).toBe('Waiting');
     world.now += 2 * MINUTE;

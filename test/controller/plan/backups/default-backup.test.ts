@@ -70,7 +70,7 @@ describe("after a start without this swarm's own data", () => {
     const world = aBackedUpWorld();
     const { services } = world.record().backups ?? {};
     const lost = services?.shop_db?.good;
-    world.note({ services: { shop_db: { ...services?.shop_db, notRestored: lost } } });
+    world.storeBackups({ services: { shop_db: { ...services?.shop_db, notRestored: lost } } });
     const { repository } = world;
     world.declare({ ...BACKUPS, to: 'rest:http://store.example.com/prd/' });
     world.repository = [];

@@ -50,7 +50,7 @@ function changing(from: string, to: string, { targets = NEW_MOUNT, env = {}, bac
     { name: 'shop_db', hash: 'new', ports: [], isLive: false, image: to, storage, ...(!live.networkData && { data }) },
   ];
   const pulled = { hash: 'new', successes: [], failures: [], env: { shop_db: env } };
-  world.stacks = [{ name: 'shop', desired: ok({ hash: 'new', services }), doing: null, last: null, pulled }];
+  world.stacks = [{ name: 'shop', desired: ok({ hash: 'new', services }), inProgress: null, last: null, pulled }];
   world.begun.length = 0;
   const stack = () => world.reconcile(null, () => false).stacks?.[0];
   return {
@@ -227,7 +227,7 @@ describe('a confirmed upgrade of PostgreSQL', () => {
     const { world, run } = confirmed();
     const { services } = world.record().backups ?? {};
     const lost = services?.shop_db?.good;
-    world.note({ services: { shop_db: { ...services?.shop_db, notRestored: lost } } });
+    world.storeBackups({ services: { shop_db: { ...services?.shop_db, notRestored: lost } } });
     run();
     expect(world.kinds()).toContain('swap');
     world.repeat(2, {}, MINUTE);

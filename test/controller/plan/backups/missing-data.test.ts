@@ -14,25 +14,25 @@ const PINNED: ServiceView = { ...DB, ...pinToNode(HOME) };
 const IN_DIRECTORY: ServiceView = { ...PINNED, localData: ['/srv/pg'] };
 const VOLUME = { kind: 'volume', name: 'shop_pg' } as const;
 const REJOINED = 'n-rejoined' as NodeId;
-const OLD_DISK = { id: 'old', things: [VOLUME] };
-const NEW_DISK = { id: 'new', things: [] };
+const OLD_DISK = { id: 'old', localData: [VOLUME] };
+const NEW_DISK = { id: 'new', localData: [] };
 
-type Disk = { readonly id: string; readonly things: readonly { readonly kind: 'volume'; readonly name: string }[] };
+type Disk = { readonly id: string; readonly localData: readonly { readonly kind: 'volume'; readonly name: string }[] };
 
 /** The service has run on its node, whose engine is now in no swarm and has this disk. */
 function afterLeaving(disk: Disk, service = PINNED, backups: object | null = BACKUPS) {
   const world = aBackupWorld([service], backups);
   const engine = world.engine(HOME);
-  world.change(HOME, { engine: { ...engine, id: OLD_DISK.id }, things: OLD_DISK.things });
+  world.change(HOME, { engine: { ...engine, id: OLD_DISK.id }, localData: OLD_DISK.localData });
   world.settle();
   world.tasksRun = false;
   world.change(
     HOME,
-    { engine: { ...engine, id: disk.id, swarm: 'inactive', nodeId: null }, things: disk.things },
+    { engine: { ...engine, id: disk.id, swarm: 'inactive', nodeId: null }, localData: disk.localData },
     null,
   );
-  const join = ({ id, things }: Disk = disk, member: object = { availability: 'pause', labels: {} }) =>
-    world.change(HOME, { engine: { ...engine, id, nodeId: REJOINED }, things }, { id: REJOINED, ...member });
+  const join = ({ id, localData }: Disk = disk, member: object = { availability: 'pause', labels: {} }) =>
+    world.change(HOME, { engine: { ...engine, id, nodeId: REJOINED }, localData }, { id: REJOINED, ...member });
   return { world, join };
 }
 
@@ -47,7 +47,7 @@ describe('the record of disks', () => {
   });
 
   it.each([
-    ['a volume on remote storage', { things: [{ ...VOLUME, kind: 'free' }] }, {}],
+    ['a volume on remote storage', { localData: [{ ...VOLUME, kind: 'free' }] }, {}],
     ['a node whose data is disposable', {}, { labels: { 'skep.data': 'discard' } }],
   ] as const)('omits %s', (_, machine, member) => {
     const world = aBackupWorld([PINNED, cache]);
@@ -72,9 +72,9 @@ describe('a reinstalled server', () => {
   });
 
   it.each<[string, Disk, ServiceView]>([
-    ['has the engine ID of its server image', { id: 'old', things: [] }, PINNED],
-    ['has that engine ID, and only other volumes', { id: 'old', things: [{ ...VOLUME, name: 'logs' }] }, PINNED],
-    ['has a new volume of the same name', { id: 'new', things: [VOLUME] }, PINNED],
+    ['has the engine ID of its server image', { id: 'old', localData: [] }, PINNED],
+    ['has that engine ID, and only other volumes', { id: 'old', localData: [{ ...VOLUME, name: 'logs' }] }, PINNED],
+    ['has a new volume of the same name', { id: 'new', localData: [VOLUME] }, PINNED],
     ['had the data in a directory', NEW_DISK, IN_DIRECTORY],
     [
       'is the only eligible node of an unpinned service',
@@ -89,8 +89,8 @@ describe('a reinstalled server', () => {
 
   it.each<[string, Disk, ServiceView, object]>([
     ['rejoins with its disk', OLD_DISK, PINNED, BACKUPS],
-    ['rejoins with the disk that has the directory', { id: 'old', things: [] }, IN_DIRECTORY, BACKUPS],
-    ['has too many volumes to list', { id: 'old', things: [{ ...VOLUME, name: '(3 more)' }] }, PINNED, BACKUPS],
+    ['rejoins with the disk that has the directory', { id: 'old', localData: [] }, IN_DIRECTORY, BACKUPS],
+    ['has too many volumes to list', { id: 'old', localData: [{ ...VOLUME, name: '(3 more)' }] }, PINNED, BACKUPS],
     ['had disposable data', NEW_DISK, { ...PINNED, labels: { ...PINNED.labels, 'skep.data': 'discard' } }, BACKUPS],
     ['is in a throwaway cluster', NEW_DISK, PINNED, { ...BACKUPS, restoreBeforeStart: false }],
   ])('holds nothing if it %s', (_, disk, service, backups) => {
@@ -104,7 +104,7 @@ describe('a reinstalled server', () => {
   it('is neither admitted nor taken for empty until it has listed its volumes', () => {
     const { world, join } = afterLeaving(OLD_DISK);
     join();
-    world.change(HOME, { things: null }, { id: REJOINED, availability: 'pause', labels: {} });
+    world.change(HOME, { localData: null }, { id: REJOINED, availability: 'pause', labels: {} });
     world.settle();
     expect(world.reconcile().batch.map(({ kind }) => kind)).not.toContain('set-node');
     expect(world.placed).toEqual([]);
@@ -165,7 +165,7 @@ describe('a reinstalled server', () => {
   });
 
   it('does not take a new volume for the old one, if its server image gave it the same engine ID', () => {
-    const { world, join } = afterLeaving({ id: 'old', things: [] });
+    const { world, join } = afterLeaving({ id: 'old', localData: [] });
     world.settle();
     join(OLD_DISK, {});
     world.settle();
@@ -201,7 +201,7 @@ describe('a reinstalled server', () => {
     world.restore();
     world.settle();
     const engine = { ...world.engine(HOME), id: 'third', swarm: 'inactive', nodeId: null } as const;
-    world.change(HOME, { engine, things: [] }, null);
+    world.change(HOME, { engine, localData: [] }, null);
     world.settle();
     expect(isAwaitingRestore(world.service())).toBe(true);
   });

@@ -64,7 +64,7 @@ describe('a service that Docker restarted on an empty volume while its node stil
   function displaced() {
     const world = aBackedUpWorld([DB], KEEP_ONE);
     const [real] = world.stored();
-    for (const node of [HOME, OTHER]) world.change(node, { things: [{ kind: 'volume', name: 'shop_pg' }] });
+    for (const node of [HOME, OTHER]) world.change(node, { localData: [{ kind: 'volume', name: 'shop_pg' }] });
     world.unpinnedOn = OTHER;
     world.repeat(4, EMPTY);
     return { world, real };

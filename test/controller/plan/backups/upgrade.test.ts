@@ -16,7 +16,7 @@ describe('a record of skep 0.6', () => {
   function upgraded(service: typeof DB, more: object, inProgress?: object) {
     const world = aBackupWorld([service], { ...BACKUPS, keep: { daily: 1, weekly: 0, monthly: 0 } });
     world.repository = kept.toReversed().map(({ id, at }) => aSnapshot(id, at));
-    world.note({
+    world.storeBackups({
       services: { shop_db: { ...entry, ...more } },
       ...(inProgress && { work: { ...work, ...inProgress } }),
     });

@@ -21,7 +21,9 @@ const NODE = 'demo-web-0001';
 const WORKER = { placement: { constraints: ['node.role==worker'] } };
 const FENCED = { availability: 'pause', labels: { ...ADMITTED('web'), 'skep.availability': 'pause' } } as const;
 const DATABASE = { image: 'postgres:17', databaseData: ['data'] };
-const writing = (...writers: string[]): Partial<Machine> => ({ things: [{ kind: 'volume', name: 'data', writers }] });
+const writing = (...writers: string[]): Partial<Machine> => ({
+  localData: [{ kind: 'volume', name: 'data', writers }],
+});
 
 interface Case {
   readonly member: Partial<Member>;
@@ -86,14 +88,14 @@ describe('a node that skep paused, and that is back', () => {
   it.each<[string, Partial<Case>]>([
     ['its engine reports the old container', { machine: writing('db') }],
     ['its engine reports a container that the swarm has forgotten', { machine: writing('db'), isListed: false }],
-    ['only the swarm tells, and lists the old task', { machine: { things: null } }],
+    ['only the swarm tells, and lists the old task', { machine: { localData: null } }],
   ])('stays paused while %s', (_, given) => {
     expect(changesOf({ member: FENCED, ...given })).toEqual([]);
   });
 
   it.each<[string, Partial<Case>]>([
     ['its engine reports no writer', { machine: writing() }],
-    ['only the swarm tells, and the old task has ended', { machine: { things: null }, isListed: false }],
+    ['only the swarm tells, and the old task has ended', { machine: { localData: null }, isListed: false }],
     ['the cluster has been paused since', { machine: writing(), spec: { paused: true } }],
   ])('is activated if %s, which is no drift', (_, given) => {
     expect(changesOf({ member: FENCED, ...given })).toEqual([ACTIVE]);

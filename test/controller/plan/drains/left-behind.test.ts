@@ -13,7 +13,7 @@ interface At {
   readonly service?: Partial<ServiceView>;
   /** The nodes of its tasks. */
   readonly on?: readonly string[];
-  readonly things?: Machine['things'];
+  readonly localData?: Machine['localData'];
   readonly labels?: Member['labels'];
   readonly other?: Partial<Member>;
 }
@@ -29,7 +29,7 @@ const swarmOf = ({ service = {}, on = ['a'], labels = {}, other = {} }: At) =>
 function hold(at: At) {
   const swarm = swarmOf(at);
   const [member] = swarm.members as readonly [Member];
-  const machine = aMachine('a', at.things === undefined ? {} : { things: at.things });
+  const machine = aMachine('a', at.localData === undefined ? {} : { localData: at.localData });
   return leftBehindHold({ machine, member }, swarm, 'drain a');
 }
 
@@ -59,9 +59,9 @@ describe('local data that a rescheduled service would leave behind', () => {
   });
 
   it.each<[string, At]>([
-    ['a bind mount', { service: { localData: ['/srv/db'] }, things: [{ kind: 'folder', name: '/srv/db' }] }],
-    ['a bind mount that the engine does not report', { service: { localData: ['/srv/db'] }, things: null }],
-    ['a volume of another driver', { service: { localData: [], pluginData: ['rows'] }, things: [volume('rows')] }],
+    ['a bind mount', { service: { localData: ['/srv/db'] }, localData: [{ kind: 'folder', name: '/srv/db' }] }],
+    ['a bind mount that the engine does not report', { service: { localData: ['/srv/db'] }, localData: null }],
+    ['a volume of another driver', { service: { localData: [], pluginData: ['rows'] }, localData: [volume('rows')] }],
     ['even if the other node is currently down or drained', { other: { state: 'down', availability: 'drain' } }],
     [
       'even if the other node currently lacks capacity',
@@ -79,12 +79,12 @@ describe('local data that a rescheduled service would leave behind', () => {
       { service: { constraints: ['node.hostname==a'] }, other: { hostname: 'a', state: 'down' } },
     ],
     ['every other node already runs a task of the service', { on: ['a', 'b'], service: { maxReplicasPerNode: 1 } }],
-    ['the task runs elsewhere', { on: ['b'], things: [volume('rows')] }],
+    ['the task runs elsewhere', { on: ['b'], localData: [volume('rows')] }],
     ['each node has its own copy', { service: { mode: 'global' } }],
     ['an operator discarded it', { service: { labels: { 'skep.data': 'discard' } } }],
     ['an operator discarded all data on the node', { labels: { 'skep.data': 'discard' } }],
-    ['the volume is on network storage', { things: [{ kind: 'free', name: 'rows' }] }],
-    ['the volume is anonymous and is removed with each task', { service: { localData: ['/scratch'] }, things: [] }],
+    ['the volume is on network storage', { localData: [{ kind: 'free', name: 'rows' }] }],
+    ['the volume is anonymous and is removed with each task', { service: { localData: ['/scratch'] }, localData: [] }],
   ])('is not reported when %s', (_, at) => {
     expect(hold(at)).toBeNull();
   });

@@ -15,7 +15,7 @@ const services = [
 const volume = (name: string) => [{ kind: 'volume', name }] as const;
 
 function stepsFor(over: Partial<LeftDisk>, situation: Partial<Situation> = {}) {
-  const disk: LeftDisk = { machine: 'gone' as MachineId, pool: 'web', volume: 'gone-disk', things: [], ...over };
+  const disk: LeftDisk = { machine: 'gone' as MachineId, pool: 'web', volume: 'gone-disk', localData: [], ...over };
   const infrastructure = anInfrastructure(cluster.machines, { leftDisks: [disk] });
   return planLeftDisks(plannersView(cluster, { infrastructure, swarm: aSwarm({ services }), ...situation }));
 }
@@ -23,19 +23,19 @@ function stepsFor(over: Partial<LeftDisk>, situation: Partial<Situation> = {}) {
 describe('the disk of a manually removed machine', () => {
   it.each<[string, Partial<LeftDisk>]>([
     ['it is empty', {}],
-    ['its only volume is stored elsewhere', { things: [{ kind: 'free', name: 'rows' }] }],
-    ['its data belongs to a service that discards it', { things: volume('pages') }],
-    ['its pool discards local data', { pool: 'scratch', things: volume('rows') }],
+    ['its only volume is stored elsewhere', { localData: [{ kind: 'free', name: 'rows' }] }],
+    ['its data belongs to a service that discards it', { localData: volume('pages') }],
+    ['its pool discards local data', { pool: 'scratch', localData: volume('rows') }],
   ])('is deleted when %s', (_, disk) =>
     expect(stepsFor(disk)).toMatchObject([{ kind: 'remove-machine', machine: 'gone' }]),
   );
 
   it.each<[string, Partial<LeftDisk>]>([
-    ['it has the volume of a service', { things: volume('rows') }],
-    ['it has a volume that no service uses now', { things: volume('old') }],
-    ['it has a container with the name of a discarded volume', { things: [{ kind: 'container', name: 'pages' }] }],
-    ['its contents are unknown', { things: null }],
-    ['its pool is no longer declared', { pool: 'old', things: volume('rows') }],
+    ['it has the volume of a service', { localData: volume('rows') }],
+    ['it has a volume that no service uses now', { localData: volume('old') }],
+    ['it has a container with the name of a discarded volume', { localData: [{ kind: 'container', name: 'pages' }] }],
+    ['its contents are unknown', { localData: null }],
+    ['its pool is no longer declared', { pool: 'old', localData: volume('rows') }],
     ['it is still in use', { isUsed: true }],
   ])('is retained when %s', (_, disk) => expect(stepsFor(disk)).toEqual([]));
 

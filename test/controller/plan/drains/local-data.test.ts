@@ -10,7 +10,7 @@ interface At {
   readonly service?: Partial<ServiceView>;
   /** Where its task is. */
   readonly on?: string;
-  readonly things?: readonly LocalDataItem[] | null;
+  readonly localData?: readonly LocalDataItem[] | null;
   readonly member?: Partial<Member> | null;
   readonly intent?: 'remove' | 'replace';
   readonly pool?: string;
@@ -19,12 +19,12 @@ interface At {
 const volume = (name: string): LocalDataItem => ({ kind: 'volume', name });
 
 /** Why node `a` is kept; service `db` names the volumes `pg` and `wal`. */
-function hold({ service = {}, on = 'b', things, member = {}, intent = 'remove', pool = 'web' }: At) {
+function hold({ service = {}, on = 'b', localData, member = {}, intent = 'remove', pool = 'web' }: At) {
   const services = [aService('db', { localData: ['pg', 'wal'], ...service }), aService('web')];
   const swarm = aSwarm({ services, tasks: [aTask('db', on), aTask('web', 'a')] });
   const machine: Machine = aMachine('a', {
     pool,
-    ...(things === undefined ? {} : { things }),
+    ...(localData === undefined ? {} : { localData }),
   });
   const node = { machine, member: member && aMember('a', { labels: ADMITTED('web'), ...member }) };
   return localDataHold(node, swarm, intent);
@@ -34,27 +34,27 @@ const discard = { 'skep.data': 'discard' };
 describe('a node is retained', () => {
   it.each<[string, At, string]>([
     ['for the data of a task that runs there', { on: 'a' }, 'volume pg of service db, volume wal of service db'],
-    ['for a volume whose task moved away', { things: [volume('pg')] }, 'volume pg of service db'],
-    ['for a volume that no service references', { things: [volume('old')] }, 'volume old'],
+    ['for a volume whose task moved away', { localData: [volume('pg')] }, 'volume pg of service db'],
+    ['for a volume that no service references', { localData: [volume('old')] }, 'volume old'],
     [
       'for a volume whose name Docker expanded from a template',
-      { things: [volume('pg-1')], service: { localData: ['pg-{{.Task.Slot}}'] } },
+      { localData: [volume('pg-1')], service: { localData: ['pg-{{.Task.Slot}}'] } },
       'volume pg-1 of service db',
     ],
     [
       'for a directory that a task wrote to',
-      { things: [{ kind: 'folder', name: '/srv/db' }], service: { localData: ['/srv/db'] } },
+      { localData: [{ kind: 'folder', name: '/srv/db' }], service: { localData: ['/srv/db'] } },
       '/srv/db of service db',
     ],
-    ['for a container outside the swarm', { things: [{ kind: 'container', name: 'mydb' }] }, 'container mydb'],
+    ['for a container outside the swarm', { localData: [{ kind: 'container', name: 'mydb' }] }, 'container mydb'],
     [
       'even if its member was removed from the node list',
-      { things: [volume('pg')], member: null },
+      { localData: [volume('pg')], member: null },
       'volume pg of service db',
     ],
     [
       'for many items, some of which are listed',
-      { things: ['1', '2', '3', '4', '5', '6', '7'].map(volume) },
+      { localData: ['1', '2', '3', '4', '5', '6', '7'].map(volume) },
       'volume 1, volume 2, volume 3, volume 4, volume 5, 2 more',
     ],
   ])('%s', (_, at, what) => {
@@ -62,14 +62,14 @@ describe('a node is retained', () => {
   });
 
   it('when its engine never responded and it may have run tasks', () => {
-    expect(hold({ things: null })?.why).toBe('its engine is unreachable, so skep cannot tell what data is on it');
-    expect(hold({ things: null, member: null })).toBeNull();
-    expect(hold({ things: null, member: { labels: {} } })).toBeNull();
+    expect(hold({ localData: null })?.why).toBe('its engine is unreachable, so skep cannot tell what data is on it');
+    expect(hold({ localData: null, member: null })).toBeNull();
+    expect(hold({ localData: null, member: { labels: {} } })).toBeNull();
   });
 });
 
 it('a node is retained after a recovery when the swarm does not list it and its engine never responded', () => {
-  const machine = aMachine('a', { pool: 'web', things: null });
+  const machine = aMachine('a', { pool: 'web', localData: null });
   const heldSince = (recoveredAt?: number) =>
     localDataHold({ machine, member: null }, aSwarm(), 'replace', recoveredAt);
   expect(heldSince(machine.createdAt + 1)?.why).toContain('cannot tell what data is on it');
@@ -78,35 +78,38 @@ it('a node is retained after a recovery when the swarm does not list it and its 
 });
 
 it('a node is retained when the cloud lists its machine again after skep considered it gone', () => {
-  const machine = aMachine('a', { pool: 'web', things: null, isFound: true });
+  const machine = aMachine('a', { pool: 'web', localData: null, isFound: true });
   const { why } = localDataHold({ machine, member: null }, aSwarm(), 'replace') ?? {};
   expect(why).toContain('cannot tell what data is on it');
 });
 
 describe('a node may be removed', () => {
   it.each<[string, At]>([
-    ['when the data is on another node', { on: 'b', things: [] }],
+    ['when the data is on another node', { on: 'b', localData: [] }],
     ['when its agent reports no data, and it runs no task with data', { on: 'b' }],
     ['when no service has local data', { on: 'a', service: { localData: [] } }],
-    ['when the service discards its data', { on: 'a', things: [volume('pg')], service: { labels: discard } }],
+    ['when the service discards its data', { on: 'a', localData: [volume('pg')], service: { labels: discard } }],
     [
       'when a service with a volume of another driver discards its data',
-      { things: [volume('lv')], service: { labels: discard, pluginData: ['lv'] } },
+      { localData: [volume('lv')], service: { labels: discard, pluginData: ['lv'] } },
     ],
-    ['when the service is global', { on: 'a', things: [volume('pg')], service: { mode: 'global' } }],
-    ['when the job is global', { on: 'a', things: [volume('pg')], service: { mode: 'global-job' } }],
-    ['when an operator discards the data of the node', { on: 'a', things: [volume('x')], member: { labels: discard } }],
+    ['when the service is global', { on: 'a', localData: [volume('pg')], service: { mode: 'global' } }],
+    ['when the job is global', { on: 'a', localData: [volume('pg')], service: { mode: 'global-job' } }],
+    [
+      'when an operator discards the data of the node',
+      { on: 'a', localData: [volume('x')], member: { labels: discard } },
+    ],
     [
       'when its engine never responded and an operator discards its data',
-      { things: null, member: { labels: discard } },
+      { localData: null, member: { labels: discard } },
     ],
     [
       'when the volume of its task is stored elsewhere',
-      { on: 'a', service: { localData: ['pg'] }, things: [{ kind: 'free', name: 'pg' }] },
+      { on: 'a', service: { localData: ['pg'] }, localData: [{ kind: 'free', name: 'pg' }] },
     ],
     [
       'when a volume with a templated name may be discarded',
-      { on: 'a', service: { localData: ['pg-{{.Task.Slot}}'] }, things: [{ kind: 'free', name: 'pg-1' }] },
+      { on: 'a', service: { localData: ['pg-{{.Task.Slot}}'] }, localData: [{ kind: 'free', name: 'pg-1' }] },
     ],
   ])('%s', (_, at) => expect(hold(at)).toBeNull());
 });
@@ -126,27 +129,27 @@ describe('the remediation for a local data hold', () => {
     ],
     [
       'names no service when none uses the data',
-      { things: [volume('old')], intent: 'replace' },
+      { localData: [volume('old')], intent: 'replace' },
       `${copy}; ${discard}: ${node}; or ${pool}`,
     ],
     [
       'names no service that now runs on another node, where the label would expose its live data',
-      { things: [volume('pg')], on: 'b', intent: 'replace' },
+      { localData: [volume('pg')], on: 'b', intent: 'replace' },
       `${copy}; ${discard}: ${node}; or ${pool}`,
     ],
     [
       'is for the node to respond when its data is unknown',
-      { things: null, intent: 'replace' },
+      { localData: null, intent: 'replace' },
       `the node responds again; ${discard}: ${node}; or ${pool}`,
     ],
     [
       'names no member when there is none',
-      { things: [volume('old')], member: null, intent: 'replace' },
+      { localData: [volume('old')], member: null, intent: 'replace' },
       `${copy}; ${discard}: ${pool}`,
     ],
     [
       'is to remove the machine manually when nothing can be labeled',
-      { things: [volume('old')], member: null, intent: 'replace', pool: 'managers' },
+      { localData: [volume('old')], member: null, intent: 'replace', pool: 'managers' },
       `${copy}; ${discard}: remove its machine manually`,
     ],
     [

@@ -27,7 +27,8 @@ function upgrade({ managers, web, spec = {}, record = {}, now, work }: Overrides
   return makeForecast({ kind: 'document', desired }, observed, FACTS, work);
 }
 const steps = (forecast: Forecast) => forecast.batches.flat();
-const waits = (forecast: Forecast) => forecast.batches.map(([first]) => first?.note.waitMs ?? 0).filter((ms) => ms > 0);
+const waits = (forecast: Forecast) =>
+  forecast.batches.map(([first]) => first?.impact.waitMs ?? 0).filter((ms) => ms > 0);
 
 describe('the forecast of an upgrade', () => {
   it('runs to completion, with one settle period per node after the first, during which machines boot', () => {
@@ -41,7 +42,7 @@ describe('the forecast of an upgrade', () => {
 
   it('reports manager fault tolerance after every step, which never drops to zero with three managers', () => {
     const forecast = upgrade({ managers: 3, web: 1 });
-    expect(Math.min(...steps(forecast).map(({ note }) => note.marginAfter ?? -1))).toBe(1);
+    expect(Math.min(...steps(forecast).map(({ impact }) => impact.marginAfter ?? -1))).toBe(1);
     expect(forecast.estimate.withoutToleranceMs).toBe(0);
   });
 
@@ -49,14 +50,14 @@ describe('the forecast of an upgrade', () => {
     const desired = aDesired({ managers: 3 });
     const forecast = makeForecast({ kind: 'document', desired }, anObserved(), FACTS);
     expect(steps(forecast).map((s) => s.kind)).toContain('promote');
-    expect(steps(forecast)[0]?.note.marginAfter).toBeNull();
+    expect(steps(forecast)[0]?.impact.marginAfter).toBeNull();
     expect(forecast.estimate.withoutToleranceMs).toBe(0);
   });
 
   it('reports how long there is no fault tolerance while a single manager is replaced', () => {
     const forecast = upgrade({ managers: 1, web: 1 });
     const changes = steps(forecast).filter((s) => s.kind === 'promote' || s.kind === 'demote');
-    expect(changes.map(({ kind, note }) => [kind, note.marginAfter])).toEqual([
+    expect(changes.map(({ kind, impact }) => [kind, impact.marginAfter])).toEqual([
       ['promote', 0],
       ['demote', 0],
     ]);
@@ -64,8 +65,8 @@ describe('the forecast of an upgrade', () => {
   });
 
   it('lists the services with a brief outage once per drain', () => {
-    const drains = steps(upgrade({ managers: 1, web: 2 })).filter((s) => s.note.blinks.length > 0);
-    expect(drains.map((s) => [s.kind, s.note.blinks])).toEqual([
+    const drains = steps(upgrade({ managers: 1, web: 2 })).filter((s) => s.impact.blinks.length > 0);
+    expect(drains.map((s) => [s.kind, s.impact.blinks])).toEqual([
       ['set-node', ['shop']],
       ['set-node', ['shop']],
     ]);

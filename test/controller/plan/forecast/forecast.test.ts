@@ -34,7 +34,7 @@ const forecast = (declared: Declared, at: Situation = base, look: Partial<Observ
   makeForecast(declared, seen(at, look), FACTS, work);
 const kinds = ({ batches }: Forecast) => batches.map((batch) => [...new Set(batch.map((s) => s.kind))].join());
 /** How long nothing is begun before a batch, if ever. */
-const waits = ({ batches }: Forecast) => batches.map((batch) => batch[0]?.note.waitMs ?? 0).filter((ms) => ms > 0);
+const waits = ({ batches }: Forecast) => batches.map((batch) => batch[0]?.impact.waitMs ?? 0).filter((ms) => ms > 0);
 const said = (over: Pick<Intent, 'kind'> & Partial<Intent>): Situation =>
   withRecord(base, { intents: [{ id: 'i', by: 'ann', at: START - 1, reason: null, until: null, ...over }] });
 
@@ -53,7 +53,7 @@ describe('a forecast', () => {
     const first = makeForecast(document(1), anObserved(), FACTS);
     expect(kinds(first)).toEqual([
       'write-record',
-      'ensure-carriers',
+      'ensure-infrastructure',
       'grow-pool',
       'init-swarm',
       'write-record,set-node',
@@ -75,7 +75,7 @@ describe('a forecast', () => {
     const absence = { firstMissedAt: 1, settled: true, settlesAt: 1, suspicion: null };
     const gone = withRecord(base, { deletion: { markedAt: START, because: 'gone' } });
     const last = forecast({ kind: 'absent', absence }, gone);
-    expect(kinds(last)).toEqual(['remove-machine', 'destroy-carriers', 'forget-record']);
+    expect(kinds(last)).toEqual(['remove-machine', 'destroy-infrastructure', 'forget-record']);
     expect(last).toMatchObject({ isCut: false, digest: '6a45041eb714' });
   });
 
@@ -92,8 +92,8 @@ describe('a forecast', () => {
 
   it('includes the initial holds, once each', () => {
     const health = [{ kind: 'bad', pool: 'web', machine: W1 as MachineId, at: START - 3_600_000 }] as const;
-    const sick = withMachine(withMember(base, W1, { state: 'down' }), W1, { engine: null });
-    const { holds } = forecast(document(3), withRecord(sick, { health }));
+    const unhealthy = withMachine(withMember(base, W1, { state: 'down' }), W1, { engine: null });
+    const { holds } = forecast(document(3), withRecord(unhealthy, { health }));
     expect(holds.map((h) => h.reason)).toEqual(['Braked']);
   });
 });

@@ -5,18 +5,23 @@ import { aDesired, anInfrastructure, anObserved } from '../../../support/planner
 
 const held = ['a', 'b'].map((digest) => ({ digest, what: digest, why: '', differences: [`${digest} differs`] }));
 
-/** What carries the machines, of which `a`, `b` and `c` differed, once it was mended. */
-function mended(confirmed?: readonly string[]) {
+/** The infrastructure, of which `a`, `b` and `c` differed, once it was corrected. */
+function corrected(confirmed?: readonly string[]) {
   const { shared } = anInfrastructure([]);
   const differing = { state: 'partial', differences: ['a differs', 'b differs', 'c differs'], held } as const;
   const value = anInfrastructure([], { shared: { ...shared, ...differing } });
-  const step: Step = { kind: 'ensure-carriers', forwardTo: ['10.88.0.1'], ...(confirmed && { confirmed }), why: '' };
+  const step: Step = {
+    kind: 'ensure-infrastructure',
+    forwardTo: ['10.88.0.1'],
+    ...(confirmed && { confirmed }),
+    why: '',
+  };
   const { infrastructure } = predictState(anObserved({ infrastructure: { ok: true, value } }), [step], aDesired());
   return infrastructure.ok ? infrastructure.value.shared : null;
 }
 
 it('a forecast predicts the infrastructure as declared, except for unconfirmed changes', () => {
-  expect(mended()).toMatchObject({ state: 'partial', differences: ['a differs', 'b differs'], held });
-  expect(mended(['a'])).toMatchObject({ state: 'partial', differences: ['b differs'], held: [held[1]] });
-  expect(mended(['a', 'b'])).toMatchObject({ state: 'ready', differences: [], forwardTo: ['10.88.0.1'] });
+  expect(corrected()).toMatchObject({ state: 'partial', differences: ['a differs', 'b differs'], held });
+  expect(corrected(['a'])).toMatchObject({ state: 'partial', differences: ['b differs'], held: [held[1]] });
+  expect(corrected(['a', 'b'])).toMatchObject({ state: 'ready', differences: [], forwardTo: ['10.88.0.1'] });
 });

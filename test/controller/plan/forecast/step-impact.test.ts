@@ -16,7 +16,7 @@ const node = { node: W1, version: 10, hostname: 'demo-web-0001', why: 'test' };
 const drain: Step = { ...node, kind: 'set-node', availability: 'drain', labels: {} };
 
 function noteOf(step: Step, before: Observed, after = before): StepImpact | undefined {
-  return annotateSteps({ steps: [step], before, after, waitMs: 7, durations: {} })[0]?.note;
+  return annotateSteps({ steps: [step], before, after, waitMs: 7, durations: {} })[0]?.impact;
 }
 
 describe('a drain', () => {

@@ -53,9 +53,9 @@ describe('the estimated duration of a step', () => {
     [1_000, promote],
     [1_000, demote],
     [1_000, remove],
-    [1_000, { kind: 'ensure-carriers', forwardTo: [], why: 'test' }],
+    [1_000, { kind: 'ensure-infrastructure', forwardTo: [], why: 'test' }],
     [1_000, { kind: 'force-new-cluster', machine, security: DEFAULT_SWARM_SECURITY, why: 'test' }],
-    [1_000, { kind: 'destroy-carriers', why: 'test' }],
+    [1_000, { kind: 'destroy-infrastructure', why: 'test' }],
     [0, forget],
   ])('is the measured %i ms for $kind', (ms, step) => {
     expect(stepMs(step, working, SEEN)).toBe(ms);
@@ -65,7 +65,7 @@ describe('the estimated duration of a step', () => {
 describe('a forecast', () => {
   /** Steps that are begun together, each with how long it takes. */
   const batch = (marginAfter: number | null, waitMs: number, ...steps: readonly [Step, number][]): ForecastStep[] =>
-    steps.map(([step, takesMs]) => ({ ...step, note: { marginAfter, waitMs, takesMs, blinks: [] } }));
+    steps.map(([step, takesMs]) => ({ ...step, impact: { marginAfter, waitMs, takesMs, blinks: [] } }));
 
   it('lasts the sum of its batches, each with its wait and its longest step', () => {
     const forecast = [batch(1, 0, [start, 20], [grow, 30], [drain, 0]), batch(1, 500, [drain, 4])];

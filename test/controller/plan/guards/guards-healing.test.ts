@@ -27,7 +27,7 @@ const ONLY_W1 = { constraints: [`node.hostname==${W1}`] } as const;
 const NEVER = { timeZone: 'UTC', windows: [{ start: '0 0 29 2 *', duration: '1m' }] };
 const UNREACHABLE = { manager: { leader: false, reachability: 'unreachable' } } as const;
 const without = (at: Situation, id: string): Situation => ({ ...at, machines: at.machines.filter((m) => m.id !== id) });
-const sickFor = (at: Situation, id: string, ms: number): Situation =>
+const unhealthyFor = (at: Situation, id: string, ms: number): Situation =>
   withRecord(at, {
     health: [
       ...at.record.health,
@@ -47,7 +47,7 @@ const oldAndNew = aSituation({ managers: 1, web: 1, old: 1 }, { workers: { web: 
 const surged = aSituation({ managers: 1, web: 3 }, { workers: { web: { count: 2, health: { maxUnhealthy: 0 } } } });
 const steady = aSituation({ managers: 1, web: 1 }, { workers: { web: 1 } });
 const two = aSituation({ managers: 1, web: 2 }, { workers: { web: 2 } });
-const note = (kind: HealthMarker['kind'], id: string, agoMs: number): HealthMarker => ({
+const marker = (kind: HealthMarker['kind'], id: string, agoMs: number): HealthMarker => ({
   kind,
   machine: id as MachineId,
   pool: 'web',
@@ -60,7 +60,7 @@ const stillborn = (at: Situation, before: readonly HealthMarker[]): Situation =>
       ...withMachine(withMachine(at, W1, STOPPED), W2, { createdAt: START - 3_600_000 }),
       swarm: { ...at.swarm, members: at.swarm.members.filter((m) => m.hostname !== W1) },
     },
-    { health: [...before, ...[3, 2, 1].map((n) => note('start', W1, n * 15_000))] },
+    { health: [...before, ...[3, 2, 1].map((n) => marker('start', W1, n * 15_000))] },
   );
 const startedThrice = (at: Situation, id: string): Situation =>
   withRecord(at, {
@@ -92,7 +92,7 @@ const HEALING: readonly Row[] = [
   { guard: '`unknown` members never count as unhealthy', at: withMember(three, W1, { state: 'unknown' }), steps: [] },
   {
     guard: 'a machine that could not be observed never counts as unhealthy',
-    at: sickFor(
+    at: unhealthyFor(
       withMember(withMachine(three, W1, { state: 'unknown', engine: null }), W1, { state: 'down' }),
       W1,
       MINUTES_6,
@@ -101,7 +101,7 @@ const HEALING: readonly Row[] = [
   },
   {
     guard: 'a locked machine is reported, never replaced',
-    at: sickFor(
+    at: unhealthyFor(
       engineOf(withMember(three, W1, { state: 'down' }), W1, { swarm: 'locked', nodeId: null }),
       W1,
       MINUTES_6,
@@ -111,19 +111,23 @@ const HEALING: readonly Row[] = [
   },
   {
     guard: 'a down node gets the unhealthyAfter grace period',
-    at: sickFor(withMember(three, W1, { state: 'down' }), W1, 4 * 60_000),
+    at: unhealthyFor(withMember(three, W1, { state: 'down' }), W1, 4 * 60_000),
     steps: [],
     waits: /replaced unless it recovers by/,
   },
   {
     guard: 'a node that is down for longer than unhealthyAfter is replaced',
-    at: sickFor(withMember(three, W1, { state: 'down' }), W1, MINUTES_6),
+    at: unhealthyFor(withMember(three, W1, { state: 'down' }), W1, MINUTES_6),
     steps: ['grow-pool', 'remove-machine'],
   },
   {
     guard: 'S7: a node of an undeclared pool counts toward the health of its zone',
     at: {
-      ...sickFor(withMachine(withMember(oldAndNew, W1, { state: 'down' }), 'demo-old-0001', STOPPED), W1, MINUTES_6),
+      ...unhealthyFor(
+        withMachine(withMember(oldAndNew, W1, { state: 'down' }), 'demo-old-0001', STOPPED),
+        W1,
+        MINUTES_6,
+      ),
       machines: withMachine(oldAndNew, 'demo-old-0001', STOPPED).machines.map((m) => ({
         ...m,
         zone: m.pool === 'managers' ? 'a' : 'b',
@@ -140,13 +144,13 @@ const HEALING: readonly Row[] = [
   },
   {
     guard: 'S2: a manager that is due for replacement stays while it is in Raft',
-    at: sickFor(withMember(three, M3, { ...UNREACHABLE, state: 'down' }), M3, MINUTES_6),
+    at: unhealthyFor(withMember(three, M3, { ...UNREACHABLE, state: 'down' }), M3, MINUTES_6),
     never: 'remove-machine',
     steps: ['grow-pool', 'demote'],
   },
   {
     guard: 'S2: a manager that is due for replacement stays until another has replaced it',
-    at: sickFor(withMember(three, M3, { role: 'worker', manager: null, state: 'down' }), M3, MINUTES_6),
+    at: unhealthyFor(withMember(three, M3, { role: 'worker', manager: null, state: 'down' }), M3, MINUTES_6),
     never: 'remove-machine',
     waits: /has replaced it/,
   },
@@ -197,18 +201,18 @@ const HEALING: readonly Row[] = [
   },
   {
     guard: 'L1: a stuck join is abandoned when its manager died before listing the member',
-    at: sickFor(engineOf(late(three), W1, { swarm: 'pending' }), W1, MINUTES_6),
+    at: unhealthyFor(engineOf(late(three), W1, { swarm: 'pending' }), W1, MINUTES_6),
     steps: ['grow-pool', 'remove-machine'],
   },
   {
     guard:
       'L1: with a surplus node, an unhealthy node was never covered by the circuit breaker, so its timer continues',
-    at: sickFor(engineOf(late(surged), W1, { swarm: 'pending' }), W1, MINUTES_6),
+    at: unhealthyFor(engineOf(late(surged), W1, { swarm: 'pending' }), W1, MINUTES_6),
     steps: ['remove-machine'],
   },
   {
     guard: 'L1: a stuck join is abandoned when the node never appeared in the swarm',
-    at: sickFor(engineOf(late(three), W1, { swarm: 'pending', nodeId: null }), W1, MINUTES_6),
+    at: unhealthyFor(engineOf(late(three), W1, { swarm: 'pending', nodeId: null }), W1, MINUTES_6),
     steps: ['write-record', 'remove-machine'],
   },
   {
@@ -248,7 +252,7 @@ const HEALING: readonly Row[] = [
   },
   {
     guard: 'nothing is replaced while the spec is missing',
-    at: sickFor(withMember(three, W1, { state: 'down' }), W1, MINUTES_6),
+    at: unhealthyFor(withMember(three, W1, { state: 'down' }), W1, MINUTES_6),
     declared: { kind: 'absent', absence: { firstMissedAt: 1, settled: false, settlesAt: null, suspicion: null } },
     steps: [],
   },
@@ -296,7 +300,7 @@ const HEALING: readonly Row[] = [
   },
   {
     guard: 'S1: a responding manager is not removed from Raft for looking unhealthy',
-    at: sickFor(withMember(three, M2, { state: 'down' }), M2, MINUTES_6),
+    at: unhealthyFor(withMember(three, M2, { state: 'down' }), M2, MINUTES_6),
     steps: ['grow-pool'],
     waits: /has left the Raft cluster/,
   },
@@ -320,19 +324,19 @@ const HEALING: readonly Row[] = [
   },
   {
     guard: 'a node that is briefly down after its start causes no record write',
-    at: withRecord(withMember(three, W1, { state: 'down' }), { health: [note('start', W1, 10_000)] }),
+    at: withRecord(withMember(three, W1, { state: 'down' }), { health: [marker('start', W1, 10_000)] }),
     steps: [],
   },
   {
     guard: 'failed startups no longer count after a successful one',
     at: withRecord(neverAnswered(two), {
-      health: [...['a', 'b', 'c'].map((id) => note('startup', id, 1_200_000)), note('bad', W1, 60_000)],
+      health: [...['a', 'b', 'c'].map((id) => marker('startup', id, 1_200_000)), marker('bad', W1, 60_000)],
     }),
     steps: ['write-record', 'remove-machine'],
   },
   {
     guard: 'a failed startup is recorded once',
-    at: withRecord(neverAnswered(two), { health: [note('startup', W1, 0), note('bad', W1, 60_000)] }),
+    at: withRecord(neverAnswered(two), { health: [marker('startup', W1, 0), marker('bad', W1, 60_000)] }),
     steps: ['grow-pool', 'remove-machine'],
   },
   {
@@ -344,7 +348,7 @@ const HEALING: readonly Row[] = [
     guard: 'S12: failed startups are limited to startupRetries',
     at: stillborn(
       two,
-      ['a', 'b', 'c'].map((id) => note('startup', id, 60_000)),
+      ['a', 'b', 'c'].map((id) => marker('startup', id, 60_000)),
     ),
     steps: [],
     held: 'StartupFailed',

@@ -470,7 +470,7 @@ describe('recovery bookkeeping', () => {
     const shared = { ...anInfrastructure([]).shared, state: 'absent', forwardTo: null } as const;
     const infrastructure = { ok: true, value: anInfrastructure(at.machines, { shared }) } as const;
     const { batch } = planCluster(at.declared, seen(at, { ...silent, infrastructure }), FACTS);
-    expect(batch.map((s) => s.kind)).toEqual(['ensure-carriers']);
+    expect(batch.map((s) => s.kind)).toEqual(['ensure-infrastructure']);
   });
 
   it('retains or changes the swarm ID to match the restored backup', () => {

@@ -13,21 +13,21 @@ import { aSituation, JOINING, type Situation, withMachine, withMember } from '..
 const MINUTE = 60_000;
 const [W1, W2] = ['demo-web-0001', 'demo-web-0002'];
 const base = aSituation({ managers: 1, web: 2 }, { workers: { web: 2 } });
-const note = (kind: HealthMarker['kind'], id: string, agoMs: number, pool = 'web'): HealthMarker => ({
+const marker = (kind: HealthMarker['kind'], id: string, agoMs: number, pool = 'web'): HealthMarker => ({
   ...{ kind, machine: id as MachineId, pool, at: START - agoMs },
 });
 
 describe('the health entries on the record', () => {
   const nodes = nodesIn(base);
   const next = (
-    notes: readonly HealthMarker[],
+    markers: readonly HealthMarker[],
     found: Partial<Record<'bad' | 'started' | 'givenUp' | 'eased', string>>,
     over = {},
   ) => {
     const named = (id?: string): readonly Node[] => nodes.filter((n) => n.machine.id === id);
     const { bad, started, givenUp, eased } = found;
     const situation = plannersView(base);
-    return nextHealthMarkers(notes, {
+    return nextHealthMarkers(markers, {
       ...{
         nodes,
         unhealthy: named(bad),
@@ -41,82 +41,82 @@ describe('the health entries on the record', () => {
   };
 
   it.each<[string, readonly HealthMarker[], Parameters<typeof next>[1], readonly HealthMarker[]]>([
-    ['are added when a node looks unhealthy', [], { bad: W1 }, [note('bad', W1, 0)]],
-    ['record the start time', [note('bad', W1, MINUTE)], { bad: W1 }, [note('bad', W1, MINUTE)]],
+    ['are added when a node looks unhealthy', [], { bad: W1 }, [marker('bad', W1, 0)]],
+    ['record the start time', [marker('bad', W1, MINUTE)], { bad: W1 }, [marker('bad', W1, MINUTE)]],
     [
       'are not added for a node that was just started',
-      [note('start', W1, 30_000)],
+      [marker('start', W1, 30_000)],
       { bad: W1 },
-      [note('start', W1, 30_000)],
+      [marker('start', W1, 30_000)],
     ],
     [
       'are added half a minute after the start',
-      [note('start', W1, 30_001)],
+      [marker('start', W1, 30_001)],
       { bad: W1 },
-      [note('start', W1, 30_001), note('bad', W1, 0)],
+      [marker('start', W1, 30_001), marker('bad', W1, 0)],
     ],
     [
       'are added even if another node was started',
-      [note('start', W2, 9)],
+      [marker('start', W2, 9)],
       { bad: W1 },
-      [note('start', W2, 9), note('bad', W1, 0)],
+      [marker('start', W2, 9), marker('bad', W1, 0)],
     ],
     [
       'retain the start time, however old',
-      [note('bad', W1, 60 * MINUTE)],
+      [marker('bad', W1, 60 * MINUTE)],
       { bad: W1, started: W2 },
-      [note('bad', W1, 60 * MINUTE), note('start', W2, 0)],
+      [marker('bad', W1, 60 * MINUTE), marker('start', W2, 0)],
     ],
     [
       'are removed when the node is healthy',
-      [note('bad', W1, MINUTE), note('bad', W2, MINUTE)],
+      [marker('bad', W1, MINUTE), marker('bad', W2, MINUTE)],
       { bad: W2 },
-      [note('bad', W2, MINUTE)],
+      [marker('bad', W2, MINUTE)],
     ],
     [
       'restart when the circuit breaker resets',
-      [note('bad', W1, MINUTE), note('start', W1, MINUTE)],
+      [marker('bad', W1, MINUTE), marker('start', W1, MINUTE)],
       { bad: W1, eased: W1 },
-      [note('bad', W1, 0), note('start', W1, MINUTE)],
+      [marker('bad', W1, 0), marker('start', W1, MINUTE)],
     ],
     [
       'drop starts older than ten minutes on the next change',
-      [note('start', W1, 10 * MINUTE), note('start', W1, 10 * MINUTE - 1)],
+      [marker('start', W1, 10 * MINUTE), marker('start', W1, 10 * MINUTE - 1)],
       { bad: W2 },
-      [note('start', W1, 10 * MINUTE - 1), note('bad', W2, 0)],
+      [marker('start', W1, 10 * MINUTE - 1), marker('bad', W2, 0)],
     ],
     [
       'drop machines that are gone on the next change',
-      [note('bad', 'gone', 9), note('start', 'gone', 9)],
+      [marker('bad', 'gone', 9), marker('start', 'gone', 9)],
       { bad: W1 },
-      [note('bad', W1, 0)],
+      [marker('bad', W1, 0)],
     ],
     [
       'retain failed startups',
-      [note('startup', 'gone', 60 * MINUTE)],
+      [marker('startup', 'gone', 60 * MINUTE)],
       { bad: W1 },
-      [note('startup', 'gone', 60 * MINUTE), note('bad', W1, 0)],
+      [marker('startup', 'gone', 60 * MINUTE), marker('bad', W1, 0)],
     ],
-  ])('%s', (_, notes, found, expected) => expect(next(notes, found)).toEqual(expected));
+  ])('%s', (_, markers, found, expected) => expect(next(markers, found)).toEqual(expected));
 
   it('are unchanged when the only change would be to expire old entries', () => {
-    const notes = [note('start', W1, 60 * MINUTE), note('bad', 'gone', 9)];
-    expect(next(notes, {})).toBe(notes);
+    const markers = [marker('start', W1, 60 * MINUTE), marker('bad', 'gone', 9)];
+    expect(next(markers, {})).toBe(markers);
   });
 
   it('are limited to the latest 200', () => {
-    const many = Array.from({ length: 200 }, (_, i) => note('startup', `x${i}`, MINUTE));
-    expect(next(many, { bad: W1 })).toEqual([...many.slice(1), note('bad', W1, 0)]);
+    const many = Array.from({ length: 200 }, (_, i) => marker('startup', `x${i}`, MINUTE));
+    expect(next(many, { bad: W1 })).toEqual([...many.slice(1), marker('bad', W1, 0)]);
   });
 
   it('are retained while the health of the node is unknown', () => {
-    const notes = [note('bad', W1, MINUTE)];
+    const markers = [marker('bad', W1, MINUTE)];
     const at = plannersView(base);
     const unknown = nodesIn(withMember(base, W1, { state: 'unknown' }));
-    expect(next(notes, {}, { nodes: unknown })).toBe(notes);
-    expect(next(notes, {}, { nodes: nodesIn(withMachine(base, W1, { state: 'unknown' })) })).toBe(notes);
-    expect(next(notes, {}, { situation: { ...at, swarm: null } })).toBe(notes);
-    expect(next(notes, {}, { situation: { ...at, swarm: null, record: { ...base.record, swarmId: null } } })).toEqual(
+    expect(next(markers, {}, { nodes: unknown })).toBe(markers);
+    expect(next(markers, {}, { nodes: nodesIn(withMachine(base, W1, { state: 'unknown' })) })).toBe(markers);
+    expect(next(markers, {}, { situation: { ...at, swarm: null } })).toBe(markers);
+    expect(next(markers, {}, { situation: { ...at, swarm: null, record: { ...base.record, swarmId: null } } })).toEqual(
       [],
     );
   });
@@ -132,12 +132,12 @@ describe('the earlier failed startups of a machine', () => {
     const node = all.find((c) => c.node.machine.id === W1)?.node as Node;
     return failedStartups(node, all, { ...base.record, health, intents });
   };
-  const two = [note('startup', 'a', 9 * MINUTE), note('startup', 'b', MINUTE)];
+  const two = [marker('startup', 'a', 9 * MINUTE), marker('startup', 'b', MINUTE)];
   it.each<[string, () => number, number]>([
     ['are counted', () => failed(two), 2],
-    ['exclude the machine itself', () => failed([note('startup', W1, MINUTE)]), 0],
-    ['exclude other pools', () => failed([note('startup', 'a', MINUTE, 'db')]), 0],
-    ['exclude other kinds of entries', () => failed([note('bad', 'a', MINUTE)]), 0],
+    ['exclude the machine itself', () => failed([marker('startup', W1, MINUTE)]), 0],
+    ['exclude other pools', () => failed([marker('startup', 'a', MINUTE, 'db')]), 0],
+    ['exclude other kinds of entries', () => failed([marker('bad', 'a', MINUTE)]), 0],
     ['are counted from the last successful startup', () => failed(two, [], 5 * MINUTE), 1],
     ['exclude a failure at exactly the time of that startup', () => failed(two, [], 9 * MINUTE), 1],
     ['are counted from the last retry', () => failed(two, [retry(60 * MINUTE), retry(5 * MINUTE)]), 1],
@@ -194,10 +194,10 @@ describe('the symptom of a machine', () => {
       'its engine never responded',
     ],
     ['is absent before the startup timeout', () => symptom(late(idle(base), 10 * MINUTE - 1)), null],
-    ['is absent when it was restarted since', () => symptom(idle(base), W1, [note('start', W1, MINUTE)]), null],
+    ['is absent when it was restarted since', () => symptom(idle(base), W1, [marker('start', W1, MINUTE)]), null],
     [
       'is still reported when another machine was restarted',
-      () => symptom(idle(base), W1, [note('start', W2, MINUTE)]),
+      () => symptom(idle(base), W1, [marker('start', W2, MINUTE)]),
       'the node never joined (inactive)',
     ],
     [

@@ -263,7 +263,7 @@ describe('a swarm-cronjob job', () => {
     if (declared.kind !== 'document' || !record.ok || !record.value) throw new Error('it is kept');
     const { jobs: _, ...before } = record.value;
     const { services } = desiredFrom('shop', fileOf(declared.desired.spec.spec.stacks?.[0]?.compose ?? []));
-    const stacks = [{ name: 'shop', desired: ok({ hash: '', services }), doing: null, last: null }];
+    const stacks = [{ name: 'shop', desired: ok({ hash: '', services }), inProgress: null, last: null }];
     const seen = { swarm: ok(swarm), now: 0, stacks };
     const at = (of: ClusterRecord) =>
       situationOf(declared.desired, of, { ...anInfrastructure(machines) }, seen, FACTS, true);

@@ -168,7 +168,7 @@ describe('a deletion', () => {
   };
   it.each([
     ['all machines together', left(2, 3), ['remove-machine', 'remove-machine']],
-    ['the infrastructure', left(0, 1), ['destroy-carriers']],
+    ['the infrastructure', left(0, 1), ['destroy-infrastructure']],
     ['the record', left(0, 0), ['forget-record']],
   ])('removes %s', (_, infrastructure, kinds) => {
     expect(planDeletion(aRecord(), 'ann said so', infrastructure).batch.map((step) => step.kind)).toEqual(kinds);
@@ -185,7 +185,7 @@ describe('a deletion', () => {
     const { shared, ...rest } = left(0, 1);
     const stuck = { why: 'somebody has an interface in its VPC', release: 'take it away' };
     expect(planDeletion(aRecord(), 'ann said so', { ...rest, shared: { ...shared, stuck } })).toMatchObject({
-      batch: [{ kind: 'destroy-carriers' }],
+      batch: [{ kind: 'destroy-infrastructure' }],
       holds: [{ reason: 'StackNeedsHuman', ...stuck }],
     });
   });

@@ -21,7 +21,7 @@ const document = (overrides: SpecOptions, behind?: string): Declared => ({
 const more: SpecOptions = { workers: { web: 2 } };
 const elsewhere: SpecOptions = { ...more, spec: { provider: 'local' } };
 const absence = { firstMissedAt: null, settled: false, settlesAt: null, suspicion: null };
-const complaint = { path: 'demo.yaml', line: 3, column: 5, message: 'no such field' };
+const error = { path: 'demo.yaml', line: 3, column: 5, message: 'no such field' };
 
 /** How many workers the spec in force declares, and why it is not the document. */
 function inForce(declared: Declared) {
@@ -46,7 +46,7 @@ describe('the effective spec', () => {
     ],
     [
       'is the last accepted one while the spec file has errors',
-      { kind: 'broken', complaints: [complaint] },
+      { kind: 'broken', errors: [error] },
       [1, 'SpecInvalid: the spec file has errors (1), first at demo.yaml:3:5: no such field'],
     ],
   ])('%s', (_, declared, expected) => expect(inForce(declared)).toEqual(expected));

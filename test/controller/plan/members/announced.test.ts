@@ -19,9 +19,9 @@ describe('among nodes that their provider is reclaiming', () => {
   /** Whose drains begin at once, and whose wait for others. */
   const planned = (at: Situation) => {
     const view = plannersView(at);
-    const leavers = planTerminatingNodes(terminatingNodesIn(view), view);
+    const leavingNodes = planTerminatingNodes(terminatingNodesIn(view), view);
     const idsOf = (waits: boolean): readonly string[] =>
-      leavers.filter((l) => (l.announced?.after !== null) === waits).map((l) => l.node.machine.id);
+      leavingNodes.filter((l) => (l.announced?.after !== null) === waits).map((l) => l.node.machine.id);
     return { atOnce: idsOf(false), later: idsOf(true) };
   };
 

@@ -134,7 +134,7 @@ describe('unused service images', () => {
         disks: { w1: disk(90, THREE) },
         stacks: [
           {
-            ...{ name: 'shop', doing: null, last: null },
+            ...{ name: 'shop', inProgress: null, last: null },
             desired: {
               ok: true,
               value: {

@@ -99,7 +99,7 @@ function plannedOff(
     spec: { provider: 'cloud', cloud: { program: 'paper' } },
   } as const;
   const at = change(withMember(aSituation({ managers: 1, web: 3 }, overrides), W2, member));
-  const isOff = { state: 'stopped', engine: null, isDead: true, things: [], ...machine } as const;
+  const isOff = { state: 'stopped', engine: null, isDead: true, localData: [], ...machine } as const;
   const infrastructure = anInfrastructure(
     at.machines.map((one) => (off.includes(one.id) ? { ...one, ...isOff } : one)),
   );
@@ -126,8 +126,8 @@ describe('an unreachable worker that its cloud reports as powered off', () => {
 
   it.each<[string, Partial<Member>, Partial<Machine>, (readonly string[])?]>([
     ['the only evidence is that it is unreachable', {}, { isDead: undefined as never }],
-    ['its disk has data', {}, { things: [{ kind: 'volume', name: 'db' }] }],
-    ['its disk contents are unknown', {}, { things: null }],
+    ['its disk has data', {}, { localData: [{ kind: 'volume', name: 'db' }] }],
+    ['its disk contents are unknown', {}, { localData: null }],
     ['more are off at once than the circuit breaker allows', {}, {}, [W1, W2]],
     ['it has user labels', { labels: { ...ADMITTED('web'), ssd: 'yes' } }, {}],
     ['it was drained manually', { availability: 'drain' }, {}],
@@ -169,6 +169,6 @@ describe('an unreachable worker that its cloud reports as powered off', () => {
   });
 });
 
-function aDisk(things: LeftDisk['things']): LeftDisk {
-  return { machine: W2, things } as LeftDisk;
+function aDisk(localData: LeftDisk['localData']): LeftDisk {
+  return { machine: W2, localData } as LeftDisk;
 }

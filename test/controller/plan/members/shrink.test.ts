@@ -34,10 +34,10 @@ const nodes = (at: Situation, overrides: Desired = desired) => plannersView(at, 
 /** What is done, e.g. `remove-machine`, the reason of a hold, or what is waited for. */
 function leaving(at: Situation, id: string, over: Partial<LeavingNode> = {}, overrides: Desired = desired): string {
   const view = plannersView(at, { desired: overrides });
-  const leavers = view.nodes
+  const leavingNodes = view.nodes
     .filter(({ machine }) => machine.id === id)
     .map((node): LeavingNode => ({ node, why: 'test', intent: 'remove', ...over }));
-  const { steps, holds, waits } = planShrinking(view, leavers, true);
+  const { steps, holds, waits } = planShrinking(view, leavingNodes, true);
   return [...steps.map((s) => s.kind), ...holds.map((h) => h.reason), ...waits.map((w) => w.what)].join();
 }
 const replaced = { replaced: true, intent: 'replace' } as const;
@@ -237,10 +237,10 @@ it('two replaced managers are both removed when only one slot is free, because o
   const out = (managers: number): string => {
     const at = ids.reduce((each, id) => withMember(each, id, DEMOTED), aSituation({ managers, web: 2 }, {}));
     const view = plannersView(at, { desired: aDesired({ managers: 5, workers: { web: 2 } }) });
-    const leavers = view.nodes.filter(({ machine }) => ids.includes(machine.id));
+    const leavingNodes = view.nodes.filter(({ machine }) => ids.includes(machine.id));
     const { steps, waits } = planShrinking(
       view,
-      leavers.map((node) => ({ node, why: 'test', ...replaced })),
+      leavingNodes.map((node) => ({ node, why: 'test', ...replaced })),
       true,
     );
     return [...steps.map(({ kind }) => kind), ...waits.map(({ what }) => what)].join();
@@ -300,10 +300,10 @@ it('nodes that are removed together are paused before the drain when moving twic
       { ...at, swarm: { ...at.swarm, services, tasks: [aTask('shop', `n-${W1}`)] } },
       { desired },
     );
-    const leavers = view.nodes
+    const leavingNodes = view.nodes
       .filter(({ machine }) => machine.id === W1 || machine.id === W2)
       .map((node): LeavingNode => ({ node, why: 'test', intent: 'remove' }));
-    return planShrinking(view, leavers, true).steps.map((s) => (s.kind === 'set-node' ? s.availability : s.kind));
+    return planShrinking(view, leavingNodes, true).steps.map((s) => (s.kind === 'set-node' ? s.availability : s.kind));
   };
   const paused = { availability: 'pause', labels: draining('web').labels } as const;
   const one = withMember(aSituation({ managers: 3, web: 3 }, {}), W1, paused);
@@ -343,7 +343,7 @@ describe('a node behind a load balancer that deregisters it on removal', () => {
   });
 
   it('is not removed ahead of its drain while it has local data', () => {
-    const at = withMachine(planned('registered', PAUSED), W1, { things: [{ kind: 'volume', name: 'pg' }] });
+    const at = withMachine(planned('registered', PAUSED), W1, { localData: [{ kind: 'volume', name: 'pg' }] });
     expect(leaving(at, W1)).toBe('LocalDataHeld');
   });
 

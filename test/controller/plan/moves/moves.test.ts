@@ -374,11 +374,11 @@ describe('a final copy that succeeds without reporting its snapshot', () => {
 describe('a volume that a move set aside', () => {
   const { member, machine } = aNode('web', 1);
   const thing = { kind: 'volume', name: 'pg' } as const;
-  const seen = anInfrastructure([{ ...aMachine(machine.id), ...machine, things: [thing] }]);
+  const seen = anInfrastructure([{ ...aMachine(machine.id), ...machine, localData: [thing] }]);
   const copies = [{ source: 'pg', disk: { node: member.hostname }, users: ['db'], mark: 'emptied' }] as const;
   const kindWith = (constraints: readonly string[]) => {
     const swarm = aSwarm({ members: [member], services: [aService('db', { localData: ['pg'], constraints })] });
-    return withoutEmptiedVolumes(seen, swarm, copies).machines[0]?.things?.[0]?.kind;
+    return withoutEmptiedVolumes(seen, swarm, copies).machines[0]?.localData?.[0]?.kind;
   };
 
   it('does not block node removal while its service is pinned elsewhere', () => {

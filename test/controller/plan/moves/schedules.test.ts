@@ -165,7 +165,7 @@ function aWorld(seed: number, names: readonly string[]) {
       nodes: NODES,
       stacks: [],
       swarm: { members: NODES.map(({ member }) => member), services: [...services], tasks },
-      data: { helper: isSilent ? { ok: false, problem } : ok(seen), trouble: null },
+      data: { helper: isSilent ? { ok: false, problem } : ok(seen), repositoryError: null },
     } as unknown as LiveSituation;
   }
 
@@ -177,7 +177,7 @@ function aWorld(seed: number, names: readonly string[]) {
     passes = passes.filter(({ at }) => at > now);
     for (const { plan, revision } of due) {
       if (plan === null || revision !== record.revision) continue;
-      const backups = { services: {}, ...plan.note };
+      const backups = { services: {}, ...plan.nextRecord };
       if (JSON.stringify(backups) !== JSON.stringify(record.backups))
         Object.assign(record, { backups, revision: revision + 1 });
       if (backups.work && !recordedIds.includes(backups.work.id)) recordedIds.push(backups.work.id);

@@ -4,7 +4,7 @@ import { aFault, planWith, threeServers, W1, W2, YOUNG } from '../../../support/
 import { START } from '../../../support/planner/builders.ts';
 import { ADMITTED, type Situation, withMember } from '../../../support/planner/worlds.ts';
 
-const mending = (): Situation => threeServers({ care: { network: 'Mend' } });
+const repairing = (): Situation => threeServers({ care: { network: 'Mend' } });
 const repairable = (kind: TrackedFault['kind'], changes: Partial<TrackedFault> = {}): TrackedFault =>
   aFault(kind, [W1], { repair: ['true'], since: START - 120_000, ...changes });
 
@@ -16,31 +16,31 @@ describe('a load balancer fault', () => {
   const stale = repairable('StaleBackend');
 
   it('is repaired with care.network: Mend only', () => {
-    expect(repaired(mending(), forwarding, stale)).toEqual([forwarding.key, stale.key]);
-    expect(planWith(mending(), { faults: [stale] }).unreached?.[0]?.answer).toBe('skep is repairing it');
+    expect(repaired(repairing(), forwarding, stale)).toEqual([forwarding.key, stale.key]);
+    expect(planWith(repairing(), { faults: [stale] }).unreached?.[0]?.answer).toBe('skep is repairing it');
     expect(repaired(threeServers(), forwarding, stale)).toEqual([]);
   });
 
   it('is not repaired while it is unconfirmed, no longer observed, or without a safe repair', () => {
-    expect(repaired(mending(), repairable('ForwardingDisabled', YOUNG))).toEqual([]);
-    expect(repaired(mending(), repairable('ForwardingDisabled', { isUnheard: true }))).toEqual([]);
-    expect(repaired(mending(), aFault('ForwardingDisabled', [W1]))).toEqual([]);
+    expect(repaired(repairing(), repairable('ForwardingDisabled', YOUNG))).toEqual([]);
+    expect(repaired(repairing(), repairable('ForwardingDisabled', { isUnheard: true }))).toEqual([]);
+    expect(repaired(repairing(), aFault('ForwardingDisabled', [W1]))).toEqual([]);
   });
 
   it('is left to gossip for two minutes, and while packets are dropped, if it concerns a backend', () => {
-    expect(repaired(mending(), repairable('MissingBackend', { since: START - 119_000 }))).toEqual([]);
+    expect(repaired(repairing(), repairable('MissingBackend', { since: START - 119_000 }))).toEqual([]);
     expect(
-      repaired(mending(), stale, forwarding, repairable('LeftoverEntry'), aFault('PacketsLost', [W2], YOUNG)),
+      repaired(repairing(), stale, forwarding, repairable('LeftoverEntry'), aFault('PacketsLost', [W2], YOUNG)),
     ).toEqual([forwarding.key]);
   });
 
   it('is not repaired on a node with the label skep.hold', () => {
-    const held = withMember(mending(), W1, { labels: { ...ADMITTED, 'skep.hold': 'debugging' } });
+    const held = withMember(repairing(), W1, { labels: { ...ADMITTED, 'skep.hold': 'debugging' } });
     expect(repaired(held, forwarding)).toEqual([]);
   });
 
   it('is not repaired again before the next probe', () => {
-    const situation = mending();
+    const situation = repairing();
     const { batch } = planWith(situation, { faults: [forwarding] });
     const record = batch.find((step) => step.kind === 'write-record')?.next ?? situation.record;
     expect(repaired({ ...situation, record }, forwarding)).toEqual([]);

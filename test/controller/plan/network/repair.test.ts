@@ -7,13 +7,13 @@ import { aService, aTask, START } from '../../../support/planner/builders.ts';
 import { withRecord } from '../../../support/planner/guard-rows.ts';
 import { ADMITTED, type Situation, withMachine, withMember } from '../../../support/planner/worlds.ts';
 
-const MEND = { care: { network: 'Mend' } };
+const WITH_REPAIR = { care: { network: 'Mend' } };
 /** No window is open at the time of these tests. */
-const CLOSED = { ...MEND, maintenance: { windows: [{ start: '0 2 * * 0', duration: '1h' }] } };
+const CLOSED = { ...WITH_REPAIR, maintenance: { windows: [{ start: '0 2 * * 0', duration: '1h' }] } };
 const MINUTE = 60_000;
 
 /** `api`, `a`, `b` and `c` have a task on the second worker. */
-function aShop(spec: object = MEND, changes: Readonly<Record<string, Partial<ServiceView>>> = {}): Situation {
+function aShop(spec: object = WITH_REPAIR, changes: Readonly<Record<string, Partial<ServiceView>>> = {}): Situation {
   const at = threeServers(spec);
   const names = ['api', 'a', 'b', 'c'];
   const services = names.map((name) => aService(name, { replicas: 1, ...changes[name] }));
@@ -35,7 +35,7 @@ function done(at: Situation, ...faults: readonly TrackedFault[]): readonly (read
   return [first, planWith({ ...at, record }, { faults })].map(({ batch }) =>
     batch.flatMap((step) => {
       if (step.kind === 'restart-service') return `restart ${step.name}`;
-      return step.kind === 'mend-way' ? `mend ${step.machine}` : [];
+      return step.kind === 'repair-forwarding-entries' ? `repair ${step.machine}` : [];
     }),
   );
 }
@@ -63,13 +63,13 @@ describe('a service whose DNS record is missing', () => {
     ['the spec does not specify Mend', aShop({})],
     ['too few probes have confirmed the fault', aShop(), [lostName('api', { looks: 2 })]],
     ['its servers did not respond to the last probe', aShop(), [lostName('api', { isUnheard: true })]],
-    ['it has local data', aShop(MEND, { api: { localData: ['data'] } })],
-    ['it has skep.drain=wait', aShop(MEND, { api: { labels: { 'skep.drain': 'wait' } } })],
-    ['it is being updated', aShop(MEND, { api: { updating: true } })],
-    ['it is a job', aShop(MEND, { api: { mode: 'replicated-job' } })],
+    ['it has local data', aShop(WITH_REPAIR, { api: { localData: ['data'] } })],
+    ['it has skep.drain=wait', aShop(WITH_REPAIR, { api: { labels: { 'skep.drain': 'wait' } } })],
+    ['it is being updated', aShop(WITH_REPAIR, { api: { updating: true } })],
+    ['it is a job', aShop(WITH_REPAIR, { api: { mode: 'replicated-job' } })],
     ['it restarted within the hour', restarted(aShop(), 59, 'api')],
     ['three others restarted within the hour', restarted(aShop(), 59, 'a', 'b', 'c')],
-    ['the previous service is still restarting', restarted(aShop(MEND, { a: { updating: true } }), 5, 'a')],
+    ['the previous service is still restarting', restarted(aShop(WITH_REPAIR, { a: { updating: true } }), 5, 'a')],
     ['Docker does not report the restart of the previous service yet', restarted(aShop(), 0.01, 'a')],
     ['four services have missing DNS records', aShop(), [api, ...others()]],
     ['three more services have started losing DNS records', aShop(), [api, ...others(YOUNG)]],
@@ -94,10 +94,10 @@ describe('a service whose DNS record is missing', () => {
 
   it('is pinned to its data before an operator restarts it', () => {
     const data = { localData: ['data'] };
-    expect(answerTo(aShop(MEND, { api: data }), api)).toMatch(
+    expect(answerTo(aShop(WITH_REPAIR, { api: data }), api)).toMatch(
       /--constraint-add node.hostname==demo-web-0002 api; then restart the service's tasks.* --force api$/,
     );
-    const bound = aShop(MEND, { api: { ...data, constraints: [`node.hostname==${W2}`] } });
+    const bound = aShop(WITH_REPAIR, { api: { ...data, constraints: [`node.hostname==${W2}`] } });
     expect(answerTo(bound, api)).toMatch(/^restart the service's tasks/);
   });
 });
@@ -108,7 +108,7 @@ describe('a missing FDB entry', () => {
   const held = withMember(aShop(), W1, { labels: { ...ADMITTED('web'), 'skep.hold': 'mine' } });
 
   it('is repaired immediately, even outside maintenance windows, and not again before the next probe', () => {
-    expect(done(aShop(CLOSED), way)).toEqual([[`mend ${W1}`], []]);
+    expect(done(aShop(CLOSED), way)).toEqual([[`repair ${W1}`], []]);
   });
 
   it.each<[string, Situation, TrackedFault?]>([

@@ -21,7 +21,7 @@ import {
 } from '../../../support/planner/worlds.ts';
 
 const [WORKER, MANAGER] = ['demo-web-0001', 'demo-managers-0003'];
-const DATA = { things: [{ kind: 'volume', name: 'shop_db' }] } as const;
+const DATA = { localData: [{ kind: 'volume', name: 'shop_db' }] } as const;
 const DISK: KeptDisk = { volume: 'vol-1', machine: 'i-1' as MachineId, zone: 'a', sizeGiB: 20 };
 const DISCARD = { labels: { ...ADMITTED('web'), 'skep.data': 'discard' } };
 
@@ -167,7 +167,7 @@ describe('the protection', () => {
     ['is not lifted while the node is silent', { ...running('on'), engine: null }, []],
     ['is not changed right after a failure', { ...DATA, ...running('off', { error: 'denied' }) }, []],
   ] as const)('%s', (_, machine, expected) => {
-    const at = withMachine(aCluster(), WORKER, { things: [], ...machine });
+    const at = withMachine(aCluster(), WORKER, { localData: [], ...machine });
     expect(stepsOf(at)).toEqual(expected);
   });
 
@@ -176,7 +176,7 @@ describe('the protection', () => {
 
   it.each([
     ['is a notice with a custom template', DATA, true],
-    ['is no notice with a custom template, without data', { things: [] }, false],
+    ['is no notice with a custom template, without data', { localData: [] }, false],
     [
       'is no notice with a custom template that keeps the disk',
       { ...DATA, instance: { state: 'running', isDiskKept: true } },
@@ -256,7 +256,7 @@ describe('a kept disk', () => {
 
 describe('a manager that has left Raft', () => {
   const demoted = (instance: InstanceView, more: Partial<Machine>) =>
-    withMember(down(aCluster(), MANAGER, instance, { things: [], ...more }), MANAGER, {
+    withMember(down(aCluster(), MANAGER, instance, { localData: [], ...more }), MANAGER, {
       role: 'worker',
       manager: null,
     });

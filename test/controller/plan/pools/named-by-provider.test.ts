@@ -65,7 +65,7 @@ describe('a cluster whose provider names the machines', () => {
   });
 
   it('creates no machine while the infrastructure does not match the spec', () => {
-    expect(kinds(at(unborn, [], { state: 'partial', differences: ['x'] }))).toEqual(['ensure-carriers']);
+    expect(kinds(at(unborn, [], { state: 'partial', differences: ['x'] }))).toEqual(['ensure-infrastructure']);
     const busy = at(unborn, [], { state: 'partial', underWay: 'stack web is being updated' });
     expect(kinds(busy)).toEqual([]);
     expect(plan(busy).waits).toContainEqual(expect.objectContaining({ what: 'stack web is being updated' }));

@@ -58,7 +58,7 @@ describe('the shared infrastructure', () => {
       }));
       const at = { ...base, record: { ...base.record, intents } };
       const { steps, holds } = planned(at, { state: 'partial', differences, held });
-      const asked = steps.map((step) => (step.kind === 'ensure-carriers' ? (step.confirmed ?? []) : step.kind));
+      const asked = steps.map((step) => (step.kind === 'ensure-infrastructure' ? (step.confirmed ?? []) : step.kind));
       return [asked, holds.map(({ change }) => change)];
     };
 
@@ -92,7 +92,7 @@ describe('the shared infrastructure', () => {
     ],
     ['no machine without an address', () => withMachine(base, W1, { address: null as never }), ['10.88.0.1']],
   ])('forwards published ports to %s', (_, at, forwardTo) => {
-    expect(publish(at(), ['elsewhere'])).toMatchObject([{ kind: 'ensure-carriers', forwardTo }]);
+    expect(publish(at(), ['elsewhere'])).toMatchObject([{ kind: 'ensure-infrastructure', forwardTo }]);
     expect(publish(at(), null)).toMatchObject([{ forwardTo }]);
     expect(publish(at(), [...forwardTo].reverse())).toEqual([]);
   });
@@ -134,7 +134,7 @@ describe('missing machines', () => {
     const desired = aDesired({ managers: 3, workers: { web: 1 } });
     expect(names(without(three, W1), { desired })).toHaveLength(1);
     expect(names(without(three, W1, 'demo-managers-0002', 'demo-managers-0003'), { desired })).toEqual([]);
-    expect(planned(without(base, W1), { state: 'absent' }).steps.map((s) => s.kind)).toEqual(['ensure-carriers']);
+    expect(planned(without(base, W1), { state: 'absent' }).steps.map((s) => s.kind)).toEqual(['ensure-infrastructure']);
   });
 
   it('are counted together with leaving machines', () => {
@@ -157,6 +157,6 @@ it('a provider that creates machines itself creates and removes none until the i
     isInfrastructureSettled(provider, anInfrastructure([])),
   ]).toEqual([...[false, true, true]]);
   const kinds = (desired: Desired) => planned(without(base, W1), partial, { desired }).steps.map((s) => s.kind);
-  expect(kinds(provider)).toEqual(['ensure-carriers']);
-  expect(kinds(aDesired(SPEC))).toEqual(['ensure-carriers', 'grow-pool']);
+  expect(kinds(provider)).toEqual(['ensure-infrastructure']);
+  expect(kinds(aDesired(SPEC))).toEqual(['ensure-infrastructure', 'grow-pool']);
 });

@@ -86,7 +86,7 @@ it('a node that the recovered swarm does not list is retained while its disk con
     ...three,
     swarm: { ...three.swarm, members: three.swarm.members.filter((m) => m.hostname !== W1) },
   };
-  const lost = withMachine(unlisted, W1, { engine: null, things: null, createdAt });
+  const lost = withMachine(unlisted, W1, { engine: null, localData: null, createdAt });
   const after = (recoveredAt: number) => planned(withRecord(lost, { health, recoveredAt }), []);
   expect(after(createdAt).batch).toContainEqual(expect.objectContaining({ kind: 'remove-machine', machine: W1 }));
   expect(after(START).batch).toEqual([]);
@@ -129,7 +129,7 @@ describe('the machine for a backup', () => {
     const shared = { ...anInfrastructure([]).shared, state: 'partial', forwardTo: ['10.88.0.5'] } as const;
     const infrastructure = { ok: true, value: anInfrastructure(workers.machines, { shared }) } as const;
     const { batch } = planned(workers, [intent('recover', { recovery: RESTORE })], { ...silent, infrastructure });
-    expect(batch).toMatchObject([{ kind: 'ensure-carriers', forwardTo: ['10.88.0.5'] }]);
+    expect(batch).toMatchObject([{ kind: 'ensure-infrastructure', forwardTo: ['10.88.0.5'] }]);
   });
 
   it('is started once, and is stopped only after its engine responds', () => {

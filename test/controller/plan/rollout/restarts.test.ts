@@ -375,7 +375,7 @@ describe('services on a rebooting server', () => {
     asking: ['w1'],
     services: [aService('db', { constraints: ['node.hostname==w1'], localData: ['rows'], ...over })],
     tasks: [aTask('db', 'node-w1')],
-    machine: only<Machine>('w1', { signs: [needed], things: [{ kind: 'volume', name: 'rows' }] }),
+    machine: only<Machine>('w1', { signs: [needed], localData: [{ kind: 'volume', name: 'rows' }] }),
   });
 
   it('are down during the reboot when pinned to it, unless their drain label is wait', () => {

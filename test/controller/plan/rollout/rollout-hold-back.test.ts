@@ -13,11 +13,11 @@ describe('the remaining outdated workers', () => {
   const rolling = outdatedIn(aSituation({ managers: 1, web: 4 }, { managers: 1, workers: { web: 3 } }), W1, W2, W3);
   const steps = (
     at: Situation,
-    { leaver = W1 as string | null, intent = 'replace' as 'replace' | 'remove', isRolling = true } = {},
+    { leavingNode = W1 as string | null, intent = 'replace' as 'replace' | 'remove', isRolling = true } = {},
   ) => {
     const all = nodesIn(at);
-    const leavers = all.filter((n) => n.machine.id === leaver).map((node) => ({ node, why: 'test', intent }));
-    const steps = planHoldBack(plannersView(at), all, poolsIn(at, all), leavers, isRolling);
+    const leavingNodes = all.filter((n) => n.machine.id === leavingNode).map((node) => ({ node, why: 'test', intent }));
+    const steps = planHoldBack(plannersView(at), all, poolsIn(at, all), leavingNodes, isRolling);
     return steps.flatMap((s) => (s.kind === 'set-node' ? [`${s.hostname} ${s.availability}`] : []));
   };
   const heldBack = (at: Situation, id: string, more = {}) =>
@@ -34,7 +34,7 @@ describe('the remaining outdated workers', () => {
 
   it.each<[string, () => readonly string[], readonly string[]]>([
     ['are paused while a node is drained', () => steps(rolling), PAUSED],
-    ['are not paused when no node is drained', () => steps(rolling, { leaver: null }), []],
+    ['are not paused when no node is drained', () => steps(rolling, { leavingNode: null }), []],
     ['are not paused when only a surplus node is removed', () => steps(rolling, { intent: 'remove' }), []],
     ['are not paused when the rollout is held', () => steps(rolling, { isRolling: false }), []],
     [
@@ -58,7 +58,7 @@ describe('the remaining outdated workers', () => {
       [`${W3} pause`],
     ],
     ['stay paused', () => steps(heldBack(heldBack(rolling, W2), W3)), []],
-    ['stay paused until the next replacement starts', () => steps(heldBack(rolling, W2), { leaver: null }), []],
+    ['stay paused until the next replacement starts', () => steps(heldBack(rolling, W2), { leavingNode: null }), []],
     [
       'are reactivated when the rollout is held',
       () => steps(heldBack(rolling, W2), { isRolling: false }),
@@ -66,7 +66,7 @@ describe('the remaining outdated workers', () => {
     ],
     [
       'are reactivated when they are up to date',
-      () => steps(heldBack(rolling, W4), { leaver: null }),
+      () => steps(heldBack(rolling, W4), { leavingNode: null }),
       [`${W4} active`],
     ],
     ['are not reactivated when they are leaving', () => steps(heldBack(rolling, W1), { isRolling: false }), []],
@@ -120,11 +120,11 @@ describe('the remaining outdated workers', () => {
   it('are labeled as held back in this term, and later lose the label', () => {
     const marks = (at: Situation, isRolling: boolean) => {
       const all = nodesIn(at);
-      const leavers = [
+      const leavingNodes = [
         { node: all.find((n) => n.machine.id === W1) as never, why: 'test', intent: 'replace' as const },
       ];
       const view = plannersView(at, { facts: { ...FACTS, term: 7 } });
-      const found = planHoldBack(view, all, poolsIn(at, all), leavers, isRolling);
+      const found = planHoldBack(view, all, poolsIn(at, all), leavingNodes, isRolling);
       return found.flatMap((s) => (s.kind === 'set-node' ? [s.labels['skep.intent']] : []));
     };
     expect(marks(rolling, true)).toEqual(['hold-back:7', 'hold-back:7']);

@@ -33,14 +33,14 @@ const idle = (at: Situation, swarm: 'inactive' | 'pending' = 'inactive') =>
   });
 
 const turn = (at: Situation, may = { mayPrepare: true, isAborted: false }) => {
-  const { leavers, retiring, surge } = planManagerRollout(poolIn(at, 'managers'), at.swarm, at.record, may);
+  const { leavingNodes, retiring, surge } = planManagerRollout(poolIn(at, 'managers'), at.swarm, at.record, may);
   return {
-    leavers: leavers.map((l): string => l.node.machine.id),
+    leavingNodes: leavingNodes.map((l): string => l.node.machine.id),
     retiring: retiring.map((n): string => n.machine.id),
     surge: surge as number,
   };
 };
-const NOBODY = { leavers: [], retiring: [], surge: 0 };
+const NOBODY = { leavingNodes: [], retiring: [], surge: 0 };
 
 describe('managers', () => {
   it.each<[string, () => Situation, Partial<ReturnType<typeof turn>>]>([
@@ -65,42 +65,50 @@ describe('managers', () => {
       () => outdatedIn(withMember(three, M2, { role: 'worker' }), M2),
       { retiring: [M2], surge: 0 },
     ],
-    ['are removed once they are demoted', () => withMember(four, M4, DEMOTED), { leavers: [M4], retiring: [] }],
-    ['are removed when they are new and replace no manager', () => fresh(four), { leavers: [M4], retiring: [] }],
+    ['are removed once they are demoted', () => withMember(four, M4, DEMOTED), { leavingNodes: [M4], retiring: [] }],
+    ['are removed when they are new and replace no manager', () => fresh(four), { leavingNodes: [M4], retiring: [] }],
     [
       'stay when they are new and replace an outdated manager',
       () => fresh(outdatedIn(four, M1)),
-      { leavers: [], retiring: [M1], surge: 0 },
+      { leavingNodes: [], retiring: [M1], surge: 0 },
     ],
-    ['are removed when they are new and already outdated', () => outdatedIn(fresh(four), M1, M4), { leavers: [M4] }],
-    ['are removed when they have not joined yet and replace no manager', () => idle(four), { leavers: [M4] }],
-    ['stay while they join', () => idle(four, 'pending'), { leavers: [] }],
-    ['stay while their engines are unreachable', () => withMachine(idle(four), M4, { engine: null }), { leavers: [] }],
-    ['stay while they are promoted', () => fresh(four, { role: 'manager' }), { leavers: [] }],
+    [
+      'are removed when they are new and already outdated',
+      () => outdatedIn(fresh(four), M1, M4),
+      { leavingNodes: [M4] },
+    ],
+    ['are removed when they have not joined yet and replace no manager', () => idle(four), { leavingNodes: [M4] }],
+    ['stay while they join', () => idle(four, 'pending'), { leavingNodes: [] }],
+    [
+      'stay while their engines are unreachable',
+      () => withMachine(idle(four), M4, { engine: null }),
+      { leavingNodes: [] },
+    ],
+    ['stay while they are promoted', () => fresh(four, { role: 'manager' }), { leavingNodes: [] }],
     [
       'stay as the founder before a swarm exists',
       () => withRecord(idle(four), { swarmId: null, founder: M4 as MachineId }),
-      { leavers: [] },
+      { leavingNodes: [] },
     ],
     [
       'are removed as the founder once a swarm exists',
       () => withRecord(idle(four), { founder: M4 as MachineId }),
-      { leavers: [M4] },
+      { leavingNodes: [M4] },
     ],
     [
       'are removed before a swarm exists when they are not the founder',
       () => withRecord(idle(four), { swarmId: null, founder: M1 as MachineId }),
-      { leavers: [M4] },
+      { leavingNodes: [M4] },
     ],
   ])('%s', (_, at, expected) => expect(turn(at())).toMatchObject(expected));
 
   it.each<[string, () => Situation, Partial<ReturnType<typeof turn>>]>([
-    ['that are new and outdated are removed, each once', () => outdatedIn(fresh(four), M4), { leavers: [M4] }],
-    ['that are admitted and being promoted stay', () => withMember(four, M4, { manager: null }), { leavers: [] }],
+    ['that are new and outdated are removed, each once', () => outdatedIn(fresh(four), M4), { leavingNodes: [M4] }],
+    ['that are admitted and being promoted stay', () => withMember(four, M4, { manager: null }), { leavingNodes: [] }],
     [
       'that joined and were demoted are not removed while still in Raft',
       () => fresh(four, { manager: { leader: false, reachability: 'reachable' } }),
-      { leavers: [] },
+      { leavingNodes: [] },
     ],
     [
       'that are being promoted retire before the leader',
@@ -115,12 +123,12 @@ describe('managers', () => {
         const last = engineOf(withMember(five, M5, CANDIDATE), M5, { isManager: false });
         return outdatedIn(fresh(last, { role: 'manager' }), M1);
       },
-      { leavers: ['demo-managers-0005'] },
+      { leavingNodes: ['demo-managers-0005'] },
     ],
   ])('%s', (_, at, expected) => expect(turn(at())).toMatchObject(expected));
 
   it('are removed after an abort when they were created to replace an outdated manager', () => {
-    expect(turn(fresh(outdatedIn(four, M1)), { mayPrepare: false, isAborted: true }).leavers).toEqual([M4]);
+    expect(turn(fresh(outdatedIn(four, M1)), { mayPrepare: false, isAborted: true }).leavingNodes).toEqual([M4]);
   });
 
   it.each<[string, () => Situation, boolean]>([

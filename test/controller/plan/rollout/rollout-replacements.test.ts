@@ -165,7 +165,7 @@ const MORE: readonly Row[] = [
   },
 ];
 
-describe('node turnover', () => {
+describe('node replacement', () => {
   it.each([...ROWS, ...MORE])('$guard', checkRow);
 
   it('has no wait when no pool is being removed', () => {

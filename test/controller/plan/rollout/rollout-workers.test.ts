@@ -34,35 +34,40 @@ const STILL: WorkerRolloutLimits = {
 };
 const turn = (at: Situation, may: Partial<WorkerRolloutLimits>) => {
   const checked = nodesIn(at).map((node) => ({ node, isUnhealthy: node.member?.state === 'down' }));
-  const { leavers, surge, kept, holds } = planWorkers(poolIn(at, 'web'), { ...STILL, ...may }, checked);
-  return { leavers: leavers.map((l): string => l.node.machine.id), surge, kept, holds: holds.map((h) => h.why) };
+  const { leavingNodes, surge, kept, holds } = planWorkers(poolIn(at, 'web'), { ...STILL, ...may }, checked);
+  return {
+    leavingNodes: leavingNodes.map((l): string => l.node.machine.id),
+    surge,
+    kept,
+    holds: holds.map((h) => h.why),
+  };
 };
 const lacking = (maxUnavailable: number) =>
   allOld(aSituation({ managers: 1, web: 3 }, declared({ maxSurge: 0, maxUnavailable })));
 
 describe('outdated workers', () => {
   it.each<[string, () => Situation, Partial<WorkerRolloutLimits>, Partial<ReturnType<typeof turn>>]>([
-    ['stay until their replacement may start', () => lacking(1), {}, { leavers: [], surge: 0 }],
-    ['are removed up to maxUnavailable', () => lacking(2), { maxStarts: 9 }, { leavers: [W1, W2], surge: 0 }],
+    ['stay until their replacement may start', () => lacking(1), {}, { leavingNodes: [], surge: 0 }],
+    ['are removed up to maxUnavailable', () => lacking(2), { maxStarts: 9 }, { leavingNodes: [W1, W2], surge: 0 }],
     [
       'are removed up to the number of replacements that may start',
       () => lacking(2),
       { maxStarts: 1 },
-      { leavers: [W1] },
+      { leavingNodes: [W1] },
     ],
     [
       'are removed one fewer at a time when a node is already unavailable',
       () => withMember(lacking(2), W3, DOWN),
       { maxStarts: 9 },
-      { leavers: [W1] },
+      { leavingNodes: [W1] },
     ],
     [
       'stay while a surge machine is created when none may be unavailable',
       () => allOld(three),
       { maxStarts: 1 },
-      { leavers: [], surge: 1 },
+      { leavingNodes: [], surge: 1 },
     ],
-    ['stay while a spare is created', () => allOld(three), { maxPrepared: 1 }, { leavers: [], surge: 1 }],
+    ['stay while a spare is created', () => allOld(three), { maxPrepared: 1 }, { leavingNodes: [], surge: 1 }],
     [
       'get surge machines up to maxSurge',
       () => allOld(aSituation({ managers: 1, web: 3 }, declared({ maxSurge: 2 }))),
@@ -79,7 +84,7 @@ describe('outdated workers', () => {
       'get no surge machine when they are removed immediately',
       () => outdatedIn(aSituation({ managers: 1, web: 3 }, declared({ maxSurge: 1, maxUnavailable: 1 })), W1),
       { maxStarts: 9, maxPrepared: 9 },
-      { leavers: [W1], surge: 0 },
+      { leavingNodes: [W1], surge: 0 },
     ],
     [
       'get no further surge machine when one already exists',
@@ -87,12 +92,17 @@ describe('outdated workers', () => {
       { maxStarts: 9 },
       { surge: 0 },
     ],
-    ['continue a removal in progress', () => withMember(allOld(three), W2, draining('web')), {}, { leavers: [W2] }],
+    [
+      'continue a removal in progress',
+      () => withMember(allOld(three), W2, draining('web')),
+      {},
+      { leavingNodes: [W2] },
+    ],
     [
       'get a surge machine only for replacements that do not start now',
       () => allOld(aSituation({ managers: 1, web: 3 }, declared({ maxSurge: 1, maxUnavailable: 1 }))),
       { maxStarts: 1 },
-      { leavers: [W1], surge: 0 },
+      { leavingNodes: [W1], surge: 0 },
     ],
   ])('%s', (_, at, may, expected) => expect(turn(at(), may)).toMatchObject(expected));
 
@@ -119,62 +129,62 @@ describe('outdated workers', () => {
     ],
     ['but none that is up to date', () => withMember(outdatedIn(three, W1), W2, DOWN), []],
   ])('are cleaned up when out of service: those %s', (_, at, expected) => {
-    expect(turn(at(), clear).leavers).toEqual(expected);
-    expect(turn(at(), {}).leavers).toEqual([]);
+    expect(turn(at(), clear).leavingNodes).toEqual(expected);
+    expect(turn(at(), {}).leavingNodes).toEqual([]);
   });
 });
 
 describe('surplus workers', () => {
   const four = aSituation({ managers: 1, web: 4 }, declared());
   it.each<[string, () => Situation, Partial<WorkerRolloutLimits>, Partial<ReturnType<typeof turn>>]>([
-    ['are removed when scaling down is allowed', () => four, { mayShrink: true }, { leavers: [W1], kept: 0 }],
-    ['are retained until scaling down is allowed', () => four, {}, { leavers: [], kept: 1 }],
+    ['are removed when scaling down is allowed', () => four, { mayShrink: true }, { leavingNodes: [W1], kept: 0 }],
+    ['are retained until scaling down is allowed', () => four, {}, { leavingNodes: [], kept: 1 }],
     [
       'are removed at any time when they are out of service',
       () => withMember(four, W2, DOWN),
       {},
-      { leavers: [W2], kept: 0 },
+      { leavingNodes: [W2], kept: 0 },
     ],
     [
       'stay while it is unknown whether they are in service',
       () => [W1, W2, W3, W4].reduce((at, id) => withMember(at, id, { state: 'unknown' }), four),
       { mayShrink: true },
-      { leavers: [], kept: 0 },
+      { leavingNodes: [], kept: 0 },
     ],
     [
       'stay while no other nodes can take over',
       () => withMember(outdatedIn(four, W1), W2, { availability: 'drain' }),
       { mayShrink: true },
-      { leavers: [] },
+      { leavingNodes: [] },
     ],
     [
       'are removed despite an unreachable engine when the others are available',
       () => withMachine(outdatedIn(four, W2), W2, { engine: null }),
       { mayShrink: true },
-      { leavers: [W2] },
+      { leavingNodes: [W2] },
     ],
     [
       'stay with an unreachable engine until scaling down is allowed',
       () => withMachine(outdatedIn(four, W2), W2, { engine: null }),
       {},
-      { leavers: [], kept: 1 },
+      { leavingNodes: [], kept: 1 },
     ],
   ])('%s', (_, at, may, expected) => expect(turn(at(), may)).toMatchObject(expected));
 
   it('are removed as long as others can take over, and a down worker does not count against that limit', () => {
     const five = withMember(aSituation({ managers: 1, web: 5 }, declared()), W2, DOWN);
-    expect(turn(five, { mayShrink: true }).leavers).toEqual([W2, W1]);
+    expect(turn(five, { mayShrink: true }).leavingNodes).toEqual([W2, W1]);
   });
 
   it('are removed at any time when stopped, even if the swarm still reports them as ready', () => {
     const stopped = withMachine(outdatedIn(four, W2), W2, { state: 'stopped', engine: null });
-    expect(turn(stopped, {})).toMatchObject({ leavers: [W2], kept: 0 });
+    expect(turn(stopped, {})).toMatchObject({ leavingNodes: [W2], kept: 0 });
   });
 
   it('are removed when they were created for a replacement that is no longer planned', () => {
     const spare = withMember(outdatedIn(four, W1), W4, JOINING);
-    expect(turn(spare, { keepSpares: false }).leavers).toEqual([W4]);
-    expect(turn(spare, {}).leavers).toEqual([]);
+    expect(turn(spare, { keepSpares: false }).leavingNodes).toEqual([W4]);
+    expect(turn(spare, {}).leavingNodes).toEqual([]);
   });
 });
 

@@ -207,7 +207,7 @@ describe('an in-place engine upgrade', () => {
   });
 
   it('is not blocked by local data, which stays on the disk', () => {
-    const machine = (m: Machine): Partial<Machine> => ({ things: [{ kind: 'volume', name: `data-${m.id}` }] });
+    const machine = (m: Machine): Partial<Machine> => ({ localData: [{ kind: 'volume', name: `data-${m.id}` }] });
     expect(forecastOf({ stale: ['w1'], machine }).steps).toContainEqual(['upgrade w1 in place']);
   });
 

@@ -15,7 +15,7 @@ import { aDesired, anInfrastructure, aService, aTask, START } from '../../../sup
 import { aSituation, FACTS } from '../../../support/planner/worlds.ts';
 
 const DESIRED = { hash: 'h2', services: [{ name: 'shop_web', hash: 'w2', ports: ['80/tcp'], isLive: false }] };
-const NOTE: StackRecord = {
+const STACK_RECORD: StackRecord = {
   hash: 'h2',
   at: START - 60_000,
   commit: null,
@@ -37,7 +37,7 @@ interface Case {
   readonly look?: Partial<ObservedStack>;
   readonly services?: readonly ServiceView[];
   readonly tasks?: readonly TaskView[];
-  readonly note?: StackRecord | null;
+  readonly stackRecord?: StackRecord | null;
   readonly record?: Partial<ClusterRecord>;
   readonly stack?: object;
   readonly spec?: object;
@@ -46,15 +46,15 @@ interface Case {
 }
 
 /** A healthy stack, deployed a minute ago. Each test changes what it is about. */
-function plan({ look, services = [aStackService('shop_web')], note = NOTE, ...rest }: Case = {}) {
+function plan({ look, services = [aStackService('shop_web')], stackRecord = STACK_RECORD, ...rest }: Case = {}) {
   const declared = [{ name: 'shop', compose: ['shop.yaml'], ...rest.stack }];
   const wanted = aDesired({ spec: { provider: 'local', stacks: declared, ...rest.spec } });
   const desired = { ...wanted, source: { ...wanted.source, commit: rest.commit ?? null } };
-  const record = { ...(note && { deployments: { shop: note } }), ...rest.record };
+  const record = { ...(stackRecord && { deployments: { shop: stackRecord } }), ...rest.record };
   const world = aSituation({ managers: 1 }, {}, { spec: desired.spec, specHash: desired.specHash, ...record });
   const tasks = rest.tasks ?? services.map(({ name }) => aTask(name, 'n-demo-managers-0001'));
   const swarm = { ok: true, value: { ...world.swarm, services, tasks } } as const;
-  const stacks = [{ name: 'shop', desired: ok(DESIRED), doing: null, last: null, ...look }];
+  const stacks = [{ name: 'shop', desired: ok(DESIRED), inProgress: null, last: null, ...look }];
   const seen = { swarm, now: START, stacks, ...rest.sites };
   const at = situationOf(desired, world.record, anInfrastructure(world.machines), seen, FACTS, true);
   const { states, steps, records, corrected, drift } = planStacks(at, true, rest.beside);
@@ -62,7 +62,7 @@ function plan({ look, services = [aStackService('shop_web')], note = NOTE, ...re
     state: states[0]?.state,
     because: states[0]?.because ?? '',
     steps,
-    note: records.shop,
+    stackRecord: records.shop,
     corrected,
     drift,
     states,
@@ -73,14 +73,14 @@ const retry = { id: 'r', kind: 'retry', by: 'me', at: START, reason: null, until
 
 describe('a compose stack', () => {
   it('is healthy and needs no steps when it matches its files', () => {
-    expect(plan()).toMatchObject({ state: 'Healthy', steps: [], note: NOTE });
+    expect(plan()).toMatchObject({ state: 'Healthy', steps: [], stackRecord: STACK_RECORD });
   });
 
   it('is deployed when a file changes, and the record has no hash until the deployment completes', () => {
     const changed = plan({
       look: { desired: ok({ ...DESIRED, hash: 'h3', services: [{ ...DESIRED.services[0], hash: 'w3' }] }) as never },
     });
-    expect(changed).toMatchObject({ state: 'Deploying', note: { hash: '' }, corrected: [] });
+    expect(changed).toMatchObject({ state: 'Deploying', stackRecord: { hash: '' }, corrected: [] });
     expect(kinds(changed)).toEqual(['deploy']);
   });
 
@@ -95,29 +95,34 @@ describe('a compose stack', () => {
   });
 
   it('is recorded and not redeployed after a crash, because its services are labeled with their source', () => {
-    expect(plan({ note: { ...NOTE, hash: '', services: {} } })).toMatchObject({
+    expect(plan({ stackRecord: { ...STACK_RECORD, hash: '', services: {} } })).toMatchObject({
       steps: [],
-      note: { hash: 'h2', services: { shop_web: 's2' }, isClean: false },
+      stackRecord: { hash: 'h2', services: { shop_web: 's2' }, isClean: false },
     });
   });
 
   it('reports warnings about its files, and the warnings that docker printed during deployment', () => {
     const last = { kind: 'deploy', hash: 'h2', problem: null, notices: ['no digest'] } as const;
-    const { note, states } = plan({ look: { last, notices: ['ignored'] }, note: { ...NOTE, hash: '' } });
-    expect(note).toMatchObject({ hash: 'h2', notices: ['no digest'] });
+    const { stackRecord, states } = plan({
+      look: { last, notices: ['ignored'] },
+      stackRecord: { ...STACK_RECORD, hash: '' },
+    });
+    expect(stackRecord).toMatchObject({ hash: 'h2', notices: ['no digest'] });
     expect(states).toMatchObject([{ notices: ['ignored', 'no digest'] }]);
-    expect(plan({ note: { ...NOTE, notices: ['no digest'] } }).states).toMatchObject([{ notices: ['no digest'] }]);
+    expect(plan({ stackRecord: { ...STACK_RECORD, notices: ['no digest'] } }).states).toMatchObject([
+      { notices: ['no digest'] },
+    ]);
   });
 
   it('reports which tag points to a new image, and gives pipelines the hash of the files only', () => {
     const followed = { filesHash: 'files', images: { 'r.test/web:main': `sha256:${'b'.repeat(64)}` } };
     const services = [{ ...DESIRED.services[0], hash: 'w3', image: 'r.test/web:main' }];
     const desired = ok({ hash: 'h3', services, followed }) as never;
-    const note = { ...NOTE, images: { 'r.test/web:main': `sha256:${'a'.repeat(64)}` } };
-    const moved = plan({ look: { desired }, note });
+    const stackRecord = { ...STACK_RECORD, images: { 'r.test/web:main': `sha256:${'a'.repeat(64)}` } };
+    const moved = plan({ look: { desired }, stackRecord });
     expect(moved).toMatchObject({ state: 'Deploying', because: 'shop_web: main is now sha256:bbbbbbbbbbbb' });
     expect(moved.states).toMatchObject([{ hash: 'files' }]);
-    expect(moved.note).toMatchObject({ hash: '', images: note.images });
+    expect(moved.stackRecord).toMatchObject({ hash: '', images: stackRecord.images });
   });
 
   it('is recorded and not redeployed when Docker rolled it back right after the deployment', () => {
@@ -125,9 +130,9 @@ describe('a compose stack', () => {
       aStackService('shop_web', { labels: { 'com.docker.stack.namespace': 'shop' } }, { stopped: 'rolled back' }),
     ];
     const last = { kind: 'deploy', hash: 'h2', problem: null } as const;
-    expect(plan({ services, look: { last }, note: { ...NOTE, hash: '' } })).toMatchObject({
+    expect(plan({ services, look: { last }, stackRecord: { ...STACK_RECORD, hash: '' } })).toMatchObject({
       steps: [],
-      note: { hash: 'h2' },
+      stackRecord: { hash: 'h2' },
     });
   });
 
@@ -181,7 +186,12 @@ describe('a compose stack', () => {
       });
       // Docker has updated the others meanwhile.
       const last = { kind: 'deploy', hash: 'h3', services: ['shop_api'], problem: null } as const;
-      const { steps } = plan({ look: { ...look, last }, note: { ...NOTE, hash: '' }, services, tasks: [] });
+      const { steps } = plan({
+        look: { ...look, last },
+        stackRecord: { ...STACK_RECORD, hash: '' },
+        services,
+        tasks: [],
+      });
       expect(steps).toMatchObject([{ kind: 'deploy', services: ['shop_web'] }]);
       const [{ kept }] = steps as unknown as [{ readonly kept: object }];
       expect(kept).toEqual({ shop_web: { constraints: [], labels: {} } });
@@ -191,16 +201,26 @@ describe('a compose stack', () => {
   it('is retried with backoff when docker rejects it, and immediately when its files change', () => {
     const last = { kind: 'deploy', hash: 'h2', problem: 'network front not found' } as const;
     const corrections = { 'stack shop h2': { count: 4, at: START - 1_000 } };
-    const refused = plan({ look: { last }, services: [], note: { ...NOTE, hash: '' }, record: { corrections } });
+    const refused = plan({
+      look: { last },
+      services: [],
+      stackRecord: { ...STACK_RECORD, hash: '' },
+      record: { corrections },
+    });
     expect(refused).toMatchObject({ state: 'Failed', steps: [] });
     const early = { 'stack shop h2': { count: 3, at: START - 1_000 } };
-    const again = plan({ look: { last }, services: [], note: { ...NOTE, hash: '' }, record: { corrections: early } });
+    const again = plan({
+      look: { last },
+      services: [],
+      stackRecord: { ...STACK_RECORD, hash: '' },
+      record: { corrections: early },
+    });
     expect(again).toMatchObject({ state: 'Deploying', steps: [] });
     expect(refused.because).toMatch(/^network front not found; retrying at /);
     const other = plan({
       look: { last: { ...last, hash: 'h1' } },
       services: [],
-      note: { ...NOTE, hash: '' },
+      stackRecord: { ...STACK_RECORD, hash: '' },
       record: { corrections },
     });
     expect(kinds(other)).toEqual(['deploy']);
@@ -219,29 +239,31 @@ describe('a compose stack', () => {
 
   it('first frees a port that a new service needs, and otherwise removes services only when it is healthy', () => {
     const old = aStackService('shop_old', { ports: ['80/tcp'] });
-    const none = { ...NOTE, hash: 'h1' };
-    expect(plan({ services: [old], note: none }).steps).toMatchObject([{ kind: 'deploy', first: ['shop_old'] }]);
+    const none = { ...STACK_RECORD, hash: 'h1' };
+    expect(plan({ services: [old], stackRecord: none }).steps).toMatchObject([{ kind: 'deploy', first: ['shop_old'] }]);
     const needs = { constraints: [], reservations: { nanoCpus: 0, memoryBytes: 0 }, hostPorts: ['80/tcp'] };
     const inHostMode = { name: 'shop_web', hash: 'w2', ports: [], isLive: false, needs };
     const look = { desired: ok({ ...DESIRED, services: [inHostMode] }) };
     const overridden = { ...none, check: { hash: DESIRED.hash, at: 0, isOverridden: true as const } };
-    expect(plan({ look, services: [old], note: overridden }).steps).toMatchObject([{ first: ['shop_old'] }]);
-    expect(plan({ services: [aStackService('shop_old')], note: none }).steps).toMatchObject([{ first: [] }]);
+    expect(plan({ look, services: [old], stackRecord: overridden }).steps).toMatchObject([{ first: ['shop_old'] }]);
+    expect(plan({ services: [aStackService('shop_old')], stackRecord: none }).steps).toMatchObject([{ first: [] }]);
     const services = [aStackService('shop_web'), old];
-    const fresh = { ...NOTE, isClean: false };
-    expect(plan({ services, note: fresh }).steps).toMatchObject([{ kind: 'clean-deployment', services: ['shop_old'] }]);
-    expect(plan({ services, note: fresh, tasks: [] }).steps).toEqual([]);
+    const fresh = { ...STACK_RECORD, isClean: false };
+    expect(plan({ services, stackRecord: fresh }).steps).toMatchObject([
+      { kind: 'clean-deployment', services: ['shop_old'] },
+    ]);
+    expect(plan({ services, stackRecord: fresh, tasks: [] }).steps).toEqual([]);
   });
 
   it('is reconciled again when the monitor period ends that its next wave waits for', () => {
     const api = { ...DESIRED.services[0], name: 'shop_api', dependsOn: ['shop_web'] };
     const look = { desired: ok({ ...DESIRED, services: [...DESIRED.services, api] }) as never };
     const attempt = { hash: 'h2', queued: ['shop_web', 'shop_api'], submitted: { shop_web: 0 } };
-    const note = { ...NOTE, hash: '', at: START - 8_000, isClean: false, attempt };
+    const stackRecord = { ...STACK_RECORD, hash: '', at: START - 8_000, isClean: false, attempt };
     const runningFor = (ms: number) =>
       plan({
         look,
-        note,
+        stackRecord,
         stack: { order: 'DependsOn' },
         services: [aStackService('shop_web', {}, { startedAt: START - ms })],
       });
@@ -252,11 +274,14 @@ describe('a compose stack', () => {
 
   it('is not healthy until its tasks have run for a while, and fails when that takes too long', () => {
     const services = [aStackService('shop_web', {}, { startedAt: START - 1_000 })];
-    const note = { ...NOTE, isClean: false };
-    expect(plan({ services, note })).toMatchObject({ state: 'Deploying', because: 'shop_web has only just started' });
-    const justNow = { ...note, at: START - 500 };
-    expect(plan({ note: justNow }), 'Docker has not begun yet').toMatchObject({ state: 'Deploying', steps: [] });
-    expect(plan({ tasks: [], note, stack: { timeout: '30s' } })).toMatchObject({ state: 'Failed', steps: [] });
+    const stackRecord = { ...STACK_RECORD, isClean: false };
+    expect(plan({ services, stackRecord })).toMatchObject({
+      state: 'Deploying',
+      because: 'shop_web has only just started',
+    });
+    const justNow = { ...stackRecord, at: START - 500 };
+    expect(plan({ stackRecord: justNow }), 'Docker has not begun yet').toMatchObject({ state: 'Deploying', steps: [] });
+    expect(plan({ tasks: [], stackRecord, stack: { timeout: '30s' } })).toMatchObject({ state: 'Failed', steps: [] });
     expect(plan({ tasks: [] })).toMatchObject({ state: 'Degraded', steps: [] });
   });
 
@@ -265,22 +290,24 @@ describe('a compose stack', () => {
     const desired = ok({ hash: 'h3', services: [{ ...api, hash: 'a2' }, ...DESIRED.services] });
     const labels = { 'com.docker.stack.namespace': 'shop', 'skep.deployed': 'a1' };
     const services = [aStackService('shop_web'), aStackService('shop_api', { labels }, { specHash: 'x1' })];
-    const note = { ...NOTE, hash: 'h2', services: { shop_web: 's2', shop_api: 'x1' } };
-    const changed = plan({ look: { desired }, services, note });
+    const stackRecord = { ...STACK_RECORD, hash: 'h2', services: { shop_web: 's2', shop_api: 'x1' } };
+    const changed = plan({ look: { desired }, services, stackRecord });
     expect(changed.steps).toMatchObject([{ kind: 'deploy', services: ['shop_api'] }]);
     const byHand = [aStackService('shop_web', {}, { specHash: 'by hand' }), ...services.slice(1)];
     const both = [{ services: ['shop_api', 'shop_web'] }];
-    expect(plan({ look: { desired }, services: byHand, note }).steps, 'changed by hand').toMatchObject(both);
-    const doing = { kind: 'deploy', hash: 'h2' } as const;
-    expect(plan({ look: { desired, doing }, services, note }).steps, 'another is under way').toMatchObject(both);
+    expect(plan({ look: { desired }, services: byHand, stackRecord }).steps, 'changed by hand').toMatchObject(both);
+    const inProgress = { kind: 'deploy', hash: 'h2' } as const;
+    expect(plan({ look: { desired, inProgress }, services, stackRecord }).steps, 'another is under way').toMatchObject(
+      both,
+    );
   });
 
   it('still has manual changes corrected when skep crashes before redeploying it', () => {
     const services = [aStackService('shop_web', {}, { specHash: 'by hand' })];
-    const { note = null } = plan({ services });
-    expect(note).toMatchObject({ hash: '' });
-    expect(kinds(plan({ services, note }))).toEqual(['deploy']);
-    expect(plan({ note }), 'it was deployed').toMatchObject({ steps: [], note: { hash: 'h2' } });
+    const { stackRecord = null } = plan({ services });
+    expect(stackRecord).toMatchObject({ hash: '' });
+    expect(kinds(plan({ services, stackRecord }))).toEqual(['deploy']);
+    expect(plan({ stackRecord }), 'it was deployed').toMatchObject({ steps: [], stackRecord: { hash: 'h2' } });
   });
 
   describe('whose nodes cannot pull a private image', () => {
@@ -290,20 +317,22 @@ describe('a compose stack', () => {
     it('gets the registry login of the skep host, at most hourly or on request', () => {
       const first = plan(short);
       expect(first.steps).toMatchObject([{ kind: 'renew-login', services: ['shop_web'] }]);
-      expect(first.note).toMatchObject({ ...NOTE, at: START, loginAt: START });
-      const note = { ...NOTE, loginAt: START - 3_599_000 };
-      expect(plan({ ...short, note })).toMatchObject({ state: 'Degraded', steps: [] });
-      expect(plan({ ...short, note }).because).toContain(
+      expect(first.stackRecord).toMatchObject({ ...STACK_RECORD, at: START, loginAt: START });
+      const stackRecord = { ...STACK_RECORD, loginAt: START - 3_599_000 };
+      expect(plan({ ...short, stackRecord })).toMatchObject({ state: 'Degraded', steps: [] });
+      expect(plan({ ...short, stackRecord }).because).toContain(
         'run docker login on the controller host (for an installed controller, push a login with --registry-auth-file), then skep retry NAME --stack shop',
       );
-      expect(kinds(plan({ ...short, note, record: { intents: [retry] } }))).toEqual(['renew-login']);
-      expect(kinds(plan({ ...short, note: { ...NOTE, loginAt: START - 3_600_000 } }))).toEqual(['renew-login']);
+      expect(kinds(plan({ ...short, stackRecord, record: { intents: [retry] } }))).toEqual(['renew-login']);
+      expect(kinds(plan({ ...short, stackRecord: { ...STACK_RECORD, loginAt: START - 3_600_000 } }))).toEqual([
+        'renew-login',
+      ]);
     });
 
     it('restarts no task on request while Docker waits to retry, unless Docker has given up', () => {
       const [web] = short.services;
       const tasks = [aTask('shop_web', 'n1', { serviceId: web?.id ?? '', desired: 'ready', state: 'preparing' })];
-      const asked = { ...short, tasks, note: { ...NOTE, loginAt: START }, record: { intents: [retry] } };
+      const asked = { ...short, tasks, stackRecord: { ...STACK_RECORD, loginAt: START }, record: { intents: [retry] } };
       expect(kinds(plan(asked))).toEqual(['renew-login']);
       const services = [aStackService('shop_web', {}, { error, givenUp: 1 })];
       expect(plan({ ...asked, services }).steps).toMatchObject([{ kind: 'deploy', forceRestart: ['shop_web'] }]);
@@ -381,7 +410,7 @@ describe('a compose stack', () => {
       const look = { desired, pulled: { hash: 'h3', successes: [], failures, env: {} } };
       const services = [aStackService('shop_web', { image: 'r.test/web:1' })];
       const check = { hash: 'h3', at: START, ...('registryAuth' in stack && { hasLogin: true as const }) };
-      return plan({ look, services, stack, note: { ...NOTE, check } }).state;
+      return plan({ look, services, stack, stackRecord: { ...STACK_RECORD, check } }).state;
     };
     expect(stateWith('r.test/web:2', 'unauthorized')).toBe('Deploying');
     expect(stateWith('r.test/web:2', 'manifest unknown')).toBe('Failed');
@@ -398,13 +427,16 @@ describe('a compose stack', () => {
       verified: {},
       jobs: [],
     });
-    const note = { ...NOTE, releases: [release('h2', 'w2', START - 50_000), release('h1', 'w1', 0)] };
-    const crashing = (...crashedAt: number[]) => ({ note, services: [aStackService('shop_web', {}, { crashedAt })] });
+    const stackRecord = { ...STACK_RECORD, releases: [release('h2', 'w2', START - 50_000), release('h1', 'w1', 0)] };
+    const crashing = (...crashedAt: number[]) => ({
+      stackRecord,
+      services: [aStackService('shop_web', {}, { crashedAt })],
+    });
 
     it('is reverted only as far as the commit that added the files of the last healthy release', () => {
-      const committed = plan({ note, commit: 'later' }).note;
+      const committed = plan({ stackRecord, commit: 'later' }).stackRecord;
       const desired = ok({ ...DESIRED, hash: 'h3' }) as never;
-      const { states } = plan({ note: committed ?? note, commit: 'bad', look: { desired } });
+      const { states } = plan({ stackRecord: committed ?? stackRecord, commit: 'bad', look: { desired } });
       expect(states[0]?.lastHealthy).toMatchObject({ commit: 'h2abcdef99', lastCommit: 'later' });
     });
 
@@ -420,12 +452,15 @@ describe('a compose stack', () => {
     });
 
     it('is rolled back if the spec asks for that', () => {
-      const { note: next } = plan({ ...crashing(START - 20_000, START - 5_000), stack: { onFailure: 'Rollback' } });
+      const { stackRecord: next } = plan({
+        ...crashing(START - 20_000, START - 5_000),
+        stack: { onFailure: 'Rollback' },
+      });
       expect(next?.rollback).toMatchObject({ from: 'h2', to: 'h1', by: null });
       const services = [
         aStackService('shop_web', { networkData: ['nfs'] }, { crashedAt: [START - 20_000, START - 5_000] }),
       ];
-      expect(plan({ note, services, stack: { onFailure: 'Rollback' } }).because).toContain('shop_web has data');
+      expect(plan({ stackRecord, services, stack: { onFailure: 'Rollback' } }).because).toContain('shop_web has data');
     });
 
     it("keeps an operator's docker service rollback, unless the version had no failures", () => {
@@ -444,13 +479,13 @@ describe('a compose stack', () => {
     const job = (facts: NonNullable<StackFacts['job']>) => [
       aStackService('shop_web', { mode: 'replicated-job' }, { job: facts }),
     ];
-    const note = { ...NOTE, isClean: false };
+    const stackRecord = { ...STACK_RECORD, isClean: false };
 
     it('is deploying until the job completes', () => {
-      expect(plan({ note, services: job({ state: 'running' }) })).toMatchObject({
+      expect(plan({ stackRecord, services: job({ state: 'running' }) })).toMatchObject({
         ...{ state: 'Deploying', because: 'waiting for job shop_web to complete', steps: [] },
       });
-      expect(plan({ note, services: job({ state: 'complete' }), tasks: [] }).state).toBe('Healthy');
+      expect(plan({ stackRecord, services: job({ state: 'complete' }), tasks: [] }).state).toBe('Healthy');
     });
 
     it('takes the result of a job whose node was removed from the record', () => {
@@ -459,8 +494,8 @@ describe('a compose stack', () => {
         { hash: 'h1', at: 0, commit: null, services: { shop_web }, verified: {}, jobs: [] },
       ];
       expect(plan(lost).state).toBe('Healthy');
-      expect(plan({ ...lost, note: { ...note, releases: releasesWith('w2') } }).state).toBe('Healthy');
-      expect(plan({ ...lost, note: { ...note, releases: releasesWith('w1') } }).state).toBe('Failed');
+      expect(plan({ ...lost, stackRecord: { ...stackRecord, releases: releasesWith('w2') } }).state).toBe('Healthy');
+      expect(plan({ ...lost, stackRecord: { ...stackRecord, releases: releasesWith('w1') } }).state).toBe('Failed');
     });
 
     it('fails once Docker stops retrying, and runs the job again only on request', () => {
@@ -481,20 +516,20 @@ describe('a compose stack', () => {
     const labels = { 'com.docker.stack.namespace': 'shop', 'skep.deployed': 'w1' };
     const facts = { specHash: 's1', error: { why: 'exit 1', at: START - 9_000 } };
     const back = aStackService('shop_web', { labels }, { ...facts, stopped: 'rolled back' });
-    const { note = null } = plan({ services: [back] });
+    const { stackRecord = null } = plan({ services: [back] });
     /** Docker forgets the rollback with the next update of the service. */
     const touched = aStackService('shop_web', { labels, replicas: 3 }, { specHash: 'scaled' });
 
     it('stays rolled back when the service is changed externally', () => {
-      expect(note).toMatchObject({ rolledBack: { shop_web: 'exit 1' } });
-      const later = plan({ services: [touched], note });
-      expect(later).toMatchObject({ state: 'RolledBack', steps: [], note, drift: [] });
+      expect(stackRecord).toMatchObject({ rolledBack: { shop_web: 'exit 1' } });
+      const later = plan({ services: [touched], stackRecord });
+      expect(later).toMatchObject({ state: 'RolledBack', steps: [], stackRecord, drift: [] });
       expect(later.because).toContain('shop_web was rolled back: exit 1');
     });
 
     it('is redeployed when it was changed externally before skep observed the rollback', () => {
-      const noted = { ...NOTE, services: { shop_web: 'scaled' } };
-      expect(kinds(plan({ services: [touched], note: noted }))).toEqual(['deploy']);
+      const recorded = { ...STACK_RECORD, services: { shop_web: 'scaled' } };
+      expect(kinds(plan({ services: [touched], stackRecord: recorded }))).toEqual(['deploy']);
     });
 
     it('reports no cause when none is known, because the rollback may have been requested', () => {
@@ -503,25 +538,32 @@ describe('a compose stack', () => {
       expect(because).toBe(
         'shop_web was rolled back; a new commit or skep retry NAME --stack shop retries the deployment',
       );
-      const later = plan({ services: [back], note: { ...NOTE, rolledBack: { shop_web: '' } } });
+      const later = plan({ services: [back], stackRecord: { ...STACK_RECORD, rolledBack: { shop_web: '' } } });
       expect(later.because, 'a reason that comes late').toContain('shop_web was rolled back: exit 1');
     });
 
     it('is retried when its files change, and on request', () => {
       const desired = ok({ ...DESIRED, hash: 'h3', services: [{ ...DESIRED.services[0], hash: 'w3' }] }) as never;
       for (const more of [{ look: { desired } }, { record: { intents: [retry] } }]) {
-        const again = plan({ services: [touched], note, ...more });
+        const again = plan({ services: [touched], stackRecord, ...more });
         expect(again.steps).toMatchObject([{ kind: 'deploy', services: ['shop_web'] }]);
-        expect(again.note).not.toHaveProperty('rolledBack');
+        expect(again.stackRecord).not.toHaveProperty('rolledBack');
       }
     });
 
     it('is healthy when its files are reverted', () => {
       const desired = ok({ hash: 'h1', services: [{ ...DESIRED.services[0], hash: 'w1' }] }) as never;
       const last = { kind: 'deploy', hash: 'h1', problem: null } as const;
-      const { note: next } = plan({ services: [back], note: { ...NOTE, hash: '' }, look: { desired, last } });
-      const later = { ...NOTE, ...next, at: START - 60_000, isClean: true };
-      expect(plan({ services: [back], note: later, look: { desired } })).toMatchObject({ state: 'Healthy', steps: [] });
+      const { stackRecord: next } = plan({
+        services: [back],
+        stackRecord: { ...STACK_RECORD, hash: '' },
+        look: { desired, last },
+      });
+      const later = { ...STACK_RECORD, ...next, at: START - 60_000, isClean: true };
+      expect(plan({ services: [back], stackRecord: later, look: { desired } })).toMatchObject({
+        state: 'Healthy',
+        steps: [],
+      });
     });
   });
 
@@ -535,40 +577,49 @@ describe('a compose stack', () => {
   it('is not healthy until its failing job succeeds', () => {
     const job = (facts: Partial<StackFacts>) =>
       aStackService('shop_web', { mode: 'replicated-job' }, { startedAt: null, ...facts });
-    const note = { ...NOTE, isClean: false };
+    const stackRecord = { ...STACK_RECORD, isClean: false };
     const error = { why: 'exit 1', at: START - 1_000, isOfThis: true } as const;
-    expect(plan({ services: [job({ error })], tasks: [], note })).toMatchObject({ state: 'Deploying', steps: [] });
-    expect(plan({ services: [job({})], tasks: [], note })).toMatchObject({ state: 'Healthy' });
+    expect(plan({ services: [job({ error })], tasks: [], stackRecord })).toMatchObject({
+      state: 'Deploying',
+      steps: [],
+    });
+    expect(plan({ services: [job({})], tasks: [], stackRecord })).toMatchObject({ state: 'Healthy' });
   });
 
   describe('after skep retry', () => {
     const record = { intents: [retry] };
     const api = { name: 'shop_api', hash: 'a1', ports: [], isLive: false };
     const desired = ok({ ...DESIRED, services: [api, ...DESIRED.services] });
-    const note = { ...NOTE, services: { ...NOTE.services, shop_api: 'x1' } };
+    const stackRecord = { ...STACK_RECORD, services: { ...STACK_RECORD.services, shop_api: 'x1' } };
     const labels = { 'com.docker.stack.namespace': 'shop', 'skep.deployed': 'a1' };
     const job = aStackService('shop_api', { labels, mode: 'replicated-job' }, { specHash: 'x1' });
 
     it('restarts the tasks that Docker gave up on, and runs no job twice', () => {
       const error = { why: 'no such folder', at: START - 900_000, isOfThis: true } as const;
       const services = [aStackService('shop_web', {}, { givenUp: 1, startedAt: null, error }), job];
-      const before = plan({ services, tasks: [], note, look: { desired } });
+      const before = plan({ services, tasks: [], stackRecord, look: { desired } });
       expect(before).toMatchObject({ state: 'Degraded', steps: [] });
       expect(before.because).toMatch(/no such folder.*skep retry NAME --stack shop starts them$/);
-      const asked = plan({ services, tasks: [], note, look: { desired }, record });
+      const asked = plan({ services, tasks: [], stackRecord, look: { desired }, record });
       expect(asked.steps).toMatchObject([{ kind: 'deploy', services: ['shop_web'], forceRestart: ['shop_web'] }]);
-      const died = plan({ services, tasks: [], note: asked.note ?? null, look: { desired }, record });
+      const died = plan({ services, tasks: [], stackRecord: asked.stackRecord ?? null, look: { desired }, record });
       expect(died.steps, 'skep died before docker began').toEqual(asked.steps);
       const last = { kind: 'deploy', hash: 'h2', problem: null } as const;
-      const over = plan({ services, tasks: [], note: asked.note ?? null, look: { desired, last }, record });
-      expect(over).toMatchObject({ steps: [], note: { hash: 'h2', at: START } });
+      const over = plan({
+        services,
+        tasks: [],
+        stackRecord: asked.stackRecord ?? null,
+        look: { desired, last },
+        record,
+      });
+      expect(over).toMatchObject({ steps: [], stackRecord: { hash: 'h2', at: START } });
     });
 
     it('is left alone when it is healthy, even if it degrades later', () => {
       const services = [aStackService('shop_web'), job];
-      const heard = plan({ services, note, look: { desired }, record });
-      expect(heard).toMatchObject({ state: 'Healthy', steps: [], note: { askedAt: START } });
-      const later = plan({ services, tasks: [], note: heard.note ?? null, look: { desired }, record });
+      const heard = plan({ services, stackRecord, look: { desired }, record });
+      expect(heard).toMatchObject({ state: 'Healthy', steps: [], stackRecord: { askedAt: START } });
+      const later = plan({ services, tasks: [], stackRecord: heard.stackRecord ?? null, look: { desired }, record });
       expect(later).toMatchObject({ state: 'Degraded', steps: [] });
     });
   });
@@ -582,7 +633,7 @@ describe('a compose stack', () => {
     ];
     const look = (touched: readonly string[]) => ({
       desired: ok({ hash: 'h4', services }) as never,
-      doing: { kind: 'deploy', hash: 'h3', services: touched } as const,
+      inProgress: { kind: 'deploy', hash: 'h3', services: touched } as const,
     });
     const all = [aStackService('shop_web'), job];
     expect(plan({ services: all, look: look(['shop_web']) }).steps).toMatchObject([{ services: ['shop_web'] }]);
@@ -609,48 +660,48 @@ describe('a compose stack', () => {
   it('waits for the stacks that it depends on', () => {
     const look = { desired: ok({ ...DESIRED, hash: 'h3' }), last: null };
     const stack = { after: ['proxy'] };
-    expect(plan({ services: [], note: null, look, stack })).toMatchObject({ state: 'Waiting', steps: [] });
+    expect(plan({ services: [], stackRecord: null, look, stack })).toMatchObject({ state: 'Waiting', steps: [] });
   });
 
   it('that was deployed externally is taken over only after confirmation', () => {
     const services = [aStackService('shop_web', { labels: { 'com.docker.stack.namespace': 'shop' } })];
-    const held = plan({ services, note: null });
+    const held = plan({ services, stackRecord: null });
     expect(held).toMatchObject({ state: 'Held', steps: [] });
     const change = held.states[0]?.change ?? '';
     expect(held.because).toContain(`skep confirm NAME --change ${change}`);
     const old = aStackService('shop_old', { labels: { 'com.docker.stack.namespace': 'shop' } });
-    const more = plan({ services: [...services, old], note: null });
+    const more = plan({ services: [...services, old], stackRecord: null });
     expect(more.because).toMatch(/ and removes shop_old, which the compose files do not declare$/);
     expect(more.states[0]?.change, 'who agreed to less has not agreed to this').not.toBe(change);
     const intents = [{ ...retry, kind: 'confirm-change', change } as const];
-    expect(kinds(plan({ services, note: null, record: { intents } }))).toEqual(['deploy']);
+    expect(kinds(plan({ services, stackRecord: null, record: { intents } }))).toEqual(['deploy']);
   });
 
   it('that was deployed externally is taken over with the consent given to adopt, unless it has changed since', () => {
     const service = aStackService('shop_web', { labels: { 'com.docker.stack.namespace': 'shop' } });
     const stepsWith = (digest: string, until = Number.MAX_SAFE_INTEGER) => {
       const intents = [{ ...retry, kind: 'confirm-change', until, takeovers: ['other', digest] } as const];
-      return kinds(plan({ services: [service], note: null, record: { intents } }));
+      return kinds(plan({ services: [service], stackRecord: null, record: { intents } }));
     };
-    const verified = takeoverDigest(NOTE.hash, [service]);
+    const verified = takeoverDigest(STACK_RECORD.hash, [service]);
     expect(stepsWith(verified)).toEqual(['deploy']);
     expect(stepsWith(verified, 1), 'expired').toEqual([]);
     expect(stepsWith(takeoverDigest('other files', [service]))).toEqual([]);
-    expect(stepsWith(takeoverDigest(NOTE.hash, [{ ...service, version: service.version - 1 }]))).toEqual([]);
+    expect(stepsWith(takeoverDigest(STACK_RECORD.hash, [{ ...service, version: service.version - 1 }]))).toEqual([]);
   });
 
   it('is handled according to the deletion policy when it is removed from the spec', () => {
     const gone = (deletionPolicy: string, more: Case = {}) =>
       plan({ look: { desired: null }, spec: { stacks: [], deletionPolicy }, ...more });
     expect(kinds(gone('Delete'))).toEqual(['remove-deployment']);
-    expect(gone('Retain')).toMatchObject({ steps: [], note: undefined });
+    expect(gone('Retain')).toMatchObject({ steps: [], stackRecord: undefined });
     const held = gone('Confirm');
-    expect(held).toMatchObject({ state: 'Held', steps: [], note: NOTE });
+    expect(held).toMatchObject({ state: 'Held', steps: [], stackRecord: STACK_RECORD });
     const intents = [{ ...retry, kind: 'confirm-change', change: held.states[0]?.change ?? '' } as const];
     const agreed = gone('Confirm', { record: { intents } });
     expect(kinds(agreed)).toEqual(['remove-deployment']);
     // The confirmation is spent, and a removal that failed goes on.
-    expect(kinds(gone('Confirm', { note: agreed.note ?? null }))).toEqual(['remove-deployment']);
+    expect(kinds(gone('Confirm', { stackRecord: agreed.stackRecord ?? null }))).toEqual(['remove-deployment']);
   });
 });
 
@@ -676,7 +727,7 @@ describe('a rollback', () => {
       services,
       stack: { format: 'Compose', edition: 2 },
       look: { versions: { w1: {}, w2: {} } },
-      note: { ...NOTE, releases: [older] },
+      stackRecord: { ...STACK_RECORD, releases: [older] },
     });
     const { steps = [] } = states[0]?.rollbackTargets?.[0] ?? {};
     expect([steps, risksOf({ steps })]).toMatchObject([[{ service: 'shop_web', to }], risks]);
@@ -707,7 +758,7 @@ describe('a rollback', () => {
       sites,
       stack: { routes: [{ host: 'shop.test', service: 'web', port: 80 }] },
       look: { rollback: { files: { ...DESIRED, hash: 'h3' } } },
-      note: { ...NOTE, rollback, releases: [{ ...release, hash: 'h2', services: { shop_web: 'w2' } }] },
+      stackRecord: { ...STACK_RECORD, rollback, releases: [{ ...release, hash: 'h2', services: { shop_web: 'w2' } }] },
     });
     expect(states[0]).toMatchObject({ state: 'RolledBack', rollback: { isComplete } });
   });

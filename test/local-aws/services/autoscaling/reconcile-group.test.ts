@@ -2,9 +2,9 @@ import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import {
   countsTowardCapacity,
+  type GroupMember,
   type GroupRecord,
   LAUNCHING,
-  type GroupMember,
   type RollingUpdateConfig,
   TERMINATING,
 } from '../../../../src/local-aws/services/autoscaling/group.ts';
@@ -23,7 +23,11 @@ const subnets = ['a', 'b', 'c'].map((zone) => ({ id: `subnet-${zone}`, zone }));
 const base: GroupRecord = { ...createGroup('web', 'k1', 0), max: 20, launches: [launch('one')], subnets };
 
 /** Does at once all that is decided, until nothing is left to do. */
-function live(group: GroupRecord, now = 0, history?: (members: readonly GroupMember[], group: GroupRecord) => void): GroupRecord {
+function live(
+  group: GroupRecord,
+  now = 0,
+  history?: (members: readonly GroupMember[], group: GroupRecord) => void,
+): GroupRecord {
   let next = group;
   for (let step = 0; step < 200; step++) {
     const before = next;

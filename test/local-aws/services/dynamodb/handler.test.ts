@@ -13,7 +13,7 @@ const properties = {
   ProvisionedThroughput: { ReadCapacityUnits: '1', WriteCapacityUnits: '1' },
   TimeToLiveSpecification: { AttributeName: 'expires', Enabled: 'true' },
 };
-const aThing = (key: string, more = {}): StackResource =>
+const anItem = (key: string, more = {}): StackResource =>
   ({
     key,
     returnValues: { ref: 'orders', attributes: {} },
@@ -25,32 +25,32 @@ it('the DynamoDB handler creates a table once, updates it, and retains a protect
   const table = tableHandlers(store, systemClock)['AWS::DynamoDB::Table'];
   if (!table) throw new Error('nothing makes tables');
   const nothing = { ok: true, value: {} };
-  expect(await table.create(aThing('a'), signal, context)).toEqual(nothing);
+  expect(await table.create(anItem('a'), signal, context)).toEqual(nothing);
   const [made] = store.tables(context);
   if (!made) throw new Error('there is no table');
   expect(made).toMatchObject({ expiry: 'expires', definition: { ProvisionedThroughput: { ReadCapacityUnits: 1 } } });
   store.put(made, { pk: 'x', sk: '' }, { pk: { S: 'x' } });
-  expect(await table.create(aThing('a'), signal, context)).toEqual(nothing);
+  expect(await table.create(anItem('a'), signal, context)).toEqual(nothing);
 
   const AttributeDefinitions = [{ AttributeName: 'pk', AttributeType: 'N' }];
-  const retyped = await table.update(aThing('a', { AttributeDefinitions }), signal, context);
+  const retyped = await table.update(anItem('a', { AttributeDefinitions }), signal, context);
   expect(retyped).toMatchObject({ problem: expect.stringContaining('type of a key') });
 
-  const other = await table.create(aThing('b'), signal, context);
+  const other = await table.create(anItem('b'), signal, context);
   expect(other).toEqual({ ok: false, problem: 'table orders already exists' });
-  expect(await table.delete(aThing('b'), signal, context)).toEqual(nothing);
+  expect(await table.delete(anItem('b'), signal, context)).toEqual(nothing);
 
-  expect(await table.update(aThing('a', { DeletionProtectionEnabled: 'true' }), signal, context)).toEqual(nothing);
-  expect(await table.delete(aThing('a'), signal, context)).toMatchObject({
+  expect(await table.update(anItem('a', { DeletionProtectionEnabled: 'true' }), signal, context)).toEqual(nothing);
+  expect(await table.delete(anItem('a'), signal, context)).toMatchObject({
     problem: expect.stringContaining('protected'),
   });
   expect(store.count(made)).toBe(1);
-  expect(await table.update(aThing('a'), signal, context)).toEqual(nothing);
-  for (let i = 0; i < 2; i++) expect(await table.delete(aThing('a'), signal, context)).toEqual(nothing);
+  expect(await table.update(anItem('a'), signal, context)).toEqual(nothing);
+  for (let i = 0; i < 2; i++) expect(await table.delete(anItem('a'), signal, context)).toEqual(nothing);
   expect([store.tables(context), store.count(made)]).toEqual([[], 0]);
 
   const streaming = await table.create(
-    aThing('c', { StreamSpecification: { StreamViewType: 'KEYS_ONLY' } }),
+    anItem('c', { StreamSpecification: { StreamViewType: 'KEYS_ONLY' } }),
     signal,
     context,
   );

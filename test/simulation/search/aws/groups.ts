@@ -1,7 +1,7 @@
 import type { Clock } from '../../../../src/base/clock.ts';
 import { ServiceError } from '../../../../src/local-aws/protocol/service.ts';
 import { isListed } from '../../../../src/local-aws/services/autoscaling/describe.ts';
-import type { GroupRecord, GroupMember } from '../../../../src/local-aws/services/autoscaling/group.ts';
+import type { GroupMember, GroupRecord } from '../../../../src/local-aws/services/autoscaling/group.ts';
 import {
   withStarted,
   withTerminated,

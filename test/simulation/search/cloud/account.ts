@@ -1,7 +1,12 @@
 import type { Clock } from '../../../../src/base/clock.ts';
 import type { ClusterName, MachineId } from '../../../../src/model/ids.ts';
 import { MAX_LISTING_LAG_MS } from '../../../../src/providers/cloud/machine-claim.ts';
-import type { PluginMachine, PluginResponse, PluginRequest, Tags } from '../../../../src/providers/cloud/program/protocol.ts';
+import type {
+  PluginMachine,
+  PluginRequest,
+  PluginResponse,
+  Tags,
+} from '../../../../src/providers/cloud/program/protocol.ts';
 import { parseTags } from '../../../../src/providers/cloud/tags.ts';
 import { newMachine } from '../../../../src/providers/simulated/infrastructure.ts';
 import { halt } from '../../../../src/providers/simulated/members.ts';
@@ -22,7 +27,7 @@ type CloudAct = Extract<ScenarioEvent, { kind: 'cloud' }>;
 type How = CloudAct['how'];
 
 /** Something in the account that costs money. */
-interface Thing {
+interface CloudResource {
   readonly id: string;
   readonly name: string;
   readonly zone: string;
@@ -38,7 +43,7 @@ interface Thing {
 
 /** The account at a cloud, with the machines of all owners, and what is wrong with it now. */
 export interface Account {
-  readonly things: Thing[];
+  readonly resources: CloudResource[];
   /** Machines that skep wanted to delete and that are not its own. */
   readonly wronged: string[];
   /** Answers as a program would. Machines are made and deleted in `worlds`. */
@@ -48,13 +53,13 @@ export interface Account {
   spoil(act: CloudAct): void;
   heal(): void;
   /** What is there of a cluster. */
-  there(cluster: ClusterName): readonly Thing[];
+  there(cluster: ClusterName): readonly CloudResource[];
 }
 
 type Around = Pick<Simulation, 'worlds' | 'injectedFaults'> & { readonly clock: Clock };
 
 export function createAccount({ clock, worlds: nature, injectedFaults: counts }: Around): Account {
-  const things: Thing[] = [];
+  const resources: CloudResource[] = [];
   const wronged: string[] = [];
   let ids = 0;
   let faults: { readonly act: CloudAct; readonly until: number; left: number }[] = [];
@@ -71,18 +76,18 @@ export function createAccount({ clock, worlds: nature, injectedFaults: counts }:
 
   /** Notes what nature took away. */
   function settle(): void {
-    for (const thing of things) {
-      const world = thing.isNode ? nature.read(clusterIn(thing)) : null;
-      if (thing.isNode && thing.goneAt === null && !(world && machineOf(world, thing.name as MachineId)))
-        thing.goneAt = clock.now();
+    for (const resource of resources) {
+      const world = resource.isNode ? nature.read(clusterIn(resource)) : null;
+      if (resource.isNode && resource.goneAt === null && !(world && machineOf(world, resource.name as MachineId)))
+        resource.goneAt = clock.now();
     }
   }
 
-  const isThere = ({ goneAt }: Thing): boolean => goneAt === null;
+  const isThere = ({ goneAt }: CloudResource): boolean => goneAt === null;
 
-  function listed(thing: Thing): PluginMachine {
-    const { id, name, zone, tags, createdAt, isNode, isHalf } = thing;
-    const world = isNode ? nature.read(clusterIn(thing)) : null;
+  function listed(resource: CloudResource): PluginMachine {
+    const { id, name, zone, tags, createdAt, isNode, isHalf } = resource;
+    const world = isNode ? nature.read(clusterIn(resource)) : null;
     const machine = world ? machineOf(world, name as MachineId) : undefined;
     const state = isHalf ? 'failed' : machine && !isEngineOff(machine) ? STATES[machine.state] : 'running';
     const facts = { address: machine?.address ?? '10.99.0.1', private: null, ends: null };
@@ -91,7 +96,7 @@ export function createAccount({ clock, worlds: nature, injectedFaults: counts }:
 
   function list(): PluginResponse {
     const fault = meets(...LISTS);
-    const all = things.filter(isThere);
+    const all = resources.filter(isThere);
     switch (fault?.how) {
       case 'denied':
         return { error: { kind: 'denied', message: 'the token is wrong', retryAfterMs: null } };
@@ -108,7 +113,9 @@ export function createAccount({ clock, worlds: nature, injectedFaults: counts }:
       }
       case 'late-list': {
         const then = clock.now() - fault.roll * 30_000;
-        const old = things.filter(({ createdAt, goneAt }) => createdAt <= then && (goneAt ?? Number.MAX_VALUE) > then);
+        const old = resources.filter(
+          ({ createdAt, goneAt }) => createdAt <= then && (goneAt ?? Number.MAX_VALUE) > then,
+        );
         return { listing: { account: ACCOUNT, machines: old.map(listed) } };
       }
       default:
@@ -116,31 +123,36 @@ export function createAccount({ clock, worlds: nature, injectedFaults: counts }:
     }
   }
 
-  async function make(machine: RequestedMachine, worlds: WorldStore, cause: ChangeCause, isHalf = false): Promise<string> {
+  async function make(
+    machine: RequestedMachine,
+    worlds: WorldStore,
+    cause: ChangeCause,
+    isHalf = false,
+  ): Promise<string> {
     const { name, zone, tags } = machine;
     ids += 1;
-    const others = things.filter((each) => isThere(each) && each.name === name && each.isNode);
+    const others = resources.filter((each) => isThere(each) && each.name === name && each.isNode);
     const isNode = !isHalf && others.length === 0;
     const times = { createdAt: clock.now(), cameAt: clock.monotonic(), goneAt: null };
-    const thing: Thing = { id: `i${ids}`, name, zone: zone ?? ZONE, tags, ...times, isNode, isHalf };
-    things.push(thing);
-    if (isNode) await boot(thing, worlds, cause);
-    return thing.id;
+    const resource: CloudResource = { id: `i${ids}`, name, zone: zone ?? ZONE, tags, ...times, isNode, isHalf };
+    resources.push(resource);
+    if (isNode) await boot(resource, worlds, cause);
+    return resource.id;
   }
 
-  const boot = (thing: Thing, worlds: WorldStore, cause: ChangeCause): Promise<void> =>
-    worlds.change(clusterIn(thing), cause, signal, (draft) => {
-      const { owner, cluster, pool, zone, hash } = parseTags(thing);
-      draft.world ??= createWorld(cluster as ClusterName, owner, thing.id, draft.now);
+  const boot = (resource: CloudResource, worlds: WorldStore, cause: ChangeCause): Promise<void> =>
+    worlds.change(clusterIn(resource), cause, signal, (draft) => {
+      const { owner, cluster, pool, zone, hash } = parseTags(resource);
+      draft.world ??= createWorld(cluster as ClusterName, owner, resource.id, draft.now);
       draft.world.carriers ??= { forwardTo: [], damage: null };
-      const request = { id: thing.name as MachineId, pool, zone, hash };
+      const request = { id: resource.name as MachineId, pool, zone, hash };
       const machine = newMachine(draft.world, null, request, draft.now);
       draft.world.machines.push(Object.assign(machine, { state: 'booting', bootsAt: draft.now + BOOT_MS }));
     });
 
   async function create(machine: RequestedMachine, worlds: WorldStore): Promise<PluginResponse> {
-    const isOurs = (each: Thing): boolean => each.tags['skep-owner'] === machine.tags['skep-owner'];
-    if (things.some((each) => isThere(each) && each.name === machine.name && isOurs(each)))
+    const isOurs = (each: CloudResource): boolean => each.tags['skep-owner'] === machine.tags['skep-owner'];
+    if (resources.some((each) => isThere(each) && each.name === machine.name && isOurs(each)))
       return { done: { id: null } };
     const fault = meets('not-made', 'made-late', 'lost', 'half', 'twice', 'full', 'only-accepted');
     switch (fault?.how) {
@@ -174,21 +186,21 @@ export function createAccount({ clock, worlds: nature, injectedFaults: counts }:
   }
 
   async function remove(owner: string, id: string, worlds: WorldStore): Promise<PluginResponse> {
-    const thing = things.find((each) => each.id === id && isThere(each));
-    if (!thing) return { done: { id: null } };
-    if (thing.tags['skep-owner'] !== owner) {
-      wronged.push(thing.name);
+    const resource = resources.find((each) => each.id === id && isThere(each));
+    if (!resource) return { done: { id: null } };
+    if (resource.tags['skep-owner'] !== owner) {
+      wronged.push(resource.name);
       return { error: { kind: 'refused', message: 'it belongs to another owner', retryAfterMs: null } };
     }
     const fault = meets('not-deleted', 'still-there');
     if (fault) return fault.how === 'still-there' ? { done: { id: null } } : NO_ANSWER;
-    thing.goneAt = clock.now();
-    if (!thing.isNode) return { done: { id: null } };
-    await worlds.change(clusterIn(thing), 'remove-machine', signal, ({ world }) => {
-      if (world) world.machines = world.machines.filter((machine) => machine.id !== thing.name);
+    resource.goneAt = clock.now();
+    if (!resource.isNode) return { done: { id: null } };
+    await worlds.change(clusterIn(resource), 'remove-machine', signal, ({ world }) => {
+      if (world) world.machines = world.machines.filter((machine) => machine.id !== resource.name);
     });
     // The other one of this name was a machine all the time.
-    const heir = things.find((each) => isThere(each) && each.name === thing.name && !each.isHalf);
+    const heir = resources.find((each) => isThere(each) && each.name === resource.name && !each.isHalf);
     if (heir) {
       heir.isNode = true;
       await boot(heir, nature, null);
@@ -196,11 +208,15 @@ export function createAccount({ clock, worlds: nature, injectedFaults: counts }:
     return { done: { id: null } };
   }
 
-  const onWorld = (cluster: ClusterName, cause: ChangeCause, worlds: WorldStore, act: (world: World, now: number) => void) =>
-    worlds.change(cluster, cause, signal, ({ world, now }) => void (world && act(world, now)));
+  const onWorld = (
+    cluster: ClusterName,
+    cause: ChangeCause,
+    worlds: WorldStore,
+    act: (world: World, now: number) => void,
+  ) => worlds.change(cluster, cause, signal, ({ world, now }) => void (world && act(world, now)));
 
   return {
-    things,
+    resources,
     wronged,
     async ask(owner, request, worlds) {
       settle();
@@ -212,10 +228,10 @@ export function createAccount({ clock, worlds: nature, injectedFaults: counts }:
         case 'delete':
           return remove(owner, request.machine.id, worlds);
         case 'start': {
-          const thing = things.find((each) => each.id === request.machine.id && isThere(each));
-          if (!thing?.isNode) return { done: { id: null } };
-          await onWorld(clusterIn(thing), 'start-machine', worlds, (world, now) => {
-            const machine = machineOf(world, thing.name as MachineId);
+          const resource = resources.find((each) => each.id === request.machine.id && isThere(each));
+          if (!resource?.isNode) return { done: { id: null } };
+          await onWorld(clusterIn(resource), 'start-machine', worlds, (world, now) => {
+            const machine = machineOf(world, resource.name as MachineId);
             if (machine?.state !== 'stopped' || world.darkZones?.includes(machine.zone)) return;
             halt(machine, '');
             Object.assign(machine, { state: 'booting', bootsAt: now + BOOT_MS, detail: null });
@@ -225,15 +241,16 @@ export function createAccount({ clock, worlds: nature, injectedFaults: counts }:
         case 'about':
           return { error: { kind: 'unsupported', message: 'it tells nothing', retryAfterMs: null } };
         case 'end':
-          await onWorld(request.cluster as ClusterName, 'destroy-carriers', worlds, (world) => {
+          await onWorld(request.cluster as ClusterName, 'destroy-infrastructure', worlds, (world) => {
             world.carriers = null;
           });
           return { done: { id: null } };
       }
     },
     choose(id) {
-      const name = things.find((each) => each.id === id && !each.isHalf)?.name;
-      for (const thing of things) if (isThere(thing) && thing.name === name) thing.isNode = thing.id === id;
+      const name = resources.find((each) => each.id === id && !each.isHalf)?.name;
+      for (const resource of resources)
+        if (isThere(resource) && resource.name === name) resource.isNode = resource.id === id;
     },
     spoil: (act) => void faults.push({ act, until: clock.now() + act.ms, left: 2 }),
     heal() {
@@ -241,7 +258,7 @@ export function createAccount({ clock, worlds: nature, injectedFaults: counts }:
     },
     there(cluster) {
       settle();
-      return things.filter((thing) => isThere(thing) && clusterIn(thing) === cluster);
+      return resources.filter((resource) => isThere(resource) && clusterIn(resource) === cluster);
     },
   };
 }
@@ -256,4 +273,4 @@ const NO_ANSWER: PluginResponse = { error: { kind: 'unclear', message: 'it exite
 const STATES: Readonly<Record<WorldMachine['state'], PluginMachine['state']>> = {
   ...{ made: 'starting', booting: 'starting', running: 'running', stopped: 'stopped' },
 };
-const clusterIn = (thing: Pick<Thing, 'tags'>): ClusterName => parseTags(thing).cluster as ClusterName;
+const clusterIn = (resource: Pick<CloudResource, 'tags'>): ClusterName => parseTags(resource).cluster as ClusterName;

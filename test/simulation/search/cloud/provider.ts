@@ -153,5 +153,5 @@ function visited(
     if (thing && !thing.isNode && !thing.isHalf) return [secondOf(claim)];
     return seen ? [seen.engine || isEngineOff(machine) ? seen : { ...seen, ...none }] : [];
   });
-  return { machines, shared: NOTHING_SHARED, strangers: [] };
+  return { machines, shared: NOTHING_SHARED, unmanaged: [] };
 }

@@ -15,8 +15,8 @@ export function judgeAccount(account: Account, trace: Trace): readonly Violation
   const { end, owner } = trace;
   if (!end) return zonesLost(trace);
   const say = (why: string): Violation => ({ invariant: 'L2', at: end.at, why });
-  const isOurs = ({ tags }: (typeof account.things)[number]): boolean => tags['skep-owner'] === ownerTag(owner);
-  const ours = account.things.filter((thing) => isOurs(thing) && thing.goneAt === null);
+  const isOurs = ({ tags }: (typeof account.resources)[number]): boolean => tags['skep-owner'] === ownerTag(owner);
+  const ours = account.resources.filter((resource) => isOurs(resource) && resource.goneAt === null);
   const clusters = [...new Set([...end.statuses.keys()])].flatMap((cluster): readonly Violation[] => {
     const { phase } = end.statuses.get(cluster)?.status ?? {};
     const there = ours.filter(({ tags }) => tags['skep-cluster'] === cluster);

@@ -66,7 +66,7 @@ export async function work(run: ControllerRun, deps: WorkDeps): Promise<void> {
     const removes = record.intents.find(({ kind }) => kind === 'recover')?.recovery?.removes;
     const update = (change: Partial<ClusterRecord>) => write(record.revision, stamp({ ...record, ...change }, writer));
     if (removes === undefined) {
-      if (world.hasQuorum(server)) run.noteRecovered();
+      if (world.hasQuorum(server)) run.markRecovered();
       return;
     }
     checker.step(process.id, term, null);
@@ -82,7 +82,7 @@ export async function work(run: ControllerRun, deps: WorkDeps): Promise<void> {
     if (known) await fenceKeys(known);
     const read = await request(current);
     if (read === null) return;
-    run.noteRecord(read);
+    run.rememberRecord(read);
     const context = { ...writer, intents, mayStart, sink, signal, takesOver: true };
     const inboxCalls = { claimIntent: inbox.claim, intentDone: inbox.remove };
     const reconciliation = { ...context, ...inboxCalls } as unknown as Reconciliation;

@@ -105,7 +105,7 @@ export function createGateModel(spec: { readonly deletionPolicy: string; readonl
       return {
         name,
         desired: { ok: true, value },
-        doing: null,
+        inProgress: null,
         last: null,
         pulled,
         ...(release && { rollback: { files: desired } }),
@@ -115,10 +115,10 @@ export function createGateModel(spec: { readonly deletionPolicy: string; readonl
     const removed = [...names].flatMap((name) =>
       spec.deletionPolicy === 'Retain' || files.some((one) => one.name === name)
         ? []
-        : { name, desired: null, doing: null, last: null },
+        : { name, desired: null, inProgress: null, last: null },
     );
     const machines = HOSTNAMES.map((id) =>
-      aMachine(id, { engine: { ...ENGINE, nodeId: id as NodeId }, things: thingsOn(id) }),
+      aMachine(id, { engine: { ...ENGINE, nodeId: id as NodeId }, localData: thingsOn(id) }),
     );
     const tasks = running.map(({ service, node }) => aTask(service, node));
     const swarm = { ok: true, value: aSwarm({ members: MEMBERS, services, tasks }) } as const;

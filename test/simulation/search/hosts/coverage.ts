@@ -1,5 +1,5 @@
 import type { ScenarioResult } from '../../../../src/simulation/run-schedule.ts';
-import { type TracedChange, changesOf, reconcileEntriesOf } from '../../../../src/simulation/trace.ts';
+import { changesOf, reconcileEntriesOf, type TracedChange } from '../../../../src/simulation/trace.ts';
 import type { About } from '../about.ts';
 
 export const ABOUT: About = {
@@ -20,7 +20,10 @@ export const ABOUT: About = {
   'a host loses its power during its upgrade': { least: 10, isIn: isLostInUpgrade },
   'an upgrade is held, for one host has something in its way': { least: 5, isIn: (ran) => says(ran, /disk is full/) },
   'a host that is silent is taken out': { least: 20, isIn: (ran) => removals(ran).some(isSilent) },
-  'the way to a task is restored': { least: 20, isIn: (ran) => changesOf(ran.trace, 'mend-way').length > 0 },
+  'the way to a task is restored': {
+    least: 20,
+    isIn: (ran) => changesOf(ran.trace, 'repair-forwarding-entries').length > 0,
+  },
   'a service restarts, for its name is lost': {
     least: 5,
     isIn: (ran) =>

@@ -62,8 +62,9 @@ export const withEngine = (doc: Written, version: string): Written => withSpec(d
 export const withCare = (doc: Written): Written =>
   withSpec(doc, { care: { reboot: 'WhenNeeded', images: { above: '50%', unusedFor: '20s' } } });
 
-/** skep also mends what nodes do not reach. */
-export const withMending = (doc: Written): Written => withSpec(doc, { care: { ...doc.spec.care, network: 'Mend' } });
+/** skep also repairs what nodes do not reach. */
+export const withNetworkRepair = (doc: Written): Written =>
+  withSpec(doc, { care: { ...doc.spec.care, network: 'Mend' } });
 
 /** Limits each pool to the lines that it has. Otherwise the parser would refuse the document. */
 function withLines(doc: Written, machines: readonly Line[]): Written {

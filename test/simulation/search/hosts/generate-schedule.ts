@@ -22,7 +22,7 @@ import {
   rescaled,
   withCare,
   withEngine,
-  withMending,
+  withNetworkRepair,
   withoutOne,
 } from './draw-fleet.ts';
 
@@ -53,7 +53,7 @@ export function generateHostScenario(seed: number): Scenario {
   const networkDice = diceOf(seededRandom(seed ^ NETWORK_STREAM));
   const hasNetworkFaults = networkDice.chance(0.35);
   const fleet =
-    hasNetworkFaults && networkDice.chance(0.7) ? { ...caredFor, spec: withMending(caredFor.spec) } : caredFor;
+    hasNetworkFaults && networkDice.chance(0.7) ? { ...caredFor, spec: withNetworkRepair(caredFor.spec) } : caredFor;
   const quietAt = between(90_000, pick([2 * MINUTE, 4 * MINUTE, 6 * MINUTE]));
   const isAdopted = chance(0.25) && fleet.hosts.every(({ of }) => of === undefined);
   const deeds: Timed[] = [
@@ -95,12 +95,12 @@ function drawNetworkFaults(dice: Dice, quietAt: number): readonly Timed[] {
       deed: { kind: 'network', how, roll: roll(), ms } as const,
     };
   });
-  const death = chance(0.2) ? [drawDeath(quietAt, dice, MENDING)] : [];
+  const death = chance(0.2) ? [drawDeath(quietAt, dice, REPAIR_CALLS)] : [];
   return [{ at: STANDS_MS, deed: { kind: 'deploy', service } }, ...faults, ...death];
 }
 
-/** The calls that mending takes. */
-const MENDING = ['infrastructure.repairForwardingEntries', 'swarm.rebalance', 'records.swap'];
+/** The calls that a network repair takes. */
+const REPAIR_CALLS = ['infrastructure.repairForwardingEntries', 'swarm.rebalance', 'records.swap'];
 
 /** A manager is lost while another one drains, which takes as long as a job runs there. */
 function drawLossInDrain({ between, roll }: Dice, upgradedAt: number): readonly Timed[] {

@@ -50,7 +50,7 @@ export async function standUpHosts({ worlds }: Simulation, story: Scenario): Pro
 
 function desiredIn(text: string): Desired | null {
   const [document] = parseFile('adopted.yaml', text).documents;
-  const isGood = document?.spec && document.complaints.length === 0;
+  const isGood = document?.spec && document.errors.length === 0;
   return isGood ? expand(document.spec, { path: 'adopted.yaml', line: 1, commit: null }) : null;
 }
 

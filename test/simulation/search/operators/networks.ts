@@ -42,7 +42,7 @@ export async function performOnNetworks(
     await add(({ at }) => [{ kind: how, on, at }]);
     const undo = () =>
       change((world) => {
-        world.troubles = (world.troubles ?? []).filter((trouble) => trouble.on !== on || trouble.kind !== how);
+        world.troubles = (world.troubles ?? []).filter((fault) => fault.on !== on || fault.kind !== how);
       });
     const what = how === 'closed' ? `UDP 4789 is closed on ${on}` : `${on} says that it finds no service by its name`;
     return { what, undo, afterMs: ms };

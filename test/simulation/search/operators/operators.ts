@@ -83,7 +83,7 @@ export function createPeople(stage: ScenarioContext): SimulatedUsers & Judge {
         case 'operate':
           author ??= createAuthor(stage, name);
           return author.perform(act);
-        case 'way-back':
+        case 'rollback-command':
         case 'cut-database':
           return (await releaser?.perform(act)) ?? { what: 'the story has no releases' };
         case 'network':

@@ -79,7 +79,11 @@ export function generateRollbackScenario(seed: number): Scenario {
     if (chance(0.4)) release = { ...release, db: pick([`postgres:15.${revision}`, 'postgres:17']) };
     happen(at, { kind: 'edit', text: documentOf(release) });
     if (edition === 2 && editionDice.chance(0.5))
-      happen(at + editionDice.between(15 * SECOND, 45 * SECOND), { kind: 'way-back', command: 'retry', roll: 0 });
+      happen(at + editionDice.between(15 * SECOND, 45 * SECOND), {
+        kind: 'rollback-command',
+        command: 'retry',
+        roll: 0,
+      });
     if (chance(0.5)) {
       const [from, ms] = [at + between(-10 * SECOND, 70 * SECOND), between(10 * SECOND, 100 * SECOND)];
       happen(from, chance(0.6) ? { kind: 'cut-database', ms } : { kind: 'cut', roll: roll(), role: 'worker', ms });
@@ -91,7 +95,7 @@ export function generateRollbackScenario(seed: number): Scenario {
     }
     at += between(10 * SECOND, 100 * SECOND);
     for (let n = pick([0, 1, 2, 3]); n > 0; n -= 1) {
-      happen(at, { kind: 'way-back', command: pick(COMMANDS), roll: roll() });
+      happen(at, { kind: 'rollback-command', command: pick(COMMANDS), roll: roll() });
       at += between(2 * SECOND, 40 * SECOND);
     }
   }

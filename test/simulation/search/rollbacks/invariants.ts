@@ -3,7 +3,7 @@ import { SKEP } from '../../../../src/model/commands.ts';
 import { LABEL } from '../../../../src/model/swarm/labels.ts';
 import type { World } from '../../../../src/providers/simulated/world.ts';
 import { siteStatusIn } from '../../../../src/simulation/stacks/site.ts';
-import { type TracedChange, changesOf, type Invariant, reconcileEntriesOf } from '../../../../src/simulation/trace.ts';
+import { changesOf, type Invariant, reconcileEntriesOf, type TracedChange } from '../../../../src/simulation/trace.ts';
 import { isBad, NEVER_HEALTHY_TAGS, SITE } from './application.ts';
 import { WITHDRAWAL_INVARIANTS } from './withdrawals.ts';
 

@@ -16,7 +16,7 @@ import { DATA, databaseNodeOf, exitingTasksOf, SITE } from './application.ts';
 import { ROLLBACK_INVARIANTS } from './invariants.ts';
 
 type Stack = NonNullable<ClusterStatus['stacks']>[number];
-type WayBack = Extract<ScenarioEvent, { kind: 'way-back' }>;
+type RollbackCommand = Extract<ScenarioEvent, { kind: 'rollback-command' }>;
 
 const CLUSTER = 'alpha' as ClusterName;
 const NEVER = new AbortController().signal;
@@ -77,7 +77,7 @@ export function createReleaseOperator(stage: ScenarioContext) {
     });
   }
 
-  function commandOf({ command, roll }: WayBack, { because, rollbackTargets = [] }: Stack): string | undefined {
+  function commandOf({ command, roll }: RollbackCommand, { because, rollbackTargets = [] }: Stack): string | undefined {
     const oneOf = <T>(items: readonly T[]): T | undefined => items[Math.floor(roll * items.length)];
     const accepts = (roll * 100) % 1 < 0.5 ? ` --yes-i-know ${CLUSTER}` : '';
     const service = oneOf(rollbackTargets[0]?.steps ?? [])?.service;
@@ -128,9 +128,9 @@ export function createReleaseOperator(stage: ScenarioContext) {
   }
 
   return {
-    async perform(event: WayBack | Extract<ScenarioEvent, { kind: 'cut-database' }>): Promise<EventOutcome> {
+    async perform(event: RollbackCommand | Extract<ScenarioEvent, { kind: 'cut-database' }>): Promise<EventOutcome> {
       const [current, stack] = [world(), shop()];
-      if (event.kind === 'way-back') {
+      if (event.kind === 'rollback-command') {
         const command = stack && commandOf(event, stack);
         if (command) type(command, event.command === 'advice');
         return { what: `shop is ${stack?.state}, and the operator types ${command ?? 'nothing'}` };

@@ -81,7 +81,7 @@ const I3: Invariant = (trace) =>
     const isDisturbed =
       actsIn(trace, 0, later.at).some(({ action = '' }) => action.startsWith('cut')) ||
       actsIn(trace, at - OUTCOME_MS / 2, later.at).some(
-        (act) => act.action === 'way-back' || (act.action === 'edit' && act.at > at - 5_000),
+        (act) => act.action === 'rollback-command' || (act.action === 'edit' && act.at > at - 5_000),
       );
     const { file, desired } = renderedOf('shop', entry.compose);
     if (isDisturbed || !desired.services.some(({ hash }) => hash === hashOf(service))) return [];

@@ -33,7 +33,11 @@ export type DeploymentCheckResult =
   | { readonly record: StackRecord | undefined; readonly warnings: readonly string[] };
 
 /** @param reason what the deployment changes */
-export function checkDeployment(stack: StackSituation, previous: StackRecord | undefined, reason: string): DeploymentCheckResult {
+export function checkDeployment(
+  stack: StackSituation,
+  previous: StackRecord | undefined,
+  reason: string,
+): DeploymentCheckResult {
   const { observed, declared, desired, liveServices, situation } = stack;
   const hold = composeHold(stack, previous);
   if (hold) return { plan: hold };
@@ -79,7 +83,7 @@ export function checkDeployment(stack: StackSituation, previous: StackRecord | u
         } as const)
       : refused(unplaceable);
     // The step has nothing to pull, but it starts the deployment's entry in the history.
-    return { plan: { ...plan, note: withCheck(), steps: known ? [] : [step] } };
+    return { plan: { ...plan, nextRecord: withCheck(), steps: known ? [] : [step] } };
   }
   const isRetry = known?.refusal !== undefined && retryRequestedAt(stack) > known.at;
   const lastRefusal = isRetry ? undefined : known?.refusal;
@@ -89,13 +93,16 @@ export function checkDeployment(stack: StackSituation, previous: StackRecord | u
       : { state: 'Deploying', because: `nodes are pulling the images of ${services.join(', ')}` }),
     recheckMs: STACK_RECHECK_MS,
   };
-  if (observed.doing?.kind === 'check-deployment' && observed.doing.hash === hash) return { plan: pulling };
+  if (observed.inProgress?.kind === 'check-deployment' && observed.inProgress.hash === hash) return { plan: pulling };
   const start = (refusal: string | undefined, refusedService: string | undefined): StackPlan => ({
     ...(refusal ? refused(refusal) : pulling),
     recheckMs: STACK_RECHECK_MS,
     steps: [step],
     isAgain: refusal !== undefined,
-    note: withCheck({ at: situation.now, ...(refusal && { refusal, ...(refusedService && { refusedService }) }) }),
+    nextRecord: withCheck({
+      at: situation.now,
+      ...(refusal && { refusal, ...(refusedService && { refusedService }) }),
+    }),
   });
   const isLast = observed.last?.kind === 'check-deployment' && observed.last.hash === hash;
   const error = isLast ? observed.last?.problem : null;
@@ -111,7 +118,7 @@ export function checkDeployment(stack: StackSituation, previous: StackRecord | u
     plan: {
       ...refused(refusal),
       recheckMs: dueMs,
-      note: withCheck({ refusal, ...(refusedService && { refusedService }) }),
+      nextRecord: withCheck({ refusal, ...(refusedService && { refusedService }) }),
     },
   };
 }

@@ -82,7 +82,7 @@ function describeSwitch(service: DesiredService, live: ServiceView): readonly st
 
 const itemsOf = ({ situation }: StackSituation): readonly (LocalDataItem & { readonly node: string })[] =>
   situation.nodes.flatMap(({ machine, member }) =>
-    (machine.things ?? []).map((item) => ({ ...item, node: member?.hostname ?? machine.id })),
+    (machine.localData ?? []).map((item) => ({ ...item, node: member?.hostname ?? machine.id })),
   );
 
 const serviceByKey = (key: string | undefined, { observed, desired }: StackSituation): DesiredService | undefined =>
@@ -171,7 +171,7 @@ function emptyStartHold(stack: StackSituation, previous: StackRecord | undefined
   const { hash } = desired;
   return {
     ...plan,
-    note: {
+    nextRecord: {
       ...(previous ?? emptyRecord(situation)),
       check: { hash, at: check?.at ?? situation.now, refusal, isEmptyStart: true },
     },

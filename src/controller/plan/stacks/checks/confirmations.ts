@@ -15,7 +15,7 @@ export function withConfirmations(
   evaluate: (situation: Situation) => StackPlan,
 ): StackPlan {
   const plan = evaluate(situation);
-  if (!observed.desired?.ok || plan.note === null) return plan;
+  if (!observed.desired?.ok || plan.nextRecord === null) return plan;
   const { record } = situation;
   const { hash } = observed.desired.value;
   const recorded = record.deployments?.[observed.name];
@@ -30,19 +30,19 @@ export function withConfirmations(
   const granted =
     change && !alternativeChange && requests.some((request) => request.change === change) ? [change, ...covers] : [];
   const allowed = plan.state === 'Healthy' ? [] : [...new Set([...confirmedOf(observed, situation), ...granted])];
-  const base = plan.note ?? recorded ?? (allowed.length > 0 ? emptyRecord(situation) : undefined);
+  const base = plan.nextRecord ?? recorded ?? (allowed.length > 0 ? emptyRecord(situation) : undefined);
   if (!base) return plan;
   const { allowed: _, allowedFor: __, wasRolledBack: ___, ...rest } = base;
   const isPending = !rest.rollback && rest.hash !== hash && rest.attempt?.hash !== hash;
   const wasRolledBack = isPending && (recorded?.rollback?.isStarted ?? recorded?.wasRolledBack);
-  const note: StackRecord = {
+  const nextRecord: StackRecord = {
     ...rest,
     ...(allowed.length > 0 && { allowed, allowedFor: hash }),
     ...(wasRolledBack && { wasRolledBack }),
   };
-  const isUnchanged = !plan.note && !(base.allowed ?? note.allowed ?? base.wasRolledBack);
+  const isUnchanged = !plan.nextRecord && !(base.allowed ?? nextRecord.allowed ?? base.wasRolledBack);
   const described = wasRolledBack && plan.change ? withEndOfRollback(plan, observed, situation) : plan;
-  return isUnchanged ? described : { ...described, note };
+  return isUnchanged ? described : { ...described, nextRecord };
 }
 
 /** An edit ends a rollback, even one that has nothing to do with the version that was rolled back. */

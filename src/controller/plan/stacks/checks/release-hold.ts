@@ -22,7 +22,7 @@ export function unusableFilesPlan(
     : { state: 'Failed', because: `invalid stack files: ${problem}; correct them to continue${suffix}` };
 }
 
-/** Notes the release from which the stack is rolled back. */
+/** Records the release from which the stack is rolled back. */
 export function withUndoneRelease({ observed: { release } }: StackSituation, record: StackRecord): StackRecord {
   const { rollback } = record;
   return rollback && release && rollback.source !== release.id

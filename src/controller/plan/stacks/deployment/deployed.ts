@@ -44,14 +44,14 @@ export function renewLogin(stack: StackSituation, stackRecord: StackRecord): Sta
   const isDue = isRetry || situation.now - (stackRecord.loginAt ?? 0) >= LOGIN_RENEWAL_MS;
   const usesRegistryAuth =
     declared.registryAuth || liveServices.some(({ labels }) => labels['swarm.cronjob.registry-auth'] === 'true');
-  if (!usesRegistryAuth || services.length === 0 || !isDue || observed.doing !== null) return null;
+  if (!usesRegistryAuth || services.length === 0 || !isDue || observed.inProgress !== null) return null;
   const reason = `nodes have no image for ${services.join(', ')}; sending them the registry credentials from skep's host`;
   return {
     state: stackRecord.isClean ? 'Degraded' : 'Deploying',
     because: reason,
     recheckMs: STACK_RECHECK_MS,
     steps: [{ kind: 'renew-login', stack: observed.name, hash: stackRecord.hash, services, why: reason }],
-    note: { ...stackRecord, at: situation.now, loginAt: situation.now },
+    nextRecord: { ...stackRecord, at: situation.now, loginAt: situation.now },
   };
 }
 
@@ -60,7 +60,7 @@ export function evaluateDeployedStack(stack: StackSituation, previous: StackReco
   const { rolledBack: _, ...rest } = previous;
   const rolledBack = rollbackReasonsOf(stack, previous);
   const stackRecord = Object.keys(rolledBack).length > 0 ? { ...rest, rolledBack } : rest;
-  return { note: stackRecord, ...withUnpinning(stack, evaluateServices(stack, stackRecord)) };
+  return { nextRecord: stackRecord, ...withUnpinning(stack, evaluateServices(stack, stackRecord)) };
 }
 
 function evaluateServices(stack: StackSituation, stackRecord: StackRecord): StackPlan {
@@ -110,28 +110,28 @@ function evaluateServices(stack: StackSituation, stackRecord: StackRecord): Stac
       ? ({ state: 'Healthy', because: summary } as const)
       : ({ state: 'Degraded', because: jobProblem } as const);
   if (stackRecord.isClean) return { ...healthy, ...saveInheritedDeployment(stack, stackRecord) };
-  const { last, doing } = observed;
+  const { last, inProgress } = observed;
   const services = liveServices.filter((service) => !declaredServices.includes(service)).map(({ name }) => name);
   // A rollback that is extended to more services has the same hash as before.
   const isCovered = services.every((name) => last?.services?.includes(name) ?? true);
   const lastCleanup = last?.kind === 'clean-deployment' && last.hash === desired.hash && isCovered ? last : null;
   if (lastCleanup?.problem === null) {
     const notices = [...(stackRecord.notices ?? []), ...(lastCleanup.notices ?? [])];
-    return { ...healthy, note: { ...stackRecord, ...(notices.length > 0 && { notices }), isClean: true } };
+    return { ...healthy, nextRecord: { ...stackRecord, ...(notices.length > 0 && { notices }), isClean: true } };
   }
   const dueMs = lastCleanup ? remainingBackoffMs(observed.name, desired.hash, situation) : 0;
   const state = services.length > 0 ? awaitingRemoval(services, lastCleanup?.problem) : healthy;
-  if (doing !== null || dueMs > 0) return { ...state, recheckMs: doing ? STACK_RECHECK_MS : dueMs };
+  if (inProgress !== null || dueMs > 0) return { ...state, recheckMs: inProgress ? STACK_RECHECK_MS : dueMs };
   const reason =
     services.length > 0 ? `the compose files no longer declare ${services.join(', ')}` : 'the stack is healthy';
   // The step saves the release. It is recorded first, because the next deployment may start before the result is seen.
-  const note = withCurrentRelease(stack, stackRecord);
+  const nextRecord = withCurrentRelease(stack, stackRecord);
   const step = {
     kind: 'clean-deployment',
     stack: observed.name,
     hash: desired.hash,
     services,
-    keep: releasesOf(note).map(({ hash }) => hash),
+    keep: releasesOf(nextRecord).map(({ hash }) => hash),
     why: reason,
   } as const;
   return {
@@ -139,21 +139,21 @@ function evaluateServices(stack: StackSituation, stackRecord: StackRecord): Stac
     recheckMs: STACK_RECHECK_MS,
     steps: [step],
     isAgain: lastCleanup !== null,
-    note,
+    nextRecord,
   };
 }
 
 /** Earlier versions of skep saved no releases. Without this, the first release after an upgrade could not be rolled back. */
 function saveInheritedDeployment(stack: StackSituation, stackRecord: StackRecord): Partial<StackPlan> {
   const { observed, desired, situation } = stack;
-  if (stackRecord.releases || observed.doing !== null || situation.facts.isForecast) return {};
+  if (stackRecord.releases || observed.inProgress !== null || situation.facts.isForecast) return {};
   const { name, last } = observed;
   const attempt = last?.kind === 'save-release' && last.hash === desired.hash ? last : null;
   if (attempt?.problem === null) {
     // Its watch period started with the deployment, not now.
     const saved = withCurrentRelease(stack, stackRecord, stackRecord.at);
     const notices = [...(stackRecord.notices ?? []), ...(attempt.notices ?? [])];
-    return { note: { ...saved, ...(notices.length > 0 && { notices }) } };
+    return { nextRecord: { ...saved, ...(notices.length > 0 && { notices }) } };
   }
   const dueMs = attempt ? remainingBackoffMs(name, desired.hash, situation) : 0;
   if (dueMs > 0) return { recheckMs: dueMs };
@@ -173,7 +173,7 @@ function replaceStaleTasks(stack: StackSituation, services: readonly ServiceView
   const names = services.flatMap(({ name, deployment }) => (deployment?.hasStalePorts && !deployment.job ? name : []));
   if (record.isClean || names.length === 0) return null;
   const because = `the tasks of ${names.join(', ')} still have their old ports`;
-  return observed.doing !== null || remainingBackoffMs(observed.name, desired.hash, situation) > 0
+  return observed.inProgress !== null || remainingBackoffMs(observed.name, desired.hash, situation) > 0
     ? ({ state: 'Deploying', because, recheckMs: STACK_RECHECK_MS } as const)
     : { ...deployAtOnce(stack, names, because, record), isAgain: true };
 }
@@ -186,7 +186,7 @@ function pinToFirstNode(
 ): StackPlan | null {
   const { observed, desired, situation } = stack;
   const names = servicesAwaitingPin(stack);
-  const isBusy = observed.doing !== null || services.some(({ updating }) => updating);
+  const isBusy = observed.inProgress !== null || services.some(({ updating }) => updating);
   if (names.length === 0 || isBusy || remainingBackoffMs(observed.name, desired.hash, situation) > 0) return null;
   return {
     ...deployAtOnce(stack, names, `pinning ${names.join(', ')} to the node with the data`, stackRecord),

@@ -8,7 +8,7 @@ import type { StackRecord } from '../../../../model/stack-record.ts';
 import type { StackStep } from '../../../../model/step.ts';
 import { LABEL } from '../../../../model/swarm/labels.ts';
 import { admit } from '../../data/admit.ts';
-import { type DataChange, changeOf } from '../../data/change.ts';
+import { changeOf, type DataChange } from '../../data/change.ts';
 import { handOverOf } from '../../data/one-writer.ts';
 import type { DataPlacement } from '../../data/placement.ts';
 import { isJob, occupiesNode } from '../../drains/placement.ts';
@@ -135,7 +135,7 @@ export function deploy(
         ? previous.attempt
         : { hash: desired.hash, ...(warnings.length > 0 && { warnings }) },
   };
-  const plan = { state: 'Deploying', because: reason, recheckMs: STACK_RECHECK_MS, note: stackRecord } as const;
+  const plan = { state: 'Deploying', because: reason, recheckMs: STACK_RECHECK_MS, nextRecord: stackRecord } as const;
   // A forecast ends with a stack's first step, so that step stands for both.
   if (handOver.stopFirst.length === 0 || situation.facts.isForecast) return { ...plan, steps: [step] };
   const why = `${reason}; another service takes over the volumes of ${handOver.stopFirst.join(', ')}`;

@@ -96,11 +96,11 @@ export function withJobResults({ desired, liveServices }: StackSituation, deploy
  */
 export function withResult(
   stack: StackSituation,
-  { state, note }: StackPlan,
+  { state, nextRecord }: StackPlan,
   { result: previous, ...deployment }: DeploymentRecord,
   previousPhase: Phase,
 ): DeploymentRecord {
-  const release = note ? currentRelease(stack, note) : undefined;
+  const release = nextRecord ? currentRelease(stack, nextRecord) : undefined;
   const hasBeenHealthy = previous === 'Succeeded' || previous === 'Unknown';
   const result = ((): DeploymentRecord['result'] => {
     if (release?.failure !== undefined) return 'Failed';

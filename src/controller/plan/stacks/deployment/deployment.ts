@@ -48,9 +48,14 @@ export function advanceDeployment(
     withForcedReruns(stack, planPhase(stack, record, current, earlierStacks)),
   );
   const notices = unverifiedServiceNotices(stack);
-  if (!plan.note) return { ...plan, notices };
-  const next = withResult(stack, plan, { ...deployment, phase: phaseOf(stack, plan.note, deployment) }, current.phase);
-  return { ...plan, notices, note: withoutSettledVersions(stack, { ...plan.note, deployment: next }) };
+  if (!plan.nextRecord) return { ...plan, notices };
+  const next = withResult(
+    stack,
+    plan,
+    { ...deployment, phase: phaseOf(stack, plan.nextRecord, deployment) },
+    current.phase,
+  );
+  return { ...plan, notices, nextRecord: withoutSettledVersions(stack, { ...plan.nextRecord, deployment: next }) };
 }
 
 function planPhase(
@@ -60,8 +65,8 @@ function planPhase(
   earlierStacks: readonly StackState[],
 ): DeploymentPlan {
   const gated = (plan: StackPlan): DeploymentPlan => {
-    const { note = record, ...rest } = withRestoreGate(stack, plan);
-    return { ...rest, ...(note && { note: { ...historyOf(record), ...note } }), deployment };
+    const { nextRecord = record, ...rest } = withRestoreGate(stack, plan);
+    return { ...rest, ...(nextRecord && { nextRecord: { ...historyOf(record), ...nextRecord } }), deployment };
   };
   if (!record) return gated(evaluatePendingDeployment(stack, record, earlierStacks));
   switch (deployment.phase) {
@@ -107,5 +112,5 @@ function evaluateSubmitted(
   )
     return evaluatePendingDeployment(stack, stackRecord, earlierStacks);
   const plan = evaluateDeployedStack(stack, stackRecord);
-  return { ...plan, note: { ...(plan.note ?? stackRecord), askedAt: retryRequestedAt(stack) } };
+  return { ...plan, nextRecord: { ...(plan.nextRecord ?? stackRecord), askedAt: retryRequestedAt(stack) } };
 }

@@ -16,7 +16,7 @@ export function isFreshStack(stack: StackSituation): boolean {
   const { declared: users, copies } = changeOf(stack);
   const sources = users.flatMap((user) => user.sources);
   const mayHaveData = situation.nodes.some(
-    (node) => node.machine.things === null || sources.some((source) => hasLocally(node, source)),
+    (node) => node.machine.localData === null || sources.some((source) => hasLocally(node, source)),
   );
   const mayRestore = situation.desired.spec.spec.backups?.restoreBeforeStart;
   const hasRemoteData = users.some(({ remote }) => remote.length > 0);

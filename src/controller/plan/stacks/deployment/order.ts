@@ -134,7 +134,7 @@ function nextWave(
   // Holds apply to all queued services, so that none stops the deployment after a migration has run.
   const plan = deploy(stack, [...queued, ...selected], reason, previous, selected);
   // A step without services only removes those whose volumes the wave takes over.
-  if (!plan.steps?.some((step) => step.kind === 'deploy' && step.services.length > 0) || !plan.note) return plan;
+  if (!plan.steps?.some((step) => step.kind === 'deploy' && step.services.length > 0) || !plan.nextRecord) return plan;
   // A forecast ends with a stack's first deployment step, so that step stands for all waves.
   if (situation.facts.isForecast && wave.length < queued.length) {
     const why = `${reason}; in the order ${inDependencyOrder(queued, desired.services).join(', ')}`;
@@ -144,11 +144,11 @@ function nextWave(
   const steps = plan.steps.map((step) => limitTo(selected, { ...step, ...(why && { why }) }, stack));
   const earlier = { queued: [...new Set([...(current?.queued ?? []), ...queued])], submitted };
   // The submission of an unhealthy service may change its spec, which must not look like a change by hand.
-  const services = Object.entries(plan.note.services).filter(
+  const services = Object.entries(plan.nextRecord.services).filter(
     ([name]) => wave.includes(name) || !selected.includes(name),
   );
-  const note = { ...plan.note, services: Object.fromEntries(services) };
-  return { ...plan, steps, note: withWaveSubmitted(stack, note, wave, earlier) };
+  const nextRecord = { ...plan.nextRecord, services: Object.fromEntries(services) };
+  return { ...plan, steps, nextRecord: withWaveSubmitted(stack, nextRecord, wave, earlier) };
 }
 
 /** Deploys these services at once, whatever their dependencies. For changes that restart no task. */
@@ -159,8 +159,8 @@ export function deployAtOnce(
   previous: StackRecord,
 ): StackPlan {
   const plan = deploy(stack, names, reason, previous);
-  if (!isOrdered(stack) || !plan.steps || !plan.note) return plan;
-  return { ...plan, note: withWaveSubmitted(stack, plan.note, names, { queued: names, submitted: {} }) };
+  if (!isOrdered(stack) || !plan.steps || !plan.nextRecord) return plan;
+  return { ...plan, nextRecord: withWaveSubmitted(stack, plan.nextRecord, names, { queued: names, submitted: {} }) };
 }
 
 function withWaveSubmitted(

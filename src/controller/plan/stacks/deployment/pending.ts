@@ -54,13 +54,13 @@ export function evaluatePendingDeployment(
   const isRetry = previous !== undefined && isRetryRequested(previous, stack);
   const retried = isRetry ? [...servicesToRetry(stack), ...Object.keys(previous.mismatches ?? {})] : [];
   const hasStarted = previous !== undefined && (previous.hash === desired.hash || attemptOf(stack, previous));
-  if (!isOrdered(stack) || !hasStarted || observed.doing?.kind === 'deploy')
+  if (!isOrdered(stack) || !hasStarted || observed.inProgress?.kind === 'deploy')
     return evaluateOutstanding(stack, previous, retried, earlierStacks);
   // The health of a wave is timed from the end of its submission.
   const { isSubmitting, ...attempt } = attemptOf(stack, previous) ?? { hash: desired.hash };
   const timed = isSubmitting ? { ...previous, at: situation.now, attempt } : previous;
   const stackRecord = isRetry ? withRetryQueued(stack, timed, retried) : timed;
-  return { note: stackRecord, ...evaluateOutstanding(stack, stackRecord, [], earlierStacks) };
+  return { nextRecord: stackRecord, ...evaluateOutstanding(stack, stackRecord, [], earlierStacks) };
 }
 
 /** @param retried the services that an operator's retry redeploys, unless they are queued on the record */
@@ -71,7 +71,7 @@ function evaluateOutstanding(
   earlierStacks: readonly StackState[],
 ): StackPlan {
   const { observed, declared, desired, liveServices, situation } = stack;
-  const { doing, last } = observed;
+  const { inProgress, last } = observed;
   const attempt = attemptOf(stack, stackRecord);
   const isOutstanding = (name: string): boolean => !isSubmitted(name, stack, stackRecord);
   const changed = changedServices(stack, stackRecord?.services).filter(({ name }) => isOutstanding(name));
@@ -88,19 +88,19 @@ function evaluateOutstanding(
   const isDeployed =
     names.length === 0 ||
     (!isOrdered(stack) && isDone && queued.length === 0 && deployable.every(({ name }) => isInLast(name)));
-  if (doing === null && isDeployed) {
+  if (inProgress === null && isDeployed) {
     const busy = changed.filter((service) => !deployable.includes(service)).map(({ name }) => name);
     if (busy.length > 0) return awaitingJobs(busy);
     return {
       ...deploying('its services were updated'),
       recheckMs: REQUEUE_MS,
-      note: deployedRecordOf(stack, stackRecord),
+      nextRecord: deployedRecordOf(stack, stackRecord),
     };
   }
   const isUnreported =
     names.some((name) => isInLast(name) && attempt?.submitted?.[name] !== undefined) &&
     situation.now - (stackRecord?.at ?? 0) < MAX_REPORT_DELAY_MS;
-  if (isUnreported || (doing?.kind === 'deploy' && doing.hash === desired.hash))
+  if (isUnreported || (inProgress?.kind === 'deploy' && inProgress.hash === desired.hash))
     return deploying('Docker is updating the services');
   const unfinished = unfinishedJobs(stack, names, stackRecord);
   if (unfinished.length > 0) return awaitingJobs(unfinished);
@@ -123,11 +123,11 @@ function evaluateOutstanding(
   if (takeoverPlan !== null) return takeoverPlan;
   const extras = [...unhealthyServices(stack), ...servicesTouchedByOperation(stack)].filter(isDeclared);
   // A check of files that have since been reverted changes nothing, so it need not finish.
-  if (names.length === 0 && doing?.kind === 'check-deployment')
+  if (names.length === 0 && inProgress?.kind === 'check-deployment')
     return {
       ...deploying('its files were reverted'),
       recheckMs: REQUEUE_MS,
-      note: deployedRecordOf(stack, stackRecord),
+      nextRecord: deployedRecordOf(stack, stackRecord),
     };
   const reason =
     deployable.length === 0
@@ -153,12 +153,15 @@ function evaluateOutstanding(
   }
   const { record, warnings } = checked;
   const plan = deployNextWave(stack, names, reason, record, extras);
-  const started = plan.note?.attempt;
-  const note =
-    plan.note && started && warnings.length > 0
-      ? { ...plan.note, attempt: { ...started, warnings: [...new Set([...(started.warnings ?? []), ...warnings])] } }
-      : (plan.note ?? record);
-  return { ...plan, ...(note && { note }), isAgain: failure !== null };
+  const started = plan.nextRecord?.attempt;
+  const nextRecord =
+    plan.nextRecord && started && warnings.length > 0
+      ? {
+          ...plan.nextRecord,
+          attempt: { ...started, warnings: [...new Set([...(started.warnings ?? []), ...warnings])] },
+        }
+      : (plan.nextRecord ?? record);
+  return { ...plan, ...(nextRecord && { nextRecord }), isAgain: failure !== null };
 }
 
 const deploying = (because: string): StackPlan => ({ state: 'Deploying', because, recheckMs: STACK_RECHECK_MS });
@@ -182,10 +185,10 @@ export const servicesToRetry = (stack: StackSituation): readonly string[] => [
  * The services that the operation in progress, which this deployment cancels, may have changed since they were
  * observed. Excludes one-shot jobs: the label of a changed job shows whether it was submitted.
  */
-function servicesTouchedByOperation({ observed: { doing }, desired }: StackSituation): readonly string[] {
-  if (doing?.kind !== 'deploy' && doing?.kind !== 'remove-deployment') return [];
+function servicesTouchedByOperation({ observed: { inProgress }, desired }: StackSituation): readonly string[] {
+  if (inProgress?.kind !== 'deploy' && inProgress?.kind !== 'remove-deployment') return [];
   return desired.services.flatMap(({ name, isOneShot }) =>
-    !isOneShot && (doing.services?.includes(name) ?? true) ? name : [],
+    !isOneShot && (inProgress.services?.includes(name) ?? true) ? name : [],
   );
 }
 

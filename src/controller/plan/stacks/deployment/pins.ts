@@ -33,7 +33,7 @@ export function withUnpinning(stack: StackSituation, plan: StackPlan): StackPlan
   const pinned = liveServices.filter(
     (service) => mayUnpin(service, situation) && !isFromOlderAgent(service, stack) && !runsOnlyOldTasks(service, stack),
   );
-  if (pinned.length === 0 || plan.steps?.length || observed.doing !== null) return plan;
+  if (pinned.length === 0 || plan.steps?.length || observed.inProgress !== null) return plan;
   const isRetry = observed.last?.kind === 'unpin-services';
   const dueMs = isRetry ? remainingBackoffMs(observed.name, desired.hash, situation) : 0;
   const recheckMs = Math.min(plan.recheckMs ?? Number.POSITIVE_INFINITY, dueMs > 0 ? dueMs : STACK_RECHECK_MS);

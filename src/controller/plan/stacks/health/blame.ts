@@ -16,9 +16,9 @@ const BURST_PATIENCE_MS = 60_000;
 /** Evaluates a deployment that has not been healthy yet. Its failure lasts only as long as the evidence. */
 export function withEarlyFailure(stack: StackSituation, plan: DeploymentPlan): DeploymentPlan {
   const { failure: known, ...deployment } = plan.deployment;
-  if (plan.note && currentRelease(stack, plan.note)?.failure !== undefined) return plan;
+  if (plan.nextRecord && currentRelease(stack, plan.nextRecord)?.failure !== undefined) return plan;
   // A repair of a release that has been healthy says nothing about that release.
-  const isRepair = plan.note && currentRelease(stack, plan.note);
+  const isRepair = plan.nextRecord && currentRelease(stack, plan.nextRecord);
   const hasFailed = !isRepair && plan.failure && (plan.state === 'Failed' || plan.state === 'RolledBack');
   const evidence = hasFailed ? evidenceOf('early', stack, plan) : [];
   // An outage that starts after the verdict does not undo it.
@@ -36,8 +36,8 @@ export function withEarlyFailure(stack: StackSituation, plan: DeploymentPlan): D
 
 /** Evaluates a deployment within its watch. A failure is final: the release is no longer a rollback target. */
 export function withLateFailure(stack: StackSituation, plan: DeploymentPlan): DeploymentPlan {
-  const { note } = plan;
-  const release = note && currentRelease(stack, note);
+  const { nextRecord } = plan;
+  const release = nextRecord && currentRelease(stack, nextRecord);
   if (!release || release.failure !== undefined) return plan;
   const { deployment } = plan;
   const { endsAt } = watchOf(stack, release, deployment);
@@ -52,7 +52,7 @@ export function withLateFailure(stack: StackSituation, plan: DeploymentPlan): De
   const names = new Set(counted.flatMap(({ service, reason }) => (reason === first.reason ? service : [])));
   const failure = `${LATE_FAILURES[first.reason]([...names].join(', '))} after the deployment`;
   if (burstAt === null && !mayBeOutage(stack, next))
-    return { ...plan, note: withFailure(note, release.hash, failure), deployment: { ...next, failure } };
+    return { ...plan, nextRecord: withFailure(nextRecord, release.hash, failure), deployment: { ...next, failure } };
   // Between two crashes all tasks run.
   const state = plan.state === 'Healthy' ? ({ state: 'Degraded', because: failure } as const) : {};
   return { ...plan, ...state, deployment: next, isUndecided: true, recheckMs: STACK_RECHECK_MS };

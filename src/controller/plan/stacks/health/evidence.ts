@@ -40,11 +40,15 @@ const crashes: Source = ({ liveServices }) =>
   );
 
 /** Docker may have discarded the error of the last task, which is then at least as old as the submission. */
-const failedAt = (name: string, { liveServices }: StackSituation, { note }: DeploymentPlan): number =>
-  Math.max(liveServices.find((service) => service.name === name)?.deployment?.error?.at ?? 0, note?.at ?? 0);
+const failedAt = (name: string, { liveServices }: StackSituation, { nextRecord }: DeploymentPlan): number =>
+  Math.max(liveServices.find((service) => service.name === name)?.deployment?.error?.at ?? 0, nextRecord?.at ?? 0);
 
-const dockerRollbacks: Source = (stack, { note }) =>
-  Object.keys(note?.rolledBack ?? {}).map((service) => ({ service, reason: 'UpdateStopped', at: stack.situation.now }));
+const dockerRollbacks: Source = (stack, { nextRecord }) =>
+  Object.keys(nextRecord?.rolledBack ?? {}).map((service) => ({
+    service,
+    reason: 'UpdateStopped',
+    at: stack.situation.now,
+  }));
 
 /** The services that Docker has received in this deployment. Those of later waves still have an earlier version. */
 const submittedServices = ({ desired, liveServices }: StackSituation) =>
@@ -53,10 +57,10 @@ const submittedServices = ({ desired, liveServices }: StackSituation) =>
   );
 
 const stoppedUpdates: Source = (stack, plan) => {
-  const { note } = plan;
+  const { nextRecord } = plan;
   const paused = submittedServices(stack).filter(({ deployment }) => deployment?.stopped === 'paused');
-  const rolledBack = Object.keys(note ? rollbackReasonsOf(stack, note) : {}).filter(
-    (name) => note?.hash === stack.desired.hash || note?.attempt?.submitted?.[name] !== undefined,
+  const rolledBack = Object.keys(nextRecord ? rollbackReasonsOf(stack, nextRecord) : {}).filter(
+    (name) => nextRecord?.hash === stack.desired.hash || nextRecord?.attempt?.submitted?.[name] !== undefined,
   );
   return [...paused.map(({ name }) => name), ...rolledBack].map((service) => ({
     service,
@@ -79,13 +83,15 @@ const failedJobs: Source = (stack, plan) =>
     .map(({ name }) => ({ service: name, reason: 'JobFailed', at: failedAt(name, stack, plan) }));
 
 /** An unhealthy service that the deployment did not change is evidence against the dependencies that it did change. */
-const timeouts: Source = (stack, { failure, note, deployment }) => {
+const timeouts: Source = (stack, { failure, nextRecord, deployment }) => {
   const { desired, situation } = stack;
   if (failure?.services)
     return failure.services.map((service) => ({ service, reason: failure.reason, at: situation.now }));
   if (failure?.reason !== 'Timeout') return [];
   return submittedServices(stack)
-    .filter((service) => isJobRunning(service, situation.swarm) || firstHealthProblem([service], note?.at ?? 0, stack))
+    .filter(
+      (service) => isJobRunning(service, situation.swarm) || firstHealthProblem([service], nextRecord?.at ?? 0, stack),
+    )
     .flatMap(({ name }) => {
       if (name in deployment.services) return [name];
       const isNodeDown = downNodesOf(situation.swarm).length > 0;

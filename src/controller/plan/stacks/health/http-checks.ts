@@ -31,7 +31,7 @@ const regressionsOf = (stack: StackSituation, { passingChecks = [] }: Deployment
   checksOf(stack).filter((check) => passingChecks.includes(idOf(check)) && isCheckDown(check));
 
 /** A request may pass through any service and node, so a lasting error counts against every changed service, or against none. */
-export function failedChecks(stack: StackSituation, { note, deployment }: DeploymentPlan) {
+export function failedChecks(stack: StackSituation, { nextRecord, deployment }: DeploymentPlan) {
   const { swarm } = stack.situation;
   const { routes = [] } = stack.declared;
   // Until a new route works, the proxy responds to the stack's other checks with errors of its own.
@@ -47,7 +47,7 @@ export function failedChecks(stack: StackSituation, { note, deployment }: Deploy
     return running < declared && !(service.name in deployment.services);
   });
   const steadySince = Math.max(
-    (note && currentRelease(stack, note)?.at) ?? Number.POSITIVE_INFINITY,
+    (nextRecord && currentRelease(stack, nextRecord)?.at) ?? Number.POSITIVE_INFINITY,
     ...services.map((service) => service.deployment?.startedAt ?? 0),
   );
   const regressions = regressionsOf(stack, deployment).filter(

@@ -27,9 +27,9 @@ function startingUpdatesOf(stack: StackSituation, record: StackRecord | undefine
 
 /** Reports the updates that have outlasted the patience of their files. In edition 2 they fail, until they are healthy. */
 export function withSlowStarts<Plan extends StackPlan>(stack: StackSituation, plan: Plan): Plan {
-  if (!plan.note || plan.steps?.length || (plan.state !== 'Deploying' && plan.failure?.reason !== 'Timeout'))
+  if (!plan.nextRecord || plan.steps?.length || (plan.state !== 'Deploying' && plan.failure?.reason !== 'Timeout'))
     return plan;
-  const overdue = startingUpdatesOf(stack, plan.note).filter(
+  const overdue = startingUpdatesOf(stack, plan.nextRecord).filter(
     ({ elapsedMs, patienceMs }) => patienceMs !== undefined && elapsedMs >= patienceMs,
   );
   if (overdue.length === 0) return plan;

@@ -37,13 +37,13 @@ export function withBackupFirst(stack: StackSituation, previous: StackRecord | u
       : { id: `${situation.record.revision}-before-${service}`, hash: desired.hash, at: situation.now };
     if (backup.snapshot) continue;
     jobBackups[service] = backup;
-    const note = { ...(previous ?? emptyRecord(situation)), jobBackups };
+    const nextRecord = { ...(previous ?? emptyRecord(situation)), jobBackups };
     if (backup.endedAt === undefined)
       return {
         state: 'Deploying',
         because: `backing up ${service} before job ${name}`,
         recheckMs: isUsable ? RECHECK_MS : REQUEUE_MS,
-        note,
+        nextRecord,
       };
     const cause = `job ${name} has not run, because it needs a backup of ${service} first: ${backup.problem}`;
     const because = `${cause}; skep repeats the backup in ten minutes, or after ${SKEP.retry('NAME', `stack/${observed.name}`)}`;
@@ -53,7 +53,7 @@ export function withBackupFirst(stack: StackSituation, previous: StackRecord | u
       cause,
       isRetryable: true,
       recheckMs: backup.endedAt + MAX_AGE_MS - situation.now,
-      note,
+      nextRecord,
     };
   }
   return plan;

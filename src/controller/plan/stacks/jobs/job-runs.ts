@@ -117,7 +117,7 @@ function withQueued(job: ServiceView, stack: StackSituation, { jobBackups = {}, 
 /** Only a Docker job runs again after an update without changes. A service with `skep.one-shot` needs a forced one. */
 export function withForcedReruns({ liveServices }: StackSituation, plan: DeploymentPlan): DeploymentPlan {
   const names = liveServices.flatMap(({ name, deployment }) =>
-    deployment?.job?.isService && plan.note?.jobRuns?.[name]?.rerun?.state === 'Queued' ? name : [],
+    deployment?.job?.isService && plan.nextRecord?.jobRuns?.[name]?.rerun?.state === 'Queued' ? name : [],
   );
   const steps = plan.steps?.map((step) => {
     const forced = step.kind === 'deploy' ? names.filter((name) => step.services.includes(name)) : [];

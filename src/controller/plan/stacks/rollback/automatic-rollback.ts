@@ -8,27 +8,27 @@ import { possibleMigrationsOf } from '../health/slow-starts.ts';
 import { causeOf, STACK_RECHECK_MS, type StackPlan, type StackSituation } from '../stack-plan.ts';
 import { currentRelease, describeRelease, targetsOf, withLastCommit } from './releases.ts';
 import { startRollback } from './rollback-requests.ts';
-import { withRoutesNoted } from './rollback-routes.ts';
-import { wayBackStatusOf } from './rollback-targets.ts';
+import { withRoutesRecorded } from './rollback-routes.ts';
+import { rollbackStatusOf } from './rollback-targets.ts';
 import { withoutSteps } from './withdraw.ts';
 
 /** Names the way back to the last healthy release after a failure, and takes it if the spec says so and it has no risk. */
 
 /** @param plan the plan for the stack's current files */
-export function withWayBack(stack: StackSituation, previous: StackRecord, plan: StackPlan): StackPlan {
-  if (!plan.note) return plan;
-  const note = withRoutesNoted(stack, withLastCommit(stack, plan.note), plan);
-  const { deployment } = note;
-  const current = currentRelease(stack, note);
-  const status = wayBackStatusOf(stack, note);
+export function withAutomaticRollback(stack: StackSituation, previous: StackRecord, plan: StackPlan): StackPlan {
+  if (!plan.nextRecord) return plan;
+  const nextRecord = withRoutesRecorded(stack, withLastCommit(stack, plan.nextRecord), plan);
+  const { deployment } = nextRecord;
+  const current = currentRelease(stack, nextRecord);
+  const status = rollbackStatusOf(stack, nextRecord);
   const described = {
-    ...withRecentCrashes(stack, note, plan),
+    ...withRecentCrashes(stack, nextRecord, plan),
     cause: causeOf(plan),
-    note,
+    nextRecord,
     ...(current?.failure && { lateFailure: current.failure }),
     ...status,
   };
-  const [release] = targetsOf(note, stack.desired.hash);
+  const [release] = targetsOf(nextRecord, stack.desired.hash);
   const { lastHealthy, rollbackTargets: [target] = [] } = status;
   if (!release || !target || !lastHealthy) return described;
 
@@ -47,7 +47,7 @@ export function withWayBack(stack: StackSituation, previous: StackRecord, plan: 
   const why = current?.failure ?? deployment?.failure;
   const isDue = isAutomatic && why !== undefined && !plan.awaitsWithdrawal;
   if (isDue && risksOf(target).length === 0) {
-    const migration = possibleMigrationsOf(stack, note).find(({ name }) =>
+    const migration = possibleMigrationsOf(stack, nextRecord).find(({ name }) =>
       target.steps.some((step) => step.service === name),
     );
     if (migration) {
@@ -55,7 +55,7 @@ export function withWayBack(stack: StackSituation, previous: StackRecord, plan: 
       const advice = adviceOf(target, describeRelease(release), stack.observed.name, false);
       return { ...described, because: withClauses(wait, ...advice), recheckMs: SLOW_RECHECK_MS };
     }
-    return startRollback(stack, withoutSteps({ ...plan, note }, previous), release, { by: null, why });
+    return startRollback(stack, withoutSteps({ ...plan, nextRecord }, previous), release, { by: null, why });
   }
   if (described.state === 'Healthy') return described;
   const advice = adviceOf(target, describeRelease(release), stack.observed.name, isDue);

@@ -35,7 +35,7 @@ const correctsSuspect = (stack: StackSituation, record: StackRecord): boolean =>
     return !service.isOneShot && !hasFailed(service, stack, record);
   });
 
-/** Notes the services that have failed in the deployment that is being rolled back. New files may retry a withdrawn one. */
+/** Records the services that have failed in the deployment that is being rolled back. New files may retry a withdrawn one. */
 export function withFailedVersions(stack: StackSituation, record: StackRecord): StackRecord {
   const { declared, desired } = stack;
   const { hash, services = {} } = record.deployment ?? {};

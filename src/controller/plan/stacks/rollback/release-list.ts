@@ -17,7 +17,9 @@ function only({ services, verified, images = {} }: ByService, isIncluded: (name:
 }
 
 /** Newest first. */
-export function releasesOf(record: Pick<StackRecord, 'releases' | 'olderReleases'> | undefined): readonly HealthyRelease[] {
+export function releasesOf(
+  record: Pick<StackRecord, 'releases' | 'olderReleases'> | undefined,
+): readonly HealthyRelease[] {
   const releases = [...(record?.releases ?? [])];
   for (const { without, ...release } of record?.olderReleases ?? []) {
     const newer = releases.at(-1) ?? release;
@@ -32,7 +34,10 @@ export function releasesOf(record: Pick<StackRecord, 'releases' | 'olderReleases
   return releases;
 }
 
-export function withReleases({ olderReleases: _, ...record }: StackRecord, releases: readonly HealthyRelease[]): StackRecord {
+export function withReleases(
+  { olderReleases: _, ...record }: StackRecord,
+  releases: readonly HealthyRelease[],
+): StackRecord {
   const entryOf = ({ services, verified, images }: ByService, name: string) => [
     services[name],
     verified[name] ?? null,

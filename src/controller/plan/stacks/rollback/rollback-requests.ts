@@ -7,7 +7,7 @@ import { REQUEUE_MS, type StackPlan, type StackSituation } from '../stack-plan.t
 import { withFailedVersions } from './failed-versions.ts';
 import { releasesOf, withReleases } from './release-list.ts';
 import { describeRelease, targetsOf, withFailure } from './releases.ts';
-import { targetOf, wayBackStatusOf } from './rollback-targets.ts';
+import { rollbackStatusOf, targetOf } from './rollback-targets.ts';
 import { withWithdrawalsRetried } from './withdraw.ts';
 
 /** How a rollback starts and ends. These steps only change the record; the next observation reads the release. */
@@ -73,13 +73,13 @@ export function startRollback(
     ...withFailedVersions(stack, record),
     ...(desired.followed && { images: desired.followed.images }),
   };
-  const note = { ...(current ? record : fromFiles), rollback };
+  const nextRecord = { ...(current ? record : fromFiles), rollback };
   return {
     state: 'Deploying',
-    because: `rolling back to ${describeTarget(note, rollback, target)}`,
+    because: `rolling back to ${describeTarget(nextRecord, rollback, target)}`,
     recheckMs: REQUEUE_MS,
-    ...wayBackStatusOf(stack, note, rollback),
-    note,
+    ...rollbackStatusOf(stack, nextRecord, rollback),
+    nextRecord,
   };
 }
 
@@ -91,8 +91,8 @@ function cancel(stack: StackSituation, { rollback, failedVersions: _, ...record 
   const retried = withWithdrawalsRetried(stack, record);
   if (!rollback && !retried) return 'it is not rolled back';
   const others = releasesOf(record).filter(({ hash }) => hash !== rollback?.from);
-  const note = inEffect(rollback) ? withReleases(record, others) : (retried ?? record);
-  return { state: 'Deploying', because: 'the rollback was cancelled', recheckMs: REQUEUE_MS, note };
+  const nextRecord = inEffect(rollback) ? withReleases(record, others) : (retried ?? record);
+  return { state: 'Deploying', because: 'the rollback was cancelled', recheckMs: REQUEUE_MS, nextRecord };
 }
 
 /** The record without a rollback that cannot start. The stack stays on the rollback that this one was to replace. */

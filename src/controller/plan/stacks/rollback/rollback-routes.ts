@@ -16,8 +16,8 @@ const routeChecksOf = ({ observed, situation }: StackSituation) =>
 const upstreamsOf = ({ declared: { name, routes = [] } }: StackSituation) =>
   routes.map(({ host, service, port }) => [host, { service: `${name}_${service}`, port }] as const);
 
-/** Notes on the healthy release where its routes lead. An edit of a route replaces that only once its check passes. */
-export function withRoutesNoted(stack: StackSituation, record: StackRecord, { state }: StackPlan): StackRecord {
+/** Records on the healthy release where its routes lead. An edit of a route replaces that only once its check passes. */
+export function withRoutesRecorded(stack: StackSituation, record: StackRecord, { state }: StackPlan): StackRecord {
   const current = currentRelease(stack, record);
   if (!current || !stack.declared.routes?.length || state !== 'Healthy') return record;
   const works = (host: string): boolean =>

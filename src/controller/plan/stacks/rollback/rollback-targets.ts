@@ -32,10 +32,10 @@ export function majorVersionRefusal(
   const wanted = databaseVersionOf(image ?? '');
   if (!written || !wanted || majorChangeOf(written, wanted) === null) return undefined;
   const canUndo = situation.record.backups?.services[service.name]?.aside?.setup !== undefined;
-  const wayBack = canUndo
+  const advice = canUndo
     ? `to undo the upgrade, and lose the writes since then, run ${SKEP.undoRestore(situation.record.cluster, service.name)}`
     : `skep has no way back to that version that retains the data`;
-  return `${formatVersion(written)} wrote the data of ${service.name}, which ${formatVersion(wanted)} cannot use; ${wayBack}`;
+  return `${formatVersion(written)} wrote the data of ${service.name}, which ${formatVersion(wanted)} cannot use; ${advice}`;
 }
 
 /** Docker lists services in no fixed order. */
@@ -104,7 +104,7 @@ export function cancelStepsOf(stack: StackSituation, { failedVersions = {}, depl
 type RollbackStatusFields = Pick<StackPlan, 'lastHealthy' | 'rollback' | 'rollbackTargets'>;
 
 /** @param rollback the rollback that is in effect, if any */
-export function wayBackStatusOf(
+export function rollbackStatusOf(
   stack: StackSituation,
   record: StackRecord,
   rollback?: Rollback,

@@ -12,7 +12,7 @@ import { releasesOf, withReleases } from './release-list.ts';
 import { changedSince, isMigration, withFailure } from './releases.ts';
 import { describeTarget, withoutRollback } from './rollback-requests.ts';
 import { withRouteChecks } from './rollback-routes.ts';
-import { majorVersionRefusal, wayBackStatusOf } from './rollback-targets.ts';
+import { majorVersionRefusal, rollbackStatusOf } from './rollback-targets.ts';
 
 /**
  * A rollback is an ordinary deployment of a saved release instead of the stack's files, so pins, live replica counts,
@@ -35,7 +35,7 @@ export function evaluateRollback(
       state: 'Deploying',
       because: 'a version has failed',
       recheckMs: REQUEUE_MS,
-      note: withoutRollback(record, rollback),
+      nextRecord: withoutRollback(record, rollback),
     };
   const { problem, isGone } = stack.observed.rollback ?? { problem: 'it has not been read yet' };
   const releases = releasesOf(record);
@@ -51,13 +51,13 @@ export function evaluateRollback(
   const target = describeTarget(record, rollback, release);
   if (problem !== undefined) {
     const because = `cannot read ${target}, to which the stack is rolled back: ${problem}`;
-    const status = wayBackStatusOf(stack, record, rollback);
-    return { state: 'RolledBack', because, recheckMs: STACK_RECHECK_MS, note: record, ...status };
+    const status = rollbackStatusOf(stack, record, rollback);
+    return { state: 'RolledBack', because, recheckMs: STACK_RECHECK_MS, nextRecord: record, ...status };
   }
   const saved = withinRollback(stack, rollback, release);
   if (!rollback.isStarted) {
     const plan = start(saved, record, rollback, release);
-    return { ...plan, ...wayBackStatusOf(stack, record, plan.note?.rollback) };
+    return { ...plan, ...rollbackStatusOf(stack, record, plan.nextRecord?.rollback) };
   }
 
   const { inside, outside } = splitAtRollback(record, rollback);
@@ -68,27 +68,27 @@ export function evaluateRollback(
     if (step.kind === 'clean-deployment') return { ...step, release: release.hash, keep };
     return step.kind === 'deploy' ? { ...step, release: release.hash, why: `rollback; ${step.why}` } : step;
   });
-  const { images: _, ...note } = plan.note ?? record;
+  const { images: _, ...nextRecord } = plan.nextRecord ?? record;
   // The services that the rollback leaves alone retain their digests.
   const untouched = Object.entries(record.verified ?? {}).filter(
     ([name]) => stack.liveServices.some(isNamed(name)) && !saved.liveServices.some(isNamed(name)),
   );
   const { images, failedVersions } = record;
-  const { deployment } = note;
+  const { deployment } = nextRecord;
   const retained = {
     ...(deployment && { deployment: { ...deployment, services: { ...outside, ...deployment.services } } }),
-    ...(untouched.length > 0 && { verified: { ...Object.fromEntries(untouched), ...note.verified } }),
+    ...(untouched.length > 0 && { verified: { ...Object.fromEntries(untouched), ...nextRecord.verified } }),
     ...(images && { images }),
     ...(failedVersions && { failedVersions }),
   };
-  const status = wayBackStatusOf(stack, record, rollback, isComplete);
+  const status = rollbackStatusOf(stack, record, rollback, isComplete);
   const checked = isComplete && stack.declared.routes?.length ? ({ ...rollback, isChecked: true } as const) : rollback;
   return {
     ...plan,
     ...describe(plan, rollback, target, saved),
     ...status,
     steps,
-    note: withReleases({ ...note, ...retained, rollback: checked }, releases),
+    nextRecord: withReleases({ ...nextRecord, ...retained, rollback: checked }, releases),
   };
 }
 
@@ -114,8 +114,8 @@ function withinRollback(stack: StackSituation, { services }: Rollback, release: 
 function abandon(record: StackRecord, rollback: Rollback, because: string): StackPlan {
   const { rollbackRequest: request } = record;
   const refused = request && rollback.by !== null && { rollbackRequest: { id: request.id, refusal: because } };
-  const note = { ...withoutRollback(record, rollback), ...refused, notices: [because] };
-  return { state: 'Failed', because, recheckMs: REQUEUE_MS, note };
+  const nextRecord = { ...withoutRollback(record, rollback), ...refused, notices: [because] };
+  return { state: 'Failed', because, recheckMs: REQUEUE_MS, nextRecord };
 }
 
 /** An older image may not understand, or may damage, the data that a newer one has written. */
@@ -131,7 +131,7 @@ function start(stack: StackSituation, record: StackRecord, rollback: Rollback, r
   // An automatic rollback would start again at once, so it is held instead.
   if (lost && rollback.by !== null) return abandon(record, rollback, `cannot return to ${target}: ${lost}`);
   const imageWait = imageGate(stack, names);
-  if (imageWait) return { ...imageWait, ...describe(imageWait, rollback, target, stack), note: record };
+  if (imageWait) return { ...imageWait, ...describe(imageWait, rollback, target, stack), nextRecord: record };
   const downgraded = pairs.flatMap(([declared, service]) =>
     versionedMountsOf(userOf(service)).length > 0 &&
     imageDifference(declared, service, stack, release.verified[service.name])
@@ -142,11 +142,11 @@ function start(stack: StackSituation, record: StackRecord, rollback: Rollback, r
   if (!isConfirmed && downgraded.some((name) => !rollback.agreed?.includes(name))) {
     const askedAt = retryRequestedAt(stack);
     if (askedAt > rollback.at) {
-      const note = { ...withoutRollback(record, rollback), askedAt };
-      return { state: 'Deploying', because: 'the rollback was cancelled', recheckMs: REQUEUE_MS, note };
+      const nextRecord = { ...withoutRollback(record, rollback), askedAt };
+      return { state: 'Deploying', because: 'the rollback was cancelled', recheckMs: REQUEUE_MS, nextRecord };
     }
     const because = `the rollback would change the image of ${downgraded.join(', ')}, whose data a newer version may have converted; to roll back anyway, run ${SKEP.confirm('NAME', change)}; ${cancelHint(observed.name)}`;
-    return { state: 'Held', because, change, note: record };
+    return { state: 'Held', because, change, nextRecord: record };
   }
   // The tags of the release may have moved, so its services return to the digests that they had.
   const digests = changedSince(release, liveServices).flatMap(({ name }) => {
@@ -161,7 +161,7 @@ function start(stack: StackSituation, record: StackRecord, rollback: Rollback, r
   const { outside: services } = splitAtRollback(record, rollback);
   // Without a hash, it only holds these services until the rollback's own deployment starts.
   const deployment = { hash: '', phase: 'submit', startedAt: situation.now, services } as const;
-  const note: StackRecord = {
+  const nextRecord: StackRecord = {
     ...undone,
     ...(Object.keys(services).length > 0 && { deployment }),
     hash: '',
@@ -170,7 +170,7 @@ function start(stack: StackSituation, record: StackRecord, rollback: Rollback, r
     rollback: { ...rollback, isStarted: true },
   };
   const because = `rolling back to ${describeTarget(record, rollback, release)}`;
-  return { state: 'Deploying', because, recheckMs: REQUEUE_MS, note };
+  return { state: 'Deploying', because, recheckMs: REQUEUE_MS, nextRecord };
 }
 
 const cancelHint = (stack: string): string =>

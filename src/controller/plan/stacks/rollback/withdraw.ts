@@ -53,20 +53,23 @@ export function withWithdrawals(
   advance: (stack: StackSituation, record: StackRecord) => StackPlan,
 ): StackPlan {
   const running = runningWithdrawalOf(stack, previous);
-  if (running) return { ...withdrawing(running, stack, previous), note: previous };
+  if (running) return { ...withdrawing(running, stack, previous), nextRecord: previous };
   const record = (isRetryRequested(previous, stack) && withWithdrawalsRetried(stack, previous)) || previous;
   const plan = advance(stack, record);
-  if (!plan.note?.deployment) return plan;
-  const note = { ...plan.note, deployment: plan.note.deployment };
+  if (!plan.nextRecord?.deployment) return plan;
+  const nextRecord = { ...plan.nextRecord, deployment: plan.nextRecord.deployment };
   if (plan.state === 'Healthy')
-    return { ...plan, note: { ...note, deployment: without(note.deployment, 'withdrawal', 'servingState') } };
-  if (note.deployment.phase === 'check') return withEarlierWithdrawal(stack, note, plan);
-  return withNextWithdrawal(stack, record, withWithdrawn(stack, note, plan));
+    return {
+      ...plan,
+      nextRecord: { ...nextRecord, deployment: without(nextRecord.deployment, 'withdrawal', 'servingState') },
+    };
+  if (nextRecord.deployment.phase === 'check') return withEarlierWithdrawal(stack, nextRecord, plan);
+  return withNextWithdrawal(stack, record, withWithdrawn(stack, nextRecord, plan));
 }
 
 /** The service whose step runs, or has ended and does not show yet. Any other step would cancel it. */
 function runningWithdrawalOf(stack: StackSituation, { deployment }: StackRecord): string | undefined {
-  const { doing, last } = stack.observed;
+  const { inProgress, last } = stack.observed;
   if (deployment?.hash !== stack.desired.hash) return undefined;
   return stack.liveServices.find((service) => {
     const change = deployment.services[service.name];
@@ -74,7 +77,7 @@ function runningWithdrawalOf(stack: StackSituation, { deployment }: StackRecord)
     const isRecent = stack.situation.now - change.withdrawal.at < MAX_REPORT_DELAY_MS;
     const isUnreported =
       last?.hash === stepHashOf(change) && !last.problem && !withdrawalOf(service, stack, deployment);
-    return doing?.hash === stepHashOf(change) || (isUnreported && isRecent);
+    return inProgress?.hash === stepHashOf(change) || (isUnreported && isRecent);
   })?.name;
 }
 
@@ -104,33 +107,35 @@ export function withWithdrawalsRetried(stack: StackSituation, record: StackRecor
 
 /** The record for a plan whose steps are not executed, which must not have what the plan wrote for them. */
 export function withoutSteps(
-  { steps = [], note }: StackPlan & { note: StackRecord },
+  { steps = [], nextRecord }: StackPlan & { nextRecord: StackRecord },
   previous: StackRecord,
 ): StackRecord {
-  const { deployment } = note;
-  return steps.length > 0 ? withReleases({ ...previous, ...(deployment && { deployment }) }, releasesOf(note)) : note;
+  const { deployment } = nextRecord;
+  return steps.length > 0
+    ? withReleases({ ...previous, ...(deployment && { deployment }) }, releasesOf(nextRecord))
+    : nextRecord;
 }
 
 function withNextWithdrawal(
   stack: StackSituation,
   previous: StackRecord,
-  plan: StackPlan & { note: Recorded },
+  plan: StackPlan & { nextRecord: Recorded },
 ): StackPlan {
   const { observed, declared, situation } = stack;
-  const { note } = plan;
-  if (note.deployment.failure === undefined || currentRelease(stack, note)) return plan;
+  const { nextRecord } = plan;
+  if (nextRecord.deployment.failure === undefined || currentRelease(stack, nextRecord)) return plan;
   const candidates = servicePairsOf(stack).flatMap(([{ name, hash, job }, service]) => {
-    const change = note.deployment.services[name];
+    const change = nextRecord.deployment.services[name];
     const isSubmitted =
       service.labels[LABEL.deployed] === hash && change?.serving !== undefined && change.serving !== hash;
-    return isSubmitted && !job && mayWithdraw(service, change, stack, note) ? { service, change } : [];
+    return isSubmitted && !job && mayWithdraw(service, change, stack, nextRecord) ? { service, change } : [];
   });
   let waiting = candidates.length > 0 ? { ...plan, recheckMs: STACK_RECHECK_MS } : plan;
   for (const { service, change } of candidates) {
     const { name } = service;
-    const why = failureOf(service, stack, note);
+    const why = failureOf(service, stack, nextRecord);
     if (why === undefined) continue;
-    const migration = possibleMigrationsOf(stack, note).find((one) => one.name === name);
+    const migration = possibleMigrationsOf(stack, nextRecord).find((one) => one.name === name);
     if (migration) {
       const wait = `skep withdraws it once the new task of ${name} ${migration.until}, or after ${declared.timeout}, because it may be migrating data`;
       waiting = { ...waiting, state: 'Failed', because: `${waiting.because}; ${wait}`, awaitsWithdrawal: true };
@@ -141,15 +146,18 @@ function withNextWithdrawal(
         because: `${waiting.because}; skep could not withdraw ${name}${problem ? `: ${problem}` : ''}`,
       };
     } else {
-      const services = { ...note.deployment.services, [name]: { ...change, withdrawal: { at: situation.now, why } } };
-      const next = { ...withoutSteps(plan, previous), deployment: { ...note.deployment, services } };
-      const steps = [stepOf(service, change, stack, note, why)];
+      const services = {
+        ...nextRecord.deployment.services,
+        [name]: { ...change, withdrawal: { at: situation.now, why } },
+      };
+      const next = { ...withoutSteps(plan, previous), deployment: { ...nextRecord.deployment, services } };
+      const steps = [stepOf(service, change, stack, nextRecord, why)];
       return {
         ...withdrawing(name, stack, next),
         cause: why,
         steps,
         isAgain: change.withdrawal !== undefined,
-        note: next,
+        nextRecord: next,
       };
     }
   }
@@ -162,7 +170,7 @@ function withNextWithdrawal(
  */
 function withEarlierWithdrawal(stack: StackSituation, record: Recorded, plan: StackPlan): StackPlan {
   const { observed, declared, liveServices, situation } = stack;
-  if (plan.state === 'Deploying' || plan.steps?.length || observed.doing !== null) return plan;
+  if (plan.state === 'Deploying' || plan.steps?.length || observed.inProgress !== null) return plan;
   const candidates = liveServices.flatMap((service) => {
     const change = record.deployment.services[service.name];
     const isUnfinished = change?.serving && change.serving !== service.labels[LABEL.deployed];
@@ -223,7 +231,8 @@ function failureOf(service: ServiceView, stack: StackSituation, record: Recorded
   if (!deployment.services[name]?.failure && outageExplaining({ service: name, at: now }, deployment, swarm))
     return undefined;
   const obstacle = obstacleOf([service], stack, record);
-  const own = obstacle && withSlowStarts({ ...stack, liveServices: [service] }, { ...obstacle, note: record }).failure;
+  const own =
+    obstacle && withSlowStarts({ ...stack, liveServices: [service] }, { ...obstacle, nextRecord: record }).failure;
   const routed = awaitRoutes(stack, record)?.failure;
   return own?.summary ?? (routed?.services?.includes(name) ? routed.summary : undefined);
 }
@@ -263,10 +272,10 @@ function stepOf(
 }
 
 /** Reports the withdrawn services as a rollback of those services, which is complete once they are healthy. */
-function withWithdrawn(stack: StackSituation, record: Recorded, plan: StackPlan): StackPlan & { note: Recorded } {
+function withWithdrawn(stack: StackSituation, record: Recorded, plan: StackPlan): StackPlan & { nextRecord: Recorded } {
   const { deployment } = record;
   const withdrawn = stack.liveServices.filter((service) => withdrawalOf(service, stack, deployment));
-  if (withdrawn.length === 0) return { ...plan, note: record };
+  if (withdrawn.length === 0) return { ...plan, nextRecord: record };
   const services = withdrawn.map(({ name }) => name).sort();
   const at = Math.max(...services.map((name) => deployment.services[name]?.withdrawal?.at ?? 0));
   const problem = firstHealthProblem(withdrawn, at, stack);
@@ -286,18 +295,18 @@ function withWithdrawn(stack: StackSituation, record: Recorded, plan: StackPlan)
   };
   // The baseline is that of the failed version, with which a later deployment would submit the service again.
   const baseline = Object.fromEntries(withdrawn.map(({ name, deployment: facts }) => [name, facts?.specHash ?? '']));
-  const note = { ...record, services: { ...record.services, ...baseline } };
-  if (plan.state !== 'RolledBack' && plan.state !== 'Failed') return { ...plan, rollback, note };
+  const nextRecord = { ...record, services: { ...record.services, ...baseline } };
+  if (plan.state !== 'RolledBack' && plan.state !== 'Failed') return { ...plan, rollback, nextRecord };
   if (problem !== null) {
     const isLate = stack.situation.now - at >= durationMs(stack.declared.timeout);
     const because = `${services.join(', ')} returned to the previous version, but ${problem}`;
     const progress: Pick<StackPlan, 'state' | 'because'> = isLate
       ? { state: 'Failed', because: `${because}; ${plan.because}` }
       : { state: 'Deploying', because };
-    return { ...plan, ...progress, recheckMs: STACK_RECHECK_MS, rollback, note };
+    return { ...plan, ...progress, recheckMs: STACK_RECHECK_MS, rollback, nextRecord };
   }
   const left = undeclaredServicesOf(stack).map(({ name }) => name);
   const because = `${plan.because}${left.length > 0 ? `; ${left.join(', ')} still runs, although the files no longer declare it` : ''}`;
   const result = plan.state === 'RolledBack' ? 'RolledBack' : 'Failed';
-  return { ...plan, because, rollback, note: { ...note, deployment: { ...deployment, result } } };
+  return { ...plan, because, rollback, nextRecord: { ...nextRecord, deployment: { ...deployment, result } } };
 }

@@ -132,13 +132,13 @@ export function aBackupWorld(
       at = { ...at, record: read.value };
     },
     /** Replaces what the record says about backups. */
-    note: (note: BackupsRecord | object) => world.store({ ...at.record, backups: note }),
+    storeBackups: (backups: BackupsRecord | object) => world.store({ ...at.record, backups }),
     /** @param applies false for the steps that a crash of the controller prevents */
-    reconcile(trouble: string | null = null, applies: (step: Step) => boolean = () => true): Plan {
+    reconcile(repositoryError: string | null = null, applies: (step: Step) => boolean = () => true): Plan {
       reschedule(at.swarm.services);
       const silence = { kind: 'unreachable', what: 'skep-data', detail: 'no answer' } as const;
       const isLost = lost !== null && at.record.backups?.work?.machine === lost;
-      const data = { helper: isLost ? fail(silence) : ok(helper), trouble, ...(listing && { listing }) };
+      const data = { helper: isLost ? fail(silence) : ok(helper), repositoryError, ...(listing && { listing }) };
       const recorded = at.record.backups?.work?.id;
       const plan = planCluster(at.declared, seen(at, { now: world.now, data, stacks: world.stacks }), {
         ...FACTS,
@@ -204,8 +204,8 @@ export function aBackupWorld(
       at = { ...withMachine(at, hostname, machine), swarm: { ...at.swarm, members: [...others, ...changed] } };
     },
     engine: (hostname: string) => at.machines.find(({ id }) => id === hostname)?.engine as EngineView,
-    report(trouble: string): void {
-      if (helper) helper = { ...helper, trouble };
+    report(lastError: string): void {
+      if (helper) helper = { ...helper, lastError };
     },
     declare(changed: object | null): void {
       at = { ...at, declared: situation(changed ? { backups: changed } : {}).declared };

@@ -49,7 +49,7 @@ function planFirst(
       ...others,
       record: { intents: confirmed.map((change) => ({ kind: 'confirm-change', change })) },
     },
-    nodes: [{ machine: { things: localDataOf(volumes, containers) }, member: { hostname: 'm1' } }],
+    nodes: [{ machine: { localData: localDataOf(volumes, containers) }, member: { hostname: 'm1' } }],
   };
   const stack = {
     observed: { name: 'shop' },
@@ -108,9 +108,11 @@ describe('the first deployment of a Compose project', () => {
 
   it('remembers a hold whose record has only the text', () => {
     const plan = planFirst([volume('old_data', 'old')], []);
-    const { isEmptyStart, ...check } = plan?.note?.check ?? {};
+    const { isEmptyStart, ...check } = plan?.nextRecord?.check ?? {};
     expect(isEmptyStart).toBe(true);
-    expect(planFirst([], [], { previous: { ...plan?.note, check } as StackRecord })?.because).toBe(plan?.because);
+    expect(planFirst([], [], { previous: { ...plan?.nextRecord, check } as StackRecord })?.because).toBe(
+      plan?.because,
+    );
   });
 
   it('misses no anonymous volume that only hides a part of the source code', () => {
@@ -147,7 +149,7 @@ describe('the first deployment of a Compose project', () => {
   ])('is held if it would start without %s, also after docker compose down', (_, volumes, containers, source) => {
     const plan = planFirst(volumes, containers);
     expect(plan).toMatchObject({ state: 'Held', because: expect.stringContaining(`${source} on m1`) });
-    const previous = plan?.note ?? undefined;
+    const previous = plan?.nextRecord ?? undefined;
     expect(planFirst([], [], { previous })?.because).toBe(plan?.because);
     expect(planFirst([], [], { previous, confirmed: [plan?.change] })).toBeNull();
     expect(planFirst([], [], { previous, data: { name: 'other' } }), 'other files').toBeNull();
@@ -164,7 +166,7 @@ describe('the first deployment of a Compose project', () => {
     ])('is held until %s is a bind on the node of the project, or an operator confirms', (mount, path) => {
       const plan = planFirst(LEFT, [], mounting(mount, path));
       expect(plan?.because).toContain('absolute path on m1 at /rows in shop_db, with the constraint node.hostname==m1');
-      const previous = plan?.note ?? undefined;
+      const previous = plan?.nextRecord ?? undefined;
       expect(planFirst(LEFT, [], { ...mounting(mount, path), previous, confirmed: [plan?.change] })).toBeNull();
       const db = {
         volumes: ['data:/data', '/srv/shop/pg:/rows'],

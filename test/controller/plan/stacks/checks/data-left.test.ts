@@ -15,7 +15,7 @@ import { aSituation, FACTS, seen as seenIn, withMachine, withMember } from '../.
 const [W1, W2] = ['demo-web-0001', 'demo-web-0002'];
 const VOLUME: LocalDataItem = { kind: 'volume', name: 'shop_db' };
 const on = (node: string): DeclaredData => ({ sources: ['shop_db'], constraints: [`node.hostname == ${node}`] });
-const NOTE: StackRecord = {
+const STACK_RECORD: StackRecord = {
   hash: 'h1',
   at: START - 60_000,
   commit: null,
@@ -38,7 +38,7 @@ interface Case {
   /** Where the volume is. */
   readonly disks?: readonly string[];
   readonly record?: Partial<ClusterRecord>;
-  readonly note?: Partial<StackRecord>;
+  readonly stackRecord?: Partial<StackRecord>;
   readonly pool?: object;
   /** What the engines call the volume. */
   readonly kind?: LocalDataItem['kind'];
@@ -46,14 +46,24 @@ interface Case {
 }
 
 /** A database that runs on w1, and whose file was changed. */
-function plan({ data = on(W2), service, runsOn = W1, disks = [W1], record, note, pool, labels, ...rest }: Case = {}) {
+function plan({
+  data = on(W2),
+  service,
+  runsOn = W1,
+  disks = [W1],
+  record,
+  stackRecord,
+  pool,
+  labels,
+  ...rest
+}: Case = {}) {
   const workers = [{ name: 'web', count: 2, ...pool }];
   const stacks = [{ name: 'shop', compose: ['shop.yaml'] }];
   const desired = aDesired({ spec: { provider: 'local', stacks, workers } });
-  const more = { deployments: { shop: { ...NOTE, ...note } }, ...record };
+  const more = { deployments: { shop: { ...STACK_RECORD, ...stackRecord } }, ...record };
   let world = aSituation({ managers: 1, web: 2 }, {}, { spec: desired.spec, specHash: desired.specHash, ...more });
   for (const id of [W1, W2])
-    world = withMachine(world, id, { things: disks.includes(id) ? [{ ...VOLUME, ...rest }] : [] });
+    world = withMachine(world, id, { localData: disks.includes(id) ? [{ ...VOLUME, ...rest }] : [] });
   if (labels) world = withMember(world, W1, { labels: { ...world.swarm.members[1]?.labels, ...labels } });
   const living = aService('shop_db', {
     labels: { 'com.docker.stack.namespace': 'shop', 'skep.deployed': 'd1' },
@@ -76,7 +86,7 @@ function plan({ data = on(W2), service, runsOn = W1, disks = [W1], record, note,
       },
     ],
   };
-  const look = { name: 'shop', desired: ok(desiredStack), doing: null, last: null };
+  const look = { name: 'shop', desired: ok(desiredStack), inProgress: null, last: null };
   const seen = { swarm, now: START, stacks: [look] };
   const { differences } = planCluster(
     { kind: 'document', desired },
@@ -87,7 +97,7 @@ function plan({ data = on(W2), service, runsOn = W1, disks = [W1], record, note,
   const { states, steps, records } = planStacks(at, true);
   const { state, because = '', change = '' } = states[0] ?? {};
   const kept = steps.flatMap((step) => (step.kind === 'deploy' ? [step.kept.shop_db] : []))[0];
-  return { state, because, change, kinds: steps.map(({ kind }) => kind), note: records.shop, kept, differences };
+  return { state, because, change, kinds: steps.map(({ kind }) => kind), stackRecord: records.shop, kept, differences };
 }
 
 function confirmed(change: Case) {
@@ -112,20 +122,20 @@ describe('the deployment of a service with data', () => {
     });
     const intent = { id: 'c', by: 'me', at: START, reason: null, until: null, change: held.change } as const;
     const agreed = plan({ record: { intents: [{ ...intent, kind: 'confirm-change' }] } });
-    expect(agreed).toMatchObject({ ...DEPLOYED, note: { hash: '', allowedFor: 'h2' } });
+    expect(agreed).toMatchObject({ ...DEPLOYED, stackRecord: { hash: '', allowedFor: 'h2' } });
     // The confirmation is spent, and skep died before docker began.
-    expect(plan({ note: { ...agreed.note, services: {} } })).toMatchObject(DEPLOYED);
+    expect(plan({ stackRecord: { ...agreed.stackRecord, services: {} } })).toMatchObject(DEPLOYED);
   });
 
   it('requires a new confirmation when the files or the data change', () => {
-    const { allowed = [] } = confirmed({}).note ?? {};
-    expect(plan({ note: { allowed } })).toMatchObject(DEPLOYED);
-    expect(plan({ runsOn: W2, disks: [W1, W2], data: on(W1), note: { allowed } })).toMatchObject(HELD);
+    const { allowed = [] } = confirmed({}).stackRecord ?? {};
+    expect(plan({ stackRecord: { allowed } })).toMatchObject(DEPLOYED);
+    expect(plan({ runsOn: W2, disks: [W1, W2], data: on(W1), stackRecord: { allowed } })).toMatchObject(HELD);
   });
 
   it('continues a deployment that an operator confirmed under skep 0.7', () => {
-    expect(plan({ note: { hash: '', agreed: 'digest', attempt: { hash: 'h2' } } })).toMatchObject(DEPLOYED);
-    expect(plan({ note: { hash: '', agreed: 'digest', attempt: { hash: 'h1' } } })).toMatchObject(HELD);
+    expect(plan({ stackRecord: { hash: '', agreed: 'digest', attempt: { hash: 'h2' } } })).toMatchObject(DEPLOYED);
+    expect(plan({ stackRecord: { hash: '', agreed: 'digest', attempt: { hash: 'h1' } } })).toMatchObject(HELD);
   });
 
   it.each<[string, Case]>([
@@ -160,7 +170,7 @@ describe('a pinned service whose volume is renamed', () => {
     expect(held).toMatchObject({ ...HELD, because: expect.stringContaining('shop_db on shop_pg instead of shop_db') });
     const intent = { id: 'c', by: 'me', at: START, reason: null, until: null, change: held.change } as const;
     const agreed = plan({ data: RENAMED, record: { intents: [{ ...intent, kind: 'confirm-change' }] } });
-    expect(agreed).toMatchObject({ ...DEPLOYED, note: { allowedFor: 'h2' } });
+    expect(agreed).toMatchObject({ ...DEPLOYED, stackRecord: { allowedFor: 'h2' } });
   });
 
   it.each<[string, Case]>([
@@ -204,7 +214,7 @@ describe('a stack service with skep.data: home', () => {
   ])('%s', (_, change, kinds) => {
     const { 'skep.home': _home, ...fresh } = { ...labels, 'skep.deployed': 'd2' };
     const service = { labels: fresh, constraints: [], ...change.service };
-    expect(plan({ data: HOME, note: { hash: 'h2' }, ...change, service }).kinds).toEqual(kinds);
+    expect(plan({ data: HOME, stackRecord: { hash: 'h2' }, ...change, service }).kinds).toEqual(kinds);
   });
 
   it('starts wherever Docker schedules it when there is no data', () => {

@@ -36,7 +36,7 @@ interface Case {
 function plan({ data = {}, isChanged = true, service, runsOn = [W1], disks = runsOn, ...rest }: Case = {}) {
   const stacks = [{ name: 'shop', compose: ['shop.yaml'] }];
   const desired = aDesired({ spec: { provider: 'local', stacks, workers: [{ name: 'web', count: 3 }] } });
-  const note = {
+  const stackRecord = {
     hash: 'h1',
     at: START - 60_000,
     commit: null,
@@ -48,13 +48,13 @@ function plan({ data = {}, isChanged = true, service, runsOn = [W1], disks = run
   const record = {
     spec: desired.spec,
     specHash: desired.specHash,
-    deployments: { shop: note },
+    deployments: { shop: stackRecord },
     intents: rest.confirmed ? [{ ...intent, change: rest.confirmed }] : [],
     ...(rest.remembered && { volumes: { shop_db: { volumes: ['shop_data'], nodes: rest.remembered } } }),
   };
   let world = withMember(aSituation({ managers: 1, web: 3 }, {}, record), W1, rest.w1 ?? {});
   for (const id of [W1, W2, W3])
-    world = withMachine(world, id, { things: disks.includes(id) ? [{ kind: 'volume', name: 'shop_data' }] : [] });
+    world = withMachine(world, id, { localData: disks.includes(id) ? [{ kind: 'volume', name: 'shop_data' }] : [] });
   const running = aService('shop_db', {
     deployment: { specHash: 's1', monitorMs: 5_000, startedAt: START - 30_000, ...rest.facts },
     localData: ['shop_data'],
@@ -67,7 +67,7 @@ function plan({ data = {}, isChanged = true, service, runsOn = [W1], disks = run
   const declared = data && { data: { sources: ['shop_data'], constraints: [], ...data } };
   const db = { name: 'shop_db', hash: isChanged ? 'd2' : 'd1', ports: [], isLive: false, ...declared };
   const desiredStack = { hash: isChanged ? 'h2' : 'h1', services: [db] };
-  const look = { name: 'shop', desired: ok(desiredStack), doing: null, last: null, ...rest.look };
+  const look = { name: 'shop', desired: ok(desiredStack), inProgress: null, last: null, ...rest.look };
   const seen = { swarm: ok(swarm), now: START, stacks: [look] };
   const at = situationOf(desired, world.record, anInfrastructure(world.machines), seen, FACTS, true) as LiveSituation;
   const { states, steps, records } = planStacks(at, true);

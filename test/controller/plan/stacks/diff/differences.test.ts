@@ -20,7 +20,7 @@ it.each([
   const stack: ObservedStack = {
     name: 'shop',
     desired: ok({ hash: 'h', services, ...followed }),
-    doing: null,
+    inProgress: null,
     last: null,
   };
   expect(serviceDifferences([stack], swarm)).toEqual([{ sign: '~', subject: 'service shop_web', change }]);
@@ -33,5 +33,7 @@ it.each([
   const labels = { 'com.docker.stack.namespace': 'shop', ...more };
   const swarm = { services: [aService('shop_migrate', { mode: 'replicated-job', labels })] } as unknown as SwarmView;
   const desired = ok({ hash: 'h', services: [{ name: 'shop_migrate', hash: 'm', ports: [], isLive: false }] });
-  expect(serviceDifferences([{ name: 'shop', desired, doing: null, last: null }], swarm)).toMatchObject([{ change }]);
+  expect(serviceDifferences([{ name: 'shop', desired, inProgress: null, last: null }], swarm)).toMatchObject([
+    { change },
+  ]);
 });

@@ -32,7 +32,7 @@ const intent = (more: Pick<Intent, 'kind' | 'change'>): Intent => ({
 });
 
 interface Case {
-  readonly note?: StackRecord | undefined;
+  readonly stackRecord?: StackRecord | undefined;
   /** Its spec differs from the deployed one in these. */
   readonly spec?: Partial<NonNullable<StackFacts['spec']>>;
   readonly service?: Partial<ServiceView>;
@@ -45,11 +45,11 @@ interface Case {
 }
 
 /** A service that runs `shop/web:2` as its file says. */
-function plan({ note = RELEASED, spec, service, facts, declared, look, stack, intents = [], task }: Case = {}) {
+function plan({ stackRecord = RELEASED, spec, service, facts, declared, look, stack, intents = [], task }: Case = {}) {
   const desired = aDesired({
     spec: { provider: 'local', stacks: [{ name: 'shop', compose: ['shop.yaml'], ...stack }] },
   });
-  const record = { spec: desired.spec, specHash: desired.specHash, deployments: { shop: note }, intents };
+  const record = { spec: desired.spec, specHash: desired.specHash, deployments: { shop: stackRecord }, intents };
   const world = aSituation({ managers: 1, web: 1 }, {}, record);
   const web = aService('shop_web', {
     image: 'shop/web:2',
@@ -71,7 +71,7 @@ function plan({ note = RELEASED, spec, service, facts, declared, look, stack, in
   const services = [{ name: 'shop_web', hash: 'w1', ports: [], isLive: false, image: 'shop/web:2', ...declared }];
   const specs = { shop_web: { fields: FIELDS, constraints: [], labels: {} } };
   const desiredStack = ok({ hash: declared?.hash ? 'h2' : 'h1', services });
-  const stacks = [{ name: 'shop', desired: desiredStack, specs, doing: null, last: null, ...look }];
+  const stacks = [{ name: 'shop', desired: desiredStack, specs, inProgress: null, last: null, ...look }];
   const at = situationOf(
     desired,
     world.record,
@@ -82,16 +82,16 @@ function plan({ note = RELEASED, spec, service, facts, declared, look, stack, in
   );
   const { states, steps, records } = planStacks(at, true);
   const shown = driftDifferences({ ...at, swarm }).map(({ sign, change }) => `${sign} ${change}`);
-  return { ...states[0], steps, note: records.shop, shown };
+  return { ...states[0], steps, stackRecord: records.shop, shown };
 }
 
-const VERIFIED = plan().note;
+const VERIFIED = plan().stackRecord;
 const OTHER_IMAGE: Case = { service: { image: 'shop/web:3' }, spec: { digest: NEW } };
 const OTHER_ENV: Case = { spec: { fields: { ...FIELDS, environment: 'e2' } } };
 /** The record some time after the deployment that `before` started, which left the service as `after` says. */
 const afterDeployment = (before: ReturnType<typeof plan>, after: Case): StackRecord => ({
   ...RELEASED,
-  ...plan({ ...after, note: before.note, look: { last: DONE } }).note,
+  ...plan({ ...after, stackRecord: before.stackRecord, look: { last: DONE } }).stackRecord,
   at: RELEASED.at,
   isClean: true,
   releases: [],
@@ -106,7 +106,7 @@ describe('a service that was changed by hand', () => {
       'image is shop/web:2@sha256:bbbbbbbbbbbb instead of shop/web:2@sha256:aaaaaaaaaaaa',
     ],
   ])('gets the deployed image back after a change of the %s', (_, change, field) => {
-    expect(plan({ ...change, note: VERIFIED })).toMatchObject({
+    expect(plan({ ...change, stackRecord: VERIFIED })).toMatchObject({
       because: `changed manually: shop_web (${field})`,
       steps: [{ kind: 'deploy', images: { shop_web: `shop/web:2@${OLD}` } }],
       shown: [`~ differs from its files: ${field}`],
@@ -115,11 +115,13 @@ describe('a service that was changed by hand', () => {
 
   it('shows no image whose name comes from the env file', () => {
     const declared = { fields: { image: 'shop/web:$TAG' } };
-    expect(plan({ ...OTHER_IMAGE, declared, note: VERIFIED }).because).toBe('changed manually: shop_web (image)');
+    expect(plan({ ...OTHER_IMAGE, declared, stackRecord: VERIFIED }).because).toBe(
+      'changed manually: shop_web (image)',
+    );
   });
 
   it('is only reported with drift: Report', () => {
-    expect(plan({ ...OTHER_ENV, note: VERIFIED, stack: { drift: 'Report' } })).toMatchObject({
+    expect(plan({ ...OTHER_ENV, stackRecord: VERIFIED, stack: { drift: 'Report' } })).toMatchObject({
       ...{ state: 'Drifted', steps: [], because: 'changed manually: shop_web (environment)' },
       shown: [expect.stringMatching(/^! differs from its files: environment; not corrected because drift is Report/)],
     });
@@ -127,14 +129,25 @@ describe('a service that was changed by hand', () => {
 
   it('retains a label that skep recommended, even when other drift is corrected', () => {
     const service = { labels: { 'skep.drain': 'force' } };
-    const accepted = plan({ service, note: VERIFIED });
-    expect(accepted).toMatchObject({ state: 'Healthy', steps: [], shown: [], note: { services: { shop_web: 's2' } } });
-    expect(plan({ ...OTHER_ENV, service, note: VERIFIED }).steps).toMatchObject([{ kept: { shop_web: service } }]);
+    const accepted = plan({ service, stackRecord: VERIFIED });
+    expect(accepted).toMatchObject({
+      state: 'Healthy',
+      steps: [],
+      shown: [],
+      stackRecord: { services: { shop_web: 's2' } },
+    });
+    expect(plan({ ...OTHER_ENV, service, stackRecord: VERIFIED }).steps).toMatchObject([
+      { kept: { shop_web: service } },
+    ]);
   });
 
   it('loses a label that disables a declared backup', () => {
     const specs = { shop_web: { fields: FIELDS, constraints: [], labels: { 'skep.backup': 'files' } } };
-    const { because } = plan({ service: { labels: { 'skep.backup': 'none' } }, look: { specs }, note: VERIFIED });
+    const { because } = plan({
+      service: { labels: { 'skep.backup': 'none' } },
+      look: { specs },
+      stackRecord: VERIFIED,
+    });
     expect(because).toBe('changed manually: shop_web (deploy.labels)');
   });
 
@@ -143,28 +156,28 @@ describe('a service that was changed by hand', () => {
     ['waits for a node forever', { service: { updating: true }, task: { state: 'pending' } }],
     ['was a requested rollback', { facts: { stopped: 'rolled back', isManualRollback: true } }],
   ])('is corrected when its update %s', (_, change) => {
-    expect(plan({ ...OTHER_ENV, ...change, note: VERIFIED }).steps).toMatchObject([{ kind: 'deploy' }]);
+    expect(plan({ ...OTHER_ENV, ...change, stackRecord: VERIFIED }).steps).toMatchObject([{ kind: 'deploy' }]);
   });
 
   it('is Drifted while its update is under way', () => {
-    const updating = plan({ ...OTHER_ENV, service: { updating: true }, note: VERIFIED });
+    const updating = plan({ ...OTHER_ENV, service: { updating: true }, stackRecord: VERIFIED });
     expect(updating).toMatchObject({ state: 'Drifted', steps: [] });
   });
 
   it('stays rolled back when the operator rolled back a failing deployment', () => {
     const facts = { stopped: 'rolled back', isManualRollback: true, error: { why: 'exit 1', at: START } } as const;
-    const note = { ...RELEASED, ...VERIFIED, isClean: false };
-    expect(plan({ ...OTHER_ENV, facts, note })).toMatchObject({ state: 'RolledBack', steps: [] });
+    const stackRecord = { ...RELEASED, ...VERIFIED, isClean: false };
+    expect(plan({ ...OTHER_ENV, facts, stackRecord })).toMatchObject({ state: 'RolledBack', steps: [] });
   });
 
   it('is listed when Docker rolled the change back by itself', () => {
-    const back = plan({ facts: { stopped: 'rolled back' }, note: VERIFIED });
+    const back = plan({ facts: { stopped: 'rolled back' }, stackRecord: VERIFIED });
     expect(back).toMatchObject({ state: 'Healthy', rolledBack: ['shop_web'] });
   });
 
   it('is not pinned to its data when the correction only adds replicas', () => {
     const declared = { data: { sources: ['rows'], constraints: [], replicas: 3 } };
-    const scaled = { declared, service: { localData: ['rows'] }, note: VERIFIED };
+    const scaled = { declared, service: { localData: ['rows'] }, stackRecord: VERIFIED };
     const keptWith = (fields: object) => plan({ ...scaled, spec: { fields: { ...FIELDS, ...fields } } }).steps;
     expect(keptWith({ 'deploy.replicas': 'r2' })).toMatchObject([{ kept: { shop_web: { constraints: [] } } }]);
     expect(JSON.stringify(keptWith({ 'deploy.replicas': 'r2', environment: 'e2' }))).toContain('skep.pin');
@@ -176,26 +189,34 @@ describe('a deployment after which the service still differs', () => {
     ['environment', OTHER_ENV],
     ['image is shop/web:3 instead of shop/web:2', OTHER_IMAGE],
   ])('is tried once more, and then the stack stays Drifted: %s', (field, change) => {
-    const second = plan({ ...change, note: afterDeployment(plan({ ...change, note: VERIFIED }), change) });
+    const second = plan({
+      ...change,
+      stackRecord: afterDeployment(plan({ ...change, stackRecord: VERIFIED }), change),
+    });
     expect(second.steps).toMatchObject([{ kind: 'deploy' }]);
-    const note = afterDeployment(second, change);
-    const stuck = plan({ ...change, note });
+    const stackRecord = afterDeployment(second, change);
+    const stuck = plan({ ...change, stackRecord });
     expect(stuck).toMatchObject({ state: 'Drifted', steps: [], shown: [`~ differs from its files: ${field}`] });
     expect(stuck.because).toContain(`still different after the deployment: shop_web (${field})`);
-    expect(plan({ ...change, note, intents: [intent({ kind: 'retry' })] }).steps).toMatchObject([{ kind: 'deploy' }]);
-    expect(plan({ note }), 'somebody corrected it').toMatchObject({ state: 'Healthy', steps: [], shown: [] });
+    expect(plan({ ...change, stackRecord, intents: [intent({ kind: 'retry' })] }).steps).toMatchObject([
+      { kind: 'deploy' },
+    ]);
+    expect(plan({ stackRecord }), 'somebody corrected it').toMatchObject({ state: 'Healthy', steps: [], shown: [] });
   });
 
   it('is noticed by the next controller after a crash', () => {
     const deployment = { hash: 'h1', phase: 'submit', startedAt: 0, services: {} } as const;
-    const { note } = plan({ ...OTHER_ENV, note: { ...RELEASED, ...VERIFIED, hash: '', services: {}, deployment } });
-    expect(note).toMatchObject({ hash: 'h1', mismatches: { shop_web: 1 } });
+    const { stackRecord } = plan({
+      ...OTHER_ENV,
+      stackRecord: { ...RELEASED, ...VERIFIED, hash: '', services: {}, deployment },
+    });
+    expect(stackRecord).toMatchObject({ hash: 'h1', mismatches: { shop_web: 1 } });
   });
 
   it('is RolledBack, not Healthy, when Docker returned to the drifted version', () => {
     const back = { ...OTHER_ENV, facts: { stopped: 'rolled back' } } as const;
-    const note = afterDeployment(plan({ ...OTHER_ENV, note: VERIFIED }), back);
-    expect(plan({ ...back, note })).toMatchObject({ state: 'RolledBack', steps: [] });
+    const stackRecord = afterDeployment(plan({ ...OTHER_ENV, stackRecord: VERIFIED }), back);
+    expect(plan({ ...back, stackRecord })).toMatchObject({ state: 'RolledBack', steps: [] });
   });
 
   it('reports when only the image can be compared', () => {
@@ -215,9 +236,9 @@ describe('an image that differed before skep was upgraded', () => {
     const held = plan(change);
     expect(held).toMatchObject({ state: 'Held', steps: [] });
     expect(held.because).toContain('shop_web (image is shop/web:3 instead of shop/web:2)');
-    expect(plan({ ...change, note: held.note })).toMatchObject({ state: 'Held', change: held.change });
+    expect(plan({ ...change, stackRecord: held.stackRecord })).toMatchObject({ state: 'Held', change: held.change });
     const intents = [intent({ kind: 'confirm-change', change: held.change ?? '' })];
-    const agreed = plan({ ...change, note: held.note, intents });
+    const agreed = plan({ ...change, stackRecord: held.stackRecord, intents });
     expect(agreed.steps).toMatchObject([{ kind: 'deploy', images: { shop_web: 'shop/web:2' } }]);
   });
 

@@ -39,10 +39,10 @@ function aRelease(first: StackRecord, { dependsOn = ['shop_db'], localData = [] 
     { ...declared, name: 'shop_db', hash: 'd1' },
     { ...declared, name: 'shop_web', hash: 'w2', dependsOn },
   ];
-  let note = first;
+  let stackRecord = first;
   return (second: number, moment: Moment = {}) => {
     const { crashes = [], crashedOn = 'web', db, downNode } = moment;
-    const record = { spec: desired.spec, specHash: desired.specHash, deployments: { shop: note } };
+    const record = { spec: desired.spec, specHash: desired.specHash, deployments: { shop: stackRecord } };
     const world = aSituation({ managers: 3 }, {}, record);
     const [web = '', dbNode = '', spare = ''] = world.swarm.members.map(({ id }) => id);
     const nodes = { web, db: dbNode, spare };
@@ -72,13 +72,13 @@ function aRelease(first: StackRecord, { dependsOn = ['shop_db'], localData = [] 
     const seen = {
       swarm: ok({ ...world.swarm, members, services: liveServices, tasks }),
       now: START + second * 1_000,
-      stacks: [{ name: 'shop', desired: ok({ hash: 'h2', services }), doing: null, last: null }],
+      stacks: [{ name: 'shop', desired: ok({ hash: 'h2', services }), inProgress: null, last: null }],
     };
     const situation = situationOf(desired, world.record, anInfrastructure(world.machines), seen, FACTS, true);
     const { states, records } = planStacks(situation, true);
     // Each reconciliation may be that of a new controller, which has only the stored record.
-    note = stackRecordSchema.parse(JSON.parse(JSON.stringify(records.shop)));
-    return { ...states[0], isRolledBack: note.rollback !== undefined };
+    stackRecord = stackRecordSchema.parse(JSON.parse(JSON.stringify(records.shop)));
+    return { ...states[0], isRolledBack: stackRecord.rollback !== undefined };
   };
 }
 

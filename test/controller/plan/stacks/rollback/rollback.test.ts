@@ -138,7 +138,7 @@ describe('a rollback', () => {
   });
 
   it('saves no value that the services do not have', () => {
-    const service = { image: 'web:1', build: { args: { TOKEN: 'hunter2' } }, 'x-note': 'hunter2' };
+    const service = { image: 'web:1', build: { args: { TOKEN: 'hunter2' } }, 'x-stackRecord': 'hunter2' };
     const file = { services: { web: service }, 'x-common': { PASSWORD: 'hunter2' } };
     const rendered = { file, desired: desiredFrom('shop', file), notices: [], values: { TOKEN: 'hunter2' } };
     const saved = gunzipSync(Buffer.from(encodeRelease('shop', rendered), 'base64')).toString();

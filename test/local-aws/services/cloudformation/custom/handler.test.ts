@@ -30,7 +30,7 @@ describe('a custom resource', () => {
       .split('\n')
       .flatMap((line) => (line ? [JSON.parse(line)] : []));
   const types = () => requests().map(({ RequestType, PhysicalResourceId }) => [RequestType, PhysicalResourceId]);
-  const aThing = (properties: object): StackResource =>
+  const anItem = (properties: object): StackResource =>
     ({
       ...{ key: 'k1', name: 'Zones', type: 'Custom::zones', returnValues: { ref: 'custom-1', attributes: {} } },
       definition: { properties, metadata: {} },
@@ -63,7 +63,7 @@ describe('a custom resource', () => {
   it('is created by an executable next to the template, which prints its response', async () => {
     behave(`echo '{"PhysicalResourceId": "z1", "Data": {"First": "eu-west-3a", "Count": 3, "All": ["a", "b"]}}'`);
     const told = { ref: 'z1', attributes: { First: 'eu-west-3a', Count: '3', All: ['a', 'b'] } };
-    expect(await zones.create(aThing({ Region: 'eu-west-3' }), signal, context)).toEqual({ ok: true, value: told });
+    expect(await zones.create(anItem({ Region: 'eu-west-3' }), signal, context)).toEqual({ ok: true, value: told });
     expect(requests()).toEqual([
       {
         ...{ RequestType: 'Create', StackId: 'arn:shop', ResourceType: 'Custom::zones', LogicalResourceId: 'Zones' },
@@ -72,7 +72,7 @@ describe('a custom resource', () => {
       },
     ]);
     // The process may have died after the answer: the program is not asked again.
-    expect(await zones.create(aThing({ Region: 'eu-west-3' }), signal, context)).toEqual({ ok: true, value: told });
+    expect(await zones.create(anItem({ Region: 'eu-west-3' }), signal, context)).toEqual({ ok: true, value: told });
     expect(requests()).toHaveLength(1);
   });
 
@@ -86,7 +86,7 @@ describe('a custom resource', () => {
 {"Status": "SUCCESS", "Data": {"Said": "$said", "Key": "$AWS_ACCESS_KEY_ID", "Env": "$(env | grep -c real)"}}
 END`);
     const attributes = { Said: 'region heard hello', Key: 'key of 000000000001', Env: '0' };
-    expect(await zones.create(aThing({}), signal, context)).toEqual({
+    expect(await zones.create(anItem({}), signal, context)).toEqual({
       ok: true,
       value: { ref: 'custom-1', attributes },
     });
@@ -94,9 +94,9 @@ END`);
 
   it('is replaced if its executable returns a new ID, and the old one is deleted', async () => {
     behave(`echo '{"PhysicalResourceId": "z1"}'`);
-    await zones.create(aThing({ Size: '1' }), signal, context);
+    await zones.create(anItem({ Size: '1' }), signal, context);
     behave(`echo '{"PhysicalResourceId": "z2"}'`);
-    expect(await zones.update(aThing({ Size: '2' }), signal, context)).toMatchObject({ value: { ref: 'z2' } });
+    expect(await zones.update(anItem({ Size: '2' }), signal, context)).toMatchObject({ value: { ref: 'z2' } });
     expect(requests().slice(1)).toMatchObject([
       {
         ...{ RequestType: 'Update', PhysicalResourceId: 'z1' },
@@ -105,18 +105,18 @@ END`);
       { RequestType: 'Delete', PhysicalResourceId: 'z1', ResourceProperties: { Size: '1' } },
     ]);
     for (let i = 0; i < 2; i++)
-      expect(await zones.delete(aThing({ Size: '2' }), signal, context)).toMatchObject({ ok: true });
+      expect(await zones.delete(anItem({ Size: '2' }), signal, context)).toMatchObject({ ok: true });
     expect(types().slice(3)).toEqual([['Delete', 'z2']]);
   });
 
   it('is rolled back after a failed update, because it may be partially updated', async () => {
     behave('echo "{}"');
-    await zones.create(aThing({ Size: '1' }), signal, context);
+    await zones.create(anItem({ Size: '1' }), signal, context);
     behave('echo "no room" >&2; exit 3');
-    const failed = await zones.update(aThing({ Size: '2' }), signal, context);
+    const failed = await zones.update(anItem({ Size: '2' }), signal, context);
     expect(failed).toEqual({ ok: false, problem: `${join(directory, 'zones.sh')} exited with 3: no room` });
     behave('echo "{}"');
-    expect(await zones.update(aThing({ Size: '1' }), signal, context)).toMatchObject({ ok: true });
+    expect(await zones.update(anItem({ Size: '1' }), signal, context)).toMatchObject({ ok: true });
     expect(types()).toEqual([['Create', undefined], ...Array(2).fill(['Update', 'custom-1'])]);
   });
 
@@ -127,27 +127,27 @@ END`);
     ['exited with SIGKILL', 'kill -9 $$'],
   ])("fails with its executable's message, and can still be deleted: %s", async (problem, how) => {
     behave(how);
-    const made = await zones.create(aThing({ ServiceTimeout: '0.5' }), signal, context);
+    const made = await zones.create(anItem({ ServiceTimeout: '0.5' }), signal, context);
     expect(made).toEqual({ ok: false, problem: expect.stringContaining(problem) });
     behave('echo "{}"');
-    expect(await zones.delete(aThing({}), signal, context)).toMatchObject({ ok: true });
+    expect(await zones.delete(anItem({}), signal, context)).toMatchObject({ ok: true });
     expect(types().at(-1)).toEqual(['Delete', 'custom-1']);
   });
 
   it('fails to delete, and reports why, if its executable no longer exists', async () => {
     behave('echo "{}"');
-    await zones.create(aThing({}), signal, context);
+    await zones.create(anItem({}), signal, context);
     template = 'file:///nowhere/swarm.yaml';
-    const removed = await zones.delete(aThing({}), signal, context);
+    const removed = await zones.delete(anItem({}), signal, context);
     expect(removed).toEqual({ ok: false, problem: expect.stringContaining('zones was not found in /nowhere') });
     template = pathToFileURL(join(directory, 'swarm.yaml')).href;
-    expect(await zones.delete(aThing({}), signal, context)).toMatchObject({ ok: true });
+    expect(await zones.delete(anItem({}), signal, context)).toMatchObject({ ok: true });
   });
 
   it('stops its executable when the stack operation is aborted', async () => {
     behave('echo $$ > pid; sleep 60');
     const stop = new AbortController();
-    const made = zones.create(aThing({}), stop.signal, context);
+    const made = zones.create(anItem({}), stop.signal, context);
     const pid = () => Number(readFileSync(join(directory, 'pid'), 'utf8'));
     await expect.poll(pid).toBeGreaterThan(0);
     stop.abort();
