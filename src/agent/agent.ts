@@ -38,7 +38,8 @@ export async function runAgent(agent: AgentOptions, signal: AbortSignal): Promis
   const orders = createQueue(createOrders(agent, state));
   const views = createQueue(createViews(agent, state));
 
-  const [nodeInboxReader, swarmInboxReader] = [createPollingReader(table, clock), createPollingReader(table, clock)];
+  const nodeInboxReader = createPollingReader(table, clock);
+  const swarmInboxReader = createPollingReader(table, clock);
 
   async function poll(): Promise<Problem | null> {
     const read = await readNodeInbox(nodeInboxReader, cluster, machine, inner);

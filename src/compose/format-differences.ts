@@ -40,7 +40,8 @@ function* serviceDifferences(service: SourceNode): Generator<readonly [SourceNod
         mount,
         "a relative bind becomes a path on the controller's host, which the nodes do not have: use a config or a named volume",
       ];
-  const [restart, tmpfs] = [field('restart'), field('tmpfs')];
+  const restart = field('restart');
+  const tmpfs = field('tmpfs');
   const deploy = field('deploy')?.entries;
   const hasPolicy =
     deploy?.has('restart_policy') ||

@@ -89,8 +89,14 @@ export async function renderProject(
     ...dataWarnings(stack.name, desired, locate),
   ];
   return ok({
-    ...{ file, generated, written, notices, values, sourceFiles: [...files.keys()] },
-    ...{ desired, specs: declaredSpecsOf(serviceSpecs) },
+    file,
+    generated,
+    written,
+    notices,
+    values,
+    sourceFiles: [...files.keys()],
+    desired,
+    specs: declaredSpecsOf(serviceSpecs),
   });
 }
 

@@ -152,7 +152,10 @@ export function desiredFrom(stack: string, file: StackFile, written?: RawService
     const storage = declaredStorageOf(stack, service, file.volumes, written?.[key]);
     const job = scheduleOf(service.deploy?.labels ?? {});
     return {
-      ...{ name: `${stack}_${key}`, hash, ports: portsOf(service), isLive: isLive(service) },
+      name: `${stack}_${key}`,
+      hash,
+      ports: portsOf(service),
+      isLive: isLive(service),
       ...(image && { image }),
       ...(job && { job: { text: job.text, isCronjobs: job.isCronjobs } }),
       ...(isOneShot(service.deploy ?? {}) && { isOneShot: true }),
@@ -256,7 +259,8 @@ export function fileToDeploy(
 /** The `deploy` section with `start-first` overridden, and the label that lets skep restore it. */
 function stopFirstDeploy(deploy: ComposeDeploy): ComposeDeploy {
   const configOf = (key: string) => deploy[key] as { readonly order?: string } | undefined;
-  const [update, rollback] = [configOf('update_config'), configOf('rollback_config')];
+  const update = configOf('update_config');
+  const rollback = configOf('rollback_config');
   const { Labels, UpdateConfig, RollbackConfig } = withStopFirst({
     Labels: deploy.labels ?? {},
     UpdateConfig: { Order: update?.order ?? '' },

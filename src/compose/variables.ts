@@ -88,7 +88,8 @@ export function substitute(text: string, substitution: Substitution, depth = 0):
     if (isSet || operator === '+') return isSet ? value : '';
     return operator === '?' ? onRequired?.(name, operand) : onUnset?.(name, written);
   }
-  let [output, offset] = ['', 0];
+  let output = '';
+  let offset = 0;
   for (const reference of referencesIn(text, dialect)) {
     output += text.slice(offset, reference.start) + (expand(reference) ?? '');
     offset = reference.end;

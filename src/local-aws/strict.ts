@@ -104,7 +104,8 @@ export function strictCloudFormation(service: AwsService, { operationMs }: Stric
       };
     },
     async DescribeStacks(input, caller, signal) {
-      const [name, token] = [textAt(input, 'StackName'), textAt(input, 'NextToken')];
+      const name = textAt(input, 'StackName');
+      const token = textAt(input, 'NextToken');
       const previous = stale.get(`${caller.account} ${name}`);
       stale.delete(`${caller.account} ${name}`);
       const response = previous ? previous() : await describe(name ? input : {}, caller, signal);

@@ -37,8 +37,10 @@ export async function runOnInstance(options: RunOptions, deps: RunDeps, signal: 
     if (!value) throw badInput(`${INSTANCE_VARIABLE} is set, but ${name} is not.`);
     return value;
   }
-  const [cluster, instance] = [setting(INSTANCE_VARIABLE) as ClusterName, setting('SKEP_INSTANCE_ID')];
-  const [stack, home] = [controllerStack(cluster), process.cwd()];
+  const cluster = setting(INSTANCE_VARIABLE) as ClusterName;
+  const instance = setting('SKEP_INSTANCE_ID');
+  const stack = controllerStack(cluster);
+  const home = process.cwd();
   const account = await openAwsAccount(null, { ...deps, signal });
   const done = new AbortController();
   try {

@@ -28,12 +28,17 @@ export async function runInstanceSelfTest(
   const { arn, region } = identity.value;
   const client = createDynamoDb({ region });
   const options = {
-    ...{ cluster: cluster as ClusterName, arn, metadata, env },
+    cluster: cluster as ClusterName,
+    arn,
+    metadata,
+    env,
     table: createTable({ client, name, writer: 'self-test', clock, random }),
     headObject: bucket === undefined ? null : (key: string) => headObject({ region, bucket, key }, signal),
     async run(program: string, args: readonly string[], input = ''): Promise<number | null> {
       const child = spawn(program, args, {
-        ...{ signal, timeout: PROGRAM_TIMEOUT_MS, stdio: ['pipe', 'ignore', 'ignore'] },
+        signal,
+        timeout: PROGRAM_TIMEOUT_MS,
+        stdio: ['pipe', 'ignore', 'ignore'],
         // A cached token would say nothing about the permission.
         env: { ...env, AWS_ECR_DISABLE_CACHE: 'true' },
       });

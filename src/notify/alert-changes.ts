@@ -130,7 +130,8 @@ export function afterDelivery(
   now: number,
 ): readonly TrackedAlert[] {
   const resolvedClusters = new Set(resolved);
-  const [sent, ended] = [new Set(firing), new Set(recovered)];
+  const sent = new Set(firing);
+  const ended = new Set(recovered);
   const isOver = (alert: TrackedAlert): boolean => resolvedClusters.has(alert.cluster) && !isPaused(alert);
   const resolvedSendTimes = new Set(alerts.filter(isOver).map(({ toldAt }) => toldAt));
   return alerts

@@ -30,7 +30,8 @@ export async function sendHeartbeats({ file, watchdog, clock, sink }: HeartbeatO
   }
 
   async function beat(url: string, receiver: string): Promise<void> {
-    const [now, previous] = [clock.monotonic(), last.get(url)];
+    const now = clock.monotonic();
+    const previous = last.get(url);
     if (previous && now - previous.at < HEARTBEAT_INTERVAL_MS) return;
     const fault = watchdog.fault();
     if (fault !== null) return log(url, 'SKP512', `${receiver}: withheld, because ${fault}`);

@@ -122,7 +122,8 @@ function buildMessage(
   const recoveries = recovered.length > 0 && {
     recovered: recovered.map(({ cluster, reason, subject }) => ({ cluster, reason, ...(subject && { subject }) })),
   };
-  const [outcomes, partial] = [resolutionsOf(detailCount, resolved, alerts, rows), recoveriesOf(recovered)];
+  const outcomes = resolutionsOf(detailCount, resolved, alerts, rows);
+  const partial = recoveriesOf(recovered);
   const resolutions = [...outcomes, ...partial];
   if (names.length === 0) {
     const title = resolutions.map(({ title }) => title).join('; ') + stillDown;
@@ -229,10 +230,8 @@ function resolutionsOf(
   const existing = resolved.filter((name) => !removed.includes(name));
   const isDeletionCancelled = (name: string): boolean =>
     alerts.some((alert) => alert.cluster === name && isDeletion(alert));
-  const [retained, recovered] = [
-    existing.filter(isDeletionCancelled),
-    existing.filter((name) => !isDeletionCancelled(name)),
-  ];
+  const retained = existing.filter(isDeletionCancelled);
+  const recovered = existing.filter((name) => !isDeletionCancelled(name));
   const nameLines = (names: readonly string[]) =>
     names.length === 1 ? [] : [`${nameList(names, MAX_NAMED_CLUSTERS)}.`];
   const stateOf = (name: string): string => `${name}: ${truncate(printable(rowOf(name)?.because ?? ''))}`;

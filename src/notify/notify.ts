@@ -81,7 +81,8 @@ export async function notify(
   signal: AbortSignal,
 ): Promise<void> {
   const stored = await statuses.readSentAlerts();
-  const [sentAlerts, provenCredentials] = [{ ...stored?.receivers }, { ...stored?.credentials }];
+  const sentAlerts = { ...stored?.receivers };
+  const provenCredentials = { ...stored?.credentials };
   const states = new Map<string, ReceiverState>();
   /** An observer that cannot reach the leader keeps offering its alerts, which must be resolved only once. */
   const adopted = new Set<string>();
@@ -182,7 +183,8 @@ export async function notify(
     const state = states.get(receiver.id);
     if (!state) return;
     await adoptObserverAlerts(receiver, state);
-    const [now, monotonic] = [clock.now(), clock.monotonic()];
+    const now = clock.now();
+    const monotonic = clock.monotonic();
     state.alerts = updateAlerts(state.alerts, rows, monotonic);
     const due = state.isNew ? null : alertChangesOf(state.alerts, { now, monotonic });
     const needsHello = !due && (state.isNew || state.credentials !== state.provenCredentials);
@@ -236,7 +238,8 @@ export async function notify(
       sentAlerts[id] = sent;
       provenCredentials[id] = proven;
     }
-    const [receivers, credentials] = [{ ...sentAlerts }, { ...provenCredentials }];
+    const receivers = { ...sentAlerts };
+    const credentials = { ...provenCredentials };
     written = written
       .then(() => statuses.writeSentAlerts({ kind: 'ToldTroubles', receivers, credentials }))
       .catch((error) => sink.emit('SKP415', { what: `of sent alerts: ${describeError(error)}` }));

@@ -11,7 +11,8 @@ export function controllerBranches({ controllers }: ClusterStatus): Branch[] {
     const nodes = controllers.flatMap(({ node, role }) => (role === wanted ? node : []));
     return nodes.length === 0 ? null : `${wanted}: ${nameList(nodes)}`;
   };
-  const [leader, unavailable] = [withRole('leader'), withRole('unavailable')];
+  const leader = withRole('leader');
+  const unavailable = withRole('unavailable');
   const parts = [leader ?? 'no leader', withRole('observer'), withRole('standby') ?? 'no standby', unavailable];
   const tone = leader === null ? 'bad' : unavailable === null ? 'good' : 'warn';
   return [branch('', 'controllers', parts.filter((part) => part !== null).join('; '), tone)];

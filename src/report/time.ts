@@ -7,7 +7,8 @@ export const timeOfDay = (ms: number, minutesEast?: number): string =>
 /** `2026-11-21 14:02:11 UTC+01:00`. `minutesEast` is the UTC offset, and defaults to the local time zone. */
 export function dayAndTime(ms: number, minutesEast = -new Date(ms).getTimezoneOffset()): string {
   const [day, time] = new Date(ms + minutesEast * 60_000).toISOString().split(/[T.]/);
-  const [hours, minutes] = [Math.floor(Math.abs(minutesEast) / 60), Math.abs(minutesEast) % 60];
+  const hours = Math.floor(Math.abs(minutesEast) / 60);
+  const minutes = Math.abs(minutesEast) % 60;
   const offset = [hours, minutes].map((n) => String(n).padStart(2, '0')).join(':');
   return `${day} ${time} UTC${minutesEast === 0 ? '' : `${minutesEast < 0 ? '-' : '+'}${offset}`}`;
 }

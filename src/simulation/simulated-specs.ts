@@ -45,7 +45,8 @@ export function createSimulatedSpecs(sim: Simulation, first: Files, folder: stri
   const { tree, clock, commits, watchers } = sim;
   const versions: Version[] = [];
   /** The numbers of the newest version and of the one that is checked out. */
-  let [newest, checkedOut] = [0, 0];
+  let newest = 0;
+  let checkedOut = 0;
   let swaps = 0;
   const removals = createRemovals();
   /** Clusters whose spec is missing in a way that a controller cannot distinguish from a removal. */

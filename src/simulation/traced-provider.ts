@@ -140,7 +140,8 @@ function tracedWorlds(
       });
       if (cause !== null && revisionOf(before) !== revisionOf(after)) {
         const { term, reconcile } = activeReconciles.get(cluster) ?? NO_RECONCILE;
-        const [servingBefore, servingAfter] = [withServingHostsOnly(before), withServingHostsOnly(after)];
+        const servingBefore = withServingHostsOnly(before);
+        const servingAfter = withServingHostsOnly(after);
         const change = {
           at: clock.monotonic(),
           by: process.id,

@@ -41,7 +41,8 @@ export function repositoryOf(path: string): string | null {
 
 /** Those of these real paths that their repository tracks, and those that it filters, as git-crypt does. */
 export async function gitStatesOf(paths: readonly string[], caller: Caller) {
-  const [tracked, filtered] = [new Set<string>(), new Set<string>()];
+  const tracked = new Set<string>();
+  const filtered = new Set<string>();
   for (const root of new Set(paths.map(repositoryOf))) {
     if (root === null) continue;
     const names = paths.flatMap((path) => (repositoryOf(path) === root ? relative(root, path) : []));

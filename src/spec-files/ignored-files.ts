@@ -67,7 +67,8 @@ function namesInGit(directory: string, path: string): readonly string[] {
   return target !== directory && isWithin(directory, target) ? [link, target] : [link];
 }
 
-const [BEGIN, END] = ['# skep keeps these files out of git', '# end of the list that skep keeps'];
+const BEGIN = '# skep keeps these files out of git';
+const END = '# end of the list that skep keeps';
 
 const patternOf = (directory: string, file: string): string =>
   `/${relative(directory, file)

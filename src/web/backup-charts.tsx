@@ -16,7 +16,8 @@ const MEASURES = [
 
 /** @param runs of one service, oldest first */
 export const BackupCharts = ({ runs, now }: { readonly runs: readonly BackupRun[]; readonly now: number }) => {
-  const [first, last] = [runs[0], runs.at(-1)];
+  const first = runs[0];
+  const last = runs.at(-1);
   if (!first || !last) return null;
   return (
     <div class="charts">

@@ -162,7 +162,8 @@ export const FleetProblems = ({ snapshot, now }: { readonly snapshot: FleetSnaps
 /** Summarizes the fleet's health for the tab title. */
 function titleOf(rows: readonly FleetRow[]): string {
   const count = (tone: Tone) => rows.filter((row) => toneOf(row) === tone).length;
-  const [bad, warn] = [count('bad'), count('warn')];
+  const bad = count('bad');
+  const warn = count('warn');
   return [...(bad > 0 ? [`✗ ${bad}`] : []), ...(warn > 0 ? [`! ${warn}`] : [])].join(' ');
 }
 

@@ -100,14 +100,16 @@ export function addPages(app: Hono<WebEnv>, dependencies: WebDependencies, cache
   });
 
   app.get('/clusters/:name/do/:kind', async (c) => {
-    const [name, kind] = [c.req.param('name'), c.req.param('kind')];
+    const name = c.req.param('name');
+    const kind = c.req.param('kind');
     const file = isActionKind(kind) ? await statusOf(name) : null;
     if (!isActionKind(kind) || file === null) return notFound(c, name);
     return c.html(await renderActionPage(c, file, kind, c.req.query('change'), null));
   });
 
   app.post('/clusters/:name/do/:kind', async (c) => {
-    const [{ name: by, mayAct, formKey }, kind] = [c.get('asker'), c.req.param('kind')];
+    const { name: by, mayAct, formKey } = c.get('asker');
+    const kind = c.req.param('kind');
     const file = isActionKind(kind) ? await statusOf(c.req.param('name')) : null;
     if (!isActionKind(kind) || file === null) return notFound(c, c.req.param('name'));
     const form = await c.req.parseBody();

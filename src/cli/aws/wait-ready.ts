@@ -18,7 +18,8 @@ export async function waitUntilReady(spec: ClusterSpec, timeoutMs: number, launc
   const { account, cluster, clock, signal, report } = launcher;
   const table = account.table(tableOf(spec).table);
   const target = { for: 'Ready', specHash: specHashOf(spec) } as const;
-  const [startedAt, deadline] = [account.now(), clock.monotonic() + timeoutMs];
+  const startedAt = account.now();
+  const deadline = clock.monotonic() + timeoutMs;
   for (; ; await clock.sleep(POLL_MS, signal)) {
     const { leader, status } = await readControllerState(table, cluster, account.now);
     const result = evaluateWait(status, target);

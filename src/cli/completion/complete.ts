@@ -6,9 +6,16 @@ import { type NameKind, namesOf } from './names.ts';
 
 /** What the placeholder of an argument or of an option's value stands for. */
 const PLACEHOLDERS: Readonly<Record<string, NameKind | 'file'>> = {
-  ...{ service: 'service', task: 'service', '[pool=]n': 'pool' },
-  ...{ node: 'node', server: 'node', machine: 'node' },
-  ...{ file: 'file', dir: 'file', path: 'file', template: 'file' },
+  service: 'service',
+  task: 'service',
+  '[pool=]n': 'pool',
+  node: 'node',
+  server: 'node',
+  machine: 'node',
+  file: 'file',
+  dir: 'file',
+  path: 'file',
+  template: 'file',
 };
 /** Options whose placeholder is just `name`. */
 const OPTIONS: Readonly<Record<string, NameKind>> = { '--node': 'node', '--lost': 'node', '--from-cluster': 'cluster' };

@@ -93,7 +93,8 @@ export async function forwardCommand(
 ): Promise<number> {
   const { signal, cwd, stdout, stderr } = context;
   const name = `skep-command.${context.random.id(12)}`;
-  const [memory, disk] = [`/run/${name}`, `${INSTALLED_HOME}/${name}`];
+  const memory = `/run/${name}`;
+  const disk = `${INSTALLED_HOME}/${name}`;
   const { args, inputs, ...remote } = remoteCommandOf(command, argv, { memory, disk });
   const output = remote.output ?? defaultOutput(command, cluster, disk, context);
   for (const { local } of inputs) if (!existsSync(resolve(cwd, local))) throw badInput(`${local}: no such file`);

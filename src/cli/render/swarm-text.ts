@@ -57,10 +57,8 @@ export function swarmText(
       }),
     ];
   };
-  const [problems, passed] = [
-    findings.filter(({ level }) => level !== 'ok'),
-    findings.filter(({ level }) => level === 'ok'),
-  ];
+  const problems = findings.filter(({ level }) => level !== 'ok');
+  const passed = findings.filter(({ level }) => level === 'ok');
   const hasManagerCommands = problems.some(({ remediations = [] }) =>
     remediations.some(({ command = '' }) => onManager(command) !== command),
   );

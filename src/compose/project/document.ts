@@ -73,7 +73,8 @@ export function readDocument(
     refused.add(node.location);
     return '';
   };
-  const [lookup, limit] = [lookupIn(scope.values), createExpansionLimit()];
+  const lookup = lookupIn(scope.values);
+  const limit = createExpansionLimit();
   const interpolated = (node: SourceNode): unknown =>
     plainValueOf(node, (text, scalar) => {
       if (scalar.isDate) refuse(scalar, 'versions of Compose convert an unquoted date in different ways: quote it');
@@ -129,7 +130,8 @@ export function readDocument(
       model[section].set(name, { ...item, value: merge({}, withAbsolutePaths(value, scope.directory)) as Fields });
     }
   }
-  const [name, include] = [root.entries?.get('name'), root.entries?.get('include')];
+  const name = root.entries?.get('name');
+  const include = root.entries?.get('include');
   const includes = (include && include.scalar !== null && validate(includeSchema, include, 'include')) || [];
   return {
     model,

@@ -10,9 +10,18 @@ const fileTargetOf = (directory: string) => (file: Fields) => String(file.target
 
 /** Path → what identifies an item of that list. A later item replaces an earlier one. Other lists are appended to. */
 const IDENTITIES: Readonly<Record<string, (item: never) => string>> = {
-  ...{ cap_add: nameOf, cap_drop: nameOf, dns: nameOf, dns_search: nameOf, links: nameOf, profiles: nameOf },
-  ...{ tmpfs: nameOf, aliases: nameOf, extra_hosts: String, security_opt: String },
-  ...{ configs: fileTargetOf(''), secrets: fileTargetOf('/run/secrets') },
+  cap_add: nameOf,
+  cap_drop: nameOf,
+  dns: nameOf,
+  dns_search: nameOf,
+  links: nameOf,
+  profiles: nameOf,
+  tmpfs: nameOf,
+  aliases: nameOf,
+  extra_hosts: String,
+  security_opt: String,
+  configs: fileTargetOf(''),
+  secrets: fileTargetOf('/run/secrets'),
   volumes: ({ target }: Fields) => String(target),
   env_file: ({ path }: Fields) => String(path),
   ports: ({ host_ip = '0.0.0.0', published, target, protocol }: Port) => [host_ip, published, target, protocol].join(),

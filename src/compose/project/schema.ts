@@ -32,8 +32,14 @@ const needs = (key: string) => [(value: object) => key in value, `needs ${key}`]
 const command = short(splitCommand, texts).nullable();
 
 const longPort = fields({
-  ...{ target: integer, published: text, host_ip: text, protocol: text, mode: oneOf('ingress', 'host') },
-  ...{ name: anything, app_protocol: anything, count: integer },
+  target: integer,
+  published: text,
+  host_ip: text,
+  protocol: text,
+  mode: oneOf('ingress', 'host'),
+  name: anything,
+  app_protocol: anything,
+  count: integer,
 })
   .refine(...needs('target'))
   .transform(({ name: _, app_protocol: __, target = 0, ...port }): Port => ({ protocol: 'tcp', ...port, target }));
@@ -43,7 +49,11 @@ const mount = short(
   parseMount,
   fields({
     type: oneOf('bind', 'volume', 'tmpfs', 'cluster', 'npipe', 'image'),
-    ...{ source: text, target: text, read_only: flag, consistency: anything, image: anything },
+    source: text,
+    target: text,
+    read_only: flag,
+    consistency: anything,
+    image: anything,
     bind: fields({ propagation: text, create_host_path: flag, recursive: text, selinux: oneOf('z', 'Z') }),
     volume: fields({ labels: assignments, nocopy: flag, subpath: text }),
     tmpfs: fields({ size: bytes, mode: fileMode }),
@@ -60,17 +70,27 @@ const fileReferences = listOf(
 );
 
 const rollout = fields({
-  ...{ parallelism: integer, delay: milliseconds, failure_action: text, monitor: milliseconds },
-  ...{ max_failure_ratio: number, order: oneOf('start-first', 'stop-first') },
+  parallelism: integer,
+  delay: milliseconds,
+  failure_action: text,
+  monitor: milliseconds,
+  max_failure_ratio: number,
+  order: oneOf('start-first', 'stop-first'),
 });
 
 const deploy = fields({
-  ...{ mode: text, endpoint_mode: text, replicas: integer, labels: assignments },
-  ...{ update_config: rollout, rollback_config: rollout },
+  mode: text,
+  endpoint_mode: text,
+  replicas: integer,
+  labels: assignments,
+  update_config: rollout,
+  rollback_config: rollout,
   resources: fields({
     limits: fields({ cpus: number, memory: bytes, pids: integer }),
     reservations: fields({
-      ...{ cpus: number, memory: bytes, devices: anything },
+      cpus: number,
+      memory: bytes,
+      devices: anything,
       generic_resources: listOf(fields({ discrete_resource_spec: fields({ kind: text, value: number }) })),
     }),
   }),
@@ -87,19 +107,30 @@ const healthcheck = fields({
     ([kind = 'NONE']) => ['CMD', 'CMD-SHELL', 'NONE'].includes(kind),
     'must start with CMD, CMD-SHELL or NONE',
   ),
-  ...{ disable: flag, retries: integer, interval: milliseconds, timeout: milliseconds },
-  ...{ start_period: milliseconds, start_interval: milliseconds },
+  disable: flag,
+  retries: integer,
+  interval: milliseconds,
+  timeout: milliseconds,
+  start_period: milliseconds,
+  start_interval: milliseconds,
 });
 
 const dependency = fields({
   condition: oneOf('service_started', 'service_healthy', 'service_completed_successfully'),
-  ...{ required: flag, restart: flag },
+  required: flag,
+  restart: flag,
 });
 
 const attachment = fields({
-  ...{ aliases: texts, driver_opts: anything, priority: anything, gw_priority: anything },
-  ...{ ipv4_address: anything, ipv6_address: anything, link_local_ips: anything },
-  ...{ mac_address: anything, interface_name: anything },
+  aliases: texts,
+  driver_opts: anything,
+  priority: anything,
+  gw_priority: anything,
+  ipv4_address: anything,
+  ipv6_address: anything,
+  link_local_ips: anything,
+  mac_address: anything,
+  interface_name: anything,
 });
 
 const envFiles = short(
@@ -110,27 +141,62 @@ const envFiles = short(
 );
 
 const SERVICE_FIELDS = {
-  ...{ image: text, command, entrypoint: command, working_dir: text, user: text, hostname: text },
-  ...{ init: flag, tty: flag, stdin_open: flag, read_only: flag, stop_signal: text, stop_grace_period: milliseconds },
-  ...{
-    cap_add: texts,
-    cap_drop: texts,
-    sysctls: assignments,
-    dns: textOrTexts.transform((servers) => servers.filter(Boolean)),
-    dns_search: textOrTexts,
-  },
+  image: text,
+  command,
+  entrypoint: command,
+  working_dir: text,
+  user: text,
+  hostname: text,
+  init: flag,
+  tty: flag,
+  stdin_open: flag,
+  read_only: flag,
+  stop_signal: text,
+  stop_grace_period: milliseconds,
+
+  cap_add: texts,
+  cap_drop: texts,
+  sysctls: assignments,
+  dns: textOrTexts.transform((servers) => servers.filter(Boolean)),
+  dns_search: textOrTexts,
   ulimits: mapOf(short((limit) => ({ soft: limit, hard: limit }), fields({ soft: integer, hard: integer }))),
   logging: fields({ driver: text, options: mapOf(text.nullable()) }),
-  ...{ isolation: text, credential_spec: fields({ config: text, file: text, registry: text }) },
-  ...{ configs: fileReferences, secrets: fileReferences, volumes: listOf(mount), tmpfs: textOrTexts, shm_size: bytes },
+  isolation: text,
+  credential_spec: fields({ config: text, file: text, registry: text }),
+  configs: fileReferences,
+  secrets: fileReferences,
+  volumes: listOf(mount),
+  tmpfs: textOrTexts,
+  shm_size: bytes,
   extends: short((service) => ({ service }), fields({ service: text, file: text }).refine(...needs('service'))),
-  ...{ env_file: envFiles, label_file: textOrTexts, profiles: texts, environment: assignments, labels: assignments },
-  ...{ extra_hosts: extraHosts, deploy, healthcheck, restart: text, ports: ports.transform((lists) => lists.flat()) },
-  ...{ scale: integer, mem_limit: bytes, mem_reservation: bytes, pids_limit: integer, platform: text },
-  ...{ cpus: number, cpu_quota: number, cpu_period: number, container_name: text, links: texts },
+  env_file: envFiles,
+  label_file: textOrTexts,
+  profiles: texts,
+  environment: assignments,
+  labels: assignments,
+  extra_hosts: extraHosts,
+  deploy,
+  healthcheck,
+  restart: text,
+  ports: ports.transform((lists) => lists.flat()),
+  scale: integer,
+  mem_limit: bytes,
+  mem_reservation: bytes,
+  pids_limit: integer,
+  platform: text,
+  cpus: number,
+  cpu_quota: number,
+  cpu_period: number,
+  container_name: text,
+  links: texts,
   depends_on: namesOr(dependency, { condition: 'service_started', required: true }),
-  ...{ networks: namesOr(attachment, null), network_mode: text, pull_policy: text, security_opt: texts },
-  ...{ privileged: flag, use_api_socket: flag, oom_kill_disable: flag },
+  networks: namesOr(attachment, null),
+  network_mode: text,
+  pull_policy: text,
+  security_opt: texts,
+  privileged: flag,
+  use_api_socket: flag,
+  oom_kill_disable: flag,
   ...keysOfAnyValue(
     ...([
       'build',
@@ -192,9 +258,14 @@ const content = { file: text, environment: text, template_driver: text };
 export const SECTION_SCHEMAS = {
   services: fields(SERVICE_FIELDS, ['command', 'entrypoint']),
   networks: resource({
-    ...{ ...driver, internal: flag, attachable: flag, enable_ipv4: flag, enable_ipv6: flag },
+    ...driver,
+    internal: flag,
+    attachable: flag,
+    enable_ipv4: flag,
+    enable_ipv6: flag,
     ipam: fields({
-      ...{ driver: text, options: anything },
+      driver: text,
+      options: anything,
       config: listOf(fields({ subnet: text, ip_range: anything, gateway: anything, aux_addresses: anything })),
     }),
   }),

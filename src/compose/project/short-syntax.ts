@@ -80,7 +80,9 @@ export function parseMount(text: string): object {
   const propagation = options.findLast((option) => /^r?(private|shared|slave)$/.test(option));
   const selinux = options.findLast((option) => /^z$/i.test(option));
   return {
-    ...{ type: /^[./~]/.test(source) ? 'bind' : 'volume', source, target },
+    type: /^[./~]/.test(source) ? 'bind' : 'volume',
+    source,
+    target,
     ...(options.findLast((option) => /^r[ow]$/.test(option)) === 'ro' && { read_only: true }),
     ...((propagation || selinux) && { bind: { ...(propagation && { propagation }), ...(selinux && { selinux }) } }),
     ...(options.includes('nocopy') && { volume: { nocopy: true } }),

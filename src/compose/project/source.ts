@@ -53,7 +53,8 @@ export function parseSource(text: string, shown: string): { documents: SourceNod
     const target = isAlias(node) ? anchors.get(node.source) : undefined;
     if (isAlias(node) && !target)
       throw new SourceError(`${location}: no anchor &${node.source} ends before this alias`);
-    const [countBefore, deepestBefore] = [count, deepest];
+    const countBefore = count;
+    const deepestBefore = deepest;
     count += target?.size ?? 1;
     deepest = depth + (target?.height ?? 0);
     if (deepest > MAX_DEPTH) throw new SourceError(`${location}: ${tooDeep}`);
@@ -150,7 +151,8 @@ export function locateIn(
   word?: string,
 ): string | undefined {
   const matches = roots.map((root) => {
-    let [node, depth] = [root, 0];
+    let node = root;
+    let depth = 0;
     for (const key of path) {
       const child = node.entries?.get(String(key)) ?? node.items?.[Number(key)] ?? itemWith(node, String(key));
       if (!child) break;

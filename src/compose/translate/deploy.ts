@@ -32,19 +32,23 @@ export function deployOf(context: ServiceContext, lifecycle: Lifecycle): Readonl
   const cpusText = (value: number | undefined) => (value ? String(Number(value.toFixed(6))) : undefined);
   const { constraints = [], ...placement } = deploy.placement ?? {};
   return compact({
-    ...{ mode: deploy.mode, endpoint_mode: deploy.endpoint_mode },
+    mode: deploy.mode,
+    endpoint_mode: deploy.endpoint_mode,
     replicas: isGlobal(service) ? undefined : replicasOf(service),
     labels: { ...labelsOf(deploy.labels), ...lifecycle.labels },
-    ...{ update_config: rolloutOf(deploy.update_config), rollback_config: rolloutOf(deploy.rollback_config) },
+    update_config: rolloutOf(deploy.update_config),
+    rollback_config: rolloutOf(deploy.rollback_config),
     restart_policy: lifecycle.restartPolicy,
     placement: compact({ ...placement, constraints: [...constraints, ...platformConstraints(context)] }),
     resources: compact({
       limits: compact({
-        ...{ cpus: cpusText(cpus), memory: either('mem_limit', limits?.memory)?.toString() },
+        cpus: cpusText(cpus),
+        memory: either('mem_limit', limits?.memory)?.toString(),
         pids: either('pids_limit', limits?.pids),
       }),
       reservations: compact({
-        ...{ cpus: cpusText(reservations?.cpus), memory: either('mem_reservation', reservations?.memory)?.toString() },
+        cpus: cpusText(reservations?.cpus),
+        memory: either('mem_reservation', reservations?.memory)?.toString(),
         generic_resources: reservations?.generic_resources,
       }),
     }),

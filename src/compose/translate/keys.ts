@@ -17,8 +17,11 @@ export interface KeyRule {
 const rule =
   (result: KeyRule['result']) =>
   (note = '', ...defaults: readonly unknown[]): KeyRule => ({ result, note, defaults });
-const [same, translated, dropped] = [rule('Same'), rule('Translated'), rule('Dropped')];
-const [warned, refused] = [rule('Warned'), rule('Refused')];
+const same = rule('Same');
+const translated = rule('Translated');
+const dropped = rule('Dropped');
+const warned = rule('Warned');
+const refused = rule('Refused');
 
 const SAME = same();
 const DROPPED = dropped();
@@ -38,13 +41,43 @@ const HOOK = refused('Swarm has no hooks: use the entrypoint, or a service that 
 const PLUGIN = refused('Only Docker Compose can run it: declare an ordinary service');
 
 export const SERVICE_KEYS: Readonly<Record<ServiceKey, KeyRule>> = {
-  ...{ image: SAME, command: SAME, working_dir: SAME, user: SAME, init: SAME, tty: SAME, stdin_open: SAME },
-  ...{ read_only: SAME, stop_signal: SAME, cap_add: SAME, cap_drop: SAME, ulimits: SAME, dns: SAME, dns_search: SAME },
-  ...{ logging: SAME, isolation: SAME, credential_spec: SAME, extra_hosts: SAME },
-  ...{ extends: LOADED, env_file: LOADED, label_file: LOADED, profiles: LOADED },
-  ...{ scale: LIMIT, mem_limit: LIMIT, mem_reservation: LIMIT, cpus: LIMIT, cpu_quota: LIMIT, cpu_period: LIMIT },
-  ...{ pids_limit: LIMIT, platform: LIMIT, shm_size: TMPFS, tmpfs: TMPFS, container_name: ALIAS, links: ALIAS },
-  ...{ configs: FILES, secrets: FILES, volumes: translated('See [files](#files-and-directories)') },
+  image: SAME,
+  command: SAME,
+  working_dir: SAME,
+  user: SAME,
+  init: SAME,
+  tty: SAME,
+  stdin_open: SAME,
+  read_only: SAME,
+  stop_signal: SAME,
+  cap_add: SAME,
+  cap_drop: SAME,
+  ulimits: SAME,
+  dns: SAME,
+  dns_search: SAME,
+  logging: SAME,
+  isolation: SAME,
+  credential_spec: SAME,
+  extra_hosts: SAME,
+  extends: LOADED,
+  env_file: LOADED,
+  label_file: LOADED,
+  profiles: LOADED,
+  scale: LIMIT,
+  mem_limit: LIMIT,
+  mem_reservation: LIMIT,
+  cpus: LIMIT,
+  cpu_quota: LIMIT,
+  cpu_period: LIMIT,
+  pids_limit: LIMIT,
+  platform: LIMIT,
+  shm_size: TMPFS,
+  tmpfs: TMPFS,
+  container_name: ALIAS,
+  links: ALIAS,
+  configs: FILES,
+  secrets: FILES,
+  volumes: translated('See [files](#files-and-directories)'),
   stop_grace_period: translated('The same duration'),
   environment: translated('`{{` is escaped, because Swarm would expand it. A name without a value is omitted'),
   entrypoint: translated('An empty entrypoint needs a `command`'),
@@ -72,20 +105,45 @@ export const SERVICE_KEYS: Readonly<Record<ServiceKey, KeyRule>> = {
   pull_refresh_after: warned(
     'Nodes pull an image when its service is deployed: to follow a tag, set `images: Follow` on the stack',
   ),
-  ...{ cpu_shares: TUNING, cpuset: TUNING, cpu_count: TUNING, cpu_percent: TUNING, blkio_config: TUNING },
-  ...{ mem_swappiness: TUNING, memswap_limit: TUNING, oom_kill_disable: TUNING, oom_score_adj: TUNING },
-  ...{ storage_opt: TUNING, cgroup_parent: TUNING, dns_opt: TUNING, domainname: TUNING, annotations: TUNING },
-  ...{ expose: DROPPED, attach: DROPPED, develop: DROPPED },
-  ...{ privileged: refused(HOST_ACCESS), pid: refused(HOST_ACCESS), ipc: refused(HOST_ACCESS, 'private', 'shareable') },
-  ...{ uts: refused(HOST_ACCESS), userns_mode: refused(HOST_ACCESS), cgroup: refused(HOST_ACCESS, 'private') },
-  ...{ cpu_rt_period: refused(HOST_ACCESS, 0), cpu_rt_runtime: refused(HOST_ACCESS, 0) },
-  ...{ devices: DEVICE, device_cgroup_rules: DEVICE, gpus: DEVICE, mac_address: ADDRESS },
+  cpu_shares: TUNING,
+  cpuset: TUNING,
+  cpu_count: TUNING,
+  cpu_percent: TUNING,
+  blkio_config: TUNING,
+  mem_swappiness: TUNING,
+  memswap_limit: TUNING,
+  oom_kill_disable: TUNING,
+  oom_score_adj: TUNING,
+  storage_opt: TUNING,
+  cgroup_parent: TUNING,
+  dns_opt: TUNING,
+  domainname: TUNING,
+  annotations: TUNING,
+  expose: DROPPED,
+  attach: DROPPED,
+  develop: DROPPED,
+  privileged: refused(HOST_ACCESS),
+  pid: refused(HOST_ACCESS),
+  ipc: refused(HOST_ACCESS, 'private', 'shareable'),
+  uts: refused(HOST_ACCESS),
+  userns_mode: refused(HOST_ACCESS),
+  cgroup: refused(HOST_ACCESS, 'private'),
+  cpu_rt_period: refused(HOST_ACCESS, 0),
+  cpu_rt_runtime: refused(HOST_ACCESS, 0),
+  devices: DEVICE,
+  device_cgroup_rules: DEVICE,
+  gpus: DEVICE,
+  mac_address: ADDRESS,
   runtime: refused("A task uses its node's default runtime: set `default-runtime` on the nodes", 'runc'),
   group_add: refused('A stack cannot add groups: use `user: "UID:GID"`'),
   volumes_from: refused("Swarm cannot mount another container's volumes: share a named volume"),
   external_links: refused('Swarm has no links: join an external overlay network'),
   use_api_socket: refused('Only Docker Compose can provide it: bind /var/run/docker.sock'),
-  ...{ pre_start: HOOK, post_start: HOOK, pre_stop: HOOK, provider: PLUGIN, models: PLUGIN },
+  pre_start: HOOK,
+  post_start: HOOK,
+  pre_stop: HOOK,
+  provider: PLUGIN,
+  models: PLUGIN,
 };
 
 const NOT_IN_STACKS = warned('A stack has no such setting, so it is ignored');
@@ -93,8 +151,13 @@ const NOT_IN_STACKS = warned('A stack has no such setting, so it is ignored');
 /** The keys below the level of a service that are not passed on, by where they are written. */
 export const NESTED_KEYS = {
   "A service's network": {
-    ...{ driver_opts: NOT_IN_STACKS, priority: NOT_IN_STACKS, gw_priority: NOT_IN_STACKS },
-    ...{ ipv4_address: ADDRESS, ipv6_address: ADDRESS, link_local_ips: ADDRESS, mac_address: ADDRESS },
+    driver_opts: NOT_IN_STACKS,
+    priority: NOT_IN_STACKS,
+    gw_priority: NOT_IN_STACKS,
+    ipv4_address: ADDRESS,
+    ipv6_address: ADDRESS,
+    link_local_ips: ADDRESS,
+    mac_address: ADDRESS,
     interface_name: refused('Swarm names the interfaces of a task itself'),
   },
   "A service's mount": {
@@ -104,7 +167,8 @@ export const NESTED_KEYS = {
     'bind.recursive': refused('A stack always binds recursively', 'enabled'),
   },
   'A network': {
-    ...{ enable_ipv6: NOT_IN_STACKS, 'ipam.options': NOT_IN_STACKS },
+    enable_ipv6: NOT_IN_STACKS,
+    'ipam.options': NOT_IN_STACKS,
   },
   "A network's `ipam.config`": { gateway: NOT_IN_STACKS, ip_range: NOT_IN_STACKS, aux_addresses: NOT_IN_STACKS },
 } as const satisfies Readonly<Record<string, Readonly<Record<string, KeyRule>>>>;

@@ -112,8 +112,11 @@ function healthcheckOf(context: ServiceContext): Readonly<Record<string, unknown
     interval < written ? Math.ceil(((check.retries || DEFAULT_RETRIES) * written) / interval) : (check.retries ?? 0);
   const minimum = isForCluster ? 0 : Math.ceil(PATIENCE_MS / interval);
   return compact({
-    ...{ test: check.test, interval: durationOf(check.interval && interval), timeout: durationOf(check.timeout) },
-    ...{ start_period: durationOf(check.start_period), retries: Math.max(retries, minimum) || undefined },
+    test: check.test,
+    interval: durationOf(check.interval && interval),
+    timeout: durationOf(check.timeout),
+    start_period: durationOf(check.start_period),
+    retries: Math.max(retries, minimum) || undefined,
   });
 }
 
@@ -202,7 +205,9 @@ function restartPolicyOf(context: ServiceContext, isJob: boolean, hasCheck: bool
       'a service with a health check is restarted even after it succeeds: if it is meant to finish, set healthcheck.disable: true',
     );
   return compact({
-    ...{ condition, delay: durationOf(policy?.delay), window: durationOf(policy?.window) },
+    condition,
+    delay: durationOf(policy?.delay),
+    window: durationOf(policy?.window),
     max_attempts: policy?.max_attempts ?? (Number(attempts) || undefined),
   });
 }

@@ -105,7 +105,10 @@ function declareNetwork(key: string, translation: Translation): void {
   networks.set(
     key,
     compact({
-      ...{ name, internal, attachable, labels: labelsOf(labels) },
+      name,
+      internal,
+      attachable,
+      labels: labelsOf(labels),
       ...(!isBridge(driver) && { driver, driver_opts: options }),
       ipam: compact({ driver: ipam?.driver === 'default' ? undefined : ipam?.driver, config }),
     }),

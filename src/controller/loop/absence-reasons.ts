@@ -87,7 +87,8 @@ const REASONS: Readonly<Record<string, Reason>> = {
     // may have been inside the missing directory.
     const isOtherCommit = view.commit !== null && view.commit !== commit && view.commit !== accepted.commit;
     const directory = ancestorDirectories(path).find((ancestor) => {
-      const [previousId, current] = [folders.get(ancestor), view.folders.get(ancestor)];
+      const previousId = folders.get(ancestor);
+      const current = view.folders.get(ancestor);
       return (
         emptied.has(ancestor) &&
         previousId !== undefined &&

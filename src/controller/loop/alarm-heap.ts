@@ -17,7 +17,8 @@ export function createAlarmHeap<K>(): AlarmHeap<K> {
   const dueAtOf = (i: number): number => heap[i]?.dueAt ?? Number.POSITIVE_INFINITY;
 
   function swap(i: number, j: number): void {
-    const [a, b] = [heap[i], heap[j]];
+    const a = heap[i];
+    const b = heap[j];
     if (a && b) [heap[i], heap[j]] = [b, a];
   }
 

@@ -77,7 +77,8 @@ const hasDiverged = (ancestry: Ancestry): boolean =>
   (ancestry.kind === 'beside' || ancestry.kind === 'unknown') && ancestry.hasFullHistory;
 
 function olderCommitReason(ancestry: Ancestry, commit: string, accepted: string): string | null {
-  const [shortCommit, shortAccepted] = [shortHash(commit), shortHash(accepted)];
+  const shortCommit = shortHash(commit);
+  const shortAccepted = shortHash(accepted);
   if (ancestry.kind === 'older')
     return `the checkout is at commit ${shortCommit}, which is older than the accepted commit ${shortAccepted}`;
   if (ancestry.kind === 'silent')

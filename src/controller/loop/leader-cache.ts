@@ -135,13 +135,15 @@ export function createLeaderCache(options: LeaderCacheOptions): LeaderCache {
 
   /** What the last listing declares, without checking the commit's ancestry. */
   function listed(cluster: ClusterName): (record: ClusterRecord | null) => Declared {
-    const [currentView, currentTracker] = [listing(), tracker];
+    const currentView = listing();
+    const currentTracker = tracker;
     return (record) =>
       declaredFor(cluster, currentView, currentTracker, record ? acceptedOf(record) : null, deletionGraceMs);
   }
 
   function snapshot(cluster: ClusterName): Pick<ReconcileContext, 'declared' | 'listedAt'> {
-    const [{ listedAt, commit }, declared] = [listing(), listed(cluster)];
+    const { listedAt, commit } = listing();
+    const declared = listed(cluster);
     return { listedAt, declared: (record) => lagging.checkCommit(declared(record), record, commit) };
   }
 

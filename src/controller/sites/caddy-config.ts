@@ -163,7 +163,8 @@ export function readCaddyConfig(text = '{}') {
   const { servers, shutdown_delay: drain = '0s' } = JSON.parse(text).apps?.http ?? {};
   const routes: readonly Partial<ReturnType<typeof proxyRoute>>[] = servers?.https?.routes ?? [];
   const proxied = routes.flatMap(({ match, handle: [handler] = [] }) => {
-    const [host, upstream] = [match?.[0]?.host?.[0], handler?.upstreams?.[0]?.dial];
+    const host = match?.[0]?.host?.[0];
+    const upstream = handler?.upstreams?.[0]?.dial;
     return host && upstream ? { host, upstream, trustedProxies: handler?.trusted_proxies } : [];
   });
   return {

@@ -40,7 +40,8 @@ export function parseCertificate(text: string, host: string, now: number): Resul
   if (!isSupported(key)) return fail(`has an unsupported key: use ECDSA, or RSA with at least ${MIN_RSA_BITS} bits`);
   if (!leaf.checkPrivateKey(key)) return fail('has a key that does not belong to its first certificate');
   if (!leaf.checkHost(host, { subject: 'never' })) return fail(`has a certificate that is not for ${host}`);
-  const [validFrom, validTo] = [Date.parse(leaf.validFrom), Date.parse(leaf.validTo)];
+  const validFrom = Date.parse(leaf.validFrom);
+  const validTo = Date.parse(leaf.validTo);
   if (validTo <= now) return fail(`has a certificate that expired on ${new Date(validTo).toISOString().slice(0, 10)}`);
   const certificates = chain.map(String).join('');
   const fingerprint = createHash('sha256').update(certificates).digest('hex').slice(0, 12);
@@ -71,7 +72,9 @@ export function generatePlaceholder(host: string): string {
   const key = generateKey();
   const sequence = (...parts: readonly Buffer[]) => der(0x30, ...parts);
   const oid = (hex: string) => der(0x06, Buffer.from(hex, 'hex'));
-  const [ecdsaWithSha256, commonName, subjectAltName] = [oid('2a8648ce3d040302'), oid('550403'), oid('551d11')];
+  const ecdsaWithSha256 = oid('2a8648ce3d040302');
+  const commonName = oid('550403');
+  const subjectAltName = oid('551d11');
   const name = sequence(der(0x31, sequence(commonName, der(0x0c, Buffer.from(host)))));
   const signed = sequence(
     der(0xa0, der(0x02, Buffer.of(2))), // version 3

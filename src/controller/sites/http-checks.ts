@@ -145,7 +145,8 @@ async function checkOnce(
   clock: Clock,
   signal: AbortSignal,
 ): Promise<HttpCheck> {
-  const [checkedAt, startedAt] = [isoTime(clock.now()), clock.monotonic()];
+  const checkedAt = isoTime(clock.now());
+  const startedAt = clock.monotonic();
   const { responseMs: _, upstream: __, certificateFault: ___, ...rest } = before;
   const inState = (state: HttpCheck['state'], because: string): HttpCheck => ({
     ...rest,

@@ -144,8 +144,17 @@ export function createRoutes(options: BackupStoresOptions, clock: Clock): Routes
     const nodes = topology === 'oneNode' ? [] : machines.map((id) => nodeEngineOf(ref.cluster, id, provider, clock));
     return syncRoutes(
       {
-        ...{ cluster: ref.cluster, routes: routesToSync(request), image, acme, intents, clock, sink },
-        ...{ ...health, topology, trustedProxies, isWindowOpen: windowAt(request.maintenance, clock.now()).open },
+        cluster: ref.cluster,
+        routes: routesToSync(request),
+        image,
+        acme,
+        intents,
+        clock,
+        sink,
+        ...health,
+        topology,
+        trustedProxies,
+        isWindowOpen: windowAt(request.maintenance, clock.now()).open,
         stacks: (ref.spec.spec.stacks ?? []).map(({ name }) => name),
         store: createProxyStore(engine, mayWrite, signal),
         nodes: nodes.map((node) => createProxyStore(node, mayWrite, signal)),

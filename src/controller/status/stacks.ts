@@ -60,7 +60,9 @@ const jobRunsOf = (record: StackRecord | undefined): JobRunStatus[] =>
   Object.entries(record?.jobRuns ?? {})
     .sort(([a], [b]) => a.localeCompare(b))
     .map(([name, { hash, completedAt, rerun }]) => ({
-      ...{ name, hash, ...(completedAt !== undefined && { completedAt: isoTime(completedAt) }) },
+      name,
+      hash,
+      ...(completedAt !== undefined && { completedAt: isoTime(completedAt) }),
       ...(rerun && { rerun: { id: rerun.id, state: rerun.state, ...(rerun.because && { because: rerun.because }) } }),
     }));
 

@@ -39,7 +39,8 @@ export function taskHistoryOf(counts: Counts, input: Input): Pick<ClusterStatus,
 }
 
 function sampleOf({ services = [], stacks = [], staleSince }: Counts, now: number): TaskSample {
-  let [running, desired] = [0, 0];
+  let running = 0;
+  let desired = 0;
   for (const service of services.filter(({ job }) => !job)) {
     const isDeploying = stacks.some(({ name, state }) => name === service.stack && state === 'Deploying');
     const isStarting = (isDeploying || service.update === 'updating') && !service.cause;
@@ -65,7 +66,8 @@ function workloadIn(file: StatusFile | null): Workload | null {
 function restartsBetween(earlier: Workload | null, later: Workload | null): ReadonlyMap<string, number> {
   const restarts = new Map<string, number>();
   if (!earlier || !later) return restarts;
-  const [gone, added] = [tasksOnlyIn(earlier, later), tasksOnlyIn(later, earlier)];
+  const gone = tasksOnlyIn(earlier, later);
+  const added = tasksOnlyIn(later, earlier);
   for (const { id, name, mode, version, updating } of later.services) {
     const count = Math.min(gone.get(id) ?? 0, added.get(id) ?? 0);
     if (count === 0 || updating || mode.endsWith('-job')) continue;

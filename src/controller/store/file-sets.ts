@@ -44,7 +44,8 @@ export async function openFileSets(directory: string): Promise<FileSetStore> {
   // skep 0.7.0 unpacked the pushed version of a file that both layers have.
   for (const [path, content] of Object.entries(linked?.git?.files ?? {})) {
     if ((linked?.pushed?.files[path] ?? content) === content) continue;
-    const [target, bytes] = [join(pathOf(CURRENT), path), Buffer.from(content, 'base64')];
+    const target = join(pathOf(CURRENT), path);
+    const bytes = Buffer.from(content, 'base64');
     if (!bytes.equals(await readFile(target).catch(() => Buffer.alloc(0)))) await writeDurably(target, bytes);
   }
 

@@ -60,7 +60,8 @@ export async function checkAccount(cluster: NewCluster, { limits, region }: AwsA
   ]);
 
   const used = vcpusIn((running ?? []).map((instance) => ({ ...instance, count: 1 })));
-  const [available, needed] = [(quota ?? Number.POSITIVE_INFINITY) - used, vcpusIn(all)];
+  const available = (quota ?? Number.POSITIVE_INFINITY) - used;
+  const needed = vcpusIn(all);
   const ineligible = freeTypes?.length ? types.filter((type) => !freeTypes.includes(type)) : [];
   const zones = offerings?.reduce((common, each) => common.filter((zone) => each.includes(zone))) ?? null;
   const usable = zones?.filter((zone) => cluster.zones?.includes(zone) ?? true) ?? null;

@@ -15,10 +15,26 @@ export interface EstimatedInstances {
 const PRICES_DATE = 'December 2026';
 /** Per hour, for the size `large`. The other sizes of a family cost in proportion. */
 const LARGE: Readonly<Record<string, number>> = {
-  ...{ t3: 0.0832, t3a: 0.0752, t4g: 0.0672 },
-  ...{ m5: 0.096, m6a: 0.0864, m6g: 0.077, m6i: 0.096, m7g: 0.0816, m7i: 0.1008, 'm7i-flex': 0.09576 },
-  ...{ c5: 0.085, c6g: 0.068, c6i: 0.085, c7g: 0.0725, c7i: 0.08925, 'c7i-flex': 0.08479 },
-  ...{ r5: 0.126, r6i: 0.126, r7g: 0.1071, r7i: 0.1323 },
+  t3: 0.0832,
+  t3a: 0.0752,
+  t4g: 0.0672,
+  m5: 0.096,
+  m6a: 0.0864,
+  m6g: 0.077,
+  m6i: 0.096,
+  m7g: 0.0816,
+  m7i: 0.1008,
+  'm7i-flex': 0.09576,
+  c5: 0.085,
+  c6g: 0.068,
+  c6i: 0.085,
+  c7g: 0.0725,
+  c7i: 0.08925,
+  'c7i-flex': 0.08479,
+  r5: 0.126,
+  r6i: 0.126,
+  r7g: 0.1071,
+  r7i: 0.1323,
 };
 const PUBLIC_IPV4_PER_HOUR = 0.005;
 const BALANCER_PER_HOUR = 0.0225;

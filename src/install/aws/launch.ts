@@ -62,7 +62,8 @@ export async function launch(plan: LaunchPlan, launcher: Launcher): Promise<Laun
   requireOutputs(stack);
   const outputs = outputsOf(stack);
   if (outputs === null) throw new CliError(`The stack ${name} was not created by skep.`);
-  const [bucket, table] = [account.bucket(outputs.Bucket), account.table(outputs.TableName)];
+  const bucket = account.bucket(outputs.Bucket);
+  const table = account.table(outputs.TableName);
 
   const { Release = '', ReleaseSha256 = '', ImageId = '' } = stack.parameters;
   const onUpload = (): void => report(`uploading skep ${version?.release.id}`);
@@ -75,7 +76,8 @@ export async function launch(plan: LaunchPlan, launcher: Launcher): Promise<Laun
     : { Release, ReleaseSha256, ImageId };
   const agent = { source: `${outputs.ReleasesUrl}/${wanted.Release}.tgz`, sha256: wanted.ReleaseSha256 };
 
-  let [located, planned] = [request.spec, plan.files];
+  let located = request.spec;
+  let planned = plan.files;
   if (!('document' in located)) {
     const zoneCount = stack.parameters.Zones ? new Set(stack.parameters.Zones.split(',')).size : undefined;
     const SubnetIds = outputs.SubnetIds.split(',').slice(0, zoneCount).join(',');

@@ -79,7 +79,8 @@ export async function planLaunch(request: LaunchRequest, launcher: Launcher): Pr
     'document' in request.spec ? request.spec : locate(request.spec, previewDraft(request.spec, account.region));
   const spec = located.document.spec as ClusterSpec;
   const platform = platformOf(spec);
-  const [shared, found] = [await settle(ACCOUNT_STACK, launcher), await findControllerStack(launcher)];
+  const shared = await settle(ACCOUNT_STACK, launcher);
+  const found = await findControllerStack(launcher);
   const table = shared?.parameters.TableName ?? (env.SKEP_TABLE || DEFAULT_TABLE);
   const record = (await account.table(table).exists()) ? await account.table(table).record(cluster) : null;
   // `skep rm` deletes the record before the stack, so this is not an interrupted deletion.

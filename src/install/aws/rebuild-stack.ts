@@ -82,7 +82,8 @@ function importTemplateOf(resources: Values): { readonly template: string; reado
   const imports: AwsImport[] = [];
   for (const { key, value } of isMap(declared) ? [...declared.items] : []) {
     if (!isScalar(key) || !isMap(value)) continue;
-    const [name, type] = [String(key.value), String(value.get('Type'))];
+    const name = String(key.value);
+    const type = String(value.get('Type'));
     const id = resources[name];
     const identifier = id && IDENTIFIERS[type]?.(id, resources);
     if (identifier) imports.push({ name, type, identifier });

@@ -28,7 +28,8 @@ export function watchReleases({ account, cluster, bucket, table, clock }: WatchO
     const record = await account.table(table).record(cluster);
     const { Release, ReleaseSha256: sha256 = '' } = stack?.parameters ?? {};
     const spec = record && deployedSpecOf(record);
-    const [own, agent] = [Release ? { key: releaseKey(Release), sha256 } : null, spec && agentReleaseOf(spec, bucket)];
+    const own = Release ? { key: releaseKey(Release), sha256 } : null;
+    const agent = spec && agentReleaseOf(spec, bucket);
     const ownFault = own && (await releaseFault(account.bucket(bucket), own));
     const agentFault = agent && (await releaseFault(account.bucket(bucket), agent));
     // An installation uploads only the controller's release. If that is intact, the nodes must change to it.

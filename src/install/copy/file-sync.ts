@@ -72,7 +72,8 @@ export function createFileSync({ machine, store, link, watch, isLeading, clock, 
 
   async function followOnce(signal: AbortSignal): Promise<void> {
     const view = link.view();
-    const [head, active] = [view.state?.files, store.active()];
+    const head = view.state?.files;
+    const active = store.active();
     if (!hasQuorum(view) || !head || idOf(head) === idOf(active)) return;
     if (active !== null && head.sequence <= active.sequence) {
       // Either the read was outdated, or this manager rejoined a recovered swarm. Only a write can tell.
@@ -106,7 +107,8 @@ export function createFileSync({ machine, store, link, watch, isLeading, clock, 
         );
       }),
     );
-    const [total, failed] = [peers.length + 1, failures.flat()];
+    const total = peers.length + 1;
+    const failed = failures.flat();
     if (total - failed.length > total / 2) return null;
     return `only ${total - failed.length} of ${total} managers stored the files (${failed.join('; ')})`;
   }
@@ -120,7 +122,8 @@ export function createFileSync({ machine, store, link, watch, isLeading, clock, 
     const { layer, files, commit, by, base } = request;
     const { state } = await link.read(signal).catch(unavailable('cannot read from the swarm'));
     if (state === null) return failed('the swarm has no lease (the config skep-lease)');
-    const [head, digest] = [state.files, layerDigest(files)];
+    const head = state.files;
+    const digest = layerDigest(files);
     const replaced = head?.[layer] ?? null;
     if (base !== undefined && base !== (replaced?.digest ?? null) && digest !== replaced?.digest)
       return { kind: 'conflict', current: replaced };

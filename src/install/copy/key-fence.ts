@@ -25,7 +25,8 @@ export function createKeyFence(
   const servers = new Map<string, { readonly wanted: string; retryAt: number; readonly done: Promise<void> }>();
 
   function start(machine: string, lost: readonly string[], record: ClusterRecord): Promise<void> {
-    const [wanted, previous] = [lost.join(', '), servers.get(machine)];
+    const wanted = lost.join(', ');
+    const previous = servers.get(machine);
     const run = async (): Promise<void> => {
       await previous?.done;
       try {

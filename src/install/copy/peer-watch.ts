@@ -97,7 +97,8 @@ export function createPeerWatch(options: PeerWatchOptions): PeerWatch {
   }
 
   async function readRecordIfDue(peer: string, signal: AbortSignal): Promise<Partial<PollResult>> {
-    const [now, known] = [clock.monotonic(), record()];
+    const now = clock.monotonic();
+    const known = record();
     const { recordAskedAt: last, record: found } = results.get(peer) ?? UNKNOWN;
     const isCurrent = last !== null && last >= options.recordsOutdatedBefore() && now - last < RECORD_POLL_MS;
     if (known === null || isCurrent) return {};

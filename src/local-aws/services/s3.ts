@@ -45,7 +45,8 @@ export function openObjects(store: Store, clock: Clock): Objects {
   /** @param end exclusive */
   function bytesOf(id: string, { body, parts }: StoredObject, start = 0, end = parts?.size): Buffer {
     if (!parts) return Buffer.from(body, 'base64').subarray(start, end);
-    const [first, last] = [Math.floor(start / PART_BYTES), Math.ceil((end ?? 0) / PART_BYTES)];
+    const first = Math.floor(start / PART_BYTES);
+    const last = Math.ceil((end ?? 0) / PART_BYTES);
     const read = (_: unknown, i: number) => Buffer.from(partsOf(id).get(String(first + i)) ?? '', 'base64');
     const offset = first * PART_BYTES;
     return Buffer.concat(Array.from({ length: last - first }, read)).subarray(start - offset, (end ?? 0) - offset);

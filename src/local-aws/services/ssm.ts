@@ -25,10 +25,9 @@ const putParameterInput = z.strictObject({
   Value: text,
   Description: text.optional(),
   Overwrite: z.boolean().default(false),
-  ...{
-    Type: z.enum(['String', 'StringList', 'SecureString']).default('String'),
-    DataType: z.literal('text').optional(),
-  },
+
+  Type: z.enum(['String', 'StringList', 'SecureString']).default('String'),
+  DataType: z.literal('text').optional(),
 });
 
 /**
@@ -50,7 +49,8 @@ export function parameterHandlers(store: Store, clock: Clock): ResourceHandlers 
   const put: ResourceHandler['create'] = async ({ returnValues, definition: { properties } }, _signal, context) => {
     const parameters = parametersIn(store, context);
     const Version = (parameters.get(returnValues.ref)?.Version ?? 0) + 1;
-    const [Type, Value] = [textAt(properties, 'Type') || 'String', textAt(properties, 'Value')];
+    const Type = textAt(properties, 'Type') || 'String';
+    const Value = textAt(properties, 'Value');
     parameters.put(returnValues.ref, { Type, Value, Version, at: clock.now() });
     return ok({});
   };

@@ -58,7 +58,8 @@ function subnetsOutside(resources: readonly ResourceDefinition[]): readonly stri
     .filter(({ type }) => type === 'AWS::EC2::Subnet')
     .flatMap(({ name, properties }) => {
       const vpc = resources.find((resource) => resource.name === textAt(properties, 'VpcId', 'Ref'));
-      const [inner, outer] = [textAt(properties, 'CidrBlock'), textAt(vpc?.properties, 'CidrBlock')];
+      const inner = textAt(properties, 'CidrBlock');
+      const outer = textAt(vpc?.properties, 'CidrBlock');
       return isNetworkOutside(inner, outer)
         ? [`${name}: CidrBlock ${inner} is not within ${outer}, the block of ${vpc?.name}`]
         : [];

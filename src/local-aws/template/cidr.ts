@@ -26,7 +26,8 @@ const dotted = (number: number): string =>
 export function isNetworkOutside(inner: string, outer: string): boolean {
   const [innerPrefix, outerPrefix] = [inner, outer].map((block) => Number(block.split('/')[1]));
   const startOf = (block: string): string | undefined => networksWithin(block, 1, 32 - Number(outerPrefix))?.[0];
-  const [outerStart, innerStart] = [startOf(outer), startOf(`${inner.split('/')[0]}/${outerPrefix}`)];
+  const outerStart = startOf(outer);
+  const innerStart = startOf(`${inner.split('/')[0]}/${outerPrefix}`);
   return (
     outerStart !== undefined &&
     innerStart !== undefined &&

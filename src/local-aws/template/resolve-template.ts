@@ -146,7 +146,8 @@ function resolveResource(
   const { Type, Properties = {}, Metadata = {}, DependsOn = [], DeletionPolicy, UpdateReplacePolicy } = resource;
   const { CreationPolicy = {}, UpdatePolicy = {} } = resource;
   const evaluateMap = (map: JsonMap): JsonMap => (evaluate(map, scope) ?? {}) as JsonMap;
-  const [properties, metadata] = [resolveSsmReferences(evaluateMap(Properties), stored), evaluateMap(Metadata)];
+  const properties = resolveSsmReferences(evaluateMap(Properties), stored);
+  const metadata = evaluateMap(Metadata);
   const policies = evaluateMap({ CreationPolicy, UpdatePolicy });
   const [deletion, replacement] = [DeletionPolicy, UpdateReplacePolicy].map((policy = 'Delete') => {
     const chosen = evaluate(policy, scope) ?? 'Delete';

@@ -45,7 +45,8 @@ function opens(rule: Json, { port, protocol }: Port): boolean {
   if (/\/(32|128)$/.test(text('CidrIp') + text('CidrIpv6'))) return false;
   const matchesProtocol =
     isUnresolved('IpProtocol') || ['-1', protocol, protocol === 'tcp' ? '6' : '17'].includes(text('IpProtocol'));
-  const [from, to] = [text('FromPort'), text('ToPort')];
+  const from = text('FromPort');
+  const to = text('ToPort');
   const coversAllPorts = text('IpProtocol') === '-1' || from === '' || from === '-1';
   return (
     matchesProtocol &&

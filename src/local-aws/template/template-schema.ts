@@ -84,7 +84,8 @@ const template = sections.superRefine(({ Transform = [], Resources }, { addIssue
     for (const policy of ['DeletionPolicy', 'UpdateReplacePolicy'] as const)
       if (typeof definition[policy] === 'object')
         addIssue({
-          ...{ code: 'custom', path: ['Resources', name, policy] },
+          code: 'custom',
+          path: ['Resources', name, policy],
           message: 'accepts a function only with Transform: AWS::LanguageExtensions',
         });
 });

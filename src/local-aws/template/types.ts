@@ -82,10 +82,8 @@ const TYPES: Readonly<Record<string, ResourceType>> = withCreateOnlyProperties({
     emulation: 'read',
     // This address is not in use: the instance gets its own.
     attributes: (resource, ref) => ({
-      ...{
-        Id: ref,
-        PrimaryPrivateIpAddress: ownProperty(resource.properties, 'PrivateIpAddress') ?? placeholderAddress(resource),
-      },
+      Id: ref,
+      PrimaryPrivateIpAddress: ownProperty(resource.properties, 'PrivateIpAddress') ?? placeholderAddress(resource),
       SecondaryPrivateIpAddresses: [],
     }),
   }),

@@ -49,7 +49,8 @@ export async function serveCopy(
   const retrying = setInterval(() => void shareWithDockerGroup().catch(() => {}), 5_000).unref();
   await shareWithDockerGroup().catch(() => {});
 
-  const [path, node] = [shellQuote(socket), shellQuote(process.execPath)];
+  const path = shellQuote(socket);
+  const node = shellQuote(process.execPath);
   const script = `#!/bin/sh\n[ -S ${path} ] && exec ${node} -e ${shellQuote(RELAY)} ${path}\n`;
   // Only needed if sshd forbids forwarding. A full disk must not keep the copy from starting.
   await writeAtomic(relay, script, 0o755).catch(() => {});

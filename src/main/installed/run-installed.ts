@@ -68,7 +68,9 @@ export async function runInstalled(
   const hostStore = createHostStore(hostTexts, createSshMachines(SPEC_INVENTORY_MESSAGES));
   const id = copyId(config.machine, deps.pid, random.id(4));
   const alerts = await openObserverAlerts(join(paths.state, 'observer-alerts.json'), statuses);
-  const [checkDisk, findWiped, wiped] = [createDiskCheck(layout.home), createWipeCheck(layout), new AbortController()];
+  const checkDisk = createDiskCheck(layout.home);
+  const findWiped = createWipeCheck(layout);
+  const wiped = new AbortController();
   const copy = createInstalledCopy({
     ...config,
     id,
@@ -154,7 +156,8 @@ function reportWriter(path: string, { clock }: RunDeps): (report: CopyReport) =>
   let last = { text: '', at: Number.NEGATIVE_INFINITY };
   let isWriting = false;
   return (report) => {
-    const [text, now] = [JSON.stringify({ ...report, uptimeMs: 0 }), clock.monotonic()];
+    const text = JSON.stringify({ ...report, uptimeMs: 0 });
+    const now = clock.monotonic();
     if (isWriting || (text === last.text && now - last.at < REPORT_INTERVAL_MS)) return;
     last = { text, at: now };
     isWriting = true;

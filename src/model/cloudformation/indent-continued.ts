@@ -28,7 +28,10 @@ export function indentContinued(text: string): string {
       return next;
     };
   }
-  let [indented, column, depth, pad] = ['', 0, 0, ''];
+  let indented = '';
+  let column = 0;
+  let depth = 0;
+  let pad = '';
   for (const lexeme of lexer.lex(text)) {
     if (CONTROL_LEXEMES.includes(lexeme)) continue;
     const isOpening = lexeme === '[' || lexeme === '{';

@@ -23,7 +23,8 @@ export function validateAws(root: Located, reportAt: ReportErrorAt): void {
   if (externalId && textsAt(root, [...BLOCK, 'roleArn']).length === 0) reportAt(externalId.path, 'requires roleArn');
   if (nodeAt(root, BACKUPS) !== null && nodeAt(root, [...BLOCK, 'access', 'ssh']) === null)
     reportAt(BACKUPS, 'requires spec.aws.access.ssh, because skep runs backups on the instances over SSH');
-  const [[accountId], [role]] = [textsAt(root, [...BLOCK, 'accountId']), textsAt(root, [...BLOCK, 'roleArn'])];
+  const [accountId] = textsAt(root, [...BLOCK, 'accountId']);
+  const [role] = textsAt(root, [...BLOCK, 'roleArn']);
   if (accountId && role && !role.text.includes(`::${accountId.text}:`))
     reportAt(role.path, `is not a role of the account ${accountId.text} (accountId)`);
   validateControllerInstance(root, reportAt);

@@ -23,7 +23,8 @@ export function wallClockOf(timeZone: string): WallClock {
   /** The instant at which the offset changes to its value at `to`. */
   function changeBetween(from: number, to: number): number {
     const after = utcOffsetAt(to);
-    let [low, high] = [from, to];
+    let low = from;
+    let high = to;
     while (high - low > 1) {
       const middle = Math.floor((low + high) / 2);
       if (utcOffsetAt(middle) === after) high = middle;
@@ -33,14 +34,17 @@ export function wallClockOf(timeZone: string): WallClock {
   }
   return {
     latestLocalTime(time) {
-      const [before, current] = [utcOffsetAt(time - DAY_MS), utcOffsetAt(time)];
+      const before = utcOffsetAt(time - DAY_MS);
+      const current = utcOffsetAt(time);
       return before > current
         ? Math.max(time + current, changeBetween(time - DAY_MS, time) + before - 1)
         : time + current;
     },
     firstInstantOf(localTime) {
-      const [from, to] = [localTime - DAY_MS, localTime + DAY_MS];
-      const [before, after] = [utcOffsetAt(from), utcOffsetAt(to)];
+      const from = localTime - DAY_MS;
+      const to = localTime + DAY_MS;
+      const before = utcOffsetAt(from);
+      const after = utcOffsetAt(to);
       if (before === after) return localTime - before;
       const change = changeBetween(from, to);
       return localTime - before < change ? localTime - before : Math.max(change, localTime - after);

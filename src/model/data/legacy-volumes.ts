@@ -65,7 +65,8 @@ export function recordedCopies(
   };
   for (const service of services) {
     const { name } = service;
-    const [location, recorded] = [volumes[name], disks[name]];
+    const location = volumes[name];
+    const recorded = disks[name];
     // `disks` follows a task that Docker has displaced, and `volumes` does not.
     if (recorded && (recorded.missing || (location?.nodes.includes(recorded.node) ?? true))) {
       const { volumes: named, missing, ...identity } = recorded;

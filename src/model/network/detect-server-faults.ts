@@ -10,7 +10,8 @@ const MIN_SUGGESTED_ENTRIES = 262_144;
 export const detectConntrackFaults = (round: ProbeRound): readonly NetworkFault[] =>
   round.swarm.servers.flatMap(({ id, name }): readonly NetworkFault[] => {
     const findings = round.findings.get(id);
-    const [conntrack, level] = [findings?.conntrack, conntrackLevelOf(findings)];
+    const conntrack = findings?.conntrack;
+    const level = conntrackLevelOf(findings);
     if (!conntrack || level === 'normal') return [];
     const table = `the connection tracking (conntrack) table of ${name}, which has ${conntrack.max} entries,`;
     const fixes = [

@@ -55,9 +55,11 @@ export const isInReleaseRange = ({ from, until }: Releases, version: string): bo
 
 /** Compares versions numerically. Negative if `a` is older. An `a` such as `28.2` means the latest 28.2 release. */
 export function compareVersions(a: string, b: string): number {
-  const [left, right] = [numbersOf(a), numbersOf(b)];
+  const left = numbersOf(a);
+  const right = numbersOf(b);
   for (const i of [0, 1, 2]) {
-    const [leftPart, rightPart] = [left[i] ?? Number.MAX_VALUE, right[i] ?? 0];
+    const leftPart = left[i] ?? Number.MAX_VALUE;
+    const rightPart = right[i] ?? 0;
     if (leftPart !== rightPart) return leftPart - rightPart;
   }
   return 0;

@@ -20,7 +20,10 @@ const DATABASE_PORTS = [3306, 5432, 1433, 6379, 27_017, 9200, 11_211, 5984, 8123
 export const publishedPortsOf = ({ services }: StackFile): readonly ExposedPort[] =>
   Object.entries(services).flatMap(([service, { ports = [], image }]) =>
     ports.map(({ published: port = 0, target = 0, protocol = 'tcp', mode }) => ({
-      ...{ service, port, protocol, isHostMode: mode === 'host' },
+      service,
+      port,
+      protocol,
+      isHostMode: mode === 'host',
       isDatabase: DATABASE_PORTS.includes(target) || declaredMethod({}, image) !== null,
     })),
   );
@@ -28,8 +31,11 @@ export const publishedPortsOf = ({ services }: StackFile): readonly ExposedPort[
 /** The ports of the proxy that serves these routes. */
 export const proxyPortsOf = (routes: readonly unknown[] = []): readonly ExposedPort[] =>
   (routes.length > 0 ? [80, 443] : []).map((port) => ({
-    ...{ service: 'the proxy of the routes', port, protocol: 'tcp' },
-    ...{ isDatabase: false, isHostMode: false },
+    service: 'the proxy of the routes',
+    port,
+    protocol: 'tcp',
+    isDatabase: false,
+    isHostMode: false,
   }));
 
 /** Only on AWS does skep decide who reaches the proxy's ports. */

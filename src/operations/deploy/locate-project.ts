@@ -185,7 +185,16 @@ export function chooseFiles(
   // Clones in different places must not change the manifest in turn.
   const known = isSame && origin.repository && earlier?.repository ? earlier : origin;
   return {
-    ...{ name, source, home, manifest, existing, compose, env, takeoverPath, read, found: foundInHome },
+    name,
+    source,
+    home,
+    manifest,
+    existing,
+    compose,
+    env,
+    takeoverPath,
+    read,
+    found: foundInHome,
     origin: {
       repository: origin.repository ?? earlier?.repository,
       directory: known.directory,

@@ -26,7 +26,9 @@ export async function planGit(
   const { project, paths, loaded, data } = draft;
   const { home, manifest } = project;
   const readSpecs = diskEntries(paths.specs);
-  const [ignored, untracked, warnings] = [new Map<string, string>(), [] as string[], [] as string[]];
+  const ignored = new Map<string, string>();
+  const untracked = [] as string[];
+  const warnings = [] as string[];
   const advice = (path: string): string => `Encrypt the file with sops, or run: ${ON_CONTROLLER_HOST.untrack(path)}`;
   const warn = (path: string, reason: string) =>
     warnings.push(`git tracks ${relative(home, path)}, which may contain secrets (${reason}). ${advice(path)}`);
@@ -105,7 +107,8 @@ async function classify({ project, paths, loaded }: DeployDraft, used: ReadonlyM
     );
 
   return [...used].map(([path, { role, bytes: content }]) => {
-    const [source, bytes] = [sourceOf(path), content ?? Buffer.alloc(0)];
+    const source = sourceOf(path);
+    const bytes = content ?? Buffer.alloc(0);
     const repository = tracked.has(source) ? null : repositoryOf(source);
     const isCompose = role === 'compose' || project.compose.includes(path);
     function suspicion(): string | undefined {

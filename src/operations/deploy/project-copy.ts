@@ -69,7 +69,8 @@ export function entriesAfterCopy(
   listed: readonly string[],
   specs: string,
 ): ReadEntry {
-  const [readProject, readSpecs] = [diskEntries(project), diskEntries(specs)];
+  const readProject = diskEntries(project);
+  const readSpecs = diskEntries(specs);
   return function read(path): FileEntry {
     if (!isWithin(copy, path) && listed.includes(path)) return readSpecs(path);
     const entry = isWithin(copy, path) ? readProject(join(project, relative(copy, path))) : null;
@@ -93,7 +94,9 @@ export async function planCopy(
   previous: Manifest,
   origin: ProjectOrigin,
 ): Promise<CopyPlan> {
-  const [write, remove, edited] = [[] as CopiedFile[], [] as string[], [] as string[]];
+  const write = [] as CopiedFile[];
+  const remove = [] as string[];
+  const edited = [] as string[];
   const manifest = new Map<string, string>();
   const seen = new Map<string, Buffer | null>();
   for (const path of [...files.map((file) => file.path), ...previous.keys()])

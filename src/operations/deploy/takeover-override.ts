@@ -84,7 +84,9 @@ export function planTakeover(draft: Draft, found: ComposeObjects): Takeover | nu
     draft.data.paths.some((path) => show(source).startsWith(`${path}/`));
   const services = new Map<string, { image: string | null; mounts: KeptMount[] }>();
   const volumes = new Map<string, string>();
-  const [keptPaths, replacedPaths, imagePaths] = [new Set<string>(), new Set<string>(), new Set<string>()];
+  const keptPaths = new Set<string>();
+  const replacedPaths = new Set<string>();
+  const imagePaths = new Set<string>();
   const declaredAt = (key: string, target: string): Partial<ComposeMount> =>
     loaded.services.get(key)?.value.volumes?.find((each) => isSameTarget(each.target, target)) ?? {};
   const nodeBinds = new Map(
@@ -150,7 +152,8 @@ export function withTakeover(text: string, { node, services, volumes }: Takeover
   /** Replaces an alias or an empty value by a collection of its own, so that an edit changes nothing else. */
   function own(path: readonly string[], empty: object) {
     for (let depth = 1; depth <= path.length; depth++) {
-      const [prefix, found] = [path.slice(0, depth), document.getIn(path.slice(0, depth), true)];
+      const prefix = path.slice(0, depth);
+      const found = document.getIn(path.slice(0, depth), true);
       if (isMap(found) || isSeq(found)) continue;
       const value = prefix.reduce((parent, key) => parent?.[key], document.toJS());
       document.setIn(prefix, document.createNode(value ?? (depth === path.length ? empty : {})));

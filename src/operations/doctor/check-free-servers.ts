@@ -66,7 +66,8 @@ function checkConsistency(engines: readonly FreeEngine[]): readonly DoctorFindin
   const names = engines.map(({ hostname }) => hostname);
   const duplicates = [...new Set(names.filter((name, i) => names.indexOf(name) !== i))];
   const clocks = [...engines].sort((a, b) => a.aheadMs - b.aheadMs);
-  const [slow, fast] = [clocks[0], clocks.at(-1)];
+  const slow = clocks[0];
+  const fast = clocks.at(-1);
   const skewMs = slow && fast ? fast.aheadMs - slow.aheadMs : 0;
   const versions = [...new Set(engines.map(({ version }) => version))];
   const hostsWithVersion = (version: string) =>

@@ -74,7 +74,9 @@ export async function followLogs(
     if (!container) return addNote(task, progress, 'cannot read this log: the node is down');
     const flood = new AbortController();
     const { at: lastAt, count: lastCount } = progress.cursor;
-    let [repeated, overlap, hasGap] = [0, 0, progress.note !== FLOOD_NOTE];
+    let repeated = 0;
+    let overlap = 0;
+    let hasGap = progress.note !== FLOOD_NOTE;
     async function receive(entries: readonly LogEntry[]): Promise<void> {
       const fresh = entries.filter(({ at }) => at > lastAt || (at === lastAt && ++repeated > lastCount));
       // If a full overlap has no line that was read before, there were more lines in between.

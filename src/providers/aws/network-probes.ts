@@ -42,7 +42,11 @@ export function withNetworkProbes(
   /** The last observation of each cluster that is probed. */
   const observed = new Map<ClusterName, { readonly ref: ClusterRef; readonly machines: readonly Machine[] }>();
   const networks = createNetworks({
-    ...{ tunnels, hints, clock, closing: closing.signal, engineOf: engines.engineOf },
+    tunnels,
+    hints,
+    clock,
+    closing: closing.signal,
+    engineOf: engines.engineOf,
     async targetOf(cluster, id) {
       const { ref, machines = [] } = observed.get(cluster) ?? {};
       const instance = instanceOf(id, machines.find((machine) => machine.id === id)?.address ?? null);

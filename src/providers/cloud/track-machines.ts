@@ -67,7 +67,8 @@ export function trackMachines(facts: TrackingFacts): TrackedMachines {
   const { owner, cluster, stored, listing, deleted, answers, hasPendingRequest } = facts;
   const ofCluster = listing.machines.filter((machine) => parseTags(machine).cluster === cluster);
   const isOwned = (machine: PluginMachine): boolean => parseTags(machine).owner === ownerTag(owner);
-  const [owned, foreign] = [ofCluster.filter(isOwned), ofCluster.filter((machine) => !isOwned(machine))];
+  const owned = ofCluster.filter(isOwned);
+  const foreign = ofCluster.filter((machine) => !isOwned(machine));
   const remaining = owned.filter(({ id, state }) => state !== 'deleting' && !deleted.has(id));
   const claims = stored?.claims ?? [];
   const claimOf = new Map<string, MachineClaim>(claims.map((claim) => [claim.name, claim]));

@@ -23,7 +23,8 @@ export const networksIn = (table: string): readonly string[] =>
     .slice(1)
     .flatMap((line) => {
       const fields = line.trim().split(/\s+/);
-      const [target, mask] = [bytesOf(fields[1]), bytesOf(fields[7])];
+      const target = bytesOf(fields[1]);
+      const mask = bytesOf(fields[7]);
       const prefix = mask.map((byte) => byte.toString(2).replaceAll('0', '')).join('').length;
       return prefix === 0 ? [] : `${target.join('.')}/${prefix}`;
     });

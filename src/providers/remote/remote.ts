@@ -93,7 +93,10 @@ export function createRemote(options: RemoteOptions) {
 
   const conditions = createHostConditionMonitor(tunnels, hints, clock, closing.signal);
   const networks = createNetworks({
-    ...{ tunnels, hints, clock, closing: closing.signal },
+    tunnels,
+    hints,
+    clock,
+    closing: closing.signal,
     engineOf: (cluster, machine) => connections.to(cluster, machine),
     async targetOf(cluster, machine) {
       const sshMachine = sshMachines.find(cluster, machine);

@@ -81,14 +81,18 @@ export function listLocalData(world: World, machine: WorldMachine): readonly Loc
     Labels: { 'com.docker.swarm.task.id': task, 'com.docker.swarm.service.name': service },
     State: isRunning ? 'running' : 'exited',
     Mounts: spec.Mounts.map(({ Type, Source = '', Target, ReadOnly }) => ({
-      ...{ Type, RW: !ReadOnly, Destination: Target },
+      Type,
+      RW: !ReadOnly,
+      Destination: Target,
       ...(Type === 'volume' ? { Name: Source } : { Source }),
     })),
   }));
   const volumes = items
     .filter(({ kind }) => kind === 'volume' || kind === 'free')
     .map(({ kind, name }) => ({
-      ...{ Name: name, Labels: null, Options: null },
+      Name: name,
+      Labels: null,
+      Options: null,
       ...(kind === 'volume' ? { Driver: 'local' } : { Driver: 'shared', Scope: 'global' }),
     }));
   const runs = databaseTasks(containers).flatMap(({ Id, State }) => {

@@ -23,7 +23,10 @@ function postgres(major = LATEST.postgres, isAlpine = false): SimulatedDatabaseI
   const hasVersionInPath = Number(major) >= 18;
   const directory = hasVersionInPath ? `/var/lib/postgresql/${major}/docker` : '/var/lib/postgresql/data';
   return {
-    ...{ product: 'PostgreSQL', major, libc: isAlpine ? 'musl' : 'glibc', directory },
+    product: 'PostgreSQL',
+    major,
+    libc: isAlpine ? 'musl' : 'glibc',
+    directory,
     volume: hasVersionInPath ? '/var/lib/postgresql' : directory,
     env: { PG_MAJOR: major, PG_VERSION: isAlpine ? `${major}.1` : `${major}.1-1.pgdg13+1`, PGDATA: directory },
   };
@@ -34,12 +37,19 @@ const mysql = (
   major: string,
   env: SimulatedDatabaseImage['env'],
 ): SimulatedDatabaseImage => ({
-  ...{ product, major, libc: 'glibc', env },
-  ...{ directory: '/var/lib/mysql', volume: '/var/lib/mysql' },
+  product,
+  major,
+  libc: 'glibc',
+  env,
+  directory: '/var/lib/mysql',
+  volume: '/var/lib/mysql',
 });
 
 const bitnami = (product: SimulatedDatabaseImage['product'], major: string): SimulatedDatabaseImage => ({
-  ...{ product, major, libc: 'glibc', volume: null },
+  product,
+  major,
+  libc: 'glibc',
+  volume: null,
   directory: `/bitnami/${product.toLowerCase()}/data`,
   env: { APP_VERSION: `${major}.1` },
 });

@@ -121,7 +121,8 @@ export function nodesFor(swarm: WorldSwarm, service: WorldService): (task: World
 
 /** Binary search for the insertion index in the sorted candidates. */
 function insertionIndex(candidates: readonly Candidate[], candidate: Candidate): number {
-  let [from, to] = [0, candidates.length];
+  let from = 0;
+  let to = candidates.length;
   while (from < to) {
     const middle = (from + to) >> 1;
     if (byLoad(candidates[middle] as Candidate, candidate) < 0) from = middle + 1;

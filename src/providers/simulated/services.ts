@@ -90,7 +90,10 @@ export function createServices({ owner, worlds }: SimulatedOptions, clock: Clock
 /** A service outside a stack has only the sources of its mounts. */
 const mountsOf = ({ container, localData }: WorldService) =>
   container?.Mounts.map(({ Type, Source = '', Target, ReadOnly = false }) => ({
-    ...{ type: Type, source: Source, target: Target, isReadOnly: ReadOnly },
+    type: Type,
+    source: Source,
+    target: Target,
+    isReadOnly: ReadOnly,
   })) ??
   localData.map((source) => ({
     type: source.startsWith('/') ? 'bind' : 'volume',

@@ -29,7 +29,8 @@ export function updateFactsOf(
     return isStale ? { hasStalePorts: true } : {};
   }
   const isNew = (task: ApiTask): boolean => comparableTaskSpec(task.Spec) === comparableTaskSpec(Spec.TaskTemplate);
-  const [running, starting] = [inState('running'), inState('starting').filter(isNew)];
+  const running = inState('running');
+  const starting = inState('starting').filter(isNew);
   const since = Math.min(...starting.map(({ Status }) => Date.parse(Status.Timestamp)));
   const [first, ...others] = starting.map((task) => readPorts?.(task) ?? []);
   const ports = first?.filter((port) => others.every((more) => more.includes(port)));

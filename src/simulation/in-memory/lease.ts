@@ -26,7 +26,8 @@ export function createSharedLease(): SharedLease {
         isInPlace: () => swappedIn === null || swappedIn === file,
         read: (signal) => file.read(signal),
         async swap(expected, next, signal) {
-          const [target, name] = [file, `file ${files}`];
+          const target = file;
+          const name = `file ${files}`;
           const swapped = await target.swap(expected, next, signal);
           if (swapped) [swappedIn, place] = [target, name];
           return swapped;

@@ -12,7 +12,8 @@ export const S29: Invariant = (trace) =>
   changesOf(trace, 'place-service').flatMap((change) =>
     (change.before?.swarms ?? []).flatMap((swarm) =>
       swarm.services.flatMap((previous) => {
-        const [from, to] = [pinnedNodeFromConstraints(previous), pinnedNodeAfter(change, previous)];
+        const from = pinnedNodeFromConstraints(previous);
+        const to = pinnedNodeAfter(change, previous);
         if (from === null || to === null || from === to || to === NOWHERE) return [];
         // A restore is meant to go back in time.
         if (from === AWAITING_RESTORE || to === AWAITING_RESTORE) return [];

@@ -6,7 +6,8 @@ import { changesOf, type Invariant, type TracedCall, type Violation } from '../t
  */
 export const S10: Invariant = (trace) => [
   ...changesOf(trace, 'write-record').flatMap(({ at, cluster, before, after }): readonly Violation[] => {
-    const [previous, next] = [before?.record?.term ?? 0, after?.record?.term ?? Number.POSITIVE_INFINITY];
+    const previous = before?.record?.term ?? 0;
+    const next = after?.record?.term ?? Number.POSITIVE_INFINITY;
     return next < previous
       ? [{ invariant: 'S10', at, why: `${cluster}: term ${next} overwrites term ${previous}` }]
       : [];

@@ -46,7 +46,8 @@ export function objectDestination(object: FileSetObject, clock: Clock): FileDest
         return { kind: 'unchanged', head: headOf(current) };
       if (base !== undefined && base !== (replaced?.digest ?? null) && digest !== replaced?.digest)
         return { kind: 'conflict', current: replaced };
-      const [sequence, at] = [(current?.sequence ?? 0) + 1, clock.now()];
+      const sequence = (current?.sequence ?? 0) + 1;
+      const at = clock.now();
       const set = { git: null, pushed: null, ...current, sequence, [layer]: { files, digest, commit, by, at } };
       if (JSON.stringify(set).length > MAX_FILE_SET_BYTES)
         return { kind: 'failed', reason: `the files are too large: ${TOO_LARGE}` };

@@ -41,7 +41,8 @@ export const repositoryOf = (image: string): string => image.replace(/(:\w[\w.-]
  */
 export function withLiteralEnd(template: string, values: Values, image: string): string | null {
   const head = template.slice(0, referencesIn(template).at(-1)?.end);
-  const [oldEnd, prefix] = [template.slice(head.length), interpolate(head, values)];
+  const oldEnd = template.slice(head.length);
+  const prefix = interpolate(head, values);
   const newEnd = image.slice(prefix.length);
   const isSameRepository = repositoryOf(image) === repositoryOf(prefix + oldEnd);
   const keepsRole = oldEnd !== '' && oldEnd[0] === newEnd[0] && (prefix !== '' || isSameRepository);

@@ -12,7 +12,8 @@ export function insertKey(
   const parent = deepestMap(document, segments);
   if (parent === null) return null;
   const { map, depth } = parent;
-  const [first, last] = [map.items[0], map.items.at(-1)];
+  const first = map.items[0];
+  const last = map.items.at(-1);
   const key = first?.key;
   if (!isScalar(key) || !key.range || segments.slice(depth).some((segment) => typeof segment === 'number')) return null;
   const indent = ' '.repeat(key.range[0] - (chunk.lastIndexOf('\n', key.range[0] - 1) + 1));

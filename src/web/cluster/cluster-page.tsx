@@ -51,7 +51,8 @@ export interface ClusterProps {
 export const ClusterPage = (props: ClusterProps) => {
   const { file, events, viewer, filter, showsAllServices, isRequestPending, alive, observedUntil, first } = props;
   const { metadata, status } = file;
-  const [{ name }, { now }] = [metadata, viewer];
+  const { name } = metadata;
+  const { now } = viewer;
   const here = first ? '' : `clusters/${name}`;
   const badge = badgeOfStatus(status);
   const tabSign = badge.tone === 'bad' || badge.tone === 'warn' ? `${badge.sign} ` : '';

@@ -67,7 +67,8 @@ function servicesTile(rows: readonly ServiceRow[]): Tile | null {
 
 function nodesTile({ pools, nodes, managers, staleSince }: ClusterStatus): Tile | null {
   if (nodes.length === 0) return null;
-  const [ready, declared] = [countReadyNodes(pools), pools.reduce((sum, pool) => sum + pool.declared, 0)];
+  const ready = countReadyNodes(pools);
+  const declared = pools.reduce((sum, pool) => sum + pool.declared, 0);
   const tones = nodes.map((node) => styleOfNode(node).tone);
   return {
     title: 'Nodes',

@@ -175,7 +175,15 @@ export function toServiceResponse(
     tasks: tasks.map((task) => {
       const { id, name, node, state, desired, image, exitCode, error, memoryLimitBytes } = task;
       return {
-        ...{ id, name, node, state, desired, image, exitCode, error, memoryLimitBytes },
+        id,
+        name,
+        node,
+        state,
+        desired,
+        image,
+        exitCode,
+        error,
+        memoryLimitBytes,
         createdAt: isoTime(task.createdAt),
         changedAt: isoTime(task.changedAt),
         oomKilled: task.oomKilled ?? false,

@@ -46,7 +46,8 @@ export function createRestarts({ clock, sink }: WebDependencies, closed: AbortSi
   const requests = new Map<string, Promise<Result<RequestedRestart, string>>>();
 
   async function observe(access: ServiceAccess, started: StartedRestart, restart: RequestedRestart): Promise<void> {
-    const [cluster, { service }] = [clusterOf(access), started];
+    const cluster = clusterOf(access);
+    const { service } = started;
     const update = (state: RequestedRestart['state'], message: string) =>
       latest.set(`${cluster}/${service}`, { ...restart, state, message, at: clock.now() });
     const onProgress = ({ restarted, total }: { restarted: number; total: number }) =>

@@ -33,7 +33,9 @@ interface ServicePageProps {
 /** The cause of a failure first, then the service's settings, tasks and logs. */
 export const ServicePage = ({ file, details, isLoading, usage, output, restart, form, viewer }: ServicePageProps) => {
   const { name, health, running, desired, update, unavailable, stack } = details;
-  const [cluster, { status }, { now, mayAct }] = [file.metadata.name, file, viewer];
+  const cluster = file.metadata.name;
+  const { status } = file;
+  const { now, mayAct } = viewer;
   const here = servicePath(cluster, name);
   const { sign, tone } = SERVICE_STYLE[health];
   const counts = [

@@ -62,8 +62,19 @@ function startUpgrade(
   const marks = backupTagsOf(service, dataNode, entry, false, situation);
   const dump: RecordedAction = { kind: 'backup', way: 'postgres', marks, isolated: true, countRows: true };
   const operation: RestoreOperation = {
-    ...{ kind: 'restore', phase: 'stage', service: service.name, ...dataNode, startedAt: now, since: now, from: now },
-    ...{ mark, sources, swap: { kind: 'swap', sources, mark }, failures: 0, stopped: {}, data: 'old' },
+    kind: 'restore',
+    phase: 'stage',
+    service: service.name,
+    ...dataNode,
+    startedAt: now,
+    since: now,
+    from: now,
+    mark,
+    sources,
+    swap: { kind: 'swap', sources, mark },
+    failures: 0,
+    stopped: {},
+    data: 'old',
     upgrade: { before: service.database, after: setup, dump, change: { hash, from, to } },
   };
   // A database that is down cannot be asked, and has no uptime to lose.
@@ -140,7 +151,12 @@ function dump(operation: RestoreOperation, upgrade: Upgrade, input: PhaseInput):
     return abort(operation, `the dump failed: ${problem ?? 'its snapshot or its row counts are missing'}`, input);
   const { sources, mark } = operation;
   const stage: RecordedAction = {
-    ...{ kind: 'stage', way: 'postgres', backup: made.id, bytes: made.bytes, sources, mark },
+    kind: 'stage',
+    way: 'postgres',
+    backup: made.id,
+    bytes: made.bytes,
+    sources,
+    mark,
     upgrade: upgrade.after,
   };
   const dumped = {

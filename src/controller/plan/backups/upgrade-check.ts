@@ -18,7 +18,9 @@ const MAX_NAMES_LISTED = 10;
 
 /** To skep 0.7, which may lead again during an upgrade of skep, this is a restore test of the last good backup. */
 export const checkOf = (upgrade: DatabaseSetup, { good }: ServiceBackupRecord): RecordedAction => ({
-  ...{ kind: 'prove', way: 'postgres', backup: good?.id ?? '' },
+  kind: 'prove',
+  way: 'postgres',
+  backup: good?.id ?? '',
   upgrade,
 });
 

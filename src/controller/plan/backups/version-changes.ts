@@ -99,7 +99,10 @@ function pendingChangeOf(
       ? { ...change, decision: { action, at: situation.now, ...(lastGood && { lastGood }) } }
       : change;
   return {
-    ...{ service, setup, obstacle, digests: { upgrade: upgrade.change, deploy: deploy.change } },
+    service,
+    setup,
+    obstacle,
+    digests: { upgrade: upgrade.change, deploy: deploy.change },
     change: withOutcome(decided, service.name, obstacle, situation),
   };
 }

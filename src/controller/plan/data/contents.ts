@@ -43,7 +43,8 @@ export function changedDatabases(change: DataChange): readonly DataFinding[] {
       const wasServer = live ? isServerOn(live, copy.source) : copy.users[0] === next.name;
       const isBesideServer = hasServer && !wasServer && !isServerOn(next, copy.source);
       if (upgraded.includes(next.name) || isBesideServer) return [];
-      const [moved, reformatted] = [movedDirectory(copy, next, live), changedFormat(copy, next, live, change)];
+      const moved = movedDirectory(copy, next, live);
+      const reformatted = changedFormat(copy, next, live, change);
       // PostgreSQL 18 has another directory, so the old mount alone would not help.
       const both = moved &&
         reformatted && {
@@ -128,7 +129,8 @@ export function changedDevices(change: DataChange): readonly DataFinding[] {
   return change.declared.flatMap((next) =>
     copiesOfSources(change.known, next.writes).flatMap((copy): readonly DataFinding[] => {
       const { source, device: before, disk } = copy;
-      const [device, isShared] = [next.devices?.[source], next.remote.includes(source)];
+      const device = next.devices?.[source];
+      const isShared = next.remote.includes(source);
       const live = (liveServicesBySource(change.situation).get(source) ?? []).map(userOf);
       // No device is known for an external volume, for one that skep 0.8 released, or from an older agent.
       const isUnknown = before === undefined && (disk ? live.some(({ devices }) => !devices) : isShared);

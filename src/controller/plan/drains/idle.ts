@@ -51,7 +51,8 @@ export function findIdleNodes(
     requests.map(({ pool, poolNodes, maxRemovals }) => {
       const nodes: Node[] = [];
       let blockedReason: string | null = null;
-      let [moved, failedPlacements] = [0, 0];
+      let moved = 0;
+      let failedPlacements = 0;
       for (const node of emptiestFirst(poolNodes, swarm)) {
         if (nodes.length >= maxRemovals || moved >= MAX_BUSY_NODES_REMOVED || failedPlacements >= MAX_FAILED_PLACEMENTS)
           break;

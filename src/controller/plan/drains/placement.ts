@@ -253,7 +253,8 @@ export function placeDisplacedTasks(
 }
 
 function byFree(a: NodeCapacity, b: NodeCapacity): number {
-  const [freeA, freeB] = [a.free ?? UNLIMITED_RESOURCES, b.free ?? UNLIMITED_RESOURCES];
+  const freeA = a.free ?? UNLIMITED_RESOURCES;
+  const freeB = b.free ?? UNLIMITED_RESOURCES;
   return (
     freeA.memoryBytes - freeB.memoryBytes || freeA.nanoCpus - freeB.nanoCpus || (a.member.id < b.member.id ? -1 : 1)
   );

@@ -92,7 +92,8 @@ export function estimateOf(
   marginBefore: number | null,
 ): ForecastEstimate {
   const changesManagers = batches.map((batch) => batch.some((s) => s.kind === 'promote' || s.kind === 'demote'));
-  const [first, last] = [changesManagers.indexOf(true), changesManagers.lastIndexOf(true)];
+  const first = changesManagers.indexOf(true);
+  const last = changesManagers.lastIndexOf(true);
   let totalMs = 0;
   let withoutToleranceMs = 0;
   let margin = marginBefore ?? 0;

@@ -234,7 +234,8 @@ export function immutableDifferences(desired: Desired, record: ClusterRecord | n
       });
     }
   };
-  const [previous, next] = [record.spec.spec, desired.spec.spec];
+  const previous = record.spec.spec;
+  const next = desired.spec.spec;
   refuse('spec.provider', previous.provider, next.provider);
   if (record.swarmId !== null) {
     for (const key of ['addressPools', 'subnetSize', 'dataPathPort'] as const) {

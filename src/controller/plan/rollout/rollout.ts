@@ -232,7 +232,8 @@ function planUndeclared(
   const undeclaredNodes = nodes.filter((node) => node.pool === null);
   const incompletePool = pools.find((snapshot) => snapshot.poolNodes.filter(isAdmitted).length < snapshot.pool.count);
   const leavingNodes: LeavingNode[] = [];
-  let [deferredCount, waitingCount] = [0, 0];
+  let deferredCount = 0;
+  let waitingCount = 0;
   for (const node of undeclaredNodes) {
     const reason = `pool ${node.machine.pool} is not declared`;
     const isActive = isServing(node);

@@ -96,10 +96,9 @@ export function terminationActivity(group: GroupRecord, { id, state, endingAt, g
   const code = state === 'Terminating:Wait' ? 'MidTerminatingLifecycleAction' : 'InProgress';
   return {
     ...activity(group, `${id} terminating`, endingAt ?? 0, goneAt),
-    ...{
-      Description: `Terminating EC2 instance: ${id}`,
-      Cause: 'the instance was unhealthy, no longer needed, or replaced',
-    },
+
+    Description: `Terminating EC2 instance: ${id}`,
+    Cause: 'the instance was unhealthy, no longer needed, or replaced',
     StatusCode: goneAt === null ? code : 'Successful',
   };
 }

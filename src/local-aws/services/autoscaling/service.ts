@@ -62,7 +62,8 @@ export function autoScaling(
     caller: AwsCaller,
     next: (group: GroupRecord, id: string, hook: string) => GroupRecord,
   ): Record<string, never> {
-    const [id, hook] = [textAt(input, 'InstanceId'), textAt(input, 'LifecycleHookName')];
+    const id = textAt(input, 'InstanceId');
+    const hook = textAt(input, 'LifecycleHookName');
     const hasPendingAction = ({ members }: GroupRecord): boolean =>
       members.some((member) => member.id === id && member.holds.some(({ name }) => name === hook));
     return change(input, caller, (group) => {

@@ -39,7 +39,8 @@ export function withSettings(
 ): Result<GroupRecord, string> {
   const text = (name: string, fallback: string): string => textAt(properties, name) || fallback;
   const number = (name: string, fallback: number): number => Number(text(name, String(fallback)));
-  const [min, max] = [number('MinSize', group.min), number('MaxSize', group.max)];
+  const min = number('MinSize', group.min);
+  const max = number('MaxSize', group.max);
   const desired = number('DesiredCapacity', Math.min(Math.max(group.desired, min), max));
   if (!(0 <= min && min <= desired && desired <= max))
     return fail(`Desired capacity:${desired} must be between the specified min size:${min} and max size:${max}`);

@@ -63,7 +63,8 @@ export function changeSetActions(store: Store, deps: ActionDeps): AwsService {
   return {
     async CreateChangeSet(input, caller, signal) {
       const records = recordsOf(caller);
-      const [stackName, name] = [textAt(input, 'StackName'), textAt(input, 'ChangeSetName')];
+      const stackName = textAt(input, 'StackName');
+      const name = textAt(input, 'ChangeSetName');
       const type = textAt(input, 'ChangeSetType') || 'UPDATE';
       if (!['CREATE', 'UPDATE', 'IMPORT'].includes(type)) throw validationError(`ChangeSetType ${type} is not valid`);
       if (type === 'IMPORT' && records.find(stackName)?.stack)
@@ -89,14 +90,13 @@ export function changeSetActions(store: Store, deps: ActionDeps): AwsService {
       const onFailure = textAt(input, 'OnStackFailure');
       const set: ChangeSetRecord = {
         id: `arn:aws:cloudformation:${caller.region}:${caller.account}:changeSet/${name}/${uuid}`,
-        ...{
-          name,
-          description: textAt(input, 'Description'),
-          createdAt: clock.now(),
-          token,
-          turn: record.turn,
-          wanted: revision,
-        },
+
+        name,
+        description: textAt(input, 'Description'),
+        createdAt: clock.now(),
+        token,
+        turn: record.turn,
+        wanted: revision,
         changes: imports
           ? withImports(stack, imports, records.list()).resources.map(describeImport)
           : changes.map(describeChange),

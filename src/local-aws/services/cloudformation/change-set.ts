@@ -58,7 +58,8 @@ export function describeChange({ name, type, act, before, after }: PreviewedChan
 }
 
 function detailsOf(type: string, before: PreviewedChange['after'] | undefined, after: PreviewedChange['after']) {
-  const [oldProperties, newProperties] = [before?.properties ?? {}, after?.properties ?? {}];
+  const oldProperties = before?.properties ?? {};
+  const newProperties = after?.properties ?? {};
   const names = [...new Set([...Object.keys(oldProperties), ...Object.keys(newProperties)])];
   const changed = names.filter(
     (name) => !isSameJson(ownProperty(oldProperties, name), ownProperty(newProperties, name)),

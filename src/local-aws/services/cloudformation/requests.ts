@@ -31,7 +31,8 @@ export async function templateIn(
   previous: Revision | undefined,
   fetch: Fetch,
 ): Promise<TemplateSource> {
-  const [body, url] = [textAt(input, 'TemplateBody'), textAt(input, 'TemplateURL')];
+  const body = textAt(input, 'TemplateBody');
+  const url = textAt(input, 'TemplateURL');
   if (isFlagSet(input, 'UsePreviousTemplate') && previous) return previous;
   if ((body === '') === (url === '')) throw validationError('Either Template URL or Template Body must be specified.');
   const tryFetch = async (location: string): Promise<string | null> =>

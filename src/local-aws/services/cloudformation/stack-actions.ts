@@ -25,7 +25,8 @@ export function stackActions(deps: ActionDeps): AwsService {
     async CreateStack(input, caller) {
       const records = recordsOf(caller);
       const source = await templateIn(input, undefined, fetch);
-      const [name, token] = [textAt(input, 'StackName'), textAt(input, 'ClientRequestToken')];
+      const name = textAt(input, 'StackName');
+      const token = textAt(input, 'ClientRequestToken');
       const existing = records.find(name);
       if (existing && token !== '' && existing.token === token) return { StackId: existing.id };
       if (existing) throw new ServiceError('AlreadyExistsException', `Stack [${name}] already exists`);

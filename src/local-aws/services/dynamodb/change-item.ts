@@ -12,10 +12,8 @@ export function changeItem(item: Item, actions: readonly UpdateAction[]): Item {
   });
   // List indexes refer to the original list, so set entries in ascending order, then remove entries in descending
   // order.
-  const [assignments, removals] = [
-    changes.filter((_, i) => actions[i]?.operand),
-    changes.filter((_, i) => !actions[i]?.operand),
-  ];
+  const assignments = changes.filter((_, i) => actions[i]?.operand);
+  const removals = changes.filter((_, i) => !actions[i]?.operand);
   const ordered = [
     ...assignments.sort((a, b) => comparePaths(a.path, b.path)),
     ...removals.sort((a, b) => comparePaths(b.path, a.path)),
@@ -25,7 +23,8 @@ export function changeItem(item: Item, actions: readonly UpdateAction[]): Item {
 
 function comparePaths(a: AttributePath, b: AttributePath): number {
   const index = a.findIndex((step, depth) => step !== b[depth]);
-  const [first, second] = [a[index], b[index]];
+  const first = a[index];
+  const second = b[index];
   return typeof first === 'number' && typeof second === 'number' ? first - second : 0;
 }
 

@@ -64,7 +64,8 @@ export function queryOrScan(store: TableStore, table: EmulatedTable, request: Qu
   const range = { partition: keys?.partition, start, isBackward: !ScanIndexForward };
   const ordered = IndexName === undefined ? itemsOf(store, table, range) : itemsOfIndex(store, table, IndexName, range);
   const matches: Item[] = [];
-  let [scanned, bytes] = [0, 0];
+  let scanned = 0;
+  let bytes = 0;
   let last: Item | null = null;
   for (const item of ordered) {
     if (keys && !matchesCondition(keys.condition, item)) continue;

@@ -87,7 +87,8 @@ export function sortableText({ S, N, B }: Value): string | null {
 
 /** Negative if `a` sorts first. NaN if the values are not comparable. */
 export function compare(a: Value, b: Value): number {
-  const [first, second] = [sortableText(a), sortableText(b)];
+  const first = sortableText(a);
+  const second = sortableText(b);
   if (first === null || second === null || kindOf(a) !== kindOf(b)) return Number.NaN;
   return Buffer.compare(Buffer.from(first), Buffer.from(second));
 }

@@ -36,7 +36,8 @@ const SUPPORTED_KEYS = new Set([
 const command = (value: Json): string => (isList(value) ? shellWords(value) : String(value));
 
 function writeFile(file: Json): string {
-  const [path, content] = [quote(textAt(file, 'path')), textAt(file, 'content')];
+  const path = quote(textAt(file, 'path'));
+  const content = textAt(file, 'content');
   const encoding = textAt(file, 'encoding');
   const isEncoded = /(b64|base64)$/.test(encoding);
   const data = isEncoded ? content.replace(/\s/g, '') : Buffer.from(content).toString('base64');

@@ -101,7 +101,8 @@ export function attachmentBody(
   { instance, volume, deviceSuffix, gib }: AttachedVolume,
   { Image, Labels, hostConfig }: ContainerSettings,
 ): Body {
-  const [mountPath, root] = ['/volume', '/proc/1/root'];
+  const mountPath = '/volume';
+  const root = '/proc/1/root';
   return {
     // Instance images set a different stop signal, for systemd.
     Image,

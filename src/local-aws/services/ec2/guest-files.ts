@@ -16,7 +16,8 @@ export const DISK_SCRIPT = read('disk.sh');
 /** The directory on an instance for the backing files of its own disks. */
 export const DISKS_DIRECTORY = '/opt/skep/disks';
 
-const [signal, init] = [read('cfn-signal.py'), read('cfn-init.py')];
+const signal = read('cfn-signal.py');
+const init = read('cfn-init.py');
 const HELPERS = { 'cfn-signal': signal, 'cfn-init': init, 'cfn-get-metadata': init, 'cfn-hup': init };
 /** Amazon's images have the helpers in the first directory. User data for other images installs them in the second. */
 const HELPER_DIRECTORIES = ['/opt/aws/bin', '/usr/local/bin'];

@@ -44,7 +44,8 @@ export function keyPairHandlers(store: Store, clock: Clock): ResourceHandlers {
 /** Encodes a new key as PROTOCOL.key in OpenSSH's sources describes, because older clients read no other Ed25519 format. */
 function generateKey(): { readonly publicKey: string; readonly privateKey: string } {
   const { d = '', x = '' } = generateKeyPairSync('ed25519').privateKey.export({ format: 'jwk' });
-  const [seed, point] = [Buffer.from(d, 'base64url'), Buffer.from(x, 'base64url')];
+  const seed = Buffer.from(d, 'base64url');
+  const point = Buffer.from(x, 'base64url');
   const publicPart = fields('ssh-ed25519', point);
   const checkIntegers = Buffer.alloc(8);
   const secret = Buffer.concat([checkIntegers, publicPart, fields(Buffer.concat([seed, point]), '')]);

@@ -107,7 +107,12 @@ export function ec2({ reconcilerOf, resourcesIn, instances, store, clock }: Ec2O
 
   const rootDiskOf = (caller: AwsCaller, { id, spec }: Instance): RootDisk =>
     storedRootDisks(store, caller).get(rootDiskIdOf(id)) ?? {
-      ...{ id: rootDiskIdOf(id), instance: id, zone: spec.zone, sizeGiB: 8, tags: {}, deleteOnTermination: true },
+      id: rootDiskIdOf(id),
+      instance: id,
+      zone: spec.zone,
+      sizeGiB: 8,
+      tags: {},
+      deleteOnTermination: true,
       ...spec.rootDisk,
     };
   const attachedDisks = (caller: AwsCaller): readonly RootDisk[] =>

@@ -35,7 +35,8 @@ export function createAttachVolume(engine: Engine, attachments: Pick<Attachments
   }
 
   return async (name, instance, disk, find, signal) => {
-    const [device, volume] = [textAt(disk, 'Device'), textAt(disk, 'VolumeId')];
+    const device = textAt(disk, 'Device');
+    const volume = textAt(disk, 'VolumeId');
     const deviceSuffix = deviceSuffixOf(device);
     if (deviceSuffix === null) return fail(`invalid device name '${device}': use one such as /dev/sdf`);
     const gib = Number(textAt(find(volume)?.definition.properties, 'Size'));

@@ -16,7 +16,8 @@ export function composeService(key: string, spec: ServiceSpec, names: Declaratio
   const { TaskTemplate: task } = spec;
   const { ContainerSpec: container = {}, LogDriver } = task;
   const { Healthcheck: health, DNSConfig: dns, Privileges } = container;
-  const [configs, secrets] = [container.Configs ?? [], container.Secrets ?? []];
+  const configs = container.Configs ?? [];
+  const secrets = container.Secrets ?? [];
   const credentials = Privileges?.CredentialSpec;
   return omitUndefined({
     image: imageOf(spec),

@@ -113,7 +113,8 @@ function createFakeSwarm(
       );
       return match ? [200, match] : [404, { message: `there is no ${name}` }];
     }
-    const [names, labels] = [filter('name'), filter('label')];
+    const names = filter('name');
+    const labels = filter('label');
     const matches = resources
       .filter((resource) => names === null || names.includes(nameOf(resource)))
       .filter((resource) => (labels ?? []).every((label) => labelsOf(resource).includes(label)));

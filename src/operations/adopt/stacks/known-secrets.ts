@@ -24,7 +24,8 @@ export const knownSecretsIn = (variables: Readonly<Record<string, string>>): rea
 
 /** Whether the text contains the secret, also with URL encoding on either side. */
 export function contains(text: string, { value }: KnownSecret): boolean {
-  const [haystacks, needles] = [new Set([text, urlDecoded(text)]), new Set([value, urlDecoded(value)])];
+  const haystacks = new Set([text, urlDecoded(text)]);
+  const needles = new Set([value, urlDecoded(value)]);
   return [...needles].some((needle) => {
     if (needle.length >= MIN_SUBSTRING_LENGTH) return [...haystacks].some((haystack) => haystack.includes(needle));
     const word = new RegExp(`(?<![A-Za-z0-9])${needle.replace(/\W/g, '\\$&')}(?![A-Za-z0-9])`);

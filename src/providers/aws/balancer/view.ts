@@ -54,7 +54,8 @@ export function isBalancerWanted(ref: ClusterRef, sweep: Sweep, publishedPorts: 
 
 /** The stack whose operation or outputs skep awaits before it changes the load balancer, or null. */
 export function awaitedStackOf(ref: ClusterRef, sweep: Sweep): DescribedStack | null {
-  const [stack, base] = [balancerOf(ref, sweep), sweep.stacks.get(baseStack(ref.cluster))];
+  const stack = balancerOf(ref, sweep);
+  const base = sweep.stacks.get(baseStack(ref.cluster));
   const action = stack && actionForStatus(stack.status);
   if (action === 'wait') return stack;
   if (!ref.spec.spec.aws?.balancer) return null;

@@ -39,7 +39,8 @@ const HIDDEN = '****';
  * the value that CloudFormation last accepted.
  */
 export function isAsDesired(stack: DescribedStack, { parameters, digests = {} }: DesiredStack, key: string): boolean {
-  const [actual, digest] = [stack.parameters[key], digests[key]];
+  const actual = stack.parameters[key];
+  const digest = digests[key];
   if (digest === undefined) return actual === parameters[key];
   return stack.tags[digestTag(key)] === digest && (actual === HIDDEN || actual === parameters[key]);
 }

@@ -84,10 +84,12 @@ export async function describeProtectedDisks(
   const volumes = await listEc2(calls, 'DescribeVolumes', 'volumeSet', filters, signal);
   return volumes.flatMap((item) => {
     const tag = elementsAt(item, 'tagSet', 'item').find((each) => textAt(each, 'key') === TAG.instance);
-    const [volume, machine] = [textAt(item, 'volumeId'), tag && textAt(tag, 'value')];
+    const volume = textAt(item, 'volumeId');
+    const machine = tag && textAt(tag, 'value');
     if (!volume || !machine || textAt(item, 'status')?.startsWith('delet')) return [];
     const attachedTo = textAt(item, 'attachmentSet', 'item', 'instanceId');
-    const [zone, sizeGiB] = [textAt(item, 'availabilityZone') ?? '', Number(textAt(item, 'size'))];
+    const zone = textAt(item, 'availabilityZone') ?? '';
+    const sizeGiB = Number(textAt(item, 'size'));
     return { volume, machine: machine as MachineId, zone, sizeGiB, ...(attachedTo && { attachedTo }) };
   });
 }

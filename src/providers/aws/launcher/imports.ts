@@ -42,7 +42,9 @@ export function openImports(
       const action = `import the remaining resources into the stack ${StackName}`;
       const changeSet = { StackName, ChangeSetName: `skep-import-${random.id(8)}` };
       const create = new CreateChangeSetCommand({
-        ...{ ...changeSet, ChangeSetType: 'IMPORT', TemplateBody },
+        ...changeSet,
+        ChangeSetType: 'IMPORT',
+        TemplateBody,
         Parameters: Object.entries(parameters).map(([ParameterKey, ParameterValue]) => ({
           ParameterKey,
           ParameterValue,

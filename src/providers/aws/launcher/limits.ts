@@ -53,7 +53,8 @@ export function openLimits(calls: SignedCalls, region: string, { read, signal }:
     },
     async zonesOffering(type) {
       const input = { LocationType: 'availability-zone', ...filtersOf({ 'instance-type': [type] }) };
-      const [Action, set] = ['DescribeInstanceTypeOfferings', 'instanceTypeOfferingSet'];
+      const Action = 'DescribeInstanceTypeOfferings';
+      const set = 'instanceTypeOfferingSet';
       const offerings = await list(`list the zones that offer ${type}`, Action, set, input);
       // Local Zones and Wavelength Zones have longer names.
       const isOrdinary = (zone: string): boolean => zone.slice(0, -1) === region;

@@ -51,7 +51,8 @@ export async function openAwsAccount(given: string | null, sessionOptions: Sessi
   const autoscaling = new AutoScalingClient(config());
   const dynamodb = new DynamoDBClient(config());
   const ssm = new SSMClient(config());
-  const [s3, uploads] = [new S3Client(config()), new S3Client(config(UPLOAD_TIMEOUT_MS))];
+  const s3 = new S3Client(config());
+  const uploads = new S3Client(config(UPLOAD_TIMEOUT_MS));
   const stacks = () => read('list the CloudFormation stacks', () => listStacks(cloudformation, signal));
   const asList = (parameters: Readonly<Record<string, string>>) =>
     Object.entries(parameters).map(([ParameterKey, ParameterValue]) => ({ ParameterKey, ParameterValue }));

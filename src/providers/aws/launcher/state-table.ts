@@ -62,7 +62,9 @@ export function openStateTable(TableName: string, client: DynamoDBClient, sessio
     },
     readFile: (owner, path) => read(reading, () => createTableFiles(table, owner).read(dirname(path), basename(path))),
     writeFile(owner, path, text) {
-      const [files, folder, name] = [createTableFiles(table, owner), dirname(path), basename(path)];
+      const files = createTableFiles(table, owner);
+      const folder = dirname(path);
+      const name = basename(path);
       return write(writing, () =>
         text === null ? files.remove(folder, name, null) : files.write(folder, name, text, null),
       );

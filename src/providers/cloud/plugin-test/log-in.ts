@@ -19,7 +19,8 @@ export async function logIn(
 ): Promise<void> {
   const folder = await mkdtemp(join(tmpdir(), 'skep-trial-'));
   try {
-    const [key, knownHosts] = [join(folder, 'key'), join(folder, 'known')];
+    const key = join(folder, 'key');
+    const knownHosts = join(folder, 'known');
     await writeFile(key, session.login.privateKey, { mode: 0o600 });
     await writeFile(knownHosts, `* ${hostKey}\n`);
     const ssh = { user: LOGIN, identityFile: key, config: null, jump: null };

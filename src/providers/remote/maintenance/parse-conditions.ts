@@ -115,7 +115,8 @@ const CONDITION_PARSERS: Readonly<Record<string, (value: string, now: number) =>
   certificate(value, now) {
     const certificate = parseCertificate(value);
     if (certificate === null) return null;
-    const [from, to] = [Date.parse(certificate.validFrom), Date.parse(certificate.validTo)];
+    const from = Date.parse(certificate.validFrom);
+    const to = Date.parse(certificate.validTo);
     const warnAt = to - (to - from) * MIN_CERT_LIFETIME_FRACTION;
     return now > warnAt ? { sign: 'CertificateEnds', what: formatUtcTime(to), since: warnAt } : null;
   },

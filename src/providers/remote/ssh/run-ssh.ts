@@ -13,7 +13,8 @@ export async function runSsh(
   { clock, signal, run = spawn }: SshOptions,
 ): Promise<{ readonly code: number | null; readonly stdout: string; readonly stderr: string }> {
   const child = run('ssh', [...args], { stdio: ['ignore', 'pipe', 'pipe'] });
-  const [stdout, stderr] = [tailOf(child.stdout, MAX_OUTPUT), tailOf(child.stderr)];
+  const stdout = tailOf(child.stdout, MAX_OUTPUT);
+  const stderr = tailOf(child.stderr);
   const ended = new Promise<number | null>((resolve, reject) => child.once('error', reject).once('close', resolve));
   const code = await withTimeout(clock, limitMs, signal, () => ended).finally(() => child.kill());
   return { code, stdout: stdout(), stderr: stderr() };

@@ -46,7 +46,8 @@ export function mapSources<T extends MountPoint>(backup: MountSet<T>, service: M
       const from = unfilled().includes(to) ? unused().find((mount) => matches(mount, to)) : undefined;
       if (from) pairs.push({ from, to: to.source });
     }
-  const [unrestored, missing] = [listSources(unused()), listSources(unfilled())];
+  const unrestored = listSources(unused());
+  const missing = listSources(unfilled());
   if (pairs.length === 0 || (!isSameService && unrestored && missing))
     throw new Error(
       `the backup of ${backup.service} does not fit ${service.service}: it has ${unrestored || 'no volume'}, and the service mounts ${missing || 'no named volume or bind mount'}. Mount the volumes at the same paths, or use "restic restore"`,

@@ -51,13 +51,18 @@ export interface GitClone {
 
 export function createGitClone(options: GitCloneOptions): GitClone {
   const { directory, source, remedies, env, signal } = options;
-  const [tree, index] = [join(directory, 'tree'), join(directory, 'index')];
+  const tree = join(directory, 'tree');
+  const index = join(directory, 'index');
   const gitDir = options.gitDir ?? join(tree, '.git');
   const specs = join(tree, source.path);
   const extraEnv = {
-    ...{ GIT_DIR: gitDir, GIT_WORK_TREE: tree, GIT_INDEX_FILE: index },
-    ...{ GIT_AUTHOR_NAME: 'skep', GIT_AUTHOR_EMAIL: 'skep@localhost' },
-    ...{ GIT_COMMITTER_NAME: 'skep', GIT_COMMITTER_EMAIL: 'skep@localhost' },
+    GIT_DIR: gitDir,
+    GIT_WORK_TREE: tree,
+    GIT_INDEX_FILE: index,
+    GIT_AUTHOR_NAME: 'skep',
+    GIT_AUTHOR_EMAIL: 'skep@localhost',
+    GIT_COMMITTER_NAME: 'skep',
+    GIT_COMMITTER_EMAIL: 'skep@localhost',
   };
   const run = (args: readonly string[], input = '') =>
     runGit(tree, args, { env, extraEnv, input, limitMs: GIT_TIMEOUT_MS, signal });
@@ -101,7 +106,8 @@ export function createGitClone(options: GitCloneOptions): GitClone {
       const attributes = parseFilters(await git(CHECK_FILTERS, input));
       const [files, filters]: [Record<string, string>, Record<string, string>] = [{}, {}];
       for (const [i, path] of inside.entries()) {
-        const [name, filter] = [relative(root, path), attributes[i]];
+        const name = relative(root, path);
+        const filter = attributes[i];
         files[name] = encodeFile(await readFile(path).catch(() => ''));
         if (filter && (await run(['config', '--get-regexp', `^filter[.]${filter}[.]`])).code !== 0)
           filters[name] = filter;

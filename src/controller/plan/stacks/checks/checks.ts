@@ -163,7 +163,8 @@ function evaluatePulls(
       .map((failure) =>
         mayHaveLogin && NEEDS_LOGIN.test(failure.problem) ? { ...failure, isUnknown: true as const } : failure,
       );
-    const [failed, unknown] = [own.filter(({ isUnknown }) => !isUnknown), own.filter(({ isUnknown }) => isUnknown)];
+    const failed = own.filter(({ isUnknown }) => !isUnknown);
+    const unknown = own.filter(({ isUnknown }) => isUnknown);
     const cause = explainTaskError(failed[0]?.problem ?? '', declared);
     const canRun = successes.some(
       (success) => success.service === service && nodes.some(({ hostname }) => hostname === success.hostname),

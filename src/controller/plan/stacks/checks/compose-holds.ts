@@ -61,10 +61,12 @@ function formatHold(stack: StackSituation): StackPlan | null {
 }
 
 function describeSwitch(service: DesiredService, live: ServiceView): readonly string[] {
-  const [ports, livePorts] = [requiredPortsOf(service), [...(live.ports ?? []), ...live.hostPorts]];
+  const ports = requiredPortsOf(service);
+  const livePorts = [...(live.ports ?? []), ...live.hostPorts];
   const sources = (service.mountPoints ?? []).map(({ source }) => source);
   const liveSources = [...live.localData, ...(live.readOnlyData ?? []), ...(live.pluginData ?? [])];
-  const [isPinned, wasPinned] = [service.data?.hasHome === true, live.labels[LABEL.data] === 'home'];
+  const isPinned = service.data?.hasHome === true;
+  const wasPinned = live.labels[LABEL.data] === 'home';
   const listed = (verb: string, items: readonly string[], others: readonly string[]) => {
     const changed = items.filter((item) => !others.includes(item));
     return changed.length === 0 ? [] : [`${verb} ${changed.join(' ')}`];

@@ -61,7 +61,8 @@ export function differingFields(
 ): readonly string[] {
   const image = imageDifference(declared, service, stack, verified);
   const images = image === null ? [] : [image];
-  const [declaredSpec, running] = [stack.observed.specs?.[declared.name], service.deployment?.spec];
+  const declaredSpec = stack.observed.specs?.[declared.name];
+  const running = service.deployment?.spec;
   if (!declaredSpec || !running) return images;
   const names = new Set([...Object.keys(declaredSpec.fields), ...Object.keys(running.fields)]);
   if (declared.isLive || isScheduled(service.labels)) names.delete(REPLICAS_FIELD);
@@ -124,7 +125,8 @@ export function parseImageReference(image: string): { repository: string; tag: s
 /** Compares repositories and tags. Also true if either image is unknown. */
 export function isSameImage(declared: string | undefined, running: string | undefined): boolean {
   if (declared === undefined || running === undefined) return true;
-  const [expected, actual] = [parseImageReference(declared), parseImageReference(running)];
+  const expected = parseImageReference(declared);
+  const actual = parseImageReference(running);
   return expected.repository === actual.repository && (expected.digest !== undefined || expected.tag === actual.tag);
 }
 

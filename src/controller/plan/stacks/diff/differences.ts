@@ -60,7 +60,8 @@ export function describeChangedServices(
 ): string {
   const retagged = different.flatMap(({ name }) => {
     const { image = '' } = services.find((candidate) => candidate.name === name) ?? {};
-    const [previousDigest, currentDigest] = [previous.images?.[image], followed?.images[image]];
+    const previousDigest = previous.images?.[image];
+    const currentDigest = followed?.images[image];
     if (!previousDigest || !currentDigest || previousDigest === currentDigest) return [];
     const tag = /:([^:/]+)$/.exec(image)?.[1] ?? 'latest';
     return [{ name, why: `${name}: ${tag} is now ${currentDigest.slice(0, SHORT_DIGEST_LENGTH)}` }];
@@ -175,10 +176,8 @@ export function serviceDifferences(stacks: readonly ObservedStack[], swarm: Swar
     const removed = seen.filter((live) => !services.some((service) => service.name === live.name));
     const differences = changedServices({ desired: { services }, liveServices: seen }).map(
       ({ name: service }): Difference => {
-        const [liveService, declared] = [
-          seen.find((candidate) => candidate.name === service),
-          services.find((candidate) => candidate.name === service),
-        ];
+        const liveService = seen.find((candidate) => candidate.name === service);
+        const declared = services.find((candidate) => candidate.name === service);
         return liveService && declared
           ? {
               sign: '~',

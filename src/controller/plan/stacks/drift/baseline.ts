@@ -102,7 +102,9 @@ export function baselineDuring(
  */
 export function refreshBaseline(stack: StackSituation, stackRecord: StackRecord): StackRecord {
   const { services: hashes, verified: previousVerified, mismatches: previousMismatches, ...rest } = stackRecord;
-  const [services, verified, mismatches] = [{ ...hashes }, { ...previousVerified }, { ...previousMismatches }];
+  const services = { ...hashes };
+  const verified = { ...previousVerified };
+  const mismatches = { ...previousMismatches };
   const isConfirmed = inheritedDrift(stack, stackRecord)?.isConfirmed;
   for (const [declared, service] of servicePairsOf(stack)) {
     const { name, hash } = declared;

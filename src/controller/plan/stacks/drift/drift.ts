@@ -112,7 +112,9 @@ export function evaluateDrift(stack: StackSituation, stackRecord: StackRecord): 
   if (declared.drift === 'Report')
     return { state: 'Drifted', because: description, drift: report(description, ONLY_REPORTED + hint) };
   const driftedPlan = (response: string, recheckMs?: number): StackPlan => ({
-    ...{ state: 'Drifted', because: `${description}; ${response}`, drift: report(description, response) },
+    state: 'Drifted',
+    because: `${description}; ${response}`,
+    drift: report(description, response),
     ...(recheckMs !== undefined && { recheckMs }),
   });
   const names = drifted.flatMap(({ name, mismatches }) => (mismatches < MAX_MISMATCHES ? name : []));

@@ -159,7 +159,8 @@ export function taskCountsOf(
   services: readonly ServiceView[],
   { tasks }: SwarmView,
 ): { running: number; declared: number } {
-  let [running, declared] = [0, 0];
+  let running = 0;
+  let declared = 0;
   for (const service of services) {
     const desiredTasks = tasks.filter((task) => task.serviceId === service.id && task.desired === 'running');
     const runningCount = desiredTasks.filter((task) => task.state === 'running').length;

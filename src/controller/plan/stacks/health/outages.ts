@@ -25,7 +25,8 @@ export function watchOf({ declared }: StackSituation, { at }: HealthyRelease, { 
   const restarts = Object.values(services).flatMap(({ outage }) =>
     outage ? (outage.endedAt ?? Number.POSITIVE_INFINITY) : [],
   );
-  const [wanted, bound] = [Math.max(at, ...restarts) + lengthMs, at + lengthMs + MAX_EXTENSION_MS];
+  const wanted = Math.max(at, ...restarts) + lengthMs;
+  const bound = at + lengthMs + MAX_EXTENSION_MS;
   return { endsAt: Math.min(wanted, bound), isComplete: wanted <= bound, bound };
 }
 

@@ -47,7 +47,8 @@ export function targetOf(release: HealthyRelease, stack: StackSituation, record:
   const changed = changedSince(release, liveServices)
     .filter((service) => !isMigration(service, release))
     .map((service): ServiceStep => {
-      const [version, image] = [services[service.name], images[service.name]];
+      const version = services[service.name];
+      const image = images[service.name];
       const { digest } = release.verified[service.name] ?? {};
       const step = withImageDigests(stepOf(service, { hash: version, image }, stack), service, digest);
       if (version === undefined) return step;
