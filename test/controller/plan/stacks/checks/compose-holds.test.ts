@@ -110,9 +110,7 @@ describe('the first deployment of a Compose project', () => {
     const plan = planFirst([volume('old_data', 'old')], []);
     const { isEmptyStart, ...check } = plan?.nextRecord?.check ?? {};
     expect(isEmptyStart).toBe(true);
-    expect(planFirst([], [], { previous: { ...plan?.nextRecord, check } as StackRecord })?.because).toBe(
-      plan?.because,
-    );
+    expect(planFirst([], [], { previous: { ...plan?.nextRecord, check } as StackRecord })?.because).toBe(plan?.because);
   });
 
   it('misses no anonymous volume that only hides a part of the source code', () => {
