@@ -5,6 +5,7 @@ import { specHashOf } from './desired.ts';
 import { type ClusterName, MANAGERS } from './ids.ts';
 import type { Problem } from './problem.ts';
 import { type ClusterRecord, RECORD_FORMAT, recordSchema } from './record.ts';
+import { withNameInLegacyRetry } from './status/legacy-text.ts';
 
 /** The record's format and writer version. Parsed first, so that the error for an unsupported format can name them. */
 const recordHeaderSchema = z.object({ format: z.number(), writer: z.string() });
@@ -31,7 +32,17 @@ export function readRecord(cluster: ClusterName, stored: unknown): Result<Cluste
   const applied = data.applied
     ? { ...data.applied, specHash: data.applied.specHash === data.specHash ? specHash : data.applied.specHash }
     : { specHash: data.firstReadyAt === null ? null : specHash, labels: labelKeys(data.spec) };
-  return ok({ ...data, specHash, applied });
+  const deployments = data.deployments && withClusterNamed(data.deployments, data.cluster);
+  return ok({ ...data, specHash, applied, ...(deployments && { deployments }) });
+}
+
+type Deployments = NonNullable<ClusterRecord['deployments']>;
+
+/** A task's error is quoted in refusals, warnings, failures and reasons for a rollback, so no list of fields is kept. */
+function withClusterNamed(deployments: Deployments, cluster: string): Deployments {
+  const stored = JSON.stringify(deployments);
+  const named = withNameInLegacyRetry(stored, cluster);
+  return named === stored ? deployments : (JSON.parse(named) as Deployments);
 }
 
 /** The keys of `nodeLabels`, by pool. */

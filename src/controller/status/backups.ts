@@ -1,4 +1,4 @@
-import { SKEP, withName } from '../../model/commands.ts';
+import { SKEP } from '../../model/commands.ts';
 import { localSourcesOf } from '../../model/data/sources.ts';
 import { volatileDataAdvice, volatileDataOf } from '../../model/data/volatile-data.ts';
 import { nodesRunning } from '../../model/data/volume-locations.ts';
@@ -92,7 +92,7 @@ export function anonymousVolumeNotices(
         kind: 'AnonymousVolume',
         subject: serviceSubject(service.name),
         what,
-        cure: withName(volatileDataAdvice(service, directory), cluster),
+        cure: volatileDataAdvice(cluster, service, directory),
       },
     ];
   });

@@ -12,8 +12,12 @@ export const volatileDataOf = ({ volatileDirectory, labels, mode }: StorageFacts
 
 export const POSTGRES_DUMP = `sh -c 'pg_dumpall -U "\${POSTGRES_USER:-postgres}"'`;
 
-export function volatileDataAdvice({ name, image = '' }: { name: string; image?: string }, directory: string): string {
+export function volatileDataAdvice(
+  cluster: string,
+  { name, image = '' }: { name: string; image?: string },
+  directory: string,
+): string {
   const isPostgres = databaseImageOf(image)?.product === 'PostgreSQL';
-  const dump = isPostgres ? `${SKEP.exec('NAME', name, POSTGRES_DUMP)} >dump.sql` : 'with its own dump tool';
+  const dump = isPostgres ? `${SKEP.exec(cluster, name, POSTGRES_DUMP)} >dump.sql` : 'with its own dump tool';
   return `save the database while its task still runs (${dump}), mount a new named volume at exactly ${directory}, confirm that deployment, and load the dump; if the data is disposable, add ${LABEL.data}: discard to its deploy.labels`;
 }

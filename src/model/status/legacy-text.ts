@@ -34,5 +34,9 @@ export const legacyRetryAdvice = (because: string): string | undefined => /skep 
 export const legacyRefusedService = (refusal: string): string | undefined =>
   /^no node can run the image of (\S+): /.exec(refusal)?.[1];
 
+/** The advice after a denied pull, which was stored with a placeholder in place of the cluster's name. */
+export const withNameInLegacyRetry = (text: string, cluster: string): string =>
+  text.replaceAll('then skep retry NAME --stack ', `then skep retry ${cluster} --stack `);
+
 /** Replaced by `deployments[].cause`. */
 export const legacyDeploymentCause = (message: string): string => message.split('; ')[0] ?? message;

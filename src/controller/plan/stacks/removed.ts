@@ -19,7 +19,7 @@ export function evaluateRemovedStack({ name, inProgress, last }: ObservedStack, 
   if (!situation.hasSpec) return { state: 'Healthy', because: 'the cluster spec is missing: no changes are made' };
   const approval = confirmation(situation, `remove ${name}`);
   if (deletionPolicy === 'Confirm' && !approval.isConfirmed && stackRecord?.hash !== REMOVING_HASH) {
-    const message = `the stack is no longer in the cluster spec, and deletionPolicy is Confirm; ${SKEP.confirm('NAME', approval.change)} removes it`;
+    const message = `the stack is no longer in the cluster spec, and deletionPolicy is Confirm; ${SKEP.confirm(situation.record.cluster, approval.change)} removes it`;
     return { state: 'Held', because: message, change: approval.change };
   }
   const dueMs = remainingBackoffMs(name, '', situation);

@@ -5,13 +5,14 @@ import { planStacks } from '../../../../src/controller/plan/stacks/stacks.ts';
 import { isoTime } from '../../../../src/model/iso-time.ts';
 import type { Observed } from '../../../../src/model/observed.ts';
 import { takeoverDigest } from '../../../../src/model/policy/takeover.ts';
+import { readRecord } from '../../../../src/model/read-record.ts';
 import type { ClusterRecord } from '../../../../src/model/record.ts';
 import { risksOf } from '../../../../src/model/rollback-risks.ts';
 import type { ObservedStack } from '../../../../src/model/stack.ts';
 import type { StackRecord } from '../../../../src/model/stack-record.ts';
 import type { Step } from '../../../../src/model/step.ts';
 import type { ServiceView, StackFacts, TaskView } from '../../../../src/model/swarm/swarm-view.ts';
-import { aDesired, anInfrastructure, aService, aTask, START } from '../../../support/planner/builders.ts';
+import { aDesired, anInfrastructure, aRecord, aService, aTask, START } from '../../../support/planner/builders.ts';
 import { aSituation, FACTS } from '../../../support/planner/worlds.ts';
 
 const DESIRED = { hash: 'h2', services: [{ name: 'shop_web', hash: 'w2', ports: ['80/tcp'], isLive: false }] };
@@ -321,7 +322,7 @@ describe('a compose stack', () => {
       const stackRecord = { ...STACK_RECORD, loginAt: START - 3_599_000 };
       expect(plan({ ...short, stackRecord })).toMatchObject({ state: 'Degraded', steps: [] });
       expect(plan({ ...short, stackRecord }).because).toContain(
-        'run docker login on the controller host (for an installed controller, push a login with --registry-auth-file), then skep retry NAME --stack shop',
+        'run docker login on the controller host (for an installed controller, push a login with --registry-auth-file), then skep retry demo --stack shop',
       );
       expect(kinds(plan({ ...short, stackRecord, record: { intents: [retry] } }))).toEqual(['renew-login']);
       expect(kinds(plan({ ...short, stackRecord: { ...STACK_RECORD, loginAt: START - 3_600_000 } }))).toEqual([
@@ -381,7 +382,7 @@ describe('a compose stack', () => {
       aStackService('shop_web', { replicas: 1 }, { stopped: 'paused', error: { why: 'exit 1', at: START } }),
     ];
     const stopped = 'the update of shop_web stopped: exit 1';
-    const again = 'a new commit or skep retry NAME --stack shop retries the deployment';
+    const again = 'a new commit or skep retry demo --stack shop retries the deployment';
     expect(plan({ services }).because).toBe(`${stopped}; all its tasks are still running; ${again}`);
     expect(plan({ services, tasks: [], stack: { images: 'Follow' } }).because).toBe(
       `${stopped}; it has 0 of 1 tasks running; a new image for the tag, ${again}`,
@@ -445,7 +446,7 @@ describe('a compose stack', () => {
       expect(failed.states).toMatchObject([
         { state: 'Degraded', lateFailure: 'tasks of shop_web crashed after the deployment' },
       ]);
-      expect(failed.because).toContain('the last healthy deployment (commit h1abcdef), run skep rollback NAME shop');
+      expect(failed.because).toContain('the last healthy deployment (commit h1abcdef), run skep rollback demo shop');
       expect(plan(crashing(START - 5_000)).state).toBe('Healthy');
       expect(plan(crashing(START - 58_000, START - 55_000)).state, 'before it was healthy').toBe('Healthy');
       expect(plan({ ...crashing(START - 20_000, START - 5_000), stack: { watch: '10s' } }).state).toBe('Healthy');
@@ -536,7 +537,7 @@ describe('a compose stack', () => {
       const byHand = aStackService('shop_web', { labels }, { specHash: 's1', stopped: 'rolled back' });
       const { because } = plan({ services: [byHand] });
       expect(because).toBe(
-        'shop_web was rolled back; a new commit or skep retry NAME --stack shop retries the deployment',
+        'shop_web was rolled back; a new commit or skep retry demo --stack shop retries the deployment',
       );
       const later = plan({ services: [back], stackRecord: { ...STACK_RECORD, rolledBack: { shop_web: '' } } });
       expect(later.because, 'a reason that comes late').toContain('shop_web was rolled back: exit 1');
@@ -599,7 +600,7 @@ describe('a compose stack', () => {
       const services = [aStackService('shop_web', {}, { givenUp: 1, startedAt: null, error }), job];
       const before = plan({ services, tasks: [], stackRecord, look: { desired } });
       expect(before).toMatchObject({ state: 'Degraded', steps: [] });
-      expect(before.because).toMatch(/no such folder.*skep retry NAME --stack shop starts them$/);
+      expect(before.because).toMatch(/no such folder.*skep retry demo --stack shop starts them$/);
       const asked = plan({ services, tasks: [], stackRecord, look: { desired }, record });
       expect(asked.steps).toMatchObject([{ kind: 'deploy', services: ['shop_web'], forceRestart: ['shop_web'] }]);
       const died = plan({ services, tasks: [], stackRecord: asked.stackRecord ?? null, look: { desired }, record });
@@ -663,12 +664,23 @@ describe('a compose stack', () => {
     expect(plan({ services: [], stackRecord: null, look, stack })).toMatchObject({ state: 'Waiting', steps: [] });
   });
 
+  it('shows the name of the cluster in a refusal that skep 0.9 stored', () => {
+    const error = 'no node can run the image of shop_web: set NAME, see skep help NAME';
+    const refusal = (cluster: string) => `${error}; run docker login, then skep retry ${cluster} --stack shop`;
+    const check = { hash: 'h3', at: START, refusal: refusal('NAME') };
+    const stored = aRecord({ writer: '0.9', deployments: { shop: { ...STACK_RECORD, check } } });
+    expect(readRecord(stored.cluster, JSON.stringify(stored))).toMatchObject({
+      value: { deployments: { shop: { check: { refusal: refusal('demo') } } } },
+    });
+  });
+
   it('that was deployed externally is taken over only after confirmation', () => {
     const services = [aStackService('shop_web', { labels: { 'com.docker.stack.namespace': 'shop' } })];
     const held = plan({ services, stackRecord: null });
     expect(held).toMatchObject({ state: 'Held', steps: [] });
     const change = held.states[0]?.change ?? '';
-    expect(held.because).toContain(`skep confirm NAME --change ${change}`);
+    expect(change, 'as skep 0.9 printed it').toBe('0169d68648ed');
+    expect(held.because).toContain(`skep confirm demo --change ${change}`);
     const old = aStackService('shop_old', { labels: { 'com.docker.stack.namespace': 'shop' } });
     const more = plan({ services: [...services, old], stackRecord: null });
     expect(more.because).toMatch(/ and removes shop_old, which the compose files do not declare$/);

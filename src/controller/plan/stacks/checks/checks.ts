@@ -67,7 +67,7 @@ export function checkDeployment(
   if (isConfirmed) return { record: withCheck({ isOverridden: true }), warnings: [] };
   const refused = (problem: string): StackPlan => ({
     state: 'Failed',
-    because: `${problem}; no service was changed; correct the files, or run ${SKEP.confirm('NAME', change)} to deploy anyway`,
+    because: `${problem}; no service was changed; correct the files, or run ${SKEP.confirm(situation.record.cluster, change)} to deploy anyway`,
     cause: problem,
     change,
   });
@@ -147,8 +147,9 @@ const refusedServiceOf = (check: DeploymentCheck | undefined): string | undefine
 function evaluatePulls(
   pulls: readonly ImagePull[],
   last: DeploymentCheck,
-  { declared, observed }: StackSituation,
+  stack: StackSituation,
 ): { readonly refusal?: string; readonly refusedService?: string; readonly warnings: readonly string[] } {
+  const { declared, observed } = stack;
   const { successes = [], failures = [] } = observed.pulled ?? {};
   const warnings: string[] = [];
   const hostnames = (list: typeof failures): string => list.map(({ hostname }) => hostname).join(', ');
@@ -165,7 +166,7 @@ function evaluatePulls(
       );
     const failed = own.filter(({ isUnknown }) => !isUnknown);
     const unknown = own.filter(({ isUnknown }) => isUnknown);
-    const cause = explainTaskError(failed[0]?.problem ?? '', declared);
+    const cause = explainTaskError(failed[0]?.problem ?? '', stack);
     const canRun = successes.some(
       (success) => success.service === service && nodes.some(({ hostname }) => hostname === success.hostname),
     );

@@ -18,7 +18,7 @@ export function routeHold({ observed, declared, desired, liveServices, situation
   if (swarm.services.some(({ name }) => name === PROXY_SERVICE)) {
     const conflict = observed.rollback && proxyPortConflictOf([{ name: 'the saved release', ports: desiredPorts }]);
     if (!conflict) return null;
-    const cancel = SKEP.rollback('NAME', observed.name, { cancel: true });
+    const cancel = SKEP.rollback(situation.record.cluster, observed.name, { cancel: true });
     return held(`${conflict.because}: remove the routes, or run ${cancel}`);
   }
   const closesPort = liveServices.flatMap(portsOf).some((port) => !desiredPorts.includes(port));

@@ -27,7 +27,7 @@ export function versionHold({ observed, situation }: StackSituation, names: read
     return upgrading(
       `the upgrade of ${confirmed.service.name} to ${confirmed.change.to} starts with a ${confirmed.setup ? 'check' : 'backup'}`,
     );
-  return pending[0] ? hold(pending[0], services[pending[0].service.name]) : null;
+  return pending[0] ? hold(situation.record.cluster, pending[0], services[pending[0].service.name]) : null;
 }
 
 const upgrading = (because: string): StackPlan => ({ state: 'Deploying', because, recheckMs: STACK_RECHECK_MS });
@@ -45,7 +45,7 @@ function describeCheck({ change }: PendingChange, entry: ServiceBackupRecord | u
 }
 
 /** The recommended command comes last, where people copy from. */
-function hold(pending: PendingChange, entry: ServiceBackupRecord | undefined): StackPlan {
+function hold(cluster: string, pending: PendingChange, entry: ServiceBackupRecord | undefined): StackPlan {
   const { service, change, setup, obstacle, digests } = pending;
   const { name } = service;
   const { from, to, failure, isDowngrade } = change;
@@ -56,13 +56,13 @@ function hold(pending: PendingChange, entry: ServiceBackupRecord | undefined): S
     to.startsWith('PostgreSQL') || isDowngrade
       ? `${to} cannot read the existing data`
       : 'it converts its files irreversibly';
-  const asItIs = `to deploy the files as they are, although ${effect}, run ${SKEP.confirmAsIs('NAME', digests.deploy)}`;
+  const asItIs = `to deploy the files as they are, although ${effect}, run ${SKEP.confirmAsIs(cluster, digests.deploy)}`;
   const revert = `to retain the data as it is, return the image to ${from}`;
   if (obstacle !== null) {
     // Without `change`, no command or page recommends the deployment that takes the database down.
     const undo =
       isDowngrade && entry?.aside?.setup
-        ? `; to undo the upgrade, and lose the writes since then, run ${SKEP.undoRestore('NAME', name)}`
+        ? `; to undo the upgrade, and lose the writes since then, run ${SKEP.undoRestore(cluster, name)}`
         : '';
     return {
       state: 'Held',
@@ -73,7 +73,7 @@ function hold(pending: PendingChange, entry: ServiceBackupRecord | undefined): S
   const steps = setup ? `stop the database, and load a dump of its data into ${to}` : 'back it up, and then deploy';
   return {
     state: 'Held',
-    because: `${cause}${setup ? describeCheck(pending, entry) : ''}; ${failure ? `${revert}; ` : ''}${asItIs}; to ${failure ? 'try again once the cause is corrected' : steps}, run ${SKEP.confirmUpgrade('NAME', digests.upgrade)}`,
+    because: `${cause}${setup ? describeCheck(pending, entry) : ''}; ${failure ? `${revert}; ` : ''}${asItIs}; to ${failure ? 'try again once the cause is corrected' : steps}, run ${SKEP.confirmUpgrade(cluster, digests.upgrade)}`,
     change: digests.upgrade,
     alternativeChange: digests.deploy,
   };

@@ -27,7 +27,7 @@ export function volatileTaskFindings(
     return {
       subject: `replace the task of ${name} with ${declared.hash}`,
       problem: `the deployment replaces the task of ${name}, which deletes its database, because ${directory} is on an anonymous volume`,
-      advice: volatileDataAdvice(service, directory),
+      advice: volatileDataAdvice(stack.situation.record.cluster, service, directory),
     };
   });
 }

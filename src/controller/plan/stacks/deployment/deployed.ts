@@ -71,7 +71,7 @@ function evaluateServices(stack: StackSituation, stackRecord: StackRecord): Stac
   const stoppedUpdatePlan = evaluateStoppedUpdates(stack, longRunning, stackRecord);
   if (stoppedUpdatePlan !== null) return stoppedUpdatePlan;
   const driftPlan = evaluateDrift(stack, stackRecord);
-  const failedJob = firstFailedJob(longRunning, declared);
+  const failedJob = firstFailedJob(longRunning, stack);
   if (failedJob !== null && !driftPlan?.steps) return { ...driftPlan, ...failedJob };
   if (driftPlan !== null) return driftPlan;
   const pinPlan = pinToFirstNode(stack, declaredServices, stackRecord);
@@ -81,13 +81,13 @@ function evaluateServices(stack: StackSituation, stackRecord: StackRecord): Stac
   const taskCounts = taskCountsOf(longRunning, situation.swarm);
   const elapsedMs = situation.now - Math.max(stackRecord.at, lastRestoredAt(stack));
   // A global job runs again on every new node, which does not affect a finished deployment.
-  const runningJob = stackRecord.isClean ? null : firstRunningJob(longRunning, declared, situation.swarm);
+  const runningJob = stackRecord.isClean ? null : firstRunningJob(longRunning, stack);
   const healthProblem = firstHealthProblem(longRunning, stackRecord.at, stack) ?? runningJob;
   if (healthProblem !== null) {
     // Docker sends an event when an update ends. Faster polling would only compete with the new tasks for the CPU.
     const recheckMs = longRunning.some(({ updating }) => updating) ? SLOW_RECHECK_MS : recheckAfter(elapsedMs);
     const remediation = longRunning.some(({ deployment }) => deployment?.givenUp)
-      ? `; ${SKEP.retry('NAME', `stack/${observed.name}`)} starts them`
+      ? `; ${SKEP.retry(situation.record.cluster, `stack/${observed.name}`)} starts them`
       : '';
     if (stackRecord.isClean)
       return {

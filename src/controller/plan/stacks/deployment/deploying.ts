@@ -49,7 +49,7 @@ export function deploy(
   const { observed, desired, liveServices, situation } = stack;
   const inherited = inheritedDrift(stack, previous);
   if (inherited && !inherited.isConfirmed && inherited.names.some((name) => names.includes(name)))
-    return inheritedDriftHold(inherited);
+    return inheritedDriftHold(stack.situation.record.cluster, inherited);
   const imageWait = imageGate(stack, names);
   if (imageWait !== null) return imageWait;
   const versionPlan = versionHold(stack, names);

@@ -205,12 +205,12 @@ export function obstacleOf(all: readonly ServiceView[], stack: StackSituation, r
     services: Object.fromEntries(services.map(({ name, deployment }) => [name, deployment?.specHash ?? ''])),
   });
   if (stopped !== null) return stopped;
-  const failedJob = firstFailedJob(services, declared);
+  const failedJob = firstFailedJob(services, stack);
   if (failedJob !== null) return failedJob;
   // A job's result belongs to its current version, so there is no need to wait for Docker to start an update.
   const others = services.flatMap((service) => (service.deployment?.job ? [] : asDependency(service, stack, record)));
   const healthProblem = others.length > 0 ? firstHealthProblem(others, record.at, stack) : null;
-  const problem = healthProblem ?? firstRunningJob(services, declared, situation.swarm);
+  const problem = healthProblem ?? firstRunningJob(services, stack);
   if (problem === null) return null;
   const elapsedMs = situation.now - Math.max(record.at, lastRestoredAt(stack));
   const monitoredMs = Math.max(

@@ -203,7 +203,7 @@ function takeoverHold(stack: StackSituation): StackPlan | null {
   const restartSuffix =
     restarts.length > 0 ? `${undeclared.length > 0 ? ',' : ''} and restarts ${restarts.join(', ')}` : '';
   const approval = confirmation(stack.situation, [`take over ${name}`, ...undeclared].join(' '));
-  const reason = `stack ${name} has existing services that skep did not deploy; ${SKEP.confirm('NAME', approval.change)} lets skep deploy over them${removalSuffix}${restartSuffix}`;
+  const reason = `stack ${name} has existing services that skep did not deploy; ${SKEP.confirm(stack.situation.record.cluster, approval.change)} lets skep deploy over them${removalSuffix}${restartSuffix}`;
   return approval.isConfirmed ? null : { state: 'Held', because: reason, change: approval.change };
 }
 

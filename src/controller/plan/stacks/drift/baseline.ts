@@ -202,8 +202,8 @@ export function inheritedDrift(stack: StackSituation, stackRecord: StackRecord |
 }
 
 /** Reverting such an image could downgrade a database. */
-export const inheritedDriftHold = ({ description, change }: InheritedDrift): StackPlan => ({
+export const inheritedDriftHold = (cluster: string, { description, change }: InheritedDrift): StackPlan => ({
   state: 'Held',
-  because: `changed before skep verified images: ${description}; reverting could be a downgrade; set the running image in the compose file, or run ${SKEP.confirm('NAME', change)} to revert it`,
+  because: `changed before skep verified images: ${description}; reverting could be a downgrade; set the running image in the compose file, or run ${SKEP.confirm(cluster, change)} to revert it`,
   change,
 });

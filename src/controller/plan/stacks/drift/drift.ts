@@ -105,7 +105,10 @@ export function evaluateDrift(stack: StackSituation, stackRecord: StackRecord): 
   }
   if (drifted.length === 0 || (isUpdating && !stackRecord.isClean))
     return (
-      inherited && { ...inheritedDriftHold(inherited), drift: report(inherited.description, 'held for confirmation') }
+      inherited && {
+        ...inheritedDriftHold(situation.record.cluster, inherited),
+        drift: report(inherited.description, 'held for confirmation'),
+      }
     );
   const description = describeDrift(drifted);
   const hint = drifted.some((service) => mayBeScaled(service, stack)) ? AUTOSCALER_HINT : '';
@@ -121,7 +124,7 @@ export function evaluateDrift(stack: StackSituation, stackRecord: StackRecord): 
   if (names.length === 0)
     return {
       ...driftedPlan(
-        `the engine may not support the setting: correct the file, or run ${SKEP.retry('NAME', `stack/${observed.name}`)}`,
+        `the engine may not support the setting: correct the file, or run ${SKEP.retry(situation.record.cluster, `stack/${observed.name}`)}`,
       ),
       isRetryable: true,
     };

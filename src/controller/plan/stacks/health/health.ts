@@ -26,21 +26,21 @@ const JOB_START_TIMEOUT_MS = 120_000;
 export const mayLackLogin = (error: string): boolean =>
   PULL_DENIED.test(error) && !REGISTRY_UNREACHABLE.test(error) && !error.includes(`${SHIPPED_IMAGE_HOST}/`);
 
-interface HealthContext {
+export interface HealthContext {
   readonly declared: StackDeclaration;
   readonly situation: LiveSituation;
 }
 
 /** Docker's error, with a remediation if an image pull failed. */
-export function explainTaskError(error: string, { name, registryAuth }: StackDeclaration): string {
+export function explainTaskError(error: string, { declared, situation }: HealthContext): string {
   if (error.includes(`${SHIPPED_IMAGE_HOST}/`) && (PULL_DENIED.test(error) || REGISTRY_UNREACHABLE.test(error)))
     return `the node lacks the built image: ${SHIPPED_IMAGE_ADVICE}`;
   if (REGISTRY_UNREACHABLE.test(error)) return `${error}: the node cannot reach the registry`;
   if (TAG_MISSING.test(error))
     return `${error.replace(/(: manifest unknown)+$/, '')}: check the tag, or push the image`;
   if (!mayLackLogin(error)) return error;
-  const remediation = registryAuth
-    ? `run docker login on the controller host (for an installed controller, push a login with --registry-auth-file), then ${SKEP.retry('NAME', `stack/${name}`)}`
+  const remediation = declared.registryAuth
+    ? `run docker login on the controller host (for an installed controller, push a login with --registry-auth-file), then ${SKEP.retry(situation.record.cluster, `stack/${declared.name}`)}`
     : 'set registryAuth: true';
   return `${error}: the image is not in the registry, or the nodes are denied access; for a private image, ${remediation}`;
 }
@@ -49,8 +49,9 @@ export function explainTaskError(error: string, { name, registryAuth }: StackDec
 export function firstHealthProblem(
   services: readonly ServiceView[],
   since: number,
-  { declared: stack, situation }: HealthContext,
+  stack: HealthContext,
 ): string | null {
+  const { situation } = stack;
   const { swarm, now } = situation;
   if (now >= since && now - since < UPDATE_START_DELAY_MS) return 'its services were updated';
   // See `one-shot.ts` for the jobs whose result is known.
@@ -77,10 +78,8 @@ export function firstHealthProblem(
 }
 
 /** Describes the first scheduled job whose last run failed or is stuck, or returns null. */
-export function firstJobProblem(
-  jobs: readonly ServiceView[],
-  { declared: stack, situation: { swarm, now, record } }: HealthContext,
-): string | null {
+export function firstJobProblem(jobs: readonly ServiceView[], stack: HealthContext): string | null {
+  const { swarm, now, record } = stack.situation;
   for (const { id, name, deployment } of jobs) {
     const { run, error } = deployment ?? {};
     // Docker may restart a failed task.
@@ -88,7 +87,8 @@ export function firstJobProblem(
     if (failure !== undefined) {
       const jobRecord = record.jobs?.[name];
       const isScheduledBySkep = jobRecord !== undefined && !jobRecord.byOthers;
-      const remediation = isScheduledBySkep && !run?.open ? `; ${SKEP.retry('NAME', `job/${name}`)} runs it now` : '';
+      const remediation =
+        isScheduledBySkep && !run?.open ? `; ${SKEP.retry(record.cluster, `job/${name}`)} runs it now` : '';
       return `job ${name} failed (${explainTaskError(failure, stack)})${remediation}`;
     }
     const pendingTask = swarm.tasks.find(

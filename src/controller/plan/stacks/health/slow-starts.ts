@@ -39,7 +39,7 @@ export function withSlowStarts<Plan extends StackPlan>(stack: StackSituation, pl
         `the new task of ${name} has not passed its health check within ${describeDuration(patienceMs)} (if it needs longer to start, raise healthcheck.start_period)`,
     )
     .join(', and ');
-  const because = `${summary}; for the check's last output, run ${SKEP.explain('NAME', overdue[0]?.name)}`;
+  const because = `${summary}; for the check's last output, run ${SKEP.explain(stack.situation.record.cluster, overdue[0]?.name)}`;
   if (plan.failure) return { ...plan, because: `${plan.because}; ${because}` };
   if (!hasSafeDefaults(stack)) return { ...plan, because };
   const failure = { reason: 'Timeout', summary, services: overdue.map(({ name }) => name) } as const;

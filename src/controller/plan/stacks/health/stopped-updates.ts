@@ -61,7 +61,7 @@ export function evaluateStoppedUpdates(
   const hasWithdrawals = services.some((service) => withdrawalOf(service, stack, current));
   if (paused.length === 0 && Object.keys(rolledBack).length === 0 && !hasWithdrawals) return null;
   const withCause = (summary: string, error = ''): string =>
-    error === '' ? summary : `${summary}: ${explainTaskError(error, declared)}`;
+    error === '' ? summary : `${summary}: ${explainTaskError(error, stack)}`;
   const problems = services.flatMap((service) => {
     const { name, deployment } = service;
     const { running, declared: wanted } = taskCountsOf([service], swarm);
@@ -114,6 +114,6 @@ function withNextStep(problem: string, stack: StackSituation): Pick<StackPlan, '
       because: `${problem}; the old tasks of ${skipped.join(', ')} serve until a new task is healthy: deploy a corrected version`,
     };
   const newImageHint = images === 'Follow' ? 'a new image for the tag, ' : '';
-  const because = `${problem}; ${newImageHint}a new commit or ${SKEP.retry('NAME', `stack/${name}`)} retries the deployment`;
+  const because = `${problem}; ${newImageHint}a new commit or ${SKEP.retry(stack.situation.record.cluster, `stack/${name}`)} retries the deployment`;
   return { because, isRetryable: true };
 }

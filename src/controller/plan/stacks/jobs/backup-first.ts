@@ -46,7 +46,7 @@ export function withBackupFirst(stack: StackSituation, previous: StackRecord | u
         nextRecord,
       };
     const cause = `job ${name} has not run, because it needs a backup of ${service} first: ${backup.problem}`;
-    const because = `${cause}; skep repeats the backup in ten minutes, or after ${SKEP.retry('NAME', `stack/${observed.name}`)}`;
+    const because = `${cause}; skep repeats the backup in ten minutes, or after ${SKEP.retry(situation.record.cluster, `stack/${observed.name}`)}`;
     return {
       state: 'Failed',
       because,

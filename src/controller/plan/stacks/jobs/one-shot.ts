@@ -1,11 +1,10 @@
-import type { StackDeclaration } from '../../../../model/cluster-spec/stacks-schema.ts';
 import { SKEP } from '../../../../model/commands.ts';
 import type { StackRecord } from '../../../../model/stack-record.ts';
 import { meetsConstraints } from '../../../../model/swarm/constraints.ts';
 import { LABEL } from '../../../../model/swarm/labels.ts';
 import type { ServiceView, SwarmView } from '../../../../model/swarm/swarm-view.ts';
 import { acceptsTasks, occupiesNode } from '../../drains/placement.ts';
-import { explainTaskError } from '../health/health.ts';
+import { explainTaskError, type HealthContext } from '../health/health.ts';
 import type { StackPlan } from '../stack-plan.ts';
 
 /** One-shot jobs, such as migrations, which must complete before their stack is deployed. */
@@ -40,25 +39,23 @@ export function isJobInProgress(service: ServiceView, swarm: SwarmView): boolean
 }
 
 /** Reports the first job that Docker no longer retries, or returns null. */
-export function firstFailedJob(services: readonly ServiceView[], declared: StackDeclaration): StackPlan | null {
+export function firstFailedJob(services: readonly ServiceView[], stack: HealthContext): StackPlan | null {
+  const { declared, situation } = stack;
   const failed = services.find(hasJobFailed);
   if (!failed) return null;
-  const cause = explainTaskError(failed.deployment?.job?.why ?? '', declared);
+  const cause = explainTaskError(failed.deployment?.job?.why ?? '', stack);
   const summary = `job ${failed.name} failed (${cause})`;
-  const because = `${summary}; a change to the job or ${SKEP.retry('NAME', `stack/${declared.name}`)} runs it again`;
+  const because = `${summary}; a change to the job or ${SKEP.retry(situation.record.cluster, `stack/${declared.name}`)} runs it again`;
   return { state: 'Failed', because, isRetryable: true, failure: { reason: 'JobFailed', summary } };
 }
 
 /** Describes the first job that has yet to complete, or returns null. */
-export function firstRunningJob(
-  services: readonly ServiceView[],
-  declared: StackDeclaration,
-  swarm: SwarmView,
-): string | null {
+export function firstRunningJob(services: readonly ServiceView[], stack: HealthContext): string | null {
+  const { swarm } = stack.situation;
   const job = services.find((service) => isJobRunning(service, swarm));
   if (!job) return null;
   const why = job.deployment?.job?.why;
-  if (why) return `job ${job.name} failed (${explainTaskError(why, declared)}), and Docker is retrying it`;
+  if (why) return `job ${job.name} failed (${explainTaskError(why, stack)}), and Docker is retrying it`;
   const pending = swarm.tasks.find((task) => task.serviceId === job.id && occupiesNode(task) && task.nodeId === null);
   return `waiting for job ${job.name} to complete${pending?.detail ? ` (${pending.detail})` : ''}`;
 }

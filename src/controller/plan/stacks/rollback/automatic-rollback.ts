@@ -52,23 +52,23 @@ export function withAutomaticRollback(stack: StackSituation, previous: StackReco
     );
     if (migration) {
       const wait = `skep rolls back once the new task of ${migration.name} ${migration.until}, or after ${stack.declared.timeout}, because it may be migrating data`;
-      const advice = adviceOf(target, describeRelease(release), stack.observed.name, false);
+      const advice = adviceOf(target, describeRelease(release), stack, false);
       return { ...described, because: withClauses(wait, ...advice), recheckMs: SLOW_RECHECK_MS };
     }
     return startRollback(stack, withoutSteps({ ...plan, nextRecord }, previous), release, { by: null, why });
   }
   if (described.state === 'Healthy') return described;
-  const advice = adviceOf(target, describeRelease(release), stack.observed.name, isDue);
+  const advice = adviceOf(target, describeRelease(release), stack, isDue);
   return { ...described, because: withClauses(...advice, ...backupsOf(target)) };
 }
 
 /** @param isDue skep would have rolled back by itself, if there were no risk */
-function adviceOf(target: RollbackTarget, release: string, stack: string, isDue: boolean): readonly string[] {
+function adviceOf(target: RollbackTarget, release: string, stack: StackSituation, isDue: boolean): readonly string[] {
   const refusal = refusalOf(target);
   const refused = refusal ? [`the whole stack cannot be rolled back, because ${refusal.why}`] : [];
   if (refusal?.others.length === 0) return refused;
   const risks = risksOf(limitedTo(target, refusal?.others)).join(', and ');
-  const command = SKEP.rollback('NAME', stack, { services: refusal?.others });
+  const command = SKEP.rollback(stack.situation.record.cluster, stack.observed.name, { services: refusal?.others });
   const goal = `to return ${refusal ? 'the other services ' : ''}to ${release}`;
   if (risks === '') return [...refused, `${goal}, run ${command}`];
   return isDue && !refusal

@@ -66,7 +66,7 @@ export function failedVersionHold(stack: StackSituation, record: StackRecord): S
   );
   if (names.length === 0) return null;
   const { change, isConfirmed } = approvalOf(stack);
-  const because = `the files still have the version of ${names.join(', ')} that failed and was rolled back; no service was changed; correct or revert that version, or run ${SKEP.confirm('NAME', change)} to deploy it anyway`;
+  const because = `the files still have the version of ${names.join(', ')} that failed and was rolled back; no service was changed; correct or revert that version, or run ${SKEP.confirm(stack.situation.record.cluster, change)} to deploy it anyway`;
   return isConfirmed ? null : { state: 'Held', because, change };
 }
 

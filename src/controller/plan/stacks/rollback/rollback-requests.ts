@@ -41,7 +41,7 @@ function begin(stack: StackSituation, record: StackRecord, intent: Intent): Stac
   const current = inEffect(rollback);
   const isSameTarget = current?.to === target.hash;
   if (current && intent.services && !isSameTarget)
-    return `it is rolled back to another deployment; first run ${SKEP.rollback('NAME', stack.observed.name, { cancel: true })}`;
+    return `it is rolled back to another deployment; first run ${SKEP.rollback(stack.situation.record.cluster, stack.observed.name, { cancel: true })}`;
   const isCovered = !current?.services || intent.services?.every((name) => current.services?.includes(name));
   if (isSameTarget && isCovered) return null;
   const services = intent.services && [...new Set([...(current?.services ?? []), ...intent.services])];

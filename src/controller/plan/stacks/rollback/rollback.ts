@@ -145,7 +145,7 @@ function start(stack: StackSituation, record: StackRecord, rollback: Rollback, r
       const nextRecord = { ...withoutRollback(record, rollback), askedAt };
       return { state: 'Deploying', because: 'the rollback was cancelled', recheckMs: REQUEUE_MS, nextRecord };
     }
-    const because = `the rollback would change the image of ${downgraded.join(', ')}, whose data a newer version may have converted; to roll back anyway, run ${SKEP.confirm('NAME', change)}; ${cancelHint(observed.name)}`;
+    const because = `the rollback would change the image of ${downgraded.join(', ')}, whose data a newer version may have converted; to roll back anyway, run ${SKEP.confirm(situation.record.cluster, change)}; ${cancelHint(stack)}`;
     return { state: 'Held', because, change, nextRecord: record };
   }
   // The tags of the release may have moved, so its services return to the digests that they had.
@@ -173,15 +173,15 @@ function start(stack: StackSituation, record: StackRecord, rollback: Rollback, r
   return { state: 'Deploying', because, recheckMs: REQUEUE_MS, nextRecord };
 }
 
-const cancelHint = (stack: string): string =>
-  `to return to the files instead, run ${SKEP.rollback('NAME', stack, { cancel: true })}`;
+const cancelHint = ({ observed, situation }: StackSituation): string =>
+  `to return to the files instead, run ${SKEP.rollback(situation.record.cluster, observed.name, { cancel: true })}`;
 
 /** A stack that is rolled back is never Healthy, so no pipeline and no other stack takes its files for deployed. */
 function describe(
   { state, because }: StackPlan,
   { by, why, services }: Rollback,
   target: string,
-  { observed: { name: stack } }: StackSituation,
+  stack: StackSituation,
 ): Pick<StackPlan, 'state' | 'because' | 'cause'> {
   const subject = services ? `${services.join(', ')} ` : '';
   if (state !== 'Healthy' && state !== 'Degraded' && state !== 'Drifted') {
