@@ -10,9 +10,14 @@ import { LABEL } from './swarm/labels.ts';
  * Every command that skep suggests to users. Tests reject such commands elsewhere in the source, and check each against
  * the available options.
  *
- * NAME is a placeholder for the cluster name, which `withName` fills in. The operator replaces FILE and other uppercase
- * words.
+ * The operator replaces FILE and other uppercase words.
  */
+
+/**
+ * Stands for the cluster's name in code that knows no cluster: SSH connections, network probes, and the doctor's checks
+ * of a swarm that skep may not manage. Their callers apply `withName`. The planner has the name, and passes it.
+ */
+export const UNNAMED_CLUSTER = 'NAME';
 
 /** Quotes a word for the shell, since paths may contain spaces. */
 const quoteShellWord = (word: string): string => (/^[\w@%+=:,./…-]+$/.test(word) ? word : shellQuote(word));
@@ -159,38 +164,41 @@ export const SKEP = {
   serveStacks: () => 'skep cloudformation serve',
 } as const;
 
-const swarmCommand = (command: string): string => SKEP.docker('NAME', command);
-
 /**
  * Docker commands that resolve a hold, drift or notice. Users paste them on the controller's host, where plain `docker`
  * does not reach a manager. The list is complete: a test runs each command in a shell against a real cluster.
  */
 export const REMEDIATION_COMMANDS = {
-  activate: (node: string) => swarmCommand(`node update --availability active ${node}`),
-  removeHoldLabel: (node: string) => swarmCommand(`node update --label-rm skep.hold ${node}`),
-  promote: (node: string) => swarmCommand(`node promote ${node}`),
-  demote: (node: string) => swarmCommand(`node demote ${node}`),
-  removeMember: (node: string) => swarmCommand(`node rm --force ${node}`),
-  rollBack: (service: string) => swarmCommand(`service rollback ${service}`),
+  activate: (cluster: string, node: string) => SKEP.docker(cluster, `node update --availability active ${node}`),
+  removeHoldLabel: (cluster: string, node: string) => SKEP.docker(cluster, `node update --label-rm skep.hold ${node}`),
+  promote: (cluster: string, node: string) => SKEP.docker(cluster, `node promote ${node}`),
+  demote: (cluster: string, node: string) => SKEP.docker(cluster, `node demote ${node}`),
+  removeMember: (cluster: string, node: string) => SKEP.docker(cluster, `node rm --force ${node}`),
+  rollBack: (cluster: string, service: string) => SKEP.docker(cluster, `service rollback ${service}`),
   /** Allows all data on the node's disk to be discarded. */
-  discardNodeData: (node: string) => swarmCommand(`node update --label-add ${LABEL.data}=discard ${node}`),
-  discardServiceData: (service: string) => swarmCommand(`service update --label-add ${LABEL.data}=discard ${service}`),
+  discardNodeData: (cluster: string, node: string) =>
+    SKEP.docker(cluster, `node update --label-add ${LABEL.data}=discard ${node}`),
+  discardServiceData: (cluster: string, service: string) =>
+    SKEP.docker(cluster, `service update --label-add ${LABEL.data}=discard ${service}`),
   /** Docker restarts no task that already runs on a node that meets the new constraint. */
-  pinToNode: (service: string, node: string) =>
-    swarmCommand(`service update --constraint-add node.hostname==${node} ${service}`),
-  stopInDrain: (service: string) => swarmCommand(`service update --label-add skep.drain=force ${service}`),
+  pinToNode: (cluster: string, service: string, node: string) =>
+    SKEP.docker(cluster, `service update --constraint-add node.hostname==${node} ${service}`),
+  stopInDrain: (cluster: string, service: string) =>
+    SKEP.docker(cluster, `service update --label-add skep.drain=force ${service}`),
   /** Stops a drain from waiting for this service. */
-  skipInDrain: (service: string) => swarmCommand(`service update --label-add skep.drain=skip ${service}`),
+  skipInDrain: (cluster: string, service: string) =>
+    SKEP.docker(cluster, `service update --label-add skep.drain=skip ${service}`),
   /** Restarts the service's tasks. LARGER is a placeholder for another network in the swarm. */
-  leaveNetwork: (service: string, network: string) =>
-    swarmCommand(`service update --network-add LARGER --network-rm ${network} ${service}`),
-  forceUpdate: (service: string) => swarmCommand(`service update --force ${service}`),
-  stopProbing: (service: string) => swarmCommand(`service update --label-add ${LABEL.probe}=off ${service}`),
-  rotateRoot: () => swarmCommand('swarm ca --rotate'),
+  leaveNetwork: (cluster: string, service: string, network: string) =>
+    SKEP.docker(cluster, `service update --network-add LARGER --network-rm ${network} ${service}`),
+  forceUpdate: (cluster: string, service: string) => SKEP.docker(cluster, `service update --force ${service}`),
+  stopProbing: (cluster: string, service: string) =>
+    SKEP.docker(cluster, `service update --label-add ${LABEL.probe}=off ${service}`),
+  rotateRoot: (cluster: string) => SKEP.docker(cluster, 'swarm ca --rotate'),
   /** Prints the command that joins a server to the swarm. */
-  showJoinCommand: () => swarmCommand('swarm join-token worker'),
-  showUnlockKey: () => swarmCommand('swarm unlock-key'),
-  disableAutolock: () => swarmCommand('swarm update --autolock=false'),
+  showJoinCommand: (cluster: string) => SKEP.docker(cluster, 'swarm join-token worker'),
+  showUnlockKey: (cluster: string) => SKEP.docker(cluster, 'swarm unlock-key'),
+  disableAutolock: (cluster: string) => SKEP.docker(cluster, 'swarm update --autolock=false'),
   /** Removes a volume from the host's engine. */
   removeDisk: (volume: string) => `docker volume rm ${volume}`,
   unpause: (machine: string) => `docker unpause ${machine}`,
@@ -423,7 +431,7 @@ export const AWS_CLI = {
 /** The author of the pause that `skep unmanage` stores in the record, under the name that earlier versions compare. */
 export const UNMANAGE_AUTHOR = 'skep release';
 
-/** Fills in the NAME placeholder, so that code that suggests a command need not know the cluster. */
+/** Replaces `UNNAMED_CLUSTER` in the commands that a text suggests. */
 export const withName = (text: string, cluster: string): string => text.replace(/(skep \w+) NAME\b/g, `$1 ${cluster}`);
 
 /** Rewrites commands to run directly on a manager, for swarms that skep does not manage. */
@@ -431,4 +439,4 @@ export const onManager = (text: string): string => text.replaceAll(/skep docker 
 
 /** Tells the user to join a server that already runs containers. skep itself claims only unused servers. */
 export const manualJoinHint = (server: string, cluster: string): string =>
-  `join ${server} to the swarm manually. To get the join command, run: ${withName(REMEDIATION_COMMANDS.showJoinCommand(), cluster)}`;
+  `join ${server} to the swarm manually. To get the join command, run: ${REMEDIATION_COMMANDS.showJoinCommand(cluster)}`;

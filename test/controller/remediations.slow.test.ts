@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import { ok } from '../../src/base/result.ts';
-import { ON_SERVER, REMEDIATION_COMMANDS, withName } from '../../src/model/commands.ts';
+import { ON_SERVER, REMEDIATION_COMMANDS } from '../../src/model/commands.ts';
 import { expand } from '../../src/model/desired.ts';
 import type { MachineId } from '../../src/model/ids.ts';
 import type { Provider } from '../../src/providers/provider.ts';
@@ -31,8 +31,7 @@ const told = (sim: SimulatedController): string => {
   ].join('\n');
 };
 /** Types the cure, and expects that skep says it no more. */
-async function applyRemediation(sim: SimulatedController, cure: string): Promise<string> {
-  const command = withName(cure, sim.cluster);
+async function applyRemediation(sim: SimulatedController, command: string): Promise<string> {
   const said = await runAdvice(told(sim), command, (line) => typeDocker(sim, line));
   await reconcileFor(sim, 2 * MINUTE);
   expect(told(sim)).not.toContain(command);
@@ -89,7 +88,7 @@ describe('a node pending removal', () => {
     await sim.acts.labelByHand(sim.cluster, node, { 'skep.hold': 'mine' });
     sim.declare({ workers: { web: 0 } });
     await reconcileFor(sim, MINUTE);
-    await applyRemediation(sim, REMEDIATION_COMMANDS.removeHoldLabel(node));
+    await applyRemediation(sim, REMEDIATION_COMMANDS.removeHoldLabel(sim.cluster, node));
     expect(await workersOf(sim)).toBe(0);
   });
 
@@ -106,21 +105,21 @@ describe('a node pending removal', () => {
       await reconcileFor(sim, MINUTE);
       sim.declare({ workers: { web: 0 }, managers: 1 });
       await reconcileFor(sim, MINUTE);
-      if (ofAll) await applyRemediation(sim, REMEDIATION_COMMANDS.discardNodeData(node));
-      else await applyRemediation(sim, REMEDIATION_COMMANDS.discardServiceData('db'));
+      if (ofAll) await applyRemediation(sim, REMEDIATION_COMMANDS.discardNodeData(sim.cluster, node));
+      else await applyRemediation(sim, REMEDIATION_COMMANDS.discardServiceData(sim.cluster, 'db'));
     }
   });
 
   it('is removed once an unschedulable service is allowed to stop', async () => {
     const sim = await shrinking({ name: 'db', replicas: 3, maxReplicasPerNode: 1 });
-    await applyRemediation(sim, REMEDIATION_COMMANDS.stopInDrain('db'));
+    await applyRemediation(sim, REMEDIATION_COMMANDS.stopInDrain(sim.cluster, 'db'));
     expect(await workersOf(sim)).toBe(2);
   });
 
   it('is removed once the failed update of its service is rolled back', async () => {
     const web: NewService = { name: 'web', replicas: 6, updateOrder: 'start-first', constraints: ON_WEB };
     const sim = await shrinking(web, (kept) => kept.acts.deployService(kept.cluster, { ...web, broken: true }));
-    await applyRemediation(sim, REMEDIATION_COMMANDS.rollBack('web'));
+    await applyRemediation(sim, REMEDIATION_COMMANDS.rollBack(sim.cluster, 'web'));
     expect(await workersOf(sim)).toBe(2);
   });
 
@@ -137,13 +136,13 @@ describe('a node pending removal', () => {
       sim.declare({ workers: { web } });
       await reconcileFor(sim, MINUTE);
     }
-    await applyRemediation(sim, REMEDIATION_COMMANDS.forceUpdate('db'));
+    await applyRemediation(sim, REMEDIATION_COMMANDS.forceUpdate(sim.cluster, 'db'));
     expect(await workersOf(sim)).toBe(1);
   });
 
   it('is removed once skep is told not to wait for a long-running job', async () => {
     const sim = await shrinking({ name: 'sums', replicas: 6, job: true, jobMs: 600_000 });
-    await applyRemediation(sim, REMEDIATION_COMMANDS.skipInDrain('sums'));
+    await applyRemediation(sim, REMEDIATION_COMMANDS.skipInDrain(sim.cluster, 'sums'));
     expect(await workersOf(sim)).toBe(2);
   });
 });
@@ -169,8 +168,8 @@ it('a server with local data is upgraded once the service is pinned to it and al
   declare('28.5.2');
   await reconcileFor(sim, 5 * MINUTE);
   const [home = ''] = /(?<=node\.hostname==)\w+/.exec(told(sim)) ?? [];
-  await applyRemediation(sim, REMEDIATION_COMMANDS.pinToNode('db', home));
-  await applyRemediation(sim, REMEDIATION_COMMANDS.stopInDrain('db'));
+  await applyRemediation(sim, REMEDIATION_COMMANDS.pinToNode(sim.cluster, 'db', home));
+  await applyRemediation(sim, REMEDIATION_COMMANDS.stopInDrain(sim.cluster, 'db'));
   await reconcileFor(sim, 5 * MINUTE);
   expect(sim.worlds.read(sim.cluster)?.machines.map(({ engineVersion }) => engineVersion)).toEqual(
     hosts.map(() => '28.5.2'),
@@ -200,18 +199,18 @@ describe('manager remediation', () => {
     await sim.acts.cutOff(sim.cluster, second?.hostname as MachineId);
     // The others notice it after a second, and until then Docker lets another one go.
     await sim.clock.step(950);
-    await typeDocker(sim, withName(REMEDIATION_COMMANDS.demote(first?.hostname ?? ''), sim.cluster));
+    await typeDocker(sim, REMEDIATION_COMMANDS.demote(sim.cluster, first?.hostname ?? ''));
     await reconcileFor(sim, MINUTE);
-    await applyRemediation(sim, REMEDIATION_COMMANDS.promote(first?.hostname ?? ''));
+    await applyRemediation(sim, REMEDIATION_COMMANDS.promote(sim.cluster, first?.hostname ?? ''));
   });
 
   it('unblocks membership changes when an unmanaged manager is demoted', async () => {
     const sim = await aCluster({ managers: 3 });
     await sim.acts.joinByHand(sim.cluster, 'laptop');
     await sim.clock.step(5_000);
-    await typeDocker(sim, withName(REMEDIATION_COMMANDS.promote('laptop'), sim.cluster));
+    await typeDocker(sim, REMEDIATION_COMMANDS.promote(sim.cluster, 'laptop'));
     await reconcileFor(sim, MINUTE);
-    await applyRemediation(sim, REMEDIATION_COMMANDS.demote('laptop'));
+    await applyRemediation(sim, REMEDIATION_COMMANDS.demote(sim.cluster, 'laptop'));
   });
 
   it('unblocks membership changes when a CA rotation stops waiting for a permanently lost node', async () => {
@@ -221,14 +220,14 @@ describe('manager remediation', () => {
     await sim.clock.step(MINUTE);
     await sim.acts.rotateRoot(sim.cluster);
     await reconcileFor(sim, MINUTE);
-    await applyRemediation(sim, REMEDIATION_COMMANDS.removeMember(gone));
+    await applyRemediation(sim, REMEDIATION_COMMANDS.removeMember(sim.cluster, gone));
   });
 
   it('reports an expiring root certificate, and renews it', async () => {
     const sim = createSimulatedController(1, { over: withOldRoot });
     sim.declare({ managers: 3 });
     await reconcileFor(sim, MINUTE);
-    await applyRemediation(sim, REMEDIATION_COMMANDS.rotateRoot());
+    await applyRemediation(sim, REMEDIATION_COMMANDS.rotateRoot(sim.cluster));
     expect(sim.status().status.phase).toBe('Ready');
   });
 
@@ -237,8 +236,11 @@ describe('manager remediation', () => {
     const lost = (await sim.world()).swarm?.members.find(({ manager }) => !manager?.leader)?.hostname as MachineId;
     await sim.acts.freeze(sim.cluster, lost);
     await sim.clock.step(MINUTE);
-    for (const cure of [REMEDIATION_COMMANDS.demote(lost), REMEDIATION_COMMANDS.removeMember(lost)]) {
-      await typeDocker(sim, withName(cure, sim.cluster));
+    for (const cure of [
+      REMEDIATION_COMMANDS.demote(sim.cluster, lost),
+      REMEDIATION_COMMANDS.removeMember(sim.cluster, lost),
+    ]) {
+      await typeDocker(sim, cure);
       await sim.clock.step(5_000);
     }
     await sim.acts.thaw(sim.cluster, lost);
@@ -252,11 +254,9 @@ describe('manager remediation', () => {
     await sim.acts.autolock(sim.cluster, true);
     await reconcileFor(sim, 5_000);
     expect(
-      await runAdvice(told(sim), withName(REMEDIATION_COMMANDS.showUnlockKey(), sim.cluster), (line) =>
-        typeDocker(sim, line),
-      ),
+      await runAdvice(told(sim), REMEDIATION_COMMANDS.showUnlockKey(sim.cluster), (line) => typeDocker(sim, line)),
     ).toContain('SWMKEY');
-    await applyRemediation(sim, REMEDIATION_COMMANDS.disableAutolock());
+    await applyRemediation(sim, REMEDIATION_COMMANDS.disableAutolock(sim.cluster));
   });
 
   it('restores all managers when a locked one is unlocked', async () => {

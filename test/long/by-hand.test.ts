@@ -1,6 +1,6 @@
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { noticesOf } from '../../src/controller/status/notices.ts';
-import { ON_CONTROLLER_HOST, REMEDIATION_COMMANDS, withName } from '../../src/model/commands.ts';
+import { ON_CONTROLLER_HOST, REMEDIATION_COMMANDS } from '../../src/model/commands.ts';
 import { eventually, runningTasks } from '../support/engine/docker-oracle.ts';
 import { SERVICE_IMAGE } from '../support/engine/real-engine.ts';
 import { aDesired, aMember, anObserved, aSwarm } from '../support/planner/builders.ts';
@@ -37,7 +37,7 @@ describe('after manual changes to a swarm', () => {
     await c.swarm('node', 'update', '--availability', 'drain', worker);
     const { status } = await c.until('told', (file) => file.status.drift.length > 0, 30_000);
     expect(status.because).toContain(`node ${worker} has drifted: availability was manually set to drain`);
-    await runAdvice(status.drift[0]?.answer ?? '', withName(REMEDIATION_COMMANDS.activate(worker), c.name), paste);
+    await runAdvice(status.drift[0]?.answer ?? '', REMEDIATION_COMMANDS.activate(c.name, worker), paste);
     await c.until('well', (file) => file.status.drift.length === 0, 30_000);
   });
 
@@ -64,7 +64,7 @@ describe('after manual changes to a swarm', () => {
       return text.includes('the network tiny is full') ? text : null;
     };
     const text = await eventually('it is full', 60_000, full);
-    await runAdvice(text, withName(REMEDIATION_COMMANDS.leaveNetwork('SERVICE', 'tiny'), c.name), (line) =>
+    await runAdvice(text, REMEDIATION_COMMANDS.leaveNetwork(c.name, 'SERVICE', 'tiny'), (line) =>
       paste(line.replace('LARGER', 'larger --detach').replace('SERVICE', 'many')),
     );
     await eventually('all run', 120_000, async () => (await runningTasks(c.engine, manager, 'many')).length === 6);
@@ -128,6 +128,7 @@ describe('after manual changes to a swarm', () => {
         return (await c.swarm('node', 'inspect', '-f', format, worker)) === status;
       });
     let key = '';
+    const FOR_ONE_ENGINE = ['removeDisk', 'unpause', 'restartNode', 'unlock', 'leave'];
     const CASES: Readonly<Record<keyof typeof REMEDIATION_COMMANDS, Case>> = {
       activate: aWorker,
       removeHoldLabel: { ...aWorker, before: () => c.swarm('node', 'update', '--label-add', 'skep.hold=me', worker) },
@@ -182,10 +183,9 @@ describe('after manual changes to a swarm', () => {
     it.each(Object.keys(CASES) as (keyof typeof REMEDIATION_COMMANDS)[])('%s', async (name) => {
       const { subject, before, typed, beside } = CASES[name];
       await before?.();
-      const cure = withName(
-        REMEDIATION_COMMANDS[name](await subject(), ((await beside?.()) ?? 'local') as 'local'),
-        c.name,
-      );
+      const operands = [await subject(), (await beside?.()) ?? 'local'];
+      const command = REMEDIATION_COMMANDS[name] as (...words: string[]) => string;
+      const cure = FOR_ONE_ENGINE.includes(name) ? command(...operands) : command(c.name, ...operands);
       await paste(cure, await typed?.());
     });
   });

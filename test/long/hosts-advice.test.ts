@@ -8,7 +8,6 @@ import {
   ON_SERVER,
   REMEDIATION_COMMANDS,
   SKEP,
-  withName,
 } from '../../src/model/commands.ts';
 import type { StatusFile } from '../../src/model/status/status.ts';
 import { eventually } from '../support/engine/docker-oracle.ts';
@@ -164,7 +163,7 @@ it('the advice for an unusable server makes it usable', async () => {
   await runAdviceFromStatus(ON_SERVER.removeVolume('skep-host'), on('delta'));
   await hosts.docker('delta', 'run', '-d', '--network=none', '--name=mine', SERVICE_IMAGE, 'sleep', '99999');
   const joining = await runAdviceFromStatus(
-    withName(REMEDIATION_COMMANDS.showJoinCommand(), 'prod'),
+    REMEDIATION_COMMANDS.showJoinCommand('prod'),
     await openTerminal(workspace, engine.dockerHost),
   );
   await runAdvice(joining, /docker swarm join --token .*/.exec(joining)?.[0] ?? '', on('delta'));

@@ -73,7 +73,7 @@ describe('a Ready node', { timeout: 300_000 }, () => {
     await world.until('reported', ({ network }) => network?.faults[0]?.kind === 'SubnetOverlap', 30);
     const fault = (await world.look()).network?.faults[0] as TrackedFault;
     expect(fault.saw).toContain(`${subnet} of the overlay network ingress overlaps ${subnet} in the network of w1`);
-    await runAdvice(remedyForFault(fault), ON_SERVER.recreateIngress('ingress', '10.255.255.0/24'), (line) =>
+    await runAdvice(remedyForFault('demo', fault), ON_SERVER.recreateIngress('ingress', '10.255.255.0/24'), (line) =>
       on('m1', line),
     );
     await world.until('resolved', ({ network }) => network?.faults.length === 0, 30);

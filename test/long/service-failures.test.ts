@@ -5,7 +5,7 @@ import { systemClock } from '../../src/base/clock.ts';
 import { noFailpoint } from '../../src/base/failpoint.ts';
 import { systemRandom } from '../../src/base/random.ts';
 import { buildProvider } from '../../src/main/providers.ts';
-import { REMEDIATION_COMMANDS, withName } from '../../src/model/commands.ts';
+import { REMEDIATION_COMMANDS } from '../../src/model/commands.ts';
 import { openServices } from '../../src/operations/services/access.ts';
 import { followLogs } from '../../src/operations/services/follow-logs.ts';
 import type { LogLine } from '../../src/operations/services/logs.ts';
@@ -168,7 +168,7 @@ describe('a healthy stack on real engines', () => {
     await site.until('aware of it', ({ services = [] }) => services.some(({ name }) => name === 'shop_migrate'));
     const { code, stderr } = await site.skep('restart', 'prod', 'shop_migrate');
     expect(code).not.toBe(0);
-    await runAdvice(stderr, withName(REMEDIATION_COMMANDS.forceUpdate('shop_migrate'), 'prod'), async (line) => {
+    await runAdvice(stderr, REMEDIATION_COMMANDS.forceUpdate('prod', 'shop_migrate'), async (line) => {
       site.start(...line.split(' ').slice(1));
       await expect.poll(states, PATIENT).toMatch(/^Complete.*\nComplete/);
     });

@@ -2,7 +2,7 @@ import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, beforeAll, beforeEach, describe, expect, it, onTestFinished } from 'vitest';
 import { parseDocument } from 'yaml';
-import { ON_SERVER, REMEDIATION_COMMANDS, withName } from '../../src/model/commands.ts';
+import { ON_SERVER, REMEDIATION_COMMANDS } from '../../src/model/commands.ts';
 import type { ClusterStatus } from '../../src/model/status/status.ts';
 import { DATA_PLANE_PROBE } from '../../src/providers/swarm/network/data-plane-script.ts';
 import { eventually } from '../support/engine/docker-oracle.ts';
@@ -165,7 +165,7 @@ describe('skep on real kernels', () => {
 
     const probeAgain = () => on('vm1')('docker service update --detach --label-rm skep.probe web');
     onTestFinished(async () => void (await probeAgain()));
-    await runAdvice(advice, withName(REMEDIATION_COMMANDS.stopProbing('web'), 'lab'), async (line) => {
+    await runAdvice(advice, REMEDIATION_COMMANDS.stopProbing('lab', 'web'), async (line) => {
       const [, command = '', ...args] = line.split(' ');
       expect(await startSkepInLab(workspace, command, ...args).result).toMatchObject({ code: 0 });
     });

@@ -1,13 +1,13 @@
 import { execFileSync } from 'node:child_process';
 import { describe, expect, it } from 'vitest';
 import { buildProgram } from '../../src/cli/run-cli.ts';
-import { REMEDIATION_COMMANDS, SKEP, withName } from '../../src/model/commands.ts';
+import { REMEDIATION_COMMANDS, SKEP, UNNAMED_CLUSTER, withName } from '../../src/model/commands.ts';
 import { createCliHarness } from '../cli/support/cli-context.ts';
 import { sourceStrings } from '../support/docs/source-strings.ts';
 
-it('a remediation command includes the cluster name', () => {
-  const cure = withName(`${REMEDIATION_COMMANDS.activate('demo-web-k5ta')}, or wait`, 'demo');
-  expect(cure).toBe('skep docker demo -- node update --availability active demo-web-k5ta, or wait');
+it('a command from code that knows no cluster gets the name, and other text stays as it is', () => {
+  const cure = withName(`${REMEDIATION_COMMANDS.activate(UNNAMED_CLUSTER, 'demo-web-k5ta')}, or set NAME`, 'demo');
+  expect(cure).toBe('skep docker demo -- node update --availability active demo-web-k5ta, or set NAME');
 });
 
 /** As they are printed, with all that each may have. */
@@ -33,7 +33,7 @@ const PRINTED: { readonly [Name in keyof typeof SKEP]: readonly string[] } = {
   deploy: [SKEP.deploy('shop')],
   docker: [
     SKEP.docker('shop', 'node ls'),
-    ...Object.values(REMEDIATION_COMMANDS).map((cure) => cure('m1', 'aws')),
+    ...Object.values(REMEDIATION_COMMANDS).map((cure) => cure('shop', 'aws', 'm1')),
   ].filter((line) => line.startsWith('skep ')),
   doctor: [SKEP.doctor(), SKEP.doctor('FILE')],
   events: [SKEP.events('shop')],

@@ -79,7 +79,7 @@ it('a cluster with a load balancer is created, survives failed updates and a del
   const held = await reconcile(allowing(81), ['80/tcp'], ({ shared }) => shared.stuck !== undefined);
   expect(held.shared.stuck?.why).toMatch(/^skep-one-Base: .*Internal error/);
   failing.clear();
-  await runAdvice(held.shared.stuck?.release ?? '', SKEP.retry('NAME', 'rollout'), () =>
+  await runAdvice(held.shared.stuck?.release ?? '', SKEP.retry(plain.cluster, 'rollout'), () =>
     reconcile({ ...allowing(81), retriedAt: Date.now() }, ['80/tcp'], forwards('80/tcp')),
   );
   await reconcile(allowing(80), ['80/tcp'], forwards('80/tcp'));

@@ -98,7 +98,7 @@ it('the advised commands stop a silent instance with data, and start it again', 
   const state = async () => (await machine())?.instance?.state;
   async function release(): Promise<string> {
     const withData = { ...(await machine()), localData: [{ kind: 'volume', name: 'db' }] } as Machine;
-    return localDataHold({ machine: withData, member: null }, null, 'replace')?.release ?? '';
+    return localDataHold('demo', { machine: withData, member: null }, null, 'replace')?.release ?? '';
   }
   await expect.poll(state).toBe('running');
   const id = (await machine())?.id ?? '';

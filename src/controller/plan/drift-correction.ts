@@ -133,6 +133,7 @@ export function planNodeCorrections(situation: Situation, staying: readonly Node
     pool && member && isSettled(pool, member) ? planNodeCorrection(pool, machine, member, situation) : NO_CORRECTIONS,
   );
   const { held, holds } = findStrandingSteps(
+    situation.record.cluster,
     parts.flatMap(({ steps }) => steps),
     situation.swarm,
     staying,
@@ -151,13 +152,13 @@ function planNodeCorrection(
   const { record } = situation;
   const changes = nodeChanges(pool, machine, member, record);
   const availability = availabilityFor(pool, member);
-  const manualDrift = manualAvailabilityDrift(pool, member, availability);
+  const manualDrift = manualAvailabilityDrift(record.cluster, pool, member, availability);
   if (changes.length === 0) return manualDrift;
   const holdLabel = holdLabelOf(member);
   if (holdLabel !== null)
     return mergeCorrections([
       manualDrift,
-      { ...NO_CORRECTIONS, holds: [labelHold(`change ${machine.id}`, machine.id, holdLabel)] },
+      { ...NO_CORRECTIONS, holds: [labelHold(record.cluster, `change ${machine.id}`, machine.id, holdLabel)] },
     ]);
   const labels = labelsFor(pool, machine, member, retiredLabelKeys(pool, record));
   const step = setNode(member, { availability, labels, why: changes.join(', ') });
@@ -219,13 +220,14 @@ export function retiredLabelKeys(pool: DesiredPool, { applied }: ClusterRecord):
 
 /** Reports a manual drain or pause that skep preserves. */
 function manualAvailabilityDrift(
+  cluster: string,
   pool: DesiredPool,
   member: Member,
   desiredAvailability: Availability,
 ): DriftCorrectionPlan {
   if (pool.availability === 'drain' || desiredAvailability === 'active') return NO_CORRECTIONS;
   const { hostname, availability } = member;
-  const response = `skep leaves this unchanged; to undo it: ${REMEDIATION_COMMANDS.activate(hostname)}, or health.undoManualDrain: true`;
+  const response = `skep leaves this unchanged; to undo it: ${REMEDIATION_COMMANDS.activate(cluster, hostname)}, or health.undoManualDrain: true`;
   const difference = `availability was manually set to ${availability}`;
   return { ...NO_CORRECTIONS, drift: [{ what: `node ${hostname}`, difference, answer: response, count: 0 }] };
 }

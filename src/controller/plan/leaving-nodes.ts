@@ -59,7 +59,7 @@ function removalRank({ machine, member }: Node): number {
 }
 
 /** Returns a hold on `what` if the node is unavailable only because an operator drained or paused it. */
-export function manualAvailabilityHold({ member, stage, pool }: Node, what: string): readonly Hold[] {
+export function manualAvailabilityHold(cluster: string, { member, stage, pool }: Node, what: string): readonly Hold[] {
   if (!member || !pool || stage !== 'aside') return [];
   const { hostname, availability } = member;
   return [
@@ -67,7 +67,7 @@ export function manualAvailabilityHold({ member, stage, pool }: Node, what: stri
       reason: 'Paused',
       what,
       why: `availability of ${hostname} was manually set to ${availability}, and no other node can be taken out of service until it is active`,
-      release: `${REMEDIATION_COMMANDS.activate(hostname)}, or health.undoManualDrain: true`,
+      release: `${REMEDIATION_COMMANDS.activate(cluster, hostname)}, or health.undoManualDrain: true`,
     },
   ];
 }
@@ -88,7 +88,10 @@ export function terminatingNodesIn({ nodes, swarm, record, mayShrink }: Situatio
  *
  * A rollout counts these nodes as unavailable, so both share one disruption budget.
  */
-export function planTerminatingNodes(leaving: readonly Node[], { nodes, desired }: Situation): readonly LeavingNode[] {
+export function planTerminatingNodes(
+  leaving: readonly Node[],
+  { record, nodes, desired }: Situation,
+): readonly LeavingNode[] {
   const nodesIn = (pool: string): readonly Node[] => nodes.filter((n) => n.machine.pool === pool);
   const serves = (node: Node): boolean => node.pool !== null && isAvailable(node);
   const spare = new Map<string, number>();
@@ -104,7 +107,9 @@ export function planTerminatingNodes(leaving: readonly Node[], { nodes, desired 
     const mustWait = !isUrgent(node) && mayServe(node) && budget < cost;
     if (!mustWait) spare.set(pool, budget - cost);
     // Report a hold if the manually drained or paused nodes would make up the shortfall.
-    const manualHolds = mustWait ? nodesIn(pool).flatMap((n) => manualAvailabilityHold(n, `drain ${id}`)) : [];
+    const manualHolds = mustWait
+      ? nodesIn(pool).flatMap((n) => manualAvailabilityHold(record.cluster, n, `drain ${id}`))
+      : [];
     const [hold] = budget + manualHolds.length < cost ? [] : manualHolds;
     const announced = {
       isUrgent: isUrgent(node),

@@ -1,4 +1,4 @@
-import { REMEDIATION_COMMANDS } from '../../model/commands.ts';
+import { REMEDIATION_COMMANDS, withName } from '../../model/commands.ts';
 import { DATA_PORT } from '../../model/network/detect-faults.ts';
 import { FAST_PROBE_INTERVAL_MS, isFaultConfirmed, type TrackedFault } from '../../model/network/watch.ts';
 import { isNetworkNotice } from '../../model/network.ts';
@@ -34,13 +34,16 @@ export function faultRecheckMs(
  * @param nameOf names the server that a command must run on
  */
 export function remedyForFault(
+  cluster: string,
   { kind, service, fixes, dataPort = DATA_PORT }: TrackedFault,
   nameOf = (_node: string) => 'that server',
 ): string {
   if (fixes)
     return fixes
       .map(({ description, command, on }) =>
-        [description && on ? `${description}, on ${nameOf(on)}` : description, command].filter(Boolean).join(': '),
+        [description && on ? `${description}, on ${nameOf(on)}` : description, command && withName(command, cluster)]
+          .filter(Boolean)
+          .join(': '),
       )
       .join('; ');
   switch (kind) {
@@ -54,9 +57,7 @@ export function remedyForFault(
       return 'recreate the overlay networks, including ingress, with a smaller com.docker.network.driver.mtu';
     default:
       return service
-        ? `restart the service's tasks one at a time: ${REMEDIATION_COMMANDS.forceUpdate(service.name)}`
-        : RESTART_TASKS;
+        ? `restart the service's tasks one at a time: ${REMEDIATION_COMMANDS.forceUpdate(cluster, service.name)}`
+        : `restart the tasks of each service one at a time: ${REMEDIATION_COMMANDS.forceUpdate(cluster, 'SERVICE')}`;
   }
 }
-
-const RESTART_TASKS = `restart the tasks of each service one at a time: ${REMEDIATION_COMMANDS.forceUpdate('SERVICE')}`;

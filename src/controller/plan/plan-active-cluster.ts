@@ -135,7 +135,10 @@ function planNodes(situation: Situation, fullSituation: Situation) {
     withFences(memberPlan, situation),
     { holds: [...triageResult.holds, ...missingData.holds] },
     { ...rolloutPlan, steps: [] },
-    { holds: labelHoldsOf(staying), waits: [...triageResult.waits, ...startPlan.waits, ...progressOf(situation)] },
+    {
+      holds: labelHoldsOf(record.cluster, staying),
+      waits: [...triageResult.waits, ...startPlan.waits, ...progressOf(situation)],
+    },
   );
   const rollout = rolloutPlan ? rolloutPlan.rollout : record.rollout;
   const sizePlan = planSizes(situation, counted, rollout !== null);
@@ -262,10 +265,10 @@ const NO_SURGE: ReadonlyMap<string, number> = new Map();
  * safety.md 5: a node labelled `skep.hold` is never changed. This includes a node that joins with the label, and one
  * whose drain has been cancelled.
  */
-const labelHoldsOf = (staying: readonly Node[]): readonly Hold[] =>
+const labelHoldsOf = (cluster: string, staying: readonly Node[]): readonly Hold[] =>
   staying.flatMap(({ machine, member }) => {
     const holdLabel = member && (isJoining(member) || intentOf(member) !== null) ? holdLabelOf(member) : null;
-    return holdLabel === null ? [] : [labelHold(`change ${machine.id}`, machine.id, holdLabel)];
+    return holdLabel === null ? [] : [labelHold(cluster, `change ${machine.id}`, machine.id, holdLabel)];
   });
 
 const uniqueHolds = (holds: readonly Hold[]): Hold[] => [

@@ -26,7 +26,6 @@ import { holdOldManagersStopped, withoutRemovedManagers } from './recovery/old-m
 import { planRecovery } from './recovery/recovery.ts';
 import { planReturned } from './recovery/returned.ts';
 import { type PlanFacts, situationOf, sortObserved } from './situation.ts';
-import { withClusterName } from './with-names.ts';
 
 /**
  * Plans one cluster: the next safe batch of steps, the holds and the waits. Pure function.
@@ -73,9 +72,9 @@ export function planCluster(declared: Declared, observed: Observed, facts: PlanF
   const assignmentHold = assignedToManagers(declared, facts);
   if (assignmentHold) return { ...EMPTY, holds: [assignmentHold] };
   const record = observed.record.ok ? observed.record.value : null;
-  const namedPlan = withClusterName(planInOrder(declared, sortObserved(observed), facts), observed.cluster);
+  const orderedPlan = planInOrder(declared, sortObserved(observed), facts);
   const plan =
-    record && usesExistingMachines(record.spec.spec.provider) ? markUserProvidedMachines(namedPlan) : namedPlan;
+    record && usesExistingMachines(record.spec.spec.provider) ? markUserProvidedMachines(orderedPlan) : orderedPlan;
   // A spec that is present invalidates earlier deletion confirmations, even if the plan is otherwise blocked.
   if (record === null || record.deletion !== null || declared.kind === 'absent' || otherWriter(record, facts))
     return plan;

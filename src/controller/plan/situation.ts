@@ -217,18 +217,22 @@ export const isEmpty = ({ steps, holds, waits }: PartialPlan): boolean =>
   steps.length + holds.length + waits.length === 0;
 
 /** safety.md 5: a node with the label `skep.hold` is never changed. */
-export const labelHold = (action: string, hostname: string, labelValue: string): Hold => ({
+export const labelHold = (cluster: string, action: string, hostname: string, labelValue: string): Hold => ({
   reason: 'Paused',
   what: action,
   why: `the node has the label skep.hold=${labelValue}`,
-  release: REMEDIATION_COMMANDS.removeHoldLabel(hostname),
+  release: REMEDIATION_COMMANDS.removeHoldLabel(cluster, hostname),
 });
 
 /** The hold on an action such as `replace`, if an operator labelled the node `skep.hold` or put its machine in Standby. */
-export function operatorHold({ machine, member }: Pick<Node, 'machine' | 'member'>, action: string): Hold | null {
+export function operatorHold(
+  cluster: string,
+  { machine, member }: Pick<Node, 'machine' | 'member'>,
+  action: string,
+): Hold | null {
   const what = `${action} ${machine.id}`;
   const label = holdLabelOf(member);
-  if (label !== null) return labelHold(what, machine.id, label);
+  if (label !== null) return labelHold(cluster, what, machine.id, label);
   return machine.standby ? { reason: 'Paused', what, why: 'its instance is in Standby', ...machine.standby } : null;
 }
 

@@ -63,12 +63,12 @@ function protectionNotices({ id, pool, instance }: Machine, cluster: string): re
 }
 
 /** The volumes of a custom template lack the cluster's tag, by which skep finds a kept disk and IAM limits its deletion. */
-function customTemplateNotices(machine: Machine, { swarm }: Observed, { pools }: Desired): readonly Notice[] {
+function customTemplateNotices(machine: Machine, { cluster, swarm }: Observed, { pools }: Desired): readonly Notice[] {
   const { id, engine, instance } = machine;
   const isDiscarding = pools.some(({ name, localData }) => name === machine.pool && localData === 'Discard');
   if (!swarm.ok || !swarm.value || !engine || !machine.localData || instance?.isDiskKept || isDiscarding) return [];
   const member = swarm.value.members.find((one) => one.id === engine.nodeId) ?? null;
-  if (localDataHold({ machine, member }, swarm.value, 'replace') === null) return [];
+  if (localDataHold(cluster, { machine, member }, swarm.value, 'replace') === null) return [];
   return [
     {
       kind: 'InstanceUnprotected',

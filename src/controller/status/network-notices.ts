@@ -1,4 +1,3 @@
-import { withName } from '../../model/commands.ts';
 import { isNetworkNotice } from '../../model/network.ts';
 import type { Observed } from '../../model/observed.ts';
 import { nodeSubject, serviceSubject } from '../../model/problems/subject.ts';
@@ -26,7 +25,7 @@ export function networkNotices({ cluster, infrastructure, swarm, now }: Observed
             ...(fault.servers.length === 1 && { subject: nodeSubject(nameOf(fault.servers[0] ?? '')) }),
             ...(fault.service && { subject: serviceSubject(fault.service.name) }),
             what: fault.saw,
-            cure: withName(remedyForFault(fault, nameOf), cluster),
+            cure: remedyForFault(cluster, fault, nameOf),
           }
         : [],
     ),

@@ -1,4 +1,4 @@
-import { ON_SERVER, REMEDIATION_COMMANDS, SKEP, withName } from '../../model/commands.ts';
+import { ON_SERVER, REMEDIATION_COMMANDS, SKEP } from '../../model/commands.ts';
 import { recordedCopies } from '../../model/data/legacy-volumes.ts';
 import { withDisplacements } from '../../model/data/volume-locations.ts';
 import type { Desired } from '../../model/desired.ts';
@@ -99,9 +99,7 @@ function rootCertificateNotices(observed: Observed): Notice[] {
   const expiresAt = swarmOf(observed)?.security?.rootExpiresAt ?? null;
   if (expiresAt === null || expiresAt - observed.now > ROOT_NOTICE_MS) return [];
   const message = `the swarm's root certificate ${expiresAt < observed.now ? 'expired' : 'expires'} on ${formatUtcTime(expiresAt).slice(0, 10)}, and the node certificates expire with it`;
-  return [
-    { kind: 'RootCertificate', what: message, cure: withName(REMEDIATION_COMMANDS.rotateRoot(), observed.cluster) },
-  ];
+  return [{ kind: 'RootCertificate', what: message, cure: REMEDIATION_COMMANDS.rotateRoot(observed.cluster) }];
 }
 
 function standbyNotices({ infrastructure }: Observed): Notice[] {
@@ -115,10 +113,7 @@ function autolockNotices(observed: Observed): Notice[] {
   if (!swarmOf(observed)?.security?.autolock) return [];
   const message =
     'autolock is enabled: a manager that restarts waits for the unlock key, and a lost quorum cannot be recovered without it; skep does not store the key';
-  const remediation = withName(
-    `save the unlock key: ${REMEDIATION_COMMANDS.showUnlockKey()}; or ${REMEDIATION_COMMANDS.disableAutolock()}`,
-    observed.cluster,
-  );
+  const remediation = `save the unlock key: ${REMEDIATION_COMMANDS.showUnlockKey(observed.cluster)}; or ${REMEDIATION_COMMANDS.disableAutolock(observed.cluster)}`;
   return [{ kind: 'Autolock', what: message, cure: remediation }];
 }
 

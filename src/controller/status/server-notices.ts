@@ -1,4 +1,4 @@
-import { ON_SERVER, REMEDIATION_COMMANDS, SKEP, withName } from '../../model/commands.ts';
+import { ON_SERVER, REMEDIATION_COMMANDS, SKEP } from '../../model/commands.ts';
 import { type HostCondition, type HostConditionName, hostConditionsOf } from '../../model/hosts/host-conditions.ts';
 import { MANAGERS, type MachineId } from '../../model/ids.ts';
 import { formatUtcTime } from '../../model/iso-time.ts';
@@ -14,7 +14,8 @@ import { fullDisks } from '../plan/members/full-disks.ts';
 /** Maximum number of servers named in a message. */
 const MAX_NAMES_LISTED = 5;
 
-const drainCommand = (node: string): string => SKEP.docker('NAME', `node update --availability drain ${node}`);
+const drainCommand = (cluster: string, node: string): string =>
+  SKEP.docker(cluster, `node update --availability drain ${node}`);
 
 interface MachineCondition {
   readonly machine: Machine;
@@ -48,9 +49,9 @@ export function serverNotices(observed: Observed): readonly Notice[] {
         ({ machine, condition }) =>
           condition.sign !== 'DiskFull' || !fullDiskByKey.has(diskKeyOf(machine.id, condition.what)),
       )
-      .flatMap(unhealthyHostNotices),
+      .flatMap((condition) => unhealthyHostNotices(cluster, condition)),
     ...fullDiskByKey.values(),
-  ].map((notice) => ({ ...notice, cure: withName(notice.cure, cluster) }));
+  ];
 }
 
 function automaticRebootNotices(conditions: readonly MachineCondition[], managers: number): readonly Notice[] {
@@ -109,7 +110,7 @@ function rebootNeededNotices(
 function rebootAdviceFor({ machine: { id } }: MachineCondition, cluster: string, record: ClusterRecord | null): string {
   const spec = record?.spec.spec;
   if (!spec || !usesExistingMachines(spec.provider))
-    return `services with data on a server are down during its reboot. One at a time: ${drainCommand(id)}; reboot it; ${REMEDIATION_COMMANDS.activate(id)}`;
+    return `services with data on a server are down during its reboot. One at a time: ${drainCommand(cluster, id)}; reboot it; ${REMEDIATION_COMMANDS.activate(cluster, id)}`;
   if (spec.care?.reboot === 'WhenNeeded')
     return `skep reboots them one at a time; to start now: ${SKEP.reboot(cluster)}`;
   return `${SKEP.reboot(cluster)}; to enable automatic reboots: ${SKEP.update(cluster, 'spec.care.reboot', 'WhenNeeded')}`;
@@ -121,8 +122,8 @@ function pendingUpdateNotices(conditions: readonly MachineCondition[]): readonly
   return [{ kind: 'UpdatesWait', what: message, cure: commandForEachServer(conditions, ON_SERVER.installUpdates) }];
 }
 
-function unhealthyHostNotices({ machine, condition }: MachineCondition): readonly Notice[] {
-  const messages = HOST_CONDITION_MESSAGES[condition.sign]?.(condition, machine);
+function unhealthyHostNotices(cluster: string, { machine, condition }: MachineCondition): readonly Notice[] {
+  const messages = HOST_CONDITION_MESSAGES[condition.sign]?.(condition, machine, cluster);
   if (!messages) return [];
   return [{ ...unhealthyHost(machine.id, condition.sign), what: `${machine.id}: ${messages[0]}`, cure: messages[1] }];
 }
@@ -168,29 +169,29 @@ const volumesOn = ({ localData }: Machine): string =>
 
 /** The problem description and the remediation for each host condition. */
 const HOST_CONDITION_MESSAGES: Partial<
-  Record<HostConditionName, (condition: HostCondition, machine: Machine) => readonly [string, string]>
+  Record<HostConditionName, (condition: HostCondition, machine: Machine, cluster: string) => readonly [string, string]>
 > = {
   DiskFull: ({ what }) => [`the disk with ${what || "Docker's data"} is nearly full`, FREE_DISK_SPACE_ADVICE],
   InodesFull: ({ what }) => [
     `the disk with ${what || "Docker's data"} is nearly out of inodes`,
     FREE_DISK_SPACE_ADVICE,
   ],
-  DiskReadOnly: ({ what }, { id }) => [
+  DiskReadOnly: ({ what }, { id }, cluster) => [
     `the file system at ${what} is read-only, as happens after a disk or file system error`,
-    `${drainCommand(id)}; then check the server's disk, and reboot the server so that fsck repairs the file system`,
+    `${drainCommand(cluster, id)}; then check the server's disk, and reboot the server so that fsck repairs the file system`,
   ],
-  FileSystemErrors: ({ what }, { id }) => [
+  FileSystemErrors: ({ what }, { id }, cluster) => [
     `the kernel has found errors in the ext4 file system at ${what}`,
-    `${drainCommand(id)}; then check the server's disk, and reboot the server so that fsck repairs the file system`,
+    `${drainCommand(cluster, id)}; then check the server's disk, and reboot the server so that fsck repairs the file system`,
   ],
-  HostChecksFail: (_, { id }) => [
+  HostChecksFail: (_, { id }, cluster) => [
     'Docker responds, but no command runs there over SSH, so the state of the server and its tasks is unknown',
-    `check the server's console for a failed root file system, or exhausted memory or processes; to move its tasks meanwhile: ${drainCommand(id)}`,
+    `check the server's console for a failed root file system, or exhausted memory or processes; to move its tasks meanwhile: ${drainCommand(cluster, id)}`,
   ],
-  DiskFails({ what }, machine) {
+  DiskFails({ what }, machine, cluster) {
     const volumes = volumesOn(machine);
     const copy = volumes ? `copy the data that exists only on this server (${volumes}), then ` : '';
-    return [`disk ${what} is failing`, `${copy}${drainCommand(machine.id)}, and replace the disk`];
+    return [`disk ${what} is failing`, `${copy}${drainCommand(cluster, machine.id)}, and replace the disk`];
   },
   MemoryLow: ({ what }) => [
     what ? `out of memory: the OOM killer terminated ${what}` : 'nearly out of memory',
@@ -208,9 +209,9 @@ const HOST_CONDITION_MESSAGES: Partial<
     `${what.split(' ').join(', ')} ran before skep stopped Docker and cannot be restarted`,
     `${ON_SERVER.startContainers(what)} on the server shows the cause`,
   ],
-  CertificateEnds: ({ what }, { id }) => [
+  CertificateEnds: ({ what }, { id }, cluster) => [
     `Docker has not renewed the node certificate, which expires on ${what.slice(0, 10)}`,
-    `${drainCommand(id)}; then on the server: ${ON_SERVER.restartEngine()}; ${REMEDIATION_COMMANDS.activate(id)}`,
+    `${drainCommand(cluster, id)}; then on the server: ${ON_SERVER.restartEngine()}; ${REMEDIATION_COMMANDS.activate(cluster, id)}`,
   ],
 };
 

@@ -1,4 +1,4 @@
-import { REMEDIATION_COMMANDS, withName } from '../../model/commands.ts';
+import { REMEDIATION_COMMANDS } from '../../model/commands.ts';
 import { isSystemPath } from '../../model/data/admission.ts';
 import { needsOwnDisk, nodesWithOtherCopies } from '../../model/data/volume-locations.ts';
 import { isBind } from '../../model/data/volumes.ts';
@@ -55,7 +55,7 @@ export function unpinnedServiceNotices(
     {
       kind: 'NoHome',
       what: `these services may start on another node with an empty volume, for example after a node failure: ${descriptions.join('; ')}${suffix}`,
-      cure: withName(listed.map(pinningAdviceFor).join('; '), cluster),
+      cure: listed.map((service) => pinningAdviceFor(cluster, service)).join('; '),
     },
   ];
 }
@@ -63,15 +63,14 @@ export function unpinnedServiceNotices(
 /**
  * For a stack's service, suggests editing the Compose file, because the next deployment would revert a direct change.
  */
-function pinningAdviceFor({
-  service: { name, deployment, labels },
-  member: { hostname },
-  copies,
-}: UnpinnedService): string {
+function pinningAdviceFor(
+  cluster: string,
+  { service: { name, deployment, labels }, member: { hostname }, copies }: UnpinnedService,
+): string {
   if (copies.length > 0)
     return `${name} may also have a volume on ${copies.join(', ')}: check which copy has the data, then constrain ${name} to that node`;
   if (deployment === undefined)
-    return `${REMEDIATION_COMMANDS.pinToNode(name, hostname)}, or if its data may be lost, ${REMEDIATION_COMMANDS.discardServiceData(name)}`;
+    return `${REMEDIATION_COMMANDS.pinToNode(cluster, name, hostname)}, or if its data may be lost, ${REMEDIATION_COMMANDS.discardServiceData(cluster, name)}`;
   const isDeployedBySkep = labels[LABEL.deployed] !== undefined;
   const pinAdvice = isDeployedBySkep
     ? `${LABEL.data}: home to its deploy.labels`

@@ -1,4 +1,4 @@
-import { REMEDIATION_COMMANDS, withName } from '../../model/commands.ts';
+import { REMEDIATION_COMMANDS } from '../../model/commands.ts';
 import { describeDisplacement } from '../../model/data/volume-locations.ts';
 import { isBind } from '../../model/data/volumes.ts';
 import { serviceSubject } from '../../model/problems/subject.ts';
@@ -11,7 +11,7 @@ export const displacedVolumeNotices = (swarm: SwarmView, cluster: string): Notic
   swarm.services.flatMap((service): Notice[] => {
     const { name, displaced } = service;
     if (!displaced) return [];
-    const remediation = withName(remedyOf(service, displaced, swarm), cluster);
+    const remediation = remedyOf(cluster, service, displaced, swarm);
     return [
       {
         kind: 'VolumeLeft',
@@ -26,6 +26,7 @@ const sharedBindAdviceFor = ({ name, deployment }: ServiceView): string =>
   `if its bind mounts are shared storage, ${deployment ? `add ${LABEL.data}: shared to the deploy.labels of ${name}` : `label ${name} ${LABEL.data}=shared`}`;
 
 function remedyOf(
+  cluster: string,
   { name, deployment, replicas }: ServiceView,
   { volumes, from: dataNodes, to }: NonNullable<ServiceView['displaced']>,
   { members }: SwarmView,
@@ -40,6 +41,6 @@ function remedyOf(
   if ((replicas ?? 1) > 1) return `to return to that data, constrain ${name} to the nodes that have it; ${accept}`;
   // The stack's next deployment would remove a constraint that is not in its files.
   return deployment === undefined
-    ? `${accept}; to return to it, run ${REMEDIATION_COMMANDS.pinToNode(name, node)}`
+    ? `${accept}; to return to it, run ${REMEDIATION_COMMANDS.pinToNode(cluster, name, node)}`
     : `to return to that data, add node.hostname==${node} to deploy.placement.constraints of ${name} in its stack's file; ${accept}`;
 }

@@ -1,4 +1,4 @@
-import { ON_SERVER, REMEDIATION_COMMANDS } from '../commands.ts';
+import { ON_SERVER, REMEDIATION_COMMANDS, UNNAMED_CLUSTER } from '../commands.ts';
 import type { NodeId } from '../ids.ts';
 import type {
   NetworkFault,
@@ -143,7 +143,7 @@ function noticeFor(key: string, group: readonly PortStatus[], round: ProbeRound)
   const common = { key, servers, service, ports: [port] };
   const optOut = {
     description: 'if this is intended, stop probing the service',
-    command: REMEDIATION_COMMANDS.stopProbing(service.name),
+    command: REMEDIATION_COMMANDS.stopProbing(UNNAMED_CLUSTER, service.name),
   };
   if (key.startsWith('PortNotListening'))
     return [

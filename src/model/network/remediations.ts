@@ -1,4 +1,4 @@
-import { ON_SERVER, REMEDIATION_COMMANDS } from '../commands.ts';
+import { ON_SERVER, REMEDIATION_COMMANDS, UNNAMED_CLUSTER } from '../commands.ts';
 import type { NodeId } from '../ids.ts';
 import { GOSSIP_PORT, type NetworkFault, type NetworkRemediation, type SwarmNetworks } from '../network.ts';
 import { DATA_PORT, formatList } from './detect-faults.ts';
@@ -30,7 +30,7 @@ export function networkRemediationsOf(
         : [
             {
               description: `first pin ${name} to ${node}, where its data is`,
-              command: REMEDIATION_COMMANDS.pinToNode(name, node),
+              command: REMEDIATION_COMMANDS.pinToNode(UNNAMED_CLUSTER, name, node),
             },
           ];
     });
@@ -131,14 +131,14 @@ export function networkRemediationsOf(
       const pinnedNode = pinnedNodeOf(service.id);
       const restart = {
         description: "restart the service's tasks one at a time",
-        command: REMEDIATION_COMMANDS.forceUpdate(service.name),
+        command: REMEDIATION_COMMANDS.forceUpdate(UNNAMED_CLUSTER, service.name),
       };
       return pinnedNode === null
         ? [restart]
         : [
             {
               description: `first pin the service to ${pinnedNode}, where its data is`,
-              command: REMEDIATION_COMMANDS.pinToNode(service.name, pinnedNode),
+              command: REMEDIATION_COMMANDS.pinToNode(UNNAMED_CLUSTER, service.name, pinnedNode),
             },
             restart,
           ];

@@ -26,13 +26,13 @@ export interface RestartPlan {
 }
 
 /** Decides how to restart a service, or why that is not safe. Pure. */
-export function planRestart(inspection: ServiceInspection): Result<RestartPlan, string> {
+export function planRestart(cluster: string, inspection: ServiceInspection): Result<RestartPlan, string> {
   const { service, update, tasks } = inspection;
   const { name, mode, replicas, labels, localData, pluginData = [], anonymousData = [] } = service;
   if (mode.endsWith('-job') || isScheduled(labels)) return fail(`${name} is a job, and a restart would run it again`);
   if ((service.done ?? 0) > 0 && tasks.every(hasExited))
     return fail(
-      `${name} has run to completion, like a job. To run it again anyway: ${REMEDIATION_COMMANDS.forceUpdate(name)}`,
+      `${name} has run to completion, like a job. To run it again anyway: ${REMEDIATION_COMMANDS.forceUpdate(cluster, name)}`,
     );
   if (replicas === 0) return fail(`${name} has 0 replicas`);
   if (update === 'updating' || update === 'rolling-back') return fail(`Docker is still updating ${name}`);

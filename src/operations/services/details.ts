@@ -1,5 +1,4 @@
 import { mapLimit } from '../../base/concurrency.ts';
-import { withName } from '../../model/commands.ts';
 import { describeProblem } from '../../model/problem.ts';
 import { blockedCause, HANGING } from '../../model/service/blocked.ts';
 import { type Cause, diagnose } from '../../model/service/diagnosis.ts';
@@ -146,7 +145,7 @@ function liveDetails(
   const isUpdating = downtime === 'planned' || (service.updating && (downtime !== 'overdue' || counts.running > 0));
   const idleCause = counts.running === 0 ? idleCauseOf(inspection, clock.now()) : null;
   const cause = failingTask ? diagnose(failingTask, nodes) : (idleCause ?? (isHanging ? HANGING : null));
-  const restart = planRestart(inspection);
+  const restart = planRestart(metadata.name, inspection);
   const exited = newestFirst(tasks.filter(hasExited));
   return {
     ...known,
@@ -167,7 +166,7 @@ function liveDetails(
     ],
     ports,
     mounts,
-    restartRefusal: restart.ok ? dataWorkBlocking(service.name, status) : withName(restart.problem, metadata.name),
+    restartRefusal: restart.ok ? dataWorkBlocking(service.name, status) : restart.problem,
     restartProtectsData: restart.ok && restart.value.dataNodes.length > 0,
   };
 }

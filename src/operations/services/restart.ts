@@ -1,5 +1,4 @@
 import { fail, ok, type Result } from '../../base/result.ts';
-import { withName } from '../../model/commands.ts';
 import { describeProblem, type Problem } from '../../model/problem.ts';
 import { type Cause, diagnose } from '../../model/service/diagnosis.ts';
 import { failingTaskOf } from '../../model/service/failure.ts';
@@ -89,8 +88,8 @@ async function sendUpdates(
     if (!inspected.ok) return fail(describeProblem(inspected.problem));
     const { service } = inspected.value;
     // A new pin makes Docker replace a task that is waiting on another node. That update is this restart's own.
-    const planned = planRestart(prepared === null ? inspected.value : { ...inspected.value, update: null });
-    if (!planned.ok) return fail(withName(planned.problem, cluster));
+    const planned = planRestart(cluster, prepared === null ? inspected.value : { ...inspected.value, update: null });
+    if (!planned.ok) return planned;
     const { dataNodes, pin } = planned.value;
     const protection = dataNodes.length > 0 ? { pin, stopFirst: true } : {};
     // Docker rolls back to the previous spec, so the protection is applied on its own first. That replaces no task.

@@ -193,9 +193,9 @@ export function createAwsInfrastructure(options: AwsInfrastructureOptions): AwsI
       if (!desired.ok) return desired;
       const { plans, images } = desired.value;
       const shared = await callAws('the stacks', signal, () => {
-        const { retriedAt } = ref;
-        if (!ref.isGoing)
-          return viewStacks(plans, { client: cloudformation, now: clock.now(), retriedAt, images, refusals }, signal);
+        const { cluster, retriedAt } = ref;
+        const options = { cluster, client: cloudformation, now: clock.now(), retriedAt, images, refusals };
+        if (!ref.isGoing) return viewStacks(plans, options, signal);
         const created = plans.flatMap(({ stack, desired }) => (stack ? [{ stack, desired }] : []));
         const inReview = stacksInReview(ref, sweep, owner).map((stack) => ({ stack, desired: null }));
         return viewDeletingStacks(cloudformation, [...created, ...inReview], signal);

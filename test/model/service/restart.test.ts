@@ -5,7 +5,7 @@ import { aMember, anInspection, aTask, CRASHED } from './support.ts';
 
 const DATA = { localData: ['data'] };
 const plan = (...args: Parameters<typeof anInspection>) => {
-  const result = planRestart(anInspection(...args));
+  const result = planRestart('demo', anInspection(...args));
   return result.ok ? result.value : result.problem;
 };
 

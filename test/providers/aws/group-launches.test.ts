@@ -93,7 +93,7 @@ describe('suspended launches', () => {
     const at = { name: NAME, desired: null, stack: null, groups, hasAgent: true } as const;
     const plan: CloudFormationPlan = { ...at, action: 'change', changes: [], differences: [] };
     const client = {} as CloudFormationClient;
-    return viewStacks([plan], { client, now: 0, images: {}, refusals: new Map() }, signal);
+    return viewStacks([plan], { cluster: 'one', client, now: 0, images: {}, refusals: new Map() }, signal);
   };
 
   it('are resumed when machines are requested, if Auto Scaling suspended them after a day of failures', async () => {

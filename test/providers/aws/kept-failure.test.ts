@@ -63,7 +63,7 @@ async function pool(onStackFailure: string, status: StackStatus) {
   const plans = planStacks(ref, { stacks, groups: new Map([[POOL, group]]) }, OPTIONS);
   const plan = plans.find(({ name }) => name === POOL);
   if (!plan) throw new Error('no stack');
-  const view = await viewStacks(plans, { client, now: 0, images: {}, refusals: new Map() }, signal);
+  const view = await viewStacks(plans, { cluster: 'one', client, now: 0, images: {}, refusals: new Map() }, signal);
   const templates = { put: async () => ({ ok: true }) as never };
   const by = { cloudformation: client, templates, clock: createFakeClock(), role: 'role', term: 1, confirmed: [] };
   const corrected = await correctStack(plan, ref, { ...by, autoscaling: client as never, refusals: new Map() }, signal);
@@ -124,7 +124,7 @@ it("a custom template's stack that failed to create is reported in the same way"
   const there = { stack: asMade(desired, 'CREATE_FAILED'), groups: [] };
   const plan = planStack({ ...desired, keepsFailure: true }, there, ref, false);
   expect(plan.differences).toEqual(['skep-one-Base: the stack could not be created (CREATE_FAILED)']);
-  const options = { client: cloud().client, now: 0, images: {}, refusals: new Map() };
+  const options = { cluster: 'one', client: cloud().client, now: 0, images: {}, refusals: new Map() };
   const view = await viewStacks([plan], options, signal);
   expect(view).toMatchObject({ stuck: { why: `skep-one-Base: the stack is CREATE_FAILED: ${CAUSE}` }, growable: [] });
 });

@@ -43,10 +43,9 @@ describe('the CloudFormation stack role', () => {
     const statements = JSON.stringify(readTemplate('account').Resources.StackRole?.Properties.Policies);
     expect(statements).toContain(`"${action}"`);
     const denial = `Balancer: User: ${ROLE}/skep-stacks-eu-west-3 is not authorized to perform:`;
-    expect([action, 'ec2:GetPasswordData'].map((denied) => oldAccountRemediation(`${denial} ${denied}`))).toEqual([
-      expect.stringContaining('skep install'),
-      null,
-    ]);
+    expect(
+      [action, 'ec2:GetPasswordData'].map((denied) => oldAccountRemediation('prod', `${denial} ${denied}`)),
+    ).toEqual([expect.stringContaining('skep install prod'), null]);
   });
 
   it('cannot remove or change a permissions boundary', async () => {

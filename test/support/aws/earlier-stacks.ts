@@ -54,7 +54,7 @@ export async function releaseWithoutBoundary(role: string, boundary: string): Pr
   const client = { send: async () => ({ StackEvents: [event] }) } as unknown as CloudFormationClient;
   const { stuck } = await viewStacks(
     all,
-    { client, now: 0, images: {}, refusals: new Map() },
+    { cluster: 'one', client, now: 0, images: {}, refusals: new Map() },
     new AbortController().signal,
   );
   return stuck?.release ?? '';

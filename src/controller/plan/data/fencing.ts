@@ -45,7 +45,8 @@ export function planFenceRemovals(situation: Situation): PartialPlan {
       if (member?.state !== 'ready' || !isFenced(member) || intentOf(member) !== null) return EMPTY_PARTIAL_PLAN;
       const { hostname, availability } = member;
       const holdLabel = holdLabelOf(member);
-      if (holdLabel !== null) return { holds: [labelHold(`let ${hostname} accept tasks`, hostname, holdLabel)] };
+      if (holdLabel !== null)
+        return { holds: [labelHold(situation.record.cluster, `let ${hostname} accept tasks`, hostname, holdLabel)] };
       const servers = availability === 'pause' ? oldServersOn(node, situation) : [];
       if (servers.length > 0) {
         const what = `${hostname} accepts tasks once the old container of ${servers.join(', ')} has exited`;

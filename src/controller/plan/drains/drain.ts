@@ -62,26 +62,27 @@ interface DrainRequest {
 }
 export type DrainPolicy = Pick<DesiredPool, 'localData' | 'rollout'>;
 
-export function planDrain(request: DrainRequest): Drain {
+export function planDrain(cluster: string, request: DrainRequest): Drain {
   const { member, swarm } = request;
   const intent = intentOf(member);
   const isManagedDrain = intent === 'remove' || intent === 'replace';
   if (isManagedDrain && member.availability === 'drain')
-    return waitUntilTimeout(request, pendingAfterDrain(request), { kind: 'over' });
+    return waitUntilTimeout(cluster, request, pendingAfterDrain(request), { kind: 'over' });
   if (request.isUrgent) return { kind: 'begin', step: drainStep(request, 'drain', member.labels[LABEL.strength]) };
-  const hold = drainSafetyHold(request);
+  const hold = drainSafetyHold(cluster, request);
   if (hold) return { kind: 'held', hold };
   const mustLeaveFirst = servicesAwaitedOn(member, swarm).filter(mustLeaveBeforeDrain);
   if (isManagedDrain && member.availability === 'pause') {
     const surge = planSurge(member, swarm);
     if (surge) return { kind: 'begin', step: surge };
     return waitUntilTimeout(
+      cluster,
       request,
       pendingBeforeDrain(request, mustLeaveFirst),
-      drainNow(request, member.labels[LABEL.strength]),
+      drainNow(cluster, request, member.labels[LABEL.strength]),
     );
   }
-  if (mustLeaveFirst.length === 0) return drainNow(request);
+  if (mustLeaveFirst.length === 0) return drainNow(cluster, request);
   return {
     kind: 'begin',
     step: drainStep(request, 'pause', undefined, `${mustLeaveFirst.map(({ name }) => name).join(', ')} first`),
@@ -89,10 +90,12 @@ export function planDrain(request: DrainRequest): Drain {
 }
 
 /** Jobs that are no longer awaited would also restart on another node, so their data is checked too. */
-function drainNow(request: DrainRequest, taskCounts?: string): Drain {
+function drainNow(cluster: string, request: DrainRequest, taskCounts?: string): Drain {
   const { member, swarm, pool, intent, comesBack } = request;
   const protectsData = comesBack && pool.localData === 'Protect';
-  const hold = protectsData ? leftBehindHold(request, swarm, `${intent} ${member.hostname}`, 'complete') : null;
+  const hold = protectsData
+    ? leftBehindHold(cluster, request, swarm, `${intent} ${member.hostname}`, 'complete')
+    : null;
   return hold ? { kind: 'held', hold } : { kind: 'begin', step: drainStep(request, 'drain', taskCounts) };
 }
 
@@ -133,6 +136,7 @@ function pendingAfterDrain({ member, swarm, maySpare, isUrgent }: DrainRequest):
 
 /** Waits for these services as long as the pool's policy and each service's label require, then returns `next`. */
 function waitUntilTimeout(
+  cluster: string,
   { machine, member, pool, now }: DrainRequest,
   awaited: readonly AwaitedService[],
   next: Drain,
@@ -142,7 +146,7 @@ function waitUntilTimeout(
   const since = drainStartOf(member, now);
   const until = since + pool.rollout.drainTimeoutMs;
   if (now <= until) {
-    const what = `draining ${machine.id}: ${describeAll(awaited)}${now - since < SLOW_DRAIN_MS ? '' : describeDeadline(awaited, until)}`;
+    const what = `draining ${machine.id}: ${describeAll(awaited)}${now - since < SLOW_DRAIN_MS ? '' : describeDeadline(cluster, awaited, until)}`;
     return { kind: 'running', wait: { what, recheckMs: recheckAfter(now - since) } };
   }
   const blocking = awaited.filter(({ service }) => !mayForce(service, pool));
@@ -162,8 +166,8 @@ function waitUntilTimeout(
 /** Most drains finish within this time. Only slower ones show the command that ends the wait. */
 const SLOW_DRAIN_MS = 30_000;
 
-const describeDeadline = (awaited: readonly AwaitedService[], until: number): string =>
-  `, until ${formatUtcTime(until)} at most; to stop waiting: ${[...new Set(awaited.map(({ service }) => REMEDIATION_COMMANDS.skipInDrain(service.name)))].join('; ')}`;
+const describeDeadline = (cluster: string, awaited: readonly AwaitedService[], until: number): string =>
+  `, until ${formatUtcTime(until)} at most; to stop waiting: ${[...new Set(awaited.map(({ service }) => REMEDIATION_COMMANDS.skipInDrain(cluster, service.name)))].join('; ')}`;
 
 function mayForce(service: ServiceView, pool: DrainPolicy): boolean {
   const mode = drainModeOf(service);
@@ -177,20 +181,23 @@ function drainStartOf(member: Member, now: number): number {
 }
 
 /** Returns the hold that forbids draining the node, or null. */
-export function drainSafetyHold({
-  machine,
-  member,
-  swarm,
-  pool,
-  intent,
-  leaving,
-  comesBack,
-  maySpare,
-}: Omit<DrainRequest, 'now' | 'term' | 'why' | 'isUrgent'>): Hold | null {
+export function drainSafetyHold(
+  cluster: string,
+  {
+    machine,
+    member,
+    swarm,
+    pool,
+    intent,
+    leaving,
+    comesBack,
+    maySpare,
+  }: Omit<DrainRequest, 'now' | 'term' | 'why' | 'isUrgent'>,
+): Hold | null {
   const what = `${intent} ${member.hostname}`;
   const dataHold = comesBack
-    ? leftBehindHold({ machine, member }, swarm, what)
-    : localDataHold({ machine, member }, swarm, intent);
+    ? leftBehindHold(cluster, { machine, member }, swarm, what)
+    : localDataHold(cluster, { machine, member }, swarm, intent);
   if (dataHold && pool.localData === 'Protect') return dataHold;
   const unschedulable = unplaceable(member, withHeldBack(swarm), leaving).filter(
     ({ service, lacksOnlyCapacity = false }) => !allowsDowntime(service, maySpare === true && lacksOnlyCapacity),
@@ -202,7 +209,7 @@ export function drainSafetyHold({
     why: unschedulable
       .map(({ service, why }) => `service ${service.name} could not run on any node: ${why}`)
       .join('; '),
-    release: `${[...new Set(unschedulable.map((u) => u.release))].join('; ')}; or let skep stop it: ${unschedulable.map(({ service }) => REMEDIATION_COMMANDS.stopInDrain(service.name)).join('; ')}`,
+    release: `${[...new Set(unschedulable.map((u) => u.release(cluster)))].join('; ')}; or let skep stop it: ${unschedulable.map(({ service }) => REMEDIATION_COMMANDS.stopInDrain(cluster, service.name)).join('; ')}`,
   };
 }
 

@@ -60,7 +60,7 @@ export function findIdleNodes(
         // A node that never accepted tasks or is already draining needs no checks.
         const reason =
           member && isAdmitted(node) && !isLeaving(node)
-            ? reasonCannotRemove(node, member, pool, swarm, remaining)
+            ? reasonCannotRemove(situation.record.cluster, node, member, pool, swarm, remaining)
             : null;
         if (reason === null) nodes.push(node);
         if (reason === null && taskCountOf(node, swarm) > 0) moved += 1;
@@ -84,6 +84,7 @@ function emptiestFirst(nodes: readonly Node[], swarm: SwarmView): readonly Node[
 }
 
 function reasonCannotRemove(
+  cluster: string,
   { machine }: Node,
   member: Member,
   pool: DesiredPool,
@@ -92,9 +93,9 @@ function reasonCannotRemove(
 ) {
   if (holdLabelOf(member) !== null) return `${machine.id} has the label skep.hold`;
   if (machine.standby) return `${machine.id} is in Standby`;
-  const dataHold = pool.localData === 'Protect' ? localDataHold({ machine, member }, swarm, 'remove') : null;
+  const dataHold = pool.localData === 'Protect' ? localDataHold(cluster, { machine, member }, swarm, 'remove') : null;
   if (dataHold)
-    return `${machine.id} is retained, because ${dataHold.why} (to discard the data: ${REMEDIATION_COMMANDS.discardNodeData(member.hostname)})`;
+    return `${machine.id} is retained, because ${dataHold.why} (to discard the data: ${REMEDIATION_COMMANDS.discardNodeData(cluster, member.hostname)})`;
   const stopped = permanentlyStoppedByDrain(member, swarm);
   return stopped ? `${stopped.service.name} would not restart: ${stopped.why}` : remaining.tryRemove(member);
 }

@@ -75,6 +75,7 @@ function dataOn(machine: Machine | null, { localData, pluginData = [], labels }:
 
 /** Returns the hold that keeps tasks on this node, or null if they may leave. */
 export function leftBehindHold(
+  cluster: string,
   node: { readonly machine: Machine | null; readonly member: Member },
   swarm: SwarmView,
   what: string,
@@ -93,7 +94,7 @@ export function leftBehindHold(
           `service ${service.name} would start on another node without ${data.join(', ')} on ${hostname}`,
       )
       .join('; '),
-    release: abandoned.map(({ service }) => releaseOf(service, node.member, swarm)).join('; '),
+    release: abandoned.map(({ service }) => releaseOf(cluster, service, node.member, swarm)).join('; '),
   };
 }
 
@@ -101,7 +102,7 @@ export function leftBehindHold(
  * For a stack's service, suggests editing the compose file, because the next deployment would revert a change to the
  * live service.
  */
-function releaseOf(service: ServiceView, { id, hostname }: Member, swarm: SwarmView): string {
+function releaseOf(cluster: string, service: ServiceView, { id, hostname }: Member, swarm: SwarmView): string {
   const { name, deployment, displaced } = service;
   const isOnlyOnThisNode = swarm.tasks.every(
     (task) => task.serviceId !== service.id || !occupiesNode(task) || task.nodeId === id,
@@ -113,9 +114,9 @@ function releaseOf(service: ServiceView, { id, hostname }: Member, swarm: SwarmV
     const pinAdvice = `add ${constraint} to its deploy.placement.constraints`;
     return `in the compose file of ${name}: ${isOnlyOnThisNode ? `${pinAdvice}, or ` : ''}add skep.data: discard to its deploy.labels to let it start without its data`;
   }
-  const discard = `let it start without its data: ${REMEDIATION_COMMANDS.discardServiceData(name)}`;
+  const discard = `let it start without its data: ${REMEDIATION_COMMANDS.discardServiceData(cluster, name)}`;
   if (isJob(service)) return `${name} finishes; or ${discard}`;
   return isOnlyOnThisNode
-    ? `pin ${name} to its data: ${REMEDIATION_COMMANDS.pinToNode(name, target)}; or ${discard}`
+    ? `pin ${name} to its data: ${REMEDIATION_COMMANDS.pinToNode(cluster, name, target)}; or ${discard}`
     : discard;
 }

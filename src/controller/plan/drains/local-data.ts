@@ -23,6 +23,7 @@ const MAX_LISTED_ITEMS = 5;
 
 /** @param recoveredAt from the record. An older node may have data even if the swarm does not list it. */
 export function localDataHold(
+  cluster: string,
   { machine, member }: Pick<Node, 'machine' | 'member'>,
   swarm: Pick<SwarmView, 'services' | 'tasks'> | null,
   intent: 'remove' | 'replace',
@@ -39,12 +40,12 @@ export function localDataHold(
     (name) => !runsOnlyElsewhere(name, member, swarm),
   );
   const discards = [
-    ...(member ? [REMEDIATION_COMMANDS.discardNodeData(member.hostname)] : []),
-    ...services.slice(0, MAX_LISTED_ITEMS).map(REMEDIATION_COMMANDS.discardServiceData),
+    ...(member ? [REMEDIATION_COMMANDS.discardNodeData(cluster, member.hostname)] : []),
+    ...services.slice(0, MAX_LISTED_ITEMS).map((service) => REMEDIATION_COMMANDS.discardServiceData(cluster, service)),
     ...(machine.pool === MANAGERS ? [] : [`set localData: Discard on pool ${machine.pool}`]),
   ];
   const movable = member?.state === 'ready' ? services.slice(0, MAX_LISTED_ITEMS) : [];
-  const moves = movable.map((service) => SKEP.move('NAME', service, 'NODE')).join(' and ');
+  const moves = movable.map((service) => SKEP.move(cluster, service, 'NODE')).join(' and ');
   const move = moves ? `move the data: ${moves}` : 'copy the data to another node';
   const options = [
     ...instanceRemedies(machine),
@@ -66,7 +67,8 @@ export function localDataHold(
 
 /** Whether the node has data that prevents its removal. A pool that is no longer declared protects its data. */
 export const hasGuardedData = (node: Node, { swarm, record }: Situation): boolean =>
-  node.pool?.localData !== 'Discard' && localDataHold(node, swarm, 'replace', record.recoveredAt) !== null;
+  node.pool?.localData !== 'Discard' &&
+  localDataHold(record.cluster, node, swarm, 'replace', record.recoveredAt) !== null;
 
 /** What saves the disk of an EC2 instance that is silent or being terminated. */
 function instanceRemedies({ id, engine, instance, leaving }: Machine): readonly string[] {

@@ -42,8 +42,8 @@ export const isUpdatePaused = ({ id }: ServiceView, { tasks }: SwarmView): boole
   tasks.some((task) => task.serviceId === id && task.spared);
 
 /** The release text for a hold caused by a paused update. */
-export const pausedUpdateRemedy = ({ name }: ServiceView): string =>
-  `${REMEDIATION_COMMANDS.rollBack(name)}, or update the service to a working spec`;
+export const pausedUpdateRemedy = (cluster: string, { name }: ServiceView): string =>
+  `${REMEDIATION_COMMANDS.rollBack(cluster, name)}, or update the service to a working spec`;
 
 /**
  * The service's drain mode, from the label `skep.drain`, or null. `wait`: never forced. `skip`: neither awaited nor

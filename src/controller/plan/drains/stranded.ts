@@ -21,6 +21,7 @@ const NONE: BlockedSteps = { held: new Set(), holds: [] };
  * that would leave a running service without an eligible node or without its data.
  */
 export function findStrandingSteps(
+  cluster: string,
   steps: readonly Step[],
   swarm: SwarmView | null,
   nodes: readonly Node[] = [],
@@ -31,9 +32,9 @@ export function findStrandingSteps(
     const step = changes.get(member.id);
     return step ? { ...member, availability: step.availability, labels: step.labels } : member;
   };
-  const losingData = stepsLosingData(swarm, applyChange, changes, nodes);
+  const losingData = stepsLosingData(cluster, swarm, applyChange, changes, nodes);
   const unschedulable = stepsLosingLastNode(swarm, applyChange, changes);
-  const blocked = [losingData, unschedulable, stepsStoppingPinned(swarm, changes, losingData.held)];
+  const blocked = [losingData, unschedulable, stepsStoppingPinned(cluster, swarm, changes, losingData.held)];
   return { held: new Set(blocked.flatMap(({ held }) => [...held])), holds: blocked.flatMap(({ holds }) => holds) };
 }
 
@@ -42,6 +43,7 @@ type Changes = ReadonlyMap<string, SetNode>;
 
 /** The steps that would restart a service on another node with an empty volume. */
 function stepsLosingData(
+  cluster: string,
   swarm: SwarmView,
   applyChange: ApplyChange,
   changes: Changes,
@@ -60,7 +62,7 @@ function stepsLosingData(
     const what = `${isDrained ? 'drain' : 'change the labels of'} ${step.hostname}`;
     const node = { machine, member };
     // These steps do not wait for jobs to finish, so jobs are checked too.
-    const hold = leftBehindHold(node, view, what) ?? leftBehindHold(node, view, what, 'complete');
+    const hold = leftBehindHold(cluster, node, view, what) ?? leftBehindHold(cluster, node, view, what, 'complete');
     return hold ? [{ step, hold }] : [];
   });
   return { held: new Set(blocked.map(({ step }) => step)), holds: blocked.map(({ hold }) => hold) };
@@ -94,7 +96,12 @@ function stepsLosingLastNode(swarm: SwarmView, applyChange: ApplyChange, changes
 }
 
 /** A constraint in a compose file is the operator's own choice, but skep's pin is easily forgotten. */
-function stepsStoppingPinned(swarm: SwarmView, changes: Changes, alreadyHeld: ReadonlySet<Step>): BlockedSteps {
+function stepsStoppingPinned(
+  cluster: string,
+  swarm: SwarmView,
+  changes: Changes,
+  alreadyHeld: ReadonlySet<Step>,
+): BlockedSteps {
   const blocked = swarm.members.flatMap((member) => {
     const step = changes.get(member.id);
     if (step?.availability !== 'drain' || member.availability === 'drain' || alreadyHeld.has(step)) return [];
@@ -107,7 +114,7 @@ function stepsStoppingPinned(swarm: SwarmView, changes: Changes, alreadyHeld: Re
       reason: 'Unplaceable',
       what: `drain ${step.hostname}`,
       why: `${names.join(', ')} would stop, because skep has pinned ${names.length > 1 ? 'them' : 'it'} to the data on ${step.hostname}`,
-      release: `move the data first: ${SKEP.move('NAME', names[0] ?? '', 'NODE')}; or accept the downtime with the label skep.drain=force`,
+      release: `move the data first: ${SKEP.move(cluster, names[0] ?? '', 'NODE')}; or accept the downtime with the label skep.drain=force`,
     };
     return [{ step, hold }];
   });

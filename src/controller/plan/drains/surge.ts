@@ -50,7 +50,7 @@ interface SurgeCleanup {
  * Steps in `changes` that reactivate a node are deferred until no constraint excludes it, because on an active node
  * Docker stops tasks that violate a constraint (swarmkit, constraintenforcer).
  */
-export function planSurgeCleanup(changes: readonly Step[], swarm: SwarmView): SurgeCleanup {
+export function planSurgeCleanup(cluster: string, changes: readonly Step[], swarm: SwarmView): SurgeCleanup {
   const activations = changes.flatMap((s) => (s.kind === 'set-node' && s.availability === 'active' ? [s] : []));
   const returning = new Set(activations.map(({ node }) => node));
   const leaving = new Set(swarm.members.filter((m) => isPreparing(m) && !returning.has(m.id)).map(({ id }) => id));
@@ -80,7 +80,7 @@ export function planSurgeCleanup(changes: readonly Step[], swarm: SwarmView): Su
     ],
     holds: activations.flatMap((step) =>
       blockingConstraints(step).flatMap(({ service, isPaused }) =>
-        isPaused ? [pausedHold(step.hostname, service)] : [],
+        isPaused ? [pausedHold(cluster, step.hostname, service)] : [],
       ),
     ),
     waits: staleConstraints
@@ -105,9 +105,9 @@ function isPreparing(member: Member): boolean {
 const isMoving = ({ id, updating }: ServiceView, { tasks }: SwarmView): boolean =>
   updating && tasks.some((t) => t.serviceId === id && t.nodeId !== null && occupiesNode(t) && t.state !== 'running');
 
-const pausedHold = (hostname: string, service: ServiceView): Hold => ({
+const pausedHold = (cluster: string, hostname: string, service: ServiceView): Hold => ({
   reason: 'Unplaceable',
   what: `let ${hostname} accept tasks again`,
   why: `a placement constraint of skep excludes service ${service.name} from the node, and removing it would resume the service's paused update`,
-  release: pausedUpdateRemedy(service),
+  release: pausedUpdateRemedy(cluster, service),
 });

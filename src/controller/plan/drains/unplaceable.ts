@@ -23,7 +23,7 @@ export interface Unplaceable extends UnplaceableReason {
 interface UnplaceableReason {
   readonly why: string;
   /** What the operator can do to get a replacement task. */
-  readonly release: string;
+  readonly release: (cluster: string) => string;
   /** True if the task restarts as soon as a node has capacity. */
   readonly lacksOnlyCapacity?: true;
 }
@@ -62,7 +62,7 @@ export function unplaceable(member: Member, swarm: SwarmView, leaving: readonly 
 
 const noCapacity = (service: ServiceView, capacities: readonly NodeCapacity[]): UnplaceableReason => ({
   why: unschedulableReason(service, capacities) ?? 'the other nodes lack capacity for all tasks that move together',
-  release: FREE_CAPACITY_ADVICE,
+  release: () => FREE_CAPACITY_ADVICE,
   lacksOnlyCapacity: true,
 });
 
@@ -102,20 +102,20 @@ function reasonCannotRestart(
   const { name, restart, restartMaxAttempts } = service;
   if (spared) {
     const why = 'its update is paused, and a rescheduled task would get the spec that failed';
-    return { why, release: pausedUpdateRemedy(service) };
+    return { why, release: (cluster) => pausedUpdateRemedy(cluster, service) };
   }
   if (drainModeOf(service) === 'surge' && isUpdatePaused(service, swarm)) {
     const why = 'its update is paused, and moving the service start-first would restart that update';
-    return { why, release: pausedUpdateRemedy(service) };
+    return { why, release: (cluster) => pausedUpdateRemedy(cluster, service) };
   }
   if (restart === 'none')
     return {
       why: 'its restart condition is none: a task that is stopped is not replaced',
-      release: FREE_CAPACITY_ADVICE,
+      release: () => FREE_CAPACITY_ADVICE,
     };
   if (restartMaxAttempts > 0 && restarts >= restartMaxAttempts) {
     const why = `its ${restartMaxAttempts} restart attempts are exhausted, and each rescheduling uses one`;
-    return { why, release: `${REMEDIATION_COMMANDS.forceUpdate(name)} resets the count` };
+    return { why, release: (cluster) => `${REMEDIATION_COMMANDS.forceUpdate(cluster, name)} resets the count` };
   }
   return null;
 }

@@ -45,5 +45,5 @@ export function leavesBeforeReplacement(node: Node, situation: Situation): boole
   const { state } = machine.instance;
   const isOff = machine.state === 'stopped' || state === 'terminated';
   const isDead = isOff || (state !== 'unknown' && machine.unhealthy === true && member?.state === 'down');
-  return isDead && !hasGuardedData(node, situation) && operatorHold(node, 'remove') === null;
+  return isDead && !hasGuardedData(node, situation) && operatorHold(situation.record.cluster, node, 'remove') === null;
 }

@@ -83,7 +83,7 @@ function replacementHold(
   // A dead manager reduces fault tolerance while it is in Raft, and leaving Raft does not touch its disk. So only the
   // removal of its machine is held (removal.ts).
   if (pool.localData !== 'Protect' || pool.name === MANAGERS) return null;
-  const hold = localDataHold(node, swarm, 'replace', record.recoveredAt);
+  const hold = localDataHold(record.cluster, node, swarm, 'replace', record.recoveredAt);
   return hold && { ...hold, release: `the node recovers; or ${hold.release}` };
 }
 
@@ -122,7 +122,7 @@ export function triage(situation: Situation): Triage {
       unhealthyNodes.push({ node, pool, symptom, since: unhealthySince(node.machine, record.health, now) });
     return { node, isUnhealthy: symptom !== null };
   });
-  const onHold = unhealthyNodes.filter((p) => operatorHold(p.node, 'heal') !== null);
+  const onHold = unhealthyNodes.filter((p) => operatorHold(record.cluster, p.node, 'heal') !== null);
   const healable = unhealthyNodes.filter((p) => !onHold.includes(p));
   const startable = healable.filter((p) => mayStart(p, situation) && !terminating.includes(p.node));
   const due = healable.filter((p) => situation.mayShrink && !startable.includes(p) && isDue(p, situation));
@@ -141,7 +141,10 @@ export function triage(situation: Situation): Triage {
     toReplace: replaceable
       .filter((p) => !breakerReset.includes(p))
       .map(({ node, symptom }) => ({ node, why: symptom.what, intent: 'replace', replaced: true })),
-    holds: [...decisions.flatMap((j) => j.hold ?? []), ...onHold.flatMap((p) => operatorHold(p.node, 'heal') ?? [])],
+    holds: [
+      ...decisions.flatMap((j) => j.hold ?? []),
+      ...onHold.flatMap((p) => operatorHold(record.cluster, p.node, 'heal') ?? []),
+    ],
     waits: holdWithoutStandby(
       healable
         .filter((p) => !startable.includes(p) && (!due.includes(p) || breakerReset.includes(p)))

@@ -67,7 +67,10 @@ export function planJobs(
     const job = jobOf(service, situation, isRenewed ? 0 : retriedAt(situation.record.intents, `job/${service.name}`));
     if (!job) continue;
     if (job.schedule.isCronjobs && scheduler) {
-      states.push({ ...stateOf(null, job), next: nextCronjobRun(job.schedule, scheduler, job.now) });
+      states.push({
+        ...stateOf(situation.record.cluster, null, job),
+        next: nextCronjobRun(job.schedule, scheduler, job.now),
+      });
       continue;
     }
     const { schedule, times, now } = job;
@@ -78,7 +81,7 @@ export function planJobs(
       job,
     );
     records[service.name] = jobRecord;
-    states.push(stateOf(jobRecord, job));
+    states.push(stateOf(situation.record.cluster, jobRecord, job));
     const next = times.next(now);
     if (next !== null) recheckDelays.push(next - now);
     if ((times.last(now) ?? 0) > jobRecord.until) recheckDelays.push(EXTERNAL_START_RECHECK_MS);

@@ -14,7 +14,11 @@ const MISSED_REASONS: Readonly<Record<string, string>> = {
  * The user-facing state of a job. Messages contain no time that changes between reconciliations.
  * @param record null if swarm-cronjob starts the job
  */
-export function stateOf(record: JobRecord | null, { service, schedule, times, now }: ScheduledJob): JobState {
+export function stateOf(
+  cluster: string,
+  record: JobRecord | null,
+  { service, schedule, times, now }: ScheduledJob,
+): JobState {
   const { name: serviceName, deployment } = service;
   const common = { service: serviceName, schedule: schedule.text, next: times.next(now) };
   const { run: observedRun } = deployment ?? {};
@@ -27,7 +31,7 @@ export function stateOf(record: JobRecord | null, { service, schedule, times, no
   }
   const { run, missed } = record;
   const last = record.last ? { due: record.last.due, endedAt: record.last.endedAt } : null;
-  const retryHint = `${SKEP.retry('NAME', `job/${serviceName}`)} runs it now`;
+  const retryHint = `${SKEP.retry(cluster, `job/${serviceName}`)} runs it now`;
   const skippedText = missed
     ? `${describeRunCount(missed.count)} skipped, most recently at ${formatUtcTime(missed.due)}: ${MISSED_REASONS[missed.why] ?? missed.why}`
     : '';

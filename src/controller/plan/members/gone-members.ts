@@ -50,7 +50,9 @@ export function planGoneMembers(situation: Situation): PartialPlan {
     ],
     holds: gone.flatMap((m) => {
       const holdLabel = m.state === 'down' ? holdLabelOf(m) : null;
-      return holdLabel === null ? [] : [labelHold(`remove swarm node ${m.hostname}`, m.hostname, holdLabel)];
+      return holdLabel === null
+        ? []
+        : [labelHold(situation.record.cluster, `remove swarm node ${m.hostname}`, m.hostname, holdLabel)];
     }),
     waits: [],
   };

@@ -49,11 +49,15 @@ function planDeadManagers(situation: LiveSituation, toReplace: readonly LeavingN
     .filter((m) => isUnreachable(m) || isRoleOnlyManager(m))
     .flatMap((m) => {
       const holdLabel = holdLabelOf(m);
-      if (!gone.includes(m)) return [unmanagedManagerHold(m)];
-      return holdLabel === null ? [] : [labelHold(`remove ${m.hostname} from the Raft cluster`, m.hostname, holdLabel)];
+      if (!gone.includes(m)) return [unmanagedManagerHold(situation.record.cluster, m)];
+      return holdLabel === null
+        ? []
+        : [labelHold(situation.record.cluster, `remove ${m.hostname} from the Raft cluster`, m.hostname, holdLabel)];
     });
   const isStuckInRaft = (m: Member): boolean => !canLeave(m, raft);
-  holds.push(...raft.demoting.filter(isStuckInRaft).map(cannotLeaveRaftHold));
+  holds.push(
+    ...raft.demoting.filter(isStuckInRaft).map((member) => cannotLeaveRaftHold(situation.record.cluster, member)),
+  );
   const stuck = removable.find(isRoleOnlyManager);
   if (stuck) return { steps: [removeRoleOnlyManager(stuck)], holds, waits: [] };
   const first = dead.find((m) => m.role === 'manager' && isUnreachable(m));
@@ -112,18 +116,19 @@ export const removeRoleOnlyManager = ({ id, hostname }: Member): Step => ({
   why: 'the node is down, and a manager by role only: it is not a Raft member',
 });
 
-const cannotLeaveRaftHold = ({ hostname }: Member): Hold => ({
+const cannotLeaveRaftHold = (cluster: string, { hostname }: Member): Hold => ({
   reason: 'MembershipUnsettled',
   what: 'every change to the managers',
   why: `${hostname} is demoted but cannot leave Raft: the other reachable managers would not form a quorum`,
-  release: `other managers are reachable again, or ${REMEDIATION_COMMANDS.promote(hostname)}`,
+  release: `other managers are reachable again, or ${REMEDIATION_COMMANDS.promote(cluster, hostname)}`,
 });
 
-const unmanagedManagerHold = (member: Member): Hold => ({
+const unmanagedManagerHold = (cluster: string, member: Member): Hold => ({
   reason: 'MembershipUnsettled',
   what: 'every change to the managers',
   why: `${member.hostname} is a manager that skep did not create, so skep does not rely on it`,
   release: (isRoleOnlyManager(member) ? REMEDIATION_COMMANDS.removeMember : REMEDIATION_COMMANDS.demote)(
+    cluster,
     member.hostname,
   ),
 });
@@ -133,6 +138,7 @@ const unmanagedManagerHold = (member: Member): Hold => ({
  * members are reachable and outnumber the declared count.
  */
 function planDemotion(
+  cluster: string,
   retiring: readonly Node[],
   pool: DesiredPool,
   swarm: SwarmView,
@@ -146,8 +152,8 @@ function planDemotion(
   for (const { machine, member } of due) {
     // A manually promoted worker is only demoted, not drained, so drain checks do not apply.
     const safetyHold = () =>
-      machine.pool === MANAGERS ? drainSafetyHold({ machine, member, swarm, pool, intent: 'replace' }) : null;
-    const hold = operatorHold({ machine, member }, 'demote') ?? safetyHold();
+      machine.pool === MANAGERS ? drainSafetyHold(cluster, { machine, member, swarm, pool, intent: 'replace' }) : null;
+    const hold = operatorHold(cluster, { machine, member }, 'demote') ?? safetyHold();
     if (hold) holds.push(hold);
     else {
       const why = `managers: ${pool.count} declared, ${raft.n} present`;
@@ -223,9 +229,16 @@ export function planManagerChanges(
   }
   const [pool] = desired.pools;
   // These corrections are immediate. Demotions caused by the spec may have to wait.
-  const demotion = planDemotion(retiringHold === null ? [...due, ...retiring] : due, pool, swarm);
+  const demotion = planDemotion(
+    situation.record.cluster,
+    retiringHold === null ? [...due, ...retiring] : due,
+    pool,
+    swarm,
+  );
   const deferredHolds =
-    retiringHold === null ? [] : blockedDemotionHolds(planDemotion(retiring, pool, swarm), retiringHold);
+    retiringHold === null
+      ? []
+      : blockedDemotionHolds(planDemotion(situation.record.cluster, retiring, pool, swarm), retiringHold);
   const holds = [...dead.holds, ...demotion.holds, ...deferredHolds];
   const catchUpWait = handoverWait(demotion.steps, situation);
   return catchUpWait

@@ -189,7 +189,7 @@ export function planMembers(
     holds: returning.holds,
     waits: [...returning.waits, ...admissionWaits(unsafe), ...awaitingImages.values()],
   });
-  const surgeCleanup = planSurgeCleanup(changes.steps, swarm);
+  const surgeCleanup = planSurgeCleanup(record.cluster, changes.steps, swarm);
   const part = merge(
     { steps: [...images, ...planLeaves(record, staying, swarm), ...planJoins(record, staying, swarm)] },
     { ...changes, steps: surgeCleanup.steps },

@@ -103,7 +103,9 @@ function planLeaving(
   const { machine, member } = node;
   const pool = node.pool ?? undeclaredPolicy(desired);
   const dataHold =
-    pool.localData === 'Protect' ? localDataHold(node, swarm, intent, situation.record.recoveredAt) : null;
+    pool.localData === 'Protect'
+      ? localDataHold(situation.record.cluster, node, swarm, intent, situation.record.recoveredAt)
+      : null;
   /** Local data is checked again at the end of a drain, since a task may have written some in the meantime. */
   const remove = (reason: string): Step | Hold | Wait =>
     dataHold ?? deregistrationWait(machine) ?? { kind: 'remove-machine', machine: machine.id, why: reason };
@@ -119,7 +121,7 @@ function planLeaving(
   // A manager that was removed from Raft while partitioned does not know it. For a listed member, the swarm's view is
   // more recent.
   if (member === null && machine.engine?.isManager) return managerHold(machine.id, desired);
-  const hold = operatorHold(node, 'remove');
+  const hold = operatorHold(situation.record.cluster, node, 'remove');
   if (hold) return hold;
   if (isStuck) return dataHold ?? removeRoleOnlyManager(member);
   if (replaced && member?.state === 'down') return remove(why);
@@ -151,7 +153,7 @@ function planLeaving(
     return { what, recheckMs: DRAIN_RECHECK_MS };
   }
   const isUrgent = announced?.isUrgent ?? false;
-  const drain = planDrain({
+  const drain = planDrain(situation.record.cluster, {
     machine,
     member,
     swarm,

@@ -21,7 +21,9 @@ export function networkOutagesOf(situation: Situation): readonly ConnectivityFai
         nodes: fault.servers.map(nameOf).sort(),
         service: fault.service?.name ?? null,
         what: fault.saw,
-        answer: repair?.answer ?? `${pinAdviceFor(fault, situation)}${remedyForFault(fault, nameOf)}`,
+        answer:
+          repair?.answer ??
+          `${pinAdviceFor(fault, situation)}${remedyForFault(situation.record.cluster, fault, nameOf)}`,
         ...(repair?.waits !== false && { isByHand: true }),
         since: fault.since,
       };
@@ -45,7 +47,7 @@ function pinAdviceFor(fault: TrackedFault, situation: Situation): string {
  * Advice to pin the service first, because manually restarted tasks may start on another node without their data. Empty
  * if they have no data or cannot move.
  */
-function pinAdvicePrefix({ service }: Pick<TrackedFault, 'service'>, { swarm, nodes }: Situation): string {
+function pinAdvicePrefix({ service }: Pick<TrackedFault, 'service'>, { record, swarm, nodes }: Situation): string {
   if (!service || swarm === null) return '';
   const dataNodes = nodes.flatMap(({ machine, member }) =>
     member && leftBehind({ machine, member }, swarm).some((stranded) => stranded.service.id === service.id)
@@ -57,5 +59,5 @@ function pinAdvicePrefix({ service }: Pick<TrackedFault, 'service'>, { swarm, no
   if (dataNode === undefined) return '';
   return otherNodes.length > 0
     ? `ensure that the service's tasks stay with their data on ${formatList(dataNodes)}; then `
-    : `pin the service to its data: ${REMEDIATION_COMMANDS.pinToNode(service.name, dataNode)}; then `;
+    : `pin the service to its data: ${REMEDIATION_COMMANDS.pinToNode(record.cluster, service.name, dataNode)}; then `;
 }

@@ -73,7 +73,7 @@ export function planSizes(situation: Situation, countedNodes: readonly Node[], i
     statusByPool: Object.fromEntries(
       [...nextSizes].map(([progress, size]) => [
         progress.pool.name,
-        describeAutoscaling(progress, size, growth, {
+        describeAutoscaling(situation.record.cluster, progress, size, growth, {
           idle: idle.get(progress.pool.name),
           scaleRequest: scaleRequestFor(progress.pool, situation),
         }),
@@ -164,6 +164,7 @@ function withObservations(
 
 /** The user-facing autoscaling status of one pool: its size, its range and any pending change. */
 function describeAutoscaling(
+  cluster: string,
   { pool, poolNodes, joining, missing, isOverdue }: PoolProgress,
   { count, most, since }: PoolSize,
   { pendingTasks, eligiblePools }: Growth,
@@ -176,7 +177,7 @@ function describeAutoscaling(
   const parts = [
     ...(isAtMaximum
       ? [
-          `at maximum size, with no capacity for ${tasks}: ${SKEP.scale('NAME', pool.name, `${min}..${max + 1}`)} raises the limit`,
+          `at maximum size, with no capacity for ${tasks}: ${SKEP.scale(cluster, pool.name, `${min}..${max + 1}`)} raises the limit`,
         ]
       : []),
     ...(pendingNodeCount > 0 ? [`${pendingNodeCount} more requested`] : []),

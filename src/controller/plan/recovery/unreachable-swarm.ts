@@ -67,7 +67,8 @@ export function identityHold({ record, nodes, swarm }: LiveSituation): Hold | nu
     release: [
       'the rotation completes',
       ...downMembers.map(
-        (member) => `if ${member.hostname} never returns: ${REMEDIATION_COMMANDS.removeMember(member.hostname)}`,
+        (member) =>
+          `if ${member.hostname} never returns: ${REMEDIATION_COMMANDS.removeMember(record.cluster, member.hostname)}`,
       ),
     ].join('; '),
   };

@@ -74,7 +74,7 @@ function forcedRolloutBlocker(situation: LiveSituation, rollout: Rollout): Wait 
     reason: 'CanaryFailed',
     what: 'continue the rollout',
     why: fault.saw,
-    release: `${remedyForFault(fault, nameOf)}; or, to continue anyway: ${SKEP.rolloutNow(record.cluster)}`,
+    release: `${remedyForFault(record.cluster, fault, nameOf)}; or, to continue anyway: ${SKEP.rolloutNow(record.cluster)}`,
     ask: 'rollout',
   };
 }

@@ -51,13 +51,13 @@ export function poolSnapshotsOf(situation: LiveSituation, nodes: readonly Node[]
     const replaceable: Node[] = [];
     for (const node of sortByRemovalOrder([...outdated], outdated)) {
       if (!available.has(node) || replaceable.length > maxConcurrentReplacements(pool)) continue;
-      const hold = nodeReplacementHold(node, pool, swarm);
+      const hold = nodeReplacementHold(record.cluster, node, pool, swarm);
       if (hold) holds.push(hold);
       else replaceable.push(node);
     }
     const excess =
       idleExcess(pool, poolNodes, idle.get(pool.name)) ??
-      excessOf(pool, sortByRemovalOrder(poolNodes, outdated), outdated, swarm);
+      excessOf(record.cluster, pool, sortByRemovalOrder(poolNodes, outdated), outdated, swarm);
     const hasGood = [...available].some((node) => !outdated.has(node));
     return { pool, poolNodes, available, outdated, replaceable, holds, excess, hasUpToDateNode: hasGood };
   });
@@ -72,6 +72,7 @@ const idleExcess = (
 
 /** Nodes beyond the declared count. Held nodes are picked last, because they would block the removal of the others. */
 function excessOf(
+  cluster: string,
   pool: DesiredPool,
   order: readonly Node[],
   outdated: ReadonlySet<Node>,
@@ -83,32 +84,37 @@ function excessOf(
     const held: Node[] = [];
     for (const node of group) {
       if (selected.length >= count) break;
-      (isHeld(node, pool, swarm) ? held : selected).push(node);
+      (isHeld(cluster, node, pool, swarm) ? held : selected).push(node);
     }
     selected.push(...held.slice(0, Math.max(0, count - selected.length)));
   }
   return selected;
 }
 
-function isHeld(node: Node, pool: DesiredPool, swarm: SwarmView): boolean {
+function isHeld(cluster: string, node: Node, pool: DesiredPool, swarm: SwarmView): boolean {
   const { machine, member } = node;
   if (member === null || isLeaving(node)) return machine.standby !== undefined;
   return (
-    operatorHold(node, 'remove') !== null ||
-    drainSafetyHold({ machine, member, swarm, pool, intent: 'remove' }) !== null
+    operatorHold(cluster, node, 'remove') !== null ||
+    drainSafetyHold(cluster, { machine, member, swarm, pool, intent: 'remove' }) !== null
   );
 }
 
 const maxConcurrentReplacements = ({ rollout }: DesiredPool): number => rollout.maxSurge + rollout.maxUnavailable;
 
 /** Returns the hold that prevents replacing a node regardless of the rollout's state, or null. */
-function nodeReplacementHold({ machine, member }: Node, pool: DesiredPool, swarm: SwarmView): Hold | null {
-  const hold = operatorHold({ machine, member }, 'replace');
+function nodeReplacementHold(
+  cluster: string,
+  { machine, member }: Node,
+  pool: DesiredPool,
+  swarm: SwarmView,
+): Hold | null {
+  const hold = operatorHold(cluster, { machine, member }, 'replace');
   if (hold) return hold;
   if (member === null) return null;
   // With surge, the new node provides capacity for the tasks.
   const projectedSwarm = pool.rollout.maxSurge > 0 ? withSurgeNode(member, swarm) : swarm;
-  return drainSafetyHold({ machine, member, swarm: projectedSwarm, pool, intent: 'replace' });
+  return drainSafetyHold(cluster, { machine, member, swarm: projectedSwarm, pool, intent: 'replace' });
 }
 
 /** The swarm with an additional empty node like this one. */

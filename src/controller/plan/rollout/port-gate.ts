@@ -67,8 +67,8 @@ function waitOrHold(
     return { what: `${waiting}: ${problem}`, recheckMs: SLOW_RECHECK_MS };
   const nameOf = (node: string): string => swarm.members.find(({ id }) => id === node)?.hostname ?? node;
   const remedy = cause
-    ? remedyForFault(cause, nameOf)
-    : `the port answers again; or stop probing the service: ${REMEDIATION_COMMANDS.stopProbing(service.name)}`;
+    ? remedyForFault(record.cluster, cause, nameOf)
+    : `the port answers again; or stop probing the service: ${REMEDIATION_COMMANDS.stopProbing(record.cluster, service.name)}`;
   return {
     reason: 'CanaryFailed',
     what: action,

@@ -139,7 +139,7 @@ function restartBlocker(
       holds: gateState.hold ? [{ ...gateState.hold, what: action }] : [],
       waits: gateState.wait ? [gateState.wait] : [],
     };
-  if (!fitsDisruptionBudget(snapshot, node)) return budgetExhausted(snapshot, action);
+  if (!fitsDisruptionBudget(snapshot, node)) return budgetExhausted(situation.record.cluster, snapshot, action);
   const wait = node.member?.manager ? quorumWait(situation) : null;
   return wait && { holds: [], waits: [wait] };
 }
@@ -205,9 +205,17 @@ function restartHold({ node, isRequested }: PendingRestart, situation: LiveSitua
   }
   if (member?.manager && situation.swarm.security?.autolock) {
     const reason = 'autolock is enabled, so the manager would wait for the swarm unlock key';
-    return { reason: 'ReplacementHeld', what: action, why: reason, release: REMEDIATION_COMMANDS.disableAutolock() };
+    return {
+      reason: 'ReplacementHeld',
+      what: action,
+      why: reason,
+      release: REMEDIATION_COMMANDS.disableAutolock(situation.record.cluster),
+    };
   }
-  return manualAvailabilityHold(node, action)[0] ?? maintenanceHold(node, situation, { what: action, maySpare: true });
+  return (
+    manualAvailabilityHold(situation.record.cluster, node, action)[0] ??
+    maintenanceHold(node, situation, { what: action, maySpare: true })
+  );
 }
 
 const removalFor = (node: Node, restart: Restart): LeavingNode => ({
@@ -270,10 +278,14 @@ function isRestartAbandoned(node: Node | undefined, restart: Restart, { nodes, d
   return isDown && retriedAt(record.intents, 'reboot') > dueAt;
 }
 
-function drainOf({ swarm, facts, now }: LiveSituation, { machine, member, pool }: Node, { why }: Restart): Drain {
+function drainOf(
+  { record, swarm, facts, now }: LiveSituation,
+  { machine, member, pool }: Node,
+  { why }: Restart,
+): Drain {
   if (!member || !pool) return { kind: 'over' };
   const drainOptions = { comesBack: true, maySpare: true, intent: 'replace' } as const;
-  return planDrain({ machine, member, swarm, pool, now, term: facts.term, why, ...drainOptions });
+  return planDrain(record.cluster, { machine, member, swarm, pool, now, term: facts.term, why, ...drainOptions });
 }
 
 /** The engine can start containers again and the swarm lists the node as healthy. */

@@ -56,7 +56,7 @@ function reactivationBlocker(node: Node, situation: LiveSituation): Wait | Hold 
     reason: 'CanaryFailed',
     what: `let ${machine.id} accept tasks`,
     why: `it is up to date, but ${fault.saw}`,
-    release: `${remedyForFault(fault, () => machine.id)}; or, to continue anyway: ${SKEP.rolloutNow(record.cluster)}`,
+    release: `${remedyForFault(record.cluster, fault, () => machine.id)}; or, to continue anyway: ${SKEP.rolloutNow(record.cluster)}`,
     ask: 'rollout',
   };
 }

@@ -206,7 +206,9 @@ function planPoolRollout(
       holds:
         snapshot.replaceable.length > 0
           ? []
-          : [...snapshot.outdated].flatMap((node) => manualAvailabilityHold(node, `replace ${node.machine.id}`)),
+          : [...snapshot.outdated].flatMap((node) =>
+              manualAvailabilityHold(record.cluster, node, `replace ${node.machine.id}`),
+            ),
       ...planManagerRollout(snapshot, swarm, record, { mayPrepare, isAborted: aborted }),
     };
   const limits: WorkerRolloutLimits = {
@@ -217,7 +219,7 @@ function planPoolRollout(
     mayRemoveUnavailable: mayShrink && !aborted,
     keepSpares: !aborted,
   };
-  return { pool: name, waiting: spares, retiring: [], ...planWorkers(snapshot, limits, checked) };
+  return { pool: name, waiting: spares, retiring: [], ...planWorkers(record.cluster, snapshot, limits, checked) };
 }
 
 /**

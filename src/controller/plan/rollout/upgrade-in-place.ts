@@ -80,7 +80,7 @@ export function planInPlaceUpgrades(
   const withinBudget = workersWithinBudget(next, unblocked);
   return withinBudget.length > 0
     ? { ...NO_UPGRADES, leavingNodes: withinBudget.map(upgradeRemovalFor) }
-    : budgetExhausted(next, `upgrade the engines of ${next.pool.name}`);
+    : budgetExhausted(situation.record.cluster, next, `upgrade the engines of ${next.pool.name}`);
 }
 
 /**
@@ -102,8 +102,12 @@ export const fitsDisruptionBudget = (snapshot: PoolSnapshot, node: Node): boolea
 
 const maxUnavailableOf = ({ rollout }: PoolSnapshot['pool']): number => Math.max(1, rollout.maxUnavailable);
 
-export function budgetExhausted({ pool, poolNodes, available }: PoolSnapshot, action: string): InPlaceUpgrades {
-  const manualHolds = poolNodes.flatMap((node) => manualAvailabilityHold(node, action));
+export function budgetExhausted(
+  cluster: string,
+  { pool, poolNodes, available }: PoolSnapshot,
+  action: string,
+): InPlaceUpgrades {
+  const manualHolds = poolNodes.flatMap((node) => manualAvailabilityHold(cluster, node, action));
   if (manualHolds.length > 0) return { ...NO_UPGRADES, holds: manualHolds };
   const shortage = `${pool.count - available.size} of ${pool.count} nodes of ${pool.name} are unavailable`;
   const isRecovering = poolNodes.some((node) => !available.has(node) && node.machine.engine !== null);
@@ -150,18 +154,18 @@ export function quorumWait({ swarm }: LiveSituation): Wait | null {
 /** @param how the held action, and whether downtime is accepted for services that fit nowhere else */
 export function maintenanceHold(
   node: Node,
-  { swarm }: LiveSituation,
+  { record, swarm }: LiveSituation,
   { what, maySpare }: { readonly what: string; readonly maySpare?: true },
 ): Hold | null {
   const { machine, member, pool } = node;
   if (!member || !pool) return null;
   const holdLabel = holdLabelOf(member);
-  if (holdLabel !== null) return labelHold(what, machine.id, holdLabel);
+  if (holdLabel !== null) return labelHold(record.cluster, what, machine.id, holdLabel);
   // A manually drained node has no tasks to lose, and stays drained. A paused node has tasks, and a drain would hide
   // the operator's pause.
-  if (member.availability === 'pause') return manualAvailabilityHold(node, what)[0] ?? null;
+  if (member.availability === 'pause') return manualAvailabilityHold(record.cluster, node, what)[0] ?? null;
   if (!isAvailable(node)) return null;
-  const safetyHold = drainSafetyHold({
+  const safetyHold = drainSafetyHold(record.cluster, {
     machine,
     member,
     swarm,
@@ -209,11 +213,11 @@ function planNextUpgradeAction(situation: LiveSituation, { node, why }: LeavingN
   if (!member || !pool) return upgrade;
   // The hold label may be set after the drain has started.
   const holdLabel = hasUpgradeStarted(node) ? null : holdLabelOf(member);
-  if (holdLabel !== null) return labelHold(`upgrade ${machine.id}`, machine.id, holdLabel);
+  if (holdLabel !== null) return labelHold(situation.record.cluster, `upgrade ${machine.id}`, machine.id, holdLabel);
   const isManuallyDrained = member.availability === 'drain' && !isLeaving(node);
   if (isManuallyDrained && tasksOn(member.id, situation.swarm).every(({ state }) => state !== 'running'))
     return upgrade;
-  const drain = planDrain({
+  const drain = planDrain(situation.record.cluster, {
     machine,
     member,
     swarm: situation.swarm,

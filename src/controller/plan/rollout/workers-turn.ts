@@ -34,6 +34,7 @@ interface WorkerRolloutPlan {
  * outdated nodes must leave that count minus `maxUnavailable`. Nodes that are already unavailable use no budget.
  */
 export function planWorkers(
+  cluster: string,
   snapshot: PoolSnapshot,
   limits: WorkerRolloutLimits,
   checkedNodes: readonly CheckedNode[],
@@ -77,7 +78,7 @@ export function planWorkers(
   const isDue = limits.maxStarts > 0 || isReplacementInProgress(snapshot);
   const holds =
     isDue && remainingCount > 0 && surge <= 0 && leavingNodes.size === 0
-      ? poolNodes.flatMap((node) => manualAvailabilityHold(node, `replace outdated nodes of ${pool.name}`))
+      ? poolNodes.flatMap((node) => manualAvailabilityHold(cluster, node, `replace outdated nodes of ${pool.name}`))
       : [];
   return { leavingNodes: [...leavingNodes.values()], surge: Math.max(0, surge), kept: deferredCount, holds };
 }

@@ -38,6 +38,7 @@ export function initialRebalance({ services }: SwarmView): Rebalance | null {
  * recover.
  */
 export function planRebalance(
+  cluster: string,
   rebalance: Rebalance,
   swarm: SwarmView,
   { now, limitMs, reason }: { readonly now: number; readonly limitMs: number; readonly reason: string },
@@ -71,7 +72,7 @@ export function planRebalance(
       reason: 'Unplaceable',
       what: `rebalance service ${service.name}`,
       why: 'its update is paused, and rebalancing the service would restart that update',
-      release: pausedUpdateRemedy(service),
+      release: pausedUpdateRemedy(cluster, service),
     }),
   );
   return { steps: [], holds, waits: [], next: deferred.length > 0 ? { services: deferred, begunAt: null } : null };
@@ -143,6 +144,10 @@ export function planClusterRebalance(
   const windowHold = maintenanceWindowHold(situation, 'rebalance services');
   if (windowHold) return { ...unchanged, holds: [windowHold] };
   const reason = request ? `${request.by} requested a rebalance` : 'the rollout has finished';
-  const plan = planRebalance(record.rebalance, swarm, { now, limitMs: durationMs(drainTimeout), reason });
+  const plan = planRebalance(record.cluster, record.rebalance, swarm, {
+    now,
+    limitMs: durationMs(drainTimeout),
+    reason,
+  });
   return { ...plan, isFinished: plan.next === null };
 }

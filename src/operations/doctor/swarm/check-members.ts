@@ -1,4 +1,4 @@
-import { REMEDIATION_COMMANDS } from '../../../model/commands.ts';
+import { REMEDIATION_COMMANDS, UNNAMED_CLUSTER } from '../../../model/commands.ts';
 import { formatList } from '../../../model/network/detect-faults.ts';
 import type { NetworkRemediation } from '../../../model/network.ts';
 import { engineBugOf } from '../../../model/swarm/engine-bugs.ts';
@@ -40,13 +40,13 @@ function checkNodeStates({ members }: SwarmView): readonly SwarmFinding[] {
           ? [
               {
                 description: 'or, if the node is permanently lost, remove it from the swarm',
-                command: REMEDIATION_COMMANDS.demote(id),
+                command: REMEDIATION_COMMANDS.demote(UNNAMED_CLUSTER, id),
               },
             ]
           : []),
         {
           description: manager ? '' : 'or, if the node is permanently lost, remove it from the swarm',
-          command: REMEDIATION_COMMANDS.removeMember(id),
+          command: REMEDIATION_COMMANDS.removeMember(UNNAMED_CLUSTER, id),
         },
       ],
     }),
@@ -65,14 +65,19 @@ function checkQuorum({ members }: SwarmView): readonly SwarmFinding[] {
       ? [
           {
             description: `promote ${plural(promotions, 'worker')} to manager`,
-            command: REMEDIATION_COMMANDS.promote(hostnamesOf(workers.slice(0, promotions))),
+            command: REMEDIATION_COMMANDS.promote(UNNAMED_CLUSTER, hostnamesOf(workers.slice(0, promotions))),
           },
         ]
       : [];
   const follower = managers.find(({ manager }) => !manager?.leader);
   const demote: readonly NetworkRemediation[] =
     n % 2 === 0 && follower
-      ? [{ description: 'or demote one manager', command: REMEDIATION_COMMANDS.demote(follower.hostname) }]
+      ? [
+          {
+            description: 'or demote one manager',
+            command: REMEDIATION_COMMANDS.demote(UNNAMED_CLUSTER, follower.hostname),
+          },
+        ]
       : [];
   const outageEffect = 'the swarm cannot start, move or update tasks. Existing tasks keep running.';
   if (unreachable.length > 0 && margin <= 0)

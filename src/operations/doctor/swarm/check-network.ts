@@ -1,4 +1,4 @@
-import { REMEDIATION_COMMANDS } from '../../../model/commands.ts';
+import { REMEDIATION_COMMANDS, UNNAMED_CLUSTER } from '../../../model/commands.ts';
 import type { SwarmInspection } from '../../../model/hosts/swarm-inspection.ts';
 import { freeAddressesIn } from '../../../model/network/addresses.ts';
 import { lowNetworks } from '../../../model/network/low-networks.ts';
@@ -70,7 +70,7 @@ function checkAddressExhaustion(swarm: SwarmNetworks): readonly SwarmFinding[] {
         },
         {
           description: 'then move services to the new network, which restarts their tasks',
-          command: REMEDIATION_COMMANDS.leaveNetwork('SERVICE', name),
+          command: REMEDIATION_COMMANDS.leaveNetwork(UNNAMED_CLUSTER, 'SERVICE', name),
         },
       ],
     };

@@ -1,7 +1,7 @@
 import { noticesOf } from '../../../controller/status/notices.ts';
 import { skippedNotices } from '../../../controller/status/skipped-notices.ts';
 import { sshCommandArguments } from '../../../model/cluster-spec/ssh-destination.ts';
-import { ON_CONTROLLER_HOST } from '../../../model/commands.ts';
+import { ON_CONTROLLER_HOST, UNNAMED_CLUSTER } from '../../../model/commands.ts';
 import type { SkippedCheck } from '../../../model/hosts/skipped-check.ts';
 import type { CheckedServer, SwarmInspection } from '../../../model/hosts/swarm-inspection.ts';
 import { type ClusterName, MANAGERS, type MachineId, type NodeId } from '../../../model/ids.ts';
@@ -110,7 +110,7 @@ function asObserved(
   });
   const shared = { state: 'ready', differences: [], forwardTo: null, leftovers: 0, images: {} } as const;
   return {
-    cluster: 'NAME' as ClusterName,
+    cluster: UNNAMED_CLUSTER as ClusterName,
     now,
     record: { ok: true, value: null },
     infrastructure: { ok: true, value: { machines, shared, unmanaged: [] } },

@@ -1,6 +1,6 @@
 import { leftBehind } from '../../../controller/plan/drains/left-behind.ts';
 import { displacedVolumeNotices } from '../../../controller/status/volume-left.ts';
-import { REMEDIATION_COMMANDS } from '../../../model/commands.ts';
+import { REMEDIATION_COMMANDS, UNNAMED_CLUSTER } from '../../../model/commands.ts';
 import { nodesWithOtherCopies } from '../../../model/data/volume-locations.ts';
 import type { SwarmInspection } from '../../../model/hosts/swarm-inspection.ts';
 import { formatList } from '../../../model/network/detect-faults.ts';
@@ -91,7 +91,7 @@ export function unpinnedServices({ swarm, localData }: SwarmInspection): readonl
 
 /** Reports services that run, or may be running, on a copy of their volumes that does not hold their data. */
 function checkDisplacedData(inspection: SwarmInspection): readonly SwarmFinding[] {
-  const displaced = displacedVolumeNotices(inspection.swarm, 'NAME').map(({ what, cure }): SwarmFinding => {
+  const displaced = displacedVolumeNotices(inspection.swarm, UNNAMED_CLUSTER).map(({ what, cure }): SwarmFinding => {
     const effect = 'The service may be running on an empty volume.';
     return { check: 'data', level: 'trouble', saw: what, effect, remediations: [{ description: cure }] };
   });
@@ -108,7 +108,9 @@ function checkDisplacedData(inspection: SwarmInspection): readonly SwarmFinding[
       level: 'warning',
       saw: message,
       effect,
-      remediations: [{ description: remediation, command: REMEDIATION_COMMANDS.pinToNode(service.name, dataOn) }],
+      remediations: [
+        { description: remediation, command: REMEDIATION_COMMANDS.pinToNode(UNNAMED_CLUSTER, service.name, dataOn) },
+      ],
     };
   });
   return [...displaced, ...possible];
@@ -137,7 +139,7 @@ function checkUnpinnedData(inspection: SwarmInspection): readonly SwarmFinding[]
             i > 0
               ? ''
               : `pin ${isSingle ? 'the service' : 'each service'} to the node with its data (no tasks restart)`,
-          command: REMEDIATION_COMMANDS.pinToNode(service.name, member.hostname),
+          command: REMEDIATION_COMMANDS.pinToNode(UNNAMED_CLUSTER, service.name, member.hostname),
         })),
         ...(hasStackServices
           ? [

@@ -128,7 +128,7 @@ export function createBalancer({ owner, cloudformation, autoscaling, clock }: Ba
       if (failed.value) {
         const parts = [
           failed.value,
-          oldAccountRemediation(failed.value) ?? [],
+          oldAccountRemediation(ref.cluster, failed.value) ?? [],
           BALANCERS_UNSUPPORTED.test(failed.value) ? BALANCER_REMEDY : [],
           'skep retries this change after ten minutes',
         ];

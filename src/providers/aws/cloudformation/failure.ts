@@ -75,9 +75,9 @@ export const describeFailed = ({ status }: DescribedStack, failure: Failure | nu
   failure ? `the stack is ${status}: ${failure.cause}` : `the stack is ${status}`;
 
 /** Null unless the stack role was denied a read that the current account template allows. */
-export const oldAccountRemediation = (cause: string): string | null =>
+export const oldAccountRemediation = (cluster: string, cause: string): string | null =>
   /iam:Get(Role|InstanceProfile)\b|ec2:(GetSecurityGroupsForVpc|ValidateSecurityGroupQuotasForInterface)/.test(cause)
-    ? `the stack ${ACCOUNT_STACK} is outdated: ${SKEP.install('NAME')} updates it, or, for a controller that you run yourself, deploy it again as in docs/guides/aws-manual.md`
+    ? `the stack ${ACCOUNT_STACK} is outdated: ${SKEP.install(cluster)} updates it, or, for a controller that you run yourself, deploy it again as in docs/guides/aws-manual.md`
     : null;
 
 const failureOf = (

@@ -20,7 +20,8 @@ import type { CloudFormationPlan } from './stack-plan.ts';
 
 /** Delay before retrying a failed or rejected change. A different change is attempted immediately. */
 const RETRY_DELAY_MS = 600_000;
-const RETRY_ADVICE = `skep retries this change after ten minutes, or at once after ${SKEP.retry('NAME', 'rollout')}`;
+const retryAdvice = (cluster: string): string =>
+  `skep retries this change after ten minutes, or at once after ${SKEP.retry(cluster, 'rollout')}`;
 
 /** A change that AWS rejected. */
 export interface Refusal {
@@ -30,6 +31,7 @@ export interface Refusal {
 }
 
 export interface ViewOptions {
+  readonly cluster: string;
   readonly client: CloudFormationClient;
   /** ms since the epoch */
   readonly now: number;
@@ -119,7 +121,7 @@ function refusalIn(plans: readonly CloudFormationPlan[], options: ViewOptions): 
     const { desired, differences } = plan;
     const refusal = desired && differences.length > 0 ? refusals.get(nameOfChange(desired, plan)) : undefined;
     if (!desired || !refusal || isRetryDue(refusal.at, options)) continue;
-    const release = `revert the change in the spec, or apply it manually; ${RETRY_ADVICE}`;
+    const release = `revert the change in the spec, or apply it manually; ${retryAdvice(options.cluster)}`;
     return stuckOf(plan, redactSecrets(refusal.reason, secretsOf(desired)), release);
   }
   return null;
@@ -139,10 +141,10 @@ async function failureIn(
     if (failure === null || !isSame || isRetryDue(failure.at, options)) continue;
     const release =
       missingBoundaryRemediation(failure.cause, desired) ??
-      oldAccountRemediation(failure.cause) ??
+      oldAccountRemediation(options.cluster, failure.cause) ??
       'if the spec is the cause, correct it';
     const reason = redactSecrets(failure.cause, secretsOf(desired));
-    return stuckOf(plan, reason, `${release}; ${RETRY_ADVICE}`);
+    return stuckOf(plan, reason, `${release}; ${retryAdvice(options.cluster)}`);
   }
   return null;
 }

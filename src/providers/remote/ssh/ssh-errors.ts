@@ -1,5 +1,5 @@
 import { NotReached } from '../../../docker/not-reached.ts';
-import { SKEP } from '../../../model/commands.ts';
+import { SKEP, UNNAMED_CLUSTER } from '../../../model/commands.ts';
 import { redeclareWithKeyHint, type UnreachableCause } from '../../../model/hosts/unreachable-cause.ts';
 import { bastionsOf, type SshTarget, sshCommandLine } from './ssh-args.ts';
 
@@ -76,7 +76,7 @@ function describeSshError(stderr: string, target: SshTarget): string {
   return last || 'ssh exited without an error message';
 }
 
-/** The message uses NAME as a placeholder for the cluster's name, which callers substitute. */
+/** A connection knows no cluster, so callers apply `withName` to the message. */
 function describeChangedKey(stderr: string, { ssh, hostKey, name, isFormer }: SshTarget): string {
   const [, type, digest] =
     /fingerprint for the (\S+) key sent by the remote host is\s+(SHA256:[\w+/]+)/.exec(stderr) ?? [];
@@ -87,6 +87,6 @@ function describeChangedKey(stderr: string, { ssh, hostKey, name, isFormer }: Ss
   const changed = `its host key is not the one in ${keySource}${presented}: was`;
   if (name === undefined)
     return `${changed} ${ssh} reinstalled, or is this another server? If the change is expected, remove that line`;
-  const remediation = isFormer ? redeclareWithKeyHint(name) : SKEP.trust('NAME', name);
+  const remediation = isFormer ? redeclareWithKeyHint(name) : SKEP.trust(UNNAMED_CLUSTER, name);
   return `${changed} the host reinstalled, or is this another server? If the change is expected: ${remediation}`;
 }

@@ -30,11 +30,11 @@ function hold(at: At) {
   const swarm = swarmOf(at);
   const [member] = swarm.members as readonly [Member];
   const machine = aMachine('a', at.localData === undefined ? {} : { localData: at.localData });
-  return leftBehindHold({ machine, member }, swarm, 'drain a');
+  return leftBehindHold('demo', { machine, member }, swarm, 'drain a');
 }
 
-const BIND = 'skep docker NAME -- service update --constraint-add node.hostname==a db';
-const DISCARD = 'skep docker NAME -- service update --label-add skep.data=discard db';
+const BIND = 'skep docker demo -- service update --constraint-add node.hostname==a db';
+const DISCARD = 'skep docker demo -- service update --label-add skep.data=discard db';
 
 describe('local data that a rescheduled service would leave behind', () => {
   it('is reported with the commands to pin the service and to discard the data', () => {
@@ -105,13 +105,15 @@ describe('a service with local data', () => {
 
   it('holds a declared drain, and label changes that would stop its task', () => {
     const drain = set({ availability: 'drain' } as Partial<Step>);
-    expect(findStrandingSteps([drain], swarmOf({})).holds).toMatchObject([
+    expect(findStrandingSteps('demo', [drain], swarmOf({})).holds).toMatchObject([
       { reason: 'LocalDataHeld', what: 'drain a' },
     ]);
     const ssd = { disk: 'ssd' };
     const labelled = { service: { constraints: ['node.labels.disk==ssd'] }, labels: ssd, other: { labels: ssd } };
-    expect(findStrandingSteps([set({})], swarmOf(labelled)).holds).toMatchObject([{ what: 'change the labels of a' }]);
-    expect(findStrandingSteps([set({ labels: ssd } as Partial<Step>)], swarmOf(labelled)).holds).toEqual([]);
+    expect(findStrandingSteps('demo', [set({})], swarmOf(labelled)).holds).toMatchObject([
+      { what: 'change the labels of a' },
+    ]);
+    expect(findStrandingSteps('demo', [set({ labels: ssd } as Partial<Step>)], swarmOf(labelled)).holds).toEqual([]);
   });
 
   it('is not rebalanced', () => {
@@ -137,7 +139,7 @@ describe('a job with data on a node that returns after its drain', () => {
     const node = aMember('a', member);
     const swarm = aSwarm({ members: [node, aMember('b')], services: [aService('db', { ...job, labels })], tasks });
     const ask = { machine: aMachine('a'), member: node, swarm, pool, comesBack: true, intent: 'replace' } as const;
-    return planDrain({ ...ask, now: START, term: 1, why: 'test', ...more });
+    return planDrain('demo', { ...ask, now: START, term: 1, why: 'test', ...more });
   }
   const paused = { availability: 'pause', labels: { 'skep.intent': 'replace:1', 'skep.since': '0' } } as const;
   const forced = { ...pool, rollout: { ...pool.rollout, onDrainTimeout: 'Force' } };
@@ -158,7 +160,9 @@ describe('a job with data on a node that returns after its drain', () => {
     const swarm = aSwarm({ members: [aMember('a'), aMember('b')], services: [aService('db', job)], tasks });
     const named = { version: 1, hostname: 'a', labels: {}, why: '' };
     const drained = { kind: 'set-node', node: 'a', availability: 'drain', ...named } as unknown as Step;
-    expect(findStrandingSteps([drained], swarm).holds).toMatchObject([{ reason: 'LocalDataHeld', what: 'drain a' }]);
+    expect(findStrandingSteps('demo', [drained], swarm).holds).toMatchObject([
+      { reason: 'LocalDataHeld', what: 'drain a' },
+    ]);
   });
 
   it('is stopped when an operator discarded its data', () =>

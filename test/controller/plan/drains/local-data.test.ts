@@ -27,7 +27,7 @@ function hold({ service = {}, on = 'b', localData, member = {}, intent = 'remove
     ...(localData === undefined ? {} : { localData }),
   });
   const node = { machine, member: member && aMember('a', { labels: ADMITTED('web'), ...member }) };
-  return localDataHold(node, swarm, intent);
+  return localDataHold('demo', node, swarm, intent);
 }
 const discard = { 'skep.data': 'discard' };
 
@@ -71,7 +71,7 @@ describe('a node is retained', () => {
 it('a node is retained after a recovery when the swarm does not list it and its engine never responded', () => {
   const machine = aMachine('a', { pool: 'web', localData: null });
   const heldSince = (recoveredAt?: number) =>
-    localDataHold({ machine, member: null }, aSwarm(), 'replace', recoveredAt);
+    localDataHold('demo', { machine, member: null }, aSwarm(), 'replace', recoveredAt);
   expect(heldSince(machine.createdAt + 1)?.why).toContain('cannot tell what data is on it');
   expect(heldSince(machine.createdAt)).toBeNull();
   expect(heldSince()).toBeNull();
@@ -79,7 +79,7 @@ it('a node is retained after a recovery when the swarm does not list it and its 
 
 it('a node is retained when the cloud lists its machine again after skep considered it gone', () => {
   const machine = aMachine('a', { pool: 'web', localData: null, isFound: true });
-  const { why } = localDataHold({ machine, member: null }, aSwarm(), 'replace') ?? {};
+  const { why } = localDataHold('demo', { machine, member: null }, aSwarm(), 'replace') ?? {};
   expect(why).toContain('cannot tell what data is on it');
 });
 
@@ -115,10 +115,10 @@ describe('a node may be removed', () => {
 });
 
 describe('the remediation for a local data hold', () => {
-  const node = 'skep docker NAME -- node update --label-add skep.data=discard a';
-  const service = 'skep docker NAME -- service update --label-add skep.data=discard db';
+  const node = 'skep docker demo -- node update --label-add skep.data=discard a';
+  const service = 'skep docker demo -- service update --label-add skep.data=discard db';
   const pool = 'set localData: Discard on pool web';
-  const move = 'move the data: skep move NAME db NODE';
+  const move = 'move the data: skep move demo db NODE';
   const copy = 'copy the data to another node';
   const discard = 'or delete the data permanently';
   it.each<[string, At, string]>([

@@ -12,7 +12,7 @@ describe('the constraint that keeps a service off a node', () => {
   const removed = (member: Partial<Member>) => {
     const service = aService('b', withSurge({ constraints: [], labels: {} }, A, true));
     const members = [aMember(A, { availability: 'pause', ...member })];
-    return planSurgeCleanup([], aSwarm({ members, services: [service] })).steps.map((step) => step.kind);
+    return planSurgeCleanup('demo', [], aSwarm({ members, services: [service] })).steps.map((step) => step.kind);
   };
   const leaving = (intent: string) => ({ labels: { 'skep.intent': `${intent}:1` } });
   it.each<[string, Partial<Member>, number]>([
@@ -35,6 +35,7 @@ describe('a node that is being reactivated', () => {
   const leaving = aMember(A, { availability: 'pause', labels: { 'skep.intent': 'remove:1' } });
   const plan = (service: Partial<ServiceView>, ...tasks: readonly Partial<TaskView>[]) =>
     planSurgeCleanup(
+      'demo',
       [back],
       aSwarm({
         members: [leaving, aMember('b')],

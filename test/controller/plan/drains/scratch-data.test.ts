@@ -6,7 +6,7 @@ function holdWith(target: string, fields: Parameters<typeof aService>[1] = {}) {
   const service = aService('web', { localData: ['web_files'], mountTargets: { web_files: target }, ...fields });
   const machine = aMachine('w1', { localData: [{ kind: 'volume', name: 'web_files' }] });
   const swarm = { services: [service], tasks: [aTask('web', 'w1')] };
-  return localDataHold({ machine, member: aMember('w1') }, swarm, 'remove')?.reason;
+  return localDataHold('demo', { machine, member: aMember('w1') }, swarm, 'remove')?.reason;
 }
 
 describe("a node's removal", () => {

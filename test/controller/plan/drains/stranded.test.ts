@@ -15,7 +15,7 @@ function labelled(tiers: readonly string[], service: Partial<ServiceView> = {}, 
     return { kind: 'set-node', node, version, hostname, availability, labels: { tier }, why: 'test' };
   });
   const view = aSwarm({ members, services: [api], tasks: [aTask('api', `${members[0]?.id}`)], ...swarm });
-  const { held, holds } = findStrandingSteps(steps, view);
+  const { held, holds } = findStrandingSteps('demo', steps, view);
   const [hold] = holds;
   return { held: steps.map((step) => held.has(step)), why: hold?.why ?? null, what: hold?.what ?? null };
 }

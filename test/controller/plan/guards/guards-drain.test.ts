@@ -289,7 +289,7 @@ describe('a drain', () => {
       const member1 = swarm.members.find(({ hostname }) => hostname === W1) as Member;
       const machine = aMachine(W1);
       const who = { machine, member: member1 };
-      return planDrain({ ...who, swarm, pool, now: START, term: 1, why: 'test', intent: 'replace' }).kind;
+      return planDrain('demo', { ...who, swarm, pool, now: START, term: 1, why: 'test', intent: 'replace' }).kind;
     };
     expect(ask(heldBack)).toBe('begin');
     expect(ask({ availability: 'pause' })).toBe('held');

@@ -136,7 +136,7 @@ describe('a silent instance with data', () => {
     const [hold] = plan(down(aCluster(), WORKER, { state: 'unknown' }, DATA)).holds;
     const positions = [
       AWS_CLI.startInstance(WORKER),
-      REMEDIATION_COMMANDS.discardNodeData(WORKER).split(' -- ')[1] ?? '',
+      REMEDIATION_COMMANDS.discardNodeData('demo', WORKER).split(' -- ')[1] ?? '',
     ].map((command) => hold?.release.indexOf(command) ?? -1);
     expect(positions[0]).toBeGreaterThan(0);
     expect(positions[1]).toBeGreaterThan(positions[0] ?? 0);

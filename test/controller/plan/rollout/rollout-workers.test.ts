@@ -34,7 +34,7 @@ const STILL: WorkerRolloutLimits = {
 };
 const turn = (at: Situation, may: Partial<WorkerRolloutLimits>) => {
   const checked = nodesIn(at).map((node) => ({ node, isUnhealthy: node.member?.state === 'down' }));
-  const { leavingNodes, surge, kept, holds } = planWorkers(poolIn(at, 'web'), { ...STILL, ...may }, checked);
+  const { leavingNodes, surge, kept, holds } = planWorkers('demo', poolIn(at, 'web'), { ...STILL, ...may }, checked);
   return {
     leavingNodes: leavingNodes.map((l): string => l.node.machine.id),
     surge,

@@ -57,19 +57,19 @@ describe('isUneven', () => {
 describe('planRebalance', () => {
   it('rebalances one service at a time, and each only once', () => {
     const uneven = spread({ api: [3, 0, 0], even: [1, 1, 1], web: [2, 2, 0] });
-    const first = planRebalance(of('api', 'even', 'web'), uneven, by(LATER));
+    const first = planRebalance('demo', of('api', 'even', 'web'), uneven, by(LATER));
     expect(first.steps).toMatchObject([{ kind: 'rebalance-service', service: 'service-api', version: 10 }]);
     expect(first.next).toEqual({ ...of('api', 'even', 'web'), begunAt: LATER });
     const made = change(uneven, 'api', { forceUpdate: 1, updating: true });
-    const waits = planRebalance({ ...of('api', 'even', 'web'), begunAt: LATER }, made, by(2 * LATER));
+    const waits = planRebalance('demo', { ...of('api', 'even', 'web'), begunAt: LATER }, made, by(2 * LATER));
     expect(waits).toMatchObject({ steps: [], waits: [{ what: 'service api is being rebalanced' }] });
     // It is as uneven as before: nothing else could be done, and it is not made anew again.
     const done = change(uneven, 'api', { forceUpdate: 1 });
-    const second = planRebalance({ ...of('api', 'even', 'web'), begunAt: LATER }, done, by(3 * LATER));
+    const second = planRebalance('demo', { ...of('api', 'even', 'web'), begunAt: LATER }, done, by(3 * LATER));
     expect(second.steps).toMatchObject([{ service: 'service-web' }]);
     expect(second.next).toEqual({ ...of('web'), begunAt: 3 * LATER });
     const all = change(done, 'web', { forceUpdate: 1 });
-    expect(planRebalance({ ...of('web'), begunAt: LATER }, all, by(4 * LATER))).toEqual({
+    expect(planRebalance('demo', { ...of('web'), begunAt: LATER }, all, by(4 * LATER))).toEqual({
       steps: [],
       holds: [],
       waits: [],
@@ -80,8 +80,8 @@ describe('planRebalance', () => {
   it('continues when a service does not recover in time', () => {
     const weak = change(spread({ api: [1, 0, 0], web: [2, 2, 0] }), 'api', { forceUpdate: 1, replicas: 3 });
     const at = { ...of('api', 'web'), begunAt: LATER };
-    expect(planRebalance(at, weak, by(LATER + LIMIT_MS)).steps).toEqual([]);
-    expect(planRebalance(at, weak, by(LATER + LIMIT_MS + 1)).steps).toMatchObject([{ service: 'service-web' }]);
+    expect(planRebalance('demo', at, weak, by(LATER + LIMIT_MS)).steps).toEqual([]);
+    expect(planRebalance('demo', at, weak, by(LATER + LIMIT_MS + 1)).steps).toMatchObject([{ service: 'service-web' }]);
   });
 
   it.each<[string, Partial<ServiceView>]>([
@@ -91,7 +91,7 @@ describe('planRebalance', () => {
   ])('skips a service that %s', (_, over) => {
     for (const begunAt of [null, LATER]) {
       const at = { ...of('web', 'gone'), begunAt };
-      const { steps, next } = planRebalance(at, spread({ web: [2, 2, 0] }, over), by(LATER));
+      const { steps, next } = planRebalance('demo', at, spread({ web: [2, 2, 0] }, over), by(LATER));
       expect({ steps, next }).toEqual({ steps: [], next: null });
     }
   });
@@ -102,15 +102,15 @@ describe('planRebalance', () => {
   ])('skips a service with a task that %s', (_, over) => {
     const swarm = spread({ web: [3, 1, 0] });
     const tasks = swarm.tasks.map((task, i) => (i === 0 ? { ...task, ...over } : task));
-    expect(planRebalance(of('web'), { ...swarm, tasks }, by(LATER)).steps).toEqual([]);
+    expect(planRebalance('demo', of('web'), { ...swarm, tasks }, by(LATER)).steps).toEqual([]);
   });
 
   it('handles a service with a paused update last, and holds because rebalancing would restart that update', () => {
     const uneven = spread({ api: [3, 0, 0], web: [2, 2, 0] });
     const tasks = uneven.tasks.map((t): TaskView => (t.serviceId === 'service-api' ? { ...t, spared: true } : t));
-    const first = planRebalance(of('api', 'web'), { ...uneven, tasks }, by(LATER));
+    const first = planRebalance('demo', of('api', 'web'), { ...uneven, tasks }, by(LATER));
     expect(first).toMatchObject({ steps: [{ service: 'service-web' }], next: { services: of('web', 'api').services } });
-    const then = planRebalance(of('api'), { ...uneven, tasks }, by(LATER));
+    const then = planRebalance('demo', of('api'), { ...uneven, tasks }, by(LATER));
     expect(then).toMatchObject({ steps: [], waits: [], next: of('api') });
     expect(then.holds).toMatchObject([
       { what: 'rebalance service api', release: expect.stringMatching(/ -- service rollback api/) },
@@ -119,7 +119,7 @@ describe('planRebalance', () => {
 
   it('does not wait for a service that was force-updated externally before the rebalance started', () => {
     const busy = spread({ web: [2, 2, 0] }, { forceUpdate: 1, updating: true });
-    expect(planRebalance(of('web'), busy, by(LATER))).toEqual({ steps: [], holds: [], waits: [], next: null });
+    expect(planRebalance('demo', of('web'), busy, by(LATER))).toEqual({ steps: [], holds: [], waits: [], next: null });
   });
 });
 

@@ -183,7 +183,7 @@ describe('the pin of a deployment', () => {
   it('does not allow a drain, because the pin may be removed at any time', () => {
     const { nodes, swarm } = pinned().at;
     const { machine = null, member } = nodes.find((node) => node.machine.id === W1) ?? {};
-    expect(member && swarm && leftBehindHold({ machine, member }, swarm, 'drain')).toMatchObject({
+    expect(member && swarm && leftBehindHold('demo', { machine, member }, swarm, 'drain')).toMatchObject({
       reason: 'LocalDataHeld',
     });
   });
@@ -213,7 +213,7 @@ describe('a service that left its volume on w1 and runs on w2', () => {
   it('is advised to return to w1 when w2 is drained', () => {
     const { nodes, swarm } = plan(LEFT).at;
     const { machine = null, member } = nodes.find((node) => node.machine.id === W2) ?? {};
-    const hold = member && swarm && leftBehindHold({ machine, member }, swarm, 'drain');
+    const hold = member && swarm && leftBehindHold('demo', { machine, member }, swarm, 'drain');
     expect(hold?.release).toContain(`node.hostname==${W1}`);
   });
 });
