@@ -1,3 +1,4 @@
+import { composeKeyOf } from '../model/compose-key.ts';
 import { type DataUser, declaredUserOf, isServerOn } from '../model/data/data-users.ts';
 import { volatileDataOf } from '../model/data/volatile-data.ts';
 import { isTemplate } from '../model/data/volumes.ts';
@@ -14,7 +15,7 @@ export function dataWarnings(
   locate: (path: readonly string[], word: string) => string,
 ): readonly string[] {
   const users = services.map((service) => declaredUserOf(stack, service)).filter(({ isDiscarded }) => !isDiscarded);
-  const keyOf = ({ name }: DataUser): string => name.slice(stack.length + 1);
+  const keyOf = ({ name }: DataUser): string => composeKeyOf(name, stack);
   function volatileOf({ name }: DataUser): string | undefined {
     const storage = services.find((service) => service.name === name)?.storage;
     return storage && volatileDataOf(storage);

@@ -1,5 +1,6 @@
 import { groupedBy } from '../base/grouped-by.ts';
 import { orderOf, type StackDeclaration } from '../model/cluster-spec/stacks-schema.ts';
+import { composeKeyOf } from '../model/compose-key.ts';
 import { userOf } from '../model/data/data-users.ts';
 import { isDatabase, PLAIN_FILES_ADVICE } from '../model/data/plain-files.ts';
 import { isOneShot } from '../model/jobs/one-shot.ts';
@@ -116,7 +117,7 @@ function describeChanges(key: string, previous: StackFile, file: StackFile, stac
 
 function describeMounts(sources: readonly string[], service: ReturnType<typeof serviceFactsOf>, stack: string): string {
   if (isDatabase(service)) return NO_OLDER_DATABASE;
-  const keys = sources.map((source) => service.volumeKeys?.[source] ?? source.replace(new RegExp(`^${stack}_`), ''));
+  const keys = sources.map((source) => service.volumeKeys?.[source] ?? composeKeyOf(source, stack));
   const field = `plainFiles: {${keys.map((key) => `${key}: true`).join(', ')}}`;
   return `${keys.join(', ')} may hold a database: for plain files only, and never for SQLite, set ${field} in the stack's entry`;
 }

@@ -1,4 +1,5 @@
 import type { StackDeclaration } from '../model/cluster-spec/stacks-schema.ts';
+import { composeKeyOf } from '../model/compose-key.ts';
 import { type DeclaredStack, MIN_PATIENCE_MS } from '../model/stack.ts';
 import type { Project } from './project/load-project.ts';
 
@@ -16,7 +17,7 @@ export function withStartups(
   { name: stack, routes = [] }: StackDeclaration,
 ): DeclaredStack {
   const described = desired.services.map((service) => {
-    const key = service.name.slice(stack.length + 1);
+    const key = composeKeyOf(service.name, stack);
     const { healthcheck: check, ports = [] } = services.get(key)?.value ?? {};
     // The timing of an image's own check is unknown here.
     if (!check?.test || service.isOneShot || service.job) return service;

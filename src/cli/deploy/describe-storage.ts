@@ -1,4 +1,5 @@
 import type { RenderedStack } from '../../compose/rendered-stack.ts';
+import { composeKeyOf } from '../../model/compose-key.ts';
 import { isSystemPath } from '../../model/data/admission.ts';
 import { colocatedUsers, isFreelyPlaced } from '../../model/data/colocation.ts';
 import { type DataUser, declaredUserOf } from '../../model/data/data-users.ts';
@@ -16,7 +17,7 @@ export function describeStorage(plan: DeployPlan): readonly string[] {
   const placed = users.flatMap((user) => (user.isGlobal || isFreelyPlaced(user) ? [] : user.mounts));
   const keys = (isNew ? colocatedUsers(users) : [])
     .filter(({ writes }) => !writes.some((source) => placed.includes(source)))
-    .map(({ name }) => name.slice(stack.name.length + 1));
+    .map(({ name }) => composeKeyOf(name, stack.name));
   const binds = bindsOf(rendered).filter((path) => !previous || !bindsOf(previous).includes(path));
   return [
     ...describeEmptiedVolumes(plan),
@@ -34,7 +35,7 @@ export function describeStorage(plan: DeployPlan): readonly string[] {
 
 /** For a service whose image's `VOLUME` pins it, or makes it look like a database server: the edit that undoes that. */
 function describeImagePin(user: DataUser, users: readonly DataUser[], plan: DeployPlan): readonly string[] {
-  const key = user.name.slice(plan.stack.name.length + 1);
+  const key = composeKeyOf(user.name, plan.stack.name);
   const volumes = imageVolumesOf(plan).filter((volume) => volume.key === key);
   if (volumes.length === 0) return [];
   const paths = nameList(volumes.map(({ path }) => path));

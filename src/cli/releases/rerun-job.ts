@@ -6,6 +6,7 @@ import { withoutClient } from '../../compose/without-client.ts';
 import { releaseFileOf } from '../../controller/store/release-files.ts';
 import { describeDuration } from '../../model/cluster-spec/duration.ts';
 import { SKEP } from '../../model/commands.ts';
+import { composeKeyOf } from '../../model/compose-key.ts';
 import { describeImage } from '../../model/image-names.ts';
 import type { JobRunStatus } from '../../model/jobs/job-runs.ts';
 import type { Paths } from '../../model/paths.ts';
@@ -99,7 +100,7 @@ async function describeCommand(
     !rendered.value.desired.services.some(({ name, hash }) => name === job.name && hash === job.hash)
   )
     return 'its deployed command, which the files on this computer do not have';
-  const written = rendered.value.written?.[job.name.slice(stack.length + 1)] ?? [];
+  const written = rendered.value.written?.[composeKeyOf(job.name, stack)] ?? [];
   const words = ['entrypoint', 'command'].flatMap((key) => written.findLast((fields) => fields[key])?.[key] ?? []);
   return words.length > 0 ? `the command: ${words.join(' ')}` : "that image's own command";
 }

@@ -3,6 +3,7 @@ import type { RenderedStack } from '../../compose/render.ts';
 import { declaredStorageOf } from '../../compose/service-data.ts';
 import type { StackFile } from '../../compose/stack-file.ts';
 import type { ClusterSpec } from '../../model/cluster-spec/schema.ts';
+import { composeKeyOf } from '../../model/compose-key.ts';
 import type { StackStep } from '../../model/step.ts';
 
 /**
@@ -47,7 +48,7 @@ export function decodeRelease(stack: string, data: string): SavedRelease | null 
 /** skep 0.7 did not save what the services store. */
 function withStorage(stack: string, { file, desired }: SavedRelease): SavedRelease['desired'] {
   const services = desired.services.map((service) => {
-    const written = file.services[service.name.slice(stack.length + 1)] ?? {};
+    const written = file.services[composeKeyOf(service.name, stack)] ?? {};
     // Earlier versions saved fewer facts, or none.
     const derived = declaredStorageOf(stack, written, file.volumes);
     const storage = derived && { ...derived, ...service.storage };

@@ -1,5 +1,6 @@
 import type { RenderedStack } from '../../compose/render.ts';
 import { settingsOf } from '../../compose/service-settings.ts';
+import { composeKeyOf } from '../../model/compose-key.ts';
 import type { ServiceVersions } from '../../model/stack.ts';
 import type { ReleaseResult } from './rollback-source.ts';
 
@@ -55,5 +56,5 @@ export function createServiceVersions(onLoaded: () => void) {
 
 const versionsIn = (stack: string, { file, desired }: RenderedStack): ServiceVersions =>
   Object.fromEntries(
-    desired.services.map(({ name, hash }) => [hash, settingsOf(stack, name.slice(stack.length + 1), file)]),
+    desired.services.map(({ name, hash }) => [hash, settingsOf(stack, composeKeyOf(name, stack), file)]),
   );

@@ -1,4 +1,5 @@
 import type { ClusterSpec } from '../cluster-spec/schema.ts';
+import { composeKeyOf } from '../compose-key.ts';
 import type { StackRecord } from '../stack-record.ts';
 
 type Records = Readonly<Record<string, StackRecord>>;
@@ -27,9 +28,7 @@ export function withRestoredRoutes(cluster: ClusterSpec, records: Records = {}):
         rolledBack && (services?.includes(rolledBack.service) ?? true)
           ? rolledBack
           : withdrawn.find(({ service }) => service === `${stack.name}_${route.service}`)?.routes?.[route.host];
-      return restored
-        ? { ...route, service: restored.service.slice(stack.name.length + 1), port: restored.port }
-        : route;
+      return restored ? { ...route, service: composeKeyOf(restored.service, stack.name), port: restored.port } : route;
     });
     return { ...stack, routes };
   });

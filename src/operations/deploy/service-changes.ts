@@ -2,6 +2,7 @@ import { isDeepStrictEqual } from 'node:util';
 import type { RenderedStack } from '../../compose/rendered-stack.ts';
 import { desiredFrom } from '../../compose/stack-file.ts';
 import { ONLY_VALUES_CHANGED } from '../../controller/plan/stacks/diff/changed-fields.ts';
+import { composeKeyOf } from '../../model/compose-key.ts';
 import type { Difference } from '../../model/plan.ts';
 import { STACK_LABEL } from '../../model/stack.ts';
 import { LABEL } from '../../model/swarm/labels.ts';
@@ -33,8 +34,9 @@ export function serviceChangesOf(
     const running = live.find(
       ({ name, labels }) => subject === `service ${name}` && labels[STACK_LABEL] === stack.name,
     );
-    const service = (desired ?? running)?.name.slice(stack.name.length + 1);
-    if (service === undefined) return [];
+    const changed = desired ?? running;
+    if (!changed) return [];
+    const service = composeKeyOf(changed.name, stack.name);
     if (!desired) return { service, action: 'remove', reason: '' };
     // The planner's text starts with what the action says already, and then has its remarks.
     if (sign === '+') return { service, action: 'create', reason: change.split('; ').slice(1).join('; ') };

@@ -1,5 +1,6 @@
 import { desiredFrom } from '../../compose/stack-file.ts';
 import type { ClusterSpec } from '../../model/cluster-spec/schema.ts';
+import { composeKeyOf } from '../../model/compose-key.ts';
 import { MANAGERS } from '../../model/ids.ts';
 import { isScheduled } from '../../model/jobs/schedule.ts';
 import { STACK_LABEL } from '../../model/stack.ts';
@@ -98,7 +99,7 @@ function stackDifferences(swarm: WorldSwarm, stack: string, compose: readonly st
       const service = existing.find((candidate) => candidate.name === name);
       if (!service) return `${name} does not exist`;
       if (service.labels[LABEL.deployed] !== hash) return `${name} is another version`;
-      const { replicas = 1, placement } = file.services[name.slice(stack.length + 1)]?.deploy ?? {};
+      const { replicas = 1, placement } = file.services[composeKeyOf(name, stack)]?.deploy ?? {};
       if (service.mode === 'replicated' && !isLive && !job && service.replicas !== Number(replicas))
         return `${name} has ${service.replicas} replicas instead of ${replicas}`;
       const missing = placement?.constraints?.find((constraint) => !service.constraints.includes(constraint));

@@ -5,6 +5,7 @@ import { readEnvFile } from '../../compose/env-file.ts';
 import { isSopsEncrypted } from '../../compose/sops.ts';
 import { variablesIn } from '../../compose/variables.ts';
 import { SKEP } from '../../model/commands.ts';
+import { composeKeyOf } from '../../model/compose-key.ts';
 import { specHashOf } from '../../model/desired.ts';
 import { describeImage } from '../../model/image-names.ts';
 import { suggestService } from '../../model/service/suggest-service.ts';
@@ -76,7 +77,7 @@ export function planReleasedEdit(
     throw badInput(`the stacks of ${cluster} declare no service ${name}: ${suggestService(name, known)}`);
   if (isShippedImage(image))
     throw badInput(`${image} is in no registry. To return to it: ${SKEP.rollback(cluster, entry.name)}`);
-  const key = name.slice(entry.name.length + 1);
+  const key = composeKeyOf(name, entry.name);
   const edit = { variable: null, sideEffects: NO_SIDE_EFFECTS };
   if (entry.built?.[key] === image) {
     const isDelivered = document.spec !== null && status?.observedSpecHash === specHashOf(document.spec);

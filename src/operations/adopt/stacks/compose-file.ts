@@ -1,3 +1,4 @@
+import { composeKeyOf } from '../../../model/compose-key.ts';
 import { STACK_LABEL } from '../../../model/stack.ts';
 import { composeService } from './compose-service.ts';
 import { type ComposeEntry, createDeclarations, nonEmpty, omitUndefined } from './declarations.ts';
@@ -38,7 +39,7 @@ export function composeFile({ name, isStack, services }: LiveStack, swarm: LiveS
   const names = createDeclarations(name, swarm);
   const serviceEntries = services
     .map(({ Spec }): readonly [string, ComposeEntry] => {
-      const key = isStack ? Spec.Name.slice(name.length + 1) : Spec.Name;
+      const key = isStack ? composeKeyOf(Spec.Name, name) : Spec.Name;
       const service = composeService(key, Spec, names);
       return [key, isStack ? service : (withoutEmpty(service) as ComposeEntry)];
     })

@@ -1,3 +1,4 @@
+import { composeKeyOf } from '../../../model/compose-key.ts';
 import { STACK_LABEL } from '../../../model/stack.ts';
 import type { FileReference, LiveNetwork, LiveSwarm, MountSpec } from './live-swarm.ts';
 
@@ -29,8 +30,6 @@ export function createDeclarations(stack: string, { networks, configs }: LiveSwa
     secrets: createSection(),
     configs: createSection(),
   };
-  const stripStackPrefix = (name: string): string =>
-    name.startsWith(`${stack}_`) ? name.slice(stack.length + 1) : name;
   const externalDefinition = (name: string, key: string): ComposeEntry => ({
     external: true,
     name: name === key ? undefined : name,
@@ -38,7 +37,7 @@ export function createDeclarations(stack: string, { networks, configs }: LiveSwa
 
   /** Prefers the target file name as the key, since that is often the key in the original compose file. */
   const addFile = (section: Section, name: string, path = ''): string =>
-    section.add(name, /^[\w.-]+$/.test(path) ? path : stripStackPrefix(name).replace(DIGEST_SUFFIX, ''), (key) =>
+    section.add(name, /^[\w.-]+$/.test(path) ? path : composeKeyOf(name, stack).replace(DIGEST_SUFFIX, ''), (key) =>
       externalDefinition(name, key),
     );
 
@@ -48,7 +47,7 @@ export function createDeclarations(stack: string, { networks, configs }: LiveSwa
       const name = network?.Name ?? target;
       const belongsToStack = network?.Labels?.[STACK_LABEL] === stack;
       const key = belongsToStack
-        ? sections.networks.add(name, stripStackPrefix(name), (networkKey) =>
+        ? sections.networks.add(name, composeKeyOf(name, stack), (networkKey) =>
             networkDefinition(stack, networkKey, network),
           )
         : sections.networks.add(name, name, (networkKey) => externalDefinition(name, networkKey));
@@ -56,7 +55,7 @@ export function createDeclarations(stack: string, { networks, configs }: LiveSwa
     },
     volume({ Source = '', VolumeOptions: { Labels, DriverConfig } = {} }) {
       const belongsToStack = Labels?.[STACK_LABEL] === stack;
-      return sections.volumes.add(JSON.stringify([Source, Labels, DriverConfig]), stripStackPrefix(Source), (key) =>
+      return sections.volumes.add(JSON.stringify([Source, Labels, DriverConfig]), composeKeyOf(Source, stack), (key) =>
         belongsToStack
           ? {
               name: Source === `${stack}_${key}` ? undefined : Source,
