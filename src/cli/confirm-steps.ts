@@ -1,7 +1,7 @@
+import { confirm } from '../base/confirm.ts';
 import { CliError, EXIT } from '../base/exit.ts';
 import { printable } from '../report/printable.ts';
 import { print } from './command.ts';
-import { confirm } from './confirm.ts';
 import type { CliContext } from './context.ts';
 
 export interface ConfirmationRequest {

@@ -1,8 +1,8 @@
+import { confirm } from '../base/confirm.ts';
 import { isIntentPending } from '../controller/store/inbox.ts';
 import type { Paths } from '../model/paths.ts';
 import type { DialogDeps } from '../operations/dialog.ts';
 import { print, printStderr } from './command.ts';
-import { confirm } from './confirm.ts';
 import { confirmSteps } from './confirm-steps.ts';
 import type { CliContext } from './context.ts';
 import { queueIntent } from './intents/submit-intent.ts';

@@ -1,3 +1,4 @@
+import { confirm } from '../../base/confirm.ts';
 import { badInput, CliError, EXIT } from '../../base/exit.ts';
 import type { Launcher } from '../../install/aws/launcher.ts';
 import {
@@ -17,7 +18,6 @@ import { describeDeletionImpact } from '../../report/deletion-impact.ts';
 import { printable } from '../../report/printable.ts';
 import type { LocatedSpec } from '../../spec-files/spec-files.ts';
 import { print } from '../command.ts';
-import { confirm } from '../confirm.ts';
 import type { CliContext } from '../context.ts';
 import { withBillingNote, withLauncher } from './with-launcher.ts';
 

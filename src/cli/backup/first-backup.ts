@@ -1,5 +1,6 @@
 import { basename, relative } from 'node:path';
 import type { Command } from 'commander';
+import { confirm } from '../../base/confirm.ts';
 import { badInput, CliError, EXIT } from '../../base/exit.ts';
 import { runsOnInstance } from '../../model/aws-controller.ts';
 import { backupsSchema } from '../../model/cluster-spec/backups-schema.ts';
@@ -19,7 +20,6 @@ import type { LocatedSpec } from '../../spec-files/spec-files.ts';
 import { print, printStderr } from '../command.ts';
 import { pushCluster } from '../commands/push.ts';
 import { nameTarget } from '../commands/wait.ts';
-import { confirm } from '../confirm.ts';
 import type { CliContext } from '../context.ts';
 import { withCluster } from '../intents/with-cluster.ts';
 import { forwardCommand } from '../remote/forward-command.ts';

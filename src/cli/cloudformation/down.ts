@@ -1,3 +1,4 @@
+import { confirm } from '../../base/confirm.ts';
 import { CliError, EXIT } from '../../base/exit.ts';
 import { requireStack, resourcesOf } from '../../local-aws/client/find-stack.ts';
 import type { RegionClient } from '../../local-aws/client/region.ts';
@@ -5,7 +6,6 @@ import { SKEP } from '../../model/commands.ts';
 import { printable } from '../../report/printable.ts';
 import { nameList } from '../../report/words.ts';
 import { printStderr } from '../command.ts';
-import { confirm } from '../confirm.ts';
 import type { CliContext } from '../context.ts';
 import { holdsData } from './changes.ts';
 import { followStack } from './events.ts';

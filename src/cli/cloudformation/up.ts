@@ -1,4 +1,5 @@
 import { pathToFileURL } from 'node:url';
+import { confirm } from '../../base/confirm.ts';
 import { badInput, CliError } from '../../base/exit.ts';
 import { findStack } from '../../local-aws/client/find-stack.ts';
 import { chooseParameters } from '../../local-aws/client/parameters.ts';
@@ -6,7 +7,6 @@ import type { ApiStack, RegionClient } from '../../local-aws/client/region.ts';
 import { imageTag, isImageTag } from '../../local-aws/template/image-tags.ts';
 import { printable } from '../../report/printable.ts';
 import { printStderr } from '../command.ts';
-import { confirm } from '../confirm.ts';
 import type { CliContext } from '../context.ts';
 import { changeLine, losesData } from './changes.ts';
 import { retainResourcesHint } from './down.ts';

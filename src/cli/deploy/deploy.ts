@@ -1,4 +1,5 @@
 import { relative } from 'node:path';
+import { confirm } from '../../base/confirm.ts';
 import { CliError, EXIT } from '../../base/exit.ts';
 import type { Paths } from '../../model/paths.ts';
 import { type DeploySession, type PreparedDeployment, runDeployment } from '../../operations/deploy/deploy.ts';
@@ -10,7 +11,6 @@ import type { Operator } from '../../operations/deploy/operator.ts';
 import { createRedactor, type Redactor } from '../../operations/deploy/redaction.ts';
 import { whyReplaced } from '../../operations/deploy/release/publish.ts';
 import { reportPorts } from '../../operations/deploy/report-ports.ts';
-import { confirm } from '../confirm.ts';
 import type { CliContext } from '../context.ts';
 import { withReleaseStore } from '../install/open-release-store.ts';
 import { awaitStack } from './await-stack.ts';

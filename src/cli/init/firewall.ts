@@ -1,9 +1,9 @@
+import { confirm } from '../../base/confirm.ts';
 import { CliError } from '../../base/exit.ts';
 import { ON_SERVER } from '../../model/commands.ts';
 import { isPublic } from '../../model/hosts/public-address.ts';
 import type { InitRun } from '../../operations/init/steps.ts';
 import { print } from '../command.ts';
-import { confirm } from '../confirm.ts';
 import type { CliContext } from '../context.ts';
 
 /** Docker listens on all addresses, so a private swarm network does not close these ports on a public one. */

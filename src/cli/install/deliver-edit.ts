@@ -1,10 +1,10 @@
+import { confirm } from '../../base/confirm.ts';
 import { managerDestination } from '../../install/managers/manager-files.ts';
 import { SKEP } from '../../model/commands.ts';
 import type { Paths } from '../../model/paths.ts';
 import type { FileDestination } from '../../spec-files/delivery/destination.ts';
 import { gitSourceIn } from '../../spec-files/delivery/git/source.ts';
 import { printStderr } from '../command.ts';
-import { confirm } from '../confirm.ts';
 import type { CliContext } from '../context.ts';
 import { waitForCopy } from '../remote/find-leader.ts';
 import { withServers } from './open-servers.ts';

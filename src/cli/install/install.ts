@@ -1,6 +1,7 @@
 import { mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
+import { confirm } from '../../base/confirm.ts';
 import { CliError, EXIT } from '../../base/exit.ts';
 import { authorizeKeys, type ManagerKey, verifyLogins } from '../../install/managers/access.ts';
 import { setUpCopy, uploadRelease } from '../../install/managers/add-copies.ts';
@@ -23,7 +24,6 @@ import { hostKeyStep } from '../../spec-files/delivery/git/source.ts';
 import { publishPlannedFiles } from '../../spec-files/delivery/plan-files.ts';
 import { saveSpec } from '../../spec-files/save-spec.ts';
 import { print, printStderr } from '../command.ts';
-import { confirm } from '../confirm.ts';
 import { confirmSteps } from '../confirm-steps.ts';
 import type { CliContext } from '../context.ts';
 import { operatorOf } from '../operator.ts';

@@ -1,3 +1,4 @@
+import { confirm } from '../../base/confirm.ts';
 import { CliError, EXIT } from '../../base/exit.ts';
 import { describeDuration } from '../../model/cluster-spec/duration.ts';
 import { SKEP } from '../../model/commands.ts';
@@ -7,7 +8,6 @@ import { describeDeletionImpact } from '../../report/deletion-impact.ts';
 import { printable } from '../../report/printable.ts';
 import { isAlive, readController, readStatus } from '../../report/status-files.ts';
 import { dayAndTime } from '../../report/time.ts';
-import { confirm } from '../confirm.ts';
 import type { CliContext } from '../context.ts';
 
 /**

@@ -1,3 +1,4 @@
+import { confirm } from '../../base/confirm.ts';
 import { badInput, CliError, EXIT } from '../../base/exit.ts';
 import { describeDuration } from '../../model/cluster-spec/duration.ts';
 import { SKEP } from '../../model/commands.ts';
@@ -16,7 +17,6 @@ import { describeChanges, describeJobsSince, describeRisks } from '../../report/
 import { timeOfDay } from '../../report/time.ts';
 import { commitsToRevert } from '../../spec-files/stack-commits.ts';
 import { print, printStderr } from '../command.ts';
-import { confirm } from '../confirm.ts';
 import type { CliContext } from '../context.ts';
 import { submitIntent } from '../intents/submit-intent.ts';
 import { expectStatus } from '../swarm/open-cluster.ts';

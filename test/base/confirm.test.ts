@@ -1,5 +1,5 @@
 import { describe, expect, it, vi } from 'vitest';
-import { confirm } from '../../src/cli/confirm.ts';
+import { confirm } from '../../src/base/confirm.ts';
 
 describe('confirm', () => {
   it.each([
