@@ -1,3 +1,4 @@
+import { confirm } from '../../base/confirm.ts';
 import { CliError } from '../../base/exit.ts';
 import { isSameJson } from '../../model/same-json.ts';
 import type { DeployContext } from './deploy-context.ts';
@@ -33,11 +34,11 @@ export async function confirmPlan(
   const ports = portsOpenedByPrompt(plan);
   const opening = ports.length > 0 ? `, and open port ${ports.join(' and ')} of every node to the internet` : '';
   const held = preview?.holds.length ? ', although the controller will hold it' : '';
-  const question = `${needsForce ? 'Replace the changed files, and deploy' : 'Deploy'} ${project.name} to ${request.cluster}${opening}${held}? [y/N] `;
-  const answer = yes ? null : await context.ask(question);
-  if (/^y(es)?$/i.test(answer?.trim() ?? '')) return;
+  const question = `${needsForce ? 'Replace the changed files, and deploy' : 'Deploy'} ${project.name} to ${request.cluster}${opening}${held}?`;
+  const answer = yes ? null : await confirm(context, question);
+  if (answer === 'confirmed') return;
   const hint = needsForce
     ? ' To replace the changed files without a question, pass --yes --force.'
     : ' In a script, pass --yes.';
-  throw new CliError(`Nothing was written.${answer === null ? hint : ''}`);
+  throw new CliError(`Nothing was written.${answer === 'declined' ? '' : hint}`);
 }

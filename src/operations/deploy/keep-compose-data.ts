@@ -1,5 +1,6 @@
 import { readFile } from 'node:fs/promises';
 import { relative, resolve } from 'node:path';
+import { confirm } from '../../base/confirm.ts';
 import { CliError } from '../../base/exit.ts';
 import type { ClusterName, MachineId } from '../../model/ids.ts';
 import { describeProblem } from '../../model/problem.ts';
@@ -46,9 +47,9 @@ export async function keepComposeData(draft: DeployDraft, yes: boolean, context:
     `This ${shown} keeps its data and versions in place:`,
     ...text.split('\n').map((line) => line && `  ${line}`),
   ]);
-  const answer = yes ? 'yes' : await context.ask(`Write ${shown} with this deployment? [y/N] `);
-  if (answer === null) throw new CliError('Nothing was written. In a script, pass --yes.');
-  if (!/^y(es)?$/i.test(answer.trim())) return draft;
+  const answer = yes ? 'confirmed' : await confirm(context, `Write ${shown} with this deployment?`);
+  if (answer === 'no-terminal') throw new CliError('Nothing was written. In a script, pass --yes.');
+  if (answer === 'declined') return draft;
   const isKept = (data: string): boolean => keptPaths.some((kept) => resolve('/', kept) === resolve('/', data));
   const data = request.data.filter((each) => !isKept(each));
   return draftDeployment({ ...request, data, takeover: { text, before } }, paths, context, draft);

@@ -1,3 +1,4 @@
+import { confirm } from '../../../base/confirm.ts';
 import { CliError } from '../../../base/exit.ts';
 import { ON_SERVER } from '../../../model/commands.ts';
 import { nameList } from '../../../report/words.ts';
@@ -60,9 +61,7 @@ export const describeEmptiedVolumes = (plan: DeployPlan): readonly string[] =>
 export async function confirmEmptiedVolumes(plan: DeployPlan, context: DeployContext): Promise<void> {
   const emptied = emptiedVolumesOf(plan).map(({ key, path }) => `${path} of ${key}`);
   if (emptied.length === 0 || !plan.request.isPrompted) return;
-  const answer = await context.ask(
-    `Discard the present files in ${nameList(emptied, Number.POSITIVE_INFINITY)}? [y/N] `,
-  );
-  if (!/^y(es)?$/i.test(answer?.trim() ?? ''))
-    throw new CliError(`Nothing was written.${answer === null ? ' In a script, pass --yes.' : ''}`);
+  const answer = await confirm(context, `Discard the present files in ${nameList(emptied, Number.POSITIVE_INFINITY)}?`);
+  if (answer !== 'confirmed')
+    throw new CliError(`Nothing was written.${answer === 'no-terminal' ? ' In a script, pass --yes.' : ''}`);
 }

@@ -1,3 +1,4 @@
+import { confirm } from '../../../base/confirm.ts';
 import { overridesImageCheck } from '../../../compose/built-images.ts';
 import { failedReleaseOf } from '../../../compose/failed-releases.ts';
 import type { ProjectService } from '../../../compose/project/schema.ts';
@@ -92,9 +93,9 @@ async function objectionTo(key: string, check: ImageCheck, draft: DeployDraft, c
   const { outcome, job, unless } = failedReleaseOf(key, withoutRoutedPorts(file, entry), entry);
   // A job makes a restart safe only in a release that runs it.
   if (outcome !== 'Down' && unless === undefined && (job === undefined || hasNewImage(job, draft))) return null;
-  const question = `The image of ${key} has a HEALTHCHECK, which has been off so far: ${commandOf(check)}\nIf it fails, ${key} ${outcome === 'Down' ? 'is' : 'may be'} down until you roll back. Turn it on? [y/N] `;
-  const answer = draft.request.isPrompted ? await context.ask(question) : null;
-  return /^y(es)?$/i.test(answer?.trim() ?? '')
+  const question = `The image of ${key} has a HEALTHCHECK, which has been off so far: ${commandOf(check)}\nIf it fails, ${key} ${outcome === 'Down' ? 'is' : 'may be'} down until you roll back. Turn it on?`;
+  const answer = draft.request.isPrompted ? await confirm(context, question) : null;
+  return answer === 'confirmed'
     ? null
     : `because a release that fails it ${outcome === 'Down' ? 'would' : 'may'} stay down. To turn it on, release without --yes, or copy it to healthcheck. To leave it off, set healthcheck.disable: true`;
 }

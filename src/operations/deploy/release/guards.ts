@@ -1,3 +1,4 @@
+import { confirm } from '../../../base/confirm.ts';
 import { CliError } from '../../../base/exit.ts';
 import { SKEP } from '../../../model/commands.ts';
 import { describeSourceCommit, shortCommit } from '../../../model/image-names.ts';
@@ -73,8 +74,10 @@ async function confirmUndo(
   isIncomplete: boolean,
   context: DeployContext,
 ): Promise<void> {
-  const answer = request.isPrompted ? await context.ask(`Type yes to undo the release by ${releasedBy}: `) : null;
-  if (answer?.trim() === 'yes') return;
+  const answer = request.isPrompted
+    ? await confirm(context, `Type yes to undo the release by ${releasedBy}`, 'yes')
+    : null;
+  if (answer === 'confirmed') return;
   const problem = isIncomplete
     ? `This shallow clone cannot tell whether it has the release of ${project.name} by ${releasedBy}, and git could not fetch more history. Check out all of it (on GitHub, with fetch-depth: 0).`
     : `This checkout lacks the release of ${project.name} by ${releasedBy}. Pull or merge it first.`;
