@@ -28,7 +28,7 @@ module.exports = {
     never(
       'docker-is-below',
       '^src/docker',
-      '^src/(?!base|docker|model/(commands|problem|hosts/unreachable-cause|cluster-spec/network))',
+      '^src/(?!base|docker|model/(commands|image-reference|problem|hosts/unreachable-cause|cluster-spec/network))',
       'the Docker client does not depend on its callers',
     ),
     never('compose-only-loads', '^src/compose', '^src/(?!base|model|docker|compose)', 'loading files needs no cluster'),

@@ -2,6 +2,7 @@ import { resolve } from 'node:path';
 import { durationMs } from '../model/cluster-spec/duration.ts';
 import type { ImageCheck, StackDeclaration } from '../model/cluster-spec/stacks-schema.ts';
 import { masksSource } from '../model/data/source-mask.ts';
+import { withDefaultTag } from '../model/image-reference.ts';
 import { isShippedImage, shippedArchOf } from '../model/shipped-images.ts';
 import { LABEL } from '../model/swarm/labels.ts';
 import { type Build, buildOf } from './project/build.ts';
@@ -11,8 +12,6 @@ import type { Reader } from './project/reader.ts';
 import type { ComposeMount, ProjectService } from './project/schema.ts';
 
 /** Applies the `built` and `imageChecks` of a stack's entry to its project. Pure. */
-
-const withTag = (image: string): string => (/[:@][^/]*$/.test(image) ? image : `${image}:latest`);
 
 export const buildIn = ({ services }: Project, key: string): Build | undefined => buildOf(services.get(key)?.value);
 
@@ -30,7 +29,7 @@ export function builderOf(project: Project, stack: string, key: string): string 
   const { image } = project.services.get(key)?.value ?? {};
   return [...project.services].find(([other, { value }]) => {
     const names = builtNamesOf(project, stack, other, value);
-    return image && buildIn(project, other) && names.map(withTag).includes(withTag(image));
+    return image && buildIn(project, other) && names.map(withDefaultTag).includes(withDefaultTag(image));
   })?.[0];
 }
 

@@ -1,32 +1,10 @@
+import { hasDigest, parseImageName, withDefaultTag } from '../model/image-reference.ts';
 import { isShippedImage } from '../model/shipped-images.ts';
 import { STACK_IMAGE_LABEL } from '../model/stack.ts';
 import { LABEL } from '../model/swarm/labels.ts';
 import type { StackFile } from './stack-file.ts';
 
-/** Parses image references, and inspects the images that Docker resolved for running services. Pure. */
-
-interface ImageName {
-  /** The registry, e.g. `registry.example.com:5000`. */
-  readonly host: string;
-  /** E.g. `library/nginx`. */
-  readonly repository: string;
-  readonly tag: string;
-}
-
-export const HUB_HOST = 'registry-1.docker.io';
-
-/**
- * The first path component is a registry if it contains a dot, a port or an uppercase letter. The default is Docker
- * Hub.
- */
-export function parseImageName(image: string): ImageName {
-  const [name = ''] = image.split('@');
-  const [first = '', ...rest] = name.split('/');
-  const isRegistry = rest.length > 0 && (/[.:A-Z]/.test(first) || first === 'localhost');
-  const [, path = '', tag = 'latest'] = /^(.*?)(?::([^:/]+))?$/.exec(isRegistry ? rest.join('/') : name) ?? [];
-  if (isRegistry && !/^(index\.)?docker\.io$/.test(first)) return { host: first, repository: path, tag };
-  return { host: HUB_HOST, repository: path.includes('/') ? path : `library/${path}`, tag };
-}
+/** Validates image references, and inspects the images that Docker resolved for running services. Pure. */
 
 /** Returns why Docker would reject the image reference, or null if it is valid. */
 export function imageProblem(image: string): string | null {
@@ -75,7 +53,7 @@ export function runningDigests(
 }
 
 /** Whether a registry could give the name another image. */
-const isTag = (image: string | undefined): image is string => !!image && !image.includes('@') && !isShippedImage(image);
+const isTag = (image: string | undefined): image is string => !!image && !hasDigest(image) && !isShippedImage(image);
 
 /** The images without a digest, as written in the file. */
 export const tagsIn = ({ services }: StackFile): readonly string[] => [
@@ -88,7 +66,7 @@ export function withDigestsOf(file: StackFile, digests: Readonly<Record<string, 
     const { image = '' } = service;
     const digest = digests[image];
     // Docker also adds the default tag. Matching that avoids restarting a service that already runs this image.
-    const tagged = /:[^/]+$/.test(image) ? image : `${image}:latest`;
+    const tagged = withDefaultTag(image);
     return [key, digest === undefined ? service : { ...service, image: `${tagged}@${digest}` }] as const;
   });
   return { ...file, services: Object.fromEntries(services) };

@@ -1,3 +1,5 @@
+import { normalizeImage, splitImage } from '../model/image-reference.ts';
+
 /**
  * The names of an image after it is copied to a node. Docker copies no digest, and no name if the image was referenced
  * by digest or ID. Such an image gets a tag derived from its digest or ID.
@@ -14,12 +16,11 @@ export interface ImageNames {
 export function imageNames(image: string): ImageNames {
   const id = /^(?:sha256:)?([0-9a-f]{64})$/.exec(image)?.[1];
   if (id) return { tag: `skep-preloaded:sha256-${id}`, extraTags: [], pulledName: null };
-  const name = image.replace(/^(index\.)?docker\.io\/(library\/)?/, '');
-  const [, repository = name, tag = '', digest] = /^(.+?)(:[^/:@]+)?(?:@(.+))?$/.exec(name) ?? [];
-  if (digest === undefined) return { tag: `${repository}${tag || ':latest'}`, extraTags: [], pulledName: null };
+  const { repository, tag, digest } = normalizeImage(image);
+  if (digest === undefined) return { tag: `${repository}:${tag}`, extraTags: [], pulledName: null };
   return {
     tag: `${repository}:${digest.replace(':', '-')}`,
-    extraTags: tag ? [repository + tag] : [],
+    extraTags: splitImage(image).tag === undefined ? [] : [`${repository}:${tag}`],
     pulledName: `${repository}@${digest}`,
   };
 }

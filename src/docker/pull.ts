@@ -1,4 +1,5 @@
 import type { IncomingMessage } from 'node:http';
+import { withDefaultTag } from '../model/image-reference.ts';
 import type { Engine, EngineCall } from './engine.ts';
 
 /** The containerd image store has stored an image, but cannot run it. */
@@ -58,13 +59,9 @@ export async function pullImage(
   signal: AbortSignal,
   options: Pick<EngineCall, 'registryAuth' | 'limitMs'> = {},
 ): Promise<void> {
-  const query = { fromImage: withTag(image) };
+  // Without a tag, Docker would pull all tags.
+  const query = { fromImage: withDefaultTag(image) };
   await readProgress(
     await host.stream({ method: 'POST', path: '/images/create', query, limitMs: 120_000, ...options }, signal),
   );
-}
-
-/** Adds `latest` if there is no tag, because Docker would otherwise pull all tags. */
-function withTag(image: string): string {
-  return /[:@][^/]*$/.test(image) ? image : `${image}:latest`;
 }

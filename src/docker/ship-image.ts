@@ -1,6 +1,7 @@
 import { Readable } from 'node:stream';
 import { constants, createGzip } from 'node:zlib';
 import type { TimedCaller } from '../base/caller.ts';
+import { parseImageName } from '../model/image-reference.ts';
 import { ignoreStatus } from './containers.ts';
 import { type Engine, isConnectionLost, segment } from './engine.ts';
 import { type ImageArchive, storeArchive } from './image-archive.ts';
@@ -119,7 +120,7 @@ async function countSharedLayers(
   signal: AbortSignal,
 ): Promise<number> {
   const isRelated = (name: string): number => Number(name.startsWith(`${repository}:`));
-  const names = await listImages(engine, repository.slice(0, repository.indexOf('/')), signal);
+  const names = await listImages(engine, parseImageName(repository).host, signal);
   const candidates = names.toSorted((a, b) => isRelated(b) - isRelated(a));
   async function sharedWith(name: string): Promise<number> {
     const layers = layersOf(await inspectImage(engine, name, signal));

@@ -2,6 +2,7 @@ import { durationMs } from './cluster-spec/duration.ts';
 import type { ClusterSpec } from './cluster-spec/schema.ts';
 import { parseDestination } from './cluster-spec/ssh-destination.ts';
 import { MANAGERS, type MachineId, type ProviderKind } from './ids.ts';
+import { splitImage } from './image-reference.ts';
 import { type RecordStore, SWARM_CONFIG, TABLE_ITEM } from './record-size.ts';
 
 /**
@@ -250,7 +251,7 @@ const local: ProviderTraits = {
     // image.
     cure: spec.local.preloadImages.includes(name)
       ? 'give each build of the image a unique tag'
-      : `pin the image by digest: ${name.replace(/[:@][^/]*$/, '')}@sha256:…`,
+      : `pin the image by digest: ${splitImage(name).name}@sha256:…`,
   }),
 };
 

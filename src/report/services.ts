@@ -1,4 +1,6 @@
 import { shortCommit } from '../model/image-names.ts';
+import { normalizeImage, withoutDigest } from '../model/image-reference.ts';
+import { isSameJson } from '../model/same-json.ts';
 import { formatMemory } from '../model/service/diagnosis.ts';
 import { SERVICE_HEALTHS, type ServiceHealth, serviceHealthOf } from '../model/service/health.ts';
 import type { TaskDetail, UpdateState } from '../model/service/inspection.ts';
@@ -79,9 +81,9 @@ export const UPDATE_NOTES: Partial<Record<UpdateState, string>> = {
   'rolled-back': 'Docker rolled its update back',
 };
 
-/** Docker adds `:latest`, and reports the image without its digest. */
+/** Docker reports the image without its digest. */
 export const isSameImage = (running: string, declared: string): boolean =>
-  [running, running.replace(/:latest$/, '')].includes(declared.split('@')[0] ?? '');
+  isSameJson(normalizeImage(running), normalizeImage(withoutDigest(declared)));
 
 /** Docker's error, preceded by what only the node knows. Empty if the task has no error. */
 export function describeTaskError({ error, oomKilled, unhealthy, memoryLimitBytes }: TaskDetail): string {

@@ -1,5 +1,6 @@
 import { expect, it } from 'vitest';
-import { imageProblem, missingDigestWarnings, parseImageName, runningDigests } from '../../src/compose/images.ts';
+import { imageProblem, missingDigestWarnings, runningDigests } from '../../src/compose/images.ts';
+import { parseImageName } from '../../src/model/image-reference.ts';
 
 const DIGEST = `@sha256:${'0'.repeat(64)}`;
 const living = (image: string, labels: object, platforms: readonly unknown[] | null = [{ Architecture: 'amd64' }]) => ({

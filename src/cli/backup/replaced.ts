@@ -5,6 +5,7 @@ import { DEFAULT_RESTIC_IMAGE } from '../../model/cluster-spec/backups-schema.ts
 import { ON_SERVER, SKEP } from '../../model/commands.ts';
 import type { ReplacedData, ReplacedQuery } from '../../model/data/replaced-data.ts';
 import type { MachineId } from '../../model/ids.ts';
+import { withoutDigest } from '../../model/image-reference.ts';
 import { isoTime } from '../../model/iso-time.ts';
 import type { Paths } from '../../model/paths.ts';
 import { describeProblem } from '../../model/problem.ts';
@@ -117,7 +118,7 @@ async function listOn(
         .find((aside) => entry.copies.some(({ location }) => aside?.replaced?.includes(location))) ?? {};
     return {
       ...entry,
-      ...(setup && { upgradedFrom: setup.image.replace(/@.*/, '') }),
+      ...(setup && { upgradedFrom: withoutDigest(setup.image) }),
       id: createHash('sha256').update(`${node}/${entry.key}`).digest('hex').slice(0, 8),
       node,
       services: [...new Set([...(entry.service === null ? [] : [entry.service]), ...users.map(({ name }) => name)])],

@@ -3,6 +3,7 @@ import { buildIn } from '../../compose/built-images.ts';
 import { SKEP } from '../../model/commands.ts';
 import { specHashOf } from '../../model/desired.ts';
 import { shortCommit } from '../../model/image-names.ts';
+import { hasDigest } from '../../model/image-reference.ts';
 import { routeUrlOf } from '../../model/sites/route.ts';
 import type { DeployPlan } from '../../operations/deploy/deploy-plan.ts';
 import { overrideWarningOf } from '../../operations/deploy/project-warnings.ts';
@@ -59,7 +60,7 @@ function describeUnbuilt({ loaded, stack }: DeployPlan): readonly string[] {
 /** For a run that changed nothing, whose operator may have expected newer images. */
 function describeKeptTags({ request, spec, stack, rendered }: DeployPlan): readonly string[] {
   const images = new Set(rendered.desired.services.flatMap(({ image }) => image ?? []));
-  const tags = [...images].filter((image) => !image.includes('@') && !Object.values(stack.built ?? {}).includes(image));
+  const tags = [...images].filter((image) => !hasDigest(image) && !Object.values(stack.built ?? {}).includes(image));
   if (tags.length === 0) return [];
   const field = `spec.stacks[${spec.spec.stacks?.findIndex(({ name }) => name === stack.name)}].images`;
   const advice =

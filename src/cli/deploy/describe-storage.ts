@@ -3,7 +3,7 @@ import { composeKeyOf } from '../../model/compose-key.ts';
 import { isSystemPath } from '../../model/data/admission.ts';
 import { colocatedUsers, isFreelyPlaced } from '../../model/data/colocation.ts';
 import { type DataUser, declaredUserOf } from '../../model/data/data-users.ts';
-import { nameAndTagOf } from '../../model/data/database-image.ts';
+import { splitImage } from '../../model/image-reference.ts';
 import { LABEL } from '../../model/swarm/labels.ts';
 import type { DeployPlan } from '../../operations/deploy/deploy-plan.ts';
 import { describeEmptiedVolumes, imageVolumesOf } from '../../operations/deploy/inspect/new-volumes.ts';
@@ -66,7 +66,7 @@ function describeImagePin(user: DataUser, users: readonly DataUser[], plan: Depl
 
 /** Its data directory is only that of its image, which another service of the stack runs too. */
 function mayBeClient(user: DataUser, users: readonly DataUser[], imageVolumes: readonly string[]): boolean {
-  const isSameImage = (other: DataUser): boolean => nameAndTagOf(other.image).name === nameAndTagOf(user.image).name;
+  const isSameImage = (other: DataUser): boolean => splitImage(other.image).name === splitImage(user.image).name;
   return (
     imageVolumes.includes(user.database?.location?.source ?? '') &&
     users.some((other) => other !== user && other.database?.location && isSameImage(other))

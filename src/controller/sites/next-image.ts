@@ -1,4 +1,5 @@
 import { DEFAULT_PROXY_IMAGE } from '../../model/cluster-spec/routes-schema.ts';
+import { hasDigest, withoutDigest } from '../../model/image-reference.ts';
 import { isProxyImage, proxyImageChange } from '../../model/sites/proxy-image.ts';
 import { readCaddyConfig } from './caddy-config.ts';
 import { currentConfigOf, imageNameOf, proxyOf } from './plan-proxy.ts';
@@ -48,7 +49,7 @@ export async function pullChangedImage(
   if (pinned === null) return new Error(`the image ${name} cannot be pulled: ${failure?.message ?? 'it is missing'}`);
   if (topology === 'oneNode') return { name, pinned };
   // An image that was loaded may have another ID and digest on each node.
-  return !failure && pinned.includes('@') && (await startsOnEveryNode(pinned, nodes)) ? { name, pinned } : { name };
+  return !failure && hasDigest(pinned) && (await startsOnEveryNode(pinned, nodes)) ? { name, pinned } : { name };
 }
 
 /** The image that the proxy runs, whatever its tag refers to now. For a new proxy, the image that the spec names. */
@@ -64,13 +65,13 @@ export async function unchangedImageOf(state: ProxyState, deps: ImageDeps): Prom
   if (pinned === null) return { name };
   if (topology === 'oneNode') return { name, pinned };
   // The other nodes can only get an image that a registry has.
-  const isInRegistry = pinned.includes('@') && !(await store.pullImage(pinned));
+  const isInRegistry = hasDigest(pinned) && !(await store.pullImage(pinned));
   return isInRegistry && (await startsOnEveryNode(pinned, nodes)) ? { name, pinned } : { name };
 }
 
 /** Without the digest, unless the spec names it. */
 const nameOf = (image: string, declared: string | undefined): string =>
-  image === declared ? image : image.replace(/@.*/, '');
+  image === declared ? image : withoutDigest(image);
 
 /** A drained manager runs no proxy, so the other nodes are asked. If none runs it, only the tag is known. */
 async function pinRunningImage(name: string, { store, nodes }: ImageDeps): Promise<string | null> {

@@ -5,6 +5,7 @@ import type { Engine } from '../../docker/engine.ts';
 import { EngineError } from '../../docker/engine-error.ts';
 import { pullImage } from '../../docker/pull.ts';
 import { sha256 } from '../../model/hash.ts';
+import { digestAmong, hasDigest } from '../../model/image-reference.ts';
 import { PROXY_KIND, PROXY_SERVICE } from '../../model/sites/route.ts';
 import { LABEL } from '../../model/swarm/labels.ts';
 
@@ -183,9 +184,8 @@ export function createProxyStore(engine: Engine, mayWrite: () => boolean, signal
     async pinnedNameOf(image: string, id = image): Promise<string | null> {
       const local = await get<ApiImage>(`/images/${id}/json`).catch(ignoreStatus(404));
       if (!local) return null;
-      if (image.includes('@')) return image;
-      const repository = image.replace(/^docker\.io\/(library\/)?/, '').replace(/:[^/]*$/, '');
-      const digest = local.RepoDigests?.find((name) => name.startsWith(`${repository}@`))?.split('@')[1];
+      if (hasDigest(image)) return image;
+      const digest = digestAmong(local.RepoDigests ?? [], image);
       return digest ? `${image}@${digest}` : local.Id;
     },
     /** The ID of the image of the proxy's container on the manager. Undefined if none runs there. */

@@ -1,5 +1,5 @@
 import type { Result } from '../../base/result.ts';
-import { parseImageName } from '../../compose/images.ts';
+import { parseImageName } from '../../model/image-reference.ts';
 import { describeProblem, type Problem } from '../../model/problem.ts';
 import type { ImagePull, PulledImages, WorkResult } from '../../model/stack.ts';
 import type { StackStep } from '../../model/step.ts';

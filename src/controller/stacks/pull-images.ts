@@ -7,6 +7,7 @@ import { EngineError } from '../../docker/engine-error.ts';
 import { oneLine } from '../../docker/problems.ts';
 import { pullImage } from '../../docker/pull.ts';
 import type { MachineId } from '../../model/ids.ts';
+import { hasDigest } from '../../model/image-reference.ts';
 import { describeProblem } from '../../model/problem.ts';
 import type { ImagePull, PulledImages } from '../../model/stack.ts';
 import type { Provider } from '../../providers/provider.ts';
@@ -120,7 +121,7 @@ async function provideImage(
     const request = { ...authFor(image, options.logins), ...(existing && { limitMs: REFRESH_TIMEOUT_MS }) };
     const pull = () =>
       withTimeout(systemClock, options.limitMs, signal, (inner) => pullImage(engine, image, inner, request));
-    const problem = existing && image.includes('@') ? null : await pull().then(() => null, describePullError);
+    const problem = existing && hasDigest(image) ? null : await pull().then(() => null, describePullError);
     // This request also shows whether a failed pull was the node's answer, or a lost connection.
     const local = await inspect(engine, image, signal);
     if (!local) return { problem: problem ?? 'the image is missing after the pull' };

@@ -1,7 +1,7 @@
-import { parseImageName } from '../../compose/images.ts';
 import { localSourcesIn, storageFactsOf } from '../../compose/service-data.ts';
 import { needsOf } from '../../compose/service-needs.ts';
 import { type ComposeService, fileToDeploy, type StackFile } from '../../compose/stack-file.ts';
+import { parseImageName, withoutDigest } from '../../model/image-reference.ts';
 import { type DeclaredStack, STACK_LABEL } from '../../model/stack.ts';
 import type { StackStep } from '../../model/step.ts';
 import { LABEL } from '../../model/swarm/labels.ts';
@@ -66,7 +66,7 @@ export function stackServices(
     const storage = storageFactsOf(stack, { ...(volumes && { volumes }) }, file.volumes);
     return {
       name,
-      ...(image && { image: image.split('@')[0] ?? image }),
+      ...(image && { image: withoutDigest(image) }),
       mode,
       replicas: mode.startsWith('global') ? null : Number(deploy.replicas ?? 1),
       labels: { ...labels, [STACK_LABEL]: stack },

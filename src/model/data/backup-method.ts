@@ -1,3 +1,4 @@
+import { splitImage } from '../image-reference.ts';
 import { LABEL } from '../swarm/labels.ts';
 import type { BackupMethodName } from './snapshot.ts';
 
@@ -31,5 +32,5 @@ export function declaredMethod(labels: Readonly<Record<string, string>>, image =
   const label = labels[LABEL.backup];
   if (label !== undefined) return BY_LABEL.get(label) ?? null;
   if (labels[LABEL.database] === 'client') return null;
-  return BY_IMAGE.get(image.split('/').at(-1)?.split(/[:@]/)[0] ?? '') ?? null;
+  return BY_IMAGE.get(splitImage(image).name.split('/').at(-1) ?? '') ?? null;
 }

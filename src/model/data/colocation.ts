@@ -1,6 +1,7 @@
+import { splitImage } from '../image-reference.ts';
 import { isShippedImage } from '../shipped-images.ts';
 import type { DataUser } from './data-users.ts';
-import { isReplicatingImage, nameAndTagOf } from './database-image.ts';
+import { isReplicatingImage } from './database-image.ts';
 import { isBind } from './volumes.ts';
 
 /** With its data on three nodes, an application stops when any of them is lost. With its data on one, only that node matters. */
@@ -13,9 +14,9 @@ const isStore = ({ image, kinds, isClient }: DataUser): boolean =>
 
 /** Whether the two services may be replicas of one database or broker, which must not share a node. */
 function arePeers(a: DataUser, b: DataUser): boolean {
-  const { name } = nameAndTagOf(a.image);
+  const { name } = splitImage(a.image);
   // All built images of a stack have the same name.
-  const isSameSoftware = isShippedImage(a.image) ? a.image === b.image : name === nameAndTagOf(b.image).name;
+  const isSameSoftware = isShippedImage(a.image) ? a.image === b.image : name === splitImage(b.image).name;
   const isSeparate = b.writes.length > 0 && !a.writes.some((source) => b.writes.includes(source));
   return isStore(a) && isStore(b) && isSeparate && isSameSoftware;
 }

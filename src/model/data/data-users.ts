@@ -1,3 +1,4 @@
+import { splitImage, withoutDigest } from '../image-reference.ts';
 import { withoutPinnedNode } from '../policy/pinned-node.ts';
 import { type DesiredService, STACK_LABEL } from '../stack.ts';
 import { LABEL } from '../swarm/labels.ts';
@@ -5,7 +6,7 @@ import { isDiscarded } from '../swarm/local-data-item.ts';
 import { isSystemPath } from './admission.ts';
 import { declaredMethod } from './backup-method.ts';
 import { type DataDirectory, dataDirectoryOf } from './database-directory.ts';
-import { type DatabaseProduct, databaseImageOf, isReplicatingImage, nameAndTagOf } from './database-image.ts';
+import { type DatabaseProduct, databaseImageOf, isReplicatingImage } from './database-image.ts';
 import { databaseVersionOf } from './database-version.ts';
 import { isSamePlace, type Place } from './device.ts';
 import { isDatabase } from './plain-files.ts';
@@ -82,7 +83,7 @@ export function userOf(service: StorageFacts & { readonly name: string; readonly
   );
   const isJob = mode.endsWith('-job');
   const isGlobal = mode.startsWith('global');
-  const image = service.image?.split('@')[0] ?? '';
+  const image = withoutDigest(service.image ?? '');
   const isClient = isJob || labels[LABEL.database] === 'client';
   const database = isClient ? null : databaseOf(service, image);
   const targets = Object.entries(service.mountTargets ?? {}).map(
@@ -198,7 +199,7 @@ export function contentsWrittenBy(
   if (!database?.location) return null;
   const { product = database.product, major } = databaseVersionOf(image, env) ?? {};
   const { path } = database.location;
-  const { tag } = nameAndTagOf(image);
+  const { tag = '' } = splitImage(image);
   // A Debian image has `pgdg` in its version. Its absence proves nothing, and neither does a tag such as `prod`.
   const byName = /^(\d|pg\d|latest|$)/.test(tag) ? databaseImageOf(image)?.libc : undefined;
   const libc = env.PG_VERSION?.includes('pgdg') ? 'glibc' : tag.includes('alpine') ? 'musl' : byName;

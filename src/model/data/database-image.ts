@@ -1,3 +1,5 @@
+import { splitImage } from '../image-reference.ts';
+
 /** What the name of an image says about the database server in it. */
 
 export const DATABASE_PRODUCTS = ['PostgreSQL', 'MySQL', 'MariaDB'] as const;
@@ -24,24 +26,18 @@ const IMAGES: readonly (readonly [RegExp, DatabaseImage])[] = [
   [/\/mysql$/, { product: 'MySQL' }],
 ];
 
-/** The image's name and tag, without a digest. The tag is empty if there is none. */
-export function nameAndTagOf(image: string): { readonly name: string; readonly tag: string } {
-  const [, name = '', tag = ''] = /^([^@]*?)(?::([^:/@]+))?(?:@.*)?$/.exec(image) ?? [];
-  return { name, tag };
-}
-
 /** Null if the name is not that of a known database image. */
 export function databaseImageOf(image: string): DatabaseImage | null {
-  const { name } = nameAndTagOf(image);
+  const { name } = splitImage(image);
   return IMAGES.find(([pattern]) => pattern.test(`/${name}`))?.[1] ?? null;
 }
 
 /** Whether the image is that of a database whose files skep cannot interpret, but which needs them to itself. */
 export const isOtherDatabaseImage = (image: string): boolean =>
-  /\/(redis(-stack(-server)?)?|valkey|keydb|mongo|mongodb)$/.test(`/${nameAndTagOf(image).name}`);
+  /\/(redis(-stack(-server)?)?|valkey|keydb|mongo|mongodb)$/.test(`/${splitImage(image).name}`);
 
 /** Brokers and stores that replicate between services. */
 const REPLICATING_IMAGE =
   /\/((cp-)?(kafka|zookeeper)|rabbitmq|nats|redpanda|etcd|consul|(elastic|open)search|cassandra|scylla|cockroach|clickhouse(-server)?|minio)$/;
 
-export const isReplicatingImage = (image: string): boolean => REPLICATING_IMAGE.test(`/${nameAndTagOf(image).name}`);
+export const isReplicatingImage = (image: string): boolean => REPLICATING_IMAGE.test(`/${splitImage(image).name}`);

@@ -1,4 +1,5 @@
-import { type DatabaseProduct, databaseImageOf, nameAndTagOf } from './database-image.ts';
+import { splitImage } from '../image-reference.ts';
+import { type DatabaseProduct, databaseImageOf } from './database-image.ts';
 
 /** The major versions of PostgreSQL, MySQL and MariaDB, between which the data files are incompatible. */
 
@@ -23,7 +24,7 @@ const EXTENSION_IMAGE = /(^|\/)(pgvector|pgvecto-rs|timescaledb)$/;
  * @param env the variables of the pulled image, if they are known
  */
 export function databaseVersionOf(image: string, env: Readonly<Record<string, string>> = {}): DatabaseVersion | null {
-  const { name, tag } = nameAndTagOf(image);
+  const { name, tag = '' } = splitImage(image);
   const tagged = EXTENSION_IMAGE.test(name) ? /\bpg(\d+)/.exec(tag)?.[1] : tag;
   const candidates = PRODUCTS.flatMap(({ product, variable }) => [
     parse(product, databaseImageOf(image)?.product === product ? tagged : undefined),

@@ -1,3 +1,4 @@
+import { withoutDigest } from '../image-reference.ts';
 import { LABEL } from '../swarm/labels.ts';
 import { isDiscarded, isLocalFolder, isLocalVolume, LOCAL_VOLUME_DRIVER } from '../swarm/local-data-item.ts';
 import type { ServiceView } from '../swarm/swarm-view.ts';
@@ -94,7 +95,7 @@ export function storageOf({ image, env, mounts, labels }: StorageSpec): Storage 
     source && !isReadOnly ? [[source, target]] : [],
   );
   const dataDirectory = env.findLast((entry) => entry.startsWith(DATA_DIRECTORY))?.slice(DATA_DIRECTORY.length);
-  const volatileDirectory = volatileDirectoryOf(image.split('@')[0] ?? '', mounts, env);
+  const volatileDirectory = volatileDirectoryOf(withoutDigest(image), mounts, env);
   const devices = named.flatMap(({ type, source = '', driver, options }) => {
     const device = type === 'volume' && deviceOf(source, driver, options);
     return device ? [[source, device]] : [];

@@ -2,6 +2,7 @@ import { posix } from 'node:path';
 import { ignoreStatus } from '../../docker/containers.ts';
 import { type Engine, type EngineCall, segment } from '../../docker/engine.ts';
 import { pullImage } from '../../docker/pull.ts';
+import { withDefaultTag, withoutDigest } from '../../model/image-reference.ts';
 
 /** Reads the `VOLUME` paths of images through a node, which has the cluster's mirrors and certificates. */
 
@@ -27,7 +28,7 @@ export async function readImageVolumes(
     { method: 'GET', path: '/containers/json', query },
     signal,
   );
-  const running = containers.find(({ Image }) => [image, `${image}:latest`].includes(Image.split('@')[0] ?? ''));
+  const running = containers.find(({ Image }) => [image, withDefaultTag(image)].includes(withoutDigest(Image)));
   const inspect = () =>
     engine.call<ImageWithVolumes>(
       { method: 'GET', path: `/images/${segment(running?.ImageID ?? image)}/json` },

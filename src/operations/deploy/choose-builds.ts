@@ -1,6 +1,7 @@
 import { badInput } from '../../base/exit.ts';
 import { builderOf, buildIn } from '../../compose/built-images.ts';
 import type { Project } from '../../compose/project/load-project.ts';
+import { splitImage, withoutDigest } from '../../model/image-reference.ts';
 import { isShippedImage, shippedImageName } from '../../model/shipped-images.ts';
 import type { LocatedProject } from './locate-project.ts';
 
@@ -30,8 +31,6 @@ export interface BuildPlan {
 
 /** Stands for the digest of an image until it has been pushed. */
 export const UNKNOWN_DIGEST = `sha256:${'0'.repeat(64)}`;
-
-const repositoryOf = (image: string): string => image.replace(/:[^/]+$/, '');
 
 /**
  * Keeps the images that `skep set-image` gave to the pulled services of a release, unless their Compose image has changed.
@@ -71,9 +70,9 @@ export function chooseBuilds(
     return !existing && (!image.includes('/') || policy === 'build' || policy === 'never');
   }
   function pushTargetOf(key: string): string | undefined {
-    const image = imageOf(key)?.replace(/@.*/, '');
-    if (!image?.includes('/')) return undefined;
-    return mode === 'push' || (recorded.has(key) && existing?.pushTo?.includes(repositoryOf(image)))
+    const image = withoutDigest(imageOf(key) ?? '');
+    if (!image.includes('/')) return undefined;
+    return mode === 'push' || (recorded.has(key) && existing?.pushTo?.includes(splitImage(image).name))
       ? image
       : undefined;
   }
@@ -94,7 +93,7 @@ export function chooseBuilds(
       return image === undefined ? [] : [[key, image] as const];
     }),
   );
-  const repositories = targets.flatMap(({ pushTo }) => (pushTo ? repositoryOf(pushTo) : []));
+  const repositories = targets.flatMap(({ pushTo }) => (pushTo ? splitImage(pushTo).name : []));
   const pushTo = [...new Set([...(existing?.pushTo ?? []), ...repositories])];
   return { targets: mode === 'none' ? [] : targets, built: Object.fromEntries(built), pushTo };
 }

@@ -6,6 +6,7 @@ import type { ComposeMount } from '../../compose/project/schema.ts';
 import { projectPathOf } from '../../compose/translate/content.ts';
 import { type ComposeResources, composeProjectsOf } from '../../model/compose-project.ts';
 import { masksSource } from '../../model/data/source-mask.ts';
+import { digestAmong, hasDigest, splitImage } from '../../model/image-reference.ts';
 import type { DeployDraft } from './deploy-plan.ts';
 
 /** Works out the override with which a stack continues on the data and images of a project that runs under Compose. */
@@ -137,11 +138,10 @@ const isSameTarget = (a: string, b: string): boolean => posix.resolve('/', a) ==
 
 /** Null if the declared image is the one that runs. Nodes pull `latest` again, which could upgrade a database. */
 function pinnedImage({ image, digests }: ComposeContainer, declared: string | undefined): string | null {
-  if (declared?.includes('@')) return null;
-  const [, repository = image, tag = 'latest'] = /^([^@]+?)(?::([^:/@]+))?$/.exec(image) ?? [];
-  const shortName = repository.replace(/^(docker\.io\/)?(library\/)?/, '');
-  const digest = digests.find((each) => each.startsWith(`${shortName}@`))?.split('@')[1];
-  if (tag === 'latest' && digest) return `${repository}:latest@${digest}`;
+  if (hasDigest(declared ?? '')) return null;
+  const { name, tag = 'latest' } = splitImage(image);
+  const digest = hasDigest(image) ? undefined : digestAmong(digests, image);
+  if (tag === 'latest' && digest) return `${name}:latest@${digest}`;
   return declared === image ? null : image;
 }
 

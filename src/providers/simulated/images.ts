@@ -1,3 +1,5 @@
+import { normalizeImage } from '../../model/image-reference.ts';
+
 /**
  * What the database images on Docker Hub contain. It shares no code with the planner, so that a simulation can find
  * the planner's mistakes about an image.
@@ -74,7 +76,7 @@ const SERIES: Readonly<Record<string, string>> = { 5: '5.7', 8: '8.4', 9: '9.4',
 
 /** Null for any other image. */
 export function databaseImageOf(image: string): SimulatedDatabaseImage | null {
-  const [repository = '', tag = ''] = image.replace(/^docker\.io\/(library\/)?|@.*/g, '').split(':');
+  const { repository, tag } = normalizeImage(image);
   if (!Object.hasOwn(IMAGES, repository)) return null;
   const [, first, second] = /^(?:.*pg)?(\d+)(\.\d+)?/.exec(tag) ?? [];
   const series = second === undefined ? SERIES[first ?? ''] : `${first}${second}`;

@@ -1,5 +1,6 @@
 import { ok, type Result } from '../../base/result.ts';
 import type { NodeId } from '../../model/ids.ts';
+import { withoutDigest } from '../../model/image-reference.ts';
 import { withPin } from '../../model/policy/pin.ts';
 import { type Placement, withPinnedNode } from '../../model/policy/pinned-node.ts';
 import { withoutStopFirst, withStopFirst } from '../../model/policy/stop-first.ts';
@@ -28,7 +29,7 @@ export function place(swarm: WorldSwarm, ref: ServiceRef, { home, replicas, data
   return update(swarm, ref, (service) => {
     if (database && service.container) {
       service.container = withDatabaseSetup(service.container, database);
-      service.image = database.image.replace(/@.*/, '');
+      service.image = withoutDigest(database.image);
     }
     const { constraints, labels } = home === undefined ? service : withPinnedNode(service, home);
     Object.assign(service, {

@@ -8,6 +8,7 @@ import { createEngine, type Engine, segment } from '../../docker/engine.ts';
 import { createLogParser } from '../../docker/log-stream.ts';
 import { oneLine, tryEngineCall } from '../../docker/problems.ts';
 import type { ClusterName, MachineId } from '../../model/ids.ts';
+import { splitImage } from '../../model/image-reference.ts';
 import { type AsyncResult, detailOf } from '../../model/problem.ts';
 import type { LogEntry, ServiceInspection, TaskUsage } from '../../model/service/inspection.ts';
 import type { Provider } from '../provider.ts';
@@ -162,7 +163,7 @@ async function inspect(engine: Engine, name: string, signal: AbortSignal): Promi
   const exited = exitedReplicasOf(service, tasks, new Set(nodes.map(({ ID }) => ID)));
   return {
     service: { ...parseService(service), ...exited },
-    digest: Image.split('@')[1] ?? null,
+    digest: splitImage(Image).digest ?? null,
     update: updateStateOf(service),
     monitorMs: monitorMsOf(service.Spec),
     ports: ports.flatMap(({ PublishedPort: published, TargetPort: target = 0, Protocol = 'tcp', PublishMode }) =>

@@ -1,5 +1,6 @@
 import { timeZoneError } from '../../model/cluster-spec/time-zone.ts';
 import { type Mount, storageOf } from '../../model/data/storage.ts';
+import { withoutDigest } from '../../model/image-reference.ts';
 import { hasOneShotLabel } from '../../model/jobs/one-shot.ts';
 import { isCronjobImage, isScheduled } from '../../model/jobs/schedule.ts';
 import type { Resources, ServiceView } from '../../model/swarm/swarm-view.ts';
@@ -16,7 +17,7 @@ export function parseService({ ID, Version, Spec, PreviousSpec, Endpoint, Update
   const { Mode } = Spec;
   const ports = portsOf(Spec, Endpoint);
   const task = Spec.TaskTemplate ?? {};
-  const [image = ''] = (task.ContainerSpec?.Image ?? '').split('@');
+  const image = withoutDigest(task.ContainerSpec?.Image ?? '');
   const digests = [...new Set([Spec, PreviousSpec].flatMap(digestsIn))];
   const mounts = task.ContainerSpec?.Mounts ?? [];
   const platforms = (task.Placement?.Platforms ?? []).map(({ OS = '', Architecture = '' }) => ({
@@ -61,7 +62,7 @@ export function runningImagesOf(
   { ID, Spec }: ApiService,
   tasks: readonly ApiTask[],
 ): Pick<ServiceView, 'runningImages'> {
-  const imageOf = (spec: ApiTask['Spec']): string => spec?.ContainerSpec?.Image?.split('@')[0] ?? '';
+  const imageOf = (spec: ApiTask['Spec']): string => withoutDigest(spec?.ContainerSpec?.Image ?? '');
   const running = tasks.filter(({ ServiceID, Status }) => ServiceID === ID && Status.State === 'running');
   const images = [...new Set(running.map((task) => imageOf(task.Spec)).filter(Boolean))].sort();
   return images.some((image) => image !== imageOf(Spec.TaskTemplate)) ? { runningImages: images } : {};

@@ -1,6 +1,7 @@
 import { oneLine } from '../../docker/problems.ts';
 import { redactTaskError } from '../../docker/redact-values.ts';
 import { canonicalJson, sha256 } from '../../model/hash.ts';
+import { splitImage } from '../../model/image-reference.ts';
 import { hasOneShotLabel } from '../../model/jobs/one-shot.ts';
 import { isScheduled } from '../../model/jobs/schedule.ts';
 import { withoutPinnedNode } from '../../model/policy/pinned-node.ts';
@@ -92,7 +93,7 @@ export function stackFactsOf(
     specHash: specHashOf(withoutStopFirst(service.Spec)),
     spec: {
       fields: specFieldsOf(withoutStopFirst(service.Spec)),
-      digest: service.Spec.TaskTemplate?.ContainerSpec?.Image?.split('@')[1] ?? '',
+      digest: splitImage(service.Spec.TaskTemplate?.ContainerSpec?.Image ?? '').digest ?? '',
       networks: digestOf((service.Spec.TaskTemplate?.Networks ?? []).map(({ Target }) => Target).sort()),
     },
     monitorMs: monitorMsOf(service.Spec),

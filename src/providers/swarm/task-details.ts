@@ -1,5 +1,6 @@
 import { oneLine } from '../../docker/problems.ts';
 import { redactTaskError } from '../../docker/redact-values.ts';
+import { withoutDigest } from '../../model/image-reference.ts';
 import type { TaskDetail, UpdateState } from '../../model/service/inspection.ts';
 import type { ApiNode, ApiService, ApiTask } from './api.ts';
 import { comparableTaskSpec } from './job-facts.ts';
@@ -23,7 +24,7 @@ export function parseTaskDetails(
         node: hostnames.get(task.NodeID ?? '') ?? null,
         desired: task.DesiredState,
         state: State,
-        image: task.Spec?.ContainerSpec?.Image?.split('@')[0] ?? '',
+        image: withoutDigest(task.Spec?.ContainerSpec?.Image ?? ''),
         createdAt: Date.parse(task.CreatedAt),
         changedAt: Date.parse(Timestamp),
         containerId: ContainerStatus?.ContainerID || null,

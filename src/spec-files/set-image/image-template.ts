@@ -1,4 +1,5 @@
 import { lookupIn, type Reference, referencesIn, substitute } from '../../compose/variables.ts';
+import { splitImage } from '../../model/image-reference.ts';
 
 /** The `image` of a compose service as written, which may refer to variables. Pure. */
 
@@ -32,9 +33,6 @@ export function solveFor(
 export const withFallback = (template: string, { end, operand }: Reference, value: string): string =>
   template.slice(0, end - 1 - operand.length) + value + template.slice(end - 1);
 
-/** The image without its tag and digest. */
-export const repositoryOf = (image: string): string => image.replace(/(:\w[\w.-]*)?(@.*)?$/, '');
-
 /**
  * Rewrites the literal text after the last variable so that the template yields `image`, as in
  * `${REGISTRY}/shop/web:1.4.2`. Null if the variables' values are not part of `image` in the same role.
@@ -44,7 +42,7 @@ export function withLiteralEnd(template: string, values: Values, image: string):
   const oldEnd = template.slice(head.length);
   const prefix = interpolate(head, values);
   const newEnd = image.slice(prefix.length);
-  const isSameRepository = repositoryOf(image) === repositoryOf(prefix + oldEnd);
+  const isSameRepository = splitImage(image).name === splitImage(prefix + oldEnd).name;
   const keepsRole = oldEnd !== '' && oldEnd[0] === newEnd[0] && (prefix !== '' || isSameRepository);
   return keepsRole && interpolate(head + newEnd, values) === image ? head + newEnd : null;
 }

@@ -8,6 +8,7 @@ import { SKEP } from '../../model/commands.ts';
 import { composeKeyOf } from '../../model/compose-key.ts';
 import { specHashOf } from '../../model/desired.ts';
 import { describeImage } from '../../model/image-names.ts';
+import { splitImage } from '../../model/image-reference.ts';
 import { suggestService } from '../../model/service/suggest-service.ts';
 import { isShippedImage } from '../../model/shipped-images.ts';
 import { isReleased } from '../../model/stack-source.ts';
@@ -17,7 +18,7 @@ import type { LocatedSpec } from '../spec-files.ts';
 import { setInText } from '../yaml-edit/yaml-text.ts';
 import type { RawComposeService } from './compose-services.ts';
 import { withVariable } from './env-edit.ts';
-import { interpolate, repositoryOf, solveFor, withFallback, withLiteralEnd } from './image-template.ts';
+import { interpolate, solveFor, withFallback, withLiteralEnd } from './image-template.ts';
 import { NO_SIDE_EFFECTS, type SideEffects, sideEffectsOf } from './side-effects.ts';
 
 export interface ImageEdit {
@@ -164,7 +165,7 @@ export async function planImageEdit(
 
 /** Docker would take `1.4.2` for the name of an image, and stop the service's tasks before it fails to pull that. */
 function refuseBareVersion(image: string, before: string): void {
-  const repository = repositoryOf(before);
+  const repository = splitImage(before).name;
   if (/^sha256:[0-9a-f]{64}$/.test(image))
     throw badInput(`"${image}" is only a digest: give the whole image, such as ${repository}@${image}`);
   if (/[/:@]/.test(image)) return;

@@ -1,4 +1,5 @@
 import { type ImageLabels, withImageLabels } from '../../model/image-names.ts';
+import { withoutRegistry } from '../../model/image-reference.ts';
 import { isUnhealthy } from '../../model/service/health.ts';
 import type { ClusterStatus, StatusFile } from '../../model/status/status.ts';
 import { canRollBack } from '../../report/releases.ts';
@@ -86,9 +87,6 @@ export const Services = ({ file: { metadata, status }, rows, filter, showsAll, n
     </Panel>
   );
 };
-
-/** As in Docker, the first path component is a registry if it contains a dot or a port. */
-const withoutRegistry = (image: string): string => image.replace(/^[^/]*[.:][^/]*\//, '');
 
 /** Omits the registry, which most rows share, unless two images have to be compared. */
 const Image = ({

@@ -7,9 +7,9 @@ import {
   isServerOn,
   userOf,
 } from '../../../model/data/data-users.ts';
-import { nameAndTagOf } from '../../../model/data/database-image.ts';
 import { majorChangeOf } from '../../../model/data/database-version.ts';
 import { copiesOfSources, describeCopy, isCurrent, type VolumeCopy } from '../../../model/data/volumes.ts';
+import { splitImage } from '../../../model/image-reference.ts';
 import { LABEL } from '../../../model/swarm/labels.ts';
 import { pendingChangesIn } from '../backups/version-changes.ts';
 import { type DataChange, type DataFinding, isPrecious, liveUserOf, type StackDeployment } from './change.ts';
@@ -119,7 +119,7 @@ function changedFormat(
   return null;
 }
 
-const nameOf = (image: string): string => nameAndTagOf(image).name;
+const nameOf = (image: string): string => splitImage(image).name;
 
 /** Docker keeps a volume's options on the nodes that have it, so new ones take effect whenever a task starts elsewhere. */
 export function changedDevices(change: DataChange): readonly DataFinding[] {

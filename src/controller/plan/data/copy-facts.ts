@@ -1,7 +1,7 @@
 import { backsUp, contentsWrittenBy, type DataUser, isServerOn, userOf } from '../../../model/data/data-users.ts';
-import { nameAndTagOf } from '../../../model/data/database-image.ts';
 import { nodesRunning } from '../../../model/data/volume-locations.ts';
 import { copiesOfSources, isCurrent, type VolumeCopy } from '../../../model/data/volumes.ts';
+import { splitImage } from '../../../model/image-reference.ts';
 import { isAwaitingRestore } from '../../../model/policy/pinned-node.ts';
 import { LABEL } from '../../../model/swarm/labels.ts';
 import type { ServiceView } from '../../../model/swarm/swarm-view.ts';
@@ -97,7 +97,7 @@ function writerFactsOf(
   const [lastWriter = ''] = copy.users;
   const isOrphaned = database ? !isNoLongerServer(lastWriter, source, own, situation) : awaitsBacker;
   if (isOrphaned) return { users: [...new Set([lastWriter, ...users])], stack, image, database };
-  return { users, stack: main?.stack, image: nameAndTagOf(main?.image ?? '').name };
+  return { users, stack: main?.stack, image: splitImage(main?.image ?? '').name };
 }
 
 /** Whether the service still uses the copy, but its files no longer make it a database server on it. */

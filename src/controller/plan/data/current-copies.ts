@@ -1,5 +1,4 @@
 import { type DataUser, userOf } from '../../../model/data/data-users.ts';
-import { nameAndTagOf } from '../../../model/data/database-image.ts';
 import { isSamePlace } from '../../../model/data/device.ts';
 import { nodesRunning } from '../../../model/data/volume-locations.ts';
 import {
@@ -10,6 +9,7 @@ import {
   isTemplate,
   type VolumeCopy,
 } from '../../../model/data/volumes.ts';
+import { splitImage } from '../../../model/image-reference.ts';
 import type { ServiceView } from '../../../model/swarm/swarm-view.ts';
 import { newDataNodeOf } from '../backups/missing-data.ts';
 import type { LiveSituation } from '../situation.ts';
@@ -86,7 +86,7 @@ function isSidecar(user: DataUser, copy: VolumeCopy): boolean {
   if (!isCurrent(copy) || isUnwritten || users.includes(user.name) || user.kinds[source] === 'exclusive') return false;
   if (!isUnplaced && !wasAsked && !isGivenUp) return true;
   // It has an empty volume on every other node, so the record would lose the node with the data.
-  return user.isGlobal && disk !== undefined && nameAndTagOf(image).name !== nameAndTagOf(user.image).name;
+  return user.isGlobal && disk !== undefined && splitImage(image).name !== splitImage(user.image).name;
 }
 
 const isRelocated = (services: readonly ServiceView[], situation: LiveSituation): boolean =>

@@ -1,8 +1,8 @@
 import { composeKeyOf } from '../../../model/compose-key.ts';
 import { type DataUser, isServerOn, nameOfPlace, placeOf, userOf } from '../../../model/data/data-users.ts';
-import { nameAndTagOf } from '../../../model/data/database-image.ts';
 import { isSamePlace } from '../../../model/data/device.ts';
 import { copiesOfSources, describeCopy, isTemplate, type VolumeCopy } from '../../../model/data/volumes.ts';
+import { splitImage } from '../../../model/image-reference.ts';
 import { LABEL } from '../../../model/swarm/labels.ts';
 import type { ServiceView } from '../../../model/swarm/swarm-view.ts';
 import { hostnameOf } from '../backups/disk-identity.ts';
@@ -114,7 +114,7 @@ const isDuplicate = (other: DataUser, next: DataUser, source: string, change: Da
 /** The files of one stack say that its services belong together. A rollback, or the files of another stack, do not. */
 function isUnintended(other: DataUser, next: DataUser, { observed, declared }: DataChange): boolean {
   if (!observed.rollback)
-    return other.stack !== next.stack && nameAndTagOf(other.image).name === nameAndTagOf(next.image).name;
+    return other.stack !== next.stack && splitImage(other.image).name === splitImage(next.image).name;
   const release = observed.desired?.ok ? observed.desired.value.services : declared;
   return !release.some(({ name }) => name === other.name);
 }

@@ -1,7 +1,7 @@
 import { composeKeyOf } from '../../../model/compose-key.ts';
 import { type DataUser, isServerOn, nameOfPlace, userOf } from '../../../model/data/data-users.ts';
-import { nameAndTagOf } from '../../../model/data/database-image.ts';
 import type { VolumeCopy } from '../../../model/data/volumes.ts';
+import { splitImage } from '../../../model/image-reference.ts';
 import type { DataChange } from './change.ts';
 
 /** Names, images and mount targets suggest which service and volume take the place of data that a deployment leaves. */
@@ -51,7 +51,7 @@ const withoutStackName = (name: string, stack: string | undefined): string => na
 export const volumeKeyOf = (volume: string, { volumeKeys, stack }: DataUser): string =>
   volumeKeys[volume] ?? withoutStackName(volume, stack);
 
-const softwareOf = (image = '') => nameAndTagOf(image).name.split('/').at(-1);
+const softwareOf = (image = '') => splitImage(image).name.split('/').at(-1);
 
 /** Whether the files have a volume with the copy's name or key, and allow its data to be lost. */
 const isDiscardedNow = ({ source, stack }: VolumeCopy, { desired, declared, observed }: DataChange): boolean =>

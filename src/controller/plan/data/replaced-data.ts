@@ -1,7 +1,7 @@
 import { type DataUser, declaredUserOf, isServerOn, nameOfPlace, userOf } from '../../../model/data/data-users.ts';
-import { nameAndTagOf } from '../../../model/data/database-image.ts';
 import { describeDisplacement } from '../../../model/data/volume-locations.ts';
 import { copiesOfSources, describeCopy, isGuarded, type VolumeCopy } from '../../../model/data/volumes.ts';
+import { splitImage } from '../../../model/image-reference.ts';
 import { type DataChange, type DataFinding, isEmpty, isPrecious, liveUserOf } from './change.ts';
 import { allows } from './locate.ts';
 import type { Loss, Start } from './rename-candidates.ts';
@@ -46,7 +46,7 @@ function startOf(next: DataUser, change: DataChange): Start {
   const isOutdated = (source: string): boolean =>
     copiesOfSources(copies, [source]).length > 0 && copiesOfSources(known, [source]).every(({ wasAsked }) => wasAsked);
   const isForeign = ({ source, users: [writer], image = next.image }: VolumeCopy): boolean =>
-    nameAndTagOf(image).name !== nameAndTagOf(next.image).name &&
+    splitImage(image).name !== splitImage(next.image).name &&
     future.some(({ name, writes }) => name === writer && writes.includes(source));
   const isElsewhere = (source: string): boolean => {
     const own = copiesOfSources(known, [source]);

@@ -1,5 +1,5 @@
 import type { Clock } from '../../../base/clock.ts';
-import { parseImageName } from '../../../compose/images.ts';
+import { parseImageName } from '../../../model/image-reference.ts';
 import type { ResolveTag } from './registry-api.ts';
 import { type FindLogins, loginFor } from './registry-logins.ts';
 

@@ -2,7 +2,7 @@ import { createHash } from 'node:crypto';
 import type { IncomingMessage } from 'node:http';
 import { join } from 'node:path';
 import { followRequest, retryAfterMs } from '../../../base/http/request.ts';
-import { parseImageName } from '../../../compose/images.ts';
+import { parseImageName } from '../../../model/image-reference.ts';
 import type { RegistryLogin } from './registry-logins.ts';
 import { authorize } from './registry-token.ts';
 

@@ -3,8 +3,8 @@ import { readFile } from 'node:fs/promises';
 import { homedir } from 'node:os';
 import { join } from 'node:path';
 import type { RunProgram } from '../../../base/run-program.ts';
-import { HUB_HOST, parseImageName } from '../../../compose/images.ts';
 import { filterEnv } from '../../../docker/client-env.ts';
+import { HUB_HOST, parseImageName } from '../../../model/image-reference.ts';
 
 /** Reads the Docker CLI's registry credentials: `config.json`, its credential helpers, and DOCKER_AUTH_CONFIG. */
 

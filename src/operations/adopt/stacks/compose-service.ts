@@ -1,4 +1,4 @@
-import { parseImageName as partsOf } from '../../../compose/images.ts';
+import { hasDigest, parseImageName, withoutDigest } from '../../../model/image-reference.ts';
 import { isScheduled } from '../../../model/jobs/schedule.ts';
 import { withoutPinnedNode } from '../../../model/policy/pinned-node.ts';
 import { excludedNodesOf, withSurge } from '../../../model/policy/surge.ts';
@@ -91,11 +91,12 @@ function parseEnvEntry(line: string): readonly [string, string | null] {
  */
 function imageOf({ Labels, TaskTemplate }: ServiceSpec): string | undefined {
   const runningImage = TaskTemplate.ContainerSpec?.Image;
-  const [name = ''] = runningImage?.split('@') ?? [];
+  const name = withoutDigest(runningImage ?? '');
   const declared = Labels?.[LABEL.image] ?? Labels?.[STACK_IMAGE_LABEL];
   // Docker appends `:latest` and strips `docker.io/` and `library/`.
   const isSame =
-    declared === runningImage || (declared?.includes('@') === false && isSameJson(partsOf(declared), partsOf(name)));
+    declared === runningImage ||
+    (declared !== undefined && !hasDigest(declared) && isSameJson(parseImageName(declared), parseImageName(name)));
   return (isSame ? declared : runningImage) || undefined;
 }
 

@@ -13,6 +13,7 @@ import {
 import type { ComposeItem } from '../../../compose/project/document.ts';
 import { isWithin } from '../../../compose/project/entries.ts';
 import type { ProjectService } from '../../../compose/project/schema.ts';
+import { normalizeImage, splitImage, withDigest } from '../../../model/image-reference.ts';
 import type { DeployDraft } from '../deploy-plan.ts';
 import { sourcePathOf } from '../locate-project.ts';
 import { imagesUsedBy } from './dockerfile.ts';
@@ -151,7 +152,11 @@ export function readIfPresent(path: string): Buffer | undefined {
 }
 
 /** The form in which BuildKit looks for an image among the named contexts. */
-const familiarName = (image: string): string => image.replace(/^(index\.)?docker\.io\/(library\/)?|:latest$/g, '');
+function familiarName(image: string): string {
+  const { repository, tag, digest } = normalizeImage(image);
+  const hasTag = digest === undefined ? tag !== 'latest' : splitImage(image).tag !== undefined;
+  return withDigest(hasTag ? `${repository}:${tag}` : repository, digest);
+}
 
 /**
  * The images of other services that the Dockerfile names, each with its service. Compose tags each image with its name,

@@ -6,6 +6,7 @@ import { runsOnInstance } from '../../../model/aws-controller.ts';
 import { formatByteSize } from '../../../model/bytes.ts';
 import { SKEP } from '../../../model/commands.ts';
 import type { ClusterName, MachineId } from '../../../model/ids.ts';
+import { splitImage } from '../../../model/image-reference.ts';
 import { describeProblem } from '../../../model/problem.ts';
 import { isSimulated } from '../../../model/provider-traits.ts';
 import { nameList } from '../../../report/words.ts';
@@ -73,7 +74,7 @@ async function sendImage(
 
 async function archiveOf({ name, archive }: BuiltImage): Promise<ImageArchive> {
   const exported = await archive?.open();
-  if (exported?.configDigest.startsWith(`sha256:${name.slice(name.lastIndexOf(':') + 1)}`)) return exported;
+  if (exported?.configDigest.startsWith(`sha256:${splitImage(name).tag}`)) return exported;
   throw new CliError('Another build has replaced the image. Run the command again. Nothing was written.');
 }
 

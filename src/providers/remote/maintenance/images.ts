@@ -4,6 +4,7 @@ import { isStatus, tryEngineCall } from '../../../docker/problems.ts';
 import type { ClusterSpec } from '../../../model/cluster-spec/schema.ts';
 import { type DiskUse, exceedsDiskLimit, type UnusedImage } from '../../../model/hosts/disk-use.ts';
 import type { ClusterName, MachineId } from '../../../model/ids.ts';
+import { hasDigest } from '../../../model/image-reference.ts';
 import type { Infrastructure } from '../../infrastructure.ts';
 import type { RemoteConnections } from '../connections.ts';
 import { parseDiskSpace } from './parse-conditions.ts';
@@ -128,7 +129,7 @@ async function listUnusedImages(
   const containers = JSON.stringify(await get('/containers/json', { all: true }));
   return rows.flatMap(({ Id, RepoTags, RepoDigests, Size }) => {
     const digests = (RepoDigests ?? []).flatMap((name) => /@(sha256:\w+)$/.exec(name)?.[1] ?? []);
-    const isTagged = (RepoTags ?? []).some((tag) => !tag.includes('@') && tag !== '<none>:<none>');
+    const isTagged = (RepoTags ?? []).some((tag) => !hasDigest(tag) && tag !== '<none>:<none>');
     const isUsed = [Id, ...digests].some((name) => containers.includes(name));
     return digests.length === 0 || isTagged || isUsed ? [] : [{ id: Id, digests, size: Size }];
   });

@@ -3,8 +3,8 @@ import { once } from 'node:events';
 import { createServer, type IncomingMessage, type Server, type ServerResponse } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { afterEach, describe, expect, it } from 'vitest';
-import { parseImageName } from '../../../../src/compose/images.ts';
 import { resolveTag } from '../../../../src/controller/stacks/registry/registry-api.ts';
+import { parseImageName } from '../../../../src/model/image-reference.ts';
 
 const DIGEST = `sha256:${'a'.repeat(64)}`;
 const NEVER = new AbortController().signal;

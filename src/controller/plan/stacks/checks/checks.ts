@@ -1,4 +1,5 @@
 import { SKEP } from '../../../../model/commands.ts';
+import { normalizeImage } from '../../../../model/image-reference.ts';
 import type { Difference } from '../../../../model/plan.ts';
 import type { ImagePull } from '../../../../model/stack.ts';
 import type { DeploymentCheck, StackRecord } from '../../../../model/stack-record.ts';
@@ -8,7 +9,6 @@ import { confirmation } from '../../confirmation.ts';
 import { opensKnownDatabase } from '../../data/contents.ts';
 import type { Stage } from '../../nodes.ts';
 import type { LiveSituation } from '../../situation.ts';
-import { parseImageReference } from '../diff/comparison.ts';
 import { servicesOf } from '../diff/differences.ts';
 import { explainTaskError } from '../health/health.ts';
 import {
@@ -158,7 +158,7 @@ function evaluatePulls(
     const mayHaveLogin =
       !declared.registryAuth &&
       current !== undefined &&
-      parseImageReference(current).repository === parseImageReference(image).repository;
+      normalizeImage(current).repository === normalizeImage(image).repository;
     const own = failures
       .filter((failure) => failure.service === service)
       .map((failure) =>

@@ -1,8 +1,8 @@
+import { hasDigest, normalizeImage, withoutDigest } from '../../../../model/image-reference.ts';
 import { isSameJson } from '../../../../model/same-json.ts';
 import { type DesiredService, STACK_IMAGE_LABEL, type WrittenFields } from '../../../../model/stack.ts';
 import { LABEL } from '../../../../model/swarm/labels.ts';
 import type { ServiceView } from '../../../../model/swarm/swarm-view.ts';
-import { parseImageReference } from './comparison.ts';
 
 /**
  * The fields whose values are shown, with their defaults. Other fields appear by name only, because plans are widely
@@ -58,8 +58,8 @@ function imageChangeOf(
   const deployed = labels[LABEL.image] ?? labels[STACK_IMAGE_LABEL] ?? running;
   if (deployed === undefined || image === undefined) return null;
   // With `images: Follow`, skep adds a digest to the image of the files.
-  const from = image.includes('@') ? deployed : (deployed.split('@')[0] ?? deployed);
-  return isSameJson(parseImageReference(from), parseImageReference(image)) ? null : [from, image];
+  const from = hasDigest(image) ? deployed : withoutDigest(deployed);
+  return isSameJson(normalizeImage(from), normalizeImage(image)) ? null : [from, image];
 }
 
 /** Whether the image in the files has changed since the deployment. */

@@ -1,3 +1,4 @@
+import { normalizeImage, withDigest } from '../../../../model/image-reference.ts';
 import { isScheduled } from '../../../../model/jobs/schedule.ts';
 import { withoutPinnedNode } from '../../../../model/policy/pinned-node.ts';
 import { excludedNodesOf, withSurge } from '../../../../model/policy/surge.ts';
@@ -99,8 +100,7 @@ export function imageDifference(
   const image = declaredImage(declared, stack);
   // With this label, swarm-cronjob resolves the tag again at each run.
   const isFloating = service.labels['swarm.cronjob.query-registry'] === 'true';
-  const expected =
-    parseImageReference(image).digest ?? (isFloating ? undefined : deployedDigest(declared, stack, verified));
+  const expected = normalizeImage(image).digest ?? (isFloating ? undefined : deployedDigest(declared, stack, verified));
   const actual = service.deployment?.spec?.digest;
   const isOtherDigest = expected !== undefined && actual !== undefined && expected !== actual;
   const isOtherName = !isSameImage(image, service.image);
@@ -108,25 +108,18 @@ export function imageDifference(
   // A part of the name came from the stack's env file, which may be secret.
   if ((declared.fields?.image ?? declared.image) !== declared.image) return 'image';
   const formatImage = (name: string, digest = ''): string =>
-    isOtherName || digest === '' ? name : `${name.split('@')[0]}@${digest.slice(0, SHORT_DIGEST_LENGTH)}`;
+    isOtherName ? name : withDigest(name, digest.slice(0, SHORT_DIGEST_LENGTH));
   return `image is ${formatImage(service.image, actual)} instead of ${formatImage(declared.image, expected)}`;
 }
 
 /** `sha256:` and 12 digits, as docker shows a digest. */
 export const SHORT_DIGEST_LENGTH = 19;
 
-/** Docker adds `:latest`, and removes `docker.io/` and `library/`. */
-export function parseImageReference(image: string): { repository: string; tag: string; digest: string | undefined } {
-  const normalized = image.replace(/^(index\.)?docker\.io\//, '').replace(/^library\/(?=[^/]+$)/, '');
-  const [, repository = normalized, tag = 'latest', digest] = /^(.+?)(?::([^/:@]+))?(?:@(.+))?$/.exec(normalized) ?? [];
-  return { repository, tag, digest };
-}
-
 /** Compares repositories and tags. Also true if either image is unknown. */
 export function isSameImage(declared: string | undefined, running: string | undefined): boolean {
   if (declared === undefined || running === undefined) return true;
-  const expected = parseImageReference(declared);
-  const actual = parseImageReference(running);
+  const expected = normalizeImage(declared);
+  const actual = normalizeImage(running);
   return expected.repository === actual.repository && (expected.digest !== undefined || expected.tag === actual.tag);
 }
 

@@ -1,4 +1,5 @@
 import { type DataUser, declaredUserOf, userOf } from '../../../../model/data/data-users.ts';
+import { normalizeImage } from '../../../../model/image-reference.ts';
 import { isScheduled } from '../../../../model/jobs/schedule.ts';
 import type { Difference } from '../../../../model/plan.ts';
 import {
@@ -63,7 +64,7 @@ export function describeChangedServices(
     const previousDigest = previous.images?.[image];
     const currentDigest = followed?.images[image];
     if (!previousDigest || !currentDigest || previousDigest === currentDigest) return [];
-    const tag = /:([^:/]+)$/.exec(image)?.[1] ?? 'latest';
+    const { tag } = normalizeImage(image);
     return [{ name, why: `${name}: ${tag} is now ${currentDigest.slice(0, SHORT_DIGEST_LENGTH)}` }];
   });
   const others = different.filter(({ name }) => !retagged.some((candidate) => candidate.name === name));

@@ -1,4 +1,11 @@
 import { SKEP } from '../../../../model/commands.ts';
+import {
+  hasDigest,
+  normalizeImage,
+  splitImage,
+  withDefaultTag,
+  withoutDigest,
+} from '../../../../model/image-reference.ts';
 import { type DesiredService, STACK_IMAGE_LABEL } from '../../../../model/stack.ts';
 import type { StackRecord, VerifiedService } from '../../../../model/stack-record.ts';
 import { LABEL } from '../../../../model/swarm/labels.ts';
@@ -11,7 +18,6 @@ import {
   differingFields,
   imageDifference,
   isComparable,
-  parseImageReference,
   servicePairsOf,
 } from '../diff/comparison.ts';
 import type { StackPlan, StackSituation } from '../stack-plan.ts';
@@ -141,11 +147,12 @@ export function imagesToRestore(
     const verified = previous?.verified?.[declared.name];
     if (!names.includes(declared.name) || imageDifference(declared, service, stack, verified) === null) return [];
     const image = declaredImage(declared, stack);
-    const digest = image.includes('@') ? '' : deployedDigest(declared, stack, verified);
+    const digest = hasDigest(image) ? '' : deployedDigest(declared, stack, verified);
     if (!digest && !wasDeployedWith(declared, service, stack)) return [];
-    const [name = '', pinnedDigest = digest] = image.split('@');
+    const name = withoutDigest(image);
+    const pinnedDigest = splitImage(image).digest ?? digest;
     // The docker client adds `:latest` only to a name without a digest.
-    const tagged = /:[^/]+$/.test(name) || declared.image?.includes('@') ? name : `${name}:latest`;
+    const tagged = hasDigest(declared.image ?? '') ? name : withDefaultTag(name);
     return [[declared.name, pinnedDigest ? `${tagged}@${pinnedDigest}` : image] as const];
   });
   return Object.fromEntries(entries);
@@ -161,7 +168,7 @@ export function wasDeployedWith(declared: DesiredService, { labels }: ServiceVie
   );
 }
 
-const canonicalImage = (image: string): string => Object.values(parseImageReference(image)).join(' ');
+const canonicalImage = (image: string): string => Object.values(normalizeImage(image)).join(' ');
 
 /** Earlier versions of skep did not revert a changed image, so the service may have run it for months. */
 const isInherited = (

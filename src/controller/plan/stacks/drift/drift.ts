@@ -1,4 +1,5 @@
 import { SKEP } from '../../../../model/commands.ts';
+import { withoutDigest } from '../../../../model/image-reference.ts';
 import { formatUtcTime } from '../../../../model/iso-time.ts';
 import type { Difference } from '../../../../model/plan.ts';
 import type { StackRecord } from '../../../../model/stack-record.ts';
@@ -47,7 +48,10 @@ function driftedServices(stack: StackSituation, stackRecord: StackRecord): reado
     if (isUnchanged && mismatches === undefined) return [];
     const fields = differingFields(declared, service, stack, stackRecord.verified?.[name]);
     const replacedImage = stack.situation.record.backups?.services[name]?.aside?.setup?.image;
-    const isUndone = replacedImage !== undefined && replacedImage.split('@')[0] === declared.image?.split('@')[0];
+    const isUndone =
+      replacedImage !== undefined &&
+      declared.image !== undefined &&
+      withoutDigest(replacedImage) === withoutDigest(declared.image);
     return [{ name, fields, mismatches: isUnchanged ? (mismatches ?? 0) : 0, isUndone }];
   });
 }

@@ -1,5 +1,6 @@
 import { declaredUserOf, userOf } from '../../../../model/data/data-users.ts';
 import type { DeploymentRecord, ServiceChangeRecord, Withdrawal } from '../../../../model/deployment.ts';
+import { withDigest } from '../../../../model/image-reference.ts';
 import { isScheduled } from '../../../../model/jobs/schedule.ts';
 import { pinnedNodeFromLabels } from '../../../../model/policy/pinned-node.ts';
 import { hasSameMounts } from '../../../../model/restart-risks.ts';
@@ -47,8 +48,6 @@ export function servingOf(
   };
   return { serving, servingState };
 }
-
-export const withDigest = (image: string, digest = ''): string => (digest ? `${image.split('@')[0]}@${digest}` : image);
 
 /** Set while the service has the version to which skep has returned it from the stack's current files. */
 export function withdrawalOf(

@@ -1,4 +1,5 @@
 import { userOf } from '../../../../model/data/data-users.ts';
+import { hasDigest } from '../../../../model/image-reference.ts';
 import {
   dataMountsOf,
   type RestartContext,
@@ -24,7 +25,7 @@ export function stepOf(
   stack: StackSituation,
 ): ServiceStep {
   const { name, image: from } = service;
-  const to = image && !image.includes('@') && isSameImage(image, from) ? (from ?? image) : image;
+  const to = image && !hasDigest(image) && isSameImage(image, from) ? (from ?? image) : image;
   const [current, next] = [service.labels[LABEL.deployed], hash].map((one) => stack.observed.versions?.[one ?? '']);
   const changes =
     current &&

@@ -1,6 +1,7 @@
 import { durationMs } from '../../../../model/cluster-spec/duration.ts';
 import { userOf } from '../../../../model/data/data-users.ts';
 import type { DeploymentRecord, ServiceChangeRecord } from '../../../../model/deployment.ts';
+import { hasDigest, withDigest } from '../../../../model/image-reference.ts';
 import { isoTime } from '../../../../model/iso-time.ts';
 import { pinOf, withPin } from '../../../../model/policy/pin.ts';
 import { pinnedNodeFromLabels, pinToNode } from '../../../../model/policy/pinned-node.ts';
@@ -15,7 +16,7 @@ import { MAX_REPORT_DELAY_MS } from '../deployment/pending.ts';
 import { servicePairsOf } from '../diff/comparison.ts';
 import { undeclaredServicesOf } from '../diff/differences.ts';
 import { firstHealthProblem } from '../health/health.ts';
-import { runsOnlyOldTasks, withDigest, withdrawalOf } from '../health/old-tasks.ts';
+import { runsOnlyOldTasks, withdrawalOf } from '../health/old-tasks.ts';
 import { outageExplaining } from '../health/outages.ts';
 import { awaitRoutes } from '../health/route-starts.ts';
 import { possibleMigrationsOf, withSlowStarts } from '../health/slow-starts.ts';
@@ -264,7 +265,7 @@ function stepOf(
     services: [name],
     kept: { [name]: { ...live, ...settings } },
     first: [],
-    ...(image?.includes('@') && { images: { [name]: image } }),
+    ...(image !== undefined && hasDigest(image) && { images: { [name]: image } }),
     release: serving,
     isWithdrawal: true,
     why: `withdrawal; ${why}`,
