@@ -39,7 +39,7 @@ echo "engine=$engine"
 nodes=$(timeout 15 docker node ls -q 2>/dev/null) || exit 0
 # shellcheck disable=SC2086 # one argument for each node
 timeout 15 docker node inspect $nodes --format \
-  'member={{.ID}} {{.Description.Hostname}} {{.Spec.Role}} {{.Description.Engine.EngineVersion}} {{if .ManagerStatus}}{{.ManagerStatus.Addr}}{{else}}{{.Status.Addr}}{{end}}'
+  'member={{.ID}} {{.Description.Hostname}} {{.Spec.Role}} {{.Description.Engine.EngineVersion}} {{if .ManagerStatus}}{{.ManagerStatus.Addr}}{{else}}{{.Status.Addr}}{{end}} {{.Description.Platform.Architecture}}'
 echo "dataPathPort=$(timeout 15 docker info --format '{{.Swarm.Cluster.DataPathPort}}')"
 record=$(timeout 15 docker config ls -qf name=skep-record)
 [ -z "$record" ] ||

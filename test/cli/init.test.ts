@@ -177,6 +177,18 @@ describe('skep init', () => {
     expect(site.stderr.text()).toContain('need linux-arm64');
   });
 
+  it.each([
+    ['aarch64', 'm2: The managers need linux-arm64'],
+    ['riscv64', 'm2: skep has no release for the processor riscv64'],
+  ])('refuses a swarm with an unnamed manager on %s', async (processor, reason) => {
+    const members = [`member=n2 m2 manager 28.5.2 10.0.0.2 ${processor}`, 'member=n3 w3 worker 28.5.2 10.0.0.3 armv7l'];
+    const site = await aSite({ s1: aManager(...members) }, ['yes']);
+    await put(site.dir, 'skep-linux-x64.tgz', '');
+    expect([await site.init('s1', '--archive', 'skep-linux-x64.tgz'), site.questions]).toEqual([1, []]);
+    expect(site.stderr.text()).toContain(reason);
+    expect(site.stderr.text()).not.toContain('w3');
+  });
+
   it("applies the network's smaller MTU where it installs Docker, and warns about the other servers", async () => {
     const servers = {
       s1: at(1, { lines: ['mtu=10.0.0.1 1450'] }),

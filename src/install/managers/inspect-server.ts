@@ -53,6 +53,8 @@ interface InspectedMember {
   readonly role: string;
   readonly version: string;
   readonly address: string;
+  /** As `uname -m` prints it. */
+  readonly processor: string;
 }
 
 /** `28.5.2` for `28.5.2+dfsg4`. */
@@ -107,9 +109,10 @@ export async function inspectServer(
             isLiveRestoring: liveRestore === 'true',
           },
     members: values('member').flatMap((line) => {
-      const [id = '', name = '', role = '', version = '', address = ''] = line.split(' ');
+      const [id = '', name = '', role = '', version = '', address = '', processor = ''] = line.split(' ');
       // A node that is still joining has not described itself yet.
-      return name ? { id, name, role, version: numbersOf(version), address: address.replace(/:\d+$/, '') } : [];
+      if (!name) return [];
+      return { id, name, role, version: numbersOf(version), address: address.replace(/:\d+$/, ''), processor };
     }),
     dataPathPort: Number(value('dataPathPort')) || null,
     record: owner ? { owner, cluster } : null,

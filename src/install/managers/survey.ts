@@ -55,6 +55,9 @@ type Machine = Pick<HostEntry, 'name' | 'ssh' | 'address'>;
 
 const TARGETS: Readonly<Record<string, string>> = { x86_64: 'linux-x64', aarch64: 'linux-arm64' };
 
+/** The release's target for a value of `uname -m`. Null if there is no release. */
+export const targetFor = (processor: string): string | null => TARGETS[processor] ?? null;
+
 /** Changes nothing. The results are in the order of `machines`. */
 export async function surveyServers(
   access: ServerAccess,
@@ -94,7 +97,7 @@ function factsOf({ name, ssh, address }: Machine, { value, values }: ScriptOutpu
     route: route.data,
     clientAddress,
     role: (['manager', 'worker', 'none'] as const).find((role) => role === value('role')) ?? 'unknown',
-    target: TARGETS[value('processor')] ?? null,
+    target: targetFor(value('processor')),
     processor: value('processor'),
     libc: value('libc'),
     hasSystemd: value('systemd') === 'yes',

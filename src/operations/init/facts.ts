@@ -21,8 +21,8 @@ export interface InitFacts {
   readonly requestedVersion: string | null;
   /** For each server that needs Docker and has apt, by its SSH destination. */
   readonly offers: ReadonlyMap<string, EngineOffers>;
-  /** Why this skep has no release for the manager's processor. */
-  readonly releaseProblem: string | null;
+  /** One line for each existing manager whose processor this skep has no release for. */
+  readonly releaseProblems: readonly string[];
   /** Each address of the others that the manager reaches → the manager's address on that path, or empty if unknown. */
   readonly sources: ReadonlyMap<string, string>;
   /** The files of the installed controller. Null if there is none yet. */
@@ -42,5 +42,5 @@ export const refusal = (problems: readonly string[]): CliError =>
   );
 
 export function assertNone(problems: readonly string[]): void {
-  if (problems.length > 0) throw refusal(problems);
+  if (problems.length > 0) throw refusal([...new Set(problems)]);
 }

@@ -7,6 +7,7 @@ import { type CandidateServer, inspectServer } from '../../install/managers/insp
 import { readFileSet } from '../../install/managers/manager-files.ts';
 import { whyNoRelease } from '../../install/managers/release-source.ts';
 import { failuresOf, type ServerAccess } from '../../install/managers/server-scripts.ts';
+import { targetFor } from '../../install/managers/survey.ts';
 import type { HostEntry } from '../../model/cluster-spec/hosts-schema.ts';
 import { clusterNameSchema, clusterSpecSchema } from '../../model/cluster-spec/schema.ts';
 import type { SshSettings } from '../../model/cluster-spec/ssh-schema.ts';
@@ -149,13 +150,23 @@ export async function inspect(request: InitRequest, paths: Paths, context: InitD
       others,
       requestedVersion,
       offers: await findOffers(bare, want, { document, owner, paths }, context),
-      releaseProblem: manager.target && whyNoRelease(manager.target, request.archives),
+      releaseProblems: findReleaseProblems(manager, request.archives),
       sources: await probeAddresses(access, via, others),
       files: spec && runsOnManagers(spec) ? await installedFiles({ ...access, machines: known }, context) : null,
     };
   } finally {
     await servers.close();
   }
+}
+
+/** The controller is installed on all managers of an existing swarm, including those that the operator did not name. */
+function findReleaseProblems(manager: CandidateServer, archives: readonly string[]): readonly string[] {
+  const others = manager.members.filter(({ id, role }) => role === 'manager' && id !== manager.engine?.nodeId);
+  return [manager, ...others].flatMap(({ name, processor }) => {
+    const target = targetFor(processor);
+    const problem = target ? whyNoRelease(target, archives) : `skep has no release for the processor ${processor}`;
+    return problem === null ? [] : `${name}: ${problem}`;
+  });
 }
 
 async function findOffers(

@@ -149,11 +149,11 @@ function duplicateNames(
 
 /** The first controller comes from this computer, and copies its own release to new managers. */
 function processorProblems(
-  { manager, files, releaseProblem }: InitFacts,
+  { manager, files, releaseProblems }: InitFacts,
   promoted: readonly PlacedServer[],
 ): readonly string[] {
   return [
-    ...(files === null && releaseProblem !== null ? [`${manager.name}: ${releaseProblem}`] : []),
+    ...(files === null ? releaseProblems : []),
     ...promoted
       .filter(({ target }) => target !== null && target !== manager.target)
       .map(
