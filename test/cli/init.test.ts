@@ -199,7 +199,7 @@ describe('skep init', () => {
     const site = await aSite(servers, ['yes']);
     await site.init(...Object.keys(servers));
     expect(site.changes.slice(0, 2)).toEqual([expect.stringMatching(/^MTU='?1450'? on s1$/), '29.8.1 on s1']);
-    expect(site.stdout.text()).toMatch(/MTU of 1450, .* on s2, s4:/);
+    expect(site.stdout.text()).toMatch(/MTU of 1450, .* on s2, s4,/);
   });
 
   it('says how far it came when it is interrupted', async () => {

@@ -116,7 +116,7 @@ function describeServers({ facts, plan }: steps.InitRun): readonly string[] {
     ...(bug ? [`Warning: ${bug}.`] : []),
     ...(unconfigured.length > 0
       ? [
-          `Warning: the network between the servers has an MTU of ${bytes}, so overlay networks will drop large packets. First set that MTU in Docker's configuration on ${namesOf(unconfigured)}: see docs/guides/networks.md#fix-an-mtu-mismatch.`,
+          `Warning: the network between the servers has an MTU of ${bytes}, so overlay networks will drop large packets. First set that MTU in Docker's configuration on ${namesOf(unconfigured)}, which Docker reads only when it starts: see docs/guides/networks.md#fix-an-mtu-mismatch.`,
         ]
       : []),
     ...(facts.located || plan.engine.isManaged
