@@ -47,6 +47,7 @@ export const EVENTS = {
   SKP306: { level: 'info', text: 'intent accepted' },
   SKP307: { level: 'warn', text: 'intent dropped, because the cluster does not exist' },
   SKP308: { level: 'debug', text: 'step is retried after a version conflict' },
+  SKP309: { level: 'info', text: 'server removed, so firewall rules may be outdated' },
   SKP330: { level: 'info', text: 'certificate ordered' },
   SKP331: { level: 'info', text: 'certificate issued' },
   SKP332: { level: 'info', text: 'certificate renewed' },

@@ -8,6 +8,7 @@ import type { ClusterRecord } from '../model/record.ts';
 import { isSameStep, publishedKindOf } from '../model/step.ts';
 import type { Provider } from '../providers/provider.ts';
 import { execute, type StepResult } from './execute.ts';
+import { emitFirewallReminder } from './firewall-event.ts';
 import { gatherInputs } from './gather-inputs.ts';
 import { delayOf, type Outcome } from './loop/workers.ts';
 import { scheduleNextReconcile } from './next-reconcile.ts';
@@ -180,6 +181,7 @@ async function reportStatus(
   const writeError = await statuses.publish(status);
   context.httpChecks?.refresh(observed.cluster, status.status);
   emitReconcileEvents(context.sink, statuses.previous, status, { results, author });
+  emitFirewallReminder(context.sink, done, observed, desired);
   return writeError;
 }
 
