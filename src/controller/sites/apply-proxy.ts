@@ -2,7 +2,7 @@ import type { Clock } from '../../base/clock.ts';
 import type { EventSink } from '../../base/events.ts';
 import { caddyConfigOf, type ServedCertificate } from './caddy-config.ts';
 import { generatePlaceholder, parseCertificate } from './certificates.ts';
-import { type NodeImageStore, pullChangedImage, unchangedImageOf } from './next-image.ts';
+import { type NodeImageStore, pullChangedImage, unchangedImageOf, unpinnedImageOf } from './next-image.ts';
 import {
   closesPorts,
   isPaused,
@@ -25,6 +25,8 @@ export interface ApplyDeps extends ProxySettings {
   readonly store: ProxyStore;
   /** The nodes that run the proxy, if the cluster has several. */
   readonly nodes: readonly NodeImageStore[];
+  /** The other nodes that should run it. */
+  readonly waitingNodes: readonly NodeImageStore[];
   readonly clock: Clock;
   readonly sink: EventSink;
   /** Whether the proxy runs on every node that is ready for it. */
@@ -56,13 +58,15 @@ export async function applyProxy(
     deps,
   );
   const newImage = changedImage instanceof Error ? null : changedImage;
+  const unpinned = newImage ? null : await unpinnedImageOf(state, deps);
   const reasons = [
     ...changes.map(({ text }) => text),
     ...(newImage ? [`its image changed to ${newImage.name}`] : []),
+    ...(unpinned ? [`a node has ${unpinned.name}, but cannot pull its digest`] : []),
     ...(proxy && mayResume(proxy, deps.runsEverywhere, clock.now()) ? ['its paused update continues'] : []),
   ];
   if (!proxy || reasons.length > 0) {
-    const image = newImage ?? (await unchangedImageOf(state, deps));
+    const image = newImage ?? unpinned ?? (await unchangedImageOf(state, deps));
     await store.submitProxy(await prepareProxy(state, plan, image, thumbprint, deps), proxy);
     if (proxy) sink.emit('SKP334', { what: reasons.join('; ') });
     return 'updating';

@@ -19,7 +19,12 @@ interface ImageDeps extends Pick<ProxySettings, 'image' | 'topology'> {
   readonly store: ProxyStore;
   /** The nodes that run the proxy, if the cluster has several. */
   readonly nodes: readonly NodeImageStore[];
+  /** The other nodes that should run it. */
+  readonly waitingNodes: readonly NodeImageStore[];
 }
+
+/** A tag such as `caddy:2.11.9`, which may be rebuilt, but always has the same Caddy. */
+const EXACT_RELEASE = /:\d+\.\d+\.\d+[^:/@]*$/;
 
 /** A worker may lack the manager's access to the registry. One that does not respond counts as ready. */
 async function startsOnEveryNode(image: string, nodes: ImageDeps['nodes']): Promise<boolean> {
@@ -50,6 +55,20 @@ export async function pullChangedImage(
   if (topology === 'oneNode') return { name, pinned };
   // An image that was loaded may have another ID and digest on each node.
   return !failure && hasDigest(pinned) && (await startsOnEveryNode(pinned, nodes)) ? { name, pinned } : { name };
+}
+
+/**
+ * The proxy's image without its digest, if a node that joined later has loaded that image and cannot pull the digest. Null
+ * if the digest stays, as it always does for a tag that moves to other releases.
+ */
+export async function unpinnedImageOf(state: ProxyState, deps: ImageDeps): Promise<ProxyImage | null> {
+  const reference = imageNameOf(state) ?? '';
+  const name = nameOf(reference, deps.image);
+  if (name === reference || !EXACT_RELEASE.test(name)) return null;
+  const hasOnlyTag = async (node: NodeImageStore): Promise<boolean> =>
+    (await node.pinnedNameOf(name).catch(() => null)) !== null && !(await startsOnEveryNode(reference, [node]));
+  const isNeeded = (await Promise.all(deps.waitingNodes.map(hasOnlyTag))).includes(true);
+  return isNeeded && (await startsOnEveryNode(name, deps.nodes)) ? { name } : null;
 }
 
 /** The image that the proxy runs, whatever its tag refers to now. For a new proxy, the image that the spec names. */

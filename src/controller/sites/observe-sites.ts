@@ -89,6 +89,14 @@ function proxyMachinesOf({ infrastructure, swarm }: Observed, previous: StatusFi
   );
 }
 
+/** The machines on which Docker schedules the proxy. */
+function activeMachinesOf({ infrastructure, swarm }: Observed): readonly MachineId[] {
+  if (!infrastructure.ok || !swarm.ok) return [];
+  return nodesOf(infrastructure.value, swarm.value).flatMap(({ machine, member }) =>
+    member?.state === 'ready' && member.availability === 'active' ? machine.id : [],
+  );
+}
+
 /** Asks the nodes in turn. One whose proxy is restarting is no outage, so the next one is asked. */
 function proxyProbe(cluster: ClusterName, host: string, machines: readonly MachineId[], provider: Provider): Probe {
   let turn = 0;
@@ -126,8 +134,21 @@ export function syncSites(
   const restarts = { topology: topologyOf(desired), maintenance: desired.maintenance };
   const withdrawn = withdrawnReleasesOf(record.value?.deployments);
   const machines = proxyMachinesOf(observed, null);
+  const waitingMachines = activeMachinesOf(observed).filter((id) => !machines.includes(id));
   routes?.sync(
-    { ref, provider, machines, swarm: swarm.value, intents, stacks, withdrawn, ...restarts, sink, mayWrite: mayStart },
+    {
+      ref,
+      provider,
+      machines,
+      waitingMachines,
+      swarm: swarm.value,
+      intents,
+      stacks,
+      withdrawn,
+      ...restarts,
+      sink,
+      mayWrite: mayStart,
+    },
     signal,
   );
 }

@@ -51,6 +51,8 @@ interface SyncRequest {
   readonly provider: Pick<Provider, 'dial' | 'reach'>;
   /** The machines that run the proxy. */
   readonly machines?: readonly MachineId[];
+  /** The other machines that should run it. */
+  readonly waitingMachines?: readonly MachineId[];
   readonly swarm: SwarmView;
   readonly intents: readonly RetryIntent[];
   readonly stacks: readonly ObservedStack[];
@@ -129,7 +131,7 @@ export function createRoutes(options: BackupStoresOptions, clock: Clock): Routes
   }
 
   async function pass(request: SyncRequest, health: ProxyHealth, signal: AbortSignal) {
-    const { ref, provider, machines = [], intents, mayWrite, topology, sink } = request;
+    const { ref, provider, machines = [], waitingMachines = [], intents, mayWrite, topology, sink } = request;
     // Loaded lazily, because most clusters have no routes.
     const [{ managerEngineOf }, { nodeEngineOf }, { createProxyStore }, { syncRoutes }, { selfCheck }] =
       await Promise.all([
@@ -141,7 +143,10 @@ export function createRoutes(options: BackupStoresOptions, clock: Clock): Routes
       ]);
     const { image, acme, trustedProxies = [] } = ref.spec.spec.https ?? {};
     const engine = managerEngineOf(ref.cluster, provider, ENGINE_TIMEOUT_MS);
-    const nodes = topology === 'oneNode' ? [] : machines.map((id) => nodeEngineOf(ref.cluster, id, provider, clock));
+    const enginesOf = (ids: readonly MachineId[]) =>
+      topology === 'oneNode' ? [] : ids.map((id) => nodeEngineOf(ref.cluster, id, provider, clock));
+    const nodes = enginesOf(machines);
+    const waitingNodes = enginesOf(waitingMachines);
     return syncRoutes(
       {
         cluster: ref.cluster,
@@ -158,13 +163,14 @@ export function createRoutes(options: BackupStoresOptions, clock: Clock): Routes
         stacks: (ref.spec.spec.stacks ?? []).map(({ name }) => name),
         store: createProxyStore(engine, mayWrite, signal),
         nodes: nodes.map((node) => createProxyStore(node, mayWrite, signal)),
+        waitingNodes: waitingNodes.map((node) => createProxyStore(node, mayWrite, signal)),
         readFile: (name) => readFile(ref, name, signal),
         selfCheck: (host, thumbprint) => selfCheck(host, { thumbprint, nameserver: acme?.nameserver, clock }, signal),
         loadAcme: () => import('./acme.ts'),
       },
       signal,
     ).finally(() => {
-      for (const each of [engine, ...nodes]) each.close();
+      for (const each of [engine, ...nodes, ...waitingNodes]) each.close();
     });
   }
 

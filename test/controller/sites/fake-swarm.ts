@@ -103,6 +103,7 @@ export function aSwarm(...hosts: string[]) {
     clock: { now: () => world.now, monotonic: () => world.now, sleep: () => new Promise(() => {}) },
     store: createProxyStore({ call, stream } as unknown as Engine, () => world.writes !== world.diesAtWrite, signal),
     nodes: [],
+    waitingNodes: [],
     readFile: async () => fail('no file'),
     selfCheck: async () => null,
     order: async (host) => ok(await issue(host, world.now)),

@@ -124,6 +124,43 @@ describe('a proxy of skep 0.9 on a worker', () => {
   });
 });
 
+describe('a worker that joins after the digest was pinned', () => {
+  const unreachable = async () => new Error('no such host');
+  const aNode = (has: string | null, pullImage: NodeImageStore['pullImage']): NodeImageStore => ({
+    runningImageId: async () => undefined,
+    pinnedNameOf: async (name) => (name === has ? 'sha256:loaded' : null),
+    pullImage,
+  });
+  async function afterJoining(worker: NodeImageStore, more: { image?: string; nodes?: NodeImageStore[] } = {}) {
+    const swarm = aSwarm('shop.test');
+    Object.assign(swarm.image, { digest: 'sha256:d', running: 'sha256:d' });
+    await swarm.run(5 * MINUTE, MINUTE, { image: more.image });
+    swarm.events.length = 0;
+    await swarm.run(5 * MINUTE, MINUTE, { waitingNodes: [worker], ...more });
+    return [swarm.proxy().TaskTemplate.ContainerSpec.Image, swarm.restarts().length];
+  }
+  const PINNED = `${DEFAULT_PROXY_IMAGE}@sha256:d`;
+
+  it('gets the proxy by its tag, in one restart, if it has loaded the image and reaches no registry', async () => {
+    expect(await afterJoining(aNode(DEFAULT_PROXY_IMAGE, unreachable))).toEqual([DEFAULT_PROXY_IMAGE, 1]);
+  });
+
+  it.each([
+    ['it can pull the digest', aNode(DEFAULT_PROXY_IMAGE, async () => undefined), {}, PINNED],
+    ['it lacks the tag too', aNode(null, unreachable), {}, PINNED],
+    ['the tag moves to other releases', aNode('caddy:2', unreachable), { image: 'caddy:2' }, 'caddy:2@sha256:d'],
+    ['the spec names the digest', aNode(DEFAULT_PROXY_IMAGE, unreachable), { image: PINNED }, PINNED],
+    [
+      'a node that serves cannot get the tag',
+      aNode(DEFAULT_PROXY_IMAGE, unreachable),
+      { nodes: [aNode(PINNED, unreachable)] },
+      PINNED,
+    ],
+  ])('restarts nothing if %s', async (_, worker, more, image) => {
+    expect(await afterJoining(worker, more)).toEqual([image, 0]);
+  });
+});
+
 it('several nodes get no digest that the registry does not confirm, because each may have loaded the image', async () => {
   const { run, image, proxy } = aSwarm('shop.test');
   image.running = 'sha256:loaded';
