@@ -34,8 +34,12 @@ export async function explainOlderController(
 
 /** Why an option of `skep retry` or `skep rollback` is refused. */
 export async function describeOlderController(cluster: string, option: string, statusDir: string): Promise<string> {
-  const remedy = await explainOlderController(SCOPED_REQUESTS_VERSION, cluster, statusDir);
-  return `${option} needs skep ${SCOPED_REQUESTS_VERSION} on every controller of ${cluster}, because an older one would ignore the option. ${remedy ?? 'Upgrade the controller.'} Nothing was done.`;
+  const remedy =
+    (await explainOlderController(SCOPED_REQUESTS_VERSION, cluster, statusDir)) ??
+    ((await readController(statusDir))
+      ? `The controller is upgraded, but has not yet updated the status of ${cluster}. Try again in a moment.`
+      : 'Upgrade the controller.');
+  return `${option} needs skep ${SCOPED_REQUESTS_VERSION} on every controller of ${cluster}, because an older one would ignore the option. ${remedy} Nothing was done.`;
 }
 
 export const olderControllerHint = (cluster: string, version: string): string =>

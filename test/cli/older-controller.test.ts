@@ -48,4 +48,12 @@ describe('a command that the controller lacks', () => {
     expect(stderr.text()).toContain(remedy);
     expect(stderr.text()).not.toContain(other);
   });
+
+  it('says to try again if the upgraded controller has not yet replaced the status of skep 0.7', async () => {
+    const { run, dir, stderr } = await createCliHarness();
+    await putStatus(dir, aStatus('prod', { controller: { owner: 'owner', id: 'c1', term: 3 } }));
+    await putController(dir, { version: '0.10.0' });
+    expect(await run('rollback', 'prod', '--cancel')).toBe(1);
+    expect(stderr.text()).toContain('Try again in a moment');
+  });
 });
