@@ -347,7 +347,7 @@ export const ON_SERVER = {
   flushOwnTablesOnly: (file: string, tables: readonly string[]) =>
     `sed -Ei 's/^\\s*flush ruleset\\s*(;|#|$)/${tables.map((table) => `table ${table}; delete table ${table}`).join('; ')}\\1/' ${file}`,
   keepRulesOnStop: () =>
-    "printf '[Service]\\nExecStop=\\n' | install -Dm644 /dev/stdin /etc/systemd/system/nftables.service.d/keep-rules.conf && systemctl daemon-reload",
+    "mkdir -p /etc/systemd/system/nftables.service.d && printf '[Service]\\nExecStop=\\n' >/etc/systemd/system/nftables.service.d/keep-rules.conf && systemctl daemon-reload",
   allowDocker: (user: string) => `sudo usermod -aG docker ${user}`,
 } as const;
 
