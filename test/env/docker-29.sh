@@ -24,12 +24,10 @@ if [ ! -d "$root" ]; then
   echo "docker-29.sh: building $root" >&2
   work=$(mktemp -d "$root.XXXXXX")
   trap 'rm -rf "$work"' EXIT
-  packages=('docker-cli=29')
-  command -v go >/dev/null || packages+=(go-nocgo)
-  micromamba create --quiet --yes --prefix "$work/conda" --channel conda-forge "${packages[@]}" >&2
+  micromamba create --quiet --yes --prefix "$work/conda" --channel conda-forge 'docker-cli=29' >&2
   install -D "$work/conda/bin/docker" "$work/bin/docker"
   # Without inlining and debug information, the build takes much less time.
-  PATH=$PATH:$work/conda/bin GOBIN=$work/bin GOTOOLCHAIN=auto CGO_ENABLED=0 go install -gcflags='all=-l -dwarf=false' \
+  GOBIN=$work/bin "$(dirname "${BASH_SOURCE[0]}")/go.sh" install -gcflags='all=-l -dwarf=false' \
     -ldflags="-s -w -X $module/dockerversion.Version=$version" \
     "$module/cmd/dockerd@$module_version" "$module/cmd/docker-proxy@$module_version" >&2
   chmod 755 "$work/bin"

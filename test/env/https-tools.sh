@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # Prints a directory with Caddy and Pebble, an ACME test server. They are unpacked into the cache on first use, not installed.
 #
-#   bin/caddy         the release of the default image, built from its Go module, which takes Go or micromamba, and about 8 CPU minutes
+#   bin/caddy         the release of the default image, built from its Go module, with go.sh, in about 8 CPU minutes
 #   usr/bin/caddy     Debian's, which is the oldest version that skep supports
 #   usr/bin/pebble*   Debian's
 #   proxy.tar         the file tree of an image with bin/caddy
@@ -17,11 +17,10 @@ if [ ! -d "$root" ]; then
   trap 'rm -rf "$work"' EXIT
   (cd "$work" && apt-get -qq -o APT::Sandbox::User=root download caddy pebble) >&2
   for deb in "$work"/*.deb; do dpkg-deb -x "$deb" "$work"; done
-  command -v go >/dev/null || micromamba create --quiet --yes --prefix "$work/conda" --channel conda-forge go-nocgo >&2
-  PATH=$PATH:$work/conda/bin GOTOOLCHAIN=auto CGO_ENABLED=0 GOBIN=$work/bin go install -ldflags='-s -w' "github.com/caddyserver/caddy/v2/cmd/caddy@v$version" >&2
+  GOBIN=$work/bin "$(dirname "${BASH_SOURCE[0]}")/go.sh" install -ldflags='-s -w' "github.com/caddyserver/caddy/v2/cmd/caddy@v$version" >&2
   install -D "$work/bin/caddy" "$work/image/usr/bin/caddy"
   tar -C "$work/image" --owner=0 --group=0 --mode=a+rX -cf "$work/proxy.tar" .
-  rm -rf "$work"/{conda,image,*.deb}
+  rm -rf "$work"/{image,*.deb}
   # Another test may have finished first.
   mv -T "$work" "$root" 2>/dev/null || [ -d "$root" ]
 fi

@@ -2,15 +2,17 @@ import { execFile } from 'node:child_process';
 import { mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
+import { fileURLToPath } from 'node:url';
 import { promisify } from 'node:util';
 import { expect, it, onTestFinished } from 'vitest';
 import { DEFAULT_PROXY_IMAGE } from '../../src/model/cluster-spec/routes-schema.ts';
 import { DEFAULT_DOCKER_SERIES, seriesOf } from '../../src/model/swarm/engine-releases.ts';
 import { handlerPermissions, missingFromStackRole } from '../support/aws/handler-permissions.ts';
 
-/** Fails when AWS, Caddy or Docker has moved on, although no commit has changed. Needs Go, and Python with venv. */
+/** Fails when AWS, Caddy or Docker has moved on, although no commit has changed. Needs Python with venv. */
 
 const run = promisify(execFile);
+const GO = fileURLToPath(new URL('../env/go.sh', import.meta.url));
 
 /** Permissions that the templates appear not to need, and that the cfn-lint of test/stores does not list yet. */
 const UNUSED = [
@@ -23,7 +25,7 @@ const UNUSED = [
 
 /** For example, `29.10.2`. */
 async function newestVersionOf(module: string): Promise<string> {
-  const { stdout } = await run('go', ['list', '-m', '-f', '{{.Version}}', `${module}@latest`], { cwd: tmpdir() });
+  const { stdout } = await run(GO, ['list', '-m', '-f', '{{.Version}}', `${module}@latest`], { cwd: tmpdir() });
   return stdout.trim().replace(/^v|\+incompatible$/g, '');
 }
 
