@@ -115,7 +115,13 @@ export async function syncCopies(access: ServerAccess, options: SyncOptions): Pr
   // Also for existing copies: a server may have been down when a key was added.
   await forEach([keys], async () => {
     const names = keys.map(({ route }) => route.name);
-    const reachability = await probeReachability(access, names, plan.targets);
+    const others = names.filter((name) => name !== config.machine);
+    // The survey has shown what the leader reaches. A probe would cost a connection, which `ufw limit ssh` counts.
+    const fromLeader = new Map(survey.reached.map(({ name, clientAddress = '' }) => [name, clientAddress]));
+    const reachability = new Map([
+      ...(await probeReachability(access, others, plan.targets)),
+      [config.machine, fromLeader],
+    ]);
     isFullyConnected = unreachedTargets(reachability, plan.targets).length === 0;
     failures.push(...(await authorizeKeys(access, keys, plan.targets, reachability)));
   });

@@ -2,6 +2,7 @@ import { mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { basename, join } from 'node:path';
 import { OWN_ROOT, OWN_TARGET, releaseInDirectory } from '../../install/managers/release-source.ts';
+import { type ReusedServers, reuseServers } from '../../install/managers/reused-servers.ts';
 import { routesIn } from '../../install/managers/routes.ts';
 import { type CopySyncResult, type SyncOptions, syncCopies } from '../../install/managers/sync-copies.ts';
 import { destinationText } from '../../model/cluster-spec/ssh-destination.ts';
@@ -23,17 +24,25 @@ type Wanted = Omit<SyncOptions, 'release' | 'target'>;
 
 /** Installs skep on new managers and removes it from demoted ones, whenever the roles or the servers change. */
 export const manageCopies: LeaderTask = async (context, signal) => {
+  const { layout, clock } = context;
+  const ssh = { user: null, jump: null, config: layout.sshConfig, identityFile: layout.sshKey };
+  const connections = reuseServers((machines) => createServers(machines, ssh, clock), clock);
+  await syncOnChanges(context, connections, signal).finally(connections.close);
+};
+
+async function syncOnChanges(context: LeaderContext, connections: ReusedServers, signal: AbortSignal): Promise<void> {
   const { config, clock, sink } = context;
   const { cluster } = config;
   const retired = new Set<string>();
   let last = { key: '', dueAt: 0, problem: '' };
   for (;;) {
     await clock.sleep(CHECK_MS, signal);
+    await connections.closeIfIdle();
     const state = await readWanted(context, retired);
     if (state === null || !context.mayStart()) continue;
     const key = JSON.stringify(state);
     if (key === last.key && clock.monotonic() < last.dueAt) continue;
-    const result = await sync(state, context, signal).catch((error: Error): CopySyncResult => {
+    const result = await sync(state, connections, signal).catch((error: Error): CopySyncResult => {
       signal.throwIfAborted();
       return { installed: [], removed: [], retired: [], failures: [error.message], isComplete: false };
     });
@@ -50,7 +59,7 @@ export const manageCopies: LeaderTask = async (context, signal) => {
     );
     last = { key, problem, dueAt: clock.monotonic() + (problem === '' && result.isComplete ? RESYNC_MS : RETRY_MS) };
   }
-};
+}
 
 /** Null until the leader has files, a record and a status. `roles` and `absent` only trigger a synchronization when they change. */
 async function readWanted(context: LeaderContext, retired: ReadonlySet<string>) {
@@ -83,21 +92,19 @@ async function readWanted(context: LeaderContext, retired: ReadonlySet<string>) 
 
 async function sync(
   { wanted, hostKeys }: { readonly wanted: Wanted; readonly hostKeys: Readonly<Record<string, string | null>> },
-  { layout, clock }: LeaderContext,
+  connections: ReusedServers,
   signal: AbortSignal,
 ): Promise<CopySyncResult> {
   const machines = wanted.routes.map(({ name, user, address, port }) => {
     return { name, ssh: destinationText({ user, host: address, port: String(port) }), hostKey: hostKeys[name] ?? null };
   });
-  const ssh = { user: null, jump: null, config: layout.sshConfig, identityFile: layout.sshKey };
-  const servers = createServers(machines, ssh, clock);
   const work = await mkdtemp(join(tmpdir(), 'skep-release-'));
   try {
     const release = await releaseInDirectory(OWN_ROOT, work, signal, basename(OWN_ROOT));
-    const access = { cluster: wanted.config.cluster, servers, signal };
-    return await syncCopies(access, { ...wanted, release, target: OWN_TARGET });
+    return await connections.use(machines, (servers) =>
+      syncCopies({ cluster: wanted.config.cluster, servers, signal }, { ...wanted, release, target: OWN_TARGET }),
+    );
   } finally {
-    await servers.close();
     await rm(work, { recursive: true, force: true });
   }
 }
