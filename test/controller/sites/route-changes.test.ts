@@ -145,8 +145,8 @@ describe('a changed port', () => {
         ...{ liveServices: [], situation: { swarm: aSwarmView(), httpChecks, routes } },
       };
       const deployment = { services: { shop_web: {} }, passingChecks: [`route ${url}`] };
-      const stackRecord = { hash: 'new', releases: [{ hash: 'new', at: 0 }] };
-      expect(failedChecks(stack as never, { stackRecord, deployment } as never)).toHaveLength(counts ? 1 : 0);
+      const nextRecord = { hash: 'new', releases: [{ hash: 'new', at: 0 }] };
+      expect(failedChecks(stack as never, { nextRecord, deployment } as never)).toHaveLength(counts ? 1 : 0);
     });
   });
 });
