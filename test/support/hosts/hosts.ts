@@ -118,6 +118,8 @@ export async function startHosts(
             '--volume=/var/lib/containerd',
             '--tmpfs=/tmp',
             '--env=container=docker',
+            // Docker's repository is unreachable unless the test serves a stand-in, also on a machine with internet access.
+            `--add-host=download.docker.com:${cidr.replace(/\.0\/\d+$/, '.1')}`,
           ]),
     ];
     const where = [`--network=${network}`, `--ip=${addressOf(name)}`, `--hostname=${name}`, `--name=${name}`];
