@@ -1,10 +1,11 @@
 import { withUpdateOrders } from '../../../../src/compose/translate/update-order.ts';
+import { sha256 } from '../../../../src/model/hash.ts';
+import { isShippedImage, shippedImageName } from '../../../../src/model/shipped-images.ts';
 import { FORMAT_FIELD } from '../../../../src/model/stack.ts';
 import { LABEL } from '../../../../src/model/swarm/labels.ts';
 import { isEngineUp, machineOfNode } from '../../../../src/providers/simulated/reach.ts';
 import { matchesServiceSpec } from '../../../../src/providers/simulated/workload.ts';
 import type { World, WorldSwarm } from '../../../../src/providers/simulated/world.ts';
-import type { RoleLabels } from '../edits/application.ts';
 
 /** A web application with a database and a migration. The tag of a bad release says how it fails. */
 
@@ -20,6 +21,8 @@ type Version = { readonly tag: (typeof BAD_TAGS)[number] | `${number}`; readonly
 
 export interface Release {
   readonly db: string;
+  /** True: `skep deploy` has built the application's images, and no registry has them. */
+  readonly isBuilt?: true;
   readonly web: Version;
   readonly api: Version;
   /** In edition 2: a worker that writes uploads, and an application with SQLite. Both stop their old task first. */
@@ -37,18 +40,37 @@ export const SITE = 'http://alpha.test/shop_web/sick';
 export const DATA = 'orders';
 const PG_DIRECTORY = '/var/lib/postgresql/data';
 
+/** The simulation runs the other bad versions by their tag, which a built image does not have. */
+const BUILT_TAGS = ['1', '2', '3', '4', 'fails', 'reverts', 'crashes'];
+/** By the name that the image would have in a registry. */
+const BUILT_IMAGES = new Map(
+  ['web', 'api', 'worker', 'notes', 'migrate']
+    .flatMap((name) => BUILT_TAGS.map((tag) => `${name}:${tag}`))
+    .map((image) => [image, shippedImageName('shop', 'amd64', sha256(image))]),
+);
+
+/** Whether the image, built or not, is of a version with this tag. */
+export const hasTag = (image: string | undefined, tag: string): boolean =>
+  ([...BUILT_IMAGES].find(([, built]) => built === image)?.[0] ?? image ?? '').endsWith(`:${tag}`);
+
+const imagesIn = (file: string): readonly string[] =>
+  Object.values<{ readonly image: string }>(JSON.parse(file).services).map(({ image }) => image);
+
+export const builtImagesOf = (release: Release): readonly string[] => imagesIn(render(release)).filter(isShippedImage);
+
 /** The stack's file, in the format of `docker stack config`. In edition 2, `web` and `api` start their new tasks first. */
-export function render({ db, web, api, worker, notes, migration }: Release, edition = 1): string {
-  const role: RoleLabels = {
-    ...{ data: DATA, use: 'server', target: PG_DIRECTORY, key: DATA },
-    ...{ unsaved: 'false' },
-  };
+export function render({ db, isBuilt, web, api, worker, notes, migration }: Release, edition = 1): string {
+  const role = { data: DATA, use: 'server', target: PG_DIRECTORY, key: DATA, unsaved: 'false' };
+  const imageOf = (name: string, tag: string | number): string =>
+    (isBuilt && BUILT_IMAGES.get(`${name}:${tag}`)) || `${name}:${tag}`;
+  const failureOf = (tag: string) => isBuilt && tag === 'fails' && { [LABEL.simulated]: tag };
   const app = (name: string, { tag, revision }: Version) => ({
-    image: `${name}:${tag}`,
+    image: imageOf(name, tag),
     environment: { REVISION: String(revision) },
     ...(edition === 2 && { healthcheck: { test: ['CMD', 'true'] } }),
     deploy: {
       replicas: 2,
+      ...(failureOf(tag) && { labels: failureOf(tag) }),
       ...(tag === 'reverts' && {
         labels: { 'skep.simulated': 'fails' },
         update_config: { failure_action: 'rollback' },
@@ -56,23 +78,24 @@ export function render({ db, web, api, worker, notes, migration }: Release, edit
     },
   });
   const migrate = migration && {
-    image: `migrate:${migration.fails ? 'fails' : web.revision}`,
+    image: imageOf('migrate', migration.fails ? 'fails' : web.revision),
     depends_on: ['db'],
     deploy: {
       mode: 'replicated-job',
       restart_policy: { condition: 'none' },
       labels: {
+        ...(migration.fails && failureOf('fails')),
         ...(migration.isCompatible && { 'skep.backward-compatible': 'true' }),
         ...(migration.backsUpFirst && { 'skep.backup-first': 'db' }),
       },
     },
   };
   const withVolume = (name: string, { tag, revision }: Version, labels: object = {}) => ({
-    image: `${name}:${tag}`,
+    image: imageOf(name, tag),
     environment: { REVISION: String(revision) },
     volumes: [{ type: 'volume', source: name, target: '/files' }],
     depends_on: [migrate ? 'migrate' : 'db'],
-    deploy: { labels: { [LABEL.data]: 'home', ...labels } },
+    deploy: { labels: { [LABEL.data]: 'home', ...failureOf(tag), ...labels } },
   });
   const services = {
     db: {
@@ -99,7 +122,7 @@ export function render({ db, web, api, worker, notes, migration }: Release, edit
   return JSON.stringify({ ...file, services: Object.fromEntries(labelled) });
 }
 
-export const isBad = (file: string): boolean => BAD_TAGS.some((tag) => file.includes(`:${tag}"`));
+export const isBad = (file: string): boolean => imagesIn(file).some((image) => BAD_TAGS.some((tag) => hasTag(image, tag)));
 
 /** The node of the database, if a client can reach it there. */
 export function databaseNodeOf(world: World) {
@@ -114,7 +137,7 @@ export function databaseNodeOf(world: World) {
 export function exitingTasksOf(world: World): WorldSwarm['tasks'] {
   const { services = [], tasks = [] } = world.swarms[0] ?? {};
   const exiting = services.filter(
-    ({ name, image }) => image?.endsWith(':crashes') || (name === 'shop_web' && !databaseNodeOf(world)),
+    ({ name, image }) => hasTag(image, 'crashes') || (name === 'shop_web' && !databaseNodeOf(world)),
   );
   return tasks.filter(
     (task) =>

@@ -1,4 +1,5 @@
 import { DEPLOYMENT_PHASES } from '../../../../src/model/deployment.ts';
+import { isShippedImage } from '../../../../src/model/shipped-images.ts';
 import type { StackState } from '../../../../src/model/stack.ts';
 import { reconcileEntriesOf } from '../../../../src/simulation/trace.ts';
 import { type About, countersOf } from '../about.ts';
@@ -31,6 +32,13 @@ const ABOUT: About = {
     ({ rollback }) => rollback?.isComplete && rollback.by === null && rollback.services,
   ),
   'a withdrawal restarts the previous version': ever(10, ({ because }) => because.includes('version was restarted')),
+  'a built version is withdrawn': ever(
+    10,
+    ({ rollback }) =>
+      rollback?.isComplete &&
+      rollback.by === null &&
+      rollback.cancelSteps?.some(({ service, from }) => rollback.services?.includes(service) && isShippedImage(from)),
+  ),
   'a rollback is held': ever(5, ({ rollback, state }) => rollback && state === 'Held'),
   'a rollback is cancelled': ever(20, ({ because }) => because === 'the rollback was cancelled'),
   'a rollback to another major version is refused': ever(10, ({ rollbackTargets = [] }) =>

@@ -2,16 +2,19 @@ import { seededRandom } from '../../../../src/base/random.ts';
 import { diceOf } from '../../../../src/simulation/dice.ts';
 import type { EventKind, Scenario, TimedEvent } from '../../../../src/simulation/scenario.ts';
 import { composeName } from '../../../../src/simulation/stacks/compose.ts';
-import { isBad, NEVER_HEALTHY_TAGS, type Release, render, SITE } from './application.ts';
+import { builtImagesOf, isBad, NEVER_HEALTHY_TAGS, type Release, render, SITE } from './application.ts';
 
 /** Draws releases and database upgrades, between node failures, and an operator who rolls back, cancels and retries. */
 
 const STREAM = 0xbacc;
 const EDITION_STREAM = 0xed17;
 const FILES_STREAM = 0xf11e;
+const BUILD_STREAM = 0xb111;
 const SECOND = 1_000;
 /** The first deployment is healthy by then. */
 const FIRST_RELEASE_MS = 100 * SECOND;
+/** The first node is up by then. */
+const FIRST_BUILD_MS = 10 * SECOND;
 const COMMANDS = ['rollback', 'earlier', 'service', 'cancel', 'retry', 'advice', 'advice', 'advice'] as const;
 const CALLS = ['records.swap', 'records.swap', 'stacks.deploy'];
 
@@ -23,6 +26,7 @@ export function generateRollbackScenario(seed: number): Scenario {
   const edition = editionDice.chance(0.4) ? 2 : 1;
   const filesDice = diceOf(seededRandom(seed ^ FILES_STREAM));
   const hasFiles = edition === 2 && filesDice.chance(0.7);
+  const isBuilt = edition === 2 && diceOf(seededRandom(seed ^ BUILD_STREAM)).chance(0.6);
   const isOrdered = hasMigration || chance(0.3);
   const backsUpFirst = hasBackups && chance(0.4);
   const migrationOf = (fails: boolean) =>
@@ -61,7 +65,9 @@ export function generateRollbackScenario(seed: number): Scenario {
   const version = { tag: '1', revision: 1 } as const;
   let release: Release = { db: 'postgres:15', web: version, api: version, ...migrationOf(false) };
   if (hasFiles) release = { ...release, worker: version, notes: version };
+  if (isBuilt) release = { ...release, isBuilt };
   const first = documentOf(release);
+  if (isBuilt) happen(FIRST_BUILD_MS, { kind: 'ship-images', images: builtImagesOf(release) });
   let at = FIRST_RELEASE_MS;
   for (let revision = 2, last = pick([2, 3, 3, 4]); revision <= last; revision += 1) {
     const good = `${revision}` as const;
@@ -77,6 +83,7 @@ export function generateRollbackScenario(seed: number): Scenario {
     }
     if (isOtherEdit || chance(0.4)) release = { ...release, api: { tag: chance(0.8) ? good : bad, revision } };
     if (chance(0.4)) release = { ...release, db: pick([`postgres:15.${revision}`, 'postgres:17']) };
+    if (isBuilt) happen(at, { kind: 'ship-images', images: builtImagesOf(release) });
     happen(at, { kind: 'edit', text: documentOf(release) });
     if (edition === 2 && editionDice.chance(0.5))
       happen(at + editionDice.between(15 * SECOND, 45 * SECOND), {

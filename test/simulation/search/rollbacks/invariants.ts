@@ -1,10 +1,12 @@
 import { releasesOf } from '../../../../src/controller/plan/stacks/rollback/release-list.ts';
 import { SKEP } from '../../../../src/model/commands.ts';
+import { isShippedImage } from '../../../../src/model/shipped-images.ts';
 import { LABEL } from '../../../../src/model/swarm/labels.ts';
+import { machineOfNode } from '../../../../src/providers/simulated/reach.ts';
 import type { World } from '../../../../src/providers/simulated/world.ts';
 import { siteStatusIn } from '../../../../src/simulation/stacks/site.ts';
 import { changesOf, type Invariant, reconcileEntriesOf, type TracedChange } from '../../../../src/simulation/trace.ts';
-import { isBad, NEVER_HEALTHY_TAGS, SITE } from './application.ts';
+import { hasTag, isBad, NEVER_HEALTHY_TAGS, SITE } from './application.ts';
 import { WITHDRAWAL_INVARIANTS } from './withdrawals.ts';
 
 const shopIn = (world: World | null) => world?.record?.deployments?.shop;
@@ -115,13 +117,32 @@ const R5: Invariant = (trace) =>
         ({ state, desired }) => state === 'running' && desired === 'running',
       );
       return services.flatMap(({ id, name, image, updateOrder }) => {
-        if (updateOrder !== 'start-first' || !NEVER_HEALTHY_TAGS.some((tag) => image?.endsWith(`:${tag}`))) return [];
+        if (updateOrder !== 'start-first' || !NEVER_HEALTHY_TAGS.some((tag) => hasTag(image, tag))) return [];
         const isStopped = tasks.some(
           (task) => task.service === id && task.desired === 'shutdown' && serving?.some((old) => old.id === task.id),
         );
         return isStopped ? { invariant: 'R5', at, why: `a healthy task of ${name} is stopped for ${image}` } : [];
       });
     });
+
+const tasksWithoutImage = (world: World | null, at: number) =>
+  (world?.swarms[0]?.tasks ?? []).flatMap(({ node, image, state, desired }) => {
+    const machine = world && node && machineOfNode(world, node);
+    const isMeantToRun = desired === 'running' && (state === 'starting' || state === 'running');
+    return machine && isMeantToRun && isShippedImage(image) && !machine.shippedImages?.[image]
+      ? { invariant: 'R6', at, why: `${machine.id} has a task of ${image}, but not that image` }
+      : [];
+  });
+
+/** The simulation starts such a task, which Docker could not. A node that was partitioned gets its images afterwards. */
+const R6: Invariant = (trace) => {
+  const cut = trace.entries.find((entry) => entry.kind === 'act' && entry.action?.startsWith('cut'));
+  const undisturbed = changesOf(trace).filter(({ at }) => !cut || at < cut.at);
+  return [
+    ...undisturbed.flatMap(({ after, at }) => tasksWithoutImage(after, at)),
+    ...(trace.end?.worlds ?? []).flatMap((world) => tasksWithoutImage(world, trace.end?.at ?? 0)),
+  ];
+};
 
 export const ROLLBACK_INVARIANTS = {
   R1: { rule: 'skep never rolls back a good release by itself', check: R1 },
@@ -132,5 +153,6 @@ export const ROLLBACK_INVARIANTS = {
   R3: { rule: 'every hold has an exit that loses no data', check: R3 },
   R4: { rule: 'a release that is healthy for Docker and broken for clients is reported, and fails', check: R4 },
   R5: { rule: 'skep never stops a healthy start-first task for a version that has not been healthy', check: R5 },
+  R6: { rule: 'a node has the built image of each of its tasks', check: R6 },
   ...WITHDRAWAL_INVARIANTS,
 } satisfies Record<string, { readonly rule: string; readonly check: Invariant }>;

@@ -127,8 +127,19 @@ export function createReleaseOperator(stage: ScenarioContext) {
     if (isBroken() && !isReported) report('R4', 'shop_web responds with 500, and no check is failing');
   }
 
+  /** The manager is never partitioned. The controller copies the images from there to the workers. */
+  async function ship(images: readonly string[]): Promise<EventOutcome> {
+    await sim.worlds.change(CLUSTER, null, NEVER, ({ world: draft, now }) => {
+      const manager = draft?.machines.find(({ pool }) => pool === 'managers');
+      const received = Object.fromEntries(images.map((image) => [image, now]));
+      if (manager) manager.shippedImages = { ...manager.shippedImages, ...received };
+    });
+    return { what: `the manager receives ${images.length} built images` };
+  }
+
   return {
-    async perform(event: RollbackCommand | Extract<ScenarioEvent, { kind: 'cut-database' }>): Promise<EventOutcome> {
+    async perform(event: RollbackCommand | Extract<ScenarioEvent, { kind: 'cut-database' | 'ship-images' }>): Promise<EventOutcome> {
+      if (event.kind === 'ship-images') return ship(event.images);
       const [current, stack] = [world(), shop()];
       if (event.kind === 'rollback-command') {
         const command = stack && commandOf(event, stack);

@@ -4,6 +4,7 @@ import { matchesServiceSpec, type WorldService } from '../../../../src/providers
 import type { World } from '../../../../src/providers/simulated/world.ts';
 import { renderedOf } from '../../../../src/simulation/stacks/compose.ts';
 import { changesOf, type Invariant, reconcileEntriesOf, type Trace } from '../../../../src/simulation/trace.ts';
+import { hasTag } from './application.ts';
 
 /** The invariants of withdrawals in edition 2. They read the swarm and the files, and of the record only the requests. */
 
@@ -76,7 +77,7 @@ const I3: Invariant = (trace) =>
     const entry = entryIn(before);
     const later = reconcileEntriesOf(trace).find((look) => look.at >= at + OUTCOME_MS);
     const wasServing = runningTasksOf(before, previous).filter((task) => matchesServiceSpec(task, previous));
-    if (!entry || !later?.worlds || !service.image?.endsWith(':fails') || wasServing.length !== previous.replicas)
+    if (!entry || !later?.worlds || !hasTag(service.image, 'fails') || wasServing.length !== previous.replicas)
       return [];
     const isDisturbed =
       actsIn(trace, 0, later.at).some(({ action = '' }) => action.startsWith('cut')) ||
