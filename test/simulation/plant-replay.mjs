@@ -32,7 +32,7 @@ registerHooks({
 });
 
 async function broken(name, planted) {
-  const room = ['replicas/', 'copies/'].includes(PLANTS[name].room) ? PLANTS[name].room : '';
+  const room = ['replicas/', 'copies/', 'upgrades/'].includes(PLANTS[name].room) ? PLANTS[name].room : '';
   const { checkScenario } = await import(`./search/${room}run-schedule.ts${planted}`);
   const { story } = JSON.parse(readFileSync(new URL(`./fixtures/${name}.json`, import.meta.url), 'utf8'));
   return [...new Set((await checkScenario(story)).broken.map(({ invariant }) => invariant))];

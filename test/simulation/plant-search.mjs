@@ -35,8 +35,8 @@ async function search(name, from, seeds, isRecorded) {
     console.log(`${name} (${what}): found by seed ${seed}, schedule ${schedules}: ${shown.invariant}: ${shown.why}`);
     if (isRecorded) {
       const { invariant } = shown;
-      // Those of replicas and copies are short as they are drawn.
-      const shortest = ['replicas/', 'copies/'].includes(room) ? story : await shrink(story, shown);
+      // Those of replicas, copies and upgrades are short as they are drawn.
+      const shortest = ['replicas/', 'copies/', 'upgrades/'].includes(room) ? story : await shrink(story, shown);
       writeFileSync(storyOf(name), `${JSON.stringify({ seed, schedules, invariant, story: shortest }, null, 2)}\n`);
     }
     return true;
