@@ -1,5 +1,5 @@
 import type { Declared } from '../../model/declared.ts';
-import type { Observed } from '../../model/observed.ts';
+import type { InfrastructureView, Observed } from '../../model/observed.ts';
 import type { Plan, Wait } from '../../model/plan.ts';
 import { describeProblem } from '../../model/problem.ts';
 import { usesExistingMachines } from '../../model/provider-traits.ts';
@@ -25,7 +25,7 @@ import { planBackupStop } from './recovery/backup-stop.ts';
 import { holdOldManagersStopped, withoutRemovedManagers } from './recovery/old-managers.ts';
 import { planRecovery } from './recovery/recovery.ts';
 import { planReturned } from './recovery/returned.ts';
-import { type PlanFacts, situationOf, sortObserved } from './situation.ts';
+import { type PlanFacts, type Situation, situationOf, sortObserved } from './situation.ts';
 
 /**
  * Plans one cluster: the next safe batch of steps, the holds and the waits. Pure function.
@@ -109,11 +109,11 @@ function markUserProvidedMachines(plan: Plan): Plan {
 }
 
 function planInOrder(declared: Declared, observed: Observed, facts: PlanFacts): Plan {
-  if (!observed.record.ok && observed.record.problem.kind === 'unreadable') {
-    return { ...EMPTY, holds: [unreadableRecord(observed.record.problem)] };
+  if (!observed.record.ok) {
+    const { problem } = observed.record;
+    if (problem.kind === 'unreadable') return { ...EMPTY, holds: [unreadableRecord(problem)] };
+    return waitingPlan(`cannot read the cluster record: ${describeProblem(problem)}`);
   }
-  if (!observed.record.ok)
-    return waitingPlan(`cannot read the cluster record: ${describeProblem(observed.record.problem)}`);
   const record = observed.record.value;
   if (record === null) return planCreation(declared, observed, facts);
   const otherWriterHold = otherWriter(record, facts);
@@ -124,79 +124,100 @@ function planInOrder(declared: Declared, observed: Observed, facts: PlanFacts): 
   const infrastructure = observed.infrastructure.value;
   if (record.deletion !== null) return { ...EMPTY, ...planDeletion(record, record.deletion.because, infrastructure) };
 
-  const effective = effectiveSpec(declared, record);
-  const hasSpec = declared.kind !== 'absent';
-  const situation = situationOf(effective.desired, record, infrastructure, observed, facts, hasSpec);
-  const differences = differencesOf(effective.desired, infrastructure, situation, observed.stacks);
-  /**
-   * The spec is accepted even if nothing else is done. Otherwise a later deletion would use the previous spec's policy.
-   */
-  const acceptSpecSteps = (): readonly Step[] => {
-    const next = nextRecord(situation, { ready: false });
-    return next ? [recordStep(next, recordWriteReason(record, next))] : [];
-  };
-  /** A plan that changes nothing, except for resuming the services and nodes that skep itself has stopped. */
-  const restrictedPlan = (fallbackSteps: readonly Step[], holds: Plan['holds']): Plan => {
-    const resumePlan = planStoppedServices(situation);
-    const { steps, waits } = planFenceRemovals(situation);
-    if (resumePlan === null) return { ...EMPTY, batch: [...fallbackSteps, ...steps], waits, differences, holds };
-    const next = nextRecord(situation, { ready: false, backups: resumePlan.nextRecord });
-    const recordSteps = next ? [recordStep(next, recordWriteReason(record, next))] : [];
-    const batch = [...recordSteps, ...steps, ...resumePlan.steps];
-    return { ...EMPTY, batch, waits: [resumePlan.wait, ...waits], differences, holds };
-  };
-  const pause = pauseHold(declared, effective.desired, record, { facts, now: observed.now });
-  if (pause) return restrictedPlan(acceptSpecSteps(), [...effective.holds, pause]);
+  const { desired, holds: specHolds } = effectiveSpec(declared, record);
+  const situation = situationOf(desired, record, infrastructure, observed, facts, declared.kind !== 'absent');
+  const differences = differencesOf(desired, infrastructure, situation, observed.stacks);
+  return planExistingCluster({ declared, observed, record, infrastructure, situation, specHolds, differences });
+}
+
+/** A cluster that has a record, and is not being deleted. */
+interface ExistingCluster {
+  readonly declared: Declared;
+  readonly observed: Observed;
+  readonly record: ClusterRecord;
+  readonly infrastructure: InfrastructureView;
+  readonly situation: Situation;
+  /** Why the last valid spec is used in place of the declared one. */
+  readonly specHolds: Plan['holds'];
+  readonly differences: Plan['differences'];
+}
+
+/** Stages 4 to 7. */
+function planExistingCluster(cluster: ExistingCluster): Plan {
+  const { declared, record, situation, specHolds, differences } = cluster;
+  const pause = pauseHold(declared, situation.desired, record, situation);
+  if (pause) return restrictedPlan(cluster, acceptSpecSteps(cluster), [...specHolds, pause]);
 
   const returnedManagersPlan = planReturned(situation);
-  // A manager that cannot leave its old swarm must not block all other work.
-  const isNonBlocking =
-    declared.kind === 'document' && returnedManagersPlan?.batch.every(({ kind }) => kind === 'leave') === true;
-  const overridingPlan =
-    (isNonBlocking ? null : returnedManagersPlan) ?? planRecovery(situation) ?? planBackupStop(situation);
-  if (overridingPlan) {
-    const batch = record.specHash === effective.desired.specHash ? overridingPlan.batch : acceptSpecSteps();
-    return { ...overridingPlan, batch, holds: [...overridingPlan.holds, ...effective.holds], differences };
-  }
-  const remainingInfrastructure = withoutRemovedManagers(infrastructure, record);
-  const planNormalOperation = () =>
-    holdOldManagersStopped(
-      planActiveCluster(
-        remainingInfrastructure === infrastructure
-          ? situation
-          : situationOf(effective.desired, record, remainingInfrastructure, observed, facts, hasSpec),
-      ),
-      situation,
-    );
-
-  if (declared.kind === 'conflict') return restrictedPlan([], effective.holds);
-  if (declared.kind === 'absent') {
-    const verdict = evaluateDeletion(record, declared.absence, facts, observed.now);
-    if (verdict.kind === 'retained') return { ...EMPTY, differences };
-    if (verdict.kind === 'allowed') {
-      const deletion = { markedAt: observed.now, because: verdict.because };
-      return { ...EMPTY, batch: [recordStep(stamp({ ...record, deletion }, facts), verdict.because)] };
-    }
-    // Until deletion is allowed, reconcile against the last accepted spec but start no removals.
-    const activePlan = planNormalOperation();
-    const holds = verdict.kind === 'held' ? [verdict.hold] : [];
-    const waits = verdict.kind === 'wait' ? [verdict.wait] : [];
-    return {
-      ...activePlan,
-      holds: [...holds, ...activePlan.holds],
-      waits: [...waits, ...activePlan.waits],
-      asDeclared: false,
-      differences,
-    };
-  }
-  const plan = planNormalOperation();
+  const recoveryPlan = planRecoveryStage(cluster, returnedManagersPlan);
+  if (recoveryPlan) return recoveryPlan;
+  if (declared.kind === 'conflict') return restrictedPlan(cluster, [], specHolds);
+  if (declared.kind === 'absent') return planAbsence(cluster, declared);
+  const plan = planNormalOperation(cluster);
   return {
     ...plan,
     batch: [...plan.batch, ...(returnedManagersPlan?.batch ?? [])],
-    holds: [...effective.holds, ...plan.holds],
-    asDeclared: plan.asDeclared && effective.holds.length === 0 && returnedManagersPlan === null,
+    holds: [...specHolds, ...plan.holds],
+    asDeclared: plan.asDeclared && specHolds.length === 0 && returnedManagersPlan === null,
     differences: [...differences, ...heldStacks(plan)],
   };
+}
+
+/** The spec is accepted even if nothing else is done. Otherwise a later deletion would use the previous spec's policy. */
+function acceptSpecSteps({ record, situation }: ExistingCluster): readonly Step[] {
+  const next = nextRecord(situation, { ready: false });
+  return next ? [recordStep(next, recordWriteReason(record, next))] : [];
+}
+
+/** A plan that changes nothing, except for resuming the services and nodes that skep itself has stopped. */
+function restrictedPlan(cluster: ExistingCluster, fallbackSteps: readonly Step[], holds: Plan['holds']): Plan {
+  const { record, situation, differences } = cluster;
+  const resumePlan = planStoppedServices(situation);
+  const { steps, waits } = planFenceRemovals(situation);
+  if (resumePlan === null) return { ...EMPTY, batch: [...fallbackSteps, ...steps], waits, differences, holds };
+  const next = nextRecord(situation, { ready: false, backups: resumePlan.nextRecord });
+  const recordSteps = next ? [recordStep(next, recordWriteReason(record, next))] : [];
+  const batch = [...recordSteps, ...steps, ...resumePlan.steps];
+  return { ...EMPTY, batch, waits: [resumePlan.wait, ...waits], differences, holds };
+}
+
+/** Null unless returned managers, a recovery or a backup of the swarm come before all other work. */
+function planRecoveryStage(
+  cluster: ExistingCluster,
+  returnedManagersPlan: ReturnType<typeof planReturned>,
+): Plan | null {
+  const { declared, record, situation, specHolds, differences } = cluster;
+  // A manager that cannot leave its old swarm must not block all other work.
+  const isNonBlocking =
+    declared.kind === 'document' && returnedManagersPlan?.batch.every(({ kind }) => kind === 'leave') === true;
+  const plan = (isNonBlocking ? null : returnedManagersPlan) ?? planRecovery(situation) ?? planBackupStop(situation);
+  if (!plan) return null;
+  const batch = record.specHash === situation.desired.specHash ? plan.batch : acceptSpecSteps(cluster);
+  return { ...plan, batch, holds: [...plan.holds, ...specHolds], differences };
+}
+
+function planAbsence(cluster: ExistingCluster, { absence }: Extract<Declared, { kind: 'absent' }>): Plan {
+  const { record, differences } = cluster;
+  const { facts, now } = cluster.situation;
+  const verdict = evaluateDeletion(record, absence, facts, now);
+  if (verdict.kind === 'retained') return { ...EMPTY, differences };
+  if (verdict.kind === 'allowed') {
+    const deletion = { markedAt: now, because: verdict.because };
+    return { ...EMPTY, batch: [recordStep(stamp({ ...record, deletion }, facts), verdict.because)] };
+  }
+  // Until deletion is allowed, reconcile against the last accepted spec but start no removals.
+  const plan = planNormalOperation(cluster);
+  const holds = verdict.kind === 'held' ? [verdict.hold, ...plan.holds] : plan.holds;
+  const waits = verdict.kind === 'wait' ? [verdict.wait, ...plan.waits] : plan.waits;
+  return { ...plan, holds, waits, asDeclared: false, differences };
+}
+
+function planNormalOperation({ observed, record, infrastructure, situation }: ExistingCluster) {
+  const { desired, facts, hasSpec } = situation;
+  const remaining = withoutRemovedManagers(infrastructure, record);
+  const active =
+    remaining === infrastructure ? situation : situationOf(desired, record, remaining, observed, facts, hasSpec);
+  return holdOldManagersStopped(planActiveCluster(active), situation);
 }
 
 /** Lists held and refused deployments in the diff, so that the reader of a plan knows in advance what needs an operator. */
