@@ -17,7 +17,14 @@ describe('planted bugs', () => {
   it.each(PLANTS)('$name: its expression occurs exactly once in the source', ({ file, from, to, breaks }) => {
     expect(timesIn(file, from), `${from} in src/${file}.ts: change plants.json with it`).toBe(1);
     expect(to).not.toBe(from);
-    const known = { ...INVARIANTS, ...AWS_INVARIANTS, ...COPY_INVARIANTS, ...EDIT_INVARIANTS, ...ROLLBACK_INVARIANTS, ...UPGRADE_INVARIANTS };
+    const known = {
+      ...INVARIANTS,
+      ...AWS_INVARIANTS,
+      ...COPY_INVARIANTS,
+      ...EDIT_INVARIANTS,
+      ...ROLLBACK_INVARIANTS,
+      ...UPGRADE_INVARIANTS,
+    };
     expect(Object.keys(known)).toEqual(expect.arrayContaining([...breaks]));
   });
 });

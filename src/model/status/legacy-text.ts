@@ -38,5 +38,9 @@ export const legacyRefusedService = (refusal: string): string | undefined =>
 export const withNameInLegacyRetry = (text: string, cluster: string): string =>
   text.replaceAll('then skep retry NAME --stack ', `then skep retry ${cluster} --stack `);
 
+/** Replaced by `isEmptyStart` in the record of a deployment's check. */
+export const isLegacyEmptyStart = (refusal: string): boolean =>
+  refusal.startsWith('the stack would start without the data of ');
+
 /** Replaced by `deployments[].cause`. */
 export const legacyDeploymentCause = (message: string): string => message.split('; ')[0] ?? message;

@@ -1,11 +1,12 @@
-import type { StackDeclaration } from '../../../model/cluster-spec/stacks-schema.ts';
+import { orderOf, type StackDeclaration } from '../../../model/cluster-spec/stacks-schema.ts';
 import type { DataHold } from '../../../model/data/data-hold.ts';
 import type { DeploymentRecord, FailureReason } from '../../../model/deployment.ts';
 import type { Drift } from '../../../model/plan.ts';
 import { retriedAt } from '../../../model/retry.ts';
-import type { DeclaredStack, ObservedStack, StackState } from '../../../model/stack.ts';
-import type { StackRecord } from '../../../model/stack-record.ts';
+import type { DeclaredStack, DesiredService, ObservedStack, StackState } from '../../../model/stack.ts';
+import type { DeploymentAttempt, StackRecord } from '../../../model/stack-record.ts';
 import type { StackStep } from '../../../model/step.ts';
+import { LABEL } from '../../../model/swarm/labels.ts';
 import type { ServiceView } from '../../../model/swarm/swarm-view.ts';
 import { dueAt } from '../drift-correction.ts';
 import type { LiveSituation, Situation } from '../situation.ts';
@@ -70,10 +71,44 @@ export interface StackSituation {
 
 export const hasSafeDefaults = ({ declared }: Pick<StackSituation, 'declared'>): boolean => declared.edition === 2;
 
+export const isOrdered = ({ declared }: StackSituation): boolean => orderOf(declared) === 'DependsOn';
+
+/** The attempt to deploy the current files, if it has started. */
+export const attemptOf = (
+  { desired }: StackSituation,
+  record: StackRecord | undefined,
+): DeploymentAttempt | undefined => (record?.attempt?.hash === desired.hash ? record.attempt : undefined);
+
+/** Whether the current files have passed their checks, so that services may have been changed. */
+export const hasStarted = (stack: StackSituation, record: StackRecord | undefined): boolean =>
+  record?.hash === stack.desired.hash || attemptOf(stack, record) !== undefined;
+
+export const hasDesiredVersion = (
+  { name, labels }: ServiceView,
+  { desired }: Pick<StackSituation, 'desired'>,
+): boolean => desired.services.some((declared) => declared.name === name && declared.hash === labels[LABEL.deployed]);
+
+/** Direct and indirect. */
+export function dependenciesOf(name: string, services: readonly DesiredService[]): readonly DesiredService[] {
+  const found = new Set([name]);
+  for (const next of found)
+    for (const dependency of services.find((service) => service.name === next)?.dependsOn ?? []) found.add(dependency);
+  return services.filter((service) => service.name !== name && found.has(service.name));
+}
+
 /** Fallback polling interval for work that sends a hint when it finishes. */
 export const STACK_RECHECK_MS = 5_000;
 /** Delay for an immediate requeue. */
 export const REQUEUE_MS = 50;
+
+export const deploying = (because: string): StackPlan => ({ state: 'Deploying', because, recheckMs: STACK_RECHECK_MS });
+
+/** A plan that only writes the record, from which the next reconciliation continues at once. */
+export const requeued = (because: string, nextRecord: StackRecord): StackPlan => ({
+  ...deploying(because),
+  recheckMs: REQUEUE_MS,
+  nextRecord,
+});
 
 type Subject = Pick<StackSituation, 'observed' | 'situation'>;
 

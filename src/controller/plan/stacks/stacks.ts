@@ -52,18 +52,7 @@ export function planStacks(situation: Situation, hasBeenReady: boolean, dataStep
     const plan = hasBeenReady
       ? withConfirmations(observed, situation, (current) => evaluateStack(observed, current, states, dataSteps))
       : AWAITING_CLUSTER;
-    const {
-      nextRecord,
-      state,
-      because,
-      recheckMs = null,
-      change,
-      waitsFor,
-      isUnseen,
-      lastHealthy,
-      rollback,
-      lateFailure,
-    } = plan;
+    const { nextRecord, state, because, recheckMs = null, change, waitsFor, lastHealthy, rollback } = plan;
     if (nextRecord === null) delete records[observed.name];
     else if (nextRecord) records[observed.name] = nextRecord;
     const taskCounts = isLive(situation)
@@ -91,12 +80,12 @@ export function planStacks(situation: Situation, hasBeenReady: boolean, dataStep
       ...(state === 'Held' && plan.dataHold && { dataHold: plan.dataHold }),
       ...(rolledBack.length > 0 && { rolledBack }),
       ...(waitsFor && { waitsFor }),
-      ...(isUnseen && { isUnseen }),
+      ...(plan.isUnseen && { isUnseen: plan.isUnseen }),
       ...(lastHealthy && { lastHealthy }),
       ...(rollback && { rollback }),
       ...(plan.rollbackTargets && { rollbackTargets: withLostImages(plan.rollbackTargets, situation) }),
       ...(rollbackRequest && { rollbackRequest }),
-      ...(lateFailure && { lateFailure }),
+      ...(plan.lateFailure && { lateFailure: plan.lateFailure }),
       ...(notices.length > 0 && { notices }),
     };
     if (state !== null)

@@ -122,7 +122,8 @@ export function render({ db, isBuilt, web, api, worker, notes, migration }: Rele
   return JSON.stringify({ ...file, services: Object.fromEntries(labelled) });
 }
 
-export const isBad = (file: string): boolean => imagesIn(file).some((image) => BAD_TAGS.some((tag) => hasTag(image, tag)));
+export const isBad = (file: string): boolean =>
+  imagesIn(file).some((image) => BAD_TAGS.some((tag) => hasTag(image, tag)));
 
 /** The node of the database, if a client can reach it there. */
 export function databaseNodeOf(world: World) {

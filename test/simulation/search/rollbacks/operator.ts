@@ -138,7 +138,9 @@ export function createReleaseOperator(stage: ScenarioContext) {
   }
 
   return {
-    async perform(event: RollbackCommand | Extract<ScenarioEvent, { kind: 'cut-database' | 'ship-images' }>): Promise<EventOutcome> {
+    async perform(
+      event: RollbackCommand | Extract<ScenarioEvent, { kind: 'cut-database' | 'ship-images' }>,
+    ): Promise<EventOutcome> {
       if (event.kind === 'ship-images') return ship(event.images);
       const [current, stack] = [world(), shop()];
       if (event.kind === 'rollback-command') {

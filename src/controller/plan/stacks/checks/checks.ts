@@ -9,17 +9,17 @@ import { confirmation } from '../../confirmation.ts';
 import { opensKnownDatabase } from '../../data/contents.ts';
 import type { Stage } from '../../nodes.ts';
 import type { LiveSituation } from '../../situation.ts';
-import { servicesOf } from '../diff/differences.ts';
+import { declaredStacksOf } from '../diff/differences.ts';
 import { explainTaskError } from '../health/health.ts';
 import {
   emptyRecord,
+  hasStarted,
   remainingBackoffMs,
   retryRequestedAt,
   STACK_RECHECK_MS,
   type StackPlan,
   type StackSituation,
 } from '../stack-plan.ts';
-import { composeHold } from './compose-holds.ts';
 import { firstUnplaceable, imagePullsOf } from './eligible-nodes.ts';
 
 /**
@@ -27,28 +27,23 @@ import { firstUnplaceable, imagePullsOf } from './eligible-nodes.ts';
  * which it may run must have its image.
  */
 
-export type DeploymentCheckResult =
-  | { readonly plan: StackPlan }
-  /** The deployment may start. `record` includes an operator's override. */
-  | { readonly record: StackRecord | undefined; readonly warnings: readonly string[] };
+/** The deployment may start. `record` includes an operator's override. */
+export type PassedCheck = { readonly record: StackRecord | undefined; readonly warnings: readonly string[] };
 
 /** @param reason what the deployment changes */
 export function checkDeployment(
   stack: StackSituation,
   previous: StackRecord | undefined,
   reason: string,
-): DeploymentCheckResult {
+): { readonly plan: StackPlan } | PassedCheck {
   const { observed, declared, desired, liveServices, situation } = stack;
-  const hold = composeHold(stack, previous);
-  if (hold) return { plan: hold };
   const { hash } = desired;
   const { check } = previous ?? {};
   // `registryAuth` is not part of the hash, but it changes what the nodes can pull.
   const known = check?.hash === hash && (check.hasLogin ?? false) === !!declared.registryAuth ? check : undefined;
   // A new stack has no task to protect, and repairs and retries deploy files that were checked before.
   const isNew = liveServices.length === 0 && !opensKnownDatabase(stack);
-  const isExempt = isNew || previous?.hash === hash || previous?.attempt?.hash === hash;
-  if (isExempt || known?.isOverridden) return { record: previous, warnings: [] };
+  if (isNew || hasStarted(stack, previous) || known?.isOverridden) return { record: previous, warnings: [] };
   const changed = desired.services.filter(
     (declared) => liveServices.find(({ name }) => name === declared.name)?.labels[LABEL.deployed] !== declared.hash,
   );
@@ -125,13 +120,10 @@ export function checkDeployment(
 
 /** A new stack is deployed without checks, so that one service cannot block a rebuild. The diff warns instead. */
 export function firstDeploymentWarnings(situation: LiveSituation): readonly Difference[] {
-  return situation.stacks.flatMap((observed): readonly Difference[] => {
-    const declared = situation.desired.spec.spec.stacks?.find(({ name }) => name === observed.name);
-    const liveServices = servicesOf(observed.name, situation.swarm);
-    if (!declared || !observed.desired?.ok || liveServices.length > 0 || isAddingCapacity(situation)) return [];
-    const desired = observed.desired.value;
-    const problem = firstUnplaceable(desired.services, { observed, declared, desired, liveServices, situation });
-    return problem === null ? [] : [{ sign: '!', subject: `stack ${observed.name}`, change: problem }];
+  const stacks = isAddingCapacity(situation) ? [] : declaredStacksOf(situation);
+  return stacks.flatMap((stack): readonly Difference[] => {
+    const problem = stack.liveServices.length === 0 ? firstUnplaceable(stack.desired.services, stack) : null;
+    return problem === null ? [] : [{ sign: '!', subject: `stack ${stack.observed.name}`, change: problem }];
   });
 }
 

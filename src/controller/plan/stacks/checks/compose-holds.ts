@@ -6,13 +6,14 @@ import { declaredUserOf } from '../../../../model/data/data-users.ts';
 import { masksSource } from '../../../../model/data/source-mask.ts';
 import { volumeKeyOfPath } from '../../../../model/data/storage.ts';
 import { type DesiredService, FORMAT_FIELD, requiredPortsOf } from '../../../../model/stack.ts';
-import type { DeploymentCheck, StackRecord } from '../../../../model/stack-record.ts';
+import type { StackRecord } from '../../../../model/stack-record.ts';
+import { isLegacyEmptyStart } from '../../../../model/status/legacy-text.ts';
 import { LABEL } from '../../../../model/swarm/labels.ts';
 import type { LocalDataItem } from '../../../../model/swarm/local-data-item.ts';
 import type { ServiceView } from '../../../../model/swarm/swarm-view.ts';
 import { confirmation } from '../../confirmation.ts';
 import { liveServicesBySource } from '../../data/users.ts';
-import { emptyRecord, STACK_RECHECK_MS, type StackPlan, type StackSituation } from '../stack-plan.ts';
+import { emptyRecord, hasStarted, STACK_RECHECK_MS, type StackPlan, type StackSituation } from '../stack-plan.ts';
 
 /** The holds that belong to `format: Compose`. Each applies only before a deployment has changed any service. */
 
@@ -20,9 +21,8 @@ const GUIDE = 'docs/guides/from-compose.md';
 
 /** Null if the deployment may continue. */
 export function composeHold(stack: StackSituation, previous: StackRecord | undefined): StackPlan | null {
-  const { observed, declared, desired, liveServices } = stack;
-  const hasStarted = previous?.hash === desired.hash || previous?.attempt?.hash === desired.hash;
-  if (hasStarted || observed.rollback) return null;
+  const { observed, declared, liveServices } = stack;
+  if (hasStarted(stack, previous) || observed.rollback) return null;
   if (declared.format !== 'Compose') return formatHold(stack);
   const isFirst = liveServices.length === 0;
   return (
@@ -126,10 +126,6 @@ const isUsedElsewhere = (volume: string, { observed, situation }: StackSituation
 
 const EMPTY_START = 'the stack would start without the data of ';
 
-/** A record of skep 0.9 or earlier has only the text. */
-const isEmptyStart = (check: DeploymentCheck): boolean =>
-  check.isEmptyStart ?? check.refusal?.startsWith('the stack would start without the data of ') ?? false;
-
 /** The reason is persisted, because `docker compose down` removes the containers that show where the data is. */
 function emptyStartHold(stack: StackSituation, previous: StackRecord | undefined): StackPlan | null {
   const { observed, desired, situation } = stack;
@@ -163,7 +159,8 @@ function emptyStartHold(stack: StackSituation, previous: StackRecord | undefined
   const left = [...leftByContainers, ...leftVolumes];
   const places = [...new Set(left.map(({ source, node }) => `${source} on ${node}`))].sort().join(', ');
   const check = previous?.check?.hash === desired.hash ? previous.check : undefined;
-  const remembered = check && isEmptyStart(check) ? check.refusal : undefined;
+  const remembered =
+    check && (check.isEmptyStart ?? isLegacyEmptyStart(check.refusal ?? '')) ? check.refusal : undefined;
   const refusal =
     remembered ??
     (left[0] && `${EMPTY_START}the Compose project ${left[0].project} (${places}): to keep it, follow ${GUIDE}`) ??

@@ -4,7 +4,7 @@ import { pendingRequests } from '../../../../model/data/requests.ts';
 import { describePhase } from '../../backups/outcome.ts';
 import { describeReplication } from '../../backups/upgrade-check.ts';
 import { type PendingChange, pendingChangesIn } from '../../backups/version-changes.ts';
-import { STACK_RECHECK_MS, type StackPlan, type StackSituation } from '../stack-plan.ts';
+import { deploying, type StackPlan, type StackSituation } from '../stack-plan.ts';
 
 /**
  * Holds a deployment that changes the major version of a database, which cannot read its files or converts them
@@ -14,23 +14,21 @@ export function versionHold({ observed, situation }: StackSituation, names: read
   const { operation, services = {} } = situation.record.backups ?? {};
   const isUpgrading = operation?.kind === 'restore' && operation.upgrade && names.includes(operation.service);
   // Until the new version is seen running, the operation may return to the old one.
-  if (isUpgrading) return upgrading(`${operation.service} is changing its major version: ${describePhase(operation)}`);
+  if (isUpgrading) return deploying(`${operation.service} is changing its major version: ${describePhase(operation)}`);
   const undo = pendingRequests(situation.record).find(
     ({ ref, service }) => ref.kind === 'Undo' && names.includes(service) && services[service]?.aside?.setup,
   );
-  if (undo) return upgrading(`the upgrade of ${undo.service} is about to be undone`);
+  if (undo) return deploying(`the upgrade of ${undo.service} is about to be undone`);
   const pending = pendingChangesIn(observed, situation).filter(
     ({ service, change }) => names.includes(service.name) && change.decision?.action !== 'deploy',
   );
   const confirmed = pending.find(({ change }) => change.decision);
   if (confirmed)
-    return upgrading(
+    return deploying(
       `the upgrade of ${confirmed.service.name} to ${confirmed.change.to} starts with a ${confirmed.setup ? 'check' : 'backup'}`,
     );
   return pending[0] ? hold(situation.record.cluster, pending[0], services[pending[0].service.name]) : null;
 }
-
-const upgrading = (because: string): StackPlan => ({ state: 'Deploying', because, recheckMs: STACK_RECHECK_MS });
 
 /** What the check of a PostgreSQL upgrade has found, as clauses of the hold. */
 function describeCheck({ change }: PendingChange, entry: ServiceBackupRecord | undefined): string {

@@ -12,6 +12,7 @@ import { firstFailedJob, firstRunningJob } from '../jobs/one-shot.ts';
 import { releasesOf } from '../rollback/release-list.ts';
 import { withCurrentRelease } from '../rollback/releases.ts';
 import {
+  deploying,
   isRetryRequested,
   remainingBackoffMs,
   STACK_RECHECK_MS,
@@ -174,7 +175,7 @@ function replaceStaleTasks(stack: StackSituation, services: readonly ServiceView
   if (record.isClean || names.length === 0) return null;
   const because = `the tasks of ${names.join(', ')} still have their old ports`;
   return observed.inProgress !== null || remainingBackoffMs(observed.name, desired.hash, situation) > 0
-    ? ({ state: 'Deploying', because, recheckMs: STACK_RECHECK_MS } as const)
+    ? deploying(because)
     : { ...deployAtOnce(stack, names, because, record), isAgain: true };
 }
 

@@ -2,38 +2,32 @@ import { isScheduled } from '../../../../model/jobs/schedule.ts';
 import { pinOf, withPin } from '../../../../model/policy/pin.ts';
 import { pinToNode } from '../../../../model/policy/pinned-node.ts';
 import { surgeOf } from '../../../../model/policy/surge.ts';
-import { takeoverDigest } from '../../../../model/policy/takeover.ts';
 import { type LiveSettings, requiredPortsOf } from '../../../../model/stack.ts';
 import type { StackRecord } from '../../../../model/stack-record.ts';
 import type { StackStep } from '../../../../model/step.ts';
-import { LABEL } from '../../../../model/swarm/labels.ts';
 import { admit } from '../../data/admit.ts';
 import { changeOf, type DataChange } from '../../data/change.ts';
 import { handOverOf } from '../../data/one-writer.ts';
 import type { DataPlacement } from '../../data/placement.ts';
 import { isJob, occupiesNode } from '../../drains/placement.ts';
-import { imageGate } from '../checks/image-gate.ts';
-import { routeHold } from '../checks/route-hold.ts';
-import { versionHold } from '../checks/version-hold.ts';
+import { CHECKS, firstObstacle } from '../checks/before-submission.ts';
+import { isVerifiedTakeover } from '../checks/takeover.ts';
 import { volatileTaskFindings } from '../checks/volatile-tasks.ts';
 import { advisedLabels } from '../diff/comparison.ts';
 import { changedServices, undeclaredServicesOf } from '../diff/differences.ts';
-import { baselineDuring, imagesToRestore, inheritedDrift, inheritedDriftHold } from '../drift/baseline.ts';
+import { baselineDuring, imagesToRestore } from '../drift/baseline.ts';
 import { needsForceUpdate } from '../health/health.ts';
-import { oldTaskHold } from '../health/old-tasks.ts';
-import { isRetryRequested, STACK_RECHECK_MS, type StackPlan, type StackSituation } from '../stack-plan.ts';
+import {
+  attemptOf,
+  deploying,
+  hasDesiredVersion,
+  isRetryRequested,
+  type StackPlan,
+  type StackSituation,
+} from '../stack-plan.ts';
 import { isScaleUpOnly } from './pins.ts';
 
 /** Builds the step that submits services to Docker, unless that could lose data. */
-
-/** No event reports that a container has exited, and the service is down until skep sees it. */
-const EXIT_RECHECK_MS = 300;
-
-/** Whether `skep adopt` found that deploying these files over these services restarts no task, and the operator agreed. */
-export function isVerifiedTakeover({ desired, liveServices, situation: { record, now } }: StackSituation): boolean {
-  const digest = takeoverDigest(desired.hash, liveServices);
-  return record.intents.some(({ takeovers, until }) => takeovers?.includes(digest) && now < (until ?? 0));
-}
 
 /**
  * A service that would lose its data holds the whole stack, because its services may depend on each other.
@@ -47,39 +41,16 @@ export function deploy(
   wave: readonly string[] = names,
 ): StackPlan {
   const { observed, desired, liveServices, situation } = stack;
-  const inherited = inheritedDrift(stack, previous);
-  if (inherited && !inherited.isConfirmed && inherited.names.some((name) => names.includes(name)))
-    return inheritedDriftHold(stack.situation.record.cluster, inherited);
-  const imageWait = imageGate(stack, names);
-  if (imageWait !== null) return imageWait;
-  const versionPlan = versionHold(stack, names);
-  if (versionPlan !== null) return versionPlan;
-  const routePlan = routeHold(stack);
-  if (routePlan !== null) return routePlan;
-  const oldTaskPlan = oldTaskHold(stack, wave, previous);
-  if (oldTaskPlan !== null) return oldTaskPlan;
   // A new registry login replaces tasks.
   const isTakeover = isVerifiedTakeover(stack) && !stack.declared.registryAuth;
   const change = changeOf(stack);
   const keepsTasks = (name: string): boolean => isTakeover || isScaleUpOnly(name, stack, previous);
-  const { hold, placements, warnings } = admit(
-    change,
-    names,
-    keepsTasks,
-    volatileTaskFindings(
-      stack,
-      names.filter((name) => !keepsTasks(name)),
-      previous,
-    ),
-  );
-  if (hold) return { state: 'Held', ...hold };
+  const replaced = names.filter((name) => !keepsTasks(name));
+  const admission = admit(change, names, keepsTasks, volatileTaskFindings(stack, replaced, previous));
+  const { placements, warnings } = admission;
   const handOver = handOverOf(change, wave, (name) => placements.get(name)?.nodes ?? []);
-  if (handOver.wait !== null) {
-    const { wait: because, waitsFor } = handOver;
-    return waitsFor
-      ? { state: 'Waiting', because, waitsFor, recheckMs: STACK_RECHECK_MS }
-      : { state: 'Deploying', because, recheckMs: EXIT_RECHECK_MS };
-  }
+  const obstacle = firstObstacle(CHECKS.wave, { stack, names, record: previous, wave, admission, handOver });
+  if (obstacle) return obstacle;
   const pinFirst = liveServices.filter(
     (service) =>
       placements.get(service.name)?.pin &&
@@ -130,12 +101,9 @@ export function deploy(
     ...baselineDuring(stack, previous, names, changed, isRetry),
     isClean: false,
     ...(previous?.images && { images: previous.images }),
-    attempt:
-      previous?.attempt?.hash === desired.hash
-        ? previous.attempt
-        : { hash: desired.hash, ...(warnings.length > 0 && { warnings }) },
+    attempt: attemptOf(stack, previous) ?? { hash: desired.hash, ...(warnings.length > 0 && { warnings }) },
   };
-  const plan = { state: 'Deploying', because: reason, recheckMs: STACK_RECHECK_MS, nextRecord: stackRecord } as const;
+  const plan = { ...deploying(reason), nextRecord: stackRecord };
   // A forecast ends with a stack's first step, so that step stands for both.
   if (handOver.stopFirst.length === 0 || situation.facts.isForecast) return { ...plan, steps: [step] };
   const why = `${reason}; another service takes over the volumes of ${handOver.stopFirst.join(', ')}`;
@@ -152,10 +120,7 @@ export const preservedSettingsOf = ({ observed, desired, liveServices }: StackSi
       const { constraints, labels } = surgeOf(service);
       const spec = observed.specs?.[service.name];
       // After a change of the files, skep cannot tell an operator's label from one that the files no longer have.
-      const isUnchanged = desired.services.some(
-        ({ name, hash }) => name === service.name && hash === service.labels[LABEL.deployed],
-      );
-      const advised = spec && isUnchanged ? advisedLabels(spec, service) : {};
+      const advised = spec && hasDesiredVersion(service, { desired }) ? advisedLabels(spec, service) : {};
       return [service.name, { ...replicas, constraints, labels: { ...advised, ...labels } }];
     }),
   );

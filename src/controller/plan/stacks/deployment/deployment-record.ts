@@ -8,7 +8,7 @@ import { watchOf } from '../health/outages.ts';
 import { releasesOf } from '../rollback/release-list.ts';
 import { currentRelease } from '../rollback/releases.ts';
 import type { StackPlan, StackSituation } from '../stack-plan.ts';
-import { attemptOf } from './order.ts';
+import { attemptOf, hasDesiredVersion } from '../stack-plan.ts';
 
 /** What the record says about a deployment: its phase, its changes and its result. */
 
@@ -78,14 +78,13 @@ export function phaseOf(stack: StackSituation, record: StackRecord, deployment: 
   return isUndecided || stack.situation.now <= watchOf(stack, release, deployment).endsAt ? 'watch' : 'done';
 }
 
-export function withJobResults({ desired, liveServices }: StackSituation, deployment: DeploymentRecord) {
+export function withJobResults(stack: StackSituation, deployment: DeploymentRecord) {
   const services = { ...deployment.services };
-  for (const { name, labels, deployment: { job } = {} } of liveServices) {
-    if (!job || job.state === 'lost' || !services[name]) continue;
+  for (const service of stack.liveServices.filter((one) => hasDesiredVersion(one, stack))) {
+    const change = services[service.name];
+    const { state = 'lost' } = service.deployment?.job ?? {};
     // A global job runs again on every new node, which does not affect a finished deployment.
-    if (services[name].job === 'complete') continue;
-    if (desired.services.some((declared) => declared.name === name && declared.hash === labels[LABEL.deployed]))
-      services[name] = { ...services[name], job: job.state };
+    if (change && change.job !== 'complete' && state !== 'lost') services[service.name] = { ...change, job: state };
   }
   return { ...deployment, services };
 }

@@ -9,7 +9,7 @@ import { withCheckVerdict, withPassingChecks } from '../health/http-checks.ts';
 import { withOutages } from '../health/outages.ts';
 import { withSlowStarts } from '../health/slow-starts.ts';
 import { withForcedReruns, withJobRuns } from '../jobs/job-runs.ts';
-import { failedVersionHold, withoutSettledVersions } from '../rollback/failed-versions.ts';
+import { withoutSettledVersions } from '../rollback/failed-versions.ts';
 import {
   type DeploymentPlan,
   isRetryRequested,
@@ -68,15 +68,13 @@ function planPhase(
     const { nextRecord = record, ...rest } = withRestoreGate(stack, plan);
     return { ...rest, ...(nextRecord && { nextRecord: { ...historyOf(record), ...nextRecord } }), deployment };
   };
-  if (!record) return gated(evaluatePendingDeployment(stack, record, earlierStacks));
+  const pending = () => gated(evaluatePendingDeployment(stack, record, earlierStacks));
+  if (!record) return pending();
   switch (deployment.phase) {
     case 'check':
-      return gated(failedVersionHold(stack, record) ?? evaluatePendingDeployment(stack, record, earlierStacks));
+      return pending();
     case 'submit':
-      return withEarlyFailure(
-        stack,
-        withSlowStarts(stack, gated(evaluatePendingDeployment(stack, record, earlierStacks))),
-      );
+      return withEarlyFailure(stack, withSlowStarts(stack, pending()));
     case 'settle':
       return withEarlyFailure(stack, withSlowStarts(stack, gated(evaluateSubmitted(stack, record, earlierStacks))));
     case 'watch':

@@ -1,10 +1,8 @@
 import { durationMs } from '../../../../model/cluster-spec/duration.ts';
-import { orderOf } from '../../../../model/cluster-spec/stacks-schema.ts';
 import { isScheduled } from '../../../../model/jobs/schedule.ts';
 import { type DesiredService, requiredPortsOf } from '../../../../model/stack.ts';
 import type { DeploymentAttempt, StackRecord } from '../../../../model/stack-record.ts';
 import type { StackStep } from '../../../../model/step.ts';
-import { LABEL } from '../../../../model/swarm/labels.ts';
 import type { ServiceView } from '../../../../model/swarm/swarm-view.ts';
 import { servicesToHoldBack } from '../../backups/awaiting.ts';
 import { recheckAfter } from '../../situation.ts';
@@ -12,8 +10,17 @@ import { firstHealthProblem } from '../health/health.ts';
 import { withdrawalOf } from '../health/old-tasks.ts';
 import { evaluateStoppedUpdates, rollbackReasonsOf, timedOut } from '../health/stopped-updates.ts';
 import { withBackupFirst } from '../jobs/backup-first.ts';
-import { firstFailedJob, firstRunningJob, isJobInProgress } from '../jobs/one-shot.ts';
-import { emptyRecord, retryRequestedAt, type StackPlan, type StackSituation } from '../stack-plan.ts';
+import { firstFailedJob, firstRunningJob } from '../jobs/one-shot.ts';
+import {
+  attemptOf,
+  dependenciesOf,
+  emptyRecord,
+  hasDesiredVersion,
+  isOrdered,
+  retryRequestedAt,
+  type StackPlan,
+  type StackSituation,
+} from '../stack-plan.ts';
 import { lastRestoredAt } from './awaiting-data.ts';
 import { deploy } from './deploying.ts';
 import { asDependency, isFreshStack } from './fresh-stack.ts';
@@ -23,14 +30,6 @@ import { asDependency, isFreshStack } from './fresh-stack.ts';
  * indirect, are healthy or complete.
  */
 
-export const isOrdered = ({ declared }: StackSituation): boolean => orderOf(declared) === 'DependsOn';
-
-/** The attempt to deploy the current files, if it has started. */
-export const attemptOf = (
-  { desired }: StackSituation,
-  record: StackRecord | undefined,
-): DeploymentAttempt | undefined => (record?.attempt?.hash === desired.hash ? record.attempt : undefined);
-
 /** Whether the swarm shows that this attempt's update of the service has arrived, whatever became of it. */
 export function isSubmitted(name: string, stack: StackSituation, record: StackRecord | undefined): boolean {
   const versionBefore = attemptOf(stack, record)?.submitted?.[name];
@@ -38,25 +37,6 @@ export function isSubmitted(name: string, stack: StackSituation, record: StackRe
   if (service && withdrawalOf(service, stack, record?.deployment)) return true;
   if (!service || versionBefore === undefined || service.version === versionBefore) return false;
   return hasDesiredVersion(service, stack) || service.deployment?.stopped === 'rolled back';
-}
-
-const hasDesiredVersion = ({ name, labels }: ServiceView, { desired }: StackSituation): boolean =>
-  desired.services.some((declared) => declared.name === name && declared.hash === labels[LABEL.deployed]);
-
-/**
- * The jobs among these services whose previous version is still at work. Docker would start the new version next to it
- * and then kill it, which can leave a migration half applied. A job that hangs is replaced after the stack's timeout.
- */
-export function unfinishedJobs(
-  stack: StackSituation,
-  names: readonly string[],
-  record: StackRecord | undefined,
-): readonly string[] {
-  const { declared, liveServices, situation } = stack;
-  if (!isOrdered(stack) || !record || situation.now - record.at >= durationMs(declared.timeout)) return [];
-  return names.filter((name) =>
-    liveServices.some((service) => service.name === name && isJobInProgress(service, situation.swarm)),
-  );
 }
 
 /** Queues these services again and marks the retry request as handled, so that each request reruns a job only once. */
@@ -179,14 +159,6 @@ function withWaveSubmitted(
     ...(isFreshStack(stack) && { isFresh: true }),
   };
   return { ...record, at: situation.now, attempt };
-}
-
-/** Direct and indirect. */
-export function dependenciesOf(name: string, services: readonly DesiredService[]): readonly DesiredService[] {
-  const found = new Set([name]);
-  for (const next of found)
-    for (const dependency of services.find((service) => service.name === next)?.dependsOn ?? []) found.add(dependency);
-  return services.filter((service) => service.name !== name && found.has(service.name));
 }
 
 const inDependencyOrder = (names: readonly string[], services: readonly DesiredService[]): readonly string[] =>

@@ -13,6 +13,7 @@ import type { StackRecord } from '../../../../model/stack-record.ts';
 import { LABEL } from '../../../../model/swarm/labels.ts';
 import type { ServiceView, SwarmView } from '../../../../model/swarm/swarm-view.ts';
 import { describeJobSchedule } from '../../schedules/job-takeover.ts';
+import type { LiveSituation } from '../../situation.ts';
 import type { StackSituation } from '../stack-plan.ts';
 import { changedFields, hasOtherImage } from './changed-fields.ts';
 import { isSameImage, SHORT_DIGEST_LENGTH } from './comparison.ts';
@@ -27,19 +28,26 @@ interface ChangedService {
 export const servicesOf = (stack: string, { services }: SwarmView): readonly ServiceView[] =>
   services.filter(({ labels }) => labels[STACK_LABEL] === stack);
 
+/** The stacks of the spec whose files are usable. */
+export const declaredStacksOf = (situation: LiveSituation): readonly StackSituation[] =>
+  situation.stacks.flatMap((observed) => {
+    const declared = situation.desired.spec.spec.stacks?.find(({ name }) => name === observed.name);
+    const liveServices = servicesOf(observed.name, situation.swarm);
+    return declared && observed.desired?.ok
+      ? { observed, declared, desired: observed.desired.value, liveServices, situation }
+      : [];
+  });
+
 /**
  * The services that are missing or were not deployed from the current files.
  * @param recordedHashes the recorded spec hashes. A service with a different hash was changed externally, and also differs
  */
 export const changedServices = (
-  {
-    desired,
-    liveServices: seen,
-  }: { readonly desired: Pick<DeclaredStack, 'services'>; readonly liveServices: readonly ServiceView[] },
+  { desired, liveServices }: Pick<StackSituation, 'liveServices'> & { desired: Pick<DeclaredStack, 'services'> },
   recordedHashes: StackRecord['services'] = {},
 ): readonly ChangedService[] =>
   desired.services.flatMap(({ name, hash }) => {
-    const service = seen.find((candidate) => candidate.name === name);
+    const service = liveServices.find((candidate) => candidate.name === name);
     const specHash = service?.deployment?.specHash ?? '';
     const isUnchanged = service?.labels[LABEL.deployed] === hash && (recordedHashes[name] ?? specHash) === specHash;
     return isUnchanged ? [] : [{ name, exists: service !== undefined }];

@@ -9,7 +9,7 @@ import type { LiveSituation } from '../../situation.ts';
 import { isScheduledJobRunning } from '../deployment/deploying.ts';
 import { deployNextWave } from '../deployment/order.ts';
 import { differingFields, isComparable, servicePairsOf } from '../diff/comparison.ts';
-import { servicesOf } from '../diff/differences.ts';
+import { declaredStacksOf } from '../diff/differences.ts';
 import {
   backoffKeyOf,
   remainingBackoffMs,
@@ -159,16 +159,8 @@ const hasUnschedulableTask = (id: string, { swarm }: LiveSituation): boolean =>
  * Drift for the user-facing diff, in any stack state. `serviceDifferences` lists missing services and other versions.
  */
 export function driftDifferences(situation: LiveSituation): readonly Difference[] {
-  return situation.stacks.flatMap((observed): readonly Difference[] => {
-    const declared = situation.desired.spec.spec.stacks?.find(({ name }) => name === observed.name);
-    if (!declared || !observed.desired?.ok) return [];
-    const stack = {
-      observed,
-      declared,
-      desired: observed.desired.value,
-      liveServices: servicesOf(observed.name, situation.swarm),
-      situation,
-    };
+  return declaredStacksOf(situation).flatMap((stack): readonly Difference[] => {
+    const { observed, declared } = stack;
     const previous = situation.record.deployments?.[observed.name];
     const stackRecord = previous && refreshBaseline(stack, previous);
     const drifted = stackRecord

@@ -1,8 +1,7 @@
 import type { FailureReason } from '../../../../model/deployment.ts';
-import { LABEL } from '../../../../model/swarm/labels.ts';
-import { dependenciesOf } from '../deployment/order.ts';
 import { hasJobFailed, isJobRunning } from '../jobs/one-shot.ts';
 import type { DeploymentPlan, StackSituation } from '../stack-plan.ts';
+import { dependenciesOf, hasDesiredVersion } from '../stack-plan.ts';
 import { firstHealthProblem } from './health.ts';
 import { failedChecks } from './http-checks.ts';
 import { withdrawalOf } from './old-tasks.ts';
@@ -51,10 +50,8 @@ const dockerRollbacks: Source = (stack, { nextRecord }) =>
   }));
 
 /** The services that Docker has received in this deployment. Those of later waves still have an earlier version. */
-const submittedServices = ({ desired, liveServices }: StackSituation) =>
-  liveServices.filter(({ name, labels }) =>
-    desired.services.some((declared) => declared.name === name && declared.hash === labels[LABEL.deployed]),
-  );
+const submittedServices = (stack: StackSituation) =>
+  stack.liveServices.filter((service) => hasDesiredVersion(service, stack));
 
 const stoppedUpdates: Source = (stack, plan) => {
   const { nextRecord } = plan;

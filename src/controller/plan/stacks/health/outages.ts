@@ -5,10 +5,10 @@ import { pinnedNodeFromLabels } from '../../../../model/policy/pinned-node.ts';
 import type { HealthyRelease, StackRecord } from '../../../../model/stack-record.ts';
 import type { Member, ServiceView, SwarmView } from '../../../../model/swarm/swarm-view.ts';
 import { isJob } from '../../drains/placement.ts';
-import { dependenciesOf } from '../deployment/order.ts';
 import { servicesOf } from '../diff/differences.ts';
 import { currentRelease } from '../rollback/releases.ts';
 import type { StackSituation } from '../stack-plan.ts';
+import { dependenciesOf } from '../stack-plan.ts';
 import { taskCountsOf } from './health.ts';
 
 /** Outages that a deployment did not cause, and that make its services fail: of a node, or of a dependency. */
@@ -41,14 +41,13 @@ export function requiredBy(
   const { declared, desired, liveServices, situation } = stack;
   const isDependency = (of: string, other: string): boolean =>
     dependenciesOf(of, desired.services).some((service) => service.name === other);
-  const declaredDependencies = dependenciesOf(name, desired.services).map((service) => service.name);
   const hasMounts = (service: ServiceView) =>
     !userOf(service).isDiscarded && Object.keys(userOf(service).kinds).length > 0;
   return [...liveServices, ...declared.after.flatMap((other) => servicesOf(other, situation.swarm))].filter(
     (other) =>
       other.name !== name &&
       !isJob(other) &&
-      (declaredDependencies.includes(other.name) || (hasMounts(other) && !isDependency(other.name, name))),
+      (isDependency(name, other.name) || (hasMounts(other) && !isDependency(other.name, name))),
   );
 }
 

@@ -4,10 +4,15 @@ import { type HttpCheck, withoutCertificateFaults } from '../../../../model/site
 import { routeUrlOf } from '../../../../model/sites/route.ts';
 import type { StackRecord } from '../../../../model/stack-record.ts';
 import type { ServiceView } from '../../../../model/swarm/swarm-view.ts';
-import { dependenciesOf } from '../deployment/order.ts';
 import { servicePairsOf } from '../diff/comparison.ts';
 import { releasesOf } from '../rollback/release-list.ts';
-import { hasSafeDefaults, STACK_RECHECK_MS, type StackPlan, type StackSituation } from '../stack-plan.ts';
+import {
+  dependenciesOf,
+  hasSafeDefaults,
+  STACK_RECHECK_MS,
+  type StackPlan,
+  type StackSituation,
+} from '../stack-plan.ts';
 
 /** Docker reports a task without a health check as running before it listens. In edition 2, its route's check stands in. */
 

@@ -5,6 +5,7 @@ import { LABEL } from '../../../../model/swarm/labels.ts';
 import type { ServiceView } from '../../../../model/swarm/swarm-view.ts';
 import { isJob } from '../../drains/placement.ts';
 import type { StackPlan, StackSituation } from '../stack-plan.ts';
+import { hasDesiredVersion } from '../stack-plan.ts';
 import { explainTaskError, isUnderReplicated, taskCountsOf } from './health.ts';
 import { runsOnlyOldTasks, unhealthyServices, withdrawalOf } from './old-tasks.ts';
 
@@ -50,13 +51,12 @@ export function evaluateStoppedUpdates(
   services: readonly ServiceView[],
   { rolledBack = {}, services: specHashes, deployment: current }: StackRecord,
 ): StackPlan | null {
-  const { declared, desired } = stack;
   const { swarm } = stack.situation;
   // A failed manual update is ordinary drift.
-  const isCorrected = ({ name, labels, deployment }: ServiceView): boolean =>
-    declared.drift === 'Correct' &&
-    deployment?.specHash !== specHashes[name] &&
-    desired.services.some((service) => service.name === name && service.hash === labels[LABEL.deployed]);
+  const isCorrected = (service: ServiceView): boolean =>
+    stack.declared.drift === 'Correct' &&
+    service.deployment?.specHash !== specHashes[service.name] &&
+    hasDesiredVersion(service, stack);
   const paused = services.filter((service) => service.deployment?.stopped === 'paused' && !isCorrected(service));
   const hasWithdrawals = services.some((service) => withdrawalOf(service, stack, current));
   if (paused.length === 0 && Object.keys(rolledBack).length === 0 && !hasWithdrawals) return null;

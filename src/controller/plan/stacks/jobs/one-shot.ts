@@ -1,3 +1,4 @@
+import { durationMs } from '../../../../model/cluster-spec/duration.ts';
 import { SKEP } from '../../../../model/commands.ts';
 import type { StackRecord } from '../../../../model/stack-record.ts';
 import { meetsConstraints } from '../../../../model/swarm/constraints.ts';
@@ -6,6 +7,7 @@ import type { ServiceView, SwarmView } from '../../../../model/swarm/swarm-view.
 import { acceptsTasks, occupiesNode } from '../../drains/placement.ts';
 import { explainTaskError, type HealthContext } from '../health/health.ts';
 import type { StackPlan } from '../stack-plan.ts';
+import { deploying, isOrdered, type StackSituation } from '../stack-plan.ts';
 
 /** One-shot jobs, such as migrations, which must complete before their stack is deployed. */
 
@@ -32,11 +34,30 @@ export const isJobRunning = ({ deployment, replicas, constraints }: ServiceView,
   (replicas !== null || members.some((member) => acceptsTasks(member) && meetsConstraints(constraints, member)));
 
 /** Whether the job runs or is about to start. False once an attempt has failed, or if Docker finds no node for it. */
-export function isJobInProgress(service: ServiceView, swarm: SwarmView): boolean {
+function isJobInProgress(service: ServiceView, swarm: SwarmView): boolean {
   if (!isJobRunning(service, swarm) || service.deployment?.job?.why) return false;
   const tasks = swarm.tasks.filter((task) => task.serviceId === service.id && occupiesNode(task));
   return tasks.length === 0 || tasks.some(({ detail }) => !detail?.startsWith('no suitable node'));
 }
+
+/**
+ * The jobs among these services whose previous version is still at work. Docker would start the new version next to it
+ * and then kill it, which can leave a migration half applied. A job that hangs is replaced after the stack's timeout.
+ */
+export function unfinishedJobs(
+  stack: StackSituation,
+  names: readonly string[],
+  record: StackRecord | undefined,
+): readonly string[] {
+  const { declared, liveServices, situation } = stack;
+  if (!isOrdered(stack) || !record || situation.now - record.at >= durationMs(declared.timeout)) return [];
+  return names.filter((name) =>
+    liveServices.some((service) => service.name === name && isJobInProgress(service, situation.swarm)),
+  );
+}
+
+export const awaitingJobs = (names: readonly string[]): StackPlan | null =>
+  names.length > 0 ? deploying(`waiting for the current job run to finish before updating: ${names.join(', ')}`) : null;
 
 /** Reports the first job that Docker no longer retries, or returns null. */
 export function firstFailedJob(services: readonly ServiceView[], stack: HealthContext): StackPlan | null {

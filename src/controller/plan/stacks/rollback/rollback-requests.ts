@@ -3,7 +3,7 @@ import type { Intent } from '../../../../model/record.ts';
 import { limitedTo, refusalOf } from '../../../../model/rollback-risks.ts';
 import { filesHashOf, rollbackRequestOf } from '../../../../model/stack.ts';
 import type { HealthyRelease, Rollback, StackRecord } from '../../../../model/stack-record.ts';
-import { REQUEUE_MS, type StackPlan, type StackSituation } from '../stack-plan.ts';
+import { requeued, type StackPlan, type StackSituation } from '../stack-plan.ts';
 import { withFailedVersions } from './failed-versions.ts';
 import { releasesOf, withReleases } from './release-list.ts';
 import { describeRelease, targetsOf, withFailure } from './releases.ts';
@@ -74,13 +74,8 @@ export function startRollback(
     ...(desired.followed && { images: desired.followed.images }),
   };
   const nextRecord = { ...(current ? record : fromFiles), rollback };
-  return {
-    state: 'Deploying',
-    because: `rolling back to ${describeTarget(nextRecord, rollback, target)}`,
-    recheckMs: REQUEUE_MS,
-    ...rollbackStatusOf(stack, nextRecord, rollback),
-    nextRecord,
-  };
+  const plan = requeued(`rolling back to ${describeTarget(nextRecord, rollback, target)}`, nextRecord);
+  return { ...plan, ...rollbackStatusOf(stack, nextRecord, rollback) };
 }
 
 export const describeTarget = (record: StackRecord, { from }: Rollback, release: HealthyRelease): string =>
@@ -92,7 +87,7 @@ function cancel(stack: StackSituation, { rollback, failedVersions: _, ...record 
   if (!rollback && !retried) return 'it is not rolled back';
   const others = releasesOf(record).filter(({ hash }) => hash !== rollback?.from);
   const nextRecord = inEffect(rollback) ? withReleases(record, others) : (retried ?? record);
-  return { state: 'Deploying', because: 'the rollback was cancelled', recheckMs: REQUEUE_MS, nextRecord };
+  return requeued('the rollback was cancelled', nextRecord);
 }
 
 /** The record without a rollback that cannot start. The stack stays on the rollback that this one was to replace. */
@@ -105,12 +100,7 @@ export function withoutRollback(record: StackRecord, { from, at, by, replaces, i
 export function afterRollback({ rollback, ...record }: StackRecord): StackRecord {
   if (!rollback?.isStarted || rollback.services) return record;
   const targets = targetsOf(record, rollback.from);
-  const skipped = targets.slice(
-    0,
-    Math.max(
-      0,
-      targets.findIndex(({ hash }) => hash === rollback.to),
-    ),
-  );
+  const position = targets.findIndex(({ hash }) => hash === rollback.to);
+  const skipped = targets.filter((_, i) => i < position);
   return skipped.reduce((next, { hash }) => withFailure(next, hash, `${rollback.by} rolled back past it`), record);
 }

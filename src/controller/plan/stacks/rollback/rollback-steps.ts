@@ -11,10 +11,9 @@ import type { ServiceStep } from '../../../../model/status/rollback-status.ts';
 import { LABEL } from '../../../../model/swarm/labels.ts';
 import type { ServiceView } from '../../../../model/swarm/swarm-view.ts';
 import { isJob } from '../../drains/placement.ts';
-import { dependenciesOf } from '../deployment/order.ts';
 import { isSameImage, SHORT_DIGEST_LENGTH } from '../diff/comparison.ts';
 import { requiredBy } from '../health/outages.ts';
-import { hasSafeDefaults, type StackSituation } from '../stack-plan.ts';
+import { dependenciesOf, hasSafeDefaults, type StackSituation } from '../stack-plan.ts';
 
 /** What another version would change about one service, and the risks of that. */
 
@@ -61,11 +60,8 @@ export function restartRisksIn(
   stack: StackSituation,
   change: Pick<RestartContext, 'hasNewImage' | 'completedJobs'>,
 ): RestartRisks {
-  const {
-    observed: { versions = {} },
-    desired,
-    liveServices,
-  } = stack;
+  const { desired, liveServices } = stack;
+  const { versions = {} } = stack.observed;
   const service = liveServices.find((candidate) => candidate.name === name);
   const dependencies = dependenciesOf(name, desired.services).map((dependency) => dependency.name);
   const jobs = liveServices.filter(isJob);

@@ -7,7 +7,14 @@ import { imageGate, lostImagesOf } from '../checks/image-gate.ts';
 import { splitAtRollback } from '../deployment/deployment-record.ts';
 import { imageDifference, servicePairsOf } from '../diff/comparison.ts';
 import { changedServices } from '../diff/differences.ts';
-import { REQUEUE_MS, retryRequestedAt, STACK_RECHECK_MS, type StackPlan, type StackSituation } from '../stack-plan.ts';
+import {
+  REQUEUE_MS,
+  requeued,
+  retryRequestedAt,
+  STACK_RECHECK_MS,
+  type StackPlan,
+  type StackSituation,
+} from '../stack-plan.ts';
 import { releasesOf, withReleases } from './release-list.ts';
 import { changedSince, isMigration, withFailure } from './releases.ts';
 import { describeTarget, withoutRollback } from './rollback-requests.ts';
@@ -31,22 +38,14 @@ export function evaluateRollback(
 ): StackPlan {
   // skep 0.9 withdrew a version through a rollback. One that has not started is decided again.
   if (rollback.withdraws && !rollback.isStarted)
-    return {
-      state: 'Deploying',
-      because: 'a version has failed',
-      recheckMs: REQUEUE_MS,
-      nextRecord: withoutRollback(record, rollback),
-    };
+    return requeued('a version has failed', withoutRollback(record, rollback));
   const { problem, isGone } = stack.observed.rollback ?? { problem: 'it has not been read yet' };
   const releases = releasesOf(record);
   const release = releases.find(({ hash }) => hash === rollback.to);
   if (!release || isGone) {
     const others = releases.filter((other) => other !== release);
-    return abandon(
-      withReleases(record, others),
-      rollback,
-      `could not return to the last healthy deployment: ${problem}`,
-    );
+    const because = `could not return to the last healthy deployment: ${problem}`;
+    return abandon(withReleases(record, others), rollback, because);
   }
   const target = describeTarget(record, rollback, release);
   if (problem !== undefined) {
@@ -141,10 +140,8 @@ function start(stack: StackSituation, record: StackRecord, rollback: Rollback, r
   const { change, isConfirmed } = confirmation(situation, `roll back ${observed.name} ${rollback.from} ${downgraded}`);
   if (!isConfirmed && downgraded.some((name) => !rollback.agreed?.includes(name))) {
     const askedAt = retryRequestedAt(stack);
-    if (askedAt > rollback.at) {
-      const nextRecord = { ...withoutRollback(record, rollback), askedAt };
-      return { state: 'Deploying', because: 'the rollback was cancelled', recheckMs: REQUEUE_MS, nextRecord };
-    }
+    if (askedAt > rollback.at)
+      return requeued('the rollback was cancelled', { ...withoutRollback(record, rollback), askedAt });
     const because = `the rollback would change the image of ${downgraded.join(', ')}, whose data a newer version may have converted; to roll back anyway, run ${SKEP.confirm(situation.record.cluster, change)}; ${cancelHint(stack)}`;
     return { state: 'Held', because, change, nextRecord: record };
   }
@@ -153,11 +150,8 @@ function start(stack: StackSituation, record: StackRecord, rollback: Rollback, r
     const verified = release.verified[name];
     return verified ? [[name, verified] as const] : [];
   });
-  const { deployment: _, ...undone } = withFailure(
-    record,
-    rollback.from,
-    rollback.why ?? `${rollback.by} rolled it back`,
-  );
+  const failure = rollback.why ?? `${rollback.by} rolled it back`;
+  const { deployment: _, ...undone } = withFailure(record, rollback.from, failure);
   const { outside: services } = splitAtRollback(record, rollback);
   // Without a hash, it only holds these services until the rollback's own deployment starts.
   const deployment = { hash: '', phase: 'submit', startedAt: situation.now, services } as const;
@@ -169,8 +163,7 @@ function start(stack: StackSituation, record: StackRecord, rollback: Rollback, r
     attempt: { hash: desired.hash },
     rollback: { ...rollback, isStarted: true },
   };
-  const because = `rolling back to ${describeTarget(record, rollback, release)}`;
-  return { state: 'Deploying', because, recheckMs: REQUEUE_MS, nextRecord };
+  return requeued(`rolling back to ${target}`, nextRecord);
 }
 
 const cancelHint = ({ observed, situation }: StackSituation): string =>

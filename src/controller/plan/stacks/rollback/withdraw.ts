@@ -11,7 +11,7 @@ import type { StackStep } from '../../../../model/step.ts';
 import { LABEL } from '../../../../model/swarm/labels.ts';
 import type { ServiceView } from '../../../../model/swarm/swarm-view.ts';
 import { preservedSettingsOf } from '../deployment/deploying.ts';
-import { attemptOf, isOrdered, obstacleOf } from '../deployment/order.ts';
+import { obstacleOf } from '../deployment/order.ts';
 import { MAX_REPORT_DELAY_MS } from '../deployment/pending.ts';
 import { servicePairsOf } from '../diff/comparison.ts';
 import { undeclaredServicesOf } from '../diff/differences.ts';
@@ -21,6 +21,8 @@ import { outageExplaining } from '../health/outages.ts';
 import { awaitRoutes } from '../health/route-starts.ts';
 import { possibleMigrationsOf, withSlowStarts } from '../health/slow-starts.ts';
 import {
+  attemptOf,
+  isOrdered,
   isRetryRequested,
   remainingBackoffMs,
   STACK_RECHECK_MS,

@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import { dependencyErrors } from '../../../../../src/compose/refusals/dependency-rules.ts';
-import { unfinishedJobs } from '../../../../../src/controller/plan/stacks/deployment/order.ts';
+import { unfinishedJobs } from '../../../../../src/controller/plan/stacks/jobs/one-shot.ts';
 import { aReleaseCluster, migration } from '../release-cluster.ts';
 
 const shop = (db: string, migrate: string, web: string) => ({
