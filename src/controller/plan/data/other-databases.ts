@@ -19,13 +19,12 @@ export const otherDatabaseChanges = (change: DataChange): readonly DataFinding[]
       ]
         .filter((user) => user === live || !change.future.some((other) => other.name === user?.name))
         .flatMap((user) => user?.otherDatabase?.[source] ?? []);
-      const moved: DataFinding | false = previous !== undefined &&
-        previous !== target && {
-          subject: `target ${data} ${target}`,
-          problem: `its files would mount ${data} at ${target} instead of ${previous}, where ${next.name} may then find no data`,
-          advice: `to keep the data, mount it at ${previous} again, or make sure that ${next.name} is configured to use ${target}`,
-          copies,
-        };
-      return moved || [];
+      if (previous === undefined || previous === target) return [];
+      return {
+        subject: `target ${data} ${target}`,
+        problem: `its files would mount ${data} at ${target} instead of ${previous}, where ${next.name} may then find no data`,
+        advice: `to keep the data, mount it at ${previous} again, or make sure that ${next.name} is configured to use ${target}`,
+        copies,
+      };
     }),
   );

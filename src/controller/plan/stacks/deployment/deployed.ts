@@ -1,13 +1,13 @@
-import { durationMs } from '../../../../model/cluster-spec/duration.ts';
 import { SKEP } from '../../../../model/commands.ts';
 import { isScheduled } from '../../../../model/jobs/schedule.ts';
 import type { StackRecord } from '../../../../model/stack-record.ts';
 import type { ServiceView } from '../../../../model/swarm/swarm-view.ts';
 import { recheckAfter, SLOW_RECHECK_MS } from '../../situation.ts';
+import { undeclaredServicesOf } from '../diff/differences.ts';
 import { evaluateDrift } from '../drift/drift.ts';
 import { firstHealthProblem, firstJobProblem, mayLackLogin, needsForceUpdate, taskCountsOf } from '../health/health.ts';
 import { awaitRoutes } from '../health/route-starts.ts';
-import { evaluateStoppedUpdates, rollbackReasonsOf, timedOut } from '../health/stopped-updates.ts';
+import { evaluateStoppedUpdates, rollbackReasonsOf, untilTimeout } from '../health/stopped-updates.ts';
 import { firstFailedJob, firstRunningJob } from '../jobs/one-shot.ts';
 import { releasesOf } from '../rollback/release-list.ts';
 import { withCurrentRelease } from '../rollback/releases.ts';
@@ -65,7 +65,7 @@ export function evaluateDeployedStack(stack: StackSituation, previous: StackReco
 }
 
 function evaluateServices(stack: StackSituation, stackRecord: StackRecord): StackPlan {
-  const { observed, desired, liveServices, situation, declared } = stack;
+  const { observed, desired, liveServices, situation } = stack;
   const declaredServices = liveServices.filter(({ name }) => desired.services.some((service) => service.name === name));
   const jobs = declaredServices.filter(({ labels }) => isScheduled(labels));
   const longRunning = declaredServices.filter((service) => !jobs.includes(service));
@@ -87,18 +87,11 @@ function evaluateServices(stack: StackSituation, stackRecord: StackRecord): Stac
   if (healthProblem !== null) {
     // Docker sends an event when an update ends. Faster polling would only compete with the new tasks for the CPU.
     const recheckMs = longRunning.some(({ updating }) => updating) ? SLOW_RECHECK_MS : recheckAfter(elapsedMs);
-    const remediation = longRunning.some(({ deployment }) => deployment?.givenUp)
-      ? `; ${SKEP.retry(situation.record.cluster, `stack/${observed.name}`)} starts them`
-      : '';
-    if (stackRecord.isClean)
-      return {
-        state: 'Degraded',
-        because: healthProblem + remediation,
-        recheckMs,
-        ...(remediation && { isRetryable: true }),
-      };
-    if (elapsedMs < durationMs(declared.timeout)) return { state: 'Deploying', because: healthProblem, recheckMs };
-    return { ...timedOut(healthProblem, stack), recheckMs };
+    if (!stackRecord.isClean) return { ...untilTimeout(healthProblem, elapsedMs, stack), recheckMs };
+    if (!longRunning.some(({ deployment }) => deployment?.givenUp))
+      return { state: 'Degraded', because: healthProblem, recheckMs };
+    const because = `${healthProblem}; ${SKEP.retry(situation.record.cluster, `stack/${observed.name}`)} starts them`;
+    return { state: 'Degraded', because, recheckMs, isRetryable: true };
   }
   const unfinished = replaceStaleTasks(stack, longRunning, stackRecord) ?? routePlan;
   if (unfinished !== null) return unfinished;
@@ -112,7 +105,7 @@ function evaluateServices(stack: StackSituation, stackRecord: StackRecord): Stac
       : ({ state: 'Degraded', because: jobProblem } as const);
   if (stackRecord.isClean) return { ...healthy, ...saveInheritedDeployment(stack, stackRecord) };
   const { last, inProgress } = observed;
-  const services = liveServices.filter((service) => !declaredServices.includes(service)).map(({ name }) => name);
+  const services = undeclaredServicesOf(stack).map(({ name }) => name);
   // A rollback that is extended to more services has the same hash as before.
   const isCovered = services.every((name) => last?.services?.includes(name) ?? true);
   const lastCleanup = last?.kind === 'clean-deployment' && last.hash === desired.hash && isCovered ? last : null;

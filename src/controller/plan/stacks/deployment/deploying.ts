@@ -1,6 +1,6 @@
 import { isScheduled } from '../../../../model/jobs/schedule.ts';
 import { pinOf, withPin } from '../../../../model/policy/pin.ts';
-import { pinToNode } from '../../../../model/policy/pinned-node.ts';
+import { withPinnedNode } from '../../../../model/policy/pinned-node.ts';
 import { surgeOf } from '../../../../model/policy/surge.ts';
 import { type LiveSettings, requiredPortsOf } from '../../../../model/stack.ts';
 import type { StackRecord } from '../../../../model/stack-record.ts';
@@ -139,16 +139,8 @@ function withPlacements(
     const { home, pin } = placement ?? {};
     if (home === undefined && !pin && !isStopFirst) return [];
     const current = settings[name] ?? { constraints: [], labels: {} };
-    const permanent = home === undefined ? undefined : pinToNode(home);
-    const rules = permanent
-      ? {
-          constraints: [...current.constraints, ...permanent.constraints],
-          labels: { ...current.labels, ...permanent.labels },
-        }
-      : withPin(
-          current,
-          (pin ?? []).filter((constraint) => !own.includes(constraint)),
-        );
+    const added = (pin ?? []).filter((constraint) => !own.includes(constraint));
+    const rules = home === undefined ? withPin(current, added) : withPinnedNode(current, home);
     return [[name, { ...current, ...rules, ...(isStopFirst && { isStopFirst }) }] as const];
   });
   return { ...settings, ...Object.fromEntries(placed) };

@@ -1,4 +1,3 @@
-import { durationMs } from '../../../../model/cluster-spec/duration.ts';
 import { isScheduled } from '../../../../model/jobs/schedule.ts';
 import { type DesiredService, requiredPortsOf } from '../../../../model/stack.ts';
 import type { DeploymentAttempt, StackRecord } from '../../../../model/stack-record.ts';
@@ -8,7 +7,7 @@ import { servicesToHoldBack } from '../../backups/awaiting.ts';
 import { recheckAfter } from '../../situation.ts';
 import { firstHealthProblem } from '../health/health.ts';
 import { withdrawalOf } from '../health/old-tasks.ts';
-import { evaluateStoppedUpdates, rollbackReasonsOf, timedOut } from '../health/stopped-updates.ts';
+import { evaluateStoppedUpdates, rollbackReasonsOf, untilTimeout } from '../health/stopped-updates.ts';
 import { withBackupFirst } from '../jobs/backup-first.ts';
 import { firstFailedJob, firstRunningJob } from '../jobs/one-shot.ts';
 import {
@@ -166,7 +165,7 @@ const inDependencyOrder = (names: readonly string[], services: readonly DesiredS
 
 /** Why these dependencies are not healthy or complete, or null if they are. */
 export function obstacleOf(all: readonly ServiceView[], stack: StackSituation, record: StackRecord): StackPlan | null {
-  const { declared, situation } = stack;
+  const { situation } = stack;
   const services = all.filter(({ labels }) => !isScheduled(labels));
   const rolledBack = Object.entries(rollbackReasonsOf(stack, record)).filter(([name]) =>
     services.some((service) => service.name === name),
@@ -190,8 +189,7 @@ export function obstacleOf(all: readonly ServiceView[], stack: StackSituation, r
   );
   // The next wave is due when the last monitor period ends, which no event reports.
   const recheckMs = Math.min(recheckAfter(elapsedMs), monitoredMs > 0 ? monitoredMs : Number.POSITIVE_INFINITY);
-  if (elapsedMs < durationMs(declared.timeout)) return { state: 'Deploying', because: problem, recheckMs };
-  return { ...timedOut(problem, stack), recheckMs };
+  return { ...untilTimeout(problem, elapsedMs, stack), recheckMs };
 }
 
 function limitTo(wave: readonly string[], step: StackStep, { desired, liveServices }: StackSituation): StackStep {

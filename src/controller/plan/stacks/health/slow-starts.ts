@@ -46,13 +46,10 @@ export function withSlowStarts<Plan extends StackPlan>(stack: StackSituation, pl
   return { ...plan, state: 'Failed', because, failure };
 }
 
-/**
- * The services whose new task no automatic rollback may stop yet, because it may still be migrating its data.
- * `until` completes "once the task …".
- */
-export function possibleMigrationsOf(stack: StackSituation, record: StackRecord) {
+/** Until when none of these services may be stopped, because a new task may be migrating data. Undefined if they may. */
+export function migrationWaitOf(names: readonly string[], stack: StackSituation, record: StackRecord) {
   const { declared, liveServices, situation } = stack;
-  if (!hasSafeDefaults(stack) || situation.now - record.at >= durationMs(declared.timeout)) return [];
+  if (!hasSafeDefaults(stack) || situation.now - record.at >= durationMs(declared.timeout)) return undefined;
   const updates = startingUpdatesOf(stack, record).filter(
     ({ ports = [], listening, elapsedMs, patienceMs = 0 }) =>
       elapsedMs < patienceMs || !ports.some((port) => listening.includes(port)),
@@ -64,8 +61,9 @@ export function possibleMigrationsOf(stack: StackSituation, record: StackRecord)
       !releasesOf(record).some(({ services }) => name in services) &&
       situation.swarm.tasks.some(({ serviceId, state }) => serviceId === id && state === 'starting'),
   );
-  return [
-    ...updates.map(({ name }) => ({ name, until: 'listens on its port' })),
-    ...firstStarts.map(({ name }) => ({ name, until: 'is healthy' })),
+  const [task] = [
+    ...updates.flatMap(({ name }) => (names.includes(name) ? `${name} listens on its port` : [])),
+    ...firstStarts.flatMap(({ name }) => (names.includes(name) ? `${name} is healthy` : [])),
   ];
+  return task && `once the new task of ${task}, or after ${declared.timeout}, because it may be migrating data`;
 }

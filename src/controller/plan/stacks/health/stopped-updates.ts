@@ -1,3 +1,4 @@
+import { durationMs } from '../../../../model/cluster-spec/duration.ts';
 import { SKEP } from '../../../../model/commands.ts';
 import type { Withdrawal } from '../../../../model/deployment.ts';
 import type { StackRecord } from '../../../../model/stack-record.ts';
@@ -99,8 +100,9 @@ function describeWithdrawal({ name, deployment }: ServiceView, { at, why }: With
   return `skep withdrew the new version of ${name} (${why}), and ${isShort ? 'the previous version lacks tasks' : result}`;
 }
 
-/** The plan for a stack that still has this problem after its timeout. */
-export function timedOut(problem: string, stack: StackSituation): StackPlan {
+/** The plan for a deployment that has had this problem for `elapsedMs`. It fails after the stack's timeout. */
+export function untilTimeout(problem: string, elapsedMs: number, stack: StackSituation): StackPlan {
+  if (elapsedMs < durationMs(stack.declared.timeout)) return { state: 'Deploying', because: problem };
   const summary = `not healthy after ${stack.declared.timeout}: ${problem}`;
   return { state: 'Failed', ...withNextStep(summary, stack), failure: { reason: 'Timeout', summary } };
 }

@@ -4,7 +4,7 @@ import { limitedTo, refusalOf, risksOf } from '../../../../model/rollback-risks.
 import type { StackRecord } from '../../../../model/stack-record.ts';
 import type { RollbackTarget } from '../../../../model/status/rollback-status.ts';
 import { SLOW_RECHECK_MS } from '../../situation.ts';
-import { possibleMigrationsOf } from '../health/slow-starts.ts';
+import { migrationWaitOf } from '../health/slow-starts.ts';
 import { causeOf, STACK_RECHECK_MS, type StackPlan, type StackSituation } from '../stack-plan.ts';
 import { currentRelease, describeRelease, targetsOf, withLastCommit } from './releases.ts';
 import { startRollback } from './rollback-requests.ts';
@@ -47,13 +47,14 @@ export function withAutomaticRollback(stack: StackSituation, previous: StackReco
   const why = current?.failure ?? deployment?.failure;
   const isDue = isAutomatic && why !== undefined && !plan.awaitsWithdrawal;
   if (isDue && risksOf(target).length === 0) {
-    const migration = possibleMigrationsOf(stack, nextRecord).find(({ name }) =>
-      target.steps.some((step) => step.service === name),
+    const wait = migrationWaitOf(
+      target.steps.map(({ service }) => service),
+      stack,
+      nextRecord,
     );
-    if (migration) {
-      const wait = `skep rolls back once the new task of ${migration.name} ${migration.until}, or after ${stack.declared.timeout}, because it may be migrating data`;
+    if (wait) {
       const advice = adviceOf(target, describeRelease(release), stack, false);
-      return { ...described, because: withClauses(wait, ...advice), recheckMs: SLOW_RECHECK_MS };
+      return { ...described, because: withClauses(`skep rolls back ${wait}`, ...advice), recheckMs: SLOW_RECHECK_MS };
     }
     return startRollback(stack, withoutSteps({ ...plan, nextRecord }, previous), release, { by: null, why });
   }

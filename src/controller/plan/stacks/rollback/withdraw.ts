@@ -4,7 +4,7 @@ import type { DeploymentRecord, ServiceChangeRecord } from '../../../../model/de
 import { hasDigest, withDigest } from '../../../../model/image-reference.ts';
 import { isoTime } from '../../../../model/iso-time.ts';
 import { pinOf, withPin } from '../../../../model/policy/pin.ts';
-import { pinnedNodeFromLabels, pinToNode } from '../../../../model/policy/pinned-node.ts';
+import { pinnedNodeFromLabels, withPinnedNode } from '../../../../model/policy/pinned-node.ts';
 import { versionedMountsOf } from '../../../../model/restart-risks.ts';
 import type { StackRecord } from '../../../../model/stack-record.ts';
 import type { StackStep } from '../../../../model/step.ts';
@@ -19,7 +19,7 @@ import { firstHealthProblem } from '../health/health.ts';
 import { runsOnlyOldTasks, withdrawalOf } from '../health/old-tasks.ts';
 import { outageExplaining } from '../health/outages.ts';
 import { awaitRoutes } from '../health/route-starts.ts';
-import { possibleMigrationsOf, withSlowStarts } from '../health/slow-starts.ts';
+import { migrationWaitOf, withSlowStarts } from '../health/slow-starts.ts';
 import {
   attemptOf,
   isOrdered,
@@ -124,24 +124,28 @@ function withNextWithdrawal(
   previous: StackRecord,
   plan: StackPlan & { nextRecord: Recorded },
 ): StackPlan {
-  const { observed, declared, situation } = stack;
+  const { observed, situation } = stack;
   const { nextRecord } = plan;
   if (nextRecord.deployment.failure === undefined || currentRelease(stack, nextRecord)) return plan;
   const candidates = servicePairsOf(stack).flatMap(([{ name, hash, job }, service]) => {
     const change = nextRecord.deployment.services[name];
     const isSubmitted =
       service.labels[LABEL.deployed] === hash && change?.serving !== undefined && change.serving !== hash;
-    return isSubmitted && !job && mayWithdraw(service, change, stack, nextRecord) ? { service, change } : [];
+    return isSubmitted && !job && mayWithdraw(service, stack, nextRecord) ? { service, change } : [];
   });
   let waiting = candidates.length > 0 ? { ...plan, recheckMs: STACK_RECHECK_MS } : plan;
   for (const { service, change } of candidates) {
     const { name } = service;
     const why = failureOf(service, stack, nextRecord);
     if (why === undefined) continue;
-    const migration = possibleMigrationsOf(stack, nextRecord).find((one) => one.name === name);
-    if (migration) {
-      const wait = `skep withdraws it once the new task of ${name} ${migration.until}, or after ${declared.timeout}, because it may be migrating data`;
-      waiting = { ...waiting, state: 'Failed', because: `${waiting.because}; ${wait}`, awaitsWithdrawal: true };
+    const wait = migrationWaitOf([name], stack, nextRecord);
+    if (wait) {
+      waiting = {
+        ...waiting,
+        state: 'Failed',
+        because: `${waiting.because}; skep withdraws it ${wait}`,
+        awaitsWithdrawal: true,
+      };
     } else if (remainingBackoffMs(observed.name, stepHashOf(change), situation) > 0) {
       const problem = observed.last?.hash === stepHashOf(change) && observed.last.problem;
       waiting = {
@@ -154,7 +158,7 @@ function withNextWithdrawal(
         [name]: { ...change, withdrawal: { at: situation.now, why } },
       };
       const next = { ...withoutSteps(plan, previous), deployment: { ...nextRecord.deployment, services } };
-      const steps = [stepOf(service, change, stack, nextRecord, why)];
+      const steps = [stepOf(service, stack, nextRecord, why)];
       return {
         ...withdrawing(name, stack, next),
         cause: why,
@@ -177,7 +181,7 @@ function withEarlierWithdrawal(stack: StackSituation, record: Recorded, plan: St
   const candidates = liveServices.flatMap((service) => {
     const change = record.deployment.services[service.name];
     const isUnfinished = change?.serving && change.serving !== service.labels[LABEL.deployed];
-    return isUnfinished && mayWithdraw(service, change, stack, record) ? { service, change } : [];
+    return isUnfinished && mayWithdraw(service, stack, record) ? { service, change } : [];
   });
   if (candidates.length === 0) return plan;
   const isOverdue = situation.now - record.at >= durationMs(declared.timeout);
@@ -186,7 +190,7 @@ function withEarlierWithdrawal(stack: StackSituation, record: Recorded, plan: St
       (isOverdue || service.deployment?.stopped === 'paused') &&
       remainingBackoffMs(observed.name, stepHashOf(change), situation) <= 0,
   );
-  const steps = due ? [stepOf(due.service, due.change, stack, record, 'an earlier version has failed')] : [];
+  const steps = due ? [stepOf(due.service, stack, record, 'an earlier version has failed')] : [];
   return { ...plan, steps, isAgain: true, recheckMs: STACK_RECHECK_MS };
 }
 
@@ -204,12 +208,8 @@ function hasItsOldTasks(service: ServiceView, { servingState }: ServiceChangeRec
   return runsOnlyOldTasks(service, stack) && running.length >= replicas;
 }
 
-function mayWithdraw(
-  service: ServiceView,
-  change: ServiceChangeRecord,
-  stack: StackSituation,
-  record: Recorded,
-): boolean {
+function mayWithdraw(service: ServiceView, stack: StackSituation, record: Recorded): boolean {
+  const change = record.deployment.services[service.name] ?? {};
   const { name, image = '', deployment } = service;
   const { mayRestart, image: oldImage } = change.servingState ?? {};
   if (hasItsOldTasks(service, change, stack)) return true;
@@ -241,13 +241,8 @@ function failureOf(service: ServiceView, stack: StackSituation, record: Recorded
 }
 
 /** With another digest or pin, Docker would replace the tasks that serve, or start them away from their data. */
-function stepOf(
-  { name, labels }: ServiceView,
-  change: ServiceChangeRecord,
-  stack: StackSituation,
-  record: StackRecord,
-  why: string,
-): StackStep {
+function stepOf({ name, labels }: ServiceView, stack: StackSituation, record: Recorded, why: string): StackStep {
+  const change = record.deployment.services[name] ?? {};
   const { serving = '', servingState: state } = change;
   // For a deployment that skep 0.9 has started.
   const { images = {}, verified = {} } = releasesOf(record).find(({ services }) => services[name] === serving) ?? {};
@@ -255,17 +250,13 @@ function stepOf(
   const hasLivePins = !state || state.mayRestart;
   const node = hasLivePins ? pinnedNodeFromLabels(labels) : state.pinnedNode;
   const live = preservedSettingsOf(stack)[name] ?? { constraints: [], labels: {} };
-  const pin = node ? pinToNode(node) : withPin({ constraints: [], labels: {} }, hasLivePins ? pinOf(labels) : []);
-  const settings = {
-    constraints: [...live.constraints, ...pin.constraints],
-    labels: { ...live.labels, ...pin.labels },
-  };
+  const pin = node ? withPinnedNode(live, node) : withPin(live, hasLivePins ? pinOf(labels) : []);
   return {
     kind: 'deploy',
     stack: stack.observed.name,
     hash: stepHashOf(change),
     services: [name],
-    kept: { [name]: { ...live, ...settings } },
+    kept: { [name]: { ...live, ...pin } },
     first: [],
     ...(image !== undefined && hasDigest(image) && { images: { [name]: image } }),
     release: serving,
