@@ -179,7 +179,7 @@ export type Step = { readonly why: string } & (
       readonly stack: string;
       readonly hash: string;
       readonly services: readonly string[];
-      /** The hashes of the earlier releases to retain, with their configs and secrets. */
+      /** The hashes of the earlier releases to retain, with their configs and secrets. If omitted, all. */
       readonly keep?: readonly string[];
       /** As in `deploy`. Without it, the step saves the deployment as a release. */
       readonly release?: string;

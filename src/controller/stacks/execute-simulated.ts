@@ -25,16 +25,16 @@ export async function executeSimulatedStackStep(
   const rendered = renderedAs(step.hash, await render(ref, step.stack, signal));
   if (!rendered.ok) return failed(rendered.problem);
   if (step.kind === 'check-deployment') return { problem: null, pulled: await pull(step.pulls, stacks, signal) };
-  const save = async (keep?: readonly string[]) => {
+  const save = async (keep?: readonly string[], hash = step.hash) => {
     const data = encodeRelease(step.stack, rendered.value);
     return resultOf(
-      await stacks.saveRelease(cluster, { stack: step.stack, hash: step.hash, data, ...(keep && { keep }) }, signal),
+      await stacks.saveRelease(cluster, { stack: step.stack, hash, data, ...(keep && { keep }) }, signal),
     );
   };
   if (step.kind === 'save-release') return save([]);
   if (step.kind === 'clean-deployment') {
     const removed = await stacks.remove(cluster, step.stack, step.services, signal);
-    return !removed.ok || step.release ? resultOf(removed) : save(step.keep ?? []);
+    return removed.ok ? save(step.keep, step.release) : resultOf(removed);
   }
   const saved = isSavedFirst(step, ref.spec) ? await save() : null;
   if (saved?.problem) return saved;

@@ -94,13 +94,13 @@ export function createStackStepExecutor({ run, env, decrypt, render }: StackStep
 }
 
 async function clean(
-  { stack, hash, keep = [], release }: Extract<StackStep, { readonly kind: 'clean-deployment' }>,
+  { stack, hash, keep, release }: Extract<StackStep, { readonly kind: 'clean-deployment' }>,
   rendered: RenderedStack,
   { engine }: ManagerClient,
   signal: AbortSignal,
 ): Promise<WorkResult> {
   const saved = release ? SUCCEEDED : await saveRelease(engine, stack, rendered, signal);
-  const retained = namesNeededBy(stack, await readReleases(engine, stack, [hash, ...keep], signal));
+  const retained = namesNeededBy(stack, await readReleases(engine, stack, keep ? [hash, ...keep] : null, signal));
   const stillInUse = await removeUnused(
     engine,
     stack,

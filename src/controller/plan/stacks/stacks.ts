@@ -24,7 +24,7 @@ import { withAutomaticRollback } from './rollback/automatic-rollback.ts';
 import { withEventsSince } from './rollback/releases.ts';
 import { evaluateRollback } from './rollback/rollback.ts';
 import { afterRollback, applyRollbackRequest } from './rollback/rollback-requests.ts';
-import { withWithdrawals } from './rollback/withdraw.ts';
+import { withWithdrawals, withWithdrawalsInRollback } from './rollback/withdraw.ts';
 import { backoffKeyOf, causeOf, STACK_RECHECK_MS, type StackPlan, type StackSituation } from './stack-plan.ts';
 
 /** The steps and states of a cluster's stacks. */
@@ -162,7 +162,8 @@ function evaluateStack(
   const requested = applyRollbackRequest(stack, updated);
   if ('plan' in requested) return requested.plan;
   const { record } = requested;
-  if (record.rollback) return evaluateRollback(stack, record, record.rollback, advance);
+  if (record.rollback)
+    return withWithdrawalsInRollback(stack, record, evaluateRollback(stack, record, record.rollback, advance));
   return withAutomaticRollback(stack, record, withWithdrawals(stack, record, advance));
 }
 

@@ -36,11 +36,9 @@ const COMMAND_MS = 60_000;
 const hasCommand = (trace: Trace, from: number, to: number, pattern: RegExp): boolean =>
   actsIn(trace, from - COMMAND_MS, to).some(({ what }) => pattern.test(what));
 
-/** Unless an operator has chosen which services return. */
 const I1: Invariant = (trace) =>
   (trace.end?.worlds ?? []).flatMap((world) => {
-    const { rollback } = world.record?.deployments?.shop ?? {};
-    if (entryIn(world)?.edition !== 2 || rollback?.services) return [];
+    if (entryIn(world)?.edition !== 2) return [];
     const status = trace.end?.statuses.get(world.cluster)?.status.stacks?.find(({ name }) => name === 'shop');
     return servicesIn(world).flatMap((service) => {
       const tasks = runningTasksOf(world, service);

@@ -50,18 +50,13 @@ function withServingVersions(stack: StackSituation, record: StackRecord, deploym
   return { ...deployment, services: { ...deployment.services, ...Object.fromEntries(changes) } };
 }
 
-/**
- * Splits off the serving versions of the services that a partial rollback leaves alone. A later withdrawal needs them, and
- * so does the route of a service that is withdrawn already.
- */
+/** Splits off the services that a partial rollback leaves alone, which may still be withdrawn. Nothing follows their outages. */
 export function splitAtRollback(record: StackRecord, { services: included }: Rollback) {
   if (!record.deployment || !included) return { inside: record, outside: {} };
   const changes = Object.entries(record.deployment.services);
   const services = Object.fromEntries(changes.filter(([name]) => included.includes(name)));
-  const outside = changes.flatMap(([name, { serving, servingState, withdrawal }]): [string, ServiceChangeRecord][] =>
-    serving && !included.includes(name)
-      ? [[name, { serving, ...(servingState && { servingState }), ...(withdrawal && { withdrawal }) }]]
-      : [],
+  const outside = changes.flatMap(([name, { outage, ...change }]) =>
+    name in services ? [] : [[name, change] as const],
   );
   return {
     inside: { ...record, deployment: { ...record.deployment, services } },

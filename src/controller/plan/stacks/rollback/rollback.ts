@@ -61,10 +61,13 @@ export function evaluateRollback(
 
   const { inside, outside } = splitAtRollback(record, rollback);
   const { plan, isComplete } = withRouteChecks(saved, rollback, release, advance(saved, inside));
-  // A later withdrawal may need the saved files of the services that the rollback leaves alone.
-  const keep = [...releases.map(({ hash }) => hash), ...(rollback.services ? [rollback.from] : [])];
+  // A service that the rollback leaves alone may be withdrawn to its version in any saved deployment.
+  const retention = rollback.services ? {} : { keep: releases.map(({ hash }) => hash) };
   const steps = (plan.steps ?? []).map((step) => {
-    if (step.kind === 'clean-deployment') return { ...step, release: release.hash, keep };
+    if (step.kind === 'clean-deployment') {
+      const { keep: _, ...cleanup } = step;
+      return { ...cleanup, ...retention, release: release.hash };
+    }
     return step.kind === 'deploy' ? { ...step, release: release.hash, why: `rollback; ${step.why}` } : step;
   });
   const { images: _, ...nextRecord } = plan.nextRecord ?? record;

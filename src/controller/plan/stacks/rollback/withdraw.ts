@@ -3,6 +3,7 @@ import { userOf } from '../../../../model/data/data-users.ts';
 import type { DeploymentRecord, ServiceChangeRecord } from '../../../../model/deployment.ts';
 import { hasDigest, withDigest } from '../../../../model/image-reference.ts';
 import { isoTime } from '../../../../model/iso-time.ts';
+import { isScheduled } from '../../../../model/jobs/schedule.ts';
 import { pinOf, withPin } from '../../../../model/policy/pin.ts';
 import { pinnedNodeFromLabels, withPinnedNode } from '../../../../model/policy/pinned-node.ts';
 import { versionedMountsOf } from '../../../../model/restart-risks.ts';
@@ -13,7 +14,6 @@ import type { ServiceView } from '../../../../model/swarm/swarm-view.ts';
 import { preservedSettingsOf } from '../deployment/deploying.ts';
 import { obstacleOf } from '../deployment/order.ts';
 import { MAX_REPORT_DELAY_MS } from '../deployment/pending.ts';
-import { servicePairsOf } from '../diff/comparison.ts';
 import { undeclaredServicesOf } from '../diff/differences.ts';
 import { firstHealthProblem } from '../health/health.ts';
 import { runsOnlyOldTasks, withdrawalOf } from '../health/old-tasks.ts';
@@ -22,6 +22,7 @@ import { awaitRoutes } from '../health/route-starts.ts';
 import { migrationWaitOf, withSlowStarts } from '../health/slow-starts.ts';
 import {
   attemptOf,
+  hasDesiredVersion,
   isOrdered,
   isRetryRequested,
   remainingBackoffMs,
@@ -42,6 +43,8 @@ import { cancelStepsOf } from './rollback-targets.ts';
  */
 
 type Recorded = StackRecord & { readonly deployment: DeploymentRecord };
+type RecordedPlan = StackPlan & { readonly nextRecord: Recorded };
+const isRecorded = (plan: StackPlan): plan is RecordedPlan => plan.nextRecord?.deployment !== undefined;
 
 /** A failure at the stack's timeout shows only with the next check of a route, or once a node has responded. */
 const VERDICT_GRACE_MS = 60_000;
@@ -59,15 +62,15 @@ export function withWithdrawals(
   if (running) return { ...withdrawing(running, stack, previous), nextRecord: previous };
   const record = (isRetryRequested(previous, stack) && withWithdrawalsRetried(stack, previous)) || previous;
   const plan = advance(stack, record);
-  if (!plan.nextRecord?.deployment) return plan;
-  const nextRecord = { ...plan.nextRecord, deployment: plan.nextRecord.deployment };
-  if (plan.state === 'Healthy')
-    return {
-      ...plan,
-      nextRecord: { ...nextRecord, deployment: without(nextRecord.deployment, 'withdrawal', 'servingState') },
-    };
-  if (nextRecord.deployment.phase === 'check') return withEarlierWithdrawal(stack, nextRecord, plan);
-  return withNextWithdrawal(stack, record, withWithdrawn(stack, nextRecord, plan));
+  return isRecorded(plan) ? withNextWithdrawal(stack, record, withWithdrawn(stack, plan)) : plan;
+}
+
+/** Withdraws the failed services that a rollback leaves alone, or has not started to change. */
+export function withWithdrawalsInRollback(stack: StackSituation, previous: StackRecord, plan: StackPlan): StackPlan {
+  if (!isRecorded(plan)) return plan;
+  const withdrawn = stack.liveServices.filter((service) => withdrawalOf(service, stack, plan.nextRecord.deployment));
+  const clauses = withdrawn.map(({ name }) => `skep withdrew the new version of ${name}`).sort();
+  return withNextWithdrawal(stack, previous, { ...plan, because: [plan.because, ...clauses].join('; ') });
 }
 
 /** The service whose step runs, or has ended and does not show yet. Any other step would cancel it. */
@@ -92,18 +95,22 @@ function withdrawing(name: string, { observed, situation }: StackSituation, { de
   return { state: isRepeated ? 'Failed' : 'Deploying', because, recheckMs: STACK_RECHECK_MS };
 }
 
-function without(deployment: DeploymentRecord, ...fields: readonly (keyof ServiceChangeRecord)[]): DeploymentRecord {
-  const services = Object.entries(deployment.services).map(([name, change]) => [
-    name,
-    Object.fromEntries(Object.entries(change).filter(([field]) => !fields.some((one) => one === field))),
-  ]);
+function mapChanges(
+  deployment: DeploymentRecord,
+  map: (change: ServiceChangeRecord, name: string) => ServiceChangeRecord,
+) {
+  const services = Object.entries(deployment.services).map(([name, change]) => [name, map(change, name)] as const);
   return { ...deployment, services: Object.fromEntries(services) };
 }
 
 /** The record with which the withdrawn services are submitted again. Null if there are none. */
 export function withWithdrawalsRetried(stack: StackSituation, record: StackRecord): StackRecord | null {
   if (!record.deployment || !stack.liveServices.some((one) => withdrawalOf(one, stack, record.deployment))) return null;
-  const { result: _, failure: __, ...deployment } = without(record.deployment, 'withdrawal');
+  const {
+    result: _,
+    failure: __,
+    ...deployment
+  } = mapChanges(record.deployment, ({ withdrawal, ...change }) => change);
   const attempt = attemptOf(stack, record) ?? { hash: stack.desired.hash };
   return { ...record, hash: '', attempt, deployment: { ...deployment, phase: 'submit' } };
 }
@@ -119,79 +126,71 @@ export function withoutSteps(
     : nextRecord;
 }
 
-function withNextWithdrawal(
-  stack: StackSituation,
-  previous: StackRecord,
-  plan: StackPlan & { nextRecord: Recorded },
-): StackPlan {
-  const { observed, situation } = stack;
-  const { nextRecord } = plan;
-  if (nextRecord.deployment.failure === undefined || currentRelease(stack, nextRecord)) return plan;
-  const candidates = servicePairsOf(stack).flatMap(([{ name, hash, job }, service]) => {
-    const change = nextRecord.deployment.services[name];
-    const isSubmitted =
-      service.labels[LABEL.deployed] === hash && change?.serving !== undefined && change.serving !== hash;
-    return isSubmitted && !job && mayWithdraw(service, stack, nextRecord) ? { service, change } : [];
+/**
+ * Forgets the previous version of each service whose update has outlasted the deployment. The new version is then the one
+ * that serves, even if the stack is unhealthy, and a later restart that fails says nothing about it.
+ */
+function withoutReplacedVersions(stack: StackSituation, { state, nextRecord }: RecordedPlan): Recorded {
+  const { observed, declared, liveServices, situation } = stack;
+  const isLate = situation.now - nextRecord.at >= durationMs(declared.timeout) + VERDICT_GRACE_MS;
+  const updated = liveServices.filter(({ updating, deployment }) => !updating && deployment?.stopped !== 'paused');
+  const deployment = mapChanges(nextRecord.deployment, (change, name) => {
+    const { serving, servingState, withdrawal, ...rest } = change;
+    const isReplaced = updated.some((service) => service.name === name && service.labels[LABEL.deployed] !== serving);
+    return state === 'Healthy' || (isLate && isReplaced && observed.inProgress === null) ? rest : change;
   });
-  let waiting = candidates.length > 0 ? { ...plan, recheckMs: STACK_RECHECK_MS } : plan;
-  for (const { service, change } of candidates) {
-    const { name } = service;
-    const why = failureOf(service, stack, nextRecord);
-    if (why === undefined) continue;
-    const wait = migrationWaitOf([name], stack, nextRecord);
-    if (wait) {
-      waiting = {
-        ...waiting,
-        state: 'Failed',
-        because: `${waiting.because}; skep withdraws it ${wait}`,
-        awaitsWithdrawal: true,
-      };
-    } else if (remainingBackoffMs(observed.name, stepHashOf(change), situation) > 0) {
-      const problem = observed.last?.hash === stepHashOf(change) && observed.last.problem;
-      waiting = {
-        ...waiting,
-        because: `${waiting.because}; skep could not withdraw ${name}${problem ? `: ${problem}` : ''}`,
-      };
-    } else {
-      const services = {
-        ...nextRecord.deployment.services,
-        [name]: { ...change, withdrawal: { at: situation.now, why } },
-      };
-      const next = { ...withoutSteps(plan, previous), deployment: { ...nextRecord.deployment, services } };
-      const steps = [stepOf(service, stack, nextRecord, why)];
-      return {
-        ...withdrawing(name, stack, next),
-        cause: why,
-        steps,
-        isAgain: change.withdrawal !== undefined,
-        nextRecord: next,
-      };
-    }
-  }
-  return waiting;
+  return { ...nextRecord, deployment };
 }
 
 /**
- * Files that are held may have arrived before an earlier version failed. Its withdrawal is not recorded, because the held
- * files have not been tried.
+ * The services that may be withdrawn if they have failed. `isOwn`: the deployment in progress has submitted that version.
+ * Any other was left by an earlier one, and waits until the stack has nothing else to do.
  */
-function withEarlierWithdrawal(stack: StackSituation, record: Recorded, plan: StackPlan): StackPlan {
-  const { observed, declared, liveServices, situation } = stack;
-  if (plan.state === 'Deploying' || plan.steps?.length || observed.inProgress !== null) return plan;
-  const candidates = liveServices.flatMap((service) => {
-    const change = record.deployment.services[service.name];
-    const isUnfinished = change?.serving && change.serving !== service.labels[LABEL.deployed];
-    return isUnfinished && mayWithdraw(service, stack, record) ? { service, change } : [];
+function candidatesOf(stack: StackSituation, { rollback }: StackRecord, plan: RecordedPlan) {
+  const { deployment } = plan.nextRecord;
+  const hasFailed = deployment.failure !== undefined && !currentRelease(stack, plan.nextRecord);
+  const isIdle = plan.state !== 'Deploying' && !plan.steps?.length && stack.observed.inProgress === null;
+  const rolledBack = rollback?.isStarted ? rollback : rollback?.replaces;
+  return Object.entries(deployment.services).flatMap(([name, change]) => {
+    const service = stack.liveServices.find((candidate) => candidate.name === name);
+    if (!service || !change.serving || change.serving === service.labels[LABEL.deployed]) return [];
+    if (isScheduled(service.labels) || (rolledBack && (rolledBack.services?.includes(name) ?? true))) return [];
+    const isOwn = !rollback && deployment.phase !== 'check' && hasDesiredVersion(service, stack);
+    return (isOwn ? hasFailed : isIdle) && mayWithdraw(service, stack, plan.nextRecord)
+      ? { service, change, isOwn }
+      : [];
   });
+}
+
+function withNextWithdrawal(stack: StackSituation, previous: StackRecord, evaluated: RecordedPlan): StackPlan {
+  const { observed, situation } = stack;
+  const record = withoutReplacedVersions(stack, evaluated);
+  const plan = { ...evaluated, nextRecord: record };
+  const candidates = candidatesOf(stack, previous, plan);
   if (candidates.length === 0) return plan;
-  const isOverdue = situation.now - record.at >= durationMs(declared.timeout);
-  const due = candidates.find(
-    ({ service, change }) =>
-      (isOverdue || service.deployment?.stopped === 'paused') &&
-      remainingBackoffMs(observed.name, stepHashOf(change), situation) <= 0,
-  );
-  const steps = due ? [stepOf(due.service, stack, record, 'an earlier version has failed')] : [];
-  return { ...plan, steps, isAgain: true, recheckMs: STACK_RECHECK_MS };
+  let waiting = { ...plan, recheckMs: STACK_RECHECK_MS };
+  for (const { service, change, isOwn } of candidates) {
+    const { name } = service;
+    const why = failureOf(service, stack, record);
+    const wait = migrationWaitOf([name], stack, record);
+    if (why === undefined || (wait && !isOwn)) continue;
+    if (wait) {
+      const because = `${waiting.because}; skep withdraws it ${wait}`;
+      waiting = { ...waiting, state: 'Failed', because, awaitsWithdrawal: true };
+    } else if (remainingBackoffMs(observed.name, stepHashOf(change), situation) > 0) {
+      const problem = observed.last?.hash === stepHashOf(change) && observed.last.problem;
+      waiting.because += `; skep could not withdraw ${name}${problem ? `: ${problem}` : ''}`;
+    } else {
+      const steps = [stepOf(service, stack, record, why)];
+      const services = { ...record.deployment.services, [name]: { ...change, withdrawal: { at: situation.now, why } } };
+      const nextRecord = { ...withoutSteps(plan, previous), deployment: { ...record.deployment, services } };
+      if (isOwn)
+        return { ...withdrawing(name, stack, nextRecord), cause: why, steps, isAgain: !!change.withdrawal, nextRecord };
+      // Files that wait must not count as tried. In a rollback, the record returns the service's route.
+      return { ...waiting, steps, isAgain: true, ...(previous.rollback && { nextRecord }) };
+    }
+  }
+  return waiting;
 }
 
 /** Whether the new version has replaced none of the tasks that were serving. */
@@ -213,10 +212,7 @@ function mayWithdraw(service: ServiceView, stack: StackSituation, record: Record
   const { name, image = '', deployment } = service;
   const { mayRestart, image: oldImage } = change.servingState ?? {};
   if (hasItsOldTasks(service, change, stack)) return true;
-  // A version that has been running since the deployment has not failed by losing a task, although its stack is unhealthy.
-  const isEarly = stack.situation.now - record.at < durationMs(stack.declared.timeout) + VERDICT_GRACE_MS;
-  const isUnfinished = isEarly || service.updating || deployment?.stopped === 'paused';
-  if (!mayRestart || !isUnfinished || stack.declared.onFailure !== 'Rollback') return false;
+  if (!mayRestart || stack.declared.onFailure !== 'Rollback') return false;
   // Without an order, a job runs beside the new version, when the old one has already stopped.
   const completedJobs = Object.entries(record.deployment.services).flatMap(([other, { job }]) =>
     job === 'complete' && isOrdered(stack) ? other : [],
@@ -266,10 +262,11 @@ function stepOf({ name, labels }: ServiceView, stack: StackSituation, record: Re
 }
 
 /** Reports the withdrawn services as a rollback of those services, which is complete once they are healthy. */
-function withWithdrawn(stack: StackSituation, record: Recorded, plan: StackPlan): StackPlan & { nextRecord: Recorded } {
+function withWithdrawn(stack: StackSituation, plan: RecordedPlan): RecordedPlan {
+  const record = plan.nextRecord;
   const { deployment } = record;
   const withdrawn = stack.liveServices.filter((service) => withdrawalOf(service, stack, deployment));
-  if (withdrawn.length === 0) return { ...plan, nextRecord: record };
+  if (withdrawn.length === 0) return plan;
   const services = withdrawn.map(({ name }) => name).sort();
   const at = Math.max(...services.map((name) => deployment.services[name]?.withdrawal?.at ?? 0));
   const problem = firstHealthProblem(withdrawn, at, stack);

@@ -1,5 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import { SKEP } from '../../../../../src/model/commands.ts';
+import { startServiceUpdate } from '../../../../../src/providers/simulated/updates.ts';
 import { runAdvice } from '../../../../support/run-advice.ts';
 import { aReleaseCluster, migration } from '../release-cluster.ts';
 
@@ -140,6 +141,56 @@ describe('a version that crashes', () => {
     else cluster.ask('rollback', { change, cancel: true });
     await cluster.reconcileFor(200_000);
     expect([(await cluster.service('shop_web')).image, await cluster.tasks()]).toEqual(['web:1', cluster.old]);
+  });
+
+  it('is withdrawn during the rollback of another service, also to a version that belongs to no release', async () => {
+    const cluster = await withRelease({ db, web: web('1'), worker: worker('1') });
+    await cluster.deploy({ db, web: web('2'), worker: worker('fails') }, RELEASE_MS);
+    const serving = await cluster.tasks();
+    await cluster.deploy({ db, web: web('not-listening'), worker: worker('3') }, RELEASE_MS);
+    cluster.ask('rollback', { change: `shop.${cluster.stack()?.hash}`, services: ['shop_worker'] });
+    await cluster.reconcileFor(160_000);
+    expect([await cluster.images(), await cluster.tasks()]).toEqual([['postgres:17', 'web:2', 'worker:1'], serving]);
+    expect(cluster.stack()).toMatchObject({
+      state: 'RolledBack',
+      because: expect.stringContaining('withdrew the new version of shop_web'),
+      rollback: { by: 'ops', services: ['shop_worker'], isComplete: true },
+    });
+  });
+
+  it('is replaced by the previous version during the rollback of another service', async () => {
+    const stopsFirst = { deploy: { update_config: { order: 'stop-first' } } };
+    const cluster = await withRelease({ web: web('1', stopsFirst), worker: worker('1') });
+    await cluster.deploy({ web: web('not-listening', stopsFirst), worker: worker('2') }, RELEASE_MS);
+    cluster.ask('rollback', { change: `shop.${cluster.stack()?.hash}`, services: ['shop_worker'] });
+    await cluster.reconcileFor(160_000);
+    expect([await cluster.images(), await cluster.tasks()]).toEqual([['web:1', 'worker:1'], [expect.anything()]]);
+  });
+
+  it('is withdrawn while its correction waits for a job that has failed', async () => {
+    const app = (tag: string, job: string) => ({
+      db,
+      migrate: migration(job),
+      web: web(tag, { depends_on: ['migrate'] }),
+    });
+    const cluster = await withRelease(app('1', '1'), { timeout: '1m' });
+    await cluster.deploy(app('not-listening', '2'), RELEASE_MS);
+    await cluster.deploy(app('3', 'fails'), 90_000);
+    expect([(await cluster.service('shop_web')).image, await cluster.tasks()]).toEqual(['web:1', cluster.old]);
+  });
+
+  it('is not withdrawn if it has served since its deployment, and only a later restart fails', async () => {
+    const cluster = await withRelease({ db, web: web('1'), worker: worker('1') }, { timeout: '1m' });
+    await cluster.deploy({ db, web: web('2'), worker: worker('fails') }, 140_000);
+    const serving = await cluster.tasks();
+    await cluster.sim.worlds.change(cluster.sim.cluster, null, cluster.signal, ({ world }) => {
+      const [swarm] = world?.swarms ?? [];
+      const service = swarm?.services.find(({ name }) => name === 'shop_web');
+      if (swarm && service) startServiceUpdate(swarm, Object.assign(service, { forceUpdate: 1, broken: true }));
+    });
+    await cluster.reconcileFor(RELEASE_MS);
+    expect(await cluster.service('shop_web')).toMatchObject({ image: 'web:2', deployment: { stopped: 'paused' } });
+    expect(await cluster.tasks()).toEqual(serving);
   });
 
   it('is withdrawn although it lowers the replicas', async () => {
