@@ -21,6 +21,9 @@ export const JOB_RESULTS = ['running', 'complete', 'failed'] as const;
 /** `Unknown`: the stack became healthy, but an outage kept skep from completing the watch. */
 export const DEPLOYMENT_RESULTS = ['Succeeded', 'Failed', 'RolledBack', 'Unknown'] as const;
 
+/** Host → the Docker service and the port to which its route led. */
+const routesSchema = z.record(z.string(), z.object({ service: z.string(), port: z.int() }));
+
 const serviceChangeSchema = z.object({
   /** True: the service did not exist before. */
   isNew: flag,
@@ -36,10 +39,13 @@ const serviceChangeSchema = z.object({
       replicas: optional(z.int()),
       /** The host name of its permanent pin. */
       pinnedNode: optional(z.string()),
+      routes: optional(routesSchema),
       /** True: it ran all its tasks until the submission, with the same mounts as the new version. */
       mayRestart: flag,
     }),
   ),
+  /** In edition 2: its routes with this deployment's version, which may never belong to a release. */
+  routes: optional(routesSchema),
   /** Written before skep returns the service to `serving`. It counts only while the service has that version. */
   withdrawal: optional(z.object({ at: z.number(), why: z.string() })),
   /** Set once Docker has this version of a one-shot job. */

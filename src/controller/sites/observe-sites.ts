@@ -4,7 +4,7 @@ import type { Observed } from '../../model/observed.ts';
 import type { Plan } from '../../model/plan.ts';
 import { describeProblem } from '../../model/problem.ts';
 import { isSimulated } from '../../model/provider-traits.ts';
-import { withdrawnReleasesOf, withRestoredRoutes } from '../../model/sites/restored-routes.ts';
+import { withdrawnVersionsOf, withRestoredRoutes } from '../../model/sites/restored-routes.ts';
 import {
   isBehindPendingRoute,
   lacksCertificate,
@@ -132,7 +132,7 @@ export function syncSites(
   const ref = { cluster, spec: withRestoredRoutes(desired.spec, record.value?.deployments), path: desired.source.path };
   const intents = record.value?.intents ?? [];
   const restarts = { topology: topologyOf(desired), maintenance: desired.maintenance };
-  const withdrawn = withdrawnReleasesOf(record.value?.deployments);
+  const withdrawn = withdrawnVersionsOf(record.value?.deployments);
   const machines = proxyMachinesOf(observed, null);
   const waitingMachines = activeMachinesOf(observed).filter((id) => !machines.includes(id));
   routes?.sync(

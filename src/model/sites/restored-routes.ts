@@ -4,19 +4,19 @@ import type { StackRecord } from '../stack-record.ts';
 
 type Records = Readonly<Record<string, StackRecord>>;
 
-/** The withdrawn services that return to their version in a release, which knows where their routes led. */
-export const withdrawnReleasesOf = (records: Records = {}) =>
+/** The withdrawn services, if a release or the deployment knows where the routes of their previous version led. */
+export const withdrawnVersionsOf = (records: Records = {}) =>
   Object.values(records).flatMap(({ deployment, releases = [], olderReleases = [] }) =>
-    Object.entries(deployment?.services ?? {}).flatMap(([service, { serving, withdrawal }]) => {
-      const release =
-        withdrawal && [...releases, ...olderReleases].find(({ services }) => services[service] === serving);
-      return release ? { service, hash: serving, routes: release.routes } : [];
+    Object.entries(deployment?.services ?? {}).flatMap(([service, { serving, servingState, withdrawal }]) => {
+      const release = [...releases, ...olderReleases].find(({ services }) => services[service] === serving);
+      const routes = release?.routes ?? servingState?.routes;
+      return withdrawal && (release || routes) ? { service, hash: serving, routes } : [];
     }),
   );
 
 /** The spec as the proxy must serve it. A rollback or a withdrawal restores a route's service and port, but no host or certificate. */
 export function withRestoredRoutes(cluster: ClusterSpec, records: Records = {}): ClusterSpec {
-  const withdrawn = withdrawnReleasesOf(records);
+  const withdrawn = withdrawnVersionsOf(records);
   const stacks = cluster.spec.stacks?.map((stack) => {
     const { rollback, releases = [], olderReleases = [] } = records[stack.name] ?? {};
     const { to, services } = (rollback?.isStarted ? rollback : rollback?.replaces) ?? {};

@@ -7,8 +7,9 @@ import { servingOf } from '../health/old-tasks.ts';
 import { watchOf } from '../health/outages.ts';
 import { releasesOf } from '../rollback/release-list.ts';
 import { currentRelease } from '../rollback/releases.ts';
+import { upstreamsOf } from '../rollback/rollback-routes.ts';
 import type { StackPlan, StackSituation } from '../stack-plan.ts';
-import { attemptOf, hasDesiredVersion } from '../stack-plan.ts';
+import { attemptOf, hasDesiredVersion, hasSafeDefaults } from '../stack-plan.ts';
 
 /** What the record says about a deployment: its phase, its changes and its result. */
 
@@ -40,12 +41,18 @@ export function deploymentOf(stack: StackSituation, record: StackRecord | undefi
   return record ? { ...deployment, phase: phaseOf(stack, record, deployment) } : deployment;
 }
 
-/** The update of an earlier deployment may still complete while this one waits to submit the service. */
+/**
+ * Follows each service's serving version until its submission, because the update of an earlier deployment may still
+ * complete, and its routes from then on.
+ */
 function withServingVersions(stack: StackSituation, record: StackRecord, deployment: DeploymentRecord) {
-  const changes = servicePairsOf(stack).flatMap(([declared, live]) => {
+  const changes = servicePairsOf(stack).flatMap(([declared, live]): [string, ServiceChangeRecord][] => {
     const change = deployment.services[live.name];
-    if (!change?.serving || change.withdrawal || live.labels[LABEL.deployed] === declared.hash) return [];
-    return [[live.name, { ...change, ...servingOf(declared, live, stack, record) }] as const];
+    if (!change || change.withdrawal || !hasSafeDefaults(stack)) return [];
+    if (!hasDesiredVersion(live, stack))
+      return change.serving ? [[live.name, { ...change, ...servingOf(declared, live, stack, record) }]] : [];
+    const routes = upstreamsOf(stack).filter(([, { service }]) => service === live.name);
+    return routes.length > 0 && !record.isClean ? [[live.name, { ...change, routes: Object.fromEntries(routes) }]] : [];
   });
   return { ...deployment, services: { ...deployment.services, ...Object.fromEntries(changes) } };
 }

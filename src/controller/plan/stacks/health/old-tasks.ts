@@ -28,8 +28,9 @@ export function servingOf(
   stack: StackSituation,
   record: StackRecord | undefined,
 ): Serving {
+  const previous = record?.deployment?.services[service.name] ?? {};
   if (runsOnlyOldTasks(service, stack)) {
-    const { serving, servingState } = record?.deployment?.services[service.name] ?? {};
+    const { serving, servingState } = previous;
     // The version in between may have migrated the data.
     const { mayRestart: _, ...state } = servingState ?? {};
     return { ...(serving && { serving }), ...(servingState && { servingState: state }) };
@@ -40,7 +41,9 @@ export function servingOf(
   const pinnedNode = pinnedNodeFromLabels(labels);
   const isRunning = deployment?.stopped !== 'paused' && !isUnderReplicated(service, stack.situation.swarm);
   const mayRestart = isRunning && hasSameMounts(userOf(service), declaredUserOf(stack.observed.name, declared));
+  const { routes } = (previous.serving === serving ? previous.servingState : previous) ?? {};
   const servingState = {
+    ...(routes && { routes }),
     ...(image && { image: withDigest(image, deployment?.spec?.digest) }),
     ...(replicas !== null && { replicas }),
     ...(pinnedNode && { pinnedNode }),

@@ -13,7 +13,7 @@ import { currentRelease, mapReleases } from './releases.ts';
 const routeChecksOf = ({ observed, situation }: StackSituation) =>
   withoutCertificateFaults(situation.httpChecks).filter(({ stack, route }) => route && stack === observed.name);
 
-const upstreamsOf = ({ declared: { name, routes = [] } }: StackSituation) =>
+export const upstreamsOf = ({ declared: { name, routes = [] } }: StackSituation) =>
   routes.map(({ host, service, port }) => [host, { service: `${name}_${service}`, port }] as const);
 
 /** Records on the healthy release where its routes lead. An edit of a route replaces that only once its check passes. */

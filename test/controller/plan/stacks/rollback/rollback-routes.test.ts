@@ -45,6 +45,28 @@ it('a withdrawal returns the port of its route, also through the rollback of ano
   expect([await cluster.images(), servedPortOf(cluster)]).toEqual([['api:1', 'web:1'], 8080]);
 });
 
+it('a withdrawal returns the port of a version that belongs to no release', async () => {
+  const entry = { format: 'Compose', edition: 2, onFailure: 'Rollback' };
+  const cluster = await aReleaseCluster({ ...entry, ...routeTo(8080) });
+  async function release(port: number, web: string, api: string): Promise<void> {
+    const stacks = [{ name: 'shop', compose: ['shop.yaml'], timeout: '2m', ...entry, ...routeTo(port) }];
+    cluster.sim.declare({ workers: { web: 2 }, spec: { stacks } });
+    await cluster.deploy(
+      { web: { image: `web:${web}` }, api: { image: `api:${api}`, volumes: ['data:/data'] } },
+      60_000,
+    );
+  }
+  await release(8080, '1', '1');
+  await release(3000, '2', 'fails');
+  for (const [port, api] of [
+    [4000, '3'],
+    [5000, '4'],
+  ] as const) {
+    await release(port, 'fails', api);
+    expect([await cluster.images(), servedPortOf(cluster)]).toEqual([[`api:${api}`, 'web:2'], 3000]);
+  }
+});
+
 describe('the rollback of a routed stack', () => {
   it("returns the route's port with its service, until it is cancelled", async () => {
     const cluster = await afterPortChange();
