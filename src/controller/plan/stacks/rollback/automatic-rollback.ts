@@ -1,7 +1,7 @@
 import { SKEP } from '../../../../model/commands.ts';
 import { formatUtcTime, fromIsoTime } from '../../../../model/iso-time.ts';
 import { limitedTo, refusalOf, risksOf } from '../../../../model/rollback-risks.ts';
-import type { StackRecord } from '../../../../model/stack-record.ts';
+import type { HealthyRelease, StackRecord } from '../../../../model/stack-record.ts';
 import type { RollbackTarget } from '../../../../model/status/rollback-status.ts';
 import { SLOW_RECHECK_MS } from '../../situation.ts';
 import { migrationWaitOf } from '../health/slow-starts.ts';
@@ -36,12 +36,11 @@ export function withAutomaticRollback(stack: StackSituation, previous: StackReco
   const hasFailed = current ? current.failure !== undefined : plan.state === 'Failed' || plan.state === 'RolledBack';
   if (!hasFailed || plan.outage || plan.isUndecided)
     return isAutomatic && deployment?.phase === 'watch' ? { recheckMs: STACK_RECHECK_MS, ...described } : described;
-  const withClauses = (...clauses: readonly string[]) => [described.because, ...clauses].join('; ');
   if (target.steps.length === 0) {
     const jobs = target.jobs.map(({ name }) => name).join(', ');
     const since = jobs && `, but job ${jobs} has run since, and may have changed the data`;
     const unchanged = release.commit || jobs ? [`the stack still has ${describeRelease(release)}${since}`] : [];
-    const because = withClauses(...unchanged, ...backupsOf(target));
+    const because = withClauses(described, ...unchanged, ...backupsOf(target));
     return { ...described, lastHealthy: { ...lastHealthy, isRunning: true }, because };
   }
   const why = current?.failure ?? deployment?.failure;
@@ -54,13 +53,33 @@ export function withAutomaticRollback(stack: StackSituation, previous: StackReco
     );
     if (wait) {
       const advice = adviceOf(target, describeRelease(release), stack, false);
-      return { ...described, because: withClauses(`skep rolls back ${wait}`, ...advice), recheckMs: SLOW_RECHECK_MS };
+      return {
+        ...described,
+        because: withClauses(described, `skep rolls back ${wait}`, ...advice),
+        recheckMs: SLOW_RECHECK_MS,
+      };
     }
     return startRollback(stack, withoutSteps({ ...plan, nextRecord }, previous), release, { by: null, why });
   }
   if (described.state === 'Healthy') return described;
-  const advice = adviceOf(target, describeRelease(release), stack, isDue);
-  return { ...described, because: withClauses(...advice, ...backupsOf(target)) };
+  return { ...described, because: withClauses(described, ...nextStepsOf(stack, plan, release, target, isDue)) };
+}
+
+const withClauses = ({ because }: StackPlan, ...clauses: readonly string[]): string => [because, ...clauses].join('; ');
+
+function nextStepsOf(
+  stack: StackSituation,
+  plan: StackPlan,
+  release: HealthyRelease,
+  target: RollbackTarget,
+  isDue: boolean,
+) {
+  // Once every failed service is withdrawn, nothing is urgent. The command lists the risks and the backups.
+  if (plan.rollback && plan.state === 'RolledBack' && risksOf(target).length > 0 && !refusalOf(target))
+    return [
+      `to roll back the other services too, which has risks, run ${SKEP.rollback(stack.situation.record.cluster, stack.observed.name)}`,
+    ];
+  return [...adviceOf(target, describeRelease(release), stack, isDue), ...backupsOf(target)];
 }
 
 /** @param isDue skep would have rolled back by itself, if there were no risk */

@@ -15,7 +15,7 @@ import { preservedSettingsOf } from '../deployment/deploying.ts';
 import { obstacleOf } from '../deployment/order.ts';
 import { MAX_REPORT_DELAY_MS } from '../deployment/pending.ts';
 import { undeclaredServicesOf } from '../diff/differences.ts';
-import { firstHealthProblem } from '../health/health.ts';
+import { explainTaskError, firstHealthProblem } from '../health/health.ts';
 import { runsOnlyOldTasks, withdrawalOf } from '../health/old-tasks.ts';
 import { outageExplaining } from '../health/outages.ts';
 import { awaitRoutes } from '../health/route-starts.ts';
@@ -229,6 +229,9 @@ function failureOf(service: ServiceView, stack: StackSituation, record: Recorded
   const { now, swarm } = stack.situation;
   if (!deployment.services[name]?.failure && outageExplaining({ service: name, at: now }, deployment, swarm))
     return undefined;
+  // The task counts in the message of a stopped update would be out of date after the withdrawal.
+  if (service.deployment?.stopped === 'paused')
+    return explainTaskError(service.deployment.error?.why ?? 'its tasks failed', stack);
   const obstacle = obstacleOf([service], stack, record);
   const own =
     obstacle && withSlowStarts({ ...stack, liveServices: [service] }, { ...obstacle, nextRecord: record }).failure;

@@ -47,6 +47,11 @@ describe('a version that crashes', () => {
     expect([await cluster.tasks(), await cluster.tasks('starting')]).toEqual([cluster.old, []]);
     expect(await cluster.images()).toEqual(['migrate:2', 'postgres:17', 'web:1', 'worker:2']);
 
+    expect(cluster.stack()?.because.split('; ')).toEqual([
+      'skep withdrew the new version of shop_web (task: non-zero exit (1)), and the old tasks kept running',
+      'a new commit or skep retry demo --stack shop retries the deployment',
+      'to roll back the other services too, which has risks, run skep rollback demo shop',
+    ]);
     await runAdvice(cluster.stack()?.because ?? '', SKEP.rollback('demo', 'shop'), cluster.typeIn);
     expect([await cluster.images(), await cluster.tasks()]).toEqual([
       expect.arrayContaining(['worker:1']),
@@ -459,7 +464,7 @@ describe('the whole stack', () => {
       await cluster.deploy({ web: web(tag), worker: worker('1', keysWith(tag)) }, 40_000, { configs });
     }
     const { state, because } = cluster.stack() ?? {};
-    expect([state, because?.includes('older secret')]).toEqual(['RolledBack', isRisk]);
+    expect([state, because?.includes('has risks')]).toEqual(['RolledBack', isRisk]);
   });
 
   it('has the same risks if it would create a service again that was renamed', async () => {
@@ -482,10 +487,10 @@ describe('the whole stack', () => {
     };
     await release('1', 'hunter1');
     await release('2', 'hunter2', { command: ['work'] });
-    expect(cluster.stack()?.because).toContain('an older secret');
     cluster.restartController();
     await cluster.reconcileFor(4_000);
     const { stderr } = await cluster.operate('rollback', 'demo');
+    expect(stderr).toContain('an older secret');
     expect(stderr).toContain(
       'update shop_worker: image worker:2 → worker:1, command, file /etc/app.conf, secret key, variable DB_HOST\n',
     );
