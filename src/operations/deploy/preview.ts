@@ -68,9 +68,13 @@ function holdsOf({ holds, stacks }: Plan, stack: string): readonly string[] {
   const state = stacks?.find(({ name }) => name === stack);
   // The planner evaluates no stack while a hold, such as a pause, stops all changes.
   if (!state) return holds.map(({ why }) => why);
-  return state.state === 'Held' || state.change !== undefined ? [describeHold(state)] : [];
+  return state.state === 'Held' || state.change !== undefined ? describeHold(state) : [];
 }
 
 /** A data hold's confirmation is left out, because its digest may change once the nodes have reported the new images. */
-const describeHold = ({ dataHold, because }: StackState): string =>
-  dataHold ? [...dataHold.problems, ...dataHold.advice].join('; ') : because;
+function describeHold({ dataHold, because }: StackState): readonly string[] {
+  if (!dataHold) return [because];
+  const { problems, advice, outcome } = dataHold;
+  const confirmation = `agreeing to this plan is no confirmation: the hold then names a skep confirm command, which ${outcome}`;
+  return [...problems, ...advice, ...(outcome ? [confirmation] : [])];
+}

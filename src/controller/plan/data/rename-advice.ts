@@ -1,3 +1,4 @@
+import { groupedBy } from '../../../base/grouped-by.ts';
 import { type DataUser, userOf } from '../../../model/data/data-users.ts';
 import { describeCopy, isBind, isTemplate, type VolumeCopy } from '../../../model/data/volumes.ts';
 import { formatUtcTime } from '../../../model/iso-time.ts';
@@ -8,13 +9,21 @@ import { type Candidate, volumeKeyOf } from './rename-candidates.ts';
 
 type Description = Pick<DataFinding, 'problem' | 'advice'>;
 
-export function describeUnrelatedStart({ loss, next, volume }: Candidate, change: DataChange): Description {
-  const [copy] = loss.copies;
-  const [writer = next.name] = copy.users;
-  const data = loss.copies.map(describeCopy).join(', ');
+/** @param all the candidates with the same service and volume, including this one. The hold prints their text once. */
+export function describeUnrelatedStart(
+  { next, volume }: Candidate,
+  all: readonly Candidate[],
+  change: DataChange,
+): Description {
+  const writerOf = ({ loss }: Candidate): string => loss.copies[0].users[0] ?? next.name;
+  const origins = groupedBy(all, (one) => describeOrigin(one.loss.copies[0], writerOf(one), change));
+  const data = [...origins].map(
+    ([origin, own]) => `${own.flatMap(({ loss }) => loss.copies.map(describeCopy)).join(', ')}, ${origin}`,
+  );
+  const writers = [...new Set(all.map(writerOf))].join(' or ');
   return {
-    problem: `no service would write ${data}, ${describeOrigin(copy, writer, change)}, and its files would start ${next.name} with ${volume ? `the new volume ${volume}` : 'no volume'}, so ${next.name} may be ${writer} under a new name, without its data`,
-    advice: `if ${next.name} is unrelated to ${writer}, confirm, and skep does not ask about that data again; otherwise declare ${writer} again`,
+    problem: `no service would write ${data.join(', or ')}, and its files would start ${next.name} with ${volume ? `the new volume ${volume}` : 'no volume'}, so ${next.name} may be ${writers} under a new name, without its data`,
+    advice: `if ${next.name} is unrelated to ${writers}, confirm, and skep does not ask about that data again; otherwise declare ${writers} again`,
   };
 }
 

@@ -2,6 +2,7 @@ import { composeKeyOf } from '../../../model/compose-key.ts';
 import { type DataUser, isServerOn, nameOfPlace, userOf } from '../../../model/data/data-users.ts';
 import type { VolumeCopy } from '../../../model/data/volumes.ts';
 import { splitImage } from '../../../model/image-reference.ts';
+import { SHIPPED_IMAGE_HOST } from '../../../model/shipped-images.ts';
 import type { DataChange } from './change.ts';
 
 /** Names, images and mount targets suggest which service and volume take the place of data that a deployment leaves. */
@@ -51,7 +52,9 @@ const withoutStackName = (name: string, stack: string | undefined): string => na
 export const volumeKeyOf = (volume: string, { volumeKeys, stack }: DataUser): string =>
   volumeKeys[volume] ?? withoutStackName(volume, stack);
 
-const softwareOf = (image = '') => splitImage(image).name.split('/').at(-1);
+/** The name of a built image has only its stack and its processor. */
+const softwareOf = (image = '') =>
+  image.startsWith(`${SHIPPED_IMAGE_HOST}/`) ? splitImage(image).name : splitImage(image).name.split('/').at(-1);
 
 /** Whether the files have a volume with the copy's name or key, and allow its data to be lost. */
 const isDiscardedNow = ({ source, stack }: VolumeCopy, { desired, declared, observed }: DataChange): boolean =>

@@ -22,11 +22,16 @@ export function findingsForLosses(
     return best ? { loss, own, match, best } : [];
   });
   const chosen = choices.map(({ best }) => best);
-  return choices.flatMap(({ loss, own, match, best }) => {
-    if (loss.start || match?.isLikely)
-      return replacementFinding(best, leavingWith(best, chosen), best === match, change);
-    const isAskedElsewhere = !own.some(({ isLikely }) => isLikely) && isHeldElsewhere(loss.copies[0], change);
-    return isAskedElsewhere ? [] : unrelatedFinding(best, change);
+  const isReplacement = ({ loss, match }: (typeof choices)[number]) => loss.start || match?.isLikely;
+  const unrelated = choices.flatMap((choice) => {
+    const isAskedElsewhere =
+      !choice.own.some(({ isLikely }) => isLikely) && isHeldElsewhere(choice.loss.copies[0], change);
+    return isReplacement(choice) || isAskedElsewhere ? [] : choice.best;
+  });
+  return choices.flatMap((choice) => {
+    const { match, best } = choice;
+    if (isReplacement(choice)) return replacementFinding(best, leavingWith(best, chosen), best === match, change);
+    return unrelated.includes(best) ? unrelatedFinding(best, unrelated, change) : [];
   });
 }
 
@@ -74,12 +79,11 @@ function replacementFinding(
 }
 
 /** Nothing suggests a rename, but skep cannot rule one out. A confirmation only ends the questions about the data. */
-const unrelatedFinding = (candidate: Candidate, change: DataChange): DataFinding => ({
-  subject: subjectOf(candidate),
-  copies: candidate.loss.copies,
-  ...describeUnrelatedStart(candidate, change),
-  dismisses: true,
-});
+function unrelatedFinding(candidate: Candidate, unrelated: readonly Candidate[], change: DataChange): DataFinding {
+  const alike = unrelated.filter(({ next, volume }) => next === candidate.next && volume === candidate.volume);
+  const description = describeUnrelatedStart(candidate, alike, change);
+  return { subject: subjectOf(candidate), copies: candidate.loss.copies, ...description, dismisses: true };
+}
 
 /** Whether the copy's writer still runs in another stack, which gets a new volume and so is asked about the copy itself. */
 function isHeldElsewhere({ source, users: [name = ''] }: VolumeCopy, change: DataChange): boolean {

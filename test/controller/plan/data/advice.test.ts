@@ -1,9 +1,11 @@
 import { describe, expect, it } from 'vitest';
+import { shippedImageName } from '../../../../src/model/shipped-images.ts';
 import { rollbackRequestOf } from '../../../../src/model/stack.ts';
 import {
   aDataCluster,
   app,
   BACKUPS,
+  createDataCluster,
   type Files,
   HEALTHY,
   HOME,
@@ -162,6 +164,26 @@ it('the hold for a removed volume names it once, with each service that has shar
     advice: [expect.stringContaining('which shop_web mounts at /media and shop_worker mounts at /files')],
   });
   expect(stack?.because.match(/would start/g)).toHaveLength(1);
+});
+
+it("a built service is not taken for another stack's, and gets one question about all of that stack's data", async () => {
+  const built = (stack: string) => ({ image: shippedImageName(stack, 'amd64', '1'.repeat(16)) });
+  const cluster = createDataCluster();
+  await cluster.commit({}, 15);
+  await cluster.sim.worlds.change(cluster.sim.cluster, null, AbortSignal.any([]), ({ world, now }) => {
+    for (const machine of world?.machines ?? [])
+      machine.shippedImages = { [built('shop').image]: now, [built('notes').image]: now };
+  });
+  const web = { ...built('shop'), volumes: [mount('media', '/media'), mount('static', '/static')] };
+  expect(await cluster.commit(shop({ db: postgres(), web }))).toMatchObject(HEALTHY);
+  await cluster.commit({}, 10);
+  const stack = await cluster.commit({ notes: { services: { lite: app('sqlite', built('notes')) } } }, 6);
+  expect(stack?.dataHold).toEqual({
+    problems: [expect.stringMatching(/^no service would write (?=.*shop_data)(?=.*shop_media)(?=.*shop_static)/)],
+    advice: [expect.stringMatching(/^if notes_lite is unrelated to shop_\w+ or shop_\w+, confirm/)],
+    outcome: expect.stringContaining('deletes nothing'),
+  });
+  expect(await cluster.confirm('notes')).toMatchObject(HEALTHY);
 });
 
 describe('a cache that a renamed stack labels skep.data: discard', () => {

@@ -140,9 +140,7 @@ describe('a new stack that has nothing in common with one that is being removed'
     const cluster = await aDataCluster(shop({ db: postgres(), web: app('media') }), { deletionPolicy: 'Confirm' });
     const services = { saver: { image: 'busybox', volumes: [mount('exports', '/out')] } };
     const stack = await cluster.commit({ tools: { services } }, 4);
-    expect(stack?.dataHold?.advice).toEqual(
-      [0, 1].map(() => expect.stringMatching(/^if \S+ is unrelated to \S+, confirm/)),
-    );
+    expect(stack?.dataHold?.advice).toEqual([expect.stringMatching(/^if \S+ is unrelated to \S+ or \S+, confirm/)]);
     expect(await cluster.confirm('tools', 10)).toMatchObject(HEALTHY);
     expect(await cluster.commit({ tools: { services: { ...services, more: app('more') } } }, 10)).toMatchObject(
       HEALTHY,
