@@ -65,15 +65,15 @@ export function describeReleases(stack: StackDeclaration, file: StackFile, previ
 
 function describeGap(key: string, file: StackFile, stack: StackDeclaration): string {
   const gap = gapOf(key, file, stack);
-  if (gap !== null) return `has a gap, because ${gap}`;
+  if (gap !== null) return `downtime in each release, because ${gap}`;
   // Without a virtual IP, the service's address changes with its task.
   const isDnsrr = file.services[key]?.deploy?.endpoint_mode === 'dnsrr';
   const clients = Object.entries(file.services).flatMap(([name, other]) =>
     isDnsrr && dependenciesOf(other).includes(key) && !isJob(other) ? name : [],
   );
   return clients.length === 0
-    ? 'no gap, because its new task starts first'
-    : `no gap only if ${clients.join(', ')} resolves its name again, because dnsrr changes its address: nginx needs a resolver for that, see docs/guides/https.md`;
+    ? 'no downtime, because its new task starts first'
+    : `no downtime only if ${clients.join(', ')} resolves its name again, because dnsrr changes its address: nginx needs a resolver for that, see docs/guides/https.md`;
 }
 
 function describeFailure({ outcome, because, job, unless }: FailedRelease): string {

@@ -1,5 +1,6 @@
 import { type DataUser, userOf } from './data/data-users.ts';
 import { isDatabase } from './data/plain-files.ts';
+import { normalizeImage } from './image-reference.ts';
 import { isSameJson } from './same-json.ts';
 import type { ServiceSettings } from './stack.ts';
 import { LABEL } from './swarm/labels.ts';
@@ -70,11 +71,15 @@ const hasOlderSecret = ({ older, newer }: NonNullable<RestartContext['settings']
   !newer ||
   Object.entries(older).some(([name, { digest, isSecret }]) => isSecret && newer[name]?.digest !== digest);
 
+/** Their official images have no database client, and run no application code. */
+const PROXY_IMAGES = ['nginx', 'nginxinc/nginx-unprivileged', 'caddy', 'traefik', 'haproxy'];
+
 /** Or nothing that the older version minds. The label also counts on a job that it depends on, or that has its image. */
 function migratesNothing(service: Service, { jobs, dependencies, completedJobs = [] }: RestartContext): boolean {
   const ownJobs = jobs.filter(({ name, image }) => dependencies.includes(name) || image === service.image);
   return (
     isDatabase(service) ||
+    PROXY_IMAGES.includes(normalizeImage(service.image ?? '').repository) ||
     completedJobs.some((name) => dependencies.includes(name)) ||
     [service, ...ownJobs].some(isDeclaredCompatible)
   );

@@ -39,12 +39,12 @@ describe('a service of edition 2', () => {
     ['only read-only and in-memory mounts', { volumes: ['uploads:/media:ro'], tmpfs: ['/tmp'] }],
   ])('starts its new task first if it has a health check and %s', async (_, keys, fields, others) => {
     const { update, plan } = await rendered({ healthcheck, ...keys }, fields, others);
-    expect([update, plan[0]]).toEqual([{ order: 'start-first' }, expect.stringMatching(/^web: no gap/)]);
+    expect([update, plan[0]]).toEqual([{ order: 'start-first' }, expect.stringMatching(/^web: no downtime/)]);
   });
 
   it('has no gap with dnsrr only if its clients resolve its name again', async () => {
     const { plan } = await rendered({ healthcheck, deploy: { endpoint_mode: 'dnsrr' } }, {}, nginx);
-    expect(plan[0]).toMatch(/^web: no gap only if nginx resolves .*resolver/);
+    expect(plan[0]).toMatch(/^web: no downtime only if nginx resolves .*resolver/);
   });
 
   const plain = (more: object) => ({ volumes, ...labelled({ ...PLAIN, ...more }) });
@@ -113,6 +113,7 @@ describe('the plan for a failed release', () => {
       {},
       /stays down .* uploads may hold a database.*plainFiles: \{uploads: true\}/,
     ],
+    ['a stock proxy image', { image: 'nginx:1.25-alpine' }, { db }, /version restarts$/],
     ['a database and no job', {}, { db }, /stays down .* may have migrated the database/],
   ])('says what happens to a service with %s', async (_, keys, others, line) => {
     expect((await rendered(keys, fields, others)).plan).toEqual([expect.stringMatching(line)]);

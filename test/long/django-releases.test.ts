@@ -75,14 +75,16 @@ afterAll(async () => {
 });
 
 it('a good release without the label fails no request, because the proxy holds them', async () => {
-  expect(await release('Good, without the label', '2', { code: 0, served: '2' })).toContain('web: has a gap');
+  expect(await release('Good, without the label', '2', { code: 0, served: '2' })).toContain(
+    'web: downtime in each release',
+  );
 });
 
 it('the label that the plan suggests removes the gap', async () => {
   const override = JSON.parse(await read('compose.skep.yaml'));
   override.services.web.deploy.labels = { 'skep.plain-files': 'true' };
   await project.write('compose.skep.yaml', JSON.stringify(override));
-  expect(await release('Good', '3', { code: 0, served: '3' }, [DIRECT, THROUGH_NGINX])).toContain('web: no gap');
+  expect(await release('Good', '3', { code: 0, served: '3' }, [DIRECT, THROUGH_NGINX])).toContain('web: no downtime');
 });
 
 it('a release with a migration fails no request', async () => {

@@ -1,6 +1,7 @@
 import { SKEP } from '../../../../model/commands.ts';
 import { normalizeImage } from '../../../../model/image-reference.ts';
 import type { Difference } from '../../../../model/plan.ts';
+import { isShippedImage } from '../../../../model/shipped-images.ts';
 import type { ImagePull } from '../../../../model/stack.ts';
 import type { DeploymentCheck, StackRecord } from '../../../../model/stack-record.ts';
 import { legacyRefusedService } from '../../../../model/status/legacy-text.ts';
@@ -82,10 +83,11 @@ export function checkDeployment(
   }
   const isRetry = known?.refusal !== undefined && retryRequestedAt(stack) > known.at;
   const lastRefusal = isRetry ? undefined : known?.refusal;
+  const verb = pulls.every(({ image }) => isShippedImage(image)) ? 'checking' : 'pulling';
   const pulling: StackPlan = {
     ...(lastRefusal
       ? refused(lastRefusal)
-      : { state: 'Deploying', because: `nodes are pulling the images of ${services.join(', ')}` }),
+      : { state: 'Deploying', because: `nodes are ${verb} the images of ${services.join(', ')}` }),
     recheckMs: STACK_RECHECK_MS,
   };
   if (observed.inProgress?.kind === 'check-deployment' && observed.inProgress.hash === hash) return { plan: pulling };

@@ -78,7 +78,10 @@ describe('a deployment of a built image', () => {
     await cluster.release(V2);
     expect([await cluster.images(), checks()]).toEqual([[V2], 0]);
     await cluster.setOn(await namesOf(cluster.sim), V3, true);
-    await cluster.deploy({ web: { image: V3, volumes: ['data:/data'], deploy: { mode: 'global' } } }, 60_000);
+    await cluster.deploy({ web: { image: V3, volumes: ['data:/data'], deploy: { mode: 'global' } } }, 0);
+    for (let i = 0; i < 10 && checks() === 0; i++) await cluster.reconcileFor(2_000);
+    expect(cluster.stack()?.because).toBe('nodes are checking the images of shop_web');
+    await cluster.reconcileFor(60_000);
     expect(checks()).toBe(1);
   });
 
