@@ -416,4 +416,23 @@ export const GUARDS: readonly Guard[] = [
     'simulation/networks.test.ts',
     'is Degraded within 90 seconds, with a message that names the service, node and time',
   ),
+  guard(
+    'D3',
+    'a released volume is asked about after days',
+    `${PLAN}data/edits.test.ts`,
+    'is asked about once, also days after',
+  ),
+  guard('D5', 'a path that is backed up is no scratch', 'model/mount-kinds.test.ts', 'is %s for %s at %s'),
+  guard(
+    'I2',
+    'missing replicas make a withdrawal a restart',
+    `${PLAN}stacks/rollback/safe-releases.test.ts`,
+    'is not withdrawn if that would start',
+  ),
+  guard(
+    'R6',
+    'older releases and the entry retain their images',
+    `${PLAN}stacks/checks/built-images.test.ts`,
+    'stay for days if only an older release, or only the entry',
+  ),
 ];
