@@ -219,13 +219,13 @@ export const GUARDS: readonly Guard[] = [
   guard(
     'S35',
     'a failed job blocks its dependents',
-    `${PLAN}stacks/order.test.ts`,
+    `${PLAN}stacks/deployment/order.test.ts`,
     'leaves the application on its old version after a failed migration, which only a retry runs again',
   ),
   guard(
     'S36',
     'the swarm shows what was submitted',
-    `${PLAN}stacks/order.test.ts`,
+    `${PLAN}stacks/deployment/order.test.ts`,
     'submits each service once, after its dependencies, although its controller keeps restarting',
   ),
   guard(
@@ -327,13 +327,13 @@ export const GUARDS: readonly Guard[] = [
   guard(
     'S26',
     'data that a new version would leave behind',
-    `${PLAN}stacks/data-left.test.ts`,
+    `${PLAN}stacks/checks/data-left.test.ts`,
     'is held when the compose files move it to another node, and proceeds once an operator confirms',
   ),
   guard(
     'S27',
     'what keeps a service where its data is',
-    `${PLAN}stacks/data-left.test.ts`,
+    `${PLAN}stacks/checks/data-left.test.ts`,
     'stays pinned while its node is down',
   ),
   guard(
