@@ -32,6 +32,12 @@ const SIZE_ADVICE: Readonly<Record<UsedFile['role'], string>> = {
   secret: 'put it on the nodes, and bind its absolute path',
 };
 
+function adviceFor(entry: Exclude<FileEntry, { readonly kind: 'file' }>, role: UsedFile['role']): string {
+  if (entry.kind === 'missing') return 'create it, or correct the path';
+  if (entry.kind === 'directory') return 'replace it with the file, or correct the path';
+  return entry.isTooLarge ? SIZE_ADVICE[role] : 'put a readable copy into the project, and name that';
+}
+
 export type Reader = ReturnType<typeof createReader>;
 
 /** What a reader has collected. */
@@ -77,8 +83,8 @@ export function createReader({ directory, read, decrypted }: ReaderOptions, star
     const bytes = found.kind === 'file' ? found.bytes : null;
     const isSensitive = ['env', 'secret'].includes(files.get(path)?.role ?? '');
     if (!isSensitive) files.set(path, { role, bytes });
-    const advice = found.kind === 'refused' && found.isTooLarge ? `: ${SIZE_ADVICE[role]}` : '';
-    if (found.kind !== 'file') errors.add(`${location && `${location}: `}${show(path)} ${whyNoFile(found)}${advice}`);
+    if (found.kind !== 'file')
+      errors.add(`${location && `${location}: `}${show(path)} ${whyNoFile(found)}: ${adviceFor(found, role)}`);
     return bytes;
   }
 

@@ -29,7 +29,7 @@ class SourceError extends Error {}
 export function parseSource(text: string, shown: string): { documents: SourceNode[]; errors: string[] } {
   const { documents, lines, tooDeepAt } = parseYaml(text);
   const locate = (offset = 0): string => `${shown}:${lines.linePos(offset).line}:${lines.linePos(offset).col}`;
-  const tooDeep = `the file is nested more than ${MAX_DEPTH} levels deep`;
+  const tooDeep = `the file is nested more than ${MAX_DEPTH} levels deep: flatten it`;
   if (tooDeepAt !== null) return { documents: [], errors: [`${locate(tooDeepAt)}: ${tooDeep}`] };
   // Compose accepts a comment directly after a closing quote or bracket.
   const syntaxError = documents
@@ -52,13 +52,13 @@ export function parseSource(text: string, shown: string): { documents: SourceNod
   function convert(node: unknown, location: string, depth: number): SourceNode {
     const target = isAlias(node) ? anchors.get(node.source) : undefined;
     if (isAlias(node) && !target)
-      throw new SourceError(`${location}: no anchor &${node.source} ends before this alias`);
+      throw new SourceError(`${location}: no anchor &${node.source} ends before this alias: define it earlier in the same file`);
     const countBefore = count;
     const deepestBefore = deepest;
     count += target?.size ?? 1;
     deepest = depth + (target?.height ?? 0);
     if (deepest > MAX_DEPTH) throw new SourceError(`${location}: ${tooDeep}`);
-    if (count > MAX_NODES) throw new SourceError(`${location}: the file expands to more than ${MAX_NODES} values`);
+    if (count > MAX_NODES) throw new SourceError(`${location}: the file expands to more than ${MAX_NODES} values: use fewer aliases`);
     const { tag, anchor } = isNode(node) ? node : {};
     const isMergeTag = tag === '!reset' || tag === '!override';
     const converted = { ...(target?.node ?? contentOf(node, depth)), location, ...(isMergeTag && { tag }) };
@@ -77,7 +77,7 @@ export function parseSource(text: string, shown: string): { documents: SourceNod
       const name = isScalar(key) ? String(key.source) : String(convert(key, location, depth + 1).scalar);
       const child = convert(value, location, depth + 1);
       if (name === '<<') merged.push(...(child.items ?? [child]));
-      else if (entries.has(name)) errors.push(`${location}: the key ${name} is defined twice`);
+      else if (entries.has(name)) errors.push(`${location}: the key ${name} is defined twice: remove one of them`);
       else entries.set(name, child);
     }
     for (const source of merged) {

@@ -21,7 +21,7 @@ export function* migrationErrors({ services }: StackFile): Generator<StackFileEr
           message: `service ${key} has ${label}, but is not a one-shot job: set deploy.mode: replicated-job`,
         };
       else if (value === key || !Object.hasOwn(services, value)) {
-        const message = `service ${key} has ${label}: ${value}, which is not another service of this stack`;
+        const message = `service ${key} has ${label}: ${value}, which is not another service of this stack: name the service that has the data`;
         yield { path, word: value, hasColumn: true, message };
       }
     }

@@ -37,7 +37,7 @@ export function* serviceErrors(stack: string, key: string, service: ComposeServi
     };
   else {
     const problem = imageProblem(image);
-    if (problem) yield errorAt('image', `has invalid image ${image}: ${problem}`);
+    if (problem) yield errorAt('image', `has invalid image ${image}: ${problem}; write it as [REGISTRY/]NAME[:TAG]`);
   }
 
   for (const [field, allowed] of ENUM_FIELDS) {
@@ -50,14 +50,14 @@ export function* serviceErrors(stack: string, key: string, service: ComposeServi
   }
   for (const field of NON_NEGATIVE_FIELDS)
     if (String(valueAt(deploy, field) ?? '').startsWith('-'))
-      yield errorAt(`deploy.${field}`, `has a negative ${field.split('.').at(-1)}`);
+      yield errorAt(`deploy.${field}`, `has a negative ${field.split('.').at(-1)}: use 0s or more`);
   for (const field of ['update_config', 'rollback_config'] as const) {
     const ratio = Number(valueAt(deploy, `${field}.max_failure_ratio`) ?? 0);
     if (ratio < 0 || ratio > 1)
       yield errorAt(`deploy.${field}.max_failure_ratio`, 'has a max_failure_ratio that is not between 0 and 1');
   }
   if (deploy.update_config && String(deploy.mode).endsWith('-job'))
-    yield errorAt('deploy.update_config', 'is a job, and jobs do not support update_config');
+    yield errorAt('deploy.update_config', 'is a job, and jobs do not support update_config: remove it');
 
   for (const constraint of deploy.placement?.constraints ?? []) {
     const problem = constraintProblem(constraint);
@@ -80,13 +80,13 @@ export function* serviceErrors(stack: string, key: string, service: ComposeServi
       yield errorAt('deploy.endpoint_mode', 'publishes a port, which requires mode: host with endpoint_mode dnsrr');
     if (!port) continue;
     if (published.has(`${port}/${protocol}`))
-      yield errorAt('ports', `publishes port ${port}/${protocol} twice`, String(port));
+      yield errorAt('ports', `publishes port ${port}/${protocol} twice: remove one of them`, String(port));
     published.add(`${port}/${protocol}`);
   }
 
   const targets = new Set<string>();
   for (const { target = '', bind } of volumes) {
-    if (targets.has(target)) yield errorAt('volumes', `has duplicate mount point ${target}`, target);
+    if (targets.has(target)) yield errorAt('volumes', `has duplicate mount point ${target}: remove one of the mounts`, target);
     targets.add(target);
     if (bind?.propagation && !PROPAGATIONS.includes(bind.propagation))
       yield errorAt(
@@ -144,7 +144,7 @@ const valueAt = (fields: object, path: string): unknown =>
 function constraintProblem(constraint: string): string | null {
   const [, key, value] = /^(.*?)(?:==|!=)(.*)$/s.exec(constraint) ?? [];
   if (key === undefined || value === undefined) return 'expected == or !=';
-  if (!/^[a-z_][\w\-.]+$/i.test(key.trim())) return `${key.trim() || 'nothing'} is not a valid property name`;
-  if (!/^[a-z0-9:\-_\s.*()?+[\]\\^$|/]+$/i.test(value.trim())) return 'the value contains invalid characters';
+  if (!/^[a-z_][\w\-.]+$/i.test(key.trim())) return `${key.trim() || 'nothing'} is not a valid property name: use one such as node.hostname or node.labels.NAME`;
+  if (!/^[a-z0-9:\-_\s.*()?+[\]\\^$|/]+$/i.test(value.trim())) return 'the value contains invalid characters: remove any quotes, commas and = from it';
   return null;
 }

@@ -40,7 +40,7 @@ function* portErrors({ services }: StackFile): Generator<StackFileError> {
       yield {
         path: ['services', publication.key, 'ports'],
         word: String(publication.published),
-        message: `service ${publication.key} publishes port ${publication.port}, which ${owner.key} also publishes`,
+        message: `service ${publication.key} publishes port ${publication.port}, which ${owner.key} also publishes: choose another port for one of them`,
       };
     if (!owner || publication.isMesh) ownerByPort.set(publication.port, publication);
   }
@@ -56,7 +56,7 @@ function* networkErrors({ networks = {}, services }: StackFile): Generator<Stack
     if (isUsed && LOCAL_DRIVERS.includes(network.driver ?? ''))
       yield {
         path: ['networks', key, 'driver'],
-        message: `network ${key} uses driver ${network.driver}, which is local to one node: Swarm services require overlay`,
+        message: `network ${key} uses driver ${network.driver}, which is local to one node: Swarm services require overlay, so remove the driver`,
       };
     for (const { subnet } of network.ipam?.config ?? []) {
       const [address = '', bits = ''] = (subnet ?? '').split('/');
@@ -65,11 +65,11 @@ function* networkErrors({ networks = {}, services }: StackFile): Generator<Stack
         yield {
           path: ['networks', key, 'ipam'],
           word: subnet,
-          message: `network ${key} has invalid subnet ${subnet}`,
+          message: `network ${key} has invalid subnet ${subnet}: write it as ADDRESS/BITS, such as 10.5.0.0/24`,
         };
     }
     if (network.name !== undefined && !/^[a-z\d]([-_]*[a-z\d]+)*$/i.test(network.name))
-      yield { path: ['networks', key, 'name'], message: `network ${key} has an invalid name: ${network.name}` };
+      yield { path: ['networks', key, 'name'], message: `network ${key} has an invalid name: ${network.name}; use only letters, digits, - and _` };
   }
 }
 
@@ -84,15 +84,15 @@ function* contentErrors(
   for (const [key, { file = '', name }] of Object.entries(resources)) {
     const path = [`${kind}s`, key];
     const size = sizes.get(file);
-    if (size === null) yield { path: [...path, 'file'], message: `the file ${file} does not exist` };
+    if (size === null) yield { path: [...path, 'file'], message: `the file ${file} does not exist: create it, or correct the path` };
     if (size === 0)
-      yield { path: [...path, 'file'], message: `the file for ${kind} ${key} is empty, which Docker does not allow` };
+      yield { path: [...path, 'file'], message: `the file for ${kind} ${key} is empty, which Docker does not allow: give it content, or remove the ${kind}` };
     if (size && size >= SIZE_LIMIT_BYTES[kind])
       yield {
         path: [...path, 'file'],
-        message: `the file for ${kind} ${key} is ${Math.ceil(size / 1024)} KiB, but Docker requires less than ${SIZE_LIMIT_BYTES[kind] / 1024} KiB`,
+        message: `the file for ${kind} ${key} is ${Math.ceil(size / 1024)} KiB, but Docker requires less than ${SIZE_LIMIT_BYTES[kind] / 1024} KiB: put it on the nodes, and bind its absolute path`,
       };
     if (name !== undefined && !/^[a-z\d]([\w.-]{0,62}[a-z\d])?$/i.test(name))
-      yield { path: [...path, 'name'], message: `${kind} ${key} has an invalid name: ${name}` };
+      yield { path: [...path, 'name'], message: `${kind} ${key} has an invalid name: ${name}; use at most 64 letters, digits, ., - and _` };
   }
 }

@@ -3,6 +3,7 @@ import { sha256 } from '../../model/hash.ts';
 import { isWithin, type ReadEntry } from '../project/entries.ts';
 import type { ComposeMount } from '../project/schema.ts';
 import { isSopsEncrypted } from '../sops.ts';
+import { variableAdviceOf } from '../variable-advice.ts';
 import { compact, labelsOf, type ServiceContext, subjectOf, type Translation } from './translation.ts';
 
 /** Delivers files to the nodes as configs and secrets: the declared ones, and those that relative binds mount. Pure. */
@@ -80,7 +81,7 @@ export function declaredFilesOf(context: ServiceContext): FileReferences {
   const referencesOf = (kind: Kind) =>
     (service[kind] ?? []).map(({ source = '', mode, ...reference }) => {
       if (!translation.project[kind].has(source))
-        refuse(kind, `${kind.slice(0, -1)} ${source} is not declared under the top-level ${kind}`, source);
+        refuse(kind, `${kind.slice(0, -1)} ${source} is not declared under the top-level ${kind}: add it there`, source);
       const bytes = declareFile(kind, source, translation);
       const path = translation.project[kind].get(source)?.value.file;
       const isDefault = bytes && path && (mode ?? reference.uid ?? reference.gid) === undefined;
@@ -115,7 +116,7 @@ function declareFile(kind: Kind, key: string, translation: Translation): Buffer 
   const fromVariable =
     environment !== undefined && Object.hasOwn(item.values, environment) ? item.values[environment] : undefined;
   if (environment !== undefined && fromVariable === undefined && translation.reader.encrypted.size === 0)
-    refuse('environment', `the variable ${environment} is not set in the stack's env file`);
+    refuse('environment', `the variable ${environment} is not set in the stack's env file: ${variableAdviceOf(null)}`);
   const bytes =
     file === undefined
       ? null

@@ -20,12 +20,12 @@ export function deployOf(context: ServiceContext, lifecycle: Lifecycle): Readonl
   /** Zero and -1 mean no limit. */
   function either(key: 'cpus' | 'mem_limit' | 'mem_reservation' | 'pids_limit', nested: number | undefined) {
     const values = [service[key], nested].flatMap((value) => (value !== undefined && value > 0 ? value : []));
-    if (new Set(values).size > 1) refuse(key, `${key} differs from its counterpart under deploy.resources`);
+    if (new Set(values).size > 1) refuse(key, `${key} differs from its counterpart under deploy.resources: remove one of them`);
     return values[0];
   }
   if (service.scale !== undefined && service.scale !== (deploy.replicas ?? service.scale))
-    refuse('scale', 'scale differs from deploy.replicas');
-  if ((replicasOf(service) ?? 0) < 0) refuse('deploy.replicas', 'the number of replicas is negative');
+    refuse('scale', 'scale differs from deploy.replicas: remove one of them');
+  if ((replicasOf(service) ?? 0) < 0) refuse('deploy.replicas', 'the number of replicas is negative: use 0 or more');
   applyRules({ devices: SERVICE_KEYS.devices }, reservations, context, 'deploy.resources.reservations.');
   const cpus =
     either('cpus', limits?.cpus) ?? (quota && quota > 0 ? quota / (period || DEFAULT_CPU_PERIOD) : undefined);

@@ -158,13 +158,13 @@ export const NESTED_KEYS = {
     ipv6_address: ADDRESS,
     link_local_ips: ADDRESS,
     mac_address: ADDRESS,
-    interface_name: refused('Swarm names the interfaces of a task itself'),
+    interface_name: refused('Swarm names the interfaces of a task itself: remove the key'),
   },
   "A service's mount": {
     consistency: DROPPED,
     'volume.labels': warned('A stack cannot label a volume here: set the labels under the top-level `volumes`'),
     'volume.subpath': refused('A stack cannot mount part of a volume: use one volume for each directory'),
-    'bind.recursive': refused('A stack always binds recursively', 'enabled'),
+    'bind.recursive': refused('A stack always binds recursively: remove the key', 'enabled'),
   },
   'A network': {
     enable_ipv6: NOT_IN_STACKS,

@@ -39,7 +39,7 @@ export function networksOf(context: ServiceContext): Readonly<Record<string, obj
   const { key, service, translation, refuse, warn } = context;
   const { network_mode: mode } = service;
   if (mode && Object.keys(service.networks ?? {}).length > 0)
-    refuse('network_mode', 'network_mode and networks exclude each other');
+    refuse('network_mode', 'network_mode and networks exclude each other: remove one of them');
   if (mode === 'host') {
     warn(
       'network_mode',
@@ -61,7 +61,7 @@ export function networksOf(context: ServiceContext): Readonly<Record<string, obj
   const attachments = Object.entries(attachmentsOf(service)).map(([network, attachment]) => {
     applyRules(NESTED_KEYS["A service's network"], attachment, context, `networks.${network}.`);
     if (network === 'default' || translation.project.networks.has(network)) declareNetwork(network, translation);
-    else refuse('networks', `network ${network} is not declared under the top-level networks`, network);
+    else refuse('networks', `network ${network} is not declared under the top-level networks: add it there`, network);
     const extraNames = extraNamesOf(key, network, translation);
     for (const name of extraNames) {
       const owner = otherOwnerOf(name, network, context);
@@ -95,7 +95,7 @@ function declareNetwork(key: string, translation: Translation): void {
   applyRules(NESTED_KEYS['A network'], network, subject);
   for (const config of ipam?.config ?? [])
     applyRules(NESTED_KEYS["A network's `ipam.config`"], config, subject, 'ipam.config.');
-  if (network.enable_ipv4 === false) subject.refuse('enable_ipv4', 'an overlay network needs IPv4');
+  if (network.enable_ipv4 === false) subject.refuse('enable_ipv4', 'an overlay network needs IPv4: remove enable_ipv4');
   if (isBridge(driver) && Object.keys(options).length > 0)
     subject.warn('driver_opts', 'the options of a bridge are ignored, because the network becomes an overlay');
   const subnets = (ipam?.config ?? []).flatMap(({ subnet }) => (subnet ? { subnet } : []));

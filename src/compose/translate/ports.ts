@@ -44,7 +44,7 @@ export function portsOf(context: ServiceContext): readonly object[] {
     if (count !== undefined)
       return skip(refuse, `a range may have at most ${MAX_PORT_RANGE} ports: use network_mode: host`);
     if (!/^\d+$/.test(published) || Number(published) > 65_535)
-      return skip(refuse, `port ${target} needs a single published port number`);
+      return skip(refuse, `port ${target} needs a single published port number: write PUBLISHED:${target}`);
     const needsHostMode = mode === undefined && service.deploy?.endpoint_mode === 'dnsrr';
     if (needsHostMode && !isRouted)
       warn('ports', "with endpoint_mode dnsrr, a port is published only on the task's node", word);

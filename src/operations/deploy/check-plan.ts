@@ -47,6 +47,6 @@ function assertNoClusterSpec({ project, copy }: DeployPlan): void {
   const file = copy?.write.find(({ path, bytes }) => /\.(ya?ml|json)$/.test(path) && bytes.includes('ClusterSpec'));
   if (file)
     throw badInput(
-      `${sourcePathOf(project, file.path)} mentions ClusterSpec, so the controller would read its copy as a cluster spec. Nothing was written.`,
+      `${sourcePathOf(project, file.path)} mentions ClusterSpec, so the controller would read its copy as a cluster spec. Give the file another extension, or copy it into an image. Nothing was written.`,
     );
 }

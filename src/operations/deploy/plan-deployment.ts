@@ -80,7 +80,7 @@ async function render(draft: DeployDraft, stack: StackDeclaration, { signal }: C
   if (result.ok && data.errors.length === 0) return result.value;
   const problem =
     result.isEnvMissing && project.env
-      ? `${sourcePathOf(project, project.env)} does not exist`
+      ? `${sourcePathOf(project, project.env)} does not exist: create it, or name another file with --env`
       : !result.ok && result.problem;
   const errors = [...(result.errors ?? (problem ? [problem] : [])), ...data.errors];
   const advice = result.isEnvMissing && !release ? releaseAdvice(project.name, located, controller) : '';

@@ -134,10 +134,10 @@ export async function pushImage(id: string, name: string, builder: Builder): Pro
     })
     .catch((error: Error & { stderr?: string }) => {
       signal.throwIfAborted();
-      throw new CliError(`Cannot push ${name}: ${lastLine(error.stderr || error.message)}. Nothing was written.`);
+      throw new CliError(`Cannot push ${name}: ${lastLine(error.stderr || error.message)}. Nothing was written: check the name and your docker login, and try again.`);
     });
   const digest = /digest: (sha256:[0-9a-f]{64})/.exec(stdout)?.[1];
-  if (digest === undefined) throw new CliError(`docker push reported no digest for ${name}. Nothing was written.`);
+  if (digest === undefined) throw new CliError(`docker push reported no digest for ${name}. Nothing was written: try again.`);
   return digest;
 }
 
@@ -173,8 +173,8 @@ async function saveImage(id: string, scratch: string, { env, signal }: Caller): 
   return storeArchive(content(), scratch).catch((error: Error) => {
     signal.throwIfAborted();
     const bug =
-      " Docker's containerd image store can lack a layer that two base images share: https://github.com/moby/moby/issues/49473.";
-    const cause = error instanceof IncompleteArchive ? bug : '';
-    throw new CliError(`Cannot export the built image: ${error.message}.${cause} Nothing was written.`);
+      "Docker's containerd image store can lack a layer that two base images share: see the workarounds in https://github.com/moby/moby/issues/49473.";
+    const advice = error instanceof IncompleteArchive ? bug : `Check that Docker runs, and that ${scratch} has room for the image.`;
+    throw new CliError(`Cannot export the built image: ${error.message}. ${advice} Nothing was written.`);
   });
 }

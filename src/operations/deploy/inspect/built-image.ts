@@ -39,7 +39,7 @@ export async function inspectBuiltImages(images: readonly BuiltImage[], caller: 
       const image = await inspectImage(id, caller).catch((error: Error) => {
         caller.signal.throwIfAborted();
         throw new CliError(
-          `Cannot read the built image of ${services[0]}: ${lastLine(error.message)}. Nothing was written.`,
+          `Cannot read the built image of ${services[0]}: ${lastLine(error.message)}. Nothing was written: check that Docker runs on this computer, and try again.`,
         );
       });
       return services.map((key) => [key, { ...image, Id: id }] as const);
