@@ -44,8 +44,8 @@ export interface ObservedImages {
   /** By machine. */
   readonly nodes: Readonly<Record<string, NodeImages>>;
   /**
-   * Image → when its last release was superseded, in ms since the epoch. It outlasts that release's place in the record,
-   * but not a restart of the controller.
+   * Image → when its last release was superseded, in ms since the epoch. It outlasts that release's place in the record.
+   * After a restart of the controller, it has only the images that left each stack's list last.
    */
   readonly supersededAt?: Readonly<Record<string, number>>;
   /** True while a `supply-images` step runs. */

@@ -178,6 +178,8 @@ export const stackRecordSchema = z.object({
   releases: optional(z.array(releaseSchema)),
   /** The releases before those, with only their differences. `without`: the services that only the next newer one has. */
   olderReleases: optional(z.array(releaseSchema.extend({ without: z.array(z.string()) }))),
+  /** Built image of the releases that left the list last → when its release was superseded, in ms since the epoch. */
+  droppedImages: optional(z.record(z.string(), z.number())),
   rollback: optional(rollbackSchema),
   /** The last rollback intent that skep has handled, and why it refused it, if it did. */
   rollbackRequest: optional(z.object({ id: z.string(), refusal: optional(z.string()) })),

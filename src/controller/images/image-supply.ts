@@ -34,6 +34,8 @@ const RELIST_MS = { complete: 20_000, lacking: 3_000 } as const;
 const MAX_LISTING_AGE_MS = 45_000;
 /** A listing takes a few milliseconds. The result of a slower one goes to a later reconciliation. */
 const LISTING_WAIT_MS = 1_000;
+/** Docker refuses a removal while a stopped container has the image, and Swarm deletes those only with later updates. */
+const REMOVAL_RETRY_MS = 10 * 60_000;
 
 interface NodeState {
   images: NodeImages['images'];
@@ -42,12 +44,20 @@ interface NodeState {
   listed?: { readonly scope: string; readonly at: number; readonly problem?: NodeImages['problem'] };
   isListing?: boolean;
   failure?: NodeImages['failure'];
+  /** Image → when its removal last failed. */
+  failedRemovals?: Readonly<Record<string, number>>;
   /** Counts the copies and removals, each of which outdates the listing. */
   changes: number;
 }
 
 function setProblem(node: NodeState, scope: string, text: string, now: number): void {
   node.listed = { scope, at: now, problem: { text, since: node.listed?.problem?.since ?? now } };
+}
+
+/** An image whose removal has just failed counts as new, which postpones the next attempt. */
+function withPostponedRemovals({ images, failedRemovals = {} }: NodeState, now: number): NodeImages['images'] {
+  const recent = Object.entries(failedRemovals).filter(([image, at]) => image in images && now - at < REMOVAL_RETRY_MS);
+  return { ...images, ...Object.fromEntries(recent) };
 }
 
 /** @param scratch the directory for an image on its way between two nodes */
@@ -112,12 +122,12 @@ export function createImageSupply(onChange: (cluster: ClusterName) => void, scra
         });
       }
       const views = [...nodes].map(([machine, node]): [MachineId, NodeImages] => {
-        const { images, since, listed, failure } = node;
+        const { since, listed, failure } = node;
         const isCurrent = listed?.scope === scopeOf(node) && now - listed.at < MAX_LISTING_AGE_MS;
         return [
           machine,
           {
-            images,
+            images: withPostponedRemovals(node, now),
             since,
             isCurrent,
             ...(listed?.problem && { problem: listed.problem }),
@@ -157,9 +167,15 @@ export function createImageSupply(onChange: (cluster: ClusterName) => void, scra
           if (!node) continue;
           // Each `skep deploy` of an unchanged image renews its time on the node, which the listing does not read again.
           const receivedBy = Math.max(node.images[image] ?? 0, superseded.get(cluster)?.[image] ?? 0);
-          // Docker refuses while a stopped container has the image. The new time postpones the next attempt.
-          await store.remove(machine, image, receivedBy, signal).catch(() => {});
-          node.images = { ...node.images, [image]: access.clock.now() };
+          const { [image]: _, ...failedRemovals } = node.failedRemovals ?? {};
+          try {
+            await store.remove(machine, image, receivedBy, signal);
+            // If the next listing still has the image, it has been sent again.
+            node.images = { ...node.images, [image]: access.clock.now() };
+            node.failedRemovals = failedRemovals;
+          } catch {
+            node.failedRemovals = { ...failedRemovals, [image]: access.clock.now() };
+          }
           node.changes += 1;
         }
       }
@@ -184,7 +200,7 @@ function imagesNamedIn({ stacks = [], swarm }: Observed): readonly string[] {
   return [...declared, ...live].map(({ image }) => image).filter(isShippedImage);
 }
 
-/** The shipped images of the saved releases that a newer one has followed, each with the time of that one. Oldest first. */
+/** The shipped images of the saved and dropped releases that a newer one has followed, each with the time of that one. Oldest first. */
 function supersededImagesIn({ record }: Observed): readonly (readonly [string, number])[] {
   const stacks = Object.values((record.ok && record.value?.deployments) || {});
   const entries = stacks.map(releasesOf).flatMap((releases) =>
@@ -194,5 +210,6 @@ function supersededImagesIn({ record }: Observed): readonly (readonly [string, n
       return newer ? shipped.map((image) => [image, newer.at] as const) : [];
     }),
   );
-  return entries.sort(([, a], [, b]) => a - b);
+  const dropped = stacks.flatMap(({ droppedImages = {} }) => Object.entries(droppedImages));
+  return [...dropped, ...entries].sort(([, a], [, b]) => a - b);
 }

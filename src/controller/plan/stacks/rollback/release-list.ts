@@ -1,4 +1,5 @@
 import { isSameJson } from '../../../../model/same-json.ts';
+import { isShippedImage } from '../../../../model/shipped-images.ts';
 import type { HealthyRelease, StackRecord } from '../../../../model/stack-record.ts';
 
 /**
@@ -34,10 +35,19 @@ export function releasesOf(
   return releases;
 }
 
-export function withReleases(
-  { olderReleases: _, ...record }: StackRecord,
-  releases: readonly HealthyRelease[],
-): StackRecord {
+/** The built images of the releases that `next` omits, each with the time of the release that followed it. */
+function droppedImagesOf(previous: readonly HealthyRelease[], next: readonly HealthyRelease[]) {
+  const entries = previous.flatMap(({ hash, at, images = {} }, i) => {
+    const supersededAt = Math.max(at, (previous[i - 1] ?? next[0])?.at ?? 0);
+    const built = next.some((release) => release.hash === hash) ? [] : Object.values(images).filter(isShippedImage);
+    return built.map((image) => [image, supersededAt] as const);
+  });
+  return entries.length > 0 && { droppedImages: Object.fromEntries(entries.toReversed()) };
+}
+
+/** Also records the images of the releases that leave the list, so that the next controller can remove them too. */
+export function withReleases(previous: StackRecord, releases: readonly HealthyRelease[]): StackRecord {
+  const { olderReleases: _, ...record } = { ...previous, ...droppedImagesOf(releasesOf(previous), releases) };
   const entryOf = ({ services, verified, images }: ByService, name: string) => [
     services[name],
     verified[name] ?? null,

@@ -292,6 +292,20 @@ describe('the built images on the nodes', () => {
     expect([V2, V3, imageOf(4)].map(cluster.holders)).toEqual([all, [], all]);
   });
 
+  it.each(['a restart of the controller', 'a failed attempt'])('are removed within minutes after %s', async (event) => {
+    const cluster = await aBuiltCluster();
+    const all = await namesOf(cluster.sim);
+    for (const version of [2, 3, 4, 5, 6]) await cluster.release(imageOf(version));
+    await cluster.setOn(all, imageOf(7), true);
+    for (const id of all) cluster.full.add(id);
+    await cluster.release(imageOf(7));
+    expect(cluster.holders(V1)).toEqual(all);
+    cluster.full.clear();
+    if (event === 'a restart of the controller') cluster.restartController();
+    await cluster.reconcileFor(12 * 60_000, 2 * 60_000);
+    expect([V1, V2].map(cluster.holders)).toEqual([[], all]);
+  });
+
   it('stay while a failed deployment can be withdrawn to them, although they belong to no release', async () => {
     const cluster = await aBuiltCluster({ timeout: '20s' });
     const all = await namesOf(cluster.sim);
