@@ -52,6 +52,15 @@ export interface ObservedImages {
   readonly isSupplying: boolean;
 }
 
+export const LOST_IMAGE_NOTICES = ['BuiltImageLost', 'RollbackImageLost'] as const;
+
+/** A notice of the status, without its subject. */
+export interface LostImageNotice {
+  readonly kind: (typeof LOST_IMAGE_NOTICES)[number];
+  readonly what: string;
+  readonly cure: string;
+}
+
 export interface ImageCopy {
   readonly image: string;
   /** The first that can export the image is used. */

@@ -4,6 +4,7 @@ import type { StorageFacts } from './data/storage.ts';
 import type { DatabaseSetup } from './data/version-change.ts';
 import type { MachineId } from './ids.ts';
 import type { Schedule } from './jobs/schedule.ts';
+import type { LostImageNotice } from './shipped-images.ts';
 import type { SourceCommit } from './stack-source.ts';
 import type { DeploymentStatus } from './status/deployment-status.ts';
 import type { RollbackStatus, RollbackTarget } from './status/rollback-status.ts';
@@ -275,6 +276,8 @@ export interface StackState {
   readonly because: string;
   /** Notices about the stack, regardless of its state. */
   readonly notices?: string[];
+  /** The built images that it needs, and that no node has. Omitted while the nodes have not been listed. */
+  readonly lostImages?: LostImageNotice[];
   /** Services whose last update Docker rolled back. */
   readonly rolledBack?: string[];
   /** The running and desired task counts. */

@@ -25,6 +25,7 @@ import { balancerChangeOf, endpointsOf } from './endpoints.ts';
 import { generationsOf } from './generation.ts';
 import { historyOf } from './history.ts';
 import { withLabelledImages } from './image-labels.ts';
+import { lostImageNotices } from './image-notices.ts';
 import { jobNotices, jobsOf } from './jobs.ts';
 import { observedCountsOf, type StatusCounts } from './last-known.ts';
 import { moveOf } from './move.ts';
@@ -69,6 +70,7 @@ function statusFileOf(input: StatusInput): StatusFile {
     ),
     ...anonymousVolumeNotices(observed, backups),
     ...jobNotices(observed.cluster, jobs),
+    ...lostImageNotices(input),
     ...(input.controllerNotices ?? []),
   ];
   const sites = {

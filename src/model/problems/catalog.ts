@@ -114,6 +114,8 @@ const NOTICE_ROWS = {
   RootCertificate: { ...WARNING, title: 'Root certificate expires' },
   Autolock: { ...ADVICE, title: 'Autolock is enabled' },
   NewerImage: { ...ADVICE, title: 'A newer node image is available' },
+  BuiltImageLost: { ...WARNING, title: 'Built image is on no node' },
+  RollbackImageLost: { ...WARNING, title: 'Rollback image is on no node' },
   ProxyOutdated: { ...ADVICE, title: 'The proxy runs a former default image' },
   InstanceInStandby: { ...ADVICE, title: 'An instance is in Standby' },
   InstanceEvent: { ...WARNING, title: 'Scheduled EC2 event' },

@@ -11,7 +11,7 @@ import { jobsInMove } from '../moves/may-move.ts';
 import { isStoppedByMove } from '../moves/move.ts';
 import { isLive, type LiveSituation, type Situation } from '../situation.ts';
 import { withConfirmations } from './checks/confirmations.ts';
-import { imageNoticesOf, withLostImages } from './checks/image-gate.ts';
+import { imageNoticesOf, lostImageNoticesOf, withLostImages } from './checks/image-gate.ts';
 import { undoneReleaseHold, unusableFilesPlan, withUndoneRelease } from './checks/release-hold.ts';
 import { advanceDeployment } from './deployment/deployment.ts';
 import { deploymentStatusOf } from './deployment/deployment-record.ts';
@@ -65,7 +65,7 @@ export function planStacks(situation: Situation, hasBeenReady: boolean, dataStep
       ...(records[observed.name]?.attempt?.warnings ?? records[observed.name]?.notices ?? []),
       ...(plan.notices ?? []),
       ...(isLive(situation) ? stateNodeNotices(observed, situation) : []),
-      ...imageNoticesOf(observed, plan, situation),
+      ...imageNoticesOf(observed, situation),
     ];
     const rolledBack = isLive(situation)
       ? rolledBackIn(servicesOf(observed.name, situation.swarm), records[observed.name])
@@ -87,6 +87,7 @@ export function planStacks(situation: Situation, hasBeenReady: boolean, dataStep
       ...(rollbackRequest && { rollbackRequest }),
       ...(plan.lateFailure && { lateFailure: plan.lateFailure }),
       ...(notices.length > 0 && { notices }),
+      ...lostImageNoticesOf(observed, plan, situation),
     };
     if (state !== null)
       states.push({ name: observed.name, state, because, ...taskCounts, hash, commit, recheckMs, ...optionalFields });

@@ -1,10 +1,10 @@
 import { SKEP } from '../../../../model/commands.ts';
-import { isShippedImage } from '../../../../model/shipped-images.ts';
-import type { ObservedStack } from '../../../../model/stack.ts';
+import { isShippedImage, type LostImageNotice } from '../../../../model/shipped-images.ts';
+import type { ObservedStack, StackState } from '../../../../model/stack.ts';
 import type { RollbackTarget } from '../../../../model/status/rollback-status.ts';
 import { confirmation } from '../../confirmation.ts';
 import { holdersOf, imagesOn, isListingImages, lastingProblemOf } from '../../image-supply.ts';
-import { isLive, type Situation, SLOW_RECHECK_MS } from '../../situation.ts';
+import { isLive, type LiveSituation, type Situation, SLOW_RECHECK_MS } from '../../situation.ts';
 import { servicesOf } from '../diff/differences.ts';
 import { STACK_RECHECK_MS, type StackPlan, type StackSituation } from '../stack-plan.ts';
 import { eligibleNodesOf, eligibleUnmanagedOf } from './eligible-nodes.ts';
@@ -19,11 +19,13 @@ const builtServicesOf = ({ desired }: StackSituation, names: readonly string[]) 
 const lostImageCause = (services: readonly string[]): string =>
   `no reachable node has the built image of ${services.join(', ')}`;
 
-/** False for an image from a registry, and while a node may yet turn out to have it. */
-function isLost(image: string | undefined, situation: Situation): boolean {
-  const isListed = Object.values(situation.images?.nodes ?? {}).some(({ problem }) => problem === undefined);
-  return isShippedImage(image) && isListed && !isListingImages(situation) && holdersOf(image, situation).length === 0;
-}
+/** False while a node may yet turn out to have an image, or none has responded. */
+const areImagesKnown = (situation: Situation): boolean =>
+  Object.values(situation.images?.nodes ?? {}).some(({ problem }) => problem === undefined) && !isListingImages(situation);
+
+/** False for an image from a registry. */
+const isLost = (image: string | undefined, situation: Situation): boolean =>
+  isShippedImage(image) && areImagesKnown(situation) && holdersOf(image, situation).length === 0;
 
 /** Why these services cannot be deployed, however long skep waits. Undefined if they can, or if that is not known yet. */
 export function lostImagesOf(stack: StackSituation, names: readonly string[]): string | undefined {
@@ -85,32 +87,42 @@ export function imageGate(stack: StackSituation, names: readonly string[]): Stac
   return { state: 'Held', because, change, recheckMs: STACK_RECHECK_MS };
 }
 
-/** The services of the running stack, and of its newest rollback target, whose image no node has. */
-function lostImageNotices(
-  built: readonly { readonly service: string; readonly image: string }[],
-  target: RollbackTarget | undefined,
-  situation: Situation,
-): readonly string[] {
-  const current = built.flatMap(({ service, image }) => (isLost(image, situation) ? service : []));
-  const previous = (target?.steps ?? []).flatMap(({ service, to }) => (isLost(to, situation) ? service : []));
-  const deploy = SKEP.deploy(clusterOf(situation));
-  const noTasks = `${lostImageCause(current)}, so no new task can start; to build and send it, run ${deploy} in the project's directory`;
-  const noRollback = `the stack cannot be rolled back, because ${lostImageCause(previous)} in the last healthy deployment; ${rebuildAdvice(situation)}`;
-  return [...(current.length > 0 ? [noTasks] : []), ...(previous.length > 0 ? [noRollback] : [])];
-}
-
-/** What could keep a running stack from starting its tasks again, or from being rolled back. */
-export function imageNoticesOf(
-  { name }: ObservedStack,
-  { rollbackTargets = [] }: Pick<StackPlan, 'rollbackTargets'>,
-  situation: Situation,
-): readonly string[] {
-  if (!isLive(situation) || !situation.images) return [];
-  const built = servicesOf(name, situation.swarm)
+const runningBuiltOf = (stack: string, { swarm }: LiveSituation) =>
+  servicesOf(stack, swarm)
     .flatMap(({ name: service, image }) => (isShippedImage(image) ? { service, image } : []))
     .sort((a, b) => a.service.localeCompare(b.service));
-  const lost = lostImageNotices(built, rollbackTargets[0], situation);
-  if (built.length === 0) return lost;
+
+/** Reports the services of the running stack, and of its newest rollback target, whose image no node has. */
+export function lostImageNoticesOf(
+  { name }: ObservedStack,
+  { rollbackTargets: [target] = [] }: Pick<StackPlan, 'rollbackTargets'>,
+  situation: Situation,
+): Pick<StackState, 'lostImages'> {
+  if (!isLive(situation) || (situation.images && !areImagesKnown(situation))) return {};
+  const current = runningBuiltOf(name, situation).filter(({ image }) => isLost(image, situation));
+  const previous = (target?.steps ?? []).filter(({ to }) => isLost(to, situation));
+  const causeOf = (lost: readonly { readonly service: string }[]) => lostImageCause(lost.map(({ service }) => service));
+  const lostImages: LostImageNotice[] = [];
+  if (current.length > 0)
+    lostImages.push({
+      kind: 'BuiltImageLost',
+      what: `${causeOf(current)}, so no new task can start`,
+      cure: `to build and send it, run ${SKEP.deploy(clusterOf(situation))} in the project's directory`,
+    });
+  if (previous.length > 0)
+    lostImages.push({
+      kind: 'RollbackImageLost',
+      what: `stack ${name} cannot be rolled back, because ${causeOf(previous)} in the last healthy deployment`,
+      cure: `${rebuildAdvice(situation)}; after the next release, the running version is the rollback target`,
+    });
+  return { lostImages };
+}
+
+/** What could keep a running stack from starting its tasks again. */
+export function imageNoticesOf({ name }: ObservedStack, situation: Situation): readonly string[] {
+  if (!isLive(situation) || !situation.images) return [];
+  const built = runningBuiltOf(name, situation);
+  if (built.length === 0) return [];
   const failures = Object.entries(situation.images.nodes).flatMap(([machine, listing]) => {
     const problem = listing.failure && lastingProblemOf(listing, situation);
     return problem && built.some(({ image }) => !(image in listing.images))
@@ -118,5 +130,5 @@ export function imageNoticesOf(
       : [];
   });
   const unsaved = `backups do not include the built images of ${built.map(({ service }) => service).join(', ')}: losing every node loses them, and only ${SKEP.deploy(clusterOf(situation))} with the source code brings them back; --push stores them in a registry`;
-  return [...lost, ...failures, ...(situation.desired.spec.spec.backups ? [unsaved] : [])];
+  return [...failures, ...(situation.desired.spec.spec.backups ? [unsaved] : [])];
 }

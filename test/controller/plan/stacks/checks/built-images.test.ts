@@ -2,6 +2,7 @@ import { describe, expect, it, vi } from 'vitest';
 import { fail, ok } from '../../../../../src/base/result.ts';
 import type { StackDeployer } from '../../../../../src/controller/stacks/stacks.ts';
 import type { MachineId } from '../../../../../src/model/ids.ts';
+import { problemsOf } from '../../../../../src/model/problems/collect.ts';
 import { shippedImageName } from '../../../../../src/model/shipped-images.ts';
 import { rollbackRequestOf } from '../../../../../src/model/stack.ts';
 import type { ShippedImages } from '../../../../../src/providers/stacks.ts';
@@ -199,9 +200,17 @@ describe('a rollback to a built image', () => {
     const all = await namesOf(cluster.sim);
     await cluster.setOn(all, V1, false);
     await cluster.reconcileFor(30_000);
-    expect(cluster.stack()?.notices).toEqual([
-      expect.stringMatching(/cannot be rolled back.*shop_web.*skep deploy demo/),
-    ]);
+    const alert = {
+      reason: 'RollbackImageLost',
+      severity: 'warning',
+      notification: { text: expect.stringMatching(/cannot be rolled back.*shop_web.*skep deploy demo/) },
+    };
+    expect(problemsOf(cluster.status())).toMatchObject([alert]);
+    for (const id of all) cluster.closed.add(id);
+    await cluster.reconcileFor(30_000);
+    expect(problemsOf(cluster.status()), 'while no node can be listed').toMatchObject([alert]);
+    cluster.closed.clear();
+    await cluster.reconcileFor(30_000);
     cluster.terminal.answer = 'y';
     const { code, stderr, queued } = await cluster.operate('rollback', 'demo');
     expect([code, queued, cluster.terminal.questions]).toEqual([1, [], 0]);
@@ -209,7 +218,7 @@ describe('a rollback to a built image', () => {
 
     await cluster.setOn(all.slice(0, 1), V1, true);
     await cluster.reconcileFor(30_000);
-    expect(cluster.stack()?.notices).toBeUndefined();
+    expect(problemsOf(cluster.status())).toEqual([]);
     expect(cluster.stack()?.rollbackTargets?.[0]?.steps[0]?.refusal).toBeUndefined();
   });
 });
@@ -322,7 +331,7 @@ describe('the built images on the nodes', () => {
     const cluster = await aBuiltCluster();
     await cluster.setOn(await namesOf(cluster.sim), V1, false);
     await cluster.reconcileFor(30_000);
-    expect(cluster.stack()?.notices).toEqual([expect.stringMatching(/image of shop_web, so no new task can start/)]);
+    expect(problemsOf(cluster.status())).toMatchObject([{ reason: 'BuiltImageLost', subject: { name: 'shop' } }]);
   });
 
   it('are reported as missing from the backups', async () => {
