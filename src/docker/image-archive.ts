@@ -6,6 +6,8 @@ import { BLOCK, END_OF_TAR, readTarHeader } from './tar.ts';
 /** The output of `docker save` for one image, in a temporary file. Its manifest comes last, so a stream would not do. */
 export interface ImageArchive {
   readonly configDigest: string;
+  /** The IDs that a load may give the image: its config's digest, or in the containerd image store, its manifest's. */
+  readonly ids: readonly string[];
   /** The digests of the uncompressed layers, as `RootFS.Layers` of an image lists them. */
   readonly layers: readonly string[];
   /** A tar file without the first `omitted` layers, which the target must have. */
@@ -64,8 +66,14 @@ async function indexArchive(file: FileHandle): Promise<ImageArchive> {
   const [manifest] = JSON.parse(String(await contentOf(entryAt('manifest.json')))) as Manifest;
   const config = await contentOf(entryAt(manifest?.Config ?? 'its config'));
   const layerFiles = (manifest?.Layers ?? []).map(entryAt);
+  const configDigest = `sha256:${createHash('sha256').update(config).digest('hex')}`;
+  // Docker 25 and later write an index.
+  const index = entries.find(({ name }) => name === 'index.json');
+  type Index = { readonly manifests?: readonly { readonly digest: string }[] | null };
+  const { manifests } = index ? (JSON.parse(String(await contentOf(index))) as Index) : {};
   return {
-    configDigest: `sha256:${createHash('sha256').update(config).digest('hex')}`,
+    configDigest,
+    ids: [configDigest, ...(manifests ?? []).map(({ digest }) => digest)],
     layers: (JSON.parse(String(config)) as { rootfs?: { diff_ids?: readonly string[] } }).rootfs?.diff_ids ?? [],
     read(omitted) {
       const included = entries.filter(

@@ -2,6 +2,7 @@ import { Readable } from 'node:stream';
 import { constants, createGzip } from 'node:zlib';
 import type { TimedCaller } from '../base/caller.ts';
 import { parseImageName } from '../model/image-reference.ts';
+import { withTimeout } from '../base/limit.ts';
 import { ignoreStatus } from './containers.ts';
 import { type Engine, isConnectionLost, segment } from './engine.ts';
 import { type ImageArchive, storeArchive } from './image-archive.ts';
@@ -20,6 +21,9 @@ const RECONNECT_DELAYS_MS = [1_000, 3_000, 10_000];
 const COMPARISON_BATCH = 8;
 /** Sending this much takes less time than a search for more layers. */
 const NEGLIGIBLE_BYTES = 256 * 1024;
+
+/** For the cleanup after a failed transfer. An operator who has pressed Ctrl-C waits for it. */
+const CLEANUP_TIMEOUT_MS = 4_000;
 
 /** Each transfer compresses on its own, and they share one uplink. */
 export const MAX_PARALLEL_SHIPMENTS = 4;
@@ -76,10 +80,12 @@ export interface Shipment {
   readonly archive: () => Promise<ImageArchive>;
   /** Starts again at 0 if the transfer is repeated. Once all bytes are sent, the engine unpacks them. */
   readonly onProgress?: (sentBytes: number, totalBytes: number) => void;
+  /** Removes what the transfer has left even after an abort. A controller that has lost its lease must send nothing. */
+  readonly isCleanedAfterAbort?: boolean;
 }
 
 /**
- * Gives the engine the image under its name. An image that it cannot unpack is removed again. Returns the size of the
+ * Gives the engine the image under its name. An image that gets no name is removed again. Returns the size of the
  * archive that the engine accepted, before compression, or 0 if it had the image.
  */
 export async function shipImage(engine: Engine, shipment: Shipment, caller: TimedCaller): Promise<number> {
@@ -102,11 +108,20 @@ export async function shipImage(engine: Engine, shipment: Shipment, caller: Time
     return archive.read(omitted).bytes;
   }
   const shared = await countSharedLayers(engine, archive, repo, signal);
-  return send(shared).catch((error: Error) => {
-    // A layer may have been pruned meanwhile, or be stored with another compression.
-    const mayLackLayers = shared > 0 && !signal.aborted && !isDisconnected(error) && !isDiskFull(error);
-    return mayLackLayers ? send(0) : Promise.reject(error);
-  });
+  try {
+    return await send(shared).catch((error: Error) => {
+      // A layer may have been pruned meanwhile, or be stored with another compression.
+      const mayLackLayers = shared > 0 && !signal.aborted && !isDisconnected(error) && !isDiskFull(error);
+      return mayLackLayers ? send(0) : Promise.reject(error);
+    });
+  } catch (error) {
+    // The engine stores an image before it unpacks it, and reports its ID only afterwards.
+    const cleanup = shipment.isCleanedAfterAbort ? new AbortController().signal : signal;
+    await withTimeout(caller.clock, CLEANUP_TIMEOUT_MS, cleanup, (limited) =>
+      Promise.all(archive.ids.map((image) => removeUnnamed(engine, image, limited))),
+    ).catch(() => {}); // the next transfer of this image names or removes it
+    throw error;
+  }
 }
 
 const isDiskFull = ({ message }: Error): boolean => /no space left on device|disk quota exceeded/.test(message);
@@ -174,12 +189,18 @@ async function load(
   }
 }
 
-/** Frees the disk space of a failed load. An image with a name was there before, and a service may use it. */
+/** An image with a name was there before, and a service may use it. */
+async function removeUnnamed(engine: Engine, image: string, signal: AbortSignal): Promise<void> {
+  const found = await inspectImage(engine, image, signal);
+  if (found === undefined || isNamed(found)) return;
+  const call = { method: 'DELETE', path: `/images/${segment(image)}`, limitMs: STALL_TIMEOUT_MS } as const;
+  await engine.call(call, signal).catch(ignoreStatus(404));
+}
+
+/** Frees the disk space of a failed load. */
 async function discard(engine: Engine, failure: UnpackError, signal: AbortSignal): Promise<void> {
   try {
-    if (isNamed(await inspectImage(engine, failure.image, signal))) return;
-    const call = { method: 'DELETE', path: `/images/${segment(failure.image)}`, limitMs: STALL_TIMEOUT_MS } as const;
-    await engine.call(call, signal).catch(ignoreStatus(404));
+    await removeUnnamed(engine, failure.image, signal);
   } catch (error) {
     failure.message += `; its remains could not be removed: ${(error as Error).message}`;
   }

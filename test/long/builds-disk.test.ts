@@ -2,6 +2,7 @@ import { randomBytes } from 'node:crypto';
 import { mkdir, readFile, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, it } from 'vitest';
+import { parseDocument } from 'yaml';
 import { buildOnce } from '../support/engine/build-once.ts';
 import { eventually } from '../support/engine/docker-oracle.ts';
 import { type BuiltCluster, startBuiltCluster } from '../support/real-cluster/built-cluster.ts';
@@ -106,4 +107,34 @@ it('retains only the images of the listed releases, after 15 that share no depen
   const oldest = (await site.cluster.workspace.statusOf('small'))?.status.stacks?.[0]?.rollbackTargets?.at(-1);
   await site.succeed('rollback', 'small', '--yes-i-know', 'small', '--to', oldest?.id ?? '');
   expect(await site.request('/')).toBe('10');
+});
+
+it("leaves nothing on a node that cannot unpack the controller's copy, and copies again once it has room", async () => {
+  const { cluster } = site;
+  const image = await site.imageOf('app_web');
+  const path = join(cluster.workspace.specs, 'small.yaml');
+  const spec = parseDocument(await readFile(path, 'utf8'));
+  spec.setIn(['spec', 'workers'], [{ name: 'web', count: 1 }]);
+  await writeFile(path, String(spec));
+  const worker = await eventually('a worker starts', 120_000, async () =>
+    (await cluster.nodes()).find((name) => name !== node),
+  );
+  const inWorker = (script: string) => cluster.engine.docker('exec', worker, 'sh', '-ec', script);
+  const imagesOnWorker = () => site.imagesOn(worker).catch((): readonly string[] => []);
+  await eventually('it gets both images', 120_000, async () => ((await imagesOnWorker()).length >= 2 ? true : null));
+
+  // No task runs there. The disk is too small before the images go, so the controller cannot copy one in between.
+  await inWorker(`mount -t tmpfs -o size=1m tmpfs "${SNAPSHOTS}"; docker image prune --all --force`);
+  await eventually('the failed copies are reported', 120_000, async () => {
+    const notices = (await cluster.workspace.statusOf('small'))?.status.stacks?.[0]?.notices;
+    return notices?.find((text) => /cannot copy the built images .*could not unpack.*no space left/.test(text));
+  });
+  await eventually('no image is left between two attempts', 60_000, async () =>
+    (await cluster.engine.inNode(worker, 'images', '--all', '--quiet')).trim() === '' ? true : null,
+  );
+  expect([await imagesOnWorker(), await site.request('/')]).toEqual([[], '10']);
+
+  await inWorker(`mount -o remount,size=${DISK_MB}m "${SNAPSHOTS}"`);
+  await eventually('the image returns', 120_000, async () => ((await imagesOnWorker()).includes(image) ? true : null));
+  expect(await cluster.engine.inNode(worker, 'run', '--rm', '--network=none', image, '/entry', 'cat', '/www/index.html')).toContain('10');
 });

@@ -31,7 +31,8 @@ function tarOf(layers: readonly string[], exported = layers): Buffer {
   });
   const manifest = [{ Config: 'config.json', Layers: layers.map((_, i) => `${i}/layer.tar`) }];
   const config = fileOf('config.json', JSON.stringify({ rootfs: { diff_ids: layers } }));
-  return Buffer.concat([...files, ...config, ...fileOf('manifest.json', JSON.stringify(manifest)), END_OF_TAR]);
+  const index = fileOf('index.json', JSON.stringify({ manifests: [{ digest: LOADED }] }));
+  return Buffer.concat([...files, ...config, ...fileOf('manifest.json', JSON.stringify(manifest)), ...index, END_OF_TAR]);
 }
 
 async function store(tar: Buffer) {
@@ -44,7 +45,7 @@ async function store(tar: Buffer) {
 }
 
 /** How the engine answers a load of these layers: null for success. */
-type Outcome = (sent: readonly string[], attempt: number) => 'incomplete' | 'disk full' | 'dropped' | null;
+type Outcome = (sent: readonly string[], attempt: number) => 'incomplete' | 'disk full' | 'dropped' | 'dropped late' | 'aborted' | null;
 
 /**
  * Ships to an engine with the containerd image store.
@@ -58,8 +59,10 @@ async function ship(
 ) {
   const images = new Map([...Object.entries(others), [OLD, has]]);
   const loads: string[][] = [];
+  const interrupt = new AbortController();
   const engine = {
-    async call({ method, path, query }: EngineCall) {
+    async call({ method, path, query }: EngineCall, signal: AbortSignal) {
+      signal.throwIfAborted();
       if (path === '/images/json') return [...images.keys()].map((name, i) => ({ RepoTags: [name], Created: -i }));
       const [, image = '', action] = /^\/images\/(.+?)(?:\/(json|tag))?$/.exec(decodeURIComponent(path)) ?? [];
       if (!images.has(image)) throw new EngineError(404, 'No such image');
@@ -73,6 +76,8 @@ async function ship(
       const outcome = outcomeOf(loads.at(-1) ?? [], loads.length);
       if (outcome === 'dropped') throw new ConnectionLost('socket hang up');
       images.set(LOADED, outcome === 'incomplete' ? [] : layers);
+      if (outcome === 'aborted') interrupt.abort();
+      if (outcome === 'dropped late' || outcome === 'aborted') throw new ConnectionLost('socket hang up');
       const failure = `Error unpacking image ${LOADED}: write /var/lib/docker/a: no space left on device\n`;
       const lines = [`Loaded image ID: ${LOADED}\n`, ...(outcome === 'disk full' ? [failure] : [])];
       return Readable.from(lines.map((stream) => `${JSON.stringify({ stream })}\n`));
@@ -80,10 +85,10 @@ async function ship(
   } as unknown as Engine;
   const fake = createFakeClock();
   // The pauses before a repeated transfer pass at once. The watch for a stalled one stays.
-  const sleep = (ms: number, signal?: AbortSignal) => (ms <= 10_000 ? Promise.resolve() : fake.sleep(ms, signal));
-  const caller = { clock: { ...fake, sleep }, signal: new AbortController().signal };
+  const sleep = (ms: number, signal?: AbortSignal) => ([1_000, 3_000, 10_000].includes(ms) ? Promise.resolve() : fake.sleep(ms, signal));
+  const caller = { clock: { ...fake, sleep }, signal: interrupt.signal };
   const archive = await store(tarOf(layers));
-  const run = () => shipImage(engine, { name: NAME, id: LOADED, archive: async () => archive }, caller);
+  const run = () => shipImage(engine, { name: NAME, id: LOADED, archive: async () => archive, isCleanedAfterAbort: true }, caller);
   return { loads, images, run, result: await run().catch((error: Error) => error.message) };
 }
 
@@ -118,6 +123,11 @@ describe('shipping an image', () => {
     const { result, images, loads } = await ship([...'abc'], [...'ab'], () => outcome);
     expect([result, [...images.keys()]]).toEqual([expect.stringContaining('could not unpack'), [OLD]]);
     expect(loads.map((layers) => layers.join(''))).toEqual(sent);
+  });
+
+  it.each(['dropped late', 'aborted'] as const)('removes an image whose load was interrupted: %s', async (outcome) => {
+    const { result, images } = await ship([...'abc'], [...'ab'], () => outcome);
+    expect([result, [...images.keys()]]).toEqual(['socket hang up', [OLD]]);
   });
 
   it('does not trust the unnamed image that an interrupted load has left', async () => {

@@ -61,7 +61,8 @@ async function sendImage(
     activities.set(machine, comparing);
     const engine = engineOf(provider, cluster, machine, context.clock);
     try {
-      const bytes = await shipImage(engine, { name: image.name, id: image.id, archive, onProgress }, context);
+      const shipment = { name: image.name, id: image.id, archive, onProgress, isCleanedAfterAbort: true };
+      const bytes = await shipImage(engine, shipment, context);
       if (bytes > 0) context.print(`Sent ${subject} to ${machine} (${formatByteSize(bytes)}).`);
     } finally {
       activities.delete(machine);
