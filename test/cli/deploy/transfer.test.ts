@@ -22,6 +22,7 @@ here=\${0%/*}
 echo "$*" >>"$here/calls"
 case "$1 $2" in
   'buildx bake') [ "$3" != --help ] || exec cat "$here/help"; cat >/dev/null; cat "$here/log" >&2
+    [ ! -e "$here/failure" ] || { cat "$here/failure" >&2; rm "$here/failure"; exit 1; }
     for each; do case $each in --file=*) cat "\${each#*=}" >>"$here/calls" ;; esac; done
     while [ "$1" != --metadata-file ]; do shift; done; echo '{}' >"$2" ;;
   'image inspect') case $3 in *json*) echo '{}' ;; *) echo built ;; esac ;;
@@ -82,6 +83,16 @@ it('exports an image once, although buildx reports no digest and two nodes need 
   const { deploy, calls, output } = await aProjectWithNodes();
   await deploy('--yes', '--build');
   expect([calls().match(/^save /gm)?.length, output().match(/^Sent /gm)?.length]).toEqual([1, 2]);
+});
+
+it.each([
+  ['failed to prepare extraction snapshot "extract-1 sha256:a": parent snapshot sha256:b does not exist: not found', 2],
+  ['process "/bin/sh -c false" did not complete successfully', 1],
+])('after the failure %j, builds %i times', async (error, builds) => {
+  const { deploy, put, calls, output } = await aProjectWithNodes();
+  await put('bin', { failure: `ERROR: ${error}\n` });
+  await deploy('--yes', '--build');
+  expect([calls().match(/^buildx bake /gm)?.length, output().includes('Sent ')]).toEqual([builds, builds === 2]);
 });
 
 it('repeats a transfer whose connection has dropped', async () => {

@@ -64,8 +64,8 @@ async function privilegeFlags({ file, privileges, hasEntitlements }: Bake, scrat
 }
 
 export async function bake(request: Bake, builder: Builder): Promise<Readonly<Record<string, BakedImage>>> {
-  const { file, targets, directory } = request;
-  const { env, signal, stderr } = builder;
+  const { targets } = request;
+  const { env, stderr } = builder;
   const scratch = await mkdtemp(join(tmpdir(), 'skep-bake-'));
   try {
     const allowed = await privilegeFlags(request, scratch, builder);
@@ -74,22 +74,42 @@ export async function bake(request: Bake, builder: Builder): Promise<Readonly<Re
     const flags = ['--file', '-', '--load', '--provenance=false', '--metadata-file', metadata, ...allowed];
     // Other modes encode or cut off the lines, in which secret values could then not be redacted.
     const progress = stderr.isTTY || env.BUILDKIT_PROGRESS === 'quiet' ? [] : ['--progress=plain'];
-    const child = spawn('docker', ['buildx', 'bake', ...flags, ...progress, '--', ...targets], {
-      cwd: directory,
-      env: { ...env, ...file.env },
-      signal,
-      stdio: ['pipe', 'ignore', stderr.isTTY ? 'inherit' : 'pipe'],
-    });
-    child.stdin?.on('error', () => {}).end(file.text); // its exit code reports any failure
-    const closed = once(child, 'close');
-    const output = child.stderr;
-    // On a terminal, buildx draws its own timers.
-    const [code] = await (output ? relay(output, `Building ${targets.join(', ')}`, closed, builder) : closed);
-    if (code !== 0) throw new CliError('The build failed. Nothing was written.');
+    const args = ['buildx', 'bake', ...flags, ...progress, '--', ...targets];
+    let result = await runBake(args, request, builder);
+    if (result === 'race') {
+      builder.warn('Docker removed a layer while the build needed it, which is a bug of BuildKit. Building again.');
+      result = await runBake(args, request, builder);
+    }
+    if (result !== 'built')
+      throw new CliError('The build failed. Nothing was written: correct any mistake that its output shows, and try again.');
     return JSON.parse(await readFile(metadata, 'utf8'));
   } finally {
     await rm(scratch, { recursive: true, force: true });
   }
+}
+
+/**
+ * With the containerd image store, garbage collection can delete a snapshot while BuildKit unpacks a finished image on it
+ * (moby/buildkit#6521). A second build takes its steps from the cache.
+ */
+const SNAPSHOT_RACE = /failed to prepare extraction snapshot .*parent snapshot .*does not exist/;
+
+/** On a terminal, buildx draws its own timers, so skep cannot read why it failed. */
+async function runBake(args: readonly string[], { file, targets, directory }: Bake, builder: Builder) {
+  const { env, signal, stderr } = builder;
+  const child = spawn('docker', args, {
+    cwd: directory,
+    env: { ...env, ...file.env },
+    signal,
+    stdio: ['pipe', 'ignore', stderr.isTTY ? 'inherit' : 'pipe'],
+  });
+  child.stdin?.on('error', () => {}).end(file.text); // its exit code reports any failure
+  const closed = once(child, 'close');
+  const output = child.stderr;
+  const ending = output && tailOf(output, 4_000);
+  const [code] = await (output ? relay(output, `Building ${targets.join(', ')}`, closed, builder) : closed);
+  if (code === 0) return 'built';
+  return SNAPSHOT_RACE.test(ending?.() ?? '') ? 'race' : 'failed';
 }
 
 /** Prints a process's output until it has `ended`. Only whole lines, so that no secret value escapes redaction in two parts. */
