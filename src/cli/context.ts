@@ -17,7 +17,7 @@ import type { Output } from '../report/output.ts';
 /** The external dependencies of commands, provided by the composition root. */
 export interface CliContext extends DoctorDeps {
   readonly stdout: Output;
-  readonly stderr: Pick<Output, 'write' | 'isTTY' | 'columns'>;
+  readonly stderr: Pick<Output, 'write' | 'isTTY' | 'columns' | 'lend'>;
   /** Whether stdin is a terminal. */
   readonly isStdinTTY: boolean;
   readonly random: Random;

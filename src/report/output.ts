@@ -6,4 +6,10 @@ export interface Output {
   rows(): number | undefined;
   /** Aborted when the reader of a pipe has closed it. */
   readonly closed: AbortSignal;
+  /** Set while skep draws on the terminal by itself. See `lendTerminal`. */
+  lend?<T>(work: () => Promise<T>): Promise<T>;
 }
+
+/** skep draws nothing while `work` runs a process that writes to the terminal directly. */
+export const lendTerminal = <T>(output: Pick<Output, 'lend'>, work: () => Promise<T>): Promise<T> =>
+  output.lend ? output.lend(work) : work();

@@ -1,3 +1,4 @@
+import { withBusyLine } from '../deploy/busy-line.ts';
 import { resolve } from 'node:path';
 import { Option } from 'commander';
 import { badInput } from '../../base/exit.ts';
@@ -106,7 +107,6 @@ export const addDeploy: AddCommand = ({ program, context, action }) => {
   });
   withPaths(command, 'specs', 'status', 'state').action(
     action(async (cluster: string, directory: string, flags: Flags) => {
-      const { deploy } = await import('../deploy/deploy.ts');
       const { name, file: files = [], env: envFile, profile: profiles = [], data = [], open = [] } = flags;
       const request = {
         cluster,
@@ -130,7 +130,10 @@ export const addDeploy: AddCommand = ({ program, context, action }) => {
         isReplacing: flags.replace === true,
         releasedBy: operatorOf(context),
       };
-      return deploy(request, flags.timeout, pathsOf(flags, context), context);
+      return withBusyLine(context, async (cli) => {
+        const { deploy } = await import('../deploy/deploy.ts');
+        return deploy(request, flags.timeout, pathsOf(flags, context), cli);
+      });
     }),
   );
 };

@@ -9,6 +9,7 @@ import type { StatusFile } from '../../model/status/status.ts';
 import type { DeployPlan } from '../../operations/deploy/deploy-plan.ts';
 import { observedRecord } from '../../operations/deploy/observed-stack.ts';
 import type { WaitTarget } from '../../operations/wait/evaluate-wait.ts';
+import { lendTerminal } from '../../report/output.ts';
 import { readStatus } from '../../report/status-files.ts';
 import { checkedOutCommit } from '../../spec-files/delivery/local-version.ts';
 import type { CliContext } from '../context.ts';
@@ -109,7 +110,7 @@ async function retryFailure(plan: DeployPlan, target: WaitTarget, context: CliCo
   const lastRetryIn = (file: StatusFile | null): number => retriedAt(observedRecord(file)?.intents ?? [], subject);
   const installed = { name: request.cluster, document: { spec, path: located.file.path } };
   await (runsOnManagers(spec)
-    ? forwardCommand(installed, new Command('retry'), ['retry', request.cluster, '--stack', stack.name], context)
+    ? lendTerminal(context.stderr, () => forwardCommand(installed, new Command('retry'), ['retry', request.cluster, '--stack', stack.name], context))
     : requestRetry(request.cluster, subject, paths, context));
   await pollStatus(plan, RECONCILE_MS, context, (file) => lastRetryIn(file) > lastRetryIn(seen));
 }

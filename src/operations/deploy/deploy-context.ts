@@ -1,12 +1,13 @@
 import type { Caller, TimedCaller } from '../../base/caller.ts';
 import type { Provider } from '../../providers/provider.ts';
+import type { Output } from '../../report/output.ts';
 import type { OpenCluster } from '../containers/open-cluster.ts';
 
 /** What the steps of `skep deploy` receive from the command: its terminal, and one connection to the cluster. */
 export interface DeployContext extends Caller, TimedCaller {
   readonly cwd: string;
   /** For the output of a child process, such as a build. */
-  readonly stderr: { write(text: string): unknown; readonly isTTY?: boolean };
+  readonly stderr: { write(text: string): unknown; readonly isTTY?: boolean } & Pick<Output, 'lend'>;
   /** Whether an operator watches stderr, even if a child process may not write to it directly. */
   readonly isTerminal: boolean;
   /** Writes results to stdout. Control characters are escaped, so each line is its own item. */

@@ -9,6 +9,7 @@ import type { Caller } from '../../../base/caller.ts';
 import { CliError } from '../../../base/exit.ts';
 import { lastLine, tailOf } from '../../../base/tail.ts';
 import { type ImageArchive, IncompleteArchive, storeArchive } from '../../../docker/image-archive.ts';
+import { lendTerminal } from '../../../report/output.ts';
 import type { DeployContext } from '../deploy-context.ts';
 import type { BakeFile } from './bake-file.ts';
 import { withHeartbeat } from './heartbeat.ts';
@@ -107,7 +108,7 @@ async function runBake(args: readonly string[], { file, targets, directory }: Ba
   const closed = once(child, 'close');
   const output = child.stderr;
   const ending = output && tailOf(output, 4_000);
-  const [code] = await (output ? relay(output, `Building ${targets.join(', ')}`, closed, builder) : closed);
+  const [code] = await (output ? relay(output, `Building ${targets.join(', ')}`, closed, builder) : lendTerminal(stderr, () => closed));
   if (code === 0) return 'built';
   return SNAPSHOT_RACE.test(ending?.() ?? '') ? 'race' : 'failed';
 }
