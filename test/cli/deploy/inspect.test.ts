@@ -264,6 +264,15 @@ describe('a dropped bind of source code', () => {
 });
 
 describe('the plan', () => {
+  it("says once that a volume keeps the first image's files", async () => {
+    const { build, run } = await aBuiltProject({ web: { ...APP, volumes: ['data:/static', 'uploads:/media'] } });
+    const covered = async () => (await run('--yes')).match(/\S+(?= gets the image's files only once)/g);
+    await build({}, ['/static', '/media/']);
+    expect(await covered()).toEqual(['/static']);
+    await build({}, ['/static']);
+    expect(await covered()).toBeNull();
+  });
+
   it('names an external network that is missing or belongs to one node', async () => {
     const web = { image: 'web', networks: ['edge'] };
     const { run, networks } = await aBuiltProject({ web }, { networks: { edge: { external: true, name: 'proxy' } } });

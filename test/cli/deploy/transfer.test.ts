@@ -131,6 +131,14 @@ it("redacts build secrets from the shell and from a file in the build's output, 
   expect(output()).toMatch(/#5 refused \$\{token\} and \$\{api\.txt\}/);
 });
 
+it("warns about a context's private files after the build's output, next to the question", async () => {
+  const { deploy, put, harness } = await aProjectWithNodes();
+  await put('My.Shop', { 'master.key': 'secret' });
+  await put('bin', { log: '#5 DONE\n' });
+  await deploy('--yes', '--build');
+  expect(harness.stderr.text()).toMatch(/#5 DONE.*^\/master\.key$/ms);
+});
+
 describe('a build with privileges', () => {
   it('gets them, and the plan names them', async () => {
     const { deploy, calls, output } = await aProjectWithNodes({ network: 'host', ssh: ['default'] });

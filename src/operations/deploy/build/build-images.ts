@@ -62,10 +62,13 @@ export async function buildImages(
   // A mistake in the files should not cost a build.
   const plan = await planDeployment(draft, context);
   const sections = resolveBuilds(draft, keys, context.env);
-  context.warn([...describeOmissions(sections), ...(await checkContexts(plan, sections, context))]);
+  const privateFilesWarning = await checkContexts(plan, sections, context);
+  context.warn(describeOmissions(sections));
   const images = isSimulated(current.spec.provider)
     ? simulateBuilds(draft, context)
     : await runBuilds(draft, sections, context);
+  // The build's output would scroll it off the screen before the question.
+  context.warn(privateFilesWarning);
   const built = images.flatMap(({ name, services }) => services.map((key) => [key, name]));
   const entry = { ...draft.entry, built: Object.fromEntries(built) };
   const privileges = describePrivileges(sections, draft.project.source);

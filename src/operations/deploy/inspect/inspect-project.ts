@@ -7,6 +7,7 @@ import { askPlainFiles } from './ask-plain-files.ts';
 import { inspectBuiltImages } from './built-image.ts';
 import { checkExternalNetworks } from './check-networks.ts';
 import { checkSourceBinds } from './check-source.ts';
+import { coveredFilesWarnings } from './covered-files.ts';
 import { translateDraft } from './proposed-stack.ts';
 import { recordImageChecks } from './record-checks.ts';
 import { recordImageVolumes } from './record-volumes.ts';
@@ -32,6 +33,7 @@ export async function inspectProject(
   const { draft, notes } = await recordImageChecks(answered, configs, olderController, context);
   const warnings = [
     ...sourceWarnings,
+    ...(await coveredFilesWarnings(draft, configs, context)),
     ...(await checkExternalNetworks(draft, context)),
     ...traefikPlacementWarnings(draft),
   ];
