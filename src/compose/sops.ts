@@ -30,7 +30,10 @@ export function createSopsDecryptor(run: RunProgram, env: Readonly<Record<string
       if (error.code !== 'ENOENT') throw error;
       throw new Error(`${path} is encrypted with sops, but sops is not in skep's PATH: install sops`);
     });
-    if (result.code !== 0) throw new Error(`sops cannot decrypt ${path}: ${result.stderrSummary || 'timed out'}; give sops its key, for example with SOPS_AGE_KEY_FILE`);
+    if (result.code !== 0)
+      throw new Error(
+        `sops cannot decrypt ${path}: ${result.stderrSummary || 'timed out'}; give sops its key, for example with SOPS_AGE_KEY_FILE`,
+      );
     return result.stdout;
   }
   return async (path, signal, bytes) => {

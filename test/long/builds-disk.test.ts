@@ -116,8 +116,10 @@ it("leaves nothing on a node that cannot unpack the controller's copy, and copie
   const spec = parseDocument(await readFile(path, 'utf8'));
   spec.setIn(['spec', 'workers'], [{ name: 'web', count: 1 }]);
   await writeFile(path, String(spec));
-  const worker = await eventually('a worker starts', 120_000, async () =>
-    (await cluster.nodes()).find((name) => name !== node),
+  const worker = await eventually(
+    'a worker starts',
+    120_000,
+    async () => (await cluster.nodes()).find((name) => name !== node) ?? null,
   );
   const inWorker = (script: string) => cluster.engine.docker('exec', worker, 'sh', '-ec', script);
   const imagesOnWorker = () => site.imagesOn(worker).catch((): readonly string[] => []);
@@ -127,7 +129,9 @@ it("leaves nothing on a node that cannot unpack the controller's copy, and copie
   await inWorker(`mount -t tmpfs -o size=1m tmpfs "${SNAPSHOTS}"; docker image prune --all --force`);
   await eventually('the failed copies are reported', 120_000, async () => {
     const notices = (await cluster.workspace.statusOf('small'))?.status.stacks?.[0]?.notices;
-    return notices?.find((text) => /cannot copy the built images .*could not unpack.*no space left/.test(text));
+    return (
+      notices?.some((text) => /cannot copy the built images .*could not unpack.*no space left/.test(text)) ?? false
+    );
   });
   await eventually('no image is left between two attempts', 60_000, async () =>
     (await cluster.engine.inNode(worker, 'images', '--all', '--quiet')).trim() === '' ? true : null,
@@ -136,5 +140,7 @@ it("leaves nothing on a node that cannot unpack the controller's copy, and copie
 
   await inWorker(`mount -o remount,size=${DISK_MB}m "${SNAPSHOTS}"`);
   await eventually('the image returns', 120_000, async () => ((await imagesOnWorker()).includes(image) ? true : null));
-  expect(await cluster.engine.inNode(worker, 'run', '--rm', '--network=none', image, '/entry', 'cat', '/www/index.html')).toContain('10');
+  expect(
+    await cluster.engine.inNode(worker, 'run', '--rm', '--network=none', image, 'cat', '/www/index.html'),
+  ).toContain('10');
 });

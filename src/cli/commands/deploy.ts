@@ -1,8 +1,8 @@
-import { withBusyLine } from '../deploy/busy-line.ts';
 import { resolve } from 'node:path';
 import { Option } from 'commander';
 import { badInput } from '../../base/exit.ts';
 import type { AddCommand } from '../command.ts';
+import { withBusyLine } from '../deploy/busy-line.ts';
 import { type PathFlags, pathsOf, withPaths } from '../files/paths.ts';
 import { parsePositive, timeoutFlag } from '../flags.ts';
 import { operatorOf } from '../operator.ts';

@@ -110,7 +110,9 @@ async function retryFailure(plan: DeployPlan, target: WaitTarget, context: CliCo
   const lastRetryIn = (file: StatusFile | null): number => retriedAt(observedRecord(file)?.intents ?? [], subject);
   const installed = { name: request.cluster, document: { spec, path: located.file.path } };
   await (runsOnManagers(spec)
-    ? lendTerminal(context.stderr, () => forwardCommand(installed, new Command('retry'), ['retry', request.cluster, '--stack', stack.name], context))
+    ? lendTerminal(context.stderr, () =>
+        forwardCommand(installed, new Command('retry'), ['retry', request.cluster, '--stack', stack.name], context),
+      )
     : requestRetry(request.cluster, subject, paths, context));
   await pollStatus(plan, RECONCILE_MS, context, (file) => lastRetryIn(file) > lastRetryIn(seen));
 }

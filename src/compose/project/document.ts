@@ -81,7 +81,9 @@ export function readDocument(
       return substitute(text, {
         lookup(name) {
           used.add(name);
-          return limit(lookup(name), () => refuse(scalar, 'variables expand the file to more than 8 MiB: move large values to files'));
+          return limit(lookup(name), () =>
+            refuse(scalar, 'variables expand the file to more than 8 MiB: move large values to files'),
+          );
         },
         onInvalid: () => refuse(scalar, 'a ${ does not start a valid variable reference; for a literal $ write $$'),
         onRequired: (name, hint) => refuse(scalar, `${name} requires a value${hint && ` (${hint})`}: ${advice}`),
@@ -117,7 +119,10 @@ export function readDocument(
     const section = SECTIONS.find((candidate) => candidate === key);
     if (key === 'models') refuse(node, 'Swarm cannot run models: run the model server as a service');
     else if (!section && !/^(version|name|include|x-.*)$/.test(key))
-      refuse(node, `${key} is not a top-level key of the Compose Specification: check its spelling and indentation, or start it with x-`);
+      refuse(
+        node,
+        `${key} is not a top-level key of the Compose Specification: check its spelling and indentation, or start it with x-`,
+      );
     if (!section || node.tag === '!reset') continue;
     if (!node.entries && node.scalar !== null) refuse(node, `${key} must be a mapping`);
     for (const [name, child] of node.entries ?? []) {

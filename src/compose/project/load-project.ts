@@ -111,7 +111,10 @@ export function loadProject(declaration: ProjectDeclaration, directory: string, 
     const value = withFileValues(item, scope.values, reader, (field) => locate(['services', key, field]));
     return [key, { ...item, value }] as const;
   });
-  if (all.size === 0 && reader.errors.size === 0) reader.errors.add(`${compose[0]}:1:1: the project has no services: declare them under services, or name another file`);
+  if (all.size === 0 && reader.errors.size === 0)
+    reader.errors.add(
+      `${compose[0]}:1:1: the project has no services: declare them under services, or name another file`,
+    );
   else if (active.length === 0 && all.size > 0)
     reader.errors.add(`${compose[0]}:1:1: every service has a profile, and none is enabled: set the stack's profiles`);
   return {

@@ -37,7 +37,9 @@ export function mergeFiles(
   function documentsOf(path: string, fileScope: FileScope, location: string): readonly ComposeDocument[] {
     loads += 1;
     if (loads === MAX_FILE_LOADS + 1)
-      errors.add(`${location || reader.show(path)}: the project loads more than ${MAX_FILE_LOADS} Compose files: merge some of them`);
+      errors.add(
+        `${location || reader.show(path)}: the project loads more than ${MAX_FILE_LOADS} Compose files: merge some of them`,
+      );
     const text = loads > MAX_FILE_LOADS ? null : reader.text(path, location);
     const source = parseSource(text ?? '', reader.show(path));
     for (const error of source.errors) errors.add(error);
@@ -65,7 +67,9 @@ export function mergeFiles(
     const { path: written = [], env_file: envFiles, project_directory: projectDirectory, location } = include;
     const files = written.map((path) => resolve(outer.directory, path));
     const cycle = files.find((path) => trail.includes(path));
-    const problem = written.some(isRemote) ? REMOTE : cycle && `${reader.show(cycle)} includes itself: remove this include`;
+    const problem = written.some(isRemote)
+      ? REMOTE
+      : cycle && `${reader.show(cycle)} includes itself: remove this include`;
     if (problem) errors.add(`${location}: ${problem}`);
     if (problem || files[0] === undefined) return emptyModel();
     const directory = projectDirectory ? resolve(outer.directory, projectDirectory) : dirname(files[0]);
@@ -105,12 +109,15 @@ export function mergeFiles(
     };
     if (file && isRemote(file)) return refuse(REMOTE);
     if (trail.includes(item)) return refuse('extends has a cycle: remove this extends');
-    if (trail.length >= MAX_EXTENDS_DEPTH) return refuse(`extends is more than ${MAX_EXTENDS_DEPTH} levels deep: extend a service nearer to the base`);
+    if (trail.length >= MAX_EXTENDS_DEPTH)
+      return refuse(`extends is more than ${MAX_EXTENDS_DEPTH} levels deep: extend a service nearer to the base`);
     const source = file ? baseFile(file, values, location) : document;
     if (!source) return { ...item, value: own };
     const found = source.model.services.get(service);
     if (!found)
-      return refuse(`extends names ${service}, which is not a service of ${file ? reader.show(file) : 'this file'}: correct the name, or name its file`);
+      return refuse(
+        `extends names ${service}, which is not a service of ${file ? reader.show(file) : 'this file'}: correct the name, or name its file`,
+      );
     const base = extend(service, found, source, values, [...trail, item]);
     const origins = base.origins.map((origin) => ({ ...origin, isBase: true as const }));
     return mergeItems({ ...base, origins }, { ...item, value: own }, pathsUnder(document.discarded, ['services', key]));

@@ -52,13 +52,16 @@ export function parseSource(text: string, shown: string): { documents: SourceNod
   function convert(node: unknown, location: string, depth: number): SourceNode {
     const target = isAlias(node) ? anchors.get(node.source) : undefined;
     if (isAlias(node) && !target)
-      throw new SourceError(`${location}: no anchor &${node.source} ends before this alias: define it earlier in the same file`);
+      throw new SourceError(
+        `${location}: no anchor &${node.source} ends before this alias: define it earlier in the same file`,
+      );
     const countBefore = count;
     const deepestBefore = deepest;
     count += target?.size ?? 1;
     deepest = depth + (target?.height ?? 0);
     if (deepest > MAX_DEPTH) throw new SourceError(`${location}: ${tooDeep}`);
-    if (count > MAX_NODES) throw new SourceError(`${location}: the file expands to more than ${MAX_NODES} values: use fewer aliases`);
+    if (count > MAX_NODES)
+      throw new SourceError(`${location}: the file expands to more than ${MAX_NODES} values: use fewer aliases`);
     const { tag, anchor } = isNode(node) ? node : {};
     const isMergeTag = tag === '!reset' || tag === '!override';
     const converted = { ...(target?.node ?? contentOf(node, depth)), location, ...(isMergeTag && { tag }) };

@@ -13,8 +13,15 @@ export function* dependencyErrors({ services }: StackFile): Generator<StackFileE
       const location = { path: ['services', key, 'depends_on'], word };
       const cycle = [...chain.slice(chain.indexOf(word)), word];
       if (!Object.hasOwn(services, word))
-        yield { ...location, message: `service ${key} depends on ${word}, which is not a service of this stack: correct the name, or remove it` };
-      else if (chain.includes(word)) yield { ...location, message: `depends_on has a cycle: ${cycle.join(' → ')}; remove one of these dependencies` };
+        yield {
+          ...location,
+          message: `service ${key} depends on ${word}, which is not a service of this stack: correct the name, or remove it`,
+        };
+      else if (chain.includes(word))
+        yield {
+          ...location,
+          message: `depends_on has a cycle: ${cycle.join(' → ')}; remove one of these dependencies`,
+        };
       else yield* visit(word, chain);
     }
   }

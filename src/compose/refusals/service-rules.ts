@@ -86,7 +86,8 @@ export function* serviceErrors(stack: string, key: string, service: ComposeServi
 
   const targets = new Set<string>();
   for (const { target = '', bind } of volumes) {
-    if (targets.has(target)) yield errorAt('volumes', `has duplicate mount point ${target}: remove one of the mounts`, target);
+    if (targets.has(target))
+      yield errorAt('volumes', `has duplicate mount point ${target}: remove one of the mounts`, target);
     targets.add(target);
     if (bind?.propagation && !PROPAGATIONS.includes(bind.propagation))
       yield errorAt(
@@ -144,7 +145,9 @@ const valueAt = (fields: object, path: string): unknown =>
 function constraintProblem(constraint: string): string | null {
   const [, key, value] = /^(.*?)(?:==|!=)(.*)$/s.exec(constraint) ?? [];
   if (key === undefined || value === undefined) return 'expected == or !=';
-  if (!/^[a-z_][\w\-.]+$/i.test(key.trim())) return `${key.trim() || 'nothing'} is not a valid property name: use one such as node.hostname or node.labels.NAME`;
-  if (!/^[a-z0-9:\-_\s.*()?+[\]\\^$|/]+$/i.test(value.trim())) return 'the value contains invalid characters: remove any quotes, commas and = from it';
+  if (!/^[a-z_][\w\-.]+$/i.test(key.trim()))
+    return `${key.trim() || 'nothing'} is not a valid property name: use one such as node.hostname or node.labels.NAME`;
+  if (!/^[a-z0-9:\-_\s.*()?+[\]\\^$|/]+$/i.test(value.trim()))
+    return 'the value contains invalid characters: remove any quotes, commas and = from it';
   return null;
 }

@@ -69,7 +69,10 @@ function* networkErrors({ networks = {}, services }: StackFile): Generator<Stack
         };
     }
     if (network.name !== undefined && !/^[a-z\d]([-_]*[a-z\d]+)*$/i.test(network.name))
-      yield { path: ['networks', key, 'name'], message: `network ${key} has an invalid name: ${network.name}; use only letters, digits, - and _` };
+      yield {
+        path: ['networks', key, 'name'],
+        message: `network ${key} has an invalid name: ${network.name}; use only letters, digits, - and _`,
+      };
   }
 }
 
@@ -84,15 +87,22 @@ function* contentErrors(
   for (const [key, { file = '', name }] of Object.entries(resources)) {
     const path = [`${kind}s`, key];
     const size = sizes.get(file);
-    if (size === null) yield { path: [...path, 'file'], message: `the file ${file} does not exist: create it, or correct the path` };
+    if (size === null)
+      yield { path: [...path, 'file'], message: `the file ${file} does not exist: create it, or correct the path` };
     if (size === 0)
-      yield { path: [...path, 'file'], message: `the file for ${kind} ${key} is empty, which Docker does not allow: give it content, or remove the ${kind}` };
+      yield {
+        path: [...path, 'file'],
+        message: `the file for ${kind} ${key} is empty, which Docker does not allow: give it content, or remove the ${kind}`,
+      };
     if (size && size >= SIZE_LIMIT_BYTES[kind])
       yield {
         path: [...path, 'file'],
         message: `the file for ${kind} ${key} is ${Math.ceil(size / 1024)} KiB, but Docker requires less than ${SIZE_LIMIT_BYTES[kind] / 1024} KiB: put it on the nodes, and bind its absolute path`,
       };
     if (name !== undefined && !/^[a-z\d]([\w.-]{0,62}[a-z\d])?$/i.test(name))
-      yield { path: [...path, 'name'], message: `${kind} ${key} has an invalid name: ${name}; use at most 64 letters, digits, ., - and _` };
+      yield {
+        path: [...path, 'name'],
+        message: `${kind} ${key} has an invalid name: ${name}; use at most 64 letters, digits, ., - and _`,
+      };
   }
 }

@@ -81,7 +81,11 @@ export function declaredFilesOf(context: ServiceContext): FileReferences {
   const referencesOf = (kind: Kind) =>
     (service[kind] ?? []).map(({ source = '', mode, ...reference }) => {
       if (!translation.project[kind].has(source))
-        refuse(kind, `${kind.slice(0, -1)} ${source} is not declared under the top-level ${kind}: add it there`, source);
+        refuse(
+          kind,
+          `${kind.slice(0, -1)} ${source} is not declared under the top-level ${kind}: add it there`,
+          source,
+        );
       const bytes = declareFile(kind, source, translation);
       const path = translation.project[kind].get(source)?.value.file;
       const isDefault = bytes && path && (mode ?? reference.uid ?? reference.gid) === undefined;

@@ -20,7 +20,8 @@ export function deployOf(context: ServiceContext, lifecycle: Lifecycle): Readonl
   /** Zero and -1 mean no limit. */
   function either(key: 'cpus' | 'mem_limit' | 'mem_reservation' | 'pids_limit', nested: number | undefined) {
     const values = [service[key], nested].flatMap((value) => (value !== undefined && value > 0 ? value : []));
-    if (new Set(values).size > 1) refuse(key, `${key} differs from its counterpart under deploy.resources: remove one of them`);
+    if (new Set(values).size > 1)
+      refuse(key, `${key} differs from its counterpart under deploy.resources: remove one of them`);
     return values[0];
   }
   if (service.scale !== undefined && service.scale !== (deploy.replicas ?? service.scale))

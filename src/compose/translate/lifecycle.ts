@@ -70,7 +70,10 @@ function dependenciesOf({ service, translation, refuse, warn }: ServiceContext):
   const present = all.flatMap(([key, { required = true }]) => {
     if (translation.project.services.has(key)) return key;
     if (required)
-      refuse(`depends_on.${key}`, `it depends on ${key}, which is not declared, or whose profile is not enabled: correct the name, enable the profile, or remove the dependency`);
+      refuse(
+        `depends_on.${key}`,
+        `it depends on ${key}, which is not declared, or whose profile is not enabled: correct the name, enable the profile, or remove the dependency`,
+      );
     return [];
   });
   return [...new Set(present)].sort();

@@ -5,7 +5,9 @@ import type { StatusInput } from './status-input.ts';
 
 /** The built images that no node has. A notice stays while the nodes are listed again, so that its alert is not resolved. */
 export function lostImageNotices({ plan, before }: StatusInput): readonly Notice[] {
-  const previous = (before?.status.notices ?? []).filter(({ kind }) => LOST_IMAGE_NOTICES.some((lost) => lost === kind));
+  const previous = (before?.status.notices ?? []).filter(({ kind }) =>
+    LOST_IMAGE_NOTICES.some((lost) => lost === kind),
+  );
   if (!plan.stacks) return previous;
   return plan.stacks.flatMap(
     ({ name, lostImages }): readonly Notice[] =>

@@ -21,7 +21,8 @@ export async function findProject(
   specs: string,
   caller: Caller,
 ): Promise<FoundProject> {
-  if (!existsSync(request.directory)) throw badInput(`${request.directory} does not exist. Name the project's directory.`);
+  if (!existsSync(request.directory))
+    throw badInput(`${request.directory} does not exist. Name the project's directory.`);
   if (!statSync(request.directory).isDirectory())
     throw badInput(
       `${request.directory} is a file. Name its directory, and add --file ${basename(request.directory)}.`,

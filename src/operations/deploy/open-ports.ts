@@ -12,13 +12,17 @@ export function withOpenPorts(text: string, draft: DeployDraft, published: reado
   const { aws } = draft.current.spec;
   if (aws?.template !== null) {
     if (open.length === 0) return text;
-    throw badInput("--open applies only to an AWS cluster with skep's own template. Omit it, and open the port in your firewall. Nothing was written.");
+    throw badInput(
+      "--open applies only to an AWS cluster with skep's own template. Omit it, and open the port in your firewall. Nothing was written.",
+    );
   }
   const proxyPorts = proxyPortsOf(draft.entry.routes ?? draft.project.existing?.routes);
   const ports = [...published, ...proxyPorts];
   const unknown = open.filter((number) => !ports.some(({ port }) => port === number));
   if (unknown.length > 0)
-    throw badInput(`--open: the stack does not publish port ${unknown.join(', ')}. Add it to the ports of a service, or correct the number. Nothing was written.`);
+    throw badInput(
+      `--open: the stack does not publish port ${unknown.join(', ')}. Add it to the ports of a service, or correct the number. Nothing was written.`,
+    );
   const wanted = [...open, ...portsOpenedByPrompt(draft)];
   const rules = ports
     .filter(({ port }) => wanted.includes(port))

@@ -32,7 +32,13 @@ function tarOf(layers: readonly string[], exported = layers): Buffer {
   const manifest = [{ Config: 'config.json', Layers: layers.map((_, i) => `${i}/layer.tar`) }];
   const config = fileOf('config.json', JSON.stringify({ rootfs: { diff_ids: layers } }));
   const index = fileOf('index.json', JSON.stringify({ manifests: [{ digest: LOADED }] }));
-  return Buffer.concat([...files, ...config, ...fileOf('manifest.json', JSON.stringify(manifest)), ...index, END_OF_TAR]);
+  return Buffer.concat([
+    ...files,
+    ...config,
+    ...fileOf('manifest.json', JSON.stringify(manifest)),
+    ...index,
+    END_OF_TAR,
+  ]);
 }
 
 async function store(tar: Buffer) {
@@ -45,7 +51,10 @@ async function store(tar: Buffer) {
 }
 
 /** How the engine answers a load of these layers: null for success. */
-type Outcome = (sent: readonly string[], attempt: number) => 'incomplete' | 'disk full' | 'dropped' | 'dropped late' | 'aborted' | null;
+type Outcome = (
+  sent: readonly string[],
+  attempt: number,
+) => 'incomplete' | 'disk full' | 'dropped' | 'dropped late' | 'aborted' | null;
 
 /**
  * Ships to an engine with the containerd image store.
@@ -85,10 +94,12 @@ async function ship(
   } as unknown as Engine;
   const fake = createFakeClock();
   // The pauses before a repeated transfer pass at once. The watch for a stalled one stays.
-  const sleep = (ms: number, signal?: AbortSignal) => ([1_000, 3_000, 10_000].includes(ms) ? Promise.resolve() : fake.sleep(ms, signal));
+  const sleep = (ms: number, signal?: AbortSignal) =>
+    [1_000, 3_000, 10_000].includes(ms) ? Promise.resolve() : fake.sleep(ms, signal);
   const caller = { clock: { ...fake, sleep }, signal: interrupt.signal };
   const archive = await store(tarOf(layers));
-  const run = () => shipImage(engine, { name: NAME, id: LOADED, archive: async () => archive, isCleanedAfterAbort: true }, caller);
+  const run = () =>
+    shipImage(engine, { name: NAME, id: LOADED, archive: async () => archive, isCleanedAfterAbort: true }, caller);
   return { loads, images, run, result: await run().catch((error: Error) => error.message) };
 }
 

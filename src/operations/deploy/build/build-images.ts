@@ -171,7 +171,10 @@ async function identifyImages(
   const archives = new Map<string, ImageExport>();
   for (const { key, services, pushTo, arch, tag } of targets) {
     const id = await imageIdOf(tag, context);
-    if (id === undefined) throw new CliError(`Docker lacks the image that buildx built for ${key}. Nothing was written: select a builder that can load images with BUILDX_BUILDER, and try again.`);
+    if (id === undefined)
+      throw new CliError(
+        `Docker lacks the image that buildx built for ${key}. Nothing was written: select a builder that can load images with BUILDX_BUILDER, and try again.`,
+      );
     if (pushTo) {
       images.set(key, unpushed(pushTo, services, id));
       continue;

@@ -66,7 +66,12 @@ export function resolveBuilds(
     const build = { ...written, additional_contexts: { ...contexts, ...written.additional_contexts } };
     for (const other of servicesUsedBy(build)) {
       if (waiting.includes(other))
-        throw refusal(source, key, ['additional_contexts'], `the builds of ${waiting.join(', ')} need each other: remove one of these contexts`);
+        throw refusal(
+          source,
+          key,
+          ['additional_contexts'],
+          `the builds of ${waiting.join(', ')} need each other: remove one of these contexts`,
+        );
       if (!buildOf(itemOf(source, other)?.value))
         throw refusal(source, key, ['additional_contexts'], `${other} is not a service with build: correct the name`);
       add(other, waiting);

@@ -82,7 +82,9 @@ export async function bake(request: Bake, builder: Builder): Promise<Readonly<Re
       result = await runBake(args, request, builder);
     }
     if (result !== 'built')
-      throw new CliError('The build failed. Nothing was written: correct any mistake that its output shows, and try again.');
+      throw new CliError(
+        'The build failed. Nothing was written: correct any mistake that its output shows, and try again.',
+      );
     return JSON.parse(await readFile(metadata, 'utf8'));
   } finally {
     await rm(scratch, { recursive: true, force: true });
@@ -108,7 +110,9 @@ async function runBake(args: readonly string[], { file, targets, directory }: Ba
   const closed = once(child, 'close');
   const output = child.stderr;
   const ending = output && tailOf(output, 4_000);
-  const [code] = await (output ? relay(output, `Building ${targets.join(', ')}`, closed, builder) : lendTerminal(stderr, () => closed));
+  const [code] = await (output
+    ? relay(output, `Building ${targets.join(', ')}`, closed, builder)
+    : lendTerminal(stderr, () => closed));
   if (code === 0) return 'built';
   return SNAPSHOT_RACE.test(ending?.() ?? '') ? 'race' : 'failed';
 }
@@ -155,10 +159,13 @@ export async function pushImage(id: string, name: string, builder: Builder): Pro
     })
     .catch((error: Error & { stderr?: string }) => {
       signal.throwIfAborted();
-      throw new CliError(`Cannot push ${name}: ${lastLine(error.stderr || error.message)}. Nothing was written: check the name and your docker login, and try again.`);
+      throw new CliError(
+        `Cannot push ${name}: ${lastLine(error.stderr || error.message)}. Nothing was written: check the name and your docker login, and try again.`,
+      );
     });
   const digest = /digest: (sha256:[0-9a-f]{64})/.exec(stdout)?.[1];
-  if (digest === undefined) throw new CliError(`docker push reported no digest for ${name}. Nothing was written: try again.`);
+  if (digest === undefined)
+    throw new CliError(`docker push reported no digest for ${name}. Nothing was written: try again.`);
   return digest;
 }
 
@@ -195,7 +202,8 @@ async function saveImage(id: string, scratch: string, { env, signal }: Caller): 
     signal.throwIfAborted();
     const bug =
       "Docker's containerd image store can lack a layer that two base images share: see the workarounds in https://github.com/moby/moby/issues/49473.";
-    const advice = error instanceof IncompleteArchive ? bug : `Check that Docker runs, and that ${scratch} has room for the image.`;
+    const advice =
+      error instanceof IncompleteArchive ? bug : `Check that Docker runs, and that ${scratch} has room for the image.`;
     throw new CliError(`Cannot export the built image: ${error.message}. ${advice} Nothing was written.`);
   });
 }

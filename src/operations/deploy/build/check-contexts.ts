@@ -67,7 +67,8 @@ function contextOf(directory: string, key: string, build: ResolvedBuild, plan: D
   // `..` leads from the copy into the specs directory, which may itself be in the project.
   if (!isWithin(project.source, directory) || (project.home !== project.source && isWithin(paths.specs, directory)))
     throw refuse('a build context is outside of the project directory: deploy a parent directory, with --file');
-  if (!existsSync(directory)) throw refuse(`the build context ${directory} does not exist: correct the path, or check out its git submodule`);
+  if (!existsSync(directory))
+    throw refuse(`the build context ${directory} does not exist: correct the path, or check out its git submodule`);
   const root = realPathOf(directory);
   const kind = (['status', 'state'] as const).find((name) => realPathOf(paths[name]) === root);
   if (kind) throw refuse(`its build context is skep's ${kind} directory: choose another one with --${kind}`);

@@ -53,7 +53,12 @@ export async function queryNodes(
     }
   });
   if (unreachable.length < nodes.length) return { targets: answers.flat(), unreachable };
-  throw new CliError([...unreachable, `No node can receive an image. Nothing was written. To find the cause: ${SKEP.explain(metadata.name)}`].join('\n'));
+  throw new CliError(
+    [
+      ...unreachable,
+      `No node can receive an image. Nothing was written. To find the cause: ${SKEP.explain(metadata.name)}`,
+    ].join('\n'),
+  );
 }
 
 const ALIASES: Readonly<Record<string, string>> = { x86_64: 'amd64', aarch64: 'arm64' };

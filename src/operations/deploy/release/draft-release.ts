@@ -55,7 +55,9 @@ export async function draftRelease(
     );
   const unused = secrets.named.filter((path) => !used.has(path) && !previous?.files.has(path));
   if (unused.length > 0)
-    throw badInput(`--secret: the stack does not read ${unused.map(show).join(', ')}. Name a file that it reads, or omit the option. Nothing was written.`);
+    throw badInput(
+      `--secret: the stack does not read ${unused.map(show).join(', ')}. Name a file that it reads, or omit the option. Nothing was written.`,
+    );
 
   const { takeoverPath } = draft.project;
   const isPrivate = (path: string): boolean =>

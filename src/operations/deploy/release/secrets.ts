@@ -124,7 +124,10 @@ function parseNames({ request, place, previous }: SecretInputs) {
     // A file that production has, and the project lacks, is removed on request.
     if (isFile || (previous?.files.has(path) && request.isForced)) named.push(path);
     else if (isVariableName(name) && !previous?.files.has(path)) variables.push(name);
-    else throw badInput(`--secret ${name}: ${place.source} has no such file. Create it, or correct the path. Nothing was written.`);
+    else
+      throw badInput(
+        `--secret ${name}: ${place.source} has no such file. Create it, or correct the path. Nothing was written.`,
+      );
   }
   return { named, variables };
 }

@@ -21,7 +21,8 @@ const lostImageCause = (services: readonly string[]): string =>
 
 /** False while a node may yet turn out to have an image, or none has responded. */
 const areImagesKnown = (situation: Situation): boolean =>
-  Object.values(situation.images?.nodes ?? {}).some(({ problem }) => problem === undefined) && !isListingImages(situation);
+  Object.values(situation.images?.nodes ?? {}).some(({ problem }) => problem === undefined) &&
+  !isListingImages(situation);
 
 /** False for an image from a registry. */
 const isLost = (image: string | undefined, situation: Situation): boolean =>

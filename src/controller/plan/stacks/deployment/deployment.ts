@@ -86,7 +86,15 @@ function planPhase(
 
 /** The fields that outlast a deployment. The phases that write a new record need not know them. */
 function historyOf(record: Partial<StackRecord> = {}): Partial<StackRecord> {
-  const fields = ['releases', 'olderReleases', 'droppedImages', 'rollbackRequest', 'failedVersions', 'jobBackups', 'jobRuns'] as const;
+  const fields = [
+    'releases',
+    'olderReleases',
+    'droppedImages',
+    'rollbackRequest',
+    'failedVersions',
+    'jobBackups',
+    'jobRuns',
+  ] as const;
   return Object.fromEntries(fields.flatMap((field) => (record[field] ? [[field, record[field]]] : [])));
 }
 
