@@ -1,8 +1,8 @@
 import { Readable } from 'node:stream';
 import { constants, createGzip } from 'node:zlib';
 import type { TimedCaller } from '../base/caller.ts';
-import { parseImageName } from '../model/image-reference.ts';
 import { withTimeout } from '../base/limit.ts';
+import { parseImageName } from '../model/image-reference.ts';
 import { ignoreStatus } from './containers.ts';
 import { type Engine, isConnectionLost, segment } from './engine.ts';
 import { type ImageArchive, storeArchive } from './image-archive.ts';

@@ -20,7 +20,7 @@ export function* dependencyErrors({ services }: StackFile): Generator<StackFileE
       else if (chain.includes(word))
         yield {
           ...location,
-          message: `depends_on has a cycle: ${cycle.join(' → ')}; remove one of these dependencies`,
+          message: `depends_on has a cycle: ${cycle.join(' → ')}, so remove one of these dependencies`,
         };
       else yield* visit(word, chain);
     }

@@ -37,7 +37,7 @@ export function* serviceErrors(stack: string, key: string, service: ComposeServi
     };
   else {
     const problem = imageProblem(image);
-    if (problem) yield errorAt('image', `has invalid image ${image}: ${problem}; write it as [REGISTRY/]NAME[:TAG]`);
+    if (problem) yield errorAt('image', `has invalid image ${image}: ${problem}, so write it as [REGISTRY/]NAME[:TAG]`);
   }
 
   for (const [field, allowed] of ENUM_FIELDS) {

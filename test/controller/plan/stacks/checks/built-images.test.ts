@@ -53,6 +53,7 @@ async function aBuiltCluster(fields: object = {}) {
   await release(V1);
   return {
     ...{ ...cluster, full, closed, stranded, setOn, declare, release },
+    problems: () => problemsOf(cluster.status()).filter(({ severity }) => severity !== 'advice'),
     holders: (image: string) =>
       (world()?.machines ?? []).flatMap(({ id, shippedImages }) => (shippedImages?.[image] ? id : [])).sort(),
     availabilityOf: async (id: string) =>
@@ -205,10 +206,10 @@ describe('a rollback to a built image', () => {
       severity: 'warning',
       notification: { text: expect.stringMatching(/cannot be rolled back.*shop_web.*skep deploy demo/) },
     };
-    expect(problemsOf(cluster.status())).toMatchObject([alert]);
+    expect(cluster.problems()).toMatchObject([alert]);
     for (const id of all) cluster.closed.add(id);
     await cluster.reconcileFor(30_000);
-    expect(problemsOf(cluster.status()), 'while no node can be listed').toMatchObject([alert]);
+    expect(cluster.problems(), 'while no node can be listed').toMatchObject([alert]);
     cluster.closed.clear();
     await cluster.reconcileFor(30_000);
     cluster.terminal.answer = 'y';
@@ -218,7 +219,7 @@ describe('a rollback to a built image', () => {
 
     await cluster.setOn(all.slice(0, 1), V1, true);
     await cluster.reconcileFor(30_000);
-    expect(problemsOf(cluster.status())).toEqual([]);
+    expect(cluster.problems()).toEqual([]);
     expect(cluster.stack()?.rollbackTargets?.[0]?.steps[0]?.refusal).toBeUndefined();
   });
 });
@@ -331,7 +332,7 @@ describe('the built images on the nodes', () => {
     const cluster = await aBuiltCluster();
     await cluster.setOn(await namesOf(cluster.sim), V1, false);
     await cluster.reconcileFor(30_000);
-    expect(problemsOf(cluster.status())).toMatchObject([{ reason: 'BuiltImageLost', subject: { name: 'shop' } }]);
+    expect(cluster.problems()).toMatchObject([{ reason: 'BuiltImageLost', subject: { name: 'shop' } }]);
   });
 
   it('are reported as missing from the backups', async () => {

@@ -139,8 +139,8 @@ describe('a stack with order: DependsOn', () => {
   it('is invalid with a cycle or an unknown dependency', () => {
     const services = { a: { depends_on: ['b'] }, b: { depends_on: ['c', 'x'] }, c: { depends_on: ['b'] } };
     expect([...dependencyErrors({ services })].map(({ message }) => message)).toEqual([
-      'depends_on has a cycle: b → c → b',
-      'service b depends on x, which is not a service of this stack',
+      'depends_on has a cycle: b → c → b, so remove one of these dependencies',
+      'service b depends on x, which is not a service of this stack: correct the name, or remove it',
     ]);
   });
 });
