@@ -64,18 +64,18 @@ export async function buildImages(
   const sections = resolveBuilds(draft, keys, context.env);
   const privateFilesWarning = await checkContexts(plan, sections, context);
   context.warn(describeOmissions(sections));
-  const images = isSimulated(current.spec.provider)
+  const building = isSimulated(current.spec.provider)
     ? simulateBuilds(draft, context)
-    : await runBuilds(draft, sections, context);
-  // The build's output would scroll it off the screen before the question.
-  context.warn(privateFilesWarning);
+    : runBuilds(draft, sections, context);
+  // Any earlier, the build's output would scroll the warning off the screen before the question.
+  const images = await building.finally(() => context.warn(privateFilesWarning));
   const built = images.flatMap(({ name, services }) => services.map((key) => [key, name]));
   const entry = { ...draft.entry, built: Object.fromEntries(built) };
   const privileges = describePrivileges(sections, draft.project.source);
   return { draft: { ...draft, entry, builds: { ...builds, privileges } }, images };
 }
 
-function simulateBuilds(draft: DeployDraft, context: DeployContext): readonly BuiltImage[] {
+async function simulateBuilds(draft: DeployDraft, context: DeployContext): Promise<readonly BuiltImage[]> {
   const { builds, loaded, project, request } = draft;
   const nodes = candidateNodes(draft).map(
     ({ name }) => ({ machine: name, arch: 'amd64', isRequired: true }) as TargetNode,
