@@ -118,7 +118,8 @@ async function runRows(rows, extraArgs) {
 }
 
 function withTimes(row) {
-  return { ...row, ...(row.seconds === null && UNMEASURED) };
+  const seconds = row.seconds ?? UNMEASURED.seconds;
+  return { ...row, seconds, cpuSeconds: row.cpuSeconds ?? (seconds * UNMEASURED.cpuSeconds) / UNMEASURED.seconds };
 }
 
 function refuse(message) {
