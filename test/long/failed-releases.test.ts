@@ -124,6 +124,7 @@ it('after a release that broke the worker, a crash costs no request, and web ret
   const earlier = await release('2', 'notes/management/commands/work.py', crash);
   expect(earlier).toMatchObject({ code: 1, output: withdrew('worker'), failures: [] });
   await eventually('the new web task serves', 120_000, async () => (await servedVersion()) === '2');
+  expect(await versionAfterReboot()).toBe('2');
   const result = await release('crash-again', 'crm/wsgi.py', crash);
   expect(result).toMatchObject({ code: 1, output: withdrew('web'), failures: [], served: '2' });
   expect(await versionAfterReboot()).toBe('2');
@@ -134,7 +135,7 @@ it('without any health check, a crash ends with the previous version serving', a
   expect(await release('3', 'crm/wsgi.py', (text) => text)).toMatchObject({ code: 0, served: '3' });
   const result = await release('crash-unchecked', 'crm/wsgi.py', crash);
   console.log(
-    `Without a check: ${result.failures.length} of ${result.requests} requests failed, and the longest took ${result.longestMs} ms`,
+    `Without a check: ${result.failures.length} of ${result.requests} requests failed, and the outage took ${result.longestOutageMs / 1_000} s`,
   );
   expect(result).toMatchObject({ code: 1, output: withdrew('web'), served: '3' });
   expect(await versionAfterReboot()).toBe('3');

@@ -65,9 +65,13 @@ export async function startOneNodeSite(name: string, subnet: number, hosts: read
       console.log(process.log());
       return { code, output: process.log(), seconds: Math.round((Date.now() - startedAt) / 1_000) };
     },
-    /** Sends five requests a second, one at a time, until the result is called. */
+    /**
+     * Sends five requests a second, one at a time, until the result is called. `longestOutageMs` is the longest time
+     * without a successful response.
+     */
     startClient(host: string, path = '/') {
-      const seen = { requests: 0, failures: [] as string[], longestMs: 0, answer: '' };
+      const seen = { requests: 0, failures: [] as string[], longestMs: 0, longestOutageMs: 0, answer: '' };
+      let servedAt = Date.now();
       let isStopped = false;
       async function send(): Promise<void> {
         const sentAt = Date.now();
@@ -76,6 +80,8 @@ export async function startOneNodeSite(name: string, subnet: number, hosts: read
           return 'failed';
         });
         Object.assign(seen, { requests: seen.requests + 1, longestMs: Math.max(seen.longestMs, Date.now() - sentAt) });
+        seen.longestOutageMs = Math.max(seen.longestOutageMs, Date.now() - servedAt);
+        if (seen.answer !== 'failed') servedAt = Date.now();
       }
       const running = (async () => {
         for (; !isStopped; await sleep(200)) await send();
