@@ -1,4 +1,3 @@
-import { execFileSync } from 'node:child_process';
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
@@ -6,7 +5,7 @@ import type { StatusFile } from '../../src/model/status/status.ts';
 import { eventually } from '../support/engine/docker-oracle.ts';
 import { leaderAmong, reportOn, shopEnvOn, writeShop } from '../support/hosts/installed.ts';
 import { MANAGERS_SERVICE_IMAGE as image, type ManagersSite, startManagersSite } from '../support/hosts/managers.ts';
-import { unpackRelease } from '../support/released-source.ts';
+import { buildRelease } from '../support/released-source.ts';
 import { removeFolder } from '../support/remove-folder.ts';
 
 const MANAGERS = ['m1', 'm2', 'm3'];
@@ -20,6 +19,7 @@ const VERSION = versionIn(join(import.meta.dirname, '../..'));
 describe('managers that run the last release', () => {
   let site: ManagersSite;
   let released = '';
+  let oldArchive = '';
   let dataTask = '';
 
   async function succeed(args: readonly string[], program?: string): Promise<string> {
@@ -38,7 +38,6 @@ describe('managers that run the last release', () => {
     '--yes-i-know',
     'prod',
   ];
-  const oldArchive = () => join(released, `skep-linux-${process.arch}.tar`);
   const tasksOf = (service: string) => site.hosts.docker('m1', 'service', 'ps', '--quiet', service);
   const runs = () => site.hosts.on('m1', 'cat', '/srv/gate/runs');
 
@@ -71,10 +70,7 @@ describe('managers that run the last release', () => {
   }
 
   beforeAll(async () => {
-    released = unpackRelease(RELEASE);
-    execFileSync('npm', ['run', 'build', '--', '--noCheck'], { cwd: released });
-    execFileSync(process.execPath, ['test/env/stage-release.mjs', 'staged'], { cwd: released });
-    execFileSync('tar', ['-cf', oldArchive(), '-C', join(released, 'staged'), 'skep']);
+    ({ directory: released, archive: oldArchive } = buildRelease(RELEASE));
     site = await startManagersSite('inst-last', MANAGERS);
     await site.hosts.on('m1', 'sh', '-c', 'mkdir -p /srv/gate && touch /srv/gate/one');
     await old(
@@ -88,7 +84,7 @@ describe('managers that run the last release', () => {
       'prod',
     );
     declare('one');
-    await old(...install(oldArchive()));
+    await old(...install(oldArchive));
     await old('wait', 'prod', '--for', 'Deployed', '--timeout', '3m');
     dataTask = await tasksOf('shop_files');
   });
@@ -114,7 +110,7 @@ describe('managers that run the last release', () => {
     expect(volumes).toContainEqual(expect.objectContaining({ name: 'shop_files', state: 'Bound' }));
     const webTasks = await tasksOf('shop_web');
 
-    await succeed(install(oldArchive()));
+    await succeed(install(oldArchive));
     expect((await statusUnder(versionIn(released))).holds).toEqual([]);
     await succeed(install(await site.archive()));
     expect((await statusUnder(VERSION)).volumes).toEqual(volumes);

@@ -1,15 +1,18 @@
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { afterAll, beforeAll, expect, it } from 'vitest';
+import { afterAll, afterEach, beforeAll, expect, it } from 'vitest';
 import { parse, parseDocument } from 'yaml';
 import { DEFAULT_RESTIC_IMAGE } from '../../src/model/cluster-spec/backups-schema.ts';
 import { buildOnce } from '../support/engine/build-once.ts';
-import { PRODUCTION_ENV, startTeamSite, type TeamSite } from '../support/hosts/team-site.ts';
+import { makeKey } from '../support/hosts/sshd.ts';
+import { startTeamSite, type TeamSite } from '../support/hosts/team-site.ts';
+import { type Actor, PRODUCTION_ENV } from '../support/team.ts';
 
 /** A team and its pipeline on one server with an installed controller, under a writing client. Each test continues the one before. */
 
 let site: TeamSite;
-let ben: Awaited<ReturnType<TeamSite['clone']>>;
+let ben: Actor;
+let cyd: Actor;
 let stopWriting: () => Promise<readonly string[]>;
 let rows: readonly string[] = [];
 
@@ -17,6 +20,9 @@ beforeAll(async () => {
   site = await startTeamSite('team-long', ['s1', 's2']);
   await site.ana.type('skep deploy --yes && git commit -qam "Deploy the shop" && git push -q');
   stopWriting = site.startWriting();
+});
+afterEach(async ({ task }) => {
+  if (task.result?.state === 'fail') await site.printControllerLogs();
 });
 afterAll(async () => {
   await stopWriting?.();
@@ -88,9 +94,10 @@ it('is rebuilt by the guide, from git and the two saved files alone', async () =
   const backupEnv = readFileSync(join(ben.directory, 'clusters/prod-backup.env'), 'utf8');
   await site.powerOff('s1');
 
-  const cyd = await site.clone('cyd');
-  const lost = parse(await cyd.type('cat clusters/prod.yaml && rm clusters/prod.yaml')).spec;
-  await cyd.init('s2');
+  cyd = await site.clone('cyd');
+  await cyd.type('rm clusters/prod.yaml');
+  await site.init(cyd, 's2');
+  const lost = parse(await cyd.type('git show HEAD:clusters/prod.yaml')).spec;
   const spec = parseDocument(await cyd.type('cat clusters/prod.yaml'));
   for (const field of ['stacks', 'backups']) spec.setIn(['spec', field], lost[field]);
   cyd.write('clusters/prod.yaml', spec.toString());
@@ -99,6 +106,38 @@ it('is rebuilt by the guide, from git and the two saved files alone', async () =
   const waiting = await cyd.attempt('skep deploy --secret .env --yes');
   expect(waiting, waiting.text).toMatchObject({ code: 1, text: expect.stringContaining('skep restore prod') });
   await cyd.type('skep restore prod --yes-i-know prod && skep wait prod --for Deployed');
+  await cyd.type('git commit -qam "Rebuild the server" && git push -q');
   expect(await site.page('s2')).toBe('7 swordfish1');
   expect(await site.rowsOn('s2')).toEqual(expect.arrayContaining([...rows]));
+});
+
+it('keeps its release at skep install --git, and then releases from two more jobs', async () => {
+  const { hosts } = site;
+  const url = `root@${hosts.addressOf('s2')}:/srv/shop.git`;
+  const key = join(cyd.directory, '../deploy-key');
+  makeKey(key);
+  await hosts.on('s2', 'git', 'init', '--quiet', '--bare', '--initial-branch', 'main', '/srv/shop.git');
+  await hosts.on('s2', 'sh', '-c', `echo '${readFileSync(`${key}.pub`, 'utf8').trim()}' >>/host/authorized`);
+  // Each push also goes to this mirror, which the controller can reach.
+  await cyd.type(
+    `for url in $(git remote get-url origin) ${url}; do git remote set-url --add --push origin $url; done`,
+  );
+  await cyd.type('git push -q');
+  const tasks = await site.tasksOf('shop_web', 's2');
+  await cyd.type(
+    `skep install prod --git ${url} --git-key-file ${key} --archive ${await site.archive()} --yes-i-know prod`,
+  );
+  await cyd.type('skep wait prod --for Deployed');
+  expect(await site.tasksOf('shop_web', 's2')).toBe(tasks);
+
+  for (const version of ['8', '9']) {
+    await cyd.pushVersion(version);
+    const { code, text, changes } = await site.job();
+    expect([code, changes, await site.page('s2')], text).toEqual([0, '', `${version} swordfish1`]);
+  }
+  const head = (await cyd.type('git rev-parse HEAD')).trim();
+  const status = () => hosts.on('s2', 'cat', '/var/lib/skep-controller/status/prod.json');
+  await expect.poll(async () => JSON.parse(await status()).status.source.commit, { interval: 2_000 }).toBe(head);
+  expect(await cyd.type('skep wait prod --for Deployed && skep deployments prod')).toContain(head.slice(0, 7));
+  expect(await site.page('s2')).toBe('9 swordfish1');
 });

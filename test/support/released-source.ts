@@ -13,3 +13,13 @@ export function unpackRelease(commit: string, ...paths: readonly string[]): stri
   symlinkSync(join(root, 'node_modules'), join(directory, 'node_modules'));
   return directory;
 }
+
+/** Unpacks and builds an earlier version, and packs its release archive. The caller removes the directory. */
+export function buildRelease(commit: string): { readonly directory: string; readonly archive: string } {
+  const directory = unpackRelease(commit);
+  const archive = join(directory, `skep-linux-${process.arch}.tar`);
+  execFileSync('npm', ['run', 'build', '--', '--noCheck'], { cwd: directory });
+  execFileSync(process.execPath, ['test/env/stage-release.mjs', 'staged'], { cwd: directory });
+  execFileSync('tar', ['-cf', archive, '-C', join(directory, 'staged'), 'skep']);
+  return { directory, archive };
+}
