@@ -15,6 +15,8 @@ import { readProgress, UnpackError } from './pull.ts';
 const TRANSFER_TIMEOUT_MS = 6 * 60 * 60_000;
 /** Without a byte in either direction. An engine is silent while it prepares an export, and while it unpacks layers. */
 const STALL_TIMEOUT_MS = 10 * 60_000;
+/** The containerd image store computes the size of each image that it reports. On a busy node, 25 images took 18 s. */
+const QUERY_TIMEOUT_MS = 2 * 60_000;
 /** The pauses before a transfer is repeated after its connection has dropped. */
 const RECONNECT_DELAYS_MS = [1_000, 3_000, 10_000];
 /** How many of the target's images are inspected at once, in the search for layers that it has. */
@@ -37,12 +39,19 @@ interface ApiImage {
 }
 
 export const inspectImage = (engine: Engine, image: string, signal: AbortSignal): Promise<ApiImage | undefined> =>
-  engine.call<ApiImage>({ method: 'GET', path: `/images/${segment(image)}/json` }, signal).catch(ignoreStatus(404));
+  engine
+    .call<ApiImage>({ method: 'GET', path: `/images/${segment(image)}/json`, limitMs: QUERY_TIMEOUT_MS }, signal)
+    .catch(ignoreStatus(404));
 
 /** The names of the form `HOST/A/B:TAG`, newest image first. */
 export async function listImages(engine: Engine, host: string, signal: AbortSignal): Promise<readonly string[]> {
   const rows = await engine.call<readonly { readonly RepoTags?: readonly string[] | null; readonly Created: number }[]>(
-    { method: 'GET', path: '/images/json', query: { filters: { reference: [`${host}/*/*`] } } },
+    {
+      method: 'GET',
+      path: '/images/json',
+      query: { filters: { reference: [`${host}/*/*`] } },
+      limitMs: QUERY_TIMEOUT_MS,
+    },
     signal,
   );
   return rows
@@ -76,6 +85,8 @@ export interface Shipment {
   readonly name: string;
   /** The image's ID on the engine that built it, which may be the target too. */
   readonly id?: string | undefined;
+  /** The image that it replaces, which usually has most of its layers. */
+  readonly previous?: string | undefined;
   /** Called only if the target lacks the image. */
   readonly archive: () => Promise<ImageArchive>;
   /** Starts again at 0 if the transfer is repeated. Once all bytes are sent, the engine unpacks them. */
@@ -94,7 +105,10 @@ export async function shipImage(engine: Engine, shipment: Shipment, caller: Time
   const [, repo = '', tag] = /^(.+):(.+)$/.exec(name) ?? [];
   const setName = (image: string) =>
     withReconnects(caller, () =>
-      engine.call({ method: 'POST', path: `/images/${segment(image)}/tag`, query: { repo, tag } }, signal),
+      engine.call(
+        { method: 'POST', path: `/images/${segment(image)}/tag`, query: { repo, tag }, limitMs: QUERY_TIMEOUT_MS },
+        signal,
+      ),
     );
   for (const reference of id === undefined ? [name] : [name, id]) {
     const existing = await inspectImage(engine, reference, signal);
@@ -107,7 +121,7 @@ export async function shipImage(engine: Engine, shipment: Shipment, caller: Time
     await setName(await withReconnects(caller, () => load(engine, archive, omitted, shipment, caller)));
     return archive.read(omitted).bytes;
   }
-  const shared = await countSharedLayers(engine, archive, repo, signal);
+  const shared = await countSharedLayers(engine, archive, repo, shipment.previous, signal);
   try {
     return await send(shared).catch((error: Error) => {
       // A layer may have been pruned meanwhile, or be stored with another compression.
@@ -127,21 +141,23 @@ export async function shipImage(engine: Engine, shipment: Shipment, caller: Time
 const isDiskFull = ({ message }: Error): boolean => /no space left on device|disk quota exceeded/.test(message);
 const isDisconnected = (error: unknown): boolean => isConnectionLost(error) || error instanceof NotReached;
 
-/** How many of the archive's first layers the engine has. The newest images of the same repository are the likeliest. */
+/** How many of the archive's first layers the engine has. After `previous`, the newest images of its repository are the likeliest. */
 async function countSharedLayers(
   engine: Engine,
   archive: ImageArchive,
   repository: string,
+  previous: string | undefined,
   signal: AbortSignal,
 ): Promise<number> {
-  const isRelated = (name: string): number => Number(name.startsWith(`${repository}:`));
-  const names = await listImages(engine, parseImageName(repository).host, signal);
-  const candidates = names.toSorted((a, b) => isRelated(b) - isRelated(a));
   async function sharedWith(name: string): Promise<number> {
     const layers = layersOf(await inspectImage(engine, name, signal));
     return [...archive.layers, null].findIndex((layer, i) => layer !== layers[i]);
   }
-  let shared = 0;
+  let shared = previous === undefined ? 0 : await sharedWith(previous);
+  if (shared > 0 && archive.read(shared).bytes <= NEGLIGIBLE_BYTES) return shared;
+  const isRelated = (name: string): number => Number(name.startsWith(`${repository}:`));
+  const names = await listImages(engine, parseImageName(repository).host, signal);
+  const candidates = names.toSorted((a, b) => isRelated(b) - isRelated(a));
   for (let start = 0; start < candidates.length; start += COMPARISON_BATCH) {
     const batch = candidates.slice(start, start + COMPARISON_BATCH);
     shared = Math.max(shared, ...(await Promise.all(batch.map(sharedWith))));

@@ -43,6 +43,8 @@ interface NodeState {
   /** `scope` identifies what had changed when the listing started. */
   listed?: { readonly scope: string; readonly at: number; readonly problem?: NodeImages['problem'] };
   isListing?: boolean;
+  /** How long the last listing took. */
+  listingMs?: number;
   failure?: NodeImages['failure'];
   /** Image → when its removal last failed. */
   failedRemovals?: Readonly<Record<string, number>>;
@@ -75,6 +77,7 @@ export function createImageSupply(onChange: (cluster: ClusterName) => void, scra
 
   async function list(cluster: ClusterName, machine: MachineId, node: NodeState, scope: string, access: Access) {
     const before = node.images;
+    const startedAt = access.clock.now();
     node.isListing = true;
     try {
       const store = await storeOf(cluster, access);
@@ -84,6 +87,7 @@ export function createImageSupply(onChange: (cluster: ClusterName) => void, scra
     } catch (error) {
       setProblem(node, scope, describe((error as Error).message), access.clock.now());
     }
+    node.listingMs = access.clock.now() - startedAt;
     node.isListing = false;
   }
 
@@ -109,7 +113,10 @@ export function createImageSupply(onChange: (cluster: ClusterName) => void, scra
           setProblem(node, '', 'its engine is unreachable', now);
           return [];
         }
-        const intervalMs = wanted.every((image) => image in node.images) ? RELIST_MS.complete : RELIST_MS.lacking;
+        // Frequent listings would add to the load of a node that is slow already.
+        const isSlow = (node.listingMs ?? 0) > RELIST_MS.lacking;
+        const intervalMs =
+          wanted.every((image) => image in node.images) || isSlow ? RELIST_MS.complete : RELIST_MS.lacking;
         const isDue = node.listed?.scope !== scopeOf(node) || now - node.listed.at >= intervalMs;
         return isDue && !node.isListing ? list(cluster, machine, node, scopeOf(node), access) : [];
       });

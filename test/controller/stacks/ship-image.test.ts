@@ -65,13 +65,17 @@ async function ship(
   has: readonly string[],
   outcomeOf: Outcome = () => null,
   others: Readonly<Record<string, readonly string[]>> = {},
+  previous?: string,
 ) {
   const images = new Map([...Object.entries(others), [OLD, has]]);
   const loads: string[][] = [];
+  /** The time limits of the listings. */
+  const listings: unknown[] = [];
   const interrupt = new AbortController();
   const engine = {
-    async call({ method, path, query }: EngineCall, signal: AbortSignal) {
+    async call({ method, path, query, limitMs }: EngineCall, signal: AbortSignal) {
       signal.throwIfAborted();
+      if (path === '/images/json') listings.push(limitMs);
       if (path === '/images/json') return [...images.keys()].map((name, i) => ({ RepoTags: [name], Created: -i }));
       const [, image = '', action] = /^\/images\/(.+?)(?:\/(json|tag))?$/.exec(decodeURIComponent(path)) ?? [];
       if (!images.has(image)) throw new EngineError(404, 'No such image');
@@ -99,8 +103,12 @@ async function ship(
   const caller = { clock: { ...fake, sleep }, signal: interrupt.signal };
   const archive = await store(tarOf(layers));
   const run = () =>
-    shipImage(engine, { name: NAME, id: LOADED, archive: async () => archive, isCleanedAfterAbort: true }, caller);
-  return { loads, images, run, result: await run().catch((error: Error) => error.message) };
+    shipImage(
+      engine,
+      { name: NAME, id: LOADED, previous, archive: async () => archive, isCleanedAfterAbort: true },
+      caller,
+    );
+  return { loads, listings, images, run, result: await run().catch((error: Error) => error.message) };
 }
 
 describe('shipping an image', () => {
@@ -114,6 +122,14 @@ describe('shipping an image', () => {
     const { loads, images, run } = await ship([...layers], [...has]);
     expect(await run()).toBe(0);
     expect([loads, images.get(NAME)]).toEqual([[[...sent]], [...layers]]);
+  });
+
+  it.each([
+    ['Lab', [], 'c'],
+    ['x', [120_000], 'Lac'],
+  ])('whose predecessor has the layers %j lists the images with the limits %j', async (has, limits, sent) => {
+    const { loads, listings } = await ship([...'Lac'], [...has], undefined, {}, OLD);
+    expect([listings, loads]).toEqual([limits, [[...sent]]]);
   });
 
   it('sends all layers if the engine could not use its own', async () => {

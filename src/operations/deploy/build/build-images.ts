@@ -25,6 +25,8 @@ export interface BuiltImage {
   readonly services: readonly string[];
   /** Its ID in the engine that built it. */
   readonly id: string;
+  /** The image that its first service has had so far. */
+  readonly previous?: string | undefined;
   /** The nodes to send it to. Empty if it goes to a registry. */
   readonly nodes: readonly TargetNode[];
   /** Omitted if it is simulated, or goes to a registry. */
@@ -185,7 +187,8 @@ async function identifyImages(
     // With the containerd image store, some versions of buildx do not report the digest.
     const digest = results[key]?.['containerimage.config.digest'] ?? (await archive.open()).configDigest;
     const name = shippedImageName(project.name, arch, digest);
-    const same = images.get(name) ?? { name, id, archive, nodes: nodesOf(arch), services: [] };
+    const previous = project.existing?.built?.[key];
+    const same = images.get(name) ?? { name, id, previous, archive, nodes: nodesOf(arch), services: [] };
     images.set(name, { ...same, services: [...same.services, ...services] });
   }
   return [...images.values()];

@@ -61,7 +61,14 @@ async function sendImage(
     activities.set(machine, comparing);
     const engine = engineOf(provider, cluster, machine, context.clock);
     try {
-      const shipment = { name: image.name, id: image.id, archive, onProgress, isCleanedAfterAbort: true };
+      const shipment = {
+        name: image.name,
+        id: image.id,
+        previous: image.previous,
+        archive,
+        onProgress,
+        isCleanedAfterAbort: true,
+      };
       const bytes = await shipImage(engine, shipment, context);
       if (bytes > 0) context.print(`Sent ${subject} to ${machine} (${formatByteSize(bytes)}).`);
     } finally {
