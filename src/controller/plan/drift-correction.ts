@@ -192,12 +192,14 @@ export function nodeChanges(
 }
 
 /**
- * Whether the node is Ready, admitted, and neither leaving nor fenced. An unpaused node that lost its pool label counts as admitted,
- * but in a manager pool only while it has the manager role.
+ * Whether drift correction applies to the node: it is Ready, admitted, and neither leaving nor fenced.
  */
 export function isSettled(pool: DesiredPool, member: Member): boolean {
   if (member.state !== 'ready' || intentOf(member) !== null || isFenced(member)) return false;
-  if (!isJoining(member)) return true;
+  const hasPoolLabel = !isJoining(member);
+  if (hasPoolLabel) return true;
+  // The node is either new, or was admitted and has lost the label. It counts as new while it is paused or awaits its
+  // promotion to manager.
   return member.availability !== 'pause' && (pool.role !== 'manager' || member.role === 'manager');
 }
 

@@ -142,7 +142,10 @@ function stop(operation: BackupOperation, service: ServiceView, input: PhaseInpu
   return { next: { ...operation, phase: 'snapshot', since: now, version: service.version }, work: operation.act };
 }
 
-/** Enforces the downtime limit for a stopped service. Null once the snapshot has a usable result. */
+/**
+ * Supervises the snapshot of a stopped service. Fails the backup if the service was updated or has been down too long.
+ * Otherwise waits (`{}`), or repeats a snapshot that found the data in use. Null once it has any other result.
+ */
 function limitDowntime(operation: BackupOperation, service: ServiceView, input: PhaseInput): Transition | null {
   const { situation, work, result } = input;
   if (service.version !== operation.version)
@@ -153,8 +156,9 @@ function limitDowntime(operation: BackupOperation, service: ServiceView, input: 
   if (downtimeMs > MAX_DOWNTIME_MS[workError === null ? 'normal' : 'withErrors'])
     return fail(operation, workError ?? result?.problem ?? 'the final copy took longer than 10 minutes', input);
   if (result === null || !work) return {};
-  // The swarm forgets a task before its container has exited.
-  return situation.now - work.at < Math.max(RETRY_MS, downtimeMs / 10) ? {} : { work: operation.act };
+  // The data was still in use: the swarm forgets a task before its container has exited.
+  const retryDelayMs = Math.max(RETRY_MS, downtimeMs / 10);
+  return situation.now - work.at < retryDelayMs ? {} : { work: operation.act };
 }
 
 function resume(operation: BackupOperation, service: ServiceView | undefined, now: number): Transition {

@@ -55,10 +55,14 @@ export const seemsReinstalled = (node: Node, disk: DataDisk): boolean =>
   node.machine.silence?.kind === 'host-key-changed' &&
   (node.member?.state ?? 'down') === 'down';
 
-/** Whether an operator started the service without its data, or Docker did so on a server that skep did not join. */
+/**
+ * Whether the service has been separated from the disk with its data. Either an operator has accepted a start without
+ * the data, or Docker has started the service on a server with the same host name but another disk.
+ */
 export function hasLeftItsDisk(service: ServiceView, situation: LiveSituation): boolean {
   const disk = dataDiskOf(service, situation.copies);
-  if (!disk || disk.missing?.isAccepted) return disk !== undefined;
+  const hasKnownDisk = disk !== undefined;
+  if (!hasKnownDisk || disk.missing?.isAccepted) return hasKnownDisk;
   const node = nodeRunning(service, situation);
   return node !== null && hostnameOf(node) === disk.node && hasDisk(node, disk) === false;
 }

@@ -25,19 +25,24 @@ export function releasedEntries(names: readonly string[], { record, copies }: Li
   return Object.fromEntries(entries);
 }
 
-/** The first entry of a service. */
+/**
+ * The initial backup record of a service that has none. If another service backed up the same volume in the same way,
+ * the record starts with that predecessor's repository, last good backup and unrestored backup.
+ * @param released the records of services that no longer back up their volumes, by name
+ */
 export function inheritedEntry(service: ServiceView, released: Released, { copies, now }: LiveSituation) {
   const user = userOf(service);
   const backedUp = user.sources.filter((source) => backsUp(user, source));
-  const former = copiesOfSources(copies, backedUp)
+  const predecessor = copiesOfSources(copies, backedUp)
     .flatMap((copy) => (isCurrent(copy) && copy.backup === user.backup ? copy.users : []))
     .find((name) => released[name]);
-  const { good, notRestored, repository } = released[former ?? ''] ?? {};
-  const takenOf = former !== undefined && former !== service.name && { of: former };
+  const { good, notRestored, repository } = released[predecessor ?? ''] ?? {};
+  // An inherited backup still names the service of which it was taken.
+  const origin = predecessor !== undefined && predecessor !== service.name && { of: predecessor };
   return {
     since: now,
     ...(repository && { repository }),
-    ...(good && { good: { ...takenOf, ...good } }),
-    ...(notRestored && { notRestored: { ...takenOf, ...notRestored } }),
+    ...(good && { good: { ...origin, ...good } }),
+    ...(notRestored && { notRestored: { ...origin, ...notRestored } }),
   } satisfies ServiceBackupRecord;
 }

@@ -101,8 +101,10 @@ export function servicesToStop(
 }
 
 /**
- * The services that must stop too, because the node has found that they use shared storage among the sources. Any update
- * makes Docker run a job again, so the swap waits for jobs instead.
+ * The additional services to stop before a restore swaps its data in. Jobs are not stopped, because any update makes
+ * Docker run a job again: the swap waits for them instead.
+ * @param names the services that the last swap attempt found using the restored data through shared storage
+ * @param stopped the services that the restore has already stopped
  */
 export function sharersToStop(
   names: readonly string[],

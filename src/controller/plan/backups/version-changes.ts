@@ -142,6 +142,10 @@ function setupOf({ image, data }: DesiredService, { desired }: ObservedStack): D
 /** Since version 18, the official image keeps its data in /var/lib/postgresql/MAJOR/docker. */
 const PARENT_MOUNT = { since: 18, target: '/var/lib/postgresql' };
 
+/**
+ * The first reason why skep cannot upgrade the database to its new major version, or null. MySQL needs only a backup
+ * before the deployment. For PostgreSQL, skep stops the service, dumps its data and restores it into the new version.
+ */
 function obstacleOf(
   service: ServiceView,
   { data }: DesiredService,
@@ -151,14 +155,15 @@ function obstacleOf(
 ): string | null {
   const { name } = service;
   const entry = situation.record.backups?.services[name];
-  const way = backupMethodOf(service)?.way;
+  const backupMethod = backupMethodOf(service)?.way;
   if (isDowngrade) return 'a database cannot be downgraded';
   if (isDiskMissing(service, situation.copies)) return `${name} is waiting for its data`;
   if (!situation.desired.spec.spec.backups) return 'the cluster spec has no spec.backups to store the dump';
-  if (way !== (to.startsWith('PostgreSQL') ? 'postgres' : 'mysql'))
+  if (backupMethod !== (to.startsWith('PostgreSQL') ? 'postgres' : 'mysql'))
     return `${name} is not backed up with dumps: set its label skep.backup in an earlier commit`;
+  // The remaining checks wait until the backup planner has recorded the service.
   if (!entry) return null;
-  if (way === 'mysql')
+  if (backupMethod === 'mysql')
     return runningNode(service, entry, situation) ? null : `${name} is not running, so it cannot be backed up`;
   if (service.databaseData?.some((source) => service.networkData?.includes(source)))
     return `the data of ${name} is on a network volume`;
@@ -167,7 +172,8 @@ function obstacleOf(
   const dropped = (service.databaseData ?? localSourcesOf(service)).find((source) => !data?.sources.includes(source));
   if (dropped !== undefined) return describeDropped(dropped, service, to);
   const hasOldMount = Object.values(setup.targets).includes(`${PARENT_MOUNT.target}/data`);
-  if (Number(to.split(' ')[1]) >= PARENT_MOUNT.since && hasOldMount && setup.dataDirectory === undefined)
+  const newMajor = Number(to.split(' ')[1]);
+  if (newMajor >= PARENT_MOUNT.since && hasOldMount && setup.dataDirectory === undefined)
     return `${to} expects its volume at ${PARENT_MOUNT.target}: change the mount in the compose file`;
   // An operation on the service may have stopped it.
   if (situation.record.backups?.operation?.service === name) return null;

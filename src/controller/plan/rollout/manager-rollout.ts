@@ -17,6 +17,7 @@ interface ManagerRolloutPlan {
 }
 
 /**
+ * Decides which managers to demote, which nodes of their pool to remove, and whether to create a replacement.
  * Managers surge by exactly one. A new manager must be reachable before an old one is demoted, and only nodes outside
  * Raft are drained and removed (safety.md 2).
  * @param mayPrepare the replacement for the next outdated manager may be created
@@ -31,15 +32,18 @@ export function planManagerRollout(
   const { pool, poolNodes, outdated } = snapshot;
   const order = sortByRemovalOrder(poolNodes, outdated);
   const inRaft = order.filter(({ member }) => member?.manager || member?.role === 'manager');
-  const retiring = [...inRaft.filter((node) => !isLeader(node)), ...inRaft.filter(isLeader)]
+  const leaderLast = [...inRaft.filter((node) => !isLeader(node)), ...inRaft.filter(isLeader)];
+  const excessCount = inRaft.length - pool.count;
+  // Every outdated manager retires first, then as many others as still exceed the declared count.
+  const retiring = leaderLast
     .sort((a, b) => Number(outdated.has(b)) - Number(outdated.has(a)))
-    .filter((node, i) => outdated.has(node) || i < inRaft.length - pool.count);
+    .filter((node, i) => outdated.has(node) || i < excessCount);
   const demoted = order.filter(isDemoted);
-  const candidates = order.filter((node) => wasNeverManager(node, record));
+  const awaitingPromotion = order.filter((node) => wasNeverManager(node, record));
   const hasOutdated = inRaft.some((node) => outdated.has(node));
   // While an outdated manager remains, one extra manager is needed to replace it.
   const neededCount = Math.max(0, pool.count + (hasOutdated && !isAborted ? 1 : 0) - inRaft.length);
-  const upToDate = candidates.filter((node) => !outdated.has(node));
+  const upToDate = awaitingPromotion.filter((node) => !outdated.has(node));
   const surplus = upToDate.slice(0, Math.max(0, upToDate.length - neededCount));
   const leavingNodes: LeavingNode[] = [
     ...demoted.map(
@@ -50,15 +54,15 @@ export function planManagerRollout(
         replaced: true,
       }),
     ),
-    ...candidates
+    ...awaitingPromotion
       .filter((node) => outdated.has(node))
       .map((node): LeavingNode => ({ node, why: OUTDATED_REASON, intent: 'replace' })),
     ...surplus.map((node): LeavingNode => ({ node, why: `${pool.name}: ${pool.count} declared`, intent: 'remove' })),
   ];
   const raft = raftOf(swarm.members);
   const isRaftHealthy = raft.n === pool.count && raft.reachable === raft.n && !isManagerChangeInProgress(raft);
-  const surge =
-    mayPrepare && isRaftHealthy && poolNodes.length === pool.count && snapshot.replaceable.length > 0 ? 1 : 0;
+  const needsReplacement = poolNodes.length === pool.count && snapshot.replaceable.length > 0;
+  const surge = mayPrepare && isRaftHealthy && needsReplacement ? 1 : 0;
   return { leavingNodes, retiring, surge };
 }
 

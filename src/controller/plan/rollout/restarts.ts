@@ -295,7 +295,11 @@ const isBackOnline = ({ machine, member }: Node, { at: requestedAt }: Restart): 
   member?.state === 'ready' &&
   (member.manager === null || member.manager.reachability === 'reachable');
 
-/** The next steps, holds and waits for the server being rebooted. */
+/**
+ * The next steps, holds and waits for the server being rebooted: first its drain, then the reboot. The server reports
+ * `asked` (not rebooted yet), `back` (booted, engine not tested) or `over` (engine tested). The `restart-machine` step
+ * reboots it only once per `restart.at`. Repeated after the boot, the step tests the engine instead.
+ */
 export function planRestart(situation: LiveSituation, node: Node, restart: Restart): readonly (Step | Hold | Wait)[] {
   const { machine, member } = node;
   const { id } = machine;

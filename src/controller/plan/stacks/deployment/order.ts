@@ -68,6 +68,10 @@ export const deployNextWave = (
   extras: readonly string[] = [],
 ): StackPlan => withBackupFirst(stack, previous, nextWave(stack, names, reason, previous, extras));
 
+/**
+ * Submits the queued services that no dependency blocks, and records them as this attempt's next wave. If all are
+ * blocked, reports why. An attempt is the deployment of one version of the stack's files.
+ */
 function nextWave(
   stack: StackSituation,
   names: readonly string[],
@@ -78,7 +82,7 @@ function nextWave(
   if (!isOrdered(stack)) return deploy(stack, [...names, ...extras], reason, previous);
   const { desired, liveServices, situation } = stack;
   const record = previous ?? emptyRecord(situation);
-  const current = attemptOf(stack, record);
+  const startedAttempt = attemptOf(stack, record);
   const liveOf = (name: string) => liveServices.find((service) => service.name === name);
   // What a superseded attempt has submitted must still become healthy.
   const inherited = Object.entries(record.attempt?.submitted ?? {}).filter(([name]) => {
@@ -87,8 +91,11 @@ function nextWave(
   });
   const hasFailedBefore = (name: string) =>
     liveOf(name)?.deployment?.stopped || record.attempt?.submitted?.[name] !== undefined;
-  const queued = current ? names : [...new Set([...names, ...extras.filter(hasFailedBefore)])];
-  const submitted = current?.submitted ?? Object.fromEntries(inherited);
+  // Extras count only in a new attempt. Those that failed before wait for their dependencies; the rest go at once.
+  const queued = startedAttempt ? names : [...new Set([...names, ...extras.filter(hasFailedBefore)])];
+  const submitted = startedAttempt?.submitted ?? Object.fromEntries(inherited);
+  // A dependency blocks while it is missing or queued. A submitted one or a one-shot job also blocks until it is
+  // healthy or complete. Scheduled jobs and services without replicas never block.
   const blocks = ({ name, job, isIdle }: DesiredService): boolean => {
     if (job || isIdle) return false;
     const service = liveOf(name);
@@ -99,19 +106,19 @@ function nextWave(
   const blockersOf = (name: string) => dependenciesOf(name, desired.services).filter(blocks);
   // A service that awaits a restore has no task, so it needs no dependency yet. In a later wave, it would find the empty
   // volume that a dependency has created meanwhile, and one `skep restore` would not cover it.
-  const awaiting = (servicesToHoldBack(stack.observed.name, desired, situation) ?? []).filter(
+  const awaitingRestore = (servicesToHoldBack(stack.observed.name, desired, situation) ?? []).filter(
     (name) => !liveOf(name) && desired.services.some((service) => service.name === name && service.data?.isBackedUp),
   );
-  const wave = queued.filter((name) => blockersOf(name).length === 0 || awaiting.includes(name));
+  const wave = queued.filter((name) => blockersOf(name).length === 0 || awaitingRestore.includes(name));
   if (wave.length === 0) {
     const blockers = queued.flatMap(blockersOf).map(({ name }) => name);
     const services = liveServices.filter(({ name }) => blockers.includes(name) && !queued.includes(name));
     const obstacle = obstacleOf(services, stack, record) ?? { state: 'Failed', because: `${blockers[0]} is missing` };
     return { ...obstacle, because: `${obstacle.because}; not deployed yet: ${queued.join(', ')}` };
   }
-  const selected = current ? wave : [...wave, ...extras.filter((name) => !queued.includes(name))];
+  const waveWithExtras = startedAttempt ? wave : [...wave, ...extras.filter((name) => !queued.includes(name))];
   // Holds apply to all queued services, so that none stops the deployment after a migration has run.
-  const plan = deploy(stack, [...queued, ...selected], reason, previous, selected);
+  const plan = deploy(stack, [...queued, ...waveWithExtras], reason, previous, waveWithExtras);
   // A step without services only removes those whose volumes the wave takes over.
   if (!plan.steps?.some((step) => step.kind === 'deploy' && step.services.length > 0) || !plan.nextRecord) return plan;
   // A forecast ends with a stack's first deployment step, so that step stands for all waves.
@@ -119,15 +126,15 @@ function nextWave(
     const why = `${reason}; in the order ${inDependencyOrder(queued, desired.services).join(', ')}`;
     return { ...plan, steps: plan.steps.map((step) => ({ ...step, why })) };
   }
-  const why = wave.length < queued.length && `${reason}; starting with ${selected.join(', ')}`;
-  const steps = plan.steps.map((step) => limitTo(selected, { ...step, ...(why && { why }) }, stack));
-  const earlier = { queued: [...new Set([...(current?.queued ?? []), ...queued])], submitted };
+  const why = wave.length < queued.length && `${reason}; starting with ${waveWithExtras.join(', ')}`;
+  const steps = plan.steps.map((step) => limitTo(waveWithExtras, { ...step, ...(why && { why }) }, stack));
+  const attemptSoFar = { queued: [...new Set([...(startedAttempt?.queued ?? []), ...queued])], submitted };
   // The submission of an unhealthy service may change its spec, which must not look like a change by hand.
   const services = Object.entries(plan.nextRecord.services).filter(
-    ([name]) => wave.includes(name) || !selected.includes(name),
+    ([name]) => wave.includes(name) || !waveWithExtras.includes(name),
   );
   const nextRecord = { ...plan.nextRecord, services: Object.fromEntries(services) };
-  return { ...plan, steps, nextRecord: withWaveSubmitted(stack, nextRecord, wave, earlier) };
+  return { ...plan, steps, nextRecord: withWaveSubmitted(stack, nextRecord, wave, attemptSoFar) };
 }
 
 /** Deploys these services at once, whatever their dependencies. For changes that restart no task. */

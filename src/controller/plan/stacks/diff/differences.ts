@@ -128,18 +128,21 @@ function describeServiceChange(
  */
 function takeoverRestartReason(
   { labels, mode, image: liveImage, digests = [] }: ServiceView,
-  { image, renamed = [], otherwise = [] }: DesiredService,
+  { image, renamed = [], otherwise: differingFields = [] }: DesiredService,
 ): string {
   const previousImage = labels[STACK_IMAGE_LABEL];
   // The service may have been manually updated to the image that its files now declare.
-  const isSame =
+  const runsDeclaredImage =
     (previousImage === image && isSameImage(image, liveImage)) ||
     digests.some((digest) => image === `${liveImage}@${digest}`);
-  // Changed constraints leave tasks in place where they still match.
-  const alreadyReported = ['image', 'placement', ...renamed.map((entry) => `${entry.split(' ')[0]}s`)];
-  const fields = otherwise.filter((field) => !alreadyReported.includes(field));
+  const hasOtherImage = (previousImage !== undefined && !runsDeclaredImage) || differingFields.includes('image');
+  // An entry such as `secret db_password` accounts for the field `secrets`.
+  const renamedFields = renamed.map((entry) => `${entry.split(' ')[0]}s`);
+  // The image and the renames have their own reasons. Changed constraints leave tasks in place where they still match.
+  const omittedFields = ['image', 'placement', ...renamedFields];
+  const fields = differingFields.filter((field) => !omittedFields.includes(field));
   return [
-    ...((previousImage !== undefined && !isSame) || otherwise.includes('image') ? ['different image'] : []),
+    ...(hasOtherImage ? ['different image'] : []),
     ...(fields.length > 0 ? [`changes in ${fields.join(', ')}`] : []),
     ...(mode.endsWith('-job') && !isScheduled(labels) ? ['Docker reruns jobs on every deployment'] : []),
     ...(renamed.length > 0 ? [`new names for ${renamed.join(', ')}`] : []),

@@ -10,7 +10,10 @@ import { emptyRecord, REQUEUE_MS, retryRequestedAt, type StackPlan, type StackSi
 const MAX_AGE_MS = 10 * 60_000;
 const RECHECK_MS = 1_000;
 
-/** Replaces a plan that submits such a job, until its backups have succeeded. */
+/**
+ * Returns `plan` once every backup that its jobs need has succeeded. Until then, returns a plan that requests the first
+ * missing backup, waits for it, or reports its failure.
+ */
 export function withBackupFirst(stack: StackSituation, previous: StackRecord | undefined, plan: StackPlan): StackPlan {
   const { observed, desired, situation } = stack;
   const submitted = (plan.steps ?? []).flatMap((step) => (step.kind === 'deploy' ? step.services : []));
@@ -28,11 +31,12 @@ export function withBackupFirst(stack: StackSituation, previous: StackRecord | u
   const jobBackups = { ...previous?.jobBackups };
   for (const { name, service } of jobs) {
     const known = jobBackups[service];
-    const isUsable =
+    // A request for the same stack files stands while it runs, and then until it expires or an operator retries.
+    const isRequestCurrent =
       known?.hash === desired.hash &&
       (known.endedAt === undefined ||
         (situation.now - known.endedAt < MAX_AGE_MS && retryRequestedAt(stack) <= known.endedAt));
-    const backup: JobBackup = isUsable
+    const backup: JobBackup = isRequestCurrent
       ? known
       : { id: `${situation.record.revision}-before-${service}`, hash: desired.hash, at: situation.now };
     if (backup.snapshot) continue;
@@ -42,7 +46,7 @@ export function withBackupFirst(stack: StackSituation, previous: StackRecord | u
       return {
         state: 'Deploying',
         because: `backing up ${service} before job ${name}`,
-        recheckMs: isUsable ? RECHECK_MS : REQUEUE_MS,
+        recheckMs: isRequestCurrent ? RECHECK_MS : REQUEUE_MS,
         nextRecord,
       };
     const cause = `job ${name} has not run, because it needs a backup of ${service} first: ${backup.problem}`;

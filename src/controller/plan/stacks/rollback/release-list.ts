@@ -45,7 +45,10 @@ function droppedImagesOf(previous: readonly HealthyRelease[], next: readonly Hea
   return entries.length > 0 && { droppedImages: Object.fromEntries(entries.toReversed()) };
 }
 
-/** Also records the images of the releases that leave the list, so that the next controller can remove them too. */
+/**
+ * Stores `releases`, newest first, in the record; `releasesOf` reads them back. Also records the images of the releases
+ * that leave the list, so that the next controller can remove them too.
+ */
 export function withReleases(previous: StackRecord, releases: readonly HealthyRelease[]): StackRecord {
   const { olderReleases: _, ...record } = { ...previous, ...droppedImagesOf(releasesOf(previous), releases) };
   const entryOf = ({ services, verified, images }: ByService, name: string) => [
@@ -55,11 +58,9 @@ export function withReleases(previous: StackRecord, releases: readonly HealthyRe
   ];
   const olderReleases = releases.slice(STORED_WHOLE).map((release, i) => {
     const newer = releases[STORED_WHOLE + i - 1] ?? release;
-    return {
-      ...release,
-      ...only(release, (name) => !isSameJson(entryOf(release, name), entryOf(newer, name))),
-      without: Object.keys(newer.services).filter((name) => !(name in release.services)),
-    };
+    const differing = only(release, (name) => !isSameJson(entryOf(release, name), entryOf(newer, name)));
+    const addedByNewer = Object.keys(newer.services).filter((name) => !(name in release.services));
+    return { ...release, ...differing, without: addedByNewer };
   });
   return { ...record, releases: releases.slice(0, STORED_WHOLE), ...(olderReleases.length > 0 && { olderReleases }) };
 }
