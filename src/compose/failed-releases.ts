@@ -75,7 +75,7 @@ function risksOf(
 export function failedReleaseOf(
   key: string,
   file: StackFile,
-  stack: Pick<StackDeclaration, 'name' | 'format' | 'order' | 'routes' | 'onFailure'> & {
+  stack: Pick<StackDeclaration, 'name' | 'format' | 'order' | 'routes' | 'onFailure' | 'plainFiles'> & {
     readonly after?: readonly string[] | undefined;
   },
   previous?: StackFile,
@@ -89,7 +89,7 @@ export function failedReleaseOf(
   const unawaited = database !== undefined && job === undefined && orderOf(stack) === 'DependsOn' ? jobs[0] : undefined;
   const causes = [
     ...(stack.onFailure === 'Rollback' ? [] : ["the stack's entry does not have onFailure: Rollback"]),
-    ...(mounts.length > 0 ? [describeMounts(mounts, serviceFactsOf(stack.name, key, file), stack.name)] : []),
+    ...(mounts.length > 0 ? [describeMounts(mounts, serviceFactsOf(stack.name, key, file), stack)] : []),
     ...(afterJob.database ? [describeMigration(unawaited)] : []),
     ...(previous?.services[key] && mounts.length === 0 ? describeChanges(key, previous, file, stack.name) : []),
   ];
@@ -115,9 +115,15 @@ function describeChanges(key: string, previous: StackFile, file: StackFile, stac
   ];
 }
 
-function describeMounts(sources: readonly string[], service: ReturnType<typeof serviceFactsOf>, stack: string): string {
+function describeMounts(
+  sources: readonly string[],
+  service: ReturnType<typeof serviceFactsOf>,
+  { name, plainFiles }: Pick<StackDeclaration, 'name' | 'plainFiles'>,
+): string {
   if (isDatabase(service)) return NO_OLDER_DATABASE;
-  const keys = sources.map((source) => service.volumeKeys?.[source] ?? composeKeyOf(source, stack));
+  const keys = sources.map((source) => service.volumeKeys?.[source] ?? composeKeyOf(source, name));
+  const refused = keys.filter((key) => plainFiles?.[key] === false);
+  if (refused.length > 0) return `${refused.join(', ')} does not hold only plain files`;
   const field = `plainFiles: {${keys.map((key) => `${key}: true`).join(', ')}}`;
   return `${keys.join(', ')} may hold a database: for plain files only, and never for SQLite, set ${field} in the stack's entry`;
 }

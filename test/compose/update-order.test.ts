@@ -119,6 +119,11 @@ describe('the plan for a failed release', () => {
     expect((await rendered(keys, fields, others)).plan).toEqual([expect.stringMatching(line)]);
   });
 
+  it('does not suggest plainFiles for a volume whose answer was no', async () => {
+    const { plan } = await rendered({ volumes }, { ...fields, plainFiles: { uploads: false } });
+    expect(plan).toEqual([expect.stringMatching(/because uploads does not hold only plain files$/)]);
+  });
+
   it('names the databases of earlier stacks as a condition', async () => {
     const [, entry] = stacksSchema.parse([
       { name: 'base', compose: ['base.yaml'] },

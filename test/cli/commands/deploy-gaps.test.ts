@@ -23,3 +23,13 @@ it.each<[string, object]>([
   await edit({ web: { ...web, ...keys } });
   expect(await run('--yes')).toContain(`stays down until skep rollback, because this release changes ${what}`);
 });
+
+it('a later plan repeats that a failed release stays down only for a service that it changes', async () => {
+  const lite = { image: 'lite:1', ports: ['8000:80'], volumes: ['data:/data'] };
+  const { run, edit } = await aBuiltProject({ lite, other: { image: 'other:1' } });
+  await run('--yes');
+  await edit({ lite, other: { image: 'other:2' } });
+  expect(await run('--yes')).not.toContain('stays down');
+  await edit({ lite: { ...lite, image: 'lite:2' }, other: { image: 'other:2' } });
+  expect(await run('--yes')).toMatch(/lite: .*stays down/);
+});
