@@ -15,7 +15,7 @@ function plan(others: readonly object[], { ports = [] as string[], observed = {}
     declared: { routes: [{ host: 'shop.test' }] },
     desired: { services: [{ name: 'shop_web', ports }] },
     liveServices: [web],
-    situation: { swarm: { services: [web, ...others] }, stacks },
+    situation: { swarm: { services: [web, ...others] }, stacks, record: { cluster: 'demo' } },
   } as unknown as StackSituation);
 }
 
