@@ -71,7 +71,7 @@ export async function gatherInputs(
   const { isListingCurrent } = reconciliation;
   const stacks =
     rendered && desired && isListingCurrent
-      ? await withOneVersion(rendered, { declared, desired, record: currentRecord, isListingCurrent })
+      ? await withOneVersion(rendered, { declared, desired, record: currentRecord, previousStatus, isListingCurrent })
       : rendered;
   const observed =
     provider && ref

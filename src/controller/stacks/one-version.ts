@@ -2,8 +2,9 @@ import { fail } from '../../base/result.ts';
 import type { Declared } from '../../model/declared.ts';
 import type { Desired } from '../../model/desired.ts';
 import type { ClusterRecord } from '../../model/record.ts';
-import type { ObservedStack } from '../../model/stack.ts';
+import { filesHashOf, type ObservedStack } from '../../model/stack.ts';
 import type { StackRecord } from '../../model/stack-record.ts';
+import type { StatusFile } from '../../model/status/status.ts';
 
 /**
  * The spec comes from a listing, and the stacks' files are read later. A push or a checkout in between would combine
@@ -15,6 +16,7 @@ interface Versions {
   /** The spec with which the stacks were rendered. */
   readonly desired: Desired;
   readonly record: ClusterRecord | null;
+  readonly previousStatus: StatusFile | null;
   /** See `Reconciliation`. */
   readonly isListingCurrent: (specPath: string) => Promise<boolean>;
 }
@@ -37,19 +39,20 @@ function withheld({ name, inProgress, last, pulled, release }: ObservedStack, pr
  */
 export async function withOneVersion(
   stacks: readonly ObservedStack[],
-  { declared, desired, record, isListingCurrent }: Versions,
+  { declared, desired, record, previousStatus, isListingCurrent }: Versions,
 ): Promise<readonly ObservedStack[]> {
   const isNew = (stack: ObservedStack): boolean => !isAccepted(stack, record?.deployments?.[stack.name]);
   if (!stacks.some(isNew)) return stacks;
   if (!(await isListingCurrent(desired.source.path)))
     return stacks.map((stack) => (isNew(stack) ? withheld(stack, 'the specs directory is being updated') : stack));
   if (declared.kind === 'document' && declared.desired.specHash === desired.specHash) return stacks;
-  // The last valid spec is in effect. The rejected one may name the images that were built for these files.
-  const isBuilt = ({ name }: ObservedStack): boolean =>
-    desired.spec.spec.stacks?.some((entry) => entry.name === name && entry.built && !entry.released) === true;
+  // The last valid spec is in effect, so changed files belong to another one. A followed tag may still move.
+  const hasNewFiles = ({ name, desired: files }: ObservedStack): boolean =>
+    files?.ok === true &&
+    previousStatus?.status.stacks?.find((stack) => stack.name === name)?.hash !== filesHashOf(files.value);
   return stacks.map((stack) =>
-    isNew(stack) && isBuilt(stack) && stack.desired?.ok
-      ? withheld(stack, 'its files have changed, but the spec that names its built images is not in effect')
+    isNew(stack) && hasNewFiles(stack)
+      ? withheld(stack, 'its files have changed, but the cluster spec of that version is not in effect')
       : stack,
   );
 }

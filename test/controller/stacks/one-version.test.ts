@@ -123,14 +123,26 @@ describe('a reconciliation', () => {
     expect(stack()?.state).toBe('Deploying');
   });
 
-  it('does not run new files with the built images of the last valid spec', async () => {
-    const { sim, activate, list, stack } = await installed(KINDS.built);
-    const next = KINDS.built(2);
-    await activate({ ...next, 'project/demo.yaml': `${next['project/demo.yaml']}  unknown: 1\n` });
-    await list();
-    await sim.pass();
-    expect(stack()).toMatchObject({ state: 'Waiting', because: expect.stringContaining('not in effect') });
-  });
+  it.each(Object.entries(KINDS))(
+    'does not run new files of a %s stack with the last valid spec',
+    async (_, versionOf) => {
+      const { sim, activate, list, settle, stack, first } = await installed(versionOf);
+      const withInvalidSpec = (files: Record<string, string>) => ({
+        ...files,
+        'project/demo.yaml': `${files['project/demo.yaml']}  unknown: 1\n`,
+      });
+      await activate(withInvalidSpec(versionOf(1)));
+      expect(await settle()).toBe(first);
+      await activate(withInvalidSpec(versionOf(2)));
+      await list();
+      for (const _pass of [1, 2]) {
+        await sim.pass();
+        expect(stack()).toMatchObject({ state: 'Waiting', because: expect.stringContaining('not in effect') });
+      }
+      await activate(versionOf(2));
+      expect(await settle()).not.toBe(first);
+    },
+  );
 
   it('is repeated at once after it found its listing outdated', async () => {
     const world = createLoopWorld();
