@@ -125,8 +125,11 @@ export function createFileSync({ machine, store, link, watch, isLeading, clock, 
     const head = state.files;
     const digest = layerDigest(files);
     const replaced = head?.[layer] ?? null;
-    if (base !== undefined && base !== (replaced?.digest ?? null) && digest !== replaced?.digest)
+    if (base !== undefined && base !== (replaced?.digest ?? null) && digest !== replaced?.digest) {
+      // The sender reads this copy's files next. If they are still behind, it takes the current ones for lost.
+      await follow(signal);
       return { kind: 'conflict', current: replaced };
+    }
     const current = head && (await obtain(head, signal));
     const isCurrent = (stored: SharedState | null): stored is SharedState =>
       stored !== null && idOf(stored.files) === idOf(head) && (term === undefined || stored.lease.term === term);

@@ -66,7 +66,7 @@ export async function pushFiles(
   let isConfirmed = false;
   for (let attempt = 1; ; attempt++) {
     try {
-      // A forced push swaps too, or it could lose a concurrent release. A manager that only lags catches up in between.
+      // A forced push swaps too, or it could lose a concurrent release. A manager that only lags catches up before it refuses.
       return await tryPush(destination, { ...request, lost: isConfirmed ? lost : null }, paths, caller);
     } catch (error) {
       // A release also changes the pushed layer, and so does a commit that stops tracking a file. All checks run again.

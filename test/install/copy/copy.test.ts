@@ -111,6 +111,21 @@ describe('installed copies', () => {
     expect(site.leader().files.active()?.sequence).toBe(1);
   });
 
+  it('catch up before they report a conflict, so that no sender takes the current files for lost', async () => {
+    const site = await startSite();
+    const [lagging = site.leader()] = site.standbys();
+    site.inject(lagging, { kind: 'disk', ms: 300_000 });
+    await site.publish({});
+    expect(await site.publish({ base: 'outdated', files: { a: '' } }, lagging)).toMatchObject({ kind: 'failed' });
+    lagging.server.until.disk = 0;
+    const request = { layer: 'pushed', files: { a: '' }, commit: null, by: 'bo', base: 'outdated' } as const;
+    const refusal = lagging.call({ kind: 'publish', request }, NEVER);
+    expect(await site.finish(refusal.then(({ kind }) => [kind, lagging.files.active()?.sequence]))).toEqual([
+      'conflict',
+      2,
+    ]);
+  });
+
   it('publish a push that arrives while the swarm elects a Raft leader, but not one without a quorum', async () => {
     const site = await startSite();
     const raftLeader = site.managerOf(site.leader().server.raft.leader ?? '');
