@@ -6,8 +6,29 @@ import type { Paths } from '../../model/paths.ts';
 import { isReleased } from '../../model/stack-source.ts';
 import type { LocatedSpec } from '../spec-files.ts';
 import { filterFiles, specIn, specsPath } from './cluster-files.ts';
+import { UnusableCommit } from './git/failure.ts';
 import { ignoredPaths } from './git/work-tree.ts';
 import { entryIn, filesOfReleases, releasePath } from './releases.ts';
+
+/**
+ * Refuses a commit whose entry no longer has `released`, as after a revert or a careless merge.
+ * @param deployed the spec that the controller has. If it has errors, every stack with a release counts as released
+ */
+export function assertCommitKeepsReleases(
+  next: LocatedSpec | null,
+  deployed: LocatedSpec | null,
+  hasRelease: (stack: string) => boolean,
+): void {
+  const dropped = next?.document.spec?.spec.stacks?.find(
+    ({ name, released }) =>
+      released === undefined && hasRelease(name) && (!deployed?.document.spec || isReleased(entryIn(deployed, name))),
+  );
+  if (dropped)
+    throw new UnusableCommit(
+      `the entry of ${dropped.name} lacks released: true, so its copy would replace its current release`,
+      'add the field again, or set released: false to return to the copy',
+    );
+}
 
 /**
  * Refuses a push that would return a released stack to its copy unasked, or with other secrets. The copy is as old as the

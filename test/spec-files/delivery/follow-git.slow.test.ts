@@ -69,7 +69,11 @@ async function followIntoFileSet() {
   };
   const read = async (path: string) => decodeFile((stored ? filesOf(stored) : {})[`project/${path}`]);
   const release = () => decodeFile(stored?.pushed?.files['releases/shop.json']);
-  return { dir, origin, first, read, release, ...(await follow(fileSetTarget({ ...options, env }))) };
+  async function addRelease(): Promise<void> {
+    const files = { ...stored?.pushed?.files, 'releases/shop.json': encodeFile('{}') };
+    await destination.publish({ layer: 'pushed', files, commit: null, by: 'ci' });
+  }
+  return { dir, origin, first, read, release, addRelease, ...(await follow(fileSetTarget({ ...options, env }))) };
 }
 
 function openCheckout(dir: string, url: string, env: Record<string, string | undefined>) {
@@ -91,7 +95,8 @@ async function followIntoCheckout() {
   const follower = await follow(await openCheckout(dir, origin.url, env));
   await put(dir, 'repository/clusters/key.secret', 'ignored');
   const read = (path: string) => readFile(join(dir, 'repository/clusters', path), 'utf8').catch(() => '');
-  return { dir, origin, first, read, ...follower };
+  const addRelease = () => put(dir, 'state/releases/prod/shop.json', '{}');
+  return { dir, origin, first, read, addRelease, ...follower };
 }
 
 describe.each([
@@ -142,6 +147,21 @@ describe.each([
     const { origin, poll, read } = await start();
     await origin.commit({ 'prod.yaml': 'apiVersion: [skep' });
     expect([await poll(), await read('prod.yaml'), await read('pw.txt')]).toEqual(['', 'apiVersion: [skep', 'one']);
+  });
+
+  it('returns a released stack to its copy only with released: false', async () => {
+    const { origin, poll, read, addRelease } = await start();
+    const specWith = (field: string) => SPEC.replace('compose:', `format: Compose, ${field}compose:`);
+    await origin.commit({ 'prod.yaml': specWith('released: true, ') });
+    await poll();
+    await addRelease();
+    await origin.commit({ 'prod.yaml': specWith('') });
+    expect(await poll()).toMatch(/shop lacks released: true.*stays in effect.*set released: false/);
+    expect(await read('prod.yaml')).toContain('released: true');
+    for (const field of ['released: false, ', '']) {
+      await origin.commit({ 'prod.yaml': specWith(field) });
+      expect([await poll(), await read('prod.yaml')]).toEqual(['', specWith(field)]);
+    }
   });
 
   it('reports a deleted branch, and resumes when it returns', async () => {

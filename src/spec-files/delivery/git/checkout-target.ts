@@ -7,11 +7,14 @@ import { badInput, CliError } from '../../../base/exit.ts';
 import { runGit } from '../../../base/git.ts';
 import { decodeText } from '../../../base/text-file.ts';
 import { diskEntries, withFallback } from '../../../compose/project/entries.ts';
+import { releaseFileOf } from '../../../controller/store/release-files.ts';
 import { ON_CONTROLLER_HOST } from '../../../model/commands.ts';
+import { FILE_SET_PATHS } from '../../../model/installed/layout.ts';
 import type { Paths } from '../../../model/paths.ts';
 import type { FollowedBranch } from '../../../model/run-options.ts';
 import { referencedFilesOf } from '../../secret-files.ts';
-import { allLocatedSpecs, readSpecDirectory } from '../../spec-files.ts';
+import { allLocatedSpecs, readSpecDirectory, specsNamed } from '../../spec-files.ts';
+import { assertCommitKeepsReleases } from '../release-check.ts';
 import { createGitClone } from './clone.ts';
 import { diagnose, type Remedies } from './failure.ts';
 import type { GitTarget } from './follow.ts';
@@ -76,6 +79,7 @@ export async function checkoutTarget(options: CheckoutOptions): Promise<GitTarge
       current,
       async apply({ hash }) {
         await clone.assertUsable(await referencedFilesIn(clone.specs, paths.specs));
+        await assertKeepsLocalReleases(clone.specs, paths);
         // This reads the index without locking it, because the controller waits while it is locked.
         const changes = ['--no-optional-locks', 'status', '--porcelain', '--untracked-files=no', '--ignore-submodules'];
         if (hash === current && (await ask(checkout, changes, caller)) === '') return false;
@@ -96,6 +100,17 @@ export async function checkoutTarget(options: CheckoutOptions): Promise<GitTarge
       },
     };
   };
+}
+
+/** @param staged the specs directory of the fetched commit */
+async function assertKeepsLocalReleases(staged: string, paths: Paths): Promise<void> {
+  if (!existsSync(join(paths.state, FILE_SET_PATHS.releases)) || !existsSync(paths.specs)) return;
+  const live = await readSpecDirectory(paths.specs);
+  for (const next of allLocatedSpecs(await readSpecDirectory(staged))) {
+    const cluster = next.document.name ?? '';
+    const [deployed = null] = specsNamed(live, cluster);
+    assertCommitKeepsReleases(next, deployed, (stack) => existsSync(releaseFileOf(paths, cluster, stack)));
+  }
 }
 
 /** The output of a git command, or an empty string if it fails. */

@@ -4,7 +4,7 @@ import { join } from 'node:path';
 import type { Caller } from '../../../base/caller.ts';
 import { shellQuote } from '../../../base/shell-quote.ts';
 import { SKEP } from '../../../model/commands.ts';
-import type { FileSet, Files, PublishRequest } from '../../../model/installed/file-set.ts';
+import { type FileSet, type Files, filesOf, type PublishRequest } from '../../../model/installed/file-set.ts';
 import type { GitSource } from '../../../model/installed/routes.ts';
 import { readSpecDirectory, specsNamed, validationErrorsIn } from '../../spec-files.ts';
 import {
@@ -17,7 +17,8 @@ import {
   specsPath,
 } from '../cluster-files.ts';
 import type { FileDestination } from '../destination.ts';
-import { convertedReleases } from '../releases.ts';
+import { assertCommitKeepsReleases } from '../release-check.ts';
+import { convertedReleases, releasePath } from '../releases.ts';
 import { createGitClone, type GitClone } from './clone.ts';
 import { GitProblem, installedRemedies, UnusableCommit } from './failure.ts';
 import type { GitTarget } from './follow.ts';
@@ -58,10 +59,10 @@ export function fileSetTarget(options: FileSetTargetOptions): GitTarget {
       async apply({ hash, author }) {
         const files = await gitLayerOf(clone, cluster, current);
         const { git, pushed } = current;
-        const retained = {
-          ...(await newlyIgnored(clone, files, current)),
-          ...convertedReleases(current, specIn(files, cluster, clone.specs)),
-        };
+        const next = specIn(files, cluster, clone.specs);
+        const before = filesOf(current);
+        assertCommitKeepsReleases(next, specIn(before, cluster, clone.specs), (stack) => releasePath(stack) in before);
+        const retained = { ...(await newlyIgnored(clone, files, current)), ...convertedReleases(current, next) };
         if (git && pushed && Object.keys(retained).length > 0) {
           const both = { ...pushed.files, ...retained };
           await publish({ layer: 'pushed', files: both, commit: git.commit, by: author, base: pushed.digest });
