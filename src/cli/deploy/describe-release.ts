@@ -2,11 +2,10 @@ import { existsSync } from 'node:fs';
 import { join, relative } from 'node:path';
 import { SKEP } from '../../model/commands.ts';
 import { describeImage, type ImageLabels, imageLabelsOf, shortCommit } from '../../model/image-names.ts';
-import { isShippedImage } from '../../model/shipped-images.ts';
 import type { DeployPlan } from '../../operations/deploy/deploy-plan.ts';
 import { MANIFEST } from '../../operations/deploy/project-copy.ts';
+import { unsentImagesOf } from '../../operations/deploy/release/entry-images.ts';
 import { imageCommitsOf, sendsSpec } from '../../operations/deploy/release/publish.ts';
-import { entryIn } from '../../spec-files/delivery/releases.ts';
 
 /** What `skep deploy` says about a stack whose controller keeps its release. It never shows a secret's value. */
 
@@ -78,23 +77,22 @@ export function describeOlderImages(plan: DeployPlan): readonly string[] {
   const own = shortCommit(release.commit);
   const kept = Object.entries(stack.built ?? {}).flatMap(([key, image]) => {
     const label = commits[key] ? shortCommit(commits[key]) : describeImage(image);
-    return label === own ? [] : `${key} (${label})`;
+    return label === own || release.spec.images?.[key] ? [] : `${key} (${label})`;
   });
   return kept.length > 0 ? [`Nothing was built, so these services keep their images: ${kept.join(', ')}.`] : [];
 }
 
-/** An entry's `built` does not count as a change of the spec, because a clone may have an outdated one. */
+/** For the result: the images that `withUnsentImages` has left out. */
 export function describeUnsentImages(plan: DeployPlan): readonly string[] {
   const { release, request, project, controller, stack } = plan;
   if (release?.spec.kind !== 'same' || request.buildMode !== 'none' || sendsSpec(plan, release)) return [];
   const { local } = release.spec;
-  const deployed = entryIn(controller.located, project.name)?.built;
-  const unsent = Object.entries(entryIn(local, project.name)?.built ?? {}).flatMap(([key, image]) =>
-    isShippedImage(image) || image === deployed?.[key] || image === stack.built?.[key] ? [] : `${image} for ${key}`,
+  const unsent = unsentImagesOf(local, project.name, controller).flatMap(([key, image]) =>
+    image === stack.built?.[key] ? [] : `${image} for ${key}`,
   );
   if (unsent.length === 0) return [];
   return [
-    `Warning: ${local.file.shown} names ${unsent.join(', ')}, which this command does not send. To deploy that: ${SKEP.push(request.cluster)}`,
+    `Warning: ${local.file.shown} names ${unsent.join(', ')}, which this run did not deploy, because the controller's image may be newer. Pull, and if the entry still names it, run: ${SKEP.push(request.cluster)}`,
   ];
 }
 

@@ -35,11 +35,13 @@ export const UNKNOWN_DIGEST = `sha256:${'0'.repeat(64)}`;
 /**
  * Keeps the images that `skep set-image` gave to the pulled services of a release, unless their Compose image has changed.
  * @param previous the project and the `built` of the current release
+ * @param newer the images that the controller does not have yet
  */
 export function withSetImages(
   builds: BuildPlan,
   project: Project,
   previous: { readonly project: Project; readonly built: BuildPlan['built'] },
+  newer: BuildPlan['built'] = {},
 ): BuildPlan {
   const isKept = ([key, image]: readonly [string, string]): boolean => {
     const written = project.services.get(key)?.value.image;
@@ -48,7 +50,7 @@ export function withSetImages(
   };
   return {
     ...builds,
-    built: { ...Object.fromEntries(Object.entries(previous.built).filter(isKept)), ...builds.built },
+    built: { ...Object.fromEntries(Object.entries(previous.built).filter(isKept)), ...builds.built, ...newer },
   };
 }
 

@@ -1,11 +1,10 @@
 import { confirm } from '../../base/confirm.ts';
 import { CliError } from '../../base/exit.ts';
-import { isSameJson } from '../../model/same-json.ts';
 import type { DeployContext } from './deploy-context.ts';
 import type { DeployPlan } from './deploy-plan.ts';
 import { portsOpenedByPrompt } from './open-ports.ts';
 import type { StackPreview } from './preview.ts';
-import { sendsSpec, sourceOf } from './release/publish.ts';
+import { repeatsRelease, sendsSpec } from './release/publish.ts';
 
 /** Whether the stack is healthy, and the run would change neither its services, its files, the spec nor a registry. */
 export function changesNothing(plan: DeployPlan, preview: StackPreview | null): boolean {
@@ -16,9 +15,7 @@ export function changesNothing(plan: DeployPlan, preview: StackPreview | null): 
   if (plan.text !== plan.located.file.text || builds.targets.some(({ pushTo }) => pushTo)) return false;
   // Without a release, a push also sends the files of other stacks.
   if (!release) return controller.set === null && !copy?.write.length && !copy?.remove.length;
-  const { files, commit } = sourceOf(plan, release, 0);
-  const { current } = release;
-  return !sendsSpec(plan, release) && isSameJson([files, commit], [current?.files, current?.commit]);
+  return !sendsSpec(plan, release) && repeatsRelease(plan, release);
 }
 
 /** Throws unless the operator agrees. @param yes do not ask */

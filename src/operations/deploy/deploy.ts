@@ -71,9 +71,8 @@ export async function runDeployment(
       await writeDeployment(plan, context);
       return { plan, published: null };
     }
-    // Nobody was asked. A publication would give this directory the rights of the one that made the release.
     const { current } = plan.release;
-    if (!yes && current?.releasedFrom !== undefined && changesNothing(plan, preview))
+    if (current?.releasedFrom !== undefined && changesNothing(plan, preview))
       return { plan: { ...plan, spec: controllerSpecOf(plan, plan.release) }, published: current };
     const result = await publishRelease(plan, plan.release, store, context);
     if (result) return { plan: { ...plan, spec: result.spec }, published: result.source };

@@ -33,8 +33,9 @@ import { loadPreviousStack } from './previous-stack.ts';
 import { isEnvTracked } from './private-files.ts';
 import { withoutPublicValues } from './redaction.ts';
 import { releaseAdvice } from './release/advice.ts';
-import { chooseSpec } from './release/choose-spec.ts';
+import { chooseSpec, type SpecChoice } from './release/choose-spec.ts';
 import { draftRelease, type ReleaseInputs } from './release/draft-release.ts';
+import { withUnsentImages } from './release/entry-images.ts';
 import { readSecrets } from './release/secrets.ts';
 import { readSentSecrets } from './release/sent-secrets.ts';
 import { withVariables } from './release/set-variables.ts';
@@ -81,10 +82,14 @@ export async function draftDeployment(
   const whyNoReleases = await explainOlderController('0.10', cluster, paths.status);
   if (isReleased(found.entry) && whyNoReleases !== null)
     throw badInput(`Stack ${name} has released: true, which needs skep 0.10. ${whyNoReleases} Nothing was written.`);
-  const choose = () => chooseSpec(local, name, controller, paths, caller);
+  const deployed = entryIn(controller.located, name);
+  const keepsImages = isReleased(deployed) && request.buildMode === 'none';
+  async function choose(): Promise<SpecChoice> {
+    const choice = await chooseSpec(local, name, controller, paths, caller);
+    return keepsImages ? withUnsentImages(choice, name, controller, paths, caller) : choice;
+  }
   const earlyChoice = isReleased(found.entry) ? await choose() : null;
   const located = earlyChoice?.base ?? local;
-  const deployed = entryIn(controller.located, name);
   // A local controller reads a project in the specs directory itself, so it has no earlier version of it.
   const hasSource = found.entry && (earlyChoice || controller.set || !found.isInPlace);
   const source = hasSource ? releaseToReplace(controller, name, request) : null;
@@ -132,11 +137,13 @@ export async function draftDeployment(
     project,
     ...parts,
     builds:
-      spec && running && isReleased(deployed) && request.buildMode === 'none'
-        ? withSetImages(parts.builds, parts.loaded, {
-            project: running.project,
-            built: running.source.entry.built ?? {},
-          })
+      spec && running && keepsImages
+        ? withSetImages(
+            parts.builds,
+            parts.loaded,
+            { project: running.project, built: running.source.entry.built ?? {} },
+            spec.images,
+          )
         : parts.builds,
   };
   const used = () => parts.translate({ ...declaration, built: parts.builds.built, data: [...parts.data.paths] });

@@ -8,14 +8,31 @@ it("names the commit of each image that a run without a build keeps, because it 
   expect([code, output]).toEqual([0, expect.stringContaining(`keep their images: web (${built}).`)]);
 });
 
-it('warns that it does not send the image of skep set-image, and names the command that does', async () => {
-  const { ana, reconcile, stack } = await aReleasedTeam();
+it("deploys the image of skep set-image in a run without a build, but not over a colleague's later one", async () => {
+  const { ana, clone, stack } = await aReleasedTeam();
   const text = ana.read('clusters/demo.yaml');
-  ana.write({
-    'clusters/demo.yaml': text.replace(/^( *)released: true\n/m, '$&$1built: {web: "example.com/web:7"}\n'),
+  const withImage = (tag: number) => ({
+    'clusters/demo.yaml': text.replace(/^( *)released: true\n/m, `$&$1built: {web: "example.com/web:${tag}"}\n`),
   });
-  expect((await ana.deploy({ buildMode: 'none' })).output).toMatch(/example\.com\/web:7 for web.*skep push demo/);
-  await ana.push();
-  await reconcile();
+  await ana.commit('Set the image', withImage(6));
+  ana.git('push');
+  const ben = clone('ben');
+  ana.write(withImage(7));
+  const sent = await ana.deploy({ buildMode: 'none' });
+  expect([sent.code, stack()?.services?.[0]?.image], sent.output).toEqual([0, 'example.com/web:7']);
+  expect(sent.output).not.toContain('keep their images');
+  expect((await ben.deploy({ buildMode: 'none' })).output).toMatch(/example\.com\/web:6 for web.*skep push demo/);
   expect(stack()?.services?.[0]?.image).toBe('example.com/web:7');
+});
+
+it("gains no right to undo a colleague's release by repeating it", async () => {
+  const { ana, clone, reconcile, release, sequence } = await aReleasedTeam();
+  await ana.deploy();
+  await reconcile();
+  const { releasedFrom } = release();
+  const before = sequence();
+  const ben = clone('ben');
+  expect([(await ben.deploy()).code, sequence()]).toEqual([0, before]);
+  const { code, output } = await ben.deploy({ registryAuth: true });
+  expect([code, release().releasedBy, release().releasedFrom], output).toEqual([0, 'ben', releasedFrom]);
 });

@@ -79,6 +79,7 @@ describe('a stack whose controller keeps its release', () => {
 
     await clone('ben').deploy({ secrets: ['STRIPE_KEY'], answers: ['rotated1', 'y'] });
     ana.write({ '.env': PRODUCTION_ENV.replace('info', 'warn') });
+    await pushCode(ana, 1);
     await ana.deploy();
     expect(released('.env')).toMatch(/STRIPE_KEY=rotated1\nLEVEL=debug/);
     await ana.deploy();
@@ -132,7 +133,7 @@ describe('a stack whose controller keeps its release', () => {
     }
   });
 
-  it('moves on after a squash, and after an experiment, but not from a shallow clone that cannot fetch', async () => {
+  it('moves on after a squash, and after an experiment whose commit it has, but not from a shallow clone that cannot fetch', async () => {
     const { ana, clone, runner } = await aReleasedTeam();
     const ben = clone('ben');
     await ben.commit('On a branch', { 'compose.yaml': composeWith(1) });
@@ -152,6 +153,10 @@ describe('a stack whose controller keeps its release', () => {
     expect((await ben.deploy()).output).toContain(`${ben.head().slice(0, 8)}+dirty`);
     expect((await ana.deploy()).code).toBe(1);
     await pushCode(ana, 3);
+    expect(await runner().deploy()).toMatchObject({ code: 1, output: expect.stringContaining('“Not pushed” by ben') });
+    ben.git('checkout', '--', '.');
+    ben.git('pull', '--no-rebase', '--no-edit');
+    ben.git('push');
     expect(await runner().deploy()).toMatchObject({
       code: 0,
       output: expect.stringContaining('uncommitted changes by ben'),

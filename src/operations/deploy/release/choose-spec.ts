@@ -34,6 +34,8 @@ export interface SpecChoice {
   readonly base: LocatedSpec;
   /** The spec as the specs directory has it. */
   readonly local: LocatedSpec;
+  /** By Compose service: the images under the local entry's `built` that this run deploys. */
+  readonly images?: Readonly<Record<string, string>>;
   /** For the plan. */
   readonly lines: readonly string[];
 }

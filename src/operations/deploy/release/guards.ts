@@ -36,6 +36,7 @@ export async function guardRelease(draft: DeployDraft, context: DeployContext): 
   const relation = head.commit === deployed.commit ? 'which production has' : `${position} ${shortCommit(deployed)}`;
   context.print(`${title}, ${relation} (${origin})`);
   const isOwn = current.releasedFrom === sent.id;
+  // Only commits are protected: no other clone can have uncommitted changes, so they would block the pipeline.
   if (deployed.isDirty && !isOwn) context.print(`This replaces uncommitted changes by ${current.releasedBy}.`);
   if (distance !== null) return;
 
@@ -48,9 +49,7 @@ export async function guardRelease(draft: DeployDraft, context: DeployContext): 
   const undone = await gitLines(root, ['log', ...range], context);
   const lines = undone?.length ? undone : [describeSourceCommit(deployed)];
   context.print(['This undoes:', ...lines.map((line) => `  ${line}`)]);
-  // An experiment on one laptop must not block the pipeline, but a clone that is behind must not undo its commits.
-  const isAfterExperiment = deployed.isDirty && (head.committedAt ?? 0) > (deployed.committedAt ?? 0);
-  if (!isOwn && !isAfterExperiment && !request.isReplacing) await confirmUndo(draft, current, isIncomplete, context);
+  if (!isOwn && !request.isReplacing) await confirmUndo(draft, current, isIncomplete, context);
 }
 
 /** How many commits HEAD is ahead of the deployed commit. Null if its history has neither that commit nor its content. */

@@ -3,6 +3,7 @@ import { isDeepStrictEqual } from 'node:util';
 import { replaceFile } from '../../../base/replace-file.ts';
 import type { ClusterSpec } from '../../../model/cluster-spec/schema.ts';
 import { describeSourceCommit } from '../../../model/image-names.ts';
+import { isSameJson } from '../../../model/same-json.ts';
 import { isReleased, releasedFieldsOf, type SourceCommit, type StackSource } from '../../../model/stack-source.ts';
 import { changeText } from '../../../spec-files/change-spec.ts';
 import { encodeFile } from '../../../spec-files/delivery/cluster-files.ts';
@@ -38,20 +39,29 @@ export function imageCommitsOf({ stack, builds }: DeployPlan, { current, commit 
   return Object.fromEntries(commits);
 }
 
-export function sourceOf(plan: DeployPlan, release: ReleaseDraft, now: number): StackSource {
-  const directory = dirname(plan.located.file.path);
+function contentOf({ located, stack, git }: DeployPlan, { commit }: ReleaseDraft) {
+  const directory = dirname(located.file.path);
+  const files = git.files.map(({ path, bytes }) => [relativePath(directory, path), encodeFile(bytes)] as const);
+  return { entry: releasedFieldsOf(stack), files: Object.fromEntries(files), commit };
+}
+
+/** Whether the current release has the same files, images and commit. */
+export function repeatsRelease(plan: DeployPlan, release: ReleaseDraft): boolean {
+  const { entry, files, commit } = release.current ?? {};
+  return isSameJson(contentOf(plan, release), { entry, files, commit });
+}
+
+function sourceOf(plan: DeployPlan, release: ReleaseDraft, now: number): StackSource {
+  // Repeating a colleague's release must not give this directory the right to undo it.
+  const maker = repeatsRelease(plan, release) ? release.current?.releasedFrom : undefined;
   return {
     format: 1,
-    entry: releasedFieldsOf(plan.stack),
-    files: Object.fromEntries(
-      plan.git.files.map(({ path, bytes }) => [relativePath(directory, path), encodeFile(bytes)]),
-    ),
+    ...contentOf(plan, release),
     origin: plan.project.origin,
-    commit: release.commit,
     imageCommits: imageCommitsOf(plan, release),
     releasedBy: plan.request.releasedBy ?? 'an unnamed operator',
     releasedAt: now,
-    releasedFrom: release.sent.id,
+    releasedFrom: maker ?? release.sent.id,
   };
 }
 
