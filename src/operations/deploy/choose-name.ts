@@ -70,15 +70,21 @@ const directoryNameOf = ({ compose: [first = '/'] }: FileChoice): string => norm
 /** The top-level `name`, or `COMPOSE_PROJECT_NAME` from the env file. */
 export function declaredNameOf(files: FileChoice, read: ReadEntry): string | undefined {
   const declaration = { name: directoryNameOf(files), compose: [...files.compose], env: files.env };
-  // Most projects declare no name, which shows without loading them.
-  const mayDeclare = (path: string | null, pattern: RegExp): boolean => {
-    const entry = path === null ? null : read(path);
-    return entry?.kind === 'file' && pattern.test(decodeText(entry.bytes));
+  // Loading only the lines with the name spares a load of the whole project.
+  const readName: ReadEntry = (path) => {
+    const entry = read(path);
+    if (entry.kind !== 'file' || !files.compose.includes(path)) return entry;
+    return { ...entry, bytes: Buffer.from(nameDeclarationsIn(decodeText(entry.bytes))) };
   };
-  const hasName = files.compose.some((path) => mayDeclare(path, /(^|[\s{,"'])name["']?\s*:/));
-  if (!hasName && !mayDeclare(files.env, /COMPOSE_PROJECT_NAME/)) return undefined;
-  const { name } = readProject(declaration, '/', read).project;
+  const { name } = readProject(declaration, '/', readName).project;
   return name === null ? undefined : normalize(name);
+}
+
+/** A Compose file with only the top-level `name` of each document. Unless it is in plain block style, the whole file. */
+function nameDeclarationsIn(text: string): string {
+  const names = text.match(/^name\s*:.*(\r?\n([ \t].*)?)*/gm) ?? [];
+  const isPlain = /^services:/m.test(text) && !/^(---[ \t]+[^\s#]|[{"'?<&!])/m.test(text);
+  return isPlain && !names.some((name) => name.includes('*')) ? names.join('\n---\n') : text;
 }
 
 /** The name that Compose gives the project. */

@@ -39,7 +39,7 @@ import { withUnsentImages } from './release/entry-images.ts';
 import { readSecrets } from './release/secrets.ts';
 import { readSentSecrets } from './release/sent-secrets.ts';
 import { withVariables } from './release/set-variables.ts';
-import { readWorkTree } from './release/work-tree.ts';
+import { readWorkTree, type WorkTree } from './release/work-tree.ts';
 import { entryOf } from './stack-entry.ts';
 
 export interface DraftStart {
@@ -119,7 +119,8 @@ export async function draftDeployment(
   } else project = await withOverrideChoice(chooseFiles(request, found, place), request, operator);
 
   const absent = earlyChoice ? [] : absentPrivateFiles(project, located, request, controller);
-  const loaded = await loadProject(request, project, { absent, isRebuilt: earlyChoice !== null && !source }, caller);
+  const isRebuilt = earlyChoice !== null && !source;
+  const loaded = await loadProject(request, project, { absent, isRebuilt, tree: inputs?.tree }, caller);
   const spec = earlyChoice ?? (isEligible && loaded.builds.targets.length > 0 ? await choose() : null);
   if (!spec) assertNoVariables(request, project, located, controller);
   const { declaration, ...parts } = loaded;
@@ -176,11 +177,17 @@ async function withOverrideChoice(project: LocatedProject, request: DeployReques
   return { ...project, compose: project.compose.filter((path) => path !== override) };
 }
 
-/** @param isRebuilt the controller has lost the release, and with it the list of the services that were built */
+interface LoadInputs {
+  readonly absent: readonly string[];
+  /** The controller has lost the release, and with it the list of the services that were built. */
+  readonly isRebuilt: boolean;
+  readonly tree: WorkTree | undefined;
+}
+
 async function loadProject(
   request: DeployRequest,
   project: LocatedProject,
-  { absent, isRebuilt }: { readonly absent: readonly string[]; readonly isRebuilt: boolean },
+  { absent, isRebuilt, tree }: LoadInputs,
   caller: Caller,
 ) {
   const { name, home, existing, read } = project;
@@ -197,7 +204,7 @@ async function loadProject(
     name,
     ...pathsFrom(home, project),
     ...(profiles && { profiles }),
-    isEnvTracked: await isEnvTracked(project, caller),
+    isEnvTracked: await isEnvTracked(project, tree, caller),
   };
   const { project: loaded, translate } = await loadDecryptedProject(declaration, home, read, decrypt);
   const builds = chooseBuilds(loaded, isRebuilt ? { name, existing: undefined } : project, request.buildMode);

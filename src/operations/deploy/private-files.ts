@@ -14,6 +14,7 @@ import { isFromSource, type LocatedProject, pathsFrom, sourcePathOf } from './lo
 import { type CopiedFile, MANIFEST } from './project-copy.ts';
 import { ignoredInProject } from './project-ignores.ts';
 import { type Redactor, secretValuesOf } from './redaction.ts';
+import type { WorkTree } from './release/work-tree.ts';
 
 /** Decides what must stay out of git. */
 
@@ -79,12 +80,16 @@ export async function planGit(
   return { files, ignored, unversioned, untracked: untracked.filter((path) => !byRule.has(path)), warnings };
 }
 
-/** Whether the project's repository tracks the plain text of the stack's env file. */
-export async function isEnvTracked(project: LocatedProject, caller: Caller): Promise<boolean> {
+/**
+ * Whether the project's repository tracks the plain text of the stack's env file.
+ * @param tree spares the calls of git for a file that it does not track
+ */
+export async function isEnvTracked(project: LocatedProject, tree: WorkTree | undefined, caller: Caller): Promise<boolean> {
   if (project.env === null) return false;
   const entry = project.read(project.env);
   if (entry.kind !== 'file' || isSopsEncrypted(entry.bytes)) return false;
   const path = realPathOf(sourcePathOf(project, project.env));
+  if (tree && isWithin(realPathOf(project.source), path) && !tree.tracked.has(path)) return false;
   const { tracked, filtered } = await gitStatesOf([path], caller);
   return tracked.has(path) && !filtered.has(path);
 }

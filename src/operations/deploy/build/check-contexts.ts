@@ -49,7 +49,7 @@ export async function checkContexts(
   const candidates = [...new Set([...knownPrivatePathsOf(plan, builds), ...found])].filter((path) =>
     contexts.some((context) => isVisible(context, path)),
   );
-  const { tracked } = await gitStatesOf(candidates, caller);
+  const { tracked } = plan.release?.tree ?? (await gitStatesOf(candidates, caller));
   const history = realPathOf(join(plan.project.source, '.git'));
   const untracked = [...(existsSync(history) ? [history] : []), ...candidates.filter((path) => !tracked.has(path))];
   const advice = adviceFor(contexts, untracked);
