@@ -3,7 +3,7 @@
 // `docker compose up`, because Compose refuses the unversioned buildx of conda-forge.
 //
 // Usage: npm run bench -- deploy-build [PAIRS [SECONDS]] [health] [installed]     default 5 pairs, and a build of 20 s; needs root and micromamba
-//   health: the service has a health check, so skep starts the new task first. installed: the controller runs on the node.
+//   health: the service has a health check, and a relay has its port, so skep starts the new task first. installed: the controller runs on the node.
 import { execFile, execFileSync } from 'node:child_process';
 import { mkdirSync, mkdtempSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
@@ -14,9 +14,7 @@ import { CLUSTER, openInstalledNode, openSingleNode, SERVICE_IMAGE } from './sin
 
 const words = process.argv.slice(2);
 const [PAIRS = 5, BUILD_SECONDS = 20] = words.map(Number).filter((number) => !Number.isNaN(number));
-const HEALTH_CHECK = words.includes('health') && {
-  healthcheck: { test: ['CMD', 'wget', '-qO', '/dev/null', 'http://127.0.0.1:8080/'], interval: '1s' },
-};
+const HEALTH_CHECK = { test: ['CMD', 'wget', '-qO', '/dev/null', 'http://127.0.0.1:8080/'], interval: '1s' };
 const PORTS = { skep: 18_001, compose: 18_002 };
 /** The flags of a test node, and the capability with which BuildKit runs a step. */
 const BUILDER_FLAGS = [
@@ -34,11 +32,20 @@ const base = mkdtempSync(join(tmpdir(), 'skep-bench-build-'));
 const [project, bin, config] = ['shop', 'bin', 'config'].map((name) => join(base, name));
 const env = { ...place.env, PATH: `${bin}${delimiter}${process.env.PATH}`, DOCKER_CONFIG: config };
 
-/** The test engines' kernel has no IPVS, which virtual IPs need. */
+/** The test engines' kernel has no IPVS, which virtual IPs need. So ports are in host mode, and two tasks cannot share one. */
+function servicesOf(port) {
+  const deploy = { endpoint_mode: 'dnsrr' };
+  const ports = [`${port}:8080`];
+  if (!words.includes('health')) return { web: { build: '.', ports, deploy } };
+  const relay = ['nc', '-ll', '-p', '8080', '-e', 'nc', 'web', '8080'];
+  return {
+    web: { build: '.', healthcheck: HEALTH_CHECK, deploy },
+    relay: { image: SERVICE_IMAGE, command: relay, depends_on: ['web'], ports, deploy },
+  };
+}
+
 const filesOf = (port, version) => ({
-  'compose.yaml': JSON.stringify({
-    services: { web: { build: '.', ports: [`${port}:8080`], deploy: { endpoint_mode: 'dnsrr' }, ...HEALTH_CHECK } },
-  }),
+  'compose.yaml': JSON.stringify({ services: servicesOf(port) }),
   Dockerfile: [
     `FROM ${SERVICE_IMAGE}`,
     'COPY version /version',

@@ -27,6 +27,12 @@ describe('CLI startup', () => {
     expect([...loaded].filter((name) => HEAVY.includes(name))).toEqual([]);
   });
 
+  it('loads neither the planner nor the wait before the build of skep deploy', async () => {
+    const loaded = await loadedBy(fileURLToPath(new URL('../../src/cli/deploy/deploy.ts', import.meta.url)));
+    const unwanted = /plan-cluster|wait-for|describe-plan|inspect-project|^dockerode$/;
+    expect([...loaded].filter((name) => unwanted.test(name))).toEqual([]);
+  });
+
   it('starts the SSH login of skep exec before it loads dockerode', async () => {
     const loaded = new Set<string>();
     for (const file of ['cli/swarm/open-cluster', 'operations/containers/log-in-early', 'providers/hosts/connector'])

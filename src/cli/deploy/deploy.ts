@@ -2,23 +2,17 @@ import { relative } from 'node:path';
 import { confirm } from '../../base/confirm.ts';
 import { CliError, EXIT } from '../../base/exit.ts';
 import type { Paths } from '../../model/paths.ts';
-import { type DeploySession, type PreparedDeployment, runDeployment } from '../../operations/deploy/deploy.ts';
-import type { DeployContext } from '../../operations/deploy/deploy-context.ts';
+import { type DeploySession, runDeployment } from '../../operations/deploy/deploy.ts';
 import type { DeployRequest } from '../../operations/deploy/deploy-plan.ts';
 import { findValidSpec } from '../../operations/deploy/draft-deployment.ts';
-import { gitAddOf } from '../../operations/deploy/git-add.ts';
 import type { Operator } from '../../operations/deploy/operator.ts';
 import { createRedactor, type Redactor } from '../../operations/deploy/redaction.ts';
-import { whyReplaced } from '../../operations/deploy/release/publish.ts';
-import { reportPorts } from '../../operations/deploy/report-ports.ts';
 import type { CliContext } from '../context.ts';
 import { withReleaseStore } from '../install/open-release-store.ts';
-import { awaitStack } from './await-stack.ts';
-import { deliverFiles } from './deliver-files.ts';
 import { withDeployContext } from './deploy-context.ts';
-import { describePlan } from './describe-plan.ts';
-import { describeResult } from './describe-result.ts';
-import { reportFailure } from './report-failure.ts';
+
+/** Loaded lazily, so that a build starts sooner. */
+const loadReports = () => Promise.all([import('./describe-plan.ts'), import('./report-outcome.ts')]);
 
 /** Runs `skep deploy`, and prints its plan and its result. Returns the exit code. */
 export async function deploy(
@@ -38,9 +32,14 @@ export async function deploy(
           store,
           operator,
           redactor,
-          showPlan: (plan, preview) => context.print(describePlan(plan, preview, show)),
+          onBuilding: () => void loadReports().catch(() => {}), // reported by the next call
+          async showPlan(plan, preview) {
+            const [{ describePlan }] = await loadReports();
+            context.print(describePlan(plan, preview, show));
+          },
         };
         const deployment = await runDeployment(request, paths, session, context);
+        const [, { reportOutcome }] = await loadReports();
         return (await reportOutcome(deployment, timeoutMs, session, context, cli)) ? EXIT.success : EXIT.failure;
       }),
     );
@@ -48,25 +47,6 @@ export async function deploy(
     if (error instanceof CliError) error.message = redactor.redact(error.message);
     throw error;
   }
-}
-
-/** Waits for the controller. Returns whether the stack is deployed. */
-async function reportOutcome(
-  { plan, published }: PreparedDeployment,
-  timeoutMs: number,
-  { store, redactor }: DeploySession,
-  context: DeployContext,
-  cli: CliContext,
-): Promise<boolean> {
-  const gitAdd = gitAddOf(plan, context.cwd);
-  if (gitAdd !== null) context.print(`skep commits nothing. To keep this version: ${gitAdd}`);
-  if (!(await deliverFiles(plan, cli))) return false;
-  const findReplacement = published ? () => whyReplaced(plan, published, store) : undefined;
-  const isDeployed = await awaitStack(plan, { timeoutMs, findReplacement }, cli);
-  await reportPorts(plan, isDeployed, context);
-  if (isDeployed) context.print(await describeResult(plan));
-  else await reportFailure(plan, redactor, cli);
-  return isDeployed;
 }
 
 /** Asks each question once, although a run may draft its deployment again. */

@@ -11,8 +11,8 @@ import { changesNothing, confirmPlan } from './confirm-plan.ts';
 import type { DeployContext } from './deploy-context.ts';
 import type { DeployDraft, DeployPlan, DeployRequest } from './deploy-plan.ts';
 import { draftDeployment } from './draft-deployment.ts';
-import { inspectProject } from './inspect/inspect-project.ts';
 import { confirmEmptiedVolumes } from './inspect/new-volumes.ts';
+import type { EarlyVolumes } from './inspect/record-volumes.ts';
 import { keepComposeData } from './keep-compose-data.ts';
 import type { Operator } from './operator.ts';
 import { planDeployment, withRendering } from './plan-deployment.ts';
@@ -28,7 +28,9 @@ export interface DeploySession {
   readonly store: ReleaseStore;
   readonly operator: Operator;
   readonly redactor: Redactor;
-  showPlan(plan: DeployPlan, preview: StackPreview | null): void;
+  /** Called while the command only waits for a build. */
+  onBuilding(): void;
+  showPlan(plan: DeployPlan, preview: StackPreview | null): Promise<void>;
 }
 
 export interface PreparedDeployment {
@@ -40,6 +42,16 @@ export interface PreparedDeployment {
 
 /** Each lost race means that another run has published, so this many are not lost by chance. */
 const MAX_ATTEMPTS = 5;
+
+/** Loading modules takes most of the time before a build, so these load while it runs. */
+async function loadLaterSteps() {
+  const [{ inspectProject }, { readVolumesEarly }, { previewStack }] = await Promise.all([
+    import('./inspect/inspect-project.ts'),
+    import('./inspect/record-volumes.ts'),
+    import('./preview.ts'),
+  ]);
+  return { inspectProject, readVolumesEarly, previewStack };
+}
 
 export async function runDeployment(
   request: DeployRequest,
@@ -53,16 +65,20 @@ export async function runDeployment(
     draftDeployment(current, paths, context, { controller: await store.read(), operator });
   const first = await keepComposeData(await read(request), yes, context);
   await guardRelease(first, context);
-  // The planner loads while the images are built.
-  const [{ draft: built, images }, { previewStack }] = await Promise.all([
-    buildImages(first, withRedactedBuild(first, session.redactor, context)),
-    import('./preview.ts'),
-  ]);
+  let volumes: Promise<EarlyVolumes | undefined> | undefined;
+  const { draft: built, images } = await buildImages(first, withRedactedBuild(first, session.redactor, context), () => {
+    session.onBuilding();
+    // A failure recurs in the step that needs the result.
+    volumes = loadLaterSteps()
+      .then(({ readVolumesEarly }) => readVolumesEarly(first, context))
+      .catch(() => undefined);
+  });
+  const { inspectProject, previewStack } = await loadLaterSteps();
   let draft = built;
   for (let attempt = 1; attempt <= MAX_ATTEMPTS; attempt++) {
-    const proposal = await planDeployment(await inspectProject(draft, images, context), context);
+    const proposal = await planDeployment(await inspectProject(draft, images, context, await volumes), context);
     const preview = await previewStack(proposal, context);
-    session.showPlan(proposal, preview);
+    await session.showPlan(proposal, preview);
     await confirmEmptiedVolumes(proposal, context);
     await confirmPlan(proposal, preview, yes, context);
     await sendImages(images, proposal, context);

@@ -7,7 +7,7 @@ import type { RenderedStack } from '../../compose/rendered-stack.ts';
 import type { StackDeclaration } from '../../model/cluster-spec/stacks-schema.ts';
 import { checkSpec } from '../../spec-files/save-spec.ts';
 import { checkPlan } from './check-plan.ts';
-import type { DeployDraft, DeployPlan, EntryFields } from './deploy-plan.ts';
+import type { DeployDraft, DeployPlan, EntryFields, GitPlan } from './deploy-plan.ts';
 import { publishedPortsOf } from './exposure.ts';
 import { isFromSource, pathsFrom, relativePath, sourcePathOf } from './locate-project.ts';
 import { withOpenPorts } from './open-ports.ts';
@@ -54,6 +54,14 @@ export async function planDeployment(draft: DeployDraft, caller: Caller): Promis
   };
   await checkPlan(plan, caller);
   return plan;
+}
+
+/** The part of the plan that a build must wait for. Throws if the files cannot be loaded, but does not ask the docker client. */
+export async function planFiles(draft: DeployDraft, caller: Caller): Promise<GitPlan> {
+  const { stack } = parse(draft, draft.entry, specTextWith(draft, draft.entry));
+  const { errors, files } = draft.translate(inHome(draft, stack));
+  if (errors.size + draft.data.errors.length > 0) await render(draft, stack, caller);
+  return draft.releaseFiles ?? planGit(draft, files, caller);
 }
 
 /** The plan with other names for its built images. Reads no file again, so it writes the files that were confirmed. */

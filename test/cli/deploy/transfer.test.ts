@@ -1,4 +1,4 @@
-import { chmodSync, readFileSync, writeFileSync } from 'node:fs';
+import { chmodSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { createServer } from 'node:http';
 import { connect, type Socket } from 'node:net';
 import { delimiter, join } from 'node:path';
@@ -24,6 +24,7 @@ case "$1 $2" in
   'buildx bake') [ "$3" != --help ] || exec cat "$here/help"; cat >/dev/null; cat "$here/log" >&2
     [ ! -e "$here/failure" ] || { cat "$here/failure" >&2; rm "$here/failure"; exit 1; }
     for each; do case $each in --file=*) cat "\${each#*=}" >>"$here/calls" ;; esac; done
+    while [ -e "$here/paused" ]; do sleep 0.1; done
     while [ "$1" != --metadata-file ]; do shift; done; echo '{}' >"$2" ;;
   'image inspect') case $3 in *json*) echo '{}' ;; *) echo built ;; esac ;;
   save*) cat "$here/image.tar" ;;
@@ -44,11 +45,15 @@ async function aProjectWithNodes(build: unknown = '.', rest: object = {}) {
   writeFileSync(join(dir, 'bin/image.tar'), archive);
   /** The nodes whose disks are full. */
   const full = new Set<string>();
-  /** Called for each load. It may close the connection, or delay the response. */
-  const hooks = { onLoad: async (_node: string, _socket: Socket): Promise<unknown> => undefined };
+  const hooks = {
+    /** It may close the connection, or delay the response. */
+    onLoad: async (_node: string, _socket: Socket): Promise<unknown> => undefined,
+    onRequest: (_path: string): unknown => undefined,
+  };
   for (const node of ['w1', 'w2']) {
     const server = createServer((request, response) => {
       const path = new URL(request.url ?? '', 'http://engine').pathname;
+      hooks.onRequest(path);
       const send = (body: unknown, status = 200) =>
         void response.writeHead(status, { 'content-type': 'application/json' }).end(JSON.stringify(body));
       request.resume().on('end', async () => {
@@ -224,6 +229,24 @@ it('builds again if the nodes no longer have the architecture of the last build'
   await deploy('--yes', '--build');
   await put('clusters', { 'prod.yaml': read('prod.yaml').replace('/amd64:', '/arm64:') });
   expect([await deploy('--yes'), built()]).toEqual([WRITTEN, expect.stringContaining('/amd64:')]);
+});
+
+it('checks the plan while a later build runs, and cancels the build for a mistake', async () => {
+  const { deploy, put, written, output } = await aProjectWithNodes();
+  await deploy('--yes', '--build');
+  const before = written();
+  await put('bin', { paused: '' });
+  const code = await deploy('--yes', '--route', 'shop.example.com=missing:80', '--acme-email', 'ops@example.com');
+  expect([code, written(), output().match(/^Building web for/gm)?.length], output()).toEqual([2, before, 2]);
+});
+
+it('reads a pulled image on a node while the build runs', async () => {
+  const { deploy, put, hooks, harness } = await aProjectWithNodes();
+  const services = { web: { build: '.' }, cache: { image: 'memcached:1' } };
+  await put('My.Shop', { 'compose.yaml': JSON.stringify({ services }) });
+  await put('bin', { paused: '' });
+  hooks.onRequest = (path) => path.includes('memcached') && rmSync(join(harness.dir, 'bin/paused'), { force: true });
+  expect(await deploy('--yes')).toBe(WRITTEN);
 });
 
 describe('skep deploy pushes', () => {

@@ -9,7 +9,7 @@ import { nameList } from '../../../report/words.ts';
 import { type BuildTarget, UNKNOWN_DIGEST } from '../choose-builds.ts';
 import type { DeployContext } from '../deploy-context.ts';
 import type { DeployDraft } from '../deploy-plan.ts';
-import { planDeployment } from '../plan-deployment.ts';
+import { planDeployment, planFiles } from '../plan-deployment.ts';
 import { bakeFileOf, omittedKeysOf, privilegesOf } from './bake-file.ts';
 import { type ResolvedBuild, resolveBuilds } from './build-sections.ts';
 import { assertBuildx, type BakedImage, bake, exportOf, type ImageExport, imageIdOf } from './buildx.ts';
@@ -49,10 +49,14 @@ type Target = BuildTarget & { readonly tag: string; readonly arch: string };
 /** A controller on AWS reaches the nodes much faster than the operator's computer, so it supplies the others. The second is a fallback. */
 const NODES_OF_INSTANCE_CONTROLLER = 2;
 
-/** Returns the draft with the names of the new images in its entry. */
+/**
+ * Returns the draft with the names of the new images in its entry.
+ * @param onChecked called once the plan has been checked, while the build runs
+ */
 export async function buildImages(
   draft: DeployDraft,
   context: DeployContext,
+  onChecked: () => void,
 ): Promise<{ readonly draft: DeployDraft; readonly images: readonly BuiltImage[] }> {
   const { builds, olderController, current } = draft;
   if (builds.targets.length === 0) return { draft, images: [] };
@@ -61,14 +65,15 @@ export async function buildImages(
     throw new CliError(
       `The images that skep builds (${nameList(keys)}) need skep 0.9. ${olderController} Nothing was written.`,
     );
-  // A mistake in the files should not cost a build.
-  const plan = await planDeployment(draft, context);
+  const git = await planFiles(draft, context);
   const sections = resolveBuilds(draft, keys, context.env);
-  const privateFilesWarning = await checkContexts(plan, sections, context);
+  const privateFilesWarning = await checkContexts({ ...draft, git }, sections, context);
   context.warn(describeOmissions(sections));
+  // A mistake in the files should not cost a whole build.
+  const check = () => planDeployment(draft, context).then(onChecked);
   const building = isSimulated(current.spec.provider)
-    ? simulateBuilds(draft, context)
-    : runBuilds(draft, sections, context);
+    ? check().then(() => simulateBuilds(draft, context))
+    : runBuilds(draft, sections, check, context);
   // Any earlier, the build's output would scroll the warning off the screen before the question.
   const images = await building.finally(() => context.warn(privateFilesWarning));
   const built = images.flatMap(({ name, services }) => services.map((key) => [key, name]));
@@ -92,30 +97,30 @@ async function simulateBuilds(draft: DeployDraft, context: DeployContext): Promi
   });
 }
 
+/** @param check a rejection cancels the build */
 async function runBuilds(
   draft: DeployDraft,
   sections: Sections,
+  check: () => Promise<void>,
   context: DeployContext,
 ): Promise<readonly BuiltImage[]> {
   const { builds, project, current } = draft;
   const limit = runsOnInstance(current) ? NODES_OF_INSTANCE_CONTROLLER : Number.POSITIVE_INFINITY;
   const keys = builds.targets.map(({ key }) => key);
   const lastArchs = keys.flatMap((key) => shippedArchOf(project.existing?.built?.[key]) ?? []);
-  const buildx = assertBuildx(context);
   const early = new AbortController();
-  // The nodes almost always have the architecture of the last build, so the build need not wait for their answer.
+  // The nodes almost always have the architecture of the last build, so the build waits for neither them nor the checks.
   const guess =
     lastArchs.length === keys.length
-      ? buildx.then(() =>
-          bakeFor(lastArchs, draft, sections, { ...context, signal: AbortSignal.any([context.signal, early.signal]) }),
-        )
+      ? bakeFor(lastArchs, draft, sections, { ...context, signal: AbortSignal.any([context.signal, early.signal]) })
       : null;
   const guessEnded = guess?.catch(() => {});
   async function cancelGuess(): Promise<void> {
     early.abort();
     await guessEnded;
   }
-  const { nodes, archs } = await Promise.all([findNodes(draft, limit, context), buildx])
+  const { nodes, archs } = await check()
+    .then(() => Promise.all([findNodes(draft, limit, context), assertBuildx(context)]))
     .then(([found]) => ({ nodes: found, archs: keys.map((key) => archFor(key, found, draft)) }))
     .catch(async (error) => {
       await cancelGuess();
@@ -187,6 +192,9 @@ async function identifyImages(
     // With the containerd image store, some versions of buildx do not report the digest.
     const digest = results[key]?.['containerimage.config.digest'] ?? (await archive.open()).configDigest;
     const name = shippedImageName(project.name, arch, digest);
+    // The nodes will need a new image, so it is exported during the plan. Only one archive is on the disk at a time.
+    if (archives.size === 1 && !Object.values(project.existing?.built ?? {}).includes(name))
+      archive.open().catch(() => {}); // reported by the transfer
     const previous = project.existing?.built?.[key];
     const same = images.get(name) ?? { name, id, previous, archive, nodes: nodesOf(arch), services: [] };
     images.set(name, { ...same, services: [...same.services, ...services] });

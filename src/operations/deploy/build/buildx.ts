@@ -172,16 +172,21 @@ export async function pushImage(id: string, name: string, builder: Builder): Pro
 /** The archive of a built image. It is exported on the first call of `open`, and only then. */
 export interface ImageExport {
   open(): Promise<ImageArchive>;
-  /** Frees the disk space. It may be called again. */
+  /** Cancels the export, and frees the disk space. It may be called again. */
   close(): Promise<void>;
 }
 
 /** Exports by ID, because another run may move the tag. @param scratch the directory for the archive */
 export function exportOf(id: string, scratch: string, caller: Caller): ImageExport {
   let saved: Promise<ImageArchive> | undefined;
+  const closed = new AbortController();
+  const signal = AbortSignal.any([caller.signal, closed.signal]);
   return {
-    open: () => (saved ??= saveImage(id, scratch, caller)),
-    close: async () => (await saved?.catch(() => undefined))?.close(),
+    open: () => (saved ??= saveImage(id, scratch, { env: caller.env, signal })),
+    async close() {
+      closed.abort();
+      await (await saved?.catch(() => undefined))?.close();
+    },
   };
 }
 

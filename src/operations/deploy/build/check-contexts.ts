@@ -6,12 +6,14 @@ import { isLocalContext } from '../../../compose/project/build.ts';
 import { diskEntries, isWithin } from '../../../compose/project/entries.ts';
 import { gitStatesOf, realPathOf } from '../../../spec-files/ask-git.ts';
 import { secretFilesOf } from '../../../spec-files/secret-files.ts';
-import type { DeployPlan } from '../deploy-plan.ts';
+import type { DeployDraft, DeployPlan } from '../deploy-plan.ts';
 import { relativePath, sourcePathOf } from '../locate-project.ts';
 import { MANIFEST } from '../project-copy.ts';
 import type { ResolvedBuild } from './build-sections.ts';
 import { isExcluded } from './dockerignore.ts';
 import { privateFilesUnder } from './private-paths.ts';
+
+type DraftWithFiles = DeployDraft & Pick<DeployPlan, 'git'>;
 
 /** A local directory that a build reads. */
 interface BuildContext {
@@ -27,7 +29,7 @@ interface BuildContext {
  * Returns the lines of a warning about the project's private files, which a build may need.
  */
 export async function checkContexts(
-  plan: DeployPlan,
+  plan: DraftWithFiles,
   builds: ReadonlyMap<string, ResolvedBuild>,
   caller: Caller,
 ): Promise<readonly string[]> {
@@ -60,7 +62,7 @@ export async function checkContexts(
   ];
 }
 
-function contextOf(directory: string, key: string, build: ResolvedBuild, plan: DeployPlan): BuildContext {
+function contextOf(directory: string, key: string, build: ResolvedBuild, plan: DraftWithFiles): BuildContext {
   const { loaded, project, paths } = plan;
   const refuse = (problem: string) =>
     badInput(`${loaded.locate(['services', key, 'build'])}: service ${key}: ${problem}. Nothing was written.`);
@@ -93,7 +95,7 @@ const adviceFor = (contexts: readonly BuildContext[], paths: readonly string[]):
 
 /** The real paths of the files that skep keeps out of git, and of all declared secrets and keys. */
 function knownPrivatePathsOf(
-  { project, git, loaded }: DeployPlan,
+  { project, git, loaded }: DraftWithFiles,
   builds: ReadonlyMap<string, ResolvedBuild>,
 ): readonly string[] {
   const declared = [...loaded.secrets.values()].flatMap(({ value }) => value.file ?? []);
@@ -111,7 +113,7 @@ function knownPrivatePathsOf(
  * The real paths that belong in no image. A project in the specs directory cannot exclude all of that directory, so they
  * include the specs, the copies of other projects, and the secrets that its own stack does not read.
  */
-function ownPathsOf({ paths, located, others, git }: DeployPlan): readonly string[] {
+function ownPathsOf({ paths, located, others, git }: DraftWithFiles): readonly string[] {
   const read = diskEntries(paths.specs);
   function textOf(path: string): string {
     const entry = read(path);

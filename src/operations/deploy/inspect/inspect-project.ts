@@ -10,7 +10,7 @@ import { checkSourceBinds } from './check-source.ts';
 import { coveredFilesWarnings } from './covered-files.ts';
 import { translateDraft } from './proposed-stack.ts';
 import { recordImageChecks } from './record-checks.ts';
-import { recordImageVolumes } from './record-volumes.ts';
+import { type EarlyVolumes, recordImageVolumes } from './record-volumes.ts';
 import { traefikPlacementWarnings } from './traefik-placement.ts';
 
 /**
@@ -21,12 +21,13 @@ export async function inspectProject(
   built: DeployDraft,
   images: readonly BuiltImage[],
   context: DeployContext,
+  early?: EarlyVolumes,
 ): Promise<DeployDraft> {
   if (translateDraft(built).errors.size > 0) return built; // the plan reports them
   const isReal = !isSimulated(built.current.spec.provider);
   const configs = await inspectBuiltImages(isReal ? images : [], context);
   const sourceWarnings = await checkSourceBinds(built, configs, context);
-  const withVolumes = isReal ? await recordImageVolumes(built, configs, context) : built;
+  const withVolumes = isReal ? await recordImageVolumes(built, configs, context, early) : built;
   // An older controller rejects a whole spec that has `plainFiles` or `imageChecks`.
   const olderController = await controllerOlderThan('0.10', built.request.cluster, built.paths.status);
   const answered = olderController === null ? await askPlainFiles(withVolumes, context) : withVolumes;

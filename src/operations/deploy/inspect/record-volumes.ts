@@ -1,5 +1,6 @@
 import { mapLimit } from '../../../base/concurrency.ts';
 import { badInput, CliError } from '../../../base/exit.ts';
+import { createGate } from '../../../base/gate.ts';
 import { runProgram } from '../../../base/run-program.ts';
 import { lastLine } from '../../../base/tail.ts';
 import { isWithin } from '../../../compose/project/entries.ts';
@@ -14,6 +15,7 @@ import type { ClusterName, MachineId } from '../../../model/ids.ts';
 import { isOneShot } from '../../../model/jobs/one-shot.ts';
 import { isScheduled } from '../../../model/jobs/schedule.ts';
 import { LABEL } from '../../../model/swarm/labels.ts';
+import { isSimulated } from '../../../model/provider-traits.ts';
 import { isDiscarded } from '../../../model/swarm/local-data-item.ts';
 import { readImageVolumes, volumePathsOf } from '../../containers/image-volumes.ts';
 import { likelyNodes } from '../../containers/likely-nodes.ts';
@@ -35,33 +37,58 @@ const keepsState = ({ deploy = {} }: ComposeService): boolean =>
   !isDiscarded(deploy.labels) &&
   deploy.labels?.[LABEL.database] !== 'client';
 
+/** Image → the paths of its volumes. */
+export type EarlyVolumes = ReadonlyMap<string, Promise<readonly string[]>>;
+
+/** Starts to read the images that this run does not build. The end of the command cancels that. */
+export function readVolumesEarly(draft: DeployDraft, context: DeployContext): EarlyVolumes {
+  const reads = new Map<string, Promise<readonly string[]>>();
+  if (isSimulated(draft.current.spec.provider) || (proposedEntryOf(draft).edition ?? 1) < 2) return reads;
+  const ended = new AbortController();
+  context.defer(async () => ended.abort());
+  const signal = AbortSignal.any([context.signal, ended.signal]);
+  const gate = createGate(MAX_PARALLEL_IMAGES);
+  const built = draft.builds.targets.flatMap(({ services }) => services);
+  for (const [key, service] of Object.entries(translateDraft(draft, { imageVolumes: {} }).file.services)) {
+    const { image = '' } = service;
+    if (built.includes(key) || !keepsState(service) || reads.has(image)) continue;
+    const read = gate(() => readOnNode(key, image, draft, { ...context, signal }), signal);
+    read.catch(() => {}); // reported by `recordImageVolumes`
+    reads.set(image, read);
+  }
+  return reads;
+}
+
+async function readOnNode(key: string, image: string, draft: DeployDraft, context: DeployContext) {
+  const { provider, file: status } = await context.nodes();
+  const service = `${draft.project.name}_${key}`;
+  const ready = status.status.nodes.filter(({ state }) => state === 'ready' || state === 'leader');
+  const [node] = [...likelyNodes(ready, service), ...ready.filter(({ role }) => role === 'worker'), ...ready];
+  if (!node) throw new Error('no node is ready');
+  async function beforePull() {
+    context.print(`Pulling the image of ${key} on ${node?.name}, to read its volumes.`);
+    return proposedEntryOf(draft).registryAuth
+      ? authFor(image, await createLogins(runProgram, context.env)([image], context.signal))
+      : {};
+  }
+  const engine = engineOf(provider, status.metadata.name as ClusterName, node.name as MachineId, context.clock);
+  return readImageVolumes(engine, { service, image }, beforePull, context.signal).finally(engine.close);
+}
+
 /** Returns the draft with `imageVolumes` in its entry. A service whose image cannot be read keeps its list. */
 export async function recordImageVolumes(
   draft: DeployDraft,
   built: InspectedImages,
   context: DeployContext,
+  early: EarlyVolumes = new Map(),
 ): Promise<DeployDraft> {
-  const { project } = draft;
   const { imageVolumes: before, ...entry } = proposedEntryOf(draft);
   if ((entry.edition ?? 1) < 2) return draft;
   const { file, project: deployed } = translateDraft(draft, { imageVolumes: {} });
 
   async function readVolumes(key: string, image: string): Promise<readonly string[]> {
     const unsent = built.get(key);
-    if (unsent) return volumePathsOf(unsent);
-    const { provider, file: status } = await context.nodes();
-    const service = `${project.name}_${key}`;
-    const ready = status.status.nodes.filter(({ state }) => state === 'ready' || state === 'leader');
-    const [node] = [...likelyNodes(ready, service), ...ready.filter(({ role }) => role === 'worker'), ...ready];
-    if (!node) throw new Error('no node is ready');
-    async function beforePull() {
-      context.print(`Pulling the image of ${key} on ${node?.name}, to read its volumes.`);
-      return entry.registryAuth
-        ? authFor(image, await createLogins(runProgram, context.env)([image], context.signal))
-        : {};
-    }
-    const engine = engineOf(provider, status.metadata.name as ClusterName, node.name as MachineId, context.clock);
-    return readImageVolumes(engine, { service, image }, beforePull, context.signal).finally(engine.close);
+    return unsent ? volumePathsOf(unsent) : (early.get(image) ?? readOnNode(key, image, draft, context));
   }
 
   const services = Object.entries(file.services).filter(([, service]) => keepsState(service));

@@ -1,0 +1,29 @@
+import type { DeploySession, PreparedDeployment } from '../../operations/deploy/deploy.ts';
+import type { DeployContext } from '../../operations/deploy/deploy-context.ts';
+import { gitAddOf } from '../../operations/deploy/git-add.ts';
+import { whyReplaced } from '../../operations/deploy/release/publish.ts';
+import { reportPorts } from '../../operations/deploy/report-ports.ts';
+import type { CliContext } from '../context.ts';
+import { awaitStack } from './await-stack.ts';
+import { deliverFiles } from './deliver-files.ts';
+import { describeResult } from './describe-result.ts';
+import { reportFailure } from './report-failure.ts';
+
+/** Waits for the controller. Returns whether the stack is deployed. */
+export async function reportOutcome(
+  { plan, published }: PreparedDeployment,
+  timeoutMs: number,
+  { store, redactor }: DeploySession,
+  context: DeployContext,
+  cli: CliContext,
+): Promise<boolean> {
+  const gitAdd = gitAddOf(plan, context.cwd);
+  if (gitAdd !== null) context.print(`skep commits nothing. To keep this version: ${gitAdd}`);
+  if (!(await deliverFiles(plan, cli))) return false;
+  const findReplacement = published ? () => whyReplaced(plan, published, store) : undefined;
+  const isDeployed = await awaitStack(plan, { timeoutMs, findReplacement }, cli);
+  await reportPorts(plan, isDeployed, context);
+  if (isDeployed) context.print(await describeResult(plan));
+  else await reportFailure(plan, redactor, cli);
+  return isDeployed;
+}
