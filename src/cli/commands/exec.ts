@@ -32,7 +32,11 @@ export const addExec: AddCommand = ({ program, context, action }) => {
     .option('-w, --workdir <dir>', 'working directory in the container');
   withPaths(command, 'specs', 'status', 'state').action(
     action(async (name: string, given: string, args: readonly string[], flags: Flags) => {
-      if (args.length === 0) throw badInput(`No command was given. To open a shell: ${SKEP.exec(name, given, 'sh')}`);
+      if (args.length === 0) {
+        // In `skep exec db -- true`, it is the cluster that is missing.
+        await (await import('../swarm/open-cluster.ts')).expectStatus(name, pathsOf(flags, context));
+        throw badInput(`No command was given. To open a shell: ${SKEP.exec(name, given, 'sh')}`);
+      }
       const [{ openNodes }, { logInEarly }, { fullTaskName }] = await Promise.all([
         import('../swarm/open-cluster.ts'),
         import('../../operations/containers/log-in-early.ts'),

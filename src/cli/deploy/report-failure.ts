@@ -1,8 +1,10 @@
 import { SKEP } from '../../model/commands.ts';
+import { specHashOf } from '../../model/desired.ts';
 import { newestFirst } from '../../model/service/inspection.ts';
 import type { DeployPlan } from '../../operations/deploy/deploy-plan.ts';
 import { concealSecretsOf } from '../../operations/deploy/private-files.ts';
 import type { Redactor } from '../../operations/deploy/redaction.ts';
+import { editsLocalSpec } from '../../operations/deploy/release/publish.ts';
 import { readFailureOutput, readStartingOutput } from '../../operations/services/logs.ts';
 import { printable } from '../../report/printable.ts';
 import { readStatus } from '../../report/status-files.ts';
@@ -17,7 +19,7 @@ export async function reportFailure(plan: DeployPlan, redactor: Redactor, contex
   const say = (line: string): void => printStderr(context, printable(line));
   if (context.signal.aborted)
     return say(
-      `Interrupted, but the release continues. To follow it: ${SKEP.waitUntilDeployed(cluster)}. To undo it: ${SKEP.rollback(cluster, stack.name)}`,
+      `Interrupted, but the release continues. To follow it: ${followAdviceOf(plan)}. To undo it: ${SKEP.rollback(cluster, stack.name)}`,
     );
   const { stacks = [] } = (await readStatus(paths.status, cluster))?.status ?? {};
   const { deployment, rollback, hash } = stacks.find(({ name }) => name === stack.name) ?? {};
@@ -49,4 +51,12 @@ export async function reportFailure(plan: DeployPlan, redactor: Redactor, contex
   const logs = `${SKEP.logs(cluster, first)}${rollback ? ' --previous' : ''}`;
   const next = hasLog ? `For details: ${SKEP.explain(cluster, first)}` : `For its log: ${logs}`;
   say(`${first} has failed. ${next}`);
+}
+
+/** `skep wait` waits for the local spec, which the controller never gets from a clone that has an older one. */
+function followAdviceOf(plan: DeployPlan): string {
+  const { release, request, spec } = plan;
+  const local = release && !editsLocalSpec(plan, release) ? release.spec.local.document.spec : spec;
+  const isSame = local !== null && specHashOf(local) === specHashOf(spec);
+  return isSame ? SKEP.waitUntilDeployed(request.cluster) : SKEP.status(request.cluster);
 }

@@ -13,8 +13,8 @@ const PATH_DESCRIPTIONS = {
 } as const;
 type PathName = keyof typeof DEFAULTS;
 
-/** `instances` is no flag: `routeCommand` sets it. */
-export type PathFlags = { readonly [W in PathName]?: string } & Pick<Paths, 'instances'>;
+/** `instances` and `statusCopy` are no flags: `routeCommand` sets them. */
+export type PathFlags = { readonly [W in PathName]?: string } & Pick<Paths, 'instances' | 'statusCopy'>;
 
 /** Adds the given subset of `--specs`, `--status` and `--state`. */
 export function withPaths(command: Command, ...names: readonly PathName[]): Command {
@@ -36,6 +36,7 @@ export function pathsOf(flags: PathFlags, { env, cwd }: CliContext): Paths {
   const paths = {
     specs: resolve(cwd, settingOf('specs')),
     status: resolve(cwd, settingOf('status')),
+    ...(flags.statusCopy && { statusCopy: flags.statusCopy }),
     ...(flags.instances && { instances: flags.instances }),
   };
   if (!state.startsWith(TABLE_SCHEME)) return { ...paths, state: resolve(cwd, state) };

@@ -12,6 +12,7 @@ import { refusalOf, risksOf } from '../../model/rollback-risks.ts';
 import { isShippedImage } from '../../model/shipped-images.ts';
 import { legacyDeploymentCause } from '../../model/status/legacy-text.ts';
 import type { RollbackTarget } from '../../model/status/rollback-status.ts';
+import type { ClusterStatus } from '../../model/status/status.ts';
 import { tableWidthOf } from '../../report/paint.ts';
 import { printable, printableDeep, printableJson } from '../../report/printable.ts';
 import { describeLastHealthy, isFailing, riskClauseOf } from '../../report/releases.ts';
@@ -28,6 +29,17 @@ interface Query {
   readonly isJson: boolean;
 }
 
+type Deployment = NonNullable<ClusterStatus['deployments']>[number];
+
+const authorOf = ({ author, releasedBy }: Deployment): string =>
+  author && releasedBy && releasedBy !== author ? `${author}, released by ${releasedBy}` : (author ?? releasedBy ?? '-');
+
+/** The subject does not describe a second release of the same commit, such as one with a new secret. */
+function changeOf({ stack, commit, subject, summary, releasedBy }: Deployment, earlier: readonly Deployment[]): string {
+  const isRepeated = releasedBy !== undefined && earlier.find((other) => other.stack === stack)?.commit === commit;
+  return subject === undefined || isRepeated ? withImageLabels(summary) : subject;
+}
+
 export async function listDeployments(
   { cluster, stack, isJson }: Query,
   paths: Paths,
@@ -42,14 +54,14 @@ export async function listDeployments(
     print(context, printableJson({ kind: 'DeploymentList', items }));
     return EXIT.success;
   }
-  const rows = printableDeep(items).map((item) => [
+  const rows = printableDeep(items).map((item, index, all) => [
     ago(Date.parse(item.startedAt), context.clock.now()),
     item.stack,
     item.result,
     item.commit ? shortCommit({ ...item, commit: item.commit }) : '-',
-    item.author ?? item.releasedBy ?? '-',
+    authorOf(item),
     [
-      item.subject ?? withImageLabels(item.summary),
+      changeOf(item, all.slice(index + 1)),
       ...(item.message ? [item.cause ?? legacyDeploymentCause(item.message)] : []),
     ].join(': '),
   ]);

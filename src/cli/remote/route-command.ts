@@ -102,6 +102,7 @@ export async function routeCommand(
     !isLocal || NEEDS_CURRENT_STATUS.includes(name) || flags.sync === true || name === 'deploy' || isFirstBackup;
   const runOn = (directory: string): Promise<number> => {
     command.setOptionValue('status', directory);
+    if (directory !== paths.status) command.setOptionValue('statusCopy', paths.status);
     return run();
   };
   if (installed.length === 0) return withOwnStatuses(isCurrent, paths, context, runOn);

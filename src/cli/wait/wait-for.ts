@@ -93,9 +93,7 @@ export async function waitFor(
       return EXIT.success;
     }
     if (result.kind === 'failed') {
-      const outcome = stability.wasHealthy
-        ? `did not stay ${target.for}`
-        : `will not be ${target.for} without intervention`;
+      const outcome = stability.wasHealthy ? `did not stay ${target.for}` : describeFailure(file?.status, target);
       report(`${outcome}: ${result.reason}`);
       return EXIT.failure;
     }
@@ -119,6 +117,13 @@ export async function waitFor(
     await clock.sleep(sleepMs, signal).catch(() => {}); // if interrupted, poll once more
     if (!isHealthy) remainingMs -= clock.monotonic() - polledAt;
   }
+}
+
+/** For `skep deploy`, a hold can be a planned stop, as in a takeover, and a later release needs no intervention. */
+function describeFailure(status: ClusterStatus | undefined, { for: goal, only }: WaitTarget): string {
+  if (!only) return `will not be ${goal} without intervention`;
+  const isHeld = status?.stacks?.some(({ name, state }) => name === only.stack && state === 'Held');
+  return isHeld ? 'is held' : `is not ${goal}`;
 }
 
 /** A missing status means that the cluster is deleted only if a controller has written to this directory, and the directory is readable. */

@@ -19,7 +19,7 @@ import { planDeployment, withRendering } from './plan-deployment.ts';
 import type { StackPreview } from './preview.ts';
 import type { Redactor } from './redaction.ts';
 import { guardRelease } from './release/guards.ts';
-import { controllerSpecOf, publishRelease } from './release/publish.ts';
+import { controllerSpecOf, publishRelease, recordSecrets } from './release/publish.ts';
 import { writeDeployment } from './write-deployment.ts';
 
 /** The steps of `skep deploy` up to the wait: read, load, guard, build, plan, ask, send, and publish or write. */
@@ -88,8 +88,10 @@ export async function runDeployment(
       return { plan, published: null };
     }
     const { current } = plan.release;
-    if (current?.releasedFrom !== undefined && changesNothing(plan, preview))
+    if (current?.releasedFrom !== undefined && changesNothing(plan, preview)) {
+      await recordSecrets(plan, plan.release, context);
       return { plan: { ...plan, spec: controllerSpecOf(plan, plan.release) }, published: current };
+    }
     const result = await publishRelease(plan, plan.release, store, context);
     if (result) return { plan: { ...plan, spec: result.spec }, published: result.source };
     context.warn('Another run has changed the files of the controller first. Checking this release again.');

@@ -5,7 +5,7 @@ import { SKEP } from '../../model/commands.ts';
 import type { FileSet, Files } from '../../model/installed/file-set.ts';
 import type { Paths } from '../../model/paths.ts';
 import { dayAndTime } from '../../report/time.ts';
-import { describeChanges, filterFiles, isProjectPath, specsPath } from './cluster-files.ts';
+import { describeChanges, filterFiles, isProjectPath, specIn, specsPath } from './cluster-files.ts';
 import { filesAt, ignoredPaths } from './git/work-tree.ts';
 import { digestOf, readLastPush } from './last-push.ts';
 import { specOriginOf } from './spec-origin.ts';
@@ -61,10 +61,15 @@ export async function assertNoUnseenPush(
         `git ignores ${specsPath(path)}: get the current version from whoever pushed it. If you remove your copy from the directory instead, the controller keeps its own.`,
     ),
   ];
+  const stacksIn = (files: Files): readonly string[] =>
+    specIn(files, cluster, paths.specs)?.document.spec?.spec.stacks?.map(({ name }) => name) ?? [];
+  const remaining = stacksIn(project);
+  const removed = stacksIn(pushed.files).filter((name) => !remaining.includes(name));
   throw new UnseenPush(
     [
       `The controller has files that did not come from this directory or its git history (last push: ${by}, ${dayAndTime(at)}). Your push would have:`,
       ...changes.map((line) => `  ${line}`),
+      ...(removed.length > 0 ? [`  removed these stacks, with their services: ${removed.join(', ')}`] : []),
       `Nothing was sent. ${remedies.join(' ')} To replace the controller's files anyway: ${SKEP.push(cluster, { force: true })}`,
     ].join('\n'),
   );

@@ -66,6 +66,11 @@ export function planReleasedEdit(
 ): ImageEdit | null {
   const stacks = document.spec?.spec.stacks ?? [];
   const owner = status?.stacks?.find(({ services }) => services?.some((service) => service.name === name))?.name;
+  const isRemote = status?.stacks?.some((stack) => stack.name === owner && stack.release);
+  if (isRemote && !stacks.some((stack) => stack.name === owner))
+    throw badInput(
+      `${file.shown} lacks the entry of stack ${owner}, which only the controller has. Commit the spec in the directory that first deployed the stack, and pull it. Or change the image in the Compose file, and run: ${SKEP.deploy(cluster)}`,
+    );
   const candidates = stacks.filter(
     (stack) => name.startsWith(`${stack.name}_`) && stack.name === (owner ?? stack.name),
   );

@@ -2,6 +2,7 @@ import { mkdir, readFile, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { describe, expect, it } from 'vitest';
 import { createCliHarness } from '../support/cli-context.ts';
+import { aStatus, put, putStatus } from '../support/status-builder.ts';
 
 const spec = (name: string, stack: string): string =>
   `apiVersion: skep/v1alpha1\nkind: ClusterSpec\nmetadata: {name: ${name}}\nspec:\n  provider: simulated\n  managers: {count: 1}\n  stacks: [{name: shop, ${stack}}]\n`;
@@ -114,6 +115,15 @@ describe('skep set-image', () => {
     const stack = 'format: Compose, compose: [shop.yml], released: true, built: {web: "web:1"}';
     expect((await setImage({}, stack, 'shop_web', 'web:1')).output).toContain('a later release may have replaced it');
     expect((await setImage({}, stack, 'shop_web', 'web:2')).output).toContain('The next release that builds');
+  });
+
+  it('says that the spec lacks the entry of a released stack', async () => {
+    const harness = await createCliHarness();
+    await put(harness.dir, 'clusters/prod.yaml', spec('prod', 'compose: [shop.yml]'));
+    const feeds = { name: 'feeds', state: 'Healthy', services: [{ name: 'feeds_db' }], release: { releasedBy: 'ci' } };
+    await putStatus(harness.dir, aStatus('prod', { stacks: [feeds as never] }));
+    expect(await harness.run('set-image', 'prod', 'feeds_db', 'postgres:17.1')).toBe(2);
+    expect(harness.stderr.text()).toContain('lacks the entry of stack feeds');
   });
 
   it('changes nothing if the service already has the image', async () => {

@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import { aReleasedTeam } from '../support/team.ts';
+import { aReleasedTeam, aTeam, composeWith } from '../support/team.ts';
 
 it("names the commit of each image that a run without a build keeps, because it is not the release's", async () => {
   const { ana, release } = await aReleasedTeam();
@@ -35,4 +35,16 @@ it("gains no right to undo a colleague's release by repeating it", async () => {
   expect([(await ben.deploy()).code, sequence()]).toEqual([0, before]);
   const { code, output } = await ben.deploy({ registryAuth: true });
   expect([code, release().releasedBy, release().releasedFrom], output).toEqual([0, 'ben', releasedFrom]);
+});
+
+it('gives advice that works in a clone whose spec lacks the entry, and whose status directory is not ignored', async () => {
+  const { ana, clone, release } = await aTeam();
+  const ben = clone('ben');
+  await ana.deploy();
+  await ben.commit('Change 1', { 'compose.yaml': composeWith(1) });
+  ben.write({ 'status/demo.json': '{}' });
+  const { output } = await ben.deploy({ isInterrupted: true });
+  expect([release().commit?.commit, release().commit?.isDirty], output).toEqual([ben.head(), false]);
+  expect(output).toContain('To follow it: skep status demo.');
+  await expect(ben.push()).rejects.toThrow('removed these stacks, with their services: shop');
 });

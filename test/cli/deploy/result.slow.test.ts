@@ -82,7 +82,7 @@ describe('the result of skep deploy', () => {
     await put('My.Shop', { '.env': 'TAG=2\nKEY=a' });
     expect(await deploy()).toMatchObject({
       code: 1,
-      output: expect.stringMatching(/without intervention: stack staging/),
+      output: expect.stringMatching(/is not Deployed: stack staging/),
     });
   });
 
@@ -118,7 +118,7 @@ describe('the result of skep deploy', () => {
     await run('pause', 'demo');
     await reconcile(2);
     await put('My.Shop', { '.env': 'TAG=2\nKEY=a' });
-    expect(await deploy()).toMatchObject({ code: 1, output: expect.stringContaining('without intervention') });
+    expect(await deploy()).toMatchObject({ code: 1, output: expect.stringContaining('is not Deployed: ') });
   });
 
   it('is a refusal if a running service has the port, although its files cannot be read here', async () => {

@@ -69,21 +69,20 @@ describe('a stack whose controller keeps its release', () => {
   it('gets an edited variable from the directory that sent it, unless a colleague has changed it since', async () => {
     const { ana, clone, released } = await aReleasedTeam();
     ana.write({ '.env': PRODUCTION_ENV.replace('info', 'debug') });
-    const declined = await ana.deploy({ answers: ['n', 'y'] });
-    expect([released('.env'), declined.output]).toEqual([
-      PRODUCTION_ENV,
-      expect.stringContaining('edited LEVEL in .env'),
-    ]);
     await ana.deploy();
     expect(released('.env')).toContain('LEVEL=debug');
 
+    // Once a run has reported a value as production's, only --secret replaces it.
+    const edited = PRODUCTION_ENV.replace('info', 'debug').replace('swordfish1', 'minnow1');
+    ana.write({ '.env': edited });
+    expect((await ana.deploy({ answers: ['n', 'y'] })).output).toContain('edited DATABASE_URL in .env');
     await clone('ben').deploy({ secrets: ['STRIPE_KEY'], answers: ['rotated1', 'y'] });
-    ana.write({ '.env': PRODUCTION_ENV.replace('info', 'warn') });
+    ana.write({ '.env': `${edited}NEW=minnow3\n` });
     await pushCode(ana, 1);
+    expect((await ana.deploy()).output).toContain('Production keeps its .env.');
+    ana.write({ '.env': `${edited.replace('debug', 'warn')}NEW=minnow3\n` });
     await ana.deploy();
-    expect(released('.env')).toMatch(/STRIPE_KEY=rotated1\nLEVEL=debug/);
-    await ana.deploy();
-    expect(released('.env')).toMatch(/STRIPE_KEY=rotated1\nLEVEL=warn/);
+    expect(released('.env')).toBe(PRODUCTION_ENV.replace('swordfish2', 'rotated1').replace('info', 'warn'));
   });
 
   it('needs --secret for a new secret, and keeps an ignored directory that a clone lacks', async () => {
@@ -216,6 +215,7 @@ describe('a stack whose controller keeps its release', () => {
       code: 1,
       output: expect.stringContaining('--cancel'),
     });
+    expect((await ana.deploy({ answers: ['n'] })).output).toContain('Production is rolled back from');
   });
 
   it('needs its secrets named after the controller has lost the release', async () => {

@@ -40,6 +40,8 @@ export interface RunOptions extends Partial<DeployRequest> {
   readonly answers?: readonly string[];
   readonly env?: Readonly<Record<string, string>>;
   readonly isTerminal?: boolean;
+  /** Presses Ctrl-C in the wait. */
+  readonly isInterrupted?: boolean;
   /** Default: 15 minutes. */
   readonly timeoutMs?: number;
   /** Runs once, just before the publication. */
@@ -113,26 +115,28 @@ export async function aTeam(files: Readonly<Record<string, string>> = {}) {
       },
       deploy: (options: RunOptions = {}) => runDeploy(directory, user, options),
       /** As `skep push` does. */
-      async push(): Promise<void> {
+      async push(force = false): Promise<void> {
         const caller = { ...harness.context, cwd: directory, env: { PATH: process.env.PATH } };
         const paths = pathsOf({}, caller);
         const located = await findClusterSpec('demo', paths);
-        await pushFiles(destination, { cluster: 'demo', located, settings: {}, force: false, by: user }, paths, caller);
+        await pushFiles(destination, { cluster: 'demo', located, settings: {}, force, by: user }, paths, caller);
       },
     };
   }
 
   async function runDeploy(directory: string, user: string, options: RunOptions) {
-    const { answers, env, beforePublish, isTerminal, timeoutMs = 900_000, ...fields } = options;
+    const { answers, env, beforePublish, isTerminal, isInterrupted, timeoutMs = 900_000, ...fields } = options;
     const output = createOutput(isTerminal ? { columns: 200, rows: 50 } : null);
     const remaining = [...(answers ?? [])];
+    const stop = new AbortController();
     const context: CliContext = {
       ...harness.context,
       cwd: directory,
       env: { PATH: process.env.PATH, ...env },
       stdout: output,
       stderr: output,
-      clock: { ...sim.clock, sleep: () => reconcile() },
+      signal: AbortSignal.any([harness.context.signal, stop.signal]),
+      clock: { ...sim.clock, sleep: async () => (isInterrupted ? stop.abort() : reconcile()) },
       isStdinTTY: answers !== undefined,
       async ask(question) {
         output.write(`${question}\n`);
@@ -140,7 +144,7 @@ export async function aTeam(files: Readonly<Record<string, string>> = {}) {
       },
       provider: async () => ({ ...sim.provider, close: async () => {} }),
     };
-    const paths = pathsOf({ status: join(root, 'status') }, context);
+    const paths = pathsOf({ status: join(root, 'status'), statusCopy: join(directory, 'status') }, context);
     let pending = beforePublish;
     const raced: FileDestination = {
       ...destination,

@@ -76,7 +76,7 @@ describe('a released stack', () => {
     expect(stack()?.release).toEqual({ ...second, releasedBy: 'ana' });
     expect(status().deployments).toMatchObject([{ ...second, releasedBy: 'ana' }, { subject: 'Version 1' }]);
     expect(stack()?.rollbackTargets).toMatchObject([{ commit: aCommit(1).commit, subject: 'Version 1' }]);
-    expect((await run('deployments', 'demo')).output).toMatch(/22222222\+dirty +Ben +Version 2/);
+    expect((await run('deployments', 'demo')).output).toMatch(/22222222\+dirty +Ben, released by ana +Version 2/);
     expect(JSON.stringify(sim.events)).toContain('22222222+dirty “Version 2” by Ben, released by ana');
     expect(JSON.stringify([status(), sim.events])).not.toMatch(/hunter2/);
   });
@@ -89,6 +89,14 @@ describe('a released stack', () => {
     expect([imageOf('shop_web'), status().imageLabels]).toEqual([image, { [image]: '22222222' }]);
     for (const command of ['status', 'ps', 'deployments', 'explain'])
       expect((await run(command, 'demo')).output).not.toContain('127.0.0.1:0');
+  });
+
+  it('lists what has changed in a second release of the same commit', async () => {
+    const { publish, until, run } = await aReleasedCluster();
+    await publish(aRelease(2, { commit: aCommit(1) }));
+    await until('Healthy');
+    expect((await run('deployments', 'demo')).output).toMatch(/changed: shop_web.*\n.*Version 1/);
+    expect(await run('exec', 'web', '--', 'true')).toMatchObject({ code: 2, output: expect.stringContaining('no status for web') });
   });
 
   it('is valid, planned and awaited in a clone that has no release', async () => {

@@ -13,7 +13,7 @@ import { secretValuesOf } from '../redaction.ts';
 import type { SpecChoice } from './choose-spec.ts';
 import type { ReleaseDraft, SetVariable } from './release-draft.ts';
 import { ignoredIn, isSecret, isTrackedIn, type ProjectSecrets, type SecretInputs } from './secrets.ts';
-import { sentFileOf } from './sent-secrets.ts';
+import { sentFileOf, withoutKept } from './sent-secrets.ts';
 
 /** Classifies the files that a loaded project reads, for a stack whose controller keeps its release. */
 
@@ -109,7 +109,7 @@ export async function draftRelease(
       sentFiles: sentFiles.filter(({ path }) => !isUnchanged(path)),
       setVariables: set,
       keptFiles,
-      sent: { id: sent.id, files: { ...sent.files, ...records } },
+      sent: withoutKept({ id: sent.id, files: { ...sent.files, ...records } }, keptFiles, show),
     },
   };
 }
@@ -123,7 +123,7 @@ function commitOf(
   if (!tree.head) return null;
   const specs = place.source === place.home ? located.file.path : paths.specs;
   const inSource = [project.takeoverPath, ...secrets].map((path) => sourcePathOf(place, path));
-  const excluded = [specs, paths.status, paths.state, ...inSource]
+  const excluded = [specs, paths.statusCopy ?? paths.status, paths.state, ...inSource]
     .map(realPathOf)
     .filter((path) => path !== realPathOf(place.source));
   const read = diskEntries(realPathOf(place.source));

@@ -33,8 +33,10 @@ export async function guardRelease(draft: DeployDraft, context: DeployContext): 
       : await searchHistory(root, () => distanceFrom(deployed, head, root, context), context);
   const origin = `released by ${current.releasedBy}, ${ago(current.releasedAt, context.clock.now())}`;
   const position = distance === null ? 'instead of' : distance === 0 ? 'after' : `${plural(distance, 'commit')} after`;
-  const relation = head.commit === deployed.commit ? 'which production has' : `${position} ${shortCommit(deployed)}`;
+  const relation = head.commit === deployed.commit ? 'the commit of the current release' : `${position} ${shortCommit(deployed)}`;
   context.print(`${title}, ${relation} (${origin})`);
+  if (rollbackOf(draft))
+    context.print(`Production is rolled back from ${shortCommit(deployed)}. Any other files or images end that rollback.`);
   const isOwn = current.releasedFrom === sent.id;
   // Only commits are protected: no other clone can have uncommitted changes, so they would block the pipeline.
   if (deployed.isDirty && !isOwn) context.print(`This replaces uncommitted changes by ${current.releasedBy}.`);
@@ -83,10 +85,13 @@ async function confirmUndo(
   throw new CliError(`${problem} To undo that release, add --replace. Nothing was written.`);
 }
 
+const rollbackOf = ({ project, status }: DeployDraft) =>
+  status?.status.stacks?.find(({ name }) => name === project.name)?.rollback;
+
 /** The release still names the images that the rollback has replaced, and any change of it would end the rollback. */
-function assertNotRolledBack({ request, project, status, builds }: DeployDraft): void {
-  const { rollback } = status?.status.stacks?.find(({ name }) => name === project.name) ?? {};
-  if (!rollback || builds.targets.length > 0 || Object.keys(builds.built).length === 0) return;
+function assertNotRolledBack(draft: DeployDraft): void {
+  const { request, project, builds } = draft;
+  if (!rollbackOf(draft) || builds.targets.length > 0 || Object.keys(builds.built).length === 0) return;
   const cancel = SKEP.rollback(request.cluster, project.name, { cancel: true });
   throw new CliError(
     `Stack ${project.name} is rolled back, so a run that builds nothing would bring back the newer images. Run it without --no-build, or end the rollback first: ${cancel}\nNothing was written.`,

@@ -89,11 +89,14 @@ export async function publishRelease(
   if (isEdited)
     await saveSpec({ path: file.path, shown: file.shown, before: file.text, after: text, name: request.cluster });
   if (request.takeover) await replaceFile(sourcePathOf(project, project.takeoverPath), request.takeover.text);
-  await writeSentSecrets(paths, request.cluster, project.name, release.sent).catch((error: Error) =>
-    context.warn(`Warning: cannot record this release in ${relative(context.cwd, paths.state)}: ${error.message}`),
-  );
+  await recordSecrets(plan, release, context);
   return { source, spec: sent?.document.spec ?? controllerSpecOf(plan, release) };
 }
+
+export const recordSecrets = ({ request, paths, project }: DeployPlan, release: ReleaseDraft, context: DeployContext) =>
+  writeSentSecrets(paths, request.cluster, project.name, release.sent).catch((error: Error) =>
+    context.warn(`Warning: cannot record this release in ${relative(context.cwd, paths.state)}: ${error.message}`),
+  );
 
 /** The spec that the controller has after a run that sends none. */
 export function controllerSpecOf({ controller, spec }: DeployPlan, release: ReleaseDraft): ClusterSpec {

@@ -52,6 +52,25 @@ export function sentFileOf(id: string, bytes: Buffer, isEnvFile: boolean): SentF
   };
 }
 
+/**
+ * Gives up the values that a run has reported as production's, so that no later run sends them without `--secret`.
+ * @param nameOf a path's key in the record
+ */
+export function withoutKept(
+  sent: SentSecrets,
+  kept: readonly { readonly path: string; readonly variables: readonly string[] }[],
+  nameOf: (path: string) => string,
+): SentSecrets {
+  const changed = kept.flatMap(({ path, variables }) => {
+    const file = sent.files[nameOf(path)];
+    const digests = variables.length > 0 && file?.variables;
+    // An empty digest matches no value, not even a missing one.
+    const unknown = Object.fromEntries(variables.map((name) => [name, '']));
+    return file ? [[nameOf(path), { content: '', ...(digests && { variables: { ...digests, ...unknown } }) }]] : [];
+  });
+  return { ...sent, files: { ...sent.files, ...Object.fromEntries(changed) } };
+}
+
 export interface OwnEdit {
   /** Production's file with the edit. */
   readonly bytes: Buffer;
