@@ -1,24 +1,35 @@
 import fc from 'fast-check';
 import { expect, it } from 'vitest';
+import { rollbackRequestOf } from '../../../src/model/stack.ts';
 import { aReleasedTeam, composeWith, DEVELOPMENT_ENV, type RunOptions, type Team } from '../support/team.ts';
 
-/** Two laptops and a pipeline release one stack in random order. `SKEP_TEST_SEQUENCES` sets the number of sequences. */
+/**
+ * Two laptops and a pipeline release, push and roll back one stack in random order. `SKEP_TEST_SEQUENCES` sets the number
+ * of sequences.
+ */
 
 const SEQUENCES = Number(process.env.SKEP_TEST_SEQUENCES ?? 3);
 
 const laptop = fc.constantFrom('ana' as const, 'ben' as const);
-const actor = fc.constantFrom('ana' as const, 'ben' as const, 'ci' as const);
-const run = fc.record({
-  actor,
-  flag: fc.constantFrom('none', 'none', 'replace', 'force', 'no-build', 'rotate'),
-  /** What happens between the run's last read and its publication. */
-  meanwhile: fc.constantFrom(null, null, 'ci' as const, 'kill' as const),
-});
 const edit = fc.record({
   actor: laptop,
-  kind: fc.constantFrom('merge', 'merge', 'branch', 'squash', 'pull', 'experiment', 'edit the spec'),
+  kind: fc.constantFrom(
+    ...['merge', 'merge', 'merge', 'branch', 'squash', 'pull', 'edit the spec', 'edit the spec'],
+    ...['experiment', 'experiment on a branch', 'stash', 'clean'],
+  ),
 });
-const round = fc.record({ edits: fc.array(edit, { minLength: 1, maxLength: 2 }), run });
+const operation = fc.record({ actor: laptop, kind: fc.constantFrom('push', 'push --force', 'rollback', 'rollback') });
+const run = fc.record({
+  actor: fc.constantFrom('ana' as const, 'ben' as const, 'ci' as const),
+  flag: fc.constantFrom('none', 'none', 'replace', 'force', 'no-build', 'rotate'),
+  /** What happens between the run's last read and its publication. */
+  meanwhile: fc.constantFrom(null, null, 'ci' as const, 'kill' as const, 'push' as const),
+});
+const round = fc.record({
+  edits: fc.array(edit, { minLength: 1, maxLength: 2 }),
+  run,
+  afterwards: fc.option(operation, { freq: 2 }),
+});
 
 type Clone = Team['ana'];
 class Killed extends Error {}
@@ -27,6 +38,10 @@ async function applyEdit(clone: Clone, kind: string, n: number): Promise<void> {
   const code = { 'compose.yaml': composeWith(n) };
   if (kind === 'experiment') return clone.write(code);
   if (kind === 'branch') return clone.commit(`Branch ${n}`, code);
+  if (kind === 'experiment on a branch') return clone.commit(`Branch ${n}`).then(() => clone.write(code));
+  if (kind === 'stash') return void clone.git('stash', '--include-untracked');
+  // This also deletes .env and the state directory.
+  if (kind === 'clean') return void clone.git('clean', '-xdf');
   const own = clone.read('compose.yaml');
   clone.git('fetch');
   clone.git('reset', '--hard', 'origin/main');
@@ -40,33 +55,65 @@ async function applyEdit(clone: Clone, kind: string, n: number): Promise<void> {
   clone.git('push');
 }
 
+const timeoutIn = (spec: string): number => Number(/timeout: (\d+)m/.exec(spec)?.[1] ?? 0);
+
 function productionOf(team: Team) {
-  const { commit, entry, releasedBy, imageCommits } = team.release();
-  const timeout = Number.parseInt(String(team.spec().spec.stacks?.[0]?.timeout), 10);
-  const image = entry.built?.web;
-  return {
+  const { commit, entry, imageCommits } = team.release();
+  const release = {
     commit,
-    image,
+    image: entry.built?.web,
     imageCommit: imageCommits.web,
-    releasedBy,
-    timeout,
+    compose: team.released('compose.yaml'),
     env: team.released('.env'),
-    sequence: team.sequence(),
   };
+  return { release, timeout: timeoutIn(team.specText()), sequence: team.sequence() };
+}
+
+const runningImageOf = (team: Team) => team.sim.status().status.services?.[0]?.image;
+
+/** What the test knows independently of skep. */
+interface World {
+  readonly team: Team;
+  /** The clone that last changed the release. */
+  maker: Clone;
+  /** Every image that a release has had. */
+  readonly images: Set<string | undefined>;
+}
+
+/** A push never changes the release or the image, and without `--force` loses no edit of the spec. */
+async function checkPush({ team }: World, clone: Clone, force: boolean): Promise<void> {
+  const before = productionOf(team);
+  const image = runningImageOf(team);
+  const refusal = await clone.push(force).catch((error: Error) => error);
+  await team.reconcile(2);
+  const after = productionOf(team);
+  expect([after.release, runningImageOf(team)]).toEqual([before.release, image]);
+  if (refusal) expect([force, refusal.message, after]).toEqual([false, expect.stringContaining('Nothing was sent'), before]);
+  else expect(after.timeout).toBe(timeoutIn(clone.read('clusters/demo.yaml')));
+  if (!force) expect(after.timeout).toBeGreaterThanOrEqual(before.timeout);
+}
+
+/** Rolls the stack back, or ends its rollback. Neither changes the release. */
+async function checkRollback({ team, images }: World, n: number): Promise<void> {
+  const before = productionOf(team);
+  const stack = team.stack();
+  if (!stack?.rollback && !stack?.lastHealthy) return;
+  const request = { id: `rollback-${n}`, by: 'ana', at: team.sim.clock.now(), reason: null, until: null };
+  const scope = stack.rollback && { cancel: true as const };
+  team.sim.intents.push({ ...request, kind: 'rollback', change: rollbackRequestOf(stack), ...scope });
+  await team.reconcile(2);
+  for (let pass = 0; pass < 100 && ['Deploying', 'RollingBack'].includes(team.stack()?.state ?? ''); pass++)
+    await team.reconcile();
+  expect([productionOf(team), team.stack()?.state]).toEqual([before, stack.rollback ? 'Healthy' : 'RolledBack']);
+  expect(stack.rollback ? [before.release.image] : [...images]).toContain(runningImageOf(team));
 }
 
 /** Runs one deployment, and checks it against the state of production just before its publication. */
-async function checkRun(
-  team: Team,
-  user: string,
-  clone: Clone,
-  flag: string,
-  n: number,
-  meanwhile?: () => Promise<unknown>,
-) {
-  let before = productionOf(team);
-  let hash = team.stack()?.hash;
-  let hasRaced = false;
+async function checkRun(world: World, clone: Clone, flag: string, n: number, meanwhile?: () => Promise<unknown>) {
+  const { team } = world;
+  const observe = () => ({ production: productionOf(team), stack: team.stack(), running: runningImageOf(team) });
+  const first = observe();
+  let last = first;
   const options: RunOptions = {
     isReplacing: flag === 'replace',
     isForced: flag === 'force',
@@ -74,9 +121,7 @@ async function checkRun(
     ...(flag === 'rotate' && { secrets: ['STRIPE_KEY'], env: { STRIPE_KEY: `swordfish${n}0` } }),
     async beforePublish() {
       await meanwhile?.();
-      hasRaced = before.sequence !== team.sequence();
-      before = productionOf(team);
-      hash = team.stack()?.hash;
+      last = observe();
     },
   };
   const status = clone.git('status', '--porcelain');
@@ -84,54 +129,67 @@ async function checkRun(
     if (!(error instanceof Killed)) throw error;
     return { code: null, output: '' };
   });
-  const after = productionOf(team);
+  const { production, stack, running } = last;
+  const before = production.release;
+  const { release: after, timeout, sequence } = productionOf(team);
   expect(output).not.toMatch(/swordfish|minnow|127\.0\.0\.1:0/);
   expect(clone.git('status', '--porcelain')).toBe(status);
   const isDescendant = team.isAncestor(before.commit?.commit ?? '', clone);
-  if (code !== 0) {
-    expect(after, output).toEqual(before);
-    if (code !== null)
-      expect([isDescendant, !hasRaced && output.includes('Not built')], output).toEqual([false, false]);
+  const lastPlan = output.split('Checking this release again').at(-1) ?? '';
+  const isHeld = lastPlan.includes('will hold');
+  if (code === null || (code !== 0 && sequence === production.sequence)) {
+    expect([productionOf(team), runningImageOf(team)], output).toEqual([production, running]);
+    if (code === null) return false;
+    const hasOlderSpec = /Both .* have changed/.test(output) && timeoutIn(clone.read('clusters/demo.yaml')) < timeout;
+    expect(!isDescendant || hasOlderSpec || (stack?.rollback && options.buildMode), output).toBeTruthy();
+    if (first.production.sequence === sequence) expect(output).not.toContain('Not built');
     return false;
   }
   expect([after.commit?.commit, after.commit?.isDirty]).toEqual([clone.head(), status !== '']);
   expect(after.env).toBe(flag === 'rotate' ? before.env.replace(/KEY=.*/, `KEY=swordfish${n}0`) : before.env);
-  expect(after.timeout).toBeGreaterThanOrEqual(before.timeout);
+  expect(after.compose).toBe(clone.read('compose.yaml'));
+  expect(timeout).toBeGreaterThanOrEqual(production.timeout);
   if (options.buildMode) expect([after.image, after.imageCommit]).toEqual([before.image, before.imageCommit]);
   else if (after.image !== before.image) expect(after.imageCommit).toEqual(after.commit);
-  expect(team.released('compose.yaml')).toBe(clone.read('compose.yaml'));
   const hasContent = clone.git('log', '--format=%T').includes(before.commit?.tree ?? '');
-  const isOwn = user !== 'ci' && before.releasedBy === user;
-  expect(isDescendant || hasContent || isOwn || before.commit?.isDirty || flag === 'replace', output).toBe(true);
-  const { status: cluster } = team.sim.status();
-  expect([team.stack()?.state, cluster.services?.[0]?.image]).toEqual(['Healthy', after.image]);
-  expect(/restart web/.test(output.split('Checking this release again').at(-1) ?? ''), output).toBe(
-    team.stack()?.hash !== hash,
-  );
+  expect(isDescendant || hasContent || world.maker === clone || flag === 'replace', output).toBe(true);
+  if (JSON.stringify(after) !== JSON.stringify(before)) world.maker = clone;
+  world.images.add(after.image);
+
+  // Only the files from which the stack is rolled back are held, and the plan says so.
+  expect([code, isHeld], output).toEqual(stack?.rollback && team.stack()?.hash === stack.hash ? [1, true] : [0, false]);
+  expect([team.stack()?.state, runningImageOf(team)]).toEqual(isHeld ? ['RolledBack', running] : ['Healthy', after.image]);
+  if (isHeld || stack?.rollback) return !isHeld;
+  const isChanged = team.stack()?.hash !== stack?.hash;
+  expect(/restart web/.test(lastPlan), output).toBe(isChanged);
+  if (isChanged) expect(team.sim.status().status.deployments?.[0]?.commit).toBe(clone.head());
   return true;
 }
 
-it('changes images, secrets, the commit and the spec only as each run was told to', async () => {
+it('changes images, secrets, the commit and the spec only as each command was told to', async () => {
   let releases = 0;
   await fc.assert(
-    fc.asyncProperty(fc.array(round, { minLength: 4, maxLength: 6 }), async (rounds) => {
+    fc.asyncProperty(fc.array(round, { minLength: 4, maxLength: 5 }), async (rounds) => {
       const team = await aReleasedTeam();
+      const world: World = { team, maker: team.ana, images: new Set([runningImageOf(team)]) };
       const laptops = { ana: team.ana, ben: team.clone('ben') };
       laptops.ben.write({ '.env': DEVELOPMENT_ENV });
       let n = 0;
-      for (const {
-        edits,
-        run: { actor: user, flag, meanwhile },
-      } of rounds) {
-        for (const { actor: editor, kind } of edits) await applyEdit(laptops[editor], kind, ++n);
+      for (const { edits, run: command, afterwards } of rounds) {
+        for (const { actor, kind } of edits) await applyEdit(laptops[actor], kind, ++n);
         const interruptions = {
-          ci: () => checkRun(team, 'ci', team.runner(), 'none', ++n),
+          ci: () => checkRun(world, team.runner(), 'none', ++n),
           kill: () => Promise.reject(new Killed()),
+          push: () => checkPush(world, laptops.ben, false),
         };
-        const clone = user === 'ci' ? team.runner() : laptops[user];
-        if (await checkRun(team, user, clone, flag, ++n, meanwhile ? interruptions[meanwhile] : undefined))
-          releases += 1;
+        const clone = command.actor === 'ci' ? team.runner() : laptops[command.actor];
+        const meanwhile = command.meanwhile ? interruptions[command.meanwhile] : undefined;
+        if (await checkRun(world, clone, command.flag, ++n, meanwhile)) releases += 1;
+        if (afterwards?.kind === 'rollback') await checkRollback(world, ++n);
+        else if (afterwards) await checkPush(world, laptops[afterwards.actor], afterwards.kind === 'push --force');
       }
+      for (const clone of Object.values(laptops))
+        expect(clone.git('log', '--all', '--patch')).not.toMatch(/swordfish|minnow/);
     }),
     { numRuns: SEQUENCES, endOnFailure: true },
   );

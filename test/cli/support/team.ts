@@ -193,6 +193,7 @@ export async function aTeam(files: Readonly<Record<string, string>> = {}) {
     reconcile,
     destination,
     spec,
+    specText: () => controllerFile('project/demo.yaml'),
     release,
     /** A new shallow clone, as a pipeline has. */
     runner: () => clone('ci', '--depth=1'),
