@@ -60,6 +60,7 @@ describe('skep doctor with a cluster', () => {
   it('needs no files of a released stack, and reports an entry that is not committed', async () => {
     const stacks = [{ name: 'shop', format: 'Compose', released: true, compose: ['stacks/shop/compose.yaml'] }];
     expect(await doctor([db], '', '', { ...SPEC, spec: { ...SPEC.spec, stacks } })).toEqual([
+      'warning: a rebuild would lack the secrets, including external secrets and configs, of released stacks: shop',
       'warning: a rebuild would lack the uncommitted entries of stacks: shop',
     ]);
   });

@@ -3,6 +3,7 @@ import type { ClusterSpec } from '../../../model/cluster-spec/schema.ts';
 import { SKEP } from '../../../model/commands.ts';
 import { isShippedImage } from '../../../model/shipped-images.ts';
 import { STACK_LABEL } from '../../../model/stack.ts';
+import { isReleased } from '../../../model/stack-source.ts';
 import type { ClusterStatus } from '../../../model/status/status.ts';
 import { LABEL } from '../../../model/swarm/labels.ts';
 import type { ServiceView } from '../../../model/swarm/swarm-view.ts';
@@ -56,6 +57,11 @@ export function checkRebuild(
       'files that git ignores or does not track',
       untracked ?? [],
       'commit them, encrypting secrets with sops, or keep a copy on another machine',
+    ),
+    ...missingFinding(
+      'the secrets, including external secrets and configs, of released stacks',
+      (spec.stacks ?? []).filter(isReleased).map(({ name }) => name),
+      'store them in a password manager, because releases are not backed up',
     ),
     ...missingFinding('the uncommitted entries of stacks', uncommitted, 'commit the cluster spec'),
     ...missingFinding(
