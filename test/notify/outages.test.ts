@@ -296,7 +296,7 @@ describe('an outage', () => {
 
 describe('a failed deployment', () => {
   const [EARLIER, AT, LATER] = ['2025-12-31T00:00:00Z', '2026-01-01T00:00:00Z', '2026-01-02T00:00:00Z'];
-  const origin = { commit: 'abcdef0123', author: 'Dev', subject: 'Use the new cache' };
+  const origin = { commit: 'abcdef0123', author: 'Dev', subject: 'Use the new cache', isDirty: true };
   const deployed = (fields: Partial<Stack>, result: 'Failed' | 'Succeeded' = 'Failed'): Fields => ({
     stacks: [
       {
@@ -316,7 +316,7 @@ describe('a failed deployment', () => {
         200,
         { ...deployed({ state: 'Healthy' }, 'Succeeded'), httpChecks: [{ ...check, since }] },
       ])[0]?.lines.join();
-    expect(linesOf(AT)).toContain('Deployed from commit');
+    expect(linesOf(AT)).toContain('Deployed from commit abcdef01+dirty by Dev: Use the new cache');
     expect(linesOf('2999-01-01T00:00:00.000Z')).not.toContain('Deployed from commit');
   });
 
@@ -351,7 +351,7 @@ describe('a failed deployment', () => {
     expect(message?.title).toBe('shop_web in prod is crashing');
     expect(message?.lines.filter((line) => /abcdef01|code 1/.test(line))).toEqual([
       'shop_web is crashing: 0 of 1 tasks are running: its process exits with code 1; to resolve: read its log',
-      'Deployed from commit abcdef01 by Dev: Use the new cache',
+      'Deployed from commit abcdef01+dirty by Dev: Use the new cache',
     ]);
   });
 

@@ -94,6 +94,7 @@ describe('a released stack', () => {
   it('lists what has changed in a second release of the same commit', async () => {
     const { publish, until, run } = await aReleasedCluster();
     await publish(aRelease(2, { commit: aCommit(1) }));
+    await until('Deploying');
     await until('Healthy');
     expect((await run('deployments', 'demo')).output).toMatch(/changed: shop_web.*\n.*Version 1/);
     expect(await run('exec', 'web', '--', 'true')).toMatchObject({ code: 2, output: expect.stringContaining('no status for web') });
