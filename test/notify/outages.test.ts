@@ -296,7 +296,7 @@ describe('an outage', () => {
 
 describe('a failed deployment', () => {
   const [EARLIER, AT, LATER] = ['2025-12-31T00:00:00Z', '2026-01-01T00:00:00Z', '2026-01-02T00:00:00Z'];
-  const origin = { commit: 'abcdef0123', author: 'Dev', subject: 'Use the new cache', isDirty: true };
+  const origin = { commit: 'abcdef0123', author: 'Dev', subject: 'Use the new cache', isDirty: true } as const;
   const deployed = (fields: Partial<Stack>, result: 'Failed' | 'Succeeded' = 'Failed'): Fields => ({
     stacks: [
       {

@@ -147,7 +147,7 @@ describe("a cluster's page", () => {
     expect(textOf(await pageOf({ deployments: [{ ...deployment, ...commit, ...times }] }))).toContain(
       'Raise the limit Rolled back after 1m 15s · 10 min ago c0ffee01 Ada · shop It crashed',
     );
-    const release = { isDirty: true, releasedBy: 'ci' };
+    const release = { isDirty: true, releasedBy: 'ci' } as const;
     expect(textOf(await pageOf({ deployments: [{ ...deployment, ...commit, ...times, ...release }] }))).toContain(
       'c0ffee01+dirty Ada · shop · released by ci',
     );

@@ -32,7 +32,9 @@ interface Query {
 type Deployment = NonNullable<ClusterStatus['deployments']>[number];
 
 const authorOf = ({ author, releasedBy }: Deployment): string =>
-  author && releasedBy && releasedBy !== author ? `${author}, released by ${releasedBy}` : (author ?? releasedBy ?? '-');
+  author && releasedBy && releasedBy !== author
+    ? `${author}, released by ${releasedBy}`
+    : (author ?? releasedBy ?? '-');
 
 /** The subject does not describe a second release of the same commit, such as one with a new secret. */
 function changeOf({ stack, commit, subject, summary, releasedBy }: Deployment, earlier: readonly Deployment[]): string {

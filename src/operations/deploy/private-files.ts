@@ -84,7 +84,11 @@ export async function planGit(
  * Whether the project's repository tracks the plain text of the stack's env file.
  * @param tree spares the calls of git for a file that it does not track
  */
-export async function isEnvTracked(project: LocatedProject, tree: WorkTree | undefined, caller: Caller): Promise<boolean> {
+export async function isEnvTracked(
+  project: LocatedProject,
+  tree: WorkTree | undefined,
+  caller: Caller,
+): Promise<boolean> {
   if (project.env === null) return false;
   const entry = project.read(project.env);
   if (entry.kind !== 'file' || isSopsEncrypted(entry.bytes)) return false;

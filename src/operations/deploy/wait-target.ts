@@ -39,4 +39,3 @@ export async function waitTargetOf({
     ...(!needsCluster && !needsBalancer && { successor }),
   };
 }
-

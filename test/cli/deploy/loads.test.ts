@@ -28,6 +28,7 @@ it.each([
   ['"name": shop\nservices:\n  web: {image: web}\n', 'shop'],
   ['{name: shop, services: {web: {image: web}}}', 'shop'],
 ])('finds the name in %j', (text, name) => {
-  const read = (path: string) => ({ kind: 'file', bytes: Buffer.from(path === '/p/.env' ? 'STAGE=live' : text) }) as const;
+  const read = (path: string) =>
+    ({ kind: 'file', bytes: Buffer.from(path === '/p/.env' ? 'STAGE=live' : text) }) as const;
   expect(declaredNameOf({ compose: ['/p/compose.yaml'], env: '/p/.env' }, read)).toBe(name);
 });

@@ -88,7 +88,8 @@ async function checkPush({ team }: World, clone: Clone, force: boolean): Promise
   await team.reconcile(2);
   const after = productionOf(team);
   expect([after.release, runningImageOf(team)]).toEqual([before.release, image]);
-  if (refusal) expect([force, refusal.message, after]).toEqual([false, expect.stringContaining('Nothing was sent'), before]);
+  if (refusal)
+    expect([force, refusal.message, after]).toEqual([false, expect.stringContaining('Nothing was sent'), before]);
   else expect(after.timeout).toBe(timeoutIn(clone.read('clusters/demo.yaml')));
   if (!force) expect(after.timeout).toBeGreaterThanOrEqual(before.timeout);
 }
@@ -102,8 +103,7 @@ async function checkRollback({ team, images }: World, n: number): Promise<void> 
   const scope = stack.rollback && { cancel: true as const };
   team.sim.intents.push({ ...request, kind: 'rollback', change: rollbackRequestOf(stack), ...scope });
   await team.reconcile(2);
-  for (let pass = 0; pass < 100 && ['Deploying', 'RollingBack'].includes(team.stack()?.state ?? ''); pass++)
-    await team.reconcile();
+  for (let pass = 0; pass < 100 && team.stack()?.state === 'Deploying'; pass++) await team.reconcile();
   expect([productionOf(team), team.stack()?.state]).toEqual([before, stack.rollback ? 'Healthy' : 'RolledBack']);
   expect(stack.rollback ? [before.release.image] : [...images]).toContain(runningImageOf(team));
 }
@@ -158,7 +158,9 @@ async function checkRun(world: World, clone: Clone, flag: string, n: number, mea
 
   // Only the files from which the stack is rolled back are held, and the plan says so.
   expect([code, isHeld], output).toEqual(stack?.rollback && team.stack()?.hash === stack.hash ? [1, true] : [0, false]);
-  expect([team.stack()?.state, runningImageOf(team)]).toEqual(isHeld ? ['RolledBack', running] : ['Healthy', after.image]);
+  expect([team.stack()?.state, runningImageOf(team)]).toEqual(
+    isHeld ? ['RolledBack', running] : ['Healthy', after.image],
+  );
   if (isHeld || stack?.rollback) return !isHeld;
   const isChanged = team.stack()?.hash !== stack?.hash;
   expect(/restart web/.test(lastPlan), output).toBe(isChanged);

@@ -97,7 +97,10 @@ describe('a released stack', () => {
     await until('Deploying');
     await until('Healthy');
     expect((await run('deployments', 'demo')).output).toMatch(/changed: shop_web.*\n.*Version 1/);
-    expect(await run('exec', 'web', '--', 'true')).toMatchObject({ code: 2, output: expect.stringContaining('no status for web') });
+    expect(await run('exec', 'web', '--', 'true')).toMatchObject({
+      code: 2,
+      output: expect.stringContaining('no status for web'),
+    });
   });
 
   it('is valid, planned and awaited in a clone that has no release', async () => {

@@ -33,10 +33,13 @@ export async function guardRelease(draft: DeployDraft, context: DeployContext): 
       : await searchHistory(root, () => distanceFrom(deployed, head, root, context), context);
   const origin = `released by ${current.releasedBy}, ${ago(current.releasedAt, context.clock.now())}`;
   const position = distance === null ? 'instead of' : distance === 0 ? 'after' : `${plural(distance, 'commit')} after`;
-  const relation = head.commit === deployed.commit ? 'the commit of the current release' : `${position} ${shortCommit(deployed)}`;
+  const relation =
+    head.commit === deployed.commit ? 'the commit of the current release' : `${position} ${shortCommit(deployed)}`;
   context.print(`${title}, ${relation} (${origin})`);
   if (rollbackOf(draft))
-    context.print(`Production is rolled back from ${shortCommit(deployed)}. Any other files or images end that rollback.`);
+    context.print(
+      `Production is rolled back from ${shortCommit(deployed)}. Any other files or images end that rollback.`,
+    );
   const isOwn = current.releasedFrom === sent.id;
   // Only commits are protected: no other clone can have uncommitted changes, so they would block the pipeline.
   if (deployed.isDirty && !isOwn) context.print(`This replaces uncommitted changes by ${current.releasedBy}.`);
