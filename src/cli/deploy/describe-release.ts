@@ -5,7 +5,7 @@ import { describeImage, type ImageLabels, imageLabelsOf, shortCommit } from '../
 import type { DeployPlan } from '../../operations/deploy/deploy-plan.ts';
 import { MANIFEST } from '../../operations/deploy/project-copy.ts';
 import { unsentImagesOf } from '../../operations/deploy/release/entry-images.ts';
-import { imageCommitsOf, sendsSpec } from '../../operations/deploy/release/publish.ts';
+import { editsLocalSpec, imageCommitsOf, sendsSpec } from '../../operations/deploy/release/publish.ts';
 
 /** What `skep deploy` says about a stack whose controller keeps its release. It never shows a secret's value. */
 
@@ -32,13 +32,17 @@ export function describeRelease(plan: DeployPlan, show: (path: string) => string
     ),
     ...release.setVariables.map(({ name, path }) => `${name} in ${nameOf(path)}`),
   ];
-  const isOnlyRemote = release.spec.kind === 'older' && text !== located.file.text;
+  const changesOlder = release.spec.kind === 'older' && text !== located.file.text;
+  const local = show(release.spec.local.file.path);
+  const outcome = editsLocalSpec(plan, release)
+    ? `This run replaces ${local} with the controller's spec, including the changes to the entry. Commit it.`
+    : `Only the controller gets the changes to the entry, not ${local}.`;
   // The run that converts a stack sends the spec, and so says this once.
   const hasCopy = project.source !== project.home && existsSync(join(project.home, MANIFEST));
   const isConverted = sendsSpec(plan, release) || release.current?.releasedFrom === undefined;
   return [
     ...release.spec.lines,
-    ...(isOnlyRemote ? ['Only the controller gets the changes to the entry. Repeat them after you pull.'] : []),
+    ...(changesOlder ? [outcome] : []),
     ...(secrets.length > 0 ? [`Secrets to send: ${secrets.join('; ')}`] : []),
     ...(request.isPrompted ? describeKeptSecrets(plan) : []),
     ...describeDroppedSecrets(plan),

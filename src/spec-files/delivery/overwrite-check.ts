@@ -5,7 +5,8 @@ import { SKEP } from '../../model/commands.ts';
 import type { FileSet, Files } from '../../model/installed/file-set.ts';
 import type { Paths } from '../../model/paths.ts';
 import { dayAndTime } from '../../report/time.ts';
-import { describeChanges, filterFiles, isProjectPath, specIn, specsPath } from './cluster-files.ts';
+import { describeChanges, filterFiles, isProjectPath, projectPath, specIn, specsPath } from './cluster-files.ts';
+import { saveControllerSpec, takeSpecAdvice } from './controller-spec.ts';
 import { filesAt, ignoredPaths } from './git/work-tree.ts';
 import { digestOf, readLastPush } from './last-push.ts';
 import { specOriginOf } from './spec-origin.ts';
@@ -65,12 +66,16 @@ export async function assertNoUnseenPush(
     specIn(files, cluster, paths.specs)?.document.spec?.spec.stacks?.map(({ name }) => name) ?? [];
   const remaining = stacksIn(project);
   const removed = stacksIn(pushed.files).filter((name) => !remaining.includes(name));
+  const remote = specIn(pushed.files, cluster, paths.specs);
+  const isSpecUnseen = remote && isUnseen(projectPath(paths.specs, remote.file.path));
+  const takeCommand = isSpecUnseen ? await saveControllerSpec(remote, remote.file.path, paths) : null;
   throw new UnseenPush(
     [
       `The controller has files that did not come from this directory or its git history (last push: ${by}, ${dayAndTime(at)}). Your push would have:`,
       ...changes.map((line) => `  ${line}`),
       ...(removed.length > 0 ? [`  removed these stacks, with their services: ${removed.join(', ')}`] : []),
       `Nothing was sent. ${remedies.join(' ')} To replace the controller's files anyway: ${SKEP.push(cluster, { force: true })}`,
+      ...takeSpecAdvice(takeCommand),
     ].join('\n'),
   );
 }
@@ -86,11 +91,12 @@ async function seenInHistory(
   const tracked = paths.filter((path) => !ignored.includes(path));
   if (commit !== null) {
     const { code } = await runGit(specs, ['merge-base', '--is-ancestor', '--end-of-options', commit, 'HEAD'], caller);
-    if (code !== 0) return [];
-    const onceTracked = await filesAt(specs, commit, ignored, caller);
-    return [...tracked, ...ignored.filter((path) => onceTracked[path] === files[path])];
+    if (code === 0) {
+      const onceTracked = await filesAt(specs, commit, ignored, caller);
+      return [...tracked, ...ignored.filter((path) => onceTracked[path] === files[path])];
+    }
   }
-  // The files were pushed first and committed later. An earlier commit proves nothing: the push may have been a rollback.
+  // The files were pushed first, or from another repository, and committed later. An earlier commit proves nothing: the push may have been a rollback.
   const since = `--since=${new Date(at - 1_000).toISOString()}`;
   const { stdout } = await runGit(specs, ['rev-list', '--reverse', since, 'HEAD', '--', '.'], caller);
   const seen = new Set<string>();

@@ -69,7 +69,7 @@ export function planReleasedEdit(
   const isRemote = status?.stacks?.some((stack) => stack.name === owner && stack.release);
   if (isRemote && !stacks.some((stack) => stack.name === owner))
     throw badInput(
-      `${file.shown} lacks the entry of stack ${owner}, which only the controller has. Commit the spec in the directory that first deployed the stack, and pull it. Or change the image in the Compose file, and run: ${SKEP.deploy(cluster)}`,
+      `${file.shown} lacks the entry of stack ${owner}, which only the controller has. Pull, or take the controller's spec with the command that ${SKEP.deploy(cluster)} prints.`,
     );
   const candidates = stacks.filter(
     (stack) => name.startsWith(`${stack.name}_`) && stack.name === (owner ?? stack.name),

@@ -1,4 +1,5 @@
 // biome-ignore-all lint/suspicious/noTemplateCurlyInString: these are variables of Compose files
+import { execFileSync } from 'node:child_process';
 import { existsSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, expect, it } from 'vitest';
@@ -192,12 +193,19 @@ describe('a stack whose controller keeps its release', () => {
     await ana.deploy();
     await pushCode(ben, 1);
     const kept = await ben.deploy({ registryAuth: true });
-    expect([kept.code, timeout(), ben.git('status', '--porcelain')], kept.output).toEqual([0, '30m', '']);
+    expect([kept.code, timeout(), ben.git('status', '--porcelain')], kept.output).toEqual([0, '30m', 'M clusters/demo.yaml']);
+    expect(ben.read('clusters/demo.yaml')).toMatch(/timeout: 30m.*registryAuth: true/s);
+    ben.git('checkout', '--', '.');
+    await expect(ben.push()).rejects.toThrow(/Nothing was sent.*\n {2}cp /s);
     expect([(await ben.deploy()).code, timeout(), spec().spec.stacks?.[0]?.registryAuth]).toEqual([0, '30m', true]);
     ben.write(edit(ben, 40));
     const refused = await ben.deploy();
     expect([refused.code, timeout()]).toEqual([1, '30m']);
     expect(refused.output).toMatch(/Both .* have changed.*timeout: 30m → 40m/s);
+    execFileSync('sh', ['-c', /^ {2}(cp .*)/m.exec(refused.output)?.[1] ?? 'false']);
+    await ben.commit("Take the controller's spec");
+    ben.write(edit(ben, 40));
+    expect([(await ben.deploy()).code, timeout(), spec().spec.stacks?.[0]?.registryAuth]).toEqual([0, '40m', true]);
   });
 
   it('refuses a run that builds nothing while it is rolled back, and ends a failure with the service', async () => {

@@ -97,6 +97,17 @@ describe('a push without --force', () => {
     expect((await ada.push()).changes).toEqual(['changed stacks/key.secret', 'changed stacks/shop.yaml']);
   });
 
+  it('replaces the files of a commit that the clone lacks once it has committed the same ones', async () => {
+    const { ada, bob } = await team();
+    await bob.edit('shop.yaml', compose('two'));
+    bob.commit();
+    await bob.push();
+    await ada.edit('shop.yaml', compose('two'));
+    ada.commit();
+    await ada.edit('shop.yaml', compose('three'));
+    await ada.push();
+  });
+
   it('does not replace an ignored file that someone else pushed', async () => {
     const { bob } = await team();
     await bob.push();

@@ -12,6 +12,7 @@ import { isReleased } from '../../../model/stack-source.ts';
 import { dayAndTime } from '../../../report/time.ts';
 import { appendTo, changeText } from '../../../spec-files/change-spec.ts';
 import { projectPath, specIn } from '../../../spec-files/delivery/cluster-files.ts';
+import { saveControllerSpec, takeSpecAdvice } from '../../../spec-files/delivery/controller-spec.ts';
 import { readRemoteFiles } from '../../../spec-files/delivery/git/work-tree.ts';
 import { digestOf, readLastPush } from '../../../spec-files/delivery/last-push.ts';
 import type { ControllerFiles } from '../../../spec-files/delivery/release-store.ts';
@@ -65,9 +66,11 @@ export async function chooseSpec(
   const search = async () => (await isInHistory(local, origin, isDeployed, caller)) || null;
   if ((await searchHistory(dirname(local.file.path), search, caller)).found) return newer;
   const sender = `${origin.by}, ${dayAndTime(origin.at)}`;
+  const takeCommand = () => saveControllerSpec(remote, local.file.path, paths);
   if ([local, base].some((version) => origin.earlier.includes(digestIn(version)))) {
     const line = `The controller keeps its spec (sent by ${sender}), because ${local.file.shown} is an earlier version of it.`;
-    return { kind: 'older', base: remote, local, lines: [line] };
+    const command = await takeCommand();
+    return { kind: 'older', base: remote, local, lines: [command ? `${line} Pull, or run: ${command}` : line] };
   }
   const cluster = local.document.name ?? '';
   const path = projectPath(paths.specs, remote.file.path);
@@ -81,8 +84,16 @@ export async function chooseSpec(
       `Both ${local.file.shown} and the controller's spec (sent by ${sender}) have changed. Yours would set:`,
       ...fields,
       `Nothing was written. Pull or merge the other change first.${force}`,
+      ...takeSpecAdvice(await takeCommand()),
     ].join('\n'),
   );
+}
+
+/** Whether `text` can replace a local spec that is an earlier version of it, without losing a comment or another cluster. */
+export function canReplaceOlder({ local, base }: SpecChoice, text: string): boolean {
+  const comments = local.file.text.match(/(?<=^|\s)#.*\S/gm) ?? [];
+  const isAlone = [local, base].every(({ file }) => file.documents.length === 1);
+  return isAlone && local.file.path === base.file.path && comments.every((comment) => text.includes(comment));
 }
 
 /** The branch decides, also if the controller has not fetched its latest commit yet, as just after a merge. */

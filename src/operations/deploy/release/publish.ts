@@ -14,14 +14,14 @@ import type { DeployContext } from '../deploy-context.ts';
 import type { DeployPlan } from '../deploy-plan.ts';
 import { relativePath, sourcePathOf } from '../locate-project.ts';
 import { assertWritable } from '../write-deployment.ts';
-import { withText } from './choose-spec.ts';
+import { canReplaceOlder, withText } from './choose-spec.ts';
 import type { ReleaseDraft } from './release-draft.ts';
 import { RESULT_FIELDS } from './result-fields.ts';
 import { writeSentSecrets } from './sent-secrets.ts';
 
-/** Whether the run edits the spec in the specs directory. An older spec must not look like the controller's successor. */
+/** Whether the run edits the spec in the specs directory. An older one also gets the controller's changes. */
 export const editsLocalSpec = ({ text, located }: DeployPlan, { spec }: ReleaseDraft): boolean =>
-  text !== located.file.text && spec.kind !== 'older';
+  text !== located.file.text && (spec.kind !== 'older' || canReplaceOlder(spec, text));
 
 export function sendsSpec({ text, located, project, controller }: DeployPlan, { spec }: ReleaseDraft): boolean {
   if (spec.kind === 'directory' || spec.kind === 'git') return false;
@@ -83,7 +83,9 @@ export async function publishRelease(
   const sent = sendsSpec(plan, release) ? withText(plan.located, sentText) : null;
   const files = sent ? await filesToSend(sent, controller, paths, context) : undefined;
   const isEdited = editsLocalSpec(plan, release);
-  const spec = { isCommitted: sentText === file.text, isOwn: sentText === (isEdited ? text : file.text) };
+  // If git restores an older spec, that must not count as this directory's successor of the colleagues' changes.
+  const isOwn = release.spec.kind !== 'older' && sentText === (isEdited ? text : file.text);
+  const spec = { isCommitted: sentText === file.text, isOwn };
   const result = await store.publish(controller, { stack: project.name, source, project: files, spec });
   if (result === 'conflict') return null;
   if (isEdited)

@@ -1,0 +1,29 @@
+import { mkdir } from 'node:fs/promises';
+import { dirname, join } from 'node:path';
+import { shellQuote } from '../../base/shell-quote.ts';
+import { writeAtomic } from '../../base/write-atomic.ts';
+import { ignoreState } from '../../controller/store/ignore-in-git.ts';
+import type { Paths } from '../../model/paths.ts';
+import type { LocatedSpec } from '../spec-files.ts';
+
+/**
+ * Saves the controller's spec in the state directory, because it may be in no repository: `skep deploy` commits nothing.
+ * Returns the command that replaces the local spec with it, or null if it cannot be saved.
+ */
+export async function saveControllerSpec(remote: LocatedSpec, localPath: string, paths: Paths): Promise<string | null> {
+  const path = join(paths.state, 'pushed', `${remote.document.name}.spec`);
+  try {
+    await mkdir(dirname(path), { recursive: true });
+    ignoreState(paths);
+    await writeAtomic(path, remote.file.text, 0o600);
+  } catch {
+    return null;
+  }
+  return `cp ${shellQuote(path)} ${shellQuote(localPath)}`;
+}
+
+/** The lines that follow a refusal. */
+export const takeSpecAdvice = (command: string | null): readonly string[] =>
+  command === null
+    ? []
+    : ["If nobody has committed the controller's spec, take it, commit it, and then repeat your change:", `  ${command}`];
