@@ -154,7 +154,11 @@ export async function warnIfNoController(statusDir: string, context: CliContext)
 
 /** The headline may be about another service than the one that the wait is for, so it then names that service. */
 function labelOf(status: ClusterStatus, reason: string, { only }: WaitTarget): string {
-  if (only) return status.stacks?.find(({ name }) => name === only.stack)?.state ?? 'waiting';
+  if (only) {
+    // A healthy stack is still the previous version, or its routes and checks do not pass yet.
+    const { state } = status.stacks?.find(({ name }) => name === only.stack) ?? {};
+    return state === undefined || state === 'Healthy' ? 'Waiting' : state;
+  }
   const { label } = headlineOf(status);
   const { subject } = headlineProblemOf(status) ?? {};
   return subject?.kind === 'Service' && !reason.includes(subject.name) ? `${label} (${subject.name})` : label;

@@ -66,6 +66,7 @@ export async function runDeployment(
   const first = await keepComposeData(await read(request), yes, context);
   await guardRelease(first, context);
   let volumes: Promise<EarlyVolumes | undefined> | undefined;
+  context.defer(async () => void (await volumes));
   const { draft: built, images } = await buildImages(first, withRedactedBuild(first, session.redactor, context), () => {
     session.onBuilding();
     // A failure recurs in the step that needs the result.
@@ -74,13 +75,18 @@ export async function runDeployment(
       .catch(() => undefined);
   });
   const { inspectProject, previewStack } = await loadLaterSteps();
+  const inspection = withRememberedAnswers(context);
   let draft = built;
+  let confirmed = '';
   for (let attempt = 1; attempt <= MAX_ATTEMPTS; attempt++) {
-    const proposal = await planDeployment(await inspectProject(draft, images, context, await volumes), context);
+    const proposal = await planDeployment(await inspectProject(draft, images, inspection, await volumes), context);
     const preview = await previewStack(proposal, context);
-    await session.showPlan(proposal, preview);
-    await confirmEmptiedVolumes(proposal, context);
-    await confirmPlan(proposal, preview, yes, context);
+    if (effectsOf(proposal, preview) !== confirmed) {
+      await session.showPlan(proposal, preview);
+      await confirmEmptiedVolumes(proposal, context);
+      await confirmPlan(proposal, preview, yes, context);
+      confirmed = effectsOf(proposal, preview);
+    }
     await sendImages(images, proposal, context);
     const plan = await withRendering(await pushImages(images, proposal, context), proposal, context);
     if (!plan.release) {
@@ -99,6 +105,23 @@ export async function runDeployment(
     await guardRelease(draft, context);
   }
   throw new CliError('Other runs keep changing the files of the controller. Nothing was released: try again.');
+}
+
+/** What an operator confirms. A colleague's release of another stack changes none of it. */
+function effectsOf({ entry, rendered, release }: DeployPlan, preview: StackPreview | null): string {
+  const sentFields = release?.spec.kind === 'newer' ? release.spec.lines : [];
+  return JSON.stringify([entry, rendered.desired.hash, release?.current?.releasedAt, sentFields, preview]);
+}
+
+/** Asks each question once, although a lost race repeats the steps. */
+function withRememberedAnswers(context: DeployContext): DeployContext {
+  const answers = new Map<string, Promise<string | null>>();
+  function ask(question: string): Promise<string | null> {
+    const answer = answers.get(question) ?? context.ask(question);
+    answers.set(question, answer);
+    return answer;
+  }
+  return { ...context, ask };
 }
 
 /** The targets and every `build` section, with the variables that they name: an argument without a value inherits one. */

@@ -48,3 +48,16 @@ it('gives advice that works in a clone whose spec lacks the entry, and whose sta
   expect(output).toContain('To follow it: skep status demo.');
   await expect(ben.push()).rejects.toThrow('removed these stacks, with their services: shop');
 });
+
+it('asks nothing again after a race that leaves its plan unchanged, and names no secret that the stack never reads', async () => {
+  const withSource = (code: number) => composeWith(code, '    volumes: [".:/app"]\n');
+  const { ana, destination } = await aReleasedTeam({ 'compose.yaml': withSource(0), '.gitignore': '.env*\n/.skep/\n' });
+  await ana.commit('Change 1', { 'compose.yaml': withSource(1), '.env.staging': 'KEY=minnow1\n' });
+  async function releaseAnotherStack(): Promise<void> {
+    const { files, commit = null } = (await destination.read())?.pushed ?? {};
+    await destination.publish({ layer: 'pushed', files: { ...files, 'releases/blog.json': '' }, commit, by: 'ben' });
+  }
+  const { code, output } = await ana.deploy({ answers: ['y'], beforePublish: releaseAnotherStack });
+  expect([code, output.match(/Checking this release again|\[y\/N\]/g)?.length], output).toEqual([0, 2]);
+  expect(output).not.toContain('--secret .env.staging');
+});

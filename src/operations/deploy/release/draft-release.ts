@@ -1,4 +1,4 @@
-import { relative } from 'node:path';
+import { basename, relative } from 'node:path';
 import type { Caller } from '../../../base/caller.ts';
 import { badInput } from '../../../base/exit.ts';
 import { diskEntries, isWithin } from '../../../compose/project/entries.ts';
@@ -74,9 +74,16 @@ export async function draftRelease(
       tree.changed.includes(realPathOf(sourcePathOf(place, path))) &&
       !isSopsEncrypted(used.get(path)?.bytes ?? Buffer.alloc(0)),
   );
+  // Listing a build context also finds secrets that the stack would never read.
+  const isWanted = (path: string): boolean =>
+    basename(path) === '.env' ||
+    [...used.values()].some(({ role, bytes }) => role === 'compose' && bytes?.includes(basename(path))) ||
+    [...loaded.services.values()].some(({ value }) =>
+      value.volumes?.some(({ source, isRelative }) => isRelative && source && isWithin(source, path)),
+    );
   const warnings = [
     ...exposed.map((path) => `git does not ignore ${show(path)}, which has secrets: add it to .gitignore`),
-    ...[...secrets.withheld].map(
+    ...[...secrets.withheld].filter(isWanted).map(
       (path) => `${show(path)} is not sent, because production does not have it: --secret ${show(path)} sends it`,
     ),
   ];
