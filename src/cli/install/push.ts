@@ -52,7 +52,7 @@ export async function push(
 
 export function printPushResult(
   cluster: string,
-  { changes, git, overridden }: PushResult,
+  { changes, git, overridden, retained }: PushResult,
   context: CliContext,
   unchanged = 'the managers already have',
 ): void {
@@ -68,6 +68,11 @@ export function printPushResult(
       printable(
         `Only files that git ignores are sent. To deploy a change to any other file, commit it and push it to the branch ${git.branch} of ${git.url}.`,
       ),
+    );
+  for (const stack of retained)
+    printStderr(
+      context,
+      `The services of ${stack} keep running, because deletionPolicy is Retain. To remove them after that wait: ${SKEP.docker(cluster, `stack rm ${stack}`)}`,
     );
   for (const file of overridden)
     printStderr(context, printable(`${file} is not in effect, because that branch tracks a file with the same path.`));

@@ -73,7 +73,7 @@ export async function assertNoUnseenPush(
     [
       `The controller has files that did not come from this directory or its git history (last push: ${by}, ${dayAndTime(at)}). Your push would have:`,
       ...changes.map((line) => `  ${line}`),
-      ...(removed.length > 0 ? [`  removed these stacks, with their services: ${removed.join(', ')}`] : []),
+      ...(removed.length > 0 ? [`  removed these stacks from the spec: ${removed.join(', ')}`] : []),
       `Nothing was sent. ${remedies.join(' ')} To replace the controller's files anyway: ${SKEP.push(cluster, { force: true })}`,
       ...takeSpecAdvice(takeCommand),
     ].join('\n'),

@@ -28,7 +28,7 @@ import { cleanCommitOf, ignoredPaths } from './git/work-tree.ts';
 import { rememberPush } from './last-push.ts';
 import { assertNoUnseenPush } from './overwrite-check.ts';
 import { assertKeepsReleases } from './release-check.ts';
-import { convertedReleases, filesOfReleases, isReleasePath, releasesIn } from './releases.ts';
+import { convertedReleases, entryIn, filesOfReleases, isReleasePath, releasesIn } from './releases.ts';
 import { specOriginFile } from './spec-origin.ts';
 
 interface PushRequest {
@@ -51,6 +51,8 @@ export interface PushResult {
   readonly git: GitSource | null;
   /** Files that git ignores here, but that the deployed branch tracks. The branch's version is in effect. */
   readonly overridden: readonly string[];
+  /** The stacks that have left the spec, and that keep running because its `deletionPolicy` is `Retain`. */
+  readonly retained: readonly string[];
 }
 
 const MAX_ATTEMPTS = 4;
@@ -113,7 +115,10 @@ async function tryPush(
   const own = filterFiles(local, (path) => existsSync(join(paths.specs, specsPath(path))));
   await rememberPush(cluster, { files, own, head }, paths);
   const overridden = Object.keys(own).filter((path) => current.git?.files[path] !== undefined);
-  return { changes: describeChanges(before, layer), git, overridden: overridden.map(specsPath) };
+  const isRetained = git === null && located.document.spec?.spec.deletionPolicy === 'Retain';
+  const earlier = isRetained ? (specIn(before, cluster, paths.specs)?.document.spec?.spec.stacks ?? []) : [];
+  const retained = earlier.flatMap(({ name }) => (entryIn(located, name) ? [] : name));
+  return { changes: describeChanges(before, layer), git, overridden: overridden.map(specsPath), retained };
 }
 
 /**

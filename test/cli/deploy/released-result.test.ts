@@ -46,7 +46,7 @@ it('gives advice that works in a clone whose spec lacks the entry, and whose sta
   const { output } = await ben.deploy({ isInterrupted: true });
   expect([release().commit?.commit, release().commit?.isDirty], output).toEqual([ben.head(), false]);
   expect(output).toContain('To follow it: skep status demo.');
-  await expect(ben.push()).rejects.toThrow('removed these stacks, with their services: shop');
+  await expect(ben.push()).rejects.toThrow('removed these stacks from the spec: shop');
 });
 
 it('asks nothing again after a race that leaves its plan unchanged, and names no secret that the stack never reads', async () => {

@@ -133,6 +133,14 @@ describe('the store of releases', () => {
 });
 
 describe('skep push', () => {
+  it('names a removed stack that keeps running', async () => {
+    const retaining = (entry: string) => ({ 'prod.yaml': `${specWith(entry)}  deletionPolicy: Retain\n` });
+    const { install, origin, push } = await team(retaining(shopEntry()));
+    await install();
+    await origin.commit(retaining(''));
+    expect([(await push()).retained, (await push()).retained]).toEqual([['shop'], []]);
+  });
+
   it('replaces only the layer that is lost with --force, and no release that arrives after it', async () => {
     const { install, publish, origin, push, destination } = await team();
     await install();
