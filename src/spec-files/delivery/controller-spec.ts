@@ -26,4 +26,7 @@ export async function saveControllerSpec(remote: LocatedSpec, localPath: string,
 export const takeSpecAdvice = (command: string | null): readonly string[] =>
   command === null
     ? []
-    : ["If nobody has committed the controller's spec, take it, commit it, and then repeat your change:", `  ${command}`];
+    : [
+        "If nobody has committed the controller's spec, take it, commit it, and then repeat your change:",
+        `  ${command}`,
+      ];

@@ -120,8 +120,10 @@ describe('skep set-image', () => {
   it('says that the spec lacks the entry of a released stack', async () => {
     const harness = await createCliHarness();
     await put(harness.dir, 'clusters/prod.yaml', spec('prod', 'compose: [shop.yml]'));
-    const feeds = { name: 'feeds', state: 'Healthy', services: [{ name: 'feeds_db' }], release: { releasedBy: 'ci' } };
-    await putStatus(harness.dir, aStatus('prod', { stacks: [feeds as never] }));
+    const health = { state: 'Healthy', because: '', running: 1, declared: 1, since: '2026-01-01T00:00:00Z' } as const;
+    const release = { releasedBy: 'ci' };
+    const feeds = { name: 'feeds', hash: 'h', commit: null, ...health, services: [{ name: 'feeds_db' }], release };
+    await putStatus(harness.dir, aStatus('prod', { stacks: [feeds] }));
     expect(await harness.run('set-image', 'prod', 'feeds_db', 'postgres:17.1')).toBe(2);
     expect(harness.stderr.text()).toContain('lacks the entry of stack feeds');
   });

@@ -32,8 +32,9 @@ it("gains no right to undo a colleague's release by repeating it", async () => {
   const { releasedFrom } = release();
   const before = sequence();
   const ben = clone('ben');
-  expect([(await ben.deploy()).code, sequence()]).toEqual([0, before]);
-  const { code, output } = await ben.deploy({ registryAuth: true });
+  // A simulated build has another image in each clone.
+  expect([(await ben.deploy({ buildMode: 'none' })).code, sequence()]).toEqual([0, before]);
+  const { code, output } = await ben.deploy({ buildMode: 'none', registryAuth: true });
   expect([code, release().releasedBy, release().releasedFrom], output).toEqual([0, 'ben', releasedFrom]);
 });
 

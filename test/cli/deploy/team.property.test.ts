@@ -136,7 +136,8 @@ async function checkRun(world: World, clone: Clone, flag: string, n: number, mea
   expect(clone.git('status', '--porcelain')).toBe(status);
   const isDescendant = team.isAncestor(before.commit?.commit ?? '', clone);
   // A plan is not printed again if a lost race has not changed it.
-  const lastPlan = output.split('Checking this release again').findLast((part) => /Changes:|None of them/.test(part)) ?? '';
+  const lastPlan =
+    output.split('Checking this release again').findLast((part) => /Changes:|None of them/.test(part)) ?? '';
   const isHeld = lastPlan.includes('will hold');
   if (code === null || (code !== 0 && sequence === production.sequence)) {
     expect([productionOf(team), runningImageOf(team)], output).toEqual([production, running]);

@@ -193,7 +193,11 @@ describe('a stack whose controller keeps its release', () => {
     await ana.deploy();
     await pushCode(ben, 1);
     const kept = await ben.deploy({ registryAuth: true });
-    expect([kept.code, timeout(), ben.git('status', '--porcelain')], kept.output).toEqual([0, '30m', 'M clusters/demo.yaml']);
+    expect([kept.code, timeout(), ben.git('status', '--porcelain')], kept.output).toEqual([
+      0,
+      '30m',
+      'M clusters/demo.yaml',
+    ]);
     expect(ben.read('clusters/demo.yaml')).toMatch(/timeout: 30m.*registryAuth: true/s);
     ben.git('checkout', '--', '.');
     await expect(ben.push()).rejects.toThrow(/Nothing was sent.*\n {2}cp /s);

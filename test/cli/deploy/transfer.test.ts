@@ -48,12 +48,12 @@ async function aProjectWithNodes(build: unknown = '.', rest: object = {}) {
   const hooks = {
     /** It may close the connection, or delay the response. */
     onLoad: async (_node: string, _socket: Socket): Promise<unknown> => undefined,
-    onRequest: (_path: string): unknown => undefined,
+    onRequest: (_url: string): unknown => undefined,
   };
   for (const node of ['w1', 'w2']) {
     const server = createServer((request, response) => {
       const path = new URL(request.url ?? '', 'http://engine').pathname;
-      hooks.onRequest(path);
+      hooks.onRequest(request.url ?? '');
       const send = (body: unknown, status = 200) =>
         void response.writeHead(status, { 'content-type': 'application/json' }).end(JSON.stringify(body));
       request.resume().on('end', async () => {
@@ -236,7 +236,8 @@ it('checks the plan while a later build runs, and cancels the build for a mistak
   await deploy('--yes', '--build');
   const before = written();
   await put('bin', { paused: '' });
-  const code = await deploy('--yes', '--route', 'shop.example.com=missing:80', '--acme-email', 'ops@example.com');
+  await put('My.Shop', { 'compose.override.yaml': '{} # ClusterSpec' });
+  const code = await deploy('--yes');
   expect([code, written(), output().match(/^Building web for/gm)?.length], output()).toEqual([2, before, 2]);
 });
 
@@ -245,7 +246,7 @@ it('reads a pulled image on a node while the build runs', async () => {
   const services = { web: { build: '.' }, cache: { image: 'memcached:1' } };
   await put('My.Shop', { 'compose.yaml': JSON.stringify({ services }) });
   await put('bin', { paused: '' });
-  hooks.onRequest = (path) => path.includes('memcached') && rmSync(join(harness.dir, 'bin/paused'), { force: true });
+  hooks.onRequest = (url) => url.includes('cache') && rmSync(join(harness.dir, 'bin/paused'), { force: true });
   expect(await deploy('--yes')).toBe(WRITTEN);
 });
 

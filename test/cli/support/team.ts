@@ -202,7 +202,9 @@ export async function aTeam(files: Readonly<Record<string, string>> = {}) {
     /** Changes with every publication. */
     sequence: () => stored?.sequence,
     stack: () => sim.status().status.stacks?.find(({ name }) => name === 'shop'),
-    isAncestor: (commit: string, of: ReturnType<typeof clone>) => of.git('rev-list', 'HEAD').includes(commit),
+    isAncestor: (commit: string, of: ReturnType<typeof clone>) =>
+      // A shallow clone names HEAD's parents only in the commit object.
+      (of.git('rev-list', 'HEAD') + of.git('cat-file', 'commit', 'HEAD')).includes(commit),
   };
 }
 

@@ -83,9 +83,9 @@ export async function draftRelease(
     );
   const warnings = [
     ...exposed.map((path) => `git does not ignore ${show(path)}, which has secrets: add it to .gitignore`),
-    ...[...secrets.withheld].filter(isWanted).map(
-      (path) => `${show(path)} is not sent, because production does not have it: --secret ${show(path)} sends it`,
-    ),
+    ...[...secrets.withheld]
+      .filter(isWanted)
+      .map((path) => `${show(path)} is not sent, because production does not have it: --secret ${show(path)} sends it`),
   ];
   // A variable that `--secret` sets is no part of the local file, whose later edits are compared with this record.
   const whole = [...used].flatMap(([path, { role }]) => {
