@@ -37,7 +37,7 @@ const keepsState = ({ deploy = {} }: ComposeService): boolean =>
   !isDiscarded(deploy.labels) &&
   deploy.labels?.[LABEL.database] !== 'client';
 
-/** Image → the paths of its volumes. */
+/** `SERVICE IMAGE` → the paths of that image's volumes. */
 export type EarlyVolumes = ReadonlyMap<string, Promise<readonly string[]>>;
 
 /** Starts to read the images that this run does not build. The end of the command cancels that. */
@@ -51,10 +51,10 @@ export function readVolumesEarly(draft: DeployDraft, context: DeployContext): Ea
   const built = draft.builds.targets.flatMap(({ services }) => services);
   for (const [key, service] of Object.entries(translateDraft(draft, { imageVolumes: {} }).file.services)) {
     const { image = '' } = service;
-    if (built.includes(key) || !keepsState(service) || reads.has(image)) continue;
+    if (built.includes(key) || !keepsState(service)) continue;
     const read = gate(() => readOnNode(key, image, draft, { ...context, signal }), signal);
     read.catch(() => {}); // reported by `recordImageVolumes`
-    reads.set(image, read);
+    reads.set(`${key} ${image}`, read);
   }
   return reads;
 }
@@ -88,7 +88,7 @@ export async function recordImageVolumes(
 
   async function readVolumes(key: string, image: string): Promise<readonly string[]> {
     const unsent = built.get(key);
-    return unsent ? volumePathsOf(unsent) : (early.get(image) ?? readOnNode(key, image, draft, context));
+    return unsent ? volumePathsOf(unsent) : (early.get(`${key} ${image}`) ?? readOnNode(key, image, draft, context));
   }
 
   const services = Object.entries(file.services).filter(([, service]) => keepsState(service));
