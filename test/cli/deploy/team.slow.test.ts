@@ -172,7 +172,8 @@ describe('a stack whose controller keeps its release', () => {
     const won = await newer.deploy({ beforePublish: () => older.deploy() });
     expect([won.code, won.output.match(/Not built|first\. Checking/g)?.length], won.output).toEqual([0, 2]);
     await pushCode(ana, 3);
-    const lost = await newer.deploy({ buildMode: 'none', beforePublish: () => ana.deploy() });
+    const rotation = { buildMode: 'none', secrets: ['STRIPE_KEY'], env: { STRIPE_KEY: 'rotated1' } } as const;
+    const lost = await newer.deploy({ ...rotation, beforePublish: () => ana.deploy() });
     expect([lost.code, release().commit?.commit], lost.output).toEqual([1, ana.head()]);
   });
 
