@@ -4,6 +4,7 @@ import { existsSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, expect, it } from 'vitest';
 import { PUSHED_PATHS } from '../../../src/model/installed/routes.ts';
+import { rollbackRequestOf } from '../../../src/model/stack.ts';
 import { encodeFile, filterFiles } from '../../../src/spec-files/delivery/cluster-files.ts';
 import { specOf } from '../support/compose-project.ts';
 import { aProjectWithController } from '../support/deploy-controller.ts';
@@ -213,8 +214,8 @@ describe('a stack whose controller keeps its release', () => {
     expect([(await ben.deploy()).code, timeout(), spec().spec.stacks?.[0]?.registryAuth]).toEqual([0, '40m', true]);
   });
 
-  it('refuses a run that builds nothing while it is rolled back, and ends a failure with the service', async () => {
-    const { ana, reconcile, stack } = await aReleasedTeam();
+  it('refuses a run that builds nothing after a rollback but not after a withdrawal, and ends a failure with the service', async () => {
+    const { ana, reconcile, stack, sim } = await aReleasedTeam();
     await reconcile(5);
     await ana.commit('Break it', { 'compose.yaml': composeWith(1, '    deploy: {labels: {skep.simulated: fails}}\n') });
     const failed = await ana.deploy();
@@ -223,7 +224,14 @@ describe('a stack whose controller keeps its release', () => {
       expect.stringMatching(/^shop_web has failed\. For its log: skep logs demo shop_web/),
     ]);
     await reconcile(15);
-    expect(stack()?.rollback).toBeDefined();
+    expect(stack()?.rollback?.by).toBeNull();
+    await ana.commit('Correct it', { 'compose.yaml': composeWith(1) });
+    const corrected = await ana.deploy({ buildMode: 'none' });
+    expect(corrected.code, corrected.output).toBe(0);
+
+    const change = rollbackRequestOf(stack() ?? { name: '', hash: '' });
+    sim.intents.push({ id: 'r', kind: 'rollback', change, by: 'ana', at: sim.clock.now(), reason: null, until: null });
+    await reconcile(15);
     expect(await ana.deploy({ buildMode: 'none' })).toMatchObject({
       code: 1,
       output: expect.stringContaining('--cancel'),

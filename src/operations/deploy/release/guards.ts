@@ -88,8 +88,11 @@ async function confirmUndo(
   throw new CliError(`${problem} To undo that release, add --replace. Nothing was written.`);
 }
 
-const rollbackOf = ({ project, status }: DeployDraft) =>
-  status?.status.stacks?.find(({ name }) => name === project.name)?.rollback;
+/** A withdrawal does not count: any new files retry that version, and the controller withdraws it again if it fails. */
+function rollbackOf({ project, status }: DeployDraft) {
+  const { rollback, isRetryable } = status?.status.stacks?.find(({ name }) => name === project.name) ?? {};
+  return rollback?.by === null && isRetryable ? undefined : rollback;
+}
 
 /** The release still names the images that the rollback has replaced, and any change of it would end the rollback. */
 function assertNotRolledBack(draft: DeployDraft): void {
