@@ -63,7 +63,7 @@ describe('the result of skep deploy', () => {
     const questions: string[] = [];
     Object.assign(harness.context, { ask: async (question: string) => `${questions.push(question) && 'y'}` });
     const { code, output } = await run('deploy', 'demo', 'My.Shop');
-    const [, hold = ''] = /will hold this deployment:\n {2}([^;]+)/.exec(output) ?? [];
+    const [, hold = ''] = /will hold this deployment:\n {2}([^;\n]+)/.exec(output) ?? [];
     expect([code, stack()?.state, questions], output).toEqual([1, 'Held', [expect.stringContaining('will hold it')]]);
     expect(hold).toContain('myshop_old');
     expect(stack()?.because).toContain(hold);
