@@ -61,7 +61,7 @@ export function missingPrerequisites(server: ServerFacts, needs: Needs): readonl
       .map((program) => `${program} is missing: install ${PACKAGES[program] ?? program}`),
     needs.hasStacks &&
       (server.dockerClient ?? 0) < MIN_DOCKER_CLIENT &&
-      `stacks need the docker client ${MIN_DOCKER_CLIENT} or later, but found ${server.dockerClient ?? 'none'}`,
+      `stacks need the docker client ${MIN_DOCKER_CLIENT} or later, but found ${server.dockerClient ?? 'none'}: upgrade Docker as described at docs.docker.com/engine/install`,
     server.socketGroup === 'root' &&
       "Docker's socket belongs to the group root: create the group docker, and restart Docker",
     (server.freeBytes ?? MIN_FREE_BYTES) < MIN_FREE_BYTES &&
