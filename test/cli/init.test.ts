@@ -3,13 +3,15 @@ import { join } from 'node:path';
 import { describe, expect, it } from 'vitest';
 import { ok } from '../../src/base/result.ts';
 import { runCli } from '../../src/cli/run-cli.ts';
+import { routeFiles } from '../../src/install/managers/routes.ts';
 import { scriptText } from '../../src/install/managers/server-scripts.ts';
 import { ON_SERVER } from '../../src/model/commands.ts';
 import { layerDigest } from '../../src/model/installed/file-set.ts';
 import { refused } from '../../src/model/problem.ts';
 import type { EngineOffers, Provider } from '../../src/providers/provider.ts';
-import { createCliHarness } from './support/cli-context.ts';
-import { put } from './support/status-builder.ts';
+import { encodeFile } from '../../src/spec-files/delivery/cluster-files.ts';
+import { createCliHarness, NOW } from './support/cli-context.ts';
+import { aController, aStatus, put } from './support/status-builder.ts';
 
 interface Server {
   /** `DEVICE ADDRESS`. The first is that of the SSH connection. */
@@ -23,6 +25,8 @@ interface Server {
   /** The address from which the SSH connection comes. */
   readonly client?: string;
   readonly offers?: Partial<EngineOffers>;
+  /** The spec of a controller that leads there. */
+  readonly installed?: string;
 }
 
 const engine = (version: string, swarm = 'inactive', id = '') => [
@@ -45,11 +49,22 @@ spec:
   managers: {count: 1}
   hosts: {machines: [{name: s1, ssh: s1, pool: managers}]}
 `;
-const FILE_SET = {
-  sequence: 1,
-  git: null,
-  pushed: { digest: layerDigest({}), commit: null, by: 'ada', at: 0, files: {} },
-};
+const INSTALLED = `${SPEC}  controller: {runsOn: Managers}\n`;
+
+function fileSetWith(spec: string | undefined) {
+  const routes = [{ name: 's1', ssh: 's1', address: '10.0.0.1', port: 22, user: 'root', hostKeys: [] }];
+  const files = spec ? { 'project/prod.yaml': encodeFile(spec), ...routeFiles(routes) } : {};
+  return { sequence: 1, git: null, pushed: { digest: layerDigest(files), commit: null, by: 'ada', at: 0, files } };
+}
+
+/** The output of report.sh on a leader whose cluster is Ready. */
+function leaderReport(): readonly string[] {
+  const report = { cluster: 'prod', machine: 's1', version: '0.10.0', role: 'leader', leader: 's1', term: 3 };
+  const value = { ...report, uptimeMs: 60_000, files: null, copies: [], writer: null, problem: null };
+  const files = { response: { value }, 'prod.json': aStatus('prod'), '_controller.json': aController() };
+  const encoded = Object.entries(files).map(([name, content]) => `${name}=${encodeFile(JSON.stringify(content))}`);
+  return ['installed=yes', 'active=yes', `now=${NOW / 1_000}`, ...encoded];
+}
 const WITH_WORKER = SPEC.replace(
   '}]}',
   '}, {name: s2, ssh: s2, pool: workers}]}\n  workers: [{name: workers, count: 1}]',
@@ -65,7 +80,7 @@ async function aSite(servers: Readonly<Record<string, Server>>, answers: readonl
   const addressesOf = (name: string) => (servers[name]?.addresses ?? []).map((line) => line.split(' ')[1] ?? '');
   function output(name: string, script: string): readonly string[] {
     const { addresses = [], lines = [], hostname = name, user = 'root', role = 'unknown' } = servers[name] ?? {};
-    const { processor = 'x86_64', client = '10.0.0.200' } = servers[name] ?? {};
+    const { processor = 'x86_64', client = '10.0.0.200', installed } = servers[name] ?? {};
     if (script.endsWith(scriptText('set-mtu'))) {
       changes.push(`${script.split('\n')[0]} on ${name}`);
       return [];
@@ -77,8 +92,8 @@ async function aSite(servers: Readonly<Record<string, Server>>, answers: readonl
         ...[`user=${user}`, `connection=${client} 1 ${addressesOf(name)[0]} 22`, `role=${role}`, 'root=yes'],
         ...[`processor=${processor}`, 'libc=glibc 2.36', 'systemd=yes', 'dockerClient=Docker version 28.5.2'],
       ];
-    if (script.endsWith(scriptText('report'))) return ['installed=yes'];
-    if (script.includes('files/current')) return [JSON.stringify(FILE_SET)];
+    if (script.endsWith(scriptText('report'))) return installed ? leaderReport() : ['installed=yes'];
+    if (script.includes('files/current')) return [JSON.stringify(fileSetWith(installed))];
     if (!script.endsWith(scriptText('reach'))) throw new Error('this script changes the server');
     return Object.keys(servers)
       .flatMap(addressesOf)
@@ -89,7 +104,11 @@ async function aSite(servers: Readonly<Record<string, Server>>, answers: readonl
   }
   const provider = {
     contactServers: async (_, names) =>
-      names.map((machine) => ({ machine, key: null, error: machine in servers ? null : 'no route to host' })),
+      names.map((machine) => ({
+        machine,
+        key: null,
+        error: machine in servers ? null : `${machine}: Permission denied`,
+      })),
     bareServers: {
       engineOffers: async (_, machine) =>
         ok({ versions: OFFERED, unread: null, problem: null, ...servers[machine]?.offers }),
@@ -312,10 +331,47 @@ describe('skep init', () => {
 
   it('does not install a controller again that has no leader at the moment', async () => {
     const site = await aSite({ s1: aManager('record=owner prod'), s2: at(2) }, ['no']);
-    await put(site.dir, 'clusters/prod.yaml', `${SPEC}  controller: {runsOn: Managers}\n`);
+    await put(site.dir, 'clusters/prod.yaml', INSTALLED);
     await site.init('s2');
     expect(site.stdout.text()).toMatch(/s2 as a worker/);
     expect(site.stdout.text()).not.toContain('install the controller');
+  });
+
+  describe('with a spec that a colleague has since changed on the controller', () => {
+    async function aSharedSite() {
+      const installed = `${INSTALLED}  swarm: {dispatcherHeartbeat: 1s}\n`;
+      const site = await aSite({ s1: { ...aManager('record=owner prod'), installed }, s2: at(2) }, ['yes']);
+      await put(site.dir, 'clusters/prod.yaml', INSTALLED);
+      return site;
+    }
+
+    it('does not wait for a spec that it never sends', async () => {
+      const site = await aSharedSite();
+      expect([await site.init('s1', '--timeout', '1s'), site.output()]).toEqual([
+        0,
+        expect.stringContaining('The controller keeps its spec'),
+      ]);
+    });
+
+    it('refuses a new server before any change, because the push would be refused', async () => {
+      const site = await aSharedSite();
+      expect([await site.init('s2'), site.questions, site.changes]).toEqual([1, [], []]);
+      expect(site.stderr.text()).toContain('Pull or merge');
+    });
+  });
+
+  it('names a server that refuses the login once', async () => {
+    const site = await aSite({});
+    expect([await site.init('ubuntu@s1'), site.stderr.text()]).toEqual([
+      1,
+      expect.stringContaining('\n  ubuntu@s1: Permission denied'),
+    ]);
+  });
+
+  it('says to omit --docker-version if only that differs from the cluster', async () => {
+    const site = await aSite({ s1: aManager(), s2: at(2) });
+    expect(await site.init('s1', 's2', '--docker-version', '27.5.1')).toBe(1);
+    expect(site.stderr.text()).toContain('omit --docker-version');
   });
 
   it("chooses an address pool outside of the servers' networks", async () => {

@@ -8,6 +8,7 @@ import { MANAGERS } from '../../model/ids.ts';
 import { FILE_SET_PATHS } from '../../model/installed/layout.ts';
 import type { Paths } from '../../model/paths.ts';
 import { describeEngineBug } from '../../model/swarm/engine-bugs.ts';
+import { assertMayPush, keepsOtherSpec } from '../../operations/init/controller-files.ts';
 import type { PlacedServer } from '../../operations/init/facts.ts';
 import { type InitRequest, inspect } from '../../operations/init/inspect.ts';
 import { planInit } from '../../operations/init/plan.ts';
@@ -64,6 +65,7 @@ async function setUp(
   const facts = await inspect(request, paths, dialog);
   const run = { facts, plan: planInit(facts), paths, context: dialog };
   const { name } = facts;
+  await assertMayPush(run);
   const todo = [...(await ignoreSteps(run)), ...stepsOf(run, request, logins, context)];
   if (todo.length > 0) {
     print(context, [...describeServers(run), ...firewallAdviceInPlan(run)].map(printable));
@@ -87,7 +89,7 @@ async function setUp(
     );
   const isOnlyCluster = allLocatedSpecs(await readSpecDirectory(paths.specs)).length === 1;
   return withServers(name, paths, context, async (opened) => {
-    const code = await waitUntilReady(opened, options, paths, context);
+    const code = await waitUntilReady(opened, run, options, context);
     if (code === EXIT.success) print(context, summaryOf(run, opened, isOnlyCluster).map(printable));
     else printStderr(context, `For details: ${SKEP.explain(name)}\nThe controller keeps working. ${RERUN}`);
     return code;
@@ -203,9 +205,24 @@ function stepsOf(
   ].flatMap((step) => step || []);
 }
 
-async function waitUntilReady(opened: OpenServers, { timeoutMs }: InitOptions, paths: Paths, context: CliContext) {
+async function waitUntilReady(
+  opened: OpenServers,
+  run: steps.InitRun,
+  { timeoutMs }: InitOptions,
+  context: CliContext,
+) {
   const { cluster: name, spec, located } = opened;
-  const { target } = await nameTarget(name, { for: 'Ready', timeout: timeoutMs, specs: paths.specs }, paths, context);
+  const { paths } = run;
+  const named = await nameTarget(name, { for: 'Ready', timeout: timeoutMs, specs: paths.specs }, paths, context);
+  const hasOtherSpec = keepsOtherSpec(run);
+  if (hasOtherSpec)
+    printStderr(
+      context,
+      printable(
+        `The controller keeps its spec, which differs from ${located.file.shown}. Pull if a colleague has changed it. To send yours: ${SKEP.push(name)}`,
+      ),
+    );
+  const target = hasOtherSpec ? ({ for: 'Ready', specHash: null, needsController: true } as const) : named.target;
   const clusters = [{ name, document: { spec, path: located.file.path } }];
   const code = await withStatusMirror({ clusters, hasOthers: false, needsCurrent: true }, paths, context, (statusDir) =>
     waitFor({ name, target, statusDir, timeoutMs }, context),

@@ -61,6 +61,10 @@ function assertCompatible(facts: InitFacts, version: string): void {
     seriesOf(engine.version) === seriesOf(version) &&
     (declared === null || matches(engine.version, declared) || isNewerThanDeclared(engine.version, declared));
   if ((requested === null || matches(version, requested)) && running.every(fits)) return;
+  if (running.every(fits))
+    throw refusal([
+      `the cluster has Docker ${version}, and a new server gets the same version, not ${requested}: omit --docker-version`,
+    ]);
   const versions = [
     ...running.map((engine) => `${engine.version} on ${engine.name}`),
     ...(declared ? [`${declared} in the spec`] : []),

@@ -1,7 +1,7 @@
 import { CliError } from '../../base/exit.ts';
 import type { CandidateServer } from '../../install/managers/inspect-server.ts';
 import type { SshSettings } from '../../model/cluster-spec/ssh-schema.ts';
-import type { Files } from '../../model/installed/file-set.ts';
+import type { FileSet, Files } from '../../model/installed/file-set.ts';
 import type { EngineOffers } from '../../providers/provider.ts';
 import { printable } from '../../report/printable.ts';
 import type { LocatedSpec } from '../../spec-files/spec-files.ts';
@@ -27,6 +27,8 @@ export interface InitFacts {
   readonly sources: ReadonlyMap<string, string>;
   /** The files of the installed controller. Null if there is none yet. */
   readonly files: Files | null;
+  /** The same, with their layers. */
+  readonly fileSet: FileSet | null;
 }
 
 /** A server with its address in the swarm. */

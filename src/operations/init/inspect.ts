@@ -13,7 +13,7 @@ import { clusterNameSchema, clusterSpecSchema } from '../../model/cluster-spec/s
 import type { SshSettings } from '../../model/cluster-spec/ssh-schema.ts';
 import { SKEP } from '../../model/commands.ts';
 import { type ClusterName, MANAGERS, type MachineId } from '../../model/ids.ts';
-import { type Files, filesOf } from '../../model/installed/file-set.ts';
+import { type FileSet, filesOf } from '../../model/installed/file-set.ts';
 import { runsOnManagers } from '../../model/installed/layout.ts';
 import type { Paths } from '../../model/paths.ts';
 import { detailOf } from '../../model/problem.ts';
@@ -109,7 +109,11 @@ export async function inspect(request: InitRequest, paths: Paths, context: InitD
   const contacts = await provider
     .contactServers?.(documentFor(cluster, [], paths), unknown, signal)
     .finally(() => provider.close());
-  const errors = (contacts ?? []).flatMap(({ machine, error }) => (error === null ? [] : `${machine}: ${error}`));
+  const errors = (contacts ?? []).flatMap(({ machine, error }) => {
+    if (error === null) return [];
+    // ssh starts some messages with the destination.
+    return error.startsWith(`${machine}: `) ? error : `${machine}: ${error}`;
+  });
   if (errors.length > 0) throw refusal(errors);
 
   // Until a server has reported its host name, its destination stands for it.
@@ -143,6 +147,7 @@ export async function inspect(request: InitRequest, paths: Paths, context: InitD
     const bare = machines.filter(({ ssh }) =>
       inspected.some((each) => each.route.ssh === ssh && each.needsEngine && each.hasApt),
     );
+    const fileSet = spec && runsOnManagers(spec) ? await installedFiles({ ...access, machines: known }, context) : null;
     return {
       ...cluster,
       owner,
@@ -152,7 +157,8 @@ export async function inspect(request: InitRequest, paths: Paths, context: InitD
       offers: await findOffers(bare, want, { document, owner, paths }, context),
       releaseProblems: findReleaseProblems(manager, request.archives),
       sources: await probeAddresses(access, via, others),
-      files: spec && runsOnManagers(spec) ? await installedFiles({ ...access, machines: known }, context) : null,
+      files: fileSet && filesOf(fileSet),
+      fileSet,
     };
   } finally {
     await servers.close();
@@ -192,12 +198,12 @@ async function findOffers(
 }
 
 /** Null unless an installation has come as far as sending them. There is no leader during an election or a restart. */
-async function installedFiles(managers: Managers, context: InitDeps): Promise<Files | null> {
+async function installedFiles(managers: Managers, context: InitDeps): Promise<FileSet | null> {
   const { copies, failures, leader } = await findCopies(managers, context);
   if (!leader && failures.length > 0) throw refusal(failures);
   for (const { machine } of copies) {
     const fileSet = await readFileSet(managers, machine);
-    if (fileSet?.pushed) return filesOf(fileSet);
+    if (fileSet?.pushed) return fileSet;
   }
   return null;
 }
