@@ -100,6 +100,7 @@ describe('a cluster that begins with Docker 28.5, when apt offers only Docker 29
   });
 
   it('loses the server that leads when its entry is deleted, and then needs new firewall rules', async () => {
+    await on('s3', 'docker volume rm old');
     await on('s1', `systemctl stop ${UNIT}`);
     const leader = await leaderAmong(site, ['s2', 's3'], 120_000);
     await on('s1', `systemctl start ${UNIT}`);
@@ -115,7 +116,7 @@ describe('a cluster that begins with Docker 28.5, when apt offers only Docker 29
     expect(await nodes()).toEqual(['s1 Active 29.8.1', 'w1 Active 29.8.1']);
     expect(await leaderAmong(site, ['s1'], 120_000)).toBe('s1');
     const firewall = ON_SERVER.limitSwarmPorts(['s1', 'w1'].map(site.hosts.addressOf), 4789);
-    expect(await site.type(SKEP.events('prod'))).toContain(firewall);
+    expect.soft(await site.type(SKEP.events('prod'))).toContain(firewall);
     for (const server of ['s1', 'w1']) await runAdvice(pushed, firewall, (line) => on(server, line));
     await site.type(SKEP.waitUntilReady('prod'));
   });
