@@ -360,6 +360,23 @@ describe('skep init', () => {
     });
   });
 
+  it.each([
+    ['a single server', [], true],
+    ['two servers', ['member=n9 w9 worker 28.5.2 10.0.0.9'], false],
+  ])("announces the proxy's restart when it adds a server to %s", async (_, members, isAnnounced) => {
+    const site = await aSite({ s1: aManager('record=owner prod', ...members), s2: at(2) }, ['no']);
+    const route = '{host: shop.test, service: web, port: 80, certificate: shop.pem}';
+    await put(site.dir, 'clusters/shop.yaml', 'services: {web: {image: nginx}}\n');
+    await put(site.dir, 'clusters/shop.pem', '');
+    await put(
+      site.dir,
+      'clusters/prod.yaml',
+      `${INSTALLED}  stacks: [{name: shop, compose: [shop.yaml], routes: [${route}]}]\n`,
+    );
+    await site.init('s2');
+    expect([site.questions.length, site.stdout.text().includes('The proxy restarts once')]).toEqual([1, isAnnounced]);
+  });
+
   it('names a server that refuses the login once', async () => {
     const site = await aSite({});
     expect([await site.init('ubuntu@s1'), site.stderr.text()]).toEqual([

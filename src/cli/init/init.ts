@@ -7,6 +7,7 @@ import { isPublic } from '../../model/hosts/public-address.ts';
 import { MANAGERS } from '../../model/ids.ts';
 import { FILE_SET_PATHS } from '../../model/installed/layout.ts';
 import type { Paths } from '../../model/paths.ts';
+import { routesOf } from '../../model/sites/route.ts';
 import { describeEngineBug } from '../../model/swarm/engine-bugs.ts';
 import { assertMayPush, keepsOtherSpec } from '../../operations/init/controller-files.ts';
 import type { PlacedServer } from '../../operations/init/facts.ts';
@@ -103,6 +104,9 @@ function describeServers({ facts, plan }: steps.InitRun): readonly string[] {
   );
   const bug = describeEngineBug(plan.engine.version);
   const { bytes, unconfigured } = plan.mtu;
+  const spec = facts.located?.document.spec;
+  const restartsProxy =
+    spec && routesOf(spec).length > 0 && facts.manager.members.length === 1 && plan.added.length > 0;
   return [
     ...plan.servers.map(({ name, address, engine }) => {
       const docker = engine
@@ -129,7 +133,9 @@ function describeServers({ facts, plan }: steps.InitRun): readonly string[] {
     ...(newKeys.length > 0
       ? ['This computer has never seen these host keys, which go into the spec:', ...newKeys, VERIFY_HOST_KEY_HINT]
       : []),
-    'No running engine is restarted, and running containers keep running.',
+    restartsProxy
+      ? 'No running engine is restarted. The proxy restarts once, to run on several nodes, so its sites are briefly down. Other containers keep running.'
+      : 'No running engine is restarted, and running containers keep running.',
   ];
 }
 
