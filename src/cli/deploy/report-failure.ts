@@ -21,8 +21,8 @@ export async function reportFailure(plan: DeployPlan, redactor: Redactor, contex
     return say(
       `Interrupted, but the release continues. To follow it: ${followAdviceOf(plan)}. To undo it: ${SKEP.rollback(cluster, stack.name)}`,
     );
-  const { stacks = [] } = (await readStatus(paths.status, cluster))?.status ?? {};
-  const { deployment, rollback, hash } = stacks.find(({ name }) => name === stack.name) ?? {};
+  const { stacks = [], staleSince } = (await readStatus(paths.status, cluster))?.status ?? {};
+  const { deployment, rollback, hash, state } = stacks.find(({ name }) => name === stack.name) ?? {};
   const failed = [
     ...(deployment?.services ?? []).flatMap(({ name, failure }) => (failure ? name : [])),
     ...(rollback?.cancelSteps ?? []).flatMap(({ service, hasFailed }) => (hasFailed ? service : [])),
@@ -30,7 +30,10 @@ export async function reportFailure(plan: DeployPlan, redactor: Redactor, contex
   // With another hash, those failures belong to other files.
   const services = hash === plan.rendered.desired.hash ? [...new Set(failed)] : [];
   const [first] = services;
-  if (first === undefined) return say(`For details: ${SKEP.explain(cluster)}`);
+  const isUnfinished = hash === plan.rendered.desired.hash && (state === 'Deploying' || state === 'Waiting');
+  const outlook =
+    isUnfinished || staleSince ? 'Only the wait has ended: the controller deploys this version when it can. ' : '';
+  if (first === undefined) return say(`${outlook}For details: ${SKEP.explain(cluster)}`);
 
   concealSecretsOf(plan, redactor);
   let hasLog = false;

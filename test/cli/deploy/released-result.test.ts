@@ -62,3 +62,10 @@ it('asks nothing again after a race that leaves its plan unchanged, and names no
   expect([code, output.match(/Checking this release again|\[y\/N\]/g)?.length], output).toEqual([0, 2]);
   expect(output).not.toContain('--secret .env.staging');
 });
+
+it('says after a timeout that the release continues', async () => {
+  const { ana } = await aReleasedTeam();
+  await ana.commit('Change 1', { 'compose.yaml': composeWith(1) });
+  const { code, output } = await ana.deploy({ timeoutMs: 1_000 });
+  expect([code, output]).toEqual([1, expect.stringContaining('the controller deploys this version when it can')]);
+});
