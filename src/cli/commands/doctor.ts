@@ -1,12 +1,15 @@
 import { Argument } from 'commander';
 import { CliError, EXIT } from '../../base/exit.ts';
+import { SKEP } from '../../model/commands.ts';
 import type { DoctorFinding } from '../../model/finding.ts';
 import type { SurveyOptions } from '../../model/hosts/survey.ts';
 import type { ClusterDocument } from '../../providers/refs.ts';
 import type { Paint } from '../../report/paint.ts';
 import {
+  allLocatedSpecs,
   formatValidationErrors,
   readSpecArgument,
+  readSpecDirectory,
   type SpecFile,
   validationErrorsIn,
 } from '../../spec-files/spec-files.ts';
@@ -41,7 +44,10 @@ export const addDoctor: AddCommand = ({ program, context, action }) => {
     .addOption(outputOption('text', 'json'));
   withPaths(withSshOptions(command), 'specs', 'status', 'state').action(
     action(async (argument: string | undefined, otherServers: readonly string[], flags: Flags) => {
-      if (argument === undefined) return printResult(await diagnoseLocalhost(flags, context), flags, context);
+      if (argument === undefined) {
+        await pointToRemoteClusters(flags, context);
+        return printResult(await diagnoseLocalhost(flags, context), flags, context);
+      }
       if (otherServers.length > 0)
         return printResult(await diagnoseServers([argument, ...otherServers], flags, context), flags, context);
       const { findTarget } = await import('../doctor/find-target.ts');
@@ -68,6 +74,15 @@ export const addDoctor: AddCommand = ({ program, context, action }) => {
     }),
   );
 };
+
+/** Without an argument, the command checks only this host, which says nothing about a cluster on other servers. */
+async function pointToRemoteClusters(flags: Flags, context: CliContext): Promise<void> {
+  const files = await readSpecDirectory(pathsOf(flags, context).specs).catch(() => []);
+  const commands = allLocatedSpecs(files).flatMap(({ document: { spec } }) =>
+    spec?.spec.hosts || spec?.spec.aws ? SKEP.doctor(spec.metadata.name) : [],
+  );
+  if (commands.length > 0) printStderr(context, `Checking this host. To check a cluster: ${commands.join(', or ')}`);
+}
 
 interface DoctorResult {
   readonly findings: readonly DoctorFinding[];

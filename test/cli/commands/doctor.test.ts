@@ -50,6 +50,15 @@ describe('skep doctor', () => {
     expect(exam.tried).toHaveLength(tries);
   });
 
+  it('names the command for a cluster on other servers, if it checks only this host', async () => {
+    const harness = await createCliHarness({ hostPreflight: async () => anExam() });
+    const spec = JSON.parse(document('prod', 'hosts'));
+    spec.spec = { ...spec.spec, local: undefined, hosts: { machines: [{ name: 's1', ssh: 's1', pool: 'managers' }] } };
+    await put(harness.dir, 'clusters/prod.yaml', JSON.stringify(spec));
+    expect(await harness.run('doctor')).toBe(0);
+    expect(harness.stderr.text()).toContain('To check a cluster: skep doctor prod');
+  });
+
   it('distinguishes a failing binary from a missing one', async () => {
     const harness = await createCliHarness();
     await writeFile(join(harness.dir, 'docker'), '#!/bin/sh\nexit 3\n', { mode: 0o755 });
