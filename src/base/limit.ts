@@ -4,7 +4,7 @@ import { type Clock, SLEEP_CANCELLED } from './clock.ts';
 /** A request timed out. It may still have taken effect. */
 export class RequestTimeoutError extends Error {
   constructor(ms: number) {
-    super(`no response within ${ms >= 1_000 ? `${ms / 1_000} s` : `${ms} ms`}`);
+    super(`no response within ${ms >= 1_000 ? `${Math.round(ms) / 1_000} s` : `${Math.round(ms)} ms`}`);
   }
 }
 

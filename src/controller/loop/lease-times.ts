@@ -49,7 +49,7 @@ export async function callWithTimeout<T>(
   const timerController = new AbortController();
   const timeout = clock.sleep(ms, timerController.signal).then((): never => {
     callController.abort();
-    throw new Error(`no response within ${ms} ms`);
+    throw new Error(`no response within ${Math.round(ms)} ms`);
   });
   try {
     return await Promise.race([call(callController.signal), timeout]);
