@@ -38,6 +38,10 @@ export type BackupAvailability =
   | { readonly kind: 'error'; readonly problem: string }
   | { readonly kind: 'unknown' };
 
+/**
+ * Whether the repository has a backup for a live service. `unknown` if there is no listing, or it is older than
+ * `maxAgeMs`.
+ */
 export const backupAvailabilityOf = (
   service: ServiceView,
   situation: LiveSituation,
@@ -49,40 +53,47 @@ export const backupAvailabilityOf = (
     maxAgeMs,
   );
 
+/**
+ * Looks up a service's backups in the last listing of the repository: under its own name, else under a former name.
+ * `unknown` means that the repository must be listed first.
+ */
 function findBackup(service: StackServiceRef, situation: LiveSituation, maxAgeMs: number): BackupAvailability {
-  const last = situation.data?.listing?.last;
-  if (!last || situation.now - last.at > maxAgeMs) return { kind: 'unknown' };
+  const lastListing = situation.data?.listing?.last;
+  if (!lastListing || situation.now - lastListing.at > maxAgeMs) return { kind: 'unknown' };
   // A listing from before the service's last backup lacks that backup. A future time is from a clock that was wrong.
   const { triedAt = 0 } = situation.record.backups?.services[service.name] ?? {};
-  if (last.at < triedAt && triedAt <= situation.now) return { kind: 'unknown' };
-  if (!last.result.ok) return { kind: 'error', problem: last.result.problem };
-  const { snapshots, hasRepository } = last.result.value;
+  if (lastListing.at < triedAt && triedAt <= situation.now) return { kind: 'unknown' };
+  if (!lastListing.result.ok) return { kind: 'error', problem: lastListing.result.problem };
+  const { snapshots, hasRepository } = lastListing.result.value;
   const restorable = snapshots.filter(isRestorable);
-  const hasOwn = restorable.some((snapshot) => snapshot.service === service.name);
-  const names = hasOwn ? [service.name] : formerNamesOf(service, restorable, situation);
-  if (names.length > 1) return { kind: 'ambiguous', formerNames: names };
-  const all = snapshots.filter((snapshot) => snapshot.service === names[0]);
+  const hasOwnBackup = restorable.some((snapshot) => snapshot.service === service.name);
+  const backupNames = hasOwnBackup ? [service.name] : formerNamesOf(service, restorable, situation);
+  if (backupNames.length > 1) return { kind: 'ambiguous', formerNames: backupNames };
+  const all = snapshots.filter((snapshot) => snapshot.service === backupNames[0]);
   const snapshot = defaultSnapshot(all);
   return snapshot ? { kind: 'backup', snapshot, all } : { kind: 'none', hasRepository };
 }
 
-/** The record entry of a service, with what skep has learned while the service awaits a restore. */
+/**
+ * Updates a service's backup record for data that the service lacks. While it awaits a restore, `awaits` tracks whether
+ * a listing has shown a backup. If it has left its data without a restore, its last good backup becomes `notRestored`.
+ */
 export function withAwaitedData(
   service: ServiceView,
   { awaits, ...recorded }: ServiceBackupRecord,
   situation: LiveSituation,
 ): ServiceBackupRecord {
   // The data of an anonymous volume does not follow when a named volume takes its place.
-  const { volatileDirectory, ...corrected } = recorded;
+  const { volatileDirectory, ...withoutVolatileDirectory } = recorded;
   const hasNewVolume = Object.values(service.database?.targets ?? {}).some(
     (target) => target.replace(/\/+$/, '') === volatileDirectory,
   );
-  const entry: ServiceBackupRecord = hasNewVolume ? corrected : recorded;
+  const entry: ServiceBackupRecord = hasNewVolume ? withoutVolatileDirectory : recorded;
   const lastGood = lastGoodOf(entry);
   const isDisposable = situation.desired.spec.spec.backups?.restoreBeforeStart === false;
   const hasLeftItsData = hasNewVolume || hasLeftItsDisk(service, situation) || hasLeftItsVolume(service, situation);
-  const lost = !isDisposable && lastGood?.bytes && hasLeftItsData ? lastGood : undefined;
-  if (!isAwaitingRestore(service)) return { ...(lost && { notRestored: lost }), ...entry };
+  const backupOfLostData = !isDisposable && lastGood?.bytes && hasLeftItsData ? lastGood : undefined;
+  if (!isAwaitingRestore(service)) return { ...(backupOfLostData && { notRestored: backupOfLostData }), ...entry };
   const { kind } = backupAvailabilityOf(service, situation);
   const hadBackup = awaits?.hadBackup === true || kind === 'backup' || kind === 'ambiguous';
   return { ...entry, awaits: { repository: awaits?.repository ?? entry.repository ?? '', hadBackup } };
@@ -106,27 +117,27 @@ export function servicesToHoldBack(
   stack: DeclaredStack,
   situation: LiveSituation,
 ): readonly string[] | null {
-  const availabilities = missingData(stack, situation).map((service) => ({
+  const availabilities = servicesMissingData(stack, situation).map((service) => ({
     service,
     ...findBackup({ name: service.name, stack: stackName, sources: service.data?.sources ?? [] }, situation, FRESH_MS),
   }));
   const mayRetry =
     (situation.data?.listing?.failures ?? LISTING_ATTEMPTS) < Math.min(LISTING_ATTEMPTS, situation.nodes.length);
   if (availabilities.some(({ kind }) => kind === 'unknown' || (kind === 'error' && mayRetry))) return null;
-  const held = availabilities
+  const newlyHeld = availabilities
     .filter(({ kind }) => kind !== 'none')
     .filter((one) => one.kind !== 'backup' || !hasVolumesOf(one.snapshot, one.service, situation))
     .map(({ service }) => service);
   const waiting = situation.swarm.services.filter(isAwaitingRestore);
-  const sources = [
-    ...held.flatMap(({ data }) => data?.sources ?? []),
+  const awaitedSources = [
+    ...newlyHeld.flatMap(({ data }) => data?.sources ?? []),
     ...waiting.flatMap((service) => service.localData),
   ];
   return stack.services
     .filter((service) =>
       serviceNamed(service.name, situation.swarm)
         ? keepsWaiting(service, situation)
-        : service.data?.sources.some((source) => sources.includes(source)),
+        : service.data?.sources.some((source) => awaitedSources.includes(source)),
     )
     .map(({ name }) => name);
 }
@@ -153,7 +164,7 @@ export function keepsWaiting({ name, data }: DesiredService, situation: LiveSitu
 }
 
 /** The backed-up services that a deployment would create without their volumes. */
-function missingData({ services }: DeclaredStack, situation: LiveSituation): readonly DesiredService[] {
+function servicesMissingData({ services }: DeclaredStack, situation: LiveSituation): readonly DesiredService[] {
   if (situation.data === undefined || !situation.desired.spec.spec.backups?.restoreBeforeStart) return [];
   return services.filter(({ name, data, storage }) => {
     if (!data?.isBackedUp || serviceNamed(name, situation.swarm)) return false;
@@ -179,6 +190,7 @@ function missingData({ services }: DeclaredStack, situation: LiveSituation): rea
   });
 }
 
+/** Whether any node lists the volume, apart from the empty one that a move has left behind. */
 const isOnSomeNode = (volume: string, { nodes, copies }: LiveSituation): boolean =>
   nodes.some(
     ({ machine, member }) =>
@@ -189,34 +201,39 @@ const isOnSomeNode = (volume: string, { nodes, copies }: LiveSituation): boolean
   );
 
 /**
- * Lists the repository when a decision depends on it.
+ * The step that lists the repository, if a deployment or a service that awaits a restore needs a newer listing. Empty
+ * if none does, a listing is running, or no node is reachable.
  * @param isDeploymentWaiting a stack waits for the result
  */
 export function listingSteps(isDeploymentWaiting: boolean, situation: LiveSituation): readonly Step[] {
   const { data, swarm, nodes, desired, record } = situation;
   if (!data || data.listing?.isRunning || !desired.spec.spec.backups) return [];
   const waiting = swarm.services.filter((service) => isAwaitingRestore(service) && backupMethodOf(service) !== null);
-  const hasLastBackup = (service: ServiceView): boolean => {
+  const isLastBackupListed = (service: ServiceView): boolean => {
     const availability = backupAvailabilityOf(service, situation);
     if (availability.kind !== 'backup') return false;
     // The service of a renamed stack is backed up until it is removed.
-    const source = availability.snapshot.service;
-    const good = source === service.name ? undefined : record.backups?.services[source]?.good;
+    const backedUpName = availability.snapshot.service;
+    const good = backedUpName === service.name ? undefined : record.backups?.services[backedUpName]?.good;
     return !good || availability.all.some(({ id }) => id === good.id);
   };
-  const maxAgeMs = waiting.every(hasLastBackup) ? REFRESH_MS : FRESH_MS;
-  const last = data.listing?.last;
+  const maxAgeMs = waiting.every(isLastBackupListed) ? REFRESH_MS : FRESH_MS;
+  const lastListing = data.listing?.last;
   const isStale = waiting.some((service) => backupAvailabilityOf(service, situation, maxAgeMs).kind === 'unknown');
   if (!isDeploymentWaiting && !isStale) return [];
   const reachable = nodes.flatMap(({ member }) => (member && reachableNode(member.hostname, situation)) ?? []);
   // One node may be unable to reach the repository, so a failed listing is repeated on the next one.
-  const failedOn = last?.result.ok === false ? reachable.findIndex(({ machine }) => machine === last.machine) : -1;
-  const target = reachable[(failedOn + 1) % reachable.length];
+  const failedIndex =
+    lastListing?.result.ok === false ? reachable.findIndex(({ machine }) => machine === lastListing.machine) : -1;
+  const target = reachable[(failedIndex + 1) % reachable.length];
   const why = 'a service without its volume starts only if the repository has no backup of it';
   return target ? [{ kind: 'list-backups', machine: target.machine, why }] : [];
 }
 
-/** Starts the services that no longer need to wait for a restore. */
+/**
+ * Starts the services that no longer need to wait for a restore. Services that share a volume wait until none of them
+ * has to.
+ */
 export function releaseSteps(
   entries: Readonly<Record<string, ServiceBackupRecord>>,
   situation: LiveSituation,
@@ -239,7 +256,10 @@ export function releaseSteps(
     .map((service) => releaseStep(service, situation));
 }
 
-/** A service whose shared volume has been restored starts on that node. Services that start on an empty one get a common node. */
+/**
+ * The step that lets a service start after it has awaited a restore. A service whose shared volume has been restored
+ * starts on that node. Services that start on an empty one get a common node.
+ */
 export function releaseStep(service: ServiceView, situation: LiveSituation): Step {
   const sharers = sharersOf(service, situation.swarm);
   const restoredOn = sharers.flatMap((sharer) => (isAwaitingRestore(sharer) ? [] : (pinOf(sharer) ?? [])));

@@ -21,6 +21,7 @@ const MAX_LISTED = 60;
 /** Another swarm counts as active if it took a backup this recently. */
 const ACTIVE_MS = 2 * 86_400_000;
 
+/** Records a failed backup in a service's entry, and counts the consecutive failures. */
 export function withFailedBackup(
   entry: ServiceBackupRecord,
   why: string,
@@ -31,7 +32,10 @@ export function withFailedBackup(
   return { ...entry, failed: { at: now, why, count, ...(isRepositoryFull && { isRepositoryFull }) } };
 }
 
-/** The record entry of a service after the snapshot phase of a backup. */
+/**
+ * The record entry of a service after the snapshot phase of a backup. The new snapshot counts as failed, as
+ * suspiciously small (`shrunk`) or as `good`. Only a good scheduled backup marks older snapshots as expired.
+ */
 export function afterBackup(
   previous: ServiceBackupRecord,
   operation: Pick<BackupOperation, 'startedAt' | 'isScheduled' | 'request'>,
@@ -45,28 +49,31 @@ export function afterBackup(
   const snapshots = (result.backups ?? []).filter(({ marks }) => !marks.includes(TAG.moving));
   const earlier = snapshots.filter(({ id }) => id !== made.id);
   // A new record must still protect the backups of a lost swarm, unless the spec declares the data disposable.
-  const comparable = declared.restoreBeforeStart
+  const comparableSnapshots = declared.restoreBeforeStart
     ? earlier
     : earlier.filter((snapshot) => isFromThisSwarm(snapshot, previous));
-  const inRepository = goodSnapshots(comparable).at(-1);
-  const good = previous.good ?? (inRepository && toRecordedSnapshot(inRepository));
-  const lost = lastGoodOf(previous) ? undefined : defaultSnapshot(comparable);
-  const isLeftBehind = lost && !isFromThisSwarm(lost, previous) && !continues(made, result.volumesCreatedAt, lost);
+  const newestGood = goodSnapshots(comparableSnapshots).at(-1);
+  const good = previous.good ?? (newestGood && toRecordedSnapshot(newestGood));
+  const unrecordedBackup = lastGoodOf(previous) ? undefined : defaultSnapshot(comparableSnapshots);
+  const isLeftBehind =
+    unrecordedBackup &&
+    !isFromThisSwarm(unrecordedBackup, previous) &&
+    !continuesDataOf(made, result.volumesCreatedAt, unrecordedBackup);
   // The recorded one may be in the repository of an earlier address.
   const hasRecordedLoss = snapshots.some(({ id }) => id === previous.notRestored?.id);
-  const listed = {
+  const withListing = {
     ...withoutWarnings(previous),
-    ...(isLeftBehind && !hasRecordedLoss && { notRestored: toRecordedSnapshot(lost) }),
+    ...(isLeftBehind && !hasRecordedLoss && { notRestored: toRecordedSnapshot(unrecordedBackup) }),
     ...warningFieldsOf(result, earlier, previous, now),
     kept: listOf(snapshots),
     ...(good && { good }),
   };
-  const baselineBytes = lastGoodOf(listed)?.bytes ?? 0;
+  const baselineBytes = lastGoodOf(withListing)?.bytes ?? 0;
   // A volume that has never had a file has nothing to lose.
   if (made.bytes === 0 && (baselineBytes > 0 || made.way !== 'files'))
-    return withFailedBackup(listed, 'the snapshot is empty', now);
+    return withFailedBackup(withListing, 'the snapshot is empty', now);
 
-  const { failed: _, shrunk: __, ...rest } = listed;
+  const { failed: _, shrunk: __, ...rest } = withListing;
   const completed = {
     ...rest,
     tookMs: now - operation.startedAt,
@@ -74,17 +81,17 @@ export function afterBackup(
   };
   if (hasShrunk(made.bytes, expectedBytesOf(made) ?? baselineBytes))
     return { ...completed, shrunk: toRecordedSnapshot(made) };
-  const { swappedAt, swappedIn, movedTo, notRestored, ...current } = completed;
+  const { swappedAt, swappedIn, movedTo, notRestored, ...withoutRestoreState } = completed;
   // An operator accepts the new data by requesting a backup of it.
   const isAccepted = operation.request && !made.marks.includes(TAG.notRestored(notRestored?.id ?? ''));
-  const entry = { ...current, ...(notRestored !== undefined && !isAccepted && { notRestored }) };
+  const entry = { ...withoutRestoreState, ...(notRestored !== undefined && !isAccepted && { notRestored }) };
   const withGoodSnapshot = { ...entry, good: toRecordedSnapshot(made) };
   const expired = operation.isScheduled ? expiredSnapshots(snapshots, withGoodSnapshot, declared.keep, now) : [];
   return expired.length > 0 ? { ...withGoodSnapshot, expired } : withGoodSnapshot;
 }
 
 /** Whether a snapshot is of the same volumes as an earlier one, as on a worker that outlived its swarm. */
-function continues(made: Snapshot, volumesCreatedAt: number | undefined, earlier: Snapshot): boolean {
+function continuesDataOf(made: Snapshot, volumesCreatedAt: number | undefined, earlier: Snapshot): boolean {
   const isOnSameNode = nodeOf(made) !== null && nodeOf(made) === nodeOf(earlier);
   const hasSameVolumes = volumesOf(earlier).every((volume) => volumesOf(made).includes(volume));
   const existedThen = volumesCreatedAt !== undefined && volumesCreatedAt < earlier.at;
@@ -98,6 +105,7 @@ export function toRecordedSnapshot(snapshot: Snapshot): RecordedSnapshot {
   return { id, at, bytes, way, ...(node !== null && { node }) };
 }
 
+/** The newest restorable snapshots, newest first, as the record lists them. */
 const listOf = (snapshots: readonly Snapshot[]): NonNullable<ServiceBackupRecord['kept']> =>
   snapshots
     .filter(isRestorable)
@@ -111,6 +119,10 @@ function withoutWarnings(entry: ServiceBackupRecord): ServiceBackupRecord {
   return rest;
 }
 
+/**
+ * The record fields behind a backup's warnings: those of its result, and another swarm that has recently backed up the
+ * service.
+ */
 function warningFieldsOf(
   { databaseFiles, caveat, usedLegacyPassword, volatileDirectory }: DataResult,
   earlier: readonly Snapshot[],

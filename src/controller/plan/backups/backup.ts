@@ -38,20 +38,24 @@ interface BackupStart {
   readonly request?: RequestRef;
 }
 
+/**
+ * Creates the operation for a backup, and its first work. With `skep.backup: stop`, it begins with a copy while the
+ * service still runs (`precopy`). Every other method takes the snapshot at once.
+ */
 export function startBackup(start: BackupStart, situation: LiveSituation): Transition {
   const { now } = situation;
   const { service, method, dataNode, entry, isScheduled, request } = start;
   const notRestored = entry.notRestored ?? backupLeftBehind(service, entry, dataNode, situation);
   const predecessor = entry.good?.of === undefined ? entry.predecessor : entry.good.id;
-  const attempted = {
+  const attemptedEntry = {
     ...entry,
     triedAt: now,
     ...(notRestored && { notRestored }),
     ...(predecessor && { predecessor }),
   };
   // A deployment requests backups too, but only an operator can accept a loss.
-  const isRequested = situation.record.intents.some(({ id }) => id === request?.id);
-  const tags = backupTagsOf(service, dataNode, attempted, isRequested, situation);
+  const isRequestedByOperator = situation.record.intents.some(({ id }) => id === request?.id);
+  const tags = backupTagsOf(service, dataNode, attemptedEntry, isRequestedByOperator, situation);
   const action: RecordedAction = {
     kind: 'backup',
     way: method.way,
@@ -68,15 +72,19 @@ export function startBackup(start: BackupStart, situation: LiveSituation): Trans
   } as const;
   const operation = { ...common, ...(request && { request }) };
   if (method.mode !== 'stop')
-    return { next: { ...operation, phase: 'snapshot', act: action }, work: action, entry: attempted };
+    return { next: { ...operation, phase: 'snapshot', act: action }, work: action, entry: attemptedEntry };
   const sources = localSourcesOf(service);
   return {
     next: { ...operation, phase: 'precopy', act: { ...action, sources } },
     work: { kind: 'copy', sources, round: 'first' },
-    entry: attempted,
+    entry: attemptedEntry,
   };
 }
 
+/**
+ * The restic tags of a new snapshot: its swarm, node and volumes, and the history of its data.
+ * @param isRequested an operator has requested this backup
+ */
 export const backupTagsOf = (
   service: ServiceView,
   { node }: DataNode,
@@ -94,7 +102,11 @@ export const backupTagsOf = (
 const namedVolumesOf = (service: ServiceView): readonly string[] =>
   localSourcesOf(service).filter((source) => /^[\w.-]+$/.test(source));
 
-/** Repeats in the repository what the record knows about the data, so that a rebuilt swarm chooses the same backup. */
+/**
+ * The tags that repeat in the repository what the record knows about the data, so that a rebuilt swarm chooses the same
+ * backup.
+ * @param isRequested an operator has requested this backup, which accepts smaller or unrestored data
+ */
 function lineageTags(entry: ServiceBackupRecord, isRequested: boolean): readonly string[] {
   const { shrunk, failed, swappedIn, notRestored, predecessor, displacedFrom } = entry;
   // `skep backup` shows both sizes and asks for confirmation only in the state Shrank.
@@ -110,6 +122,10 @@ function lineageTags(entry: ServiceBackupRecord, isRequested: boolean): readonly
   ];
 }
 
+/**
+ * Evaluates the current phase of a backup. An empty transition means wait. A service that stops for its backup passes
+ * through `precopy`, `stop`, `snapshot` and `start`; any other has only `snapshot`.
+ */
 export function advanceBackup(operation: BackupOperation, input: PhaseInput): Transition {
   const { situation, declared, result } = input;
   const service = serviceNamed(operation.service, situation.swarm);
@@ -123,13 +139,17 @@ export function advanceBackup(operation: BackupOperation, input: PhaseInput): Tr
     const stopping = { replicas: service.replicas ?? 1, stoppedAt: situation.now };
     return { next: { ...operation, ...stopping, phase: 'stop', since: situation.now }, work: null };
   }
-  const guard = operation.stoppedAt === undefined ? null : limitDowntime(operation, service, input);
-  if (guard) return guard;
+  const downtimeTransition = operation.stoppedAt === undefined ? null : limitDowntime(operation, service, input);
+  if (downtimeTransition) return downtimeTransition;
   if (result === null) return {};
   const entry = afterBackup(input.entry, operation, result, declared, situation.now);
   return { next: afterSnapshot(operation, situation.now, entry.failed?.why), work: null, entry };
 }
 
+/**
+ * The `stop` phase: scales the service to zero and pins it if it has no pin, then starts the snapshot once its task has
+ * stopped.
+ */
 function stop(operation: BackupOperation, service: ServiceView, input: PhaseInput): Transition {
   const { now, swarm } = input.situation;
   if (now - operation.since > MAX_DOWNTIME_MS.normal)
@@ -161,6 +181,10 @@ function limitDowntime(operation: BackupOperation, service: ServiceView, input: 
   return situation.now - work.at < retryDelayMs ? {} : { work: operation.act };
 }
 
+/**
+ * The `start` phase: gives the service its replicas back on the node of the backup, and finishes once the swarm shows
+ * that.
+ */
 function resume(operation: BackupOperation, service: ServiceView | undefined, now: number): Transition {
   const { replicas = 1, node } = operation;
   const isPinned = service !== undefined && pinnedNodeFromConstraints(service) === node;
@@ -175,6 +199,10 @@ const fail = (operation: BackupOperation, reason: string, { situation: { now }, 
   entry: withFailedBackup(entry, reason, now),
 });
 
+/**
+ * The operation after its snapshot has succeeded or failed: it starts the service again if it stopped it, and otherwise
+ * finishes.
+ */
 const afterSnapshot = (operation: BackupOperation, now: number, problem: string | undefined): BackupOperation => ({
   ...operation,
   phase: operation.stoppedAt === undefined ? 'finish' : 'start',

@@ -49,8 +49,9 @@ const POLL_MS = { next: 250, stopped: 500, requested: 1_000, routine: 5_000, wai
 const RESULTS = { max: 30, maxAgeMs: 86_400_000 };
 
 /**
- * Runs one operation or move at a time. Each phase is recorded before its effects start, so after a crash the next
- * controller continues or repeats that phase. Null if there is nothing to plan or the swarm is unreachable.
+ * Plans a cluster's backups, restores and moves. Runs one operation or move at a time. Each phase is recorded before
+ * its effects start, so after a crash the next controller continues or repeats that phase. Null if there is nothing to
+ * plan or the swarm is unreachable.
  */
 export function planBackups(situation: Situation): BackupsPlan | null {
   const declared = situation.desired.spec.spec.backups;
@@ -58,10 +59,12 @@ export function planBackups(situation: Situation): BackupsPlan | null {
   const { steps, nextRecord, requeueAfterMs } = decide(currentBackupsRecord(situation), situation);
   if (declared) return { steps, nextRecord, states: statesOf(nextRecord, declared, situation), requeueAfterMs };
   const isBusy = nextRecord.operation || nextRecord.work || isMoveInProgress(nextRecord.move);
-  const isDamaged = Object.values(nextRecord.services).some(({ halfSwappedOn }) => halfSwappedOn !== undefined);
+  const hasHalfSwappedData = Object.values(nextRecord.services).some(
+    ({ halfSwappedOn }) => halfSwappedOn !== undefined,
+  );
   return {
     steps,
-    nextRecord: isBusy || isDamaged ? nextRecord : null,
+    nextRecord: isBusy || hasHalfSwappedData ? nextRecord : null,
     states: [],
     requeueAfterMs: isBusy ? requeueAfterMs : null,
   };
@@ -74,28 +77,32 @@ function currentBackupsRecord(situation: LiveSituation): BackupsRecord {
   // An operation in progress still reports on the repository with which it started.
   const repository = otherFields.operation ? undefined : desired.spec.spec.backups?.to;
   const backedUp = swarm.services.filter((service) => backupMethodOf(service));
-  const continuing = backedUp.flatMap(({ name }) => (recorded[name] ? name : []));
-  const released = releasedEntries(continuing, situation);
+  const stillBackedUp = backedUp.flatMap(({ name }) => (recorded[name] ? name : []));
+  const released = releasedEntries(stillBackedUp, situation);
   const services = backedUp.flatMap((service) => {
-    const known = recorded[service.name] ?? inheritedEntry(service, released, situation);
-    const entry = entryForSwarm(withinBudget(known, Object.keys(recorded).length), swarm.id);
-    const current = repository === undefined ? entry : entryForRepository(entry, repository, now);
+    const recordedEntry = recorded[service.name] ?? inheritedEntry(service, released, situation);
+    const entry = entryForSwarm(withinBudget(recordedEntry, Object.keys(recorded).length), swarm.id);
+    const repositoryEntry = repository === undefined ? entry : entryForRepository(entry, repository, now);
     const moved = move?.phase === 'aside' && servicesInMove(move).includes(service.name) && { movedTo: move.to };
-    const awaited = withAwaitedData(service, { ...current, ...moved }, situation);
+    const awaited = withAwaitedData(service, { ...repositoryEntry, ...moved }, situation);
     return [[service.name, withDisplacement(service, awaited, situation)] as const];
   });
-  const recent = results.filter(({ endedAt }) => now - endedAt < RESULTS.maxAgeMs);
+  const recentResults = results.filter(({ endedAt }) => now - endedAt < RESULTS.maxAgeMs);
   return {
     ...otherFields,
     services: Object.fromEntries(services),
     ...(move && { move: withoutEmptied(move) }),
     ...(Object.keys(released).length > 0 && { released }),
-    ...(recent.length > 0 && { results: recent }),
+    ...(recentResults.length > 0 && { results: recentResults }),
   };
 }
 
+/**
+ * Chooses the next backup work. In order of priority: the running operation, a move, work left by skep 0.6, a request,
+ * a confirmed major upgrade, services that need not await a restore any longer, and routine work.
+ */
 function decide(backups: BackupsRecord, situation: LiveSituation): BackupsDecision {
-  if (backups.operation) return advance(backups, backups.operation, situation);
+  if (backups.operation) return advanceOperation(backups, backups.operation, situation);
   const { work, ...idle } = backups;
   const movePlan = planMoves(situation);
   if (movePlan) return { ...movePlan, nextRecord: { ...idle, ...movePlan.nextRecord } };
@@ -105,15 +112,15 @@ function decide(backups: BackupsRecord, situation: LiveSituation): BackupsDecisi
       nextRecord: { ...idle, ...adoptWork(work, backups.services, situation) },
       requeueAfterMs: POLL_MS.next,
     };
-  const upgraded = endAbandonedRestores(backups, situation.now);
-  if (upgraded !== backups) return { steps: [], nextRecord: upgraded, requeueAfterMs: POLL_MS.next };
+  const migrated = endAbandonedRestores(backups, situation.now);
+  if (migrated !== backups) return { steps: [], nextRecord: migrated, requeueAfterMs: POLL_MS.next };
   const declared = situation.desired.spec.spec.backups;
   if (!declared) return { steps: [], nextRecord: backups, requeueAfterMs: null };
 
   const next = nextRequest(backups.services, situation);
   if (next) {
     const { request, decision } = next;
-    if (decision.kind === 'start') return apply(backups, decision.transition, situation);
+    if (decision.kind === 'start') return applyTransition(backups, decision.transition, situation);
     if (decision.kind === 'end') {
       const results = withResult(backups, request.ref, request.service, decision, situation.now);
       return { steps: [], nextRecord: { ...backups, results }, requeueAfterMs: POLL_MS.next };
@@ -122,15 +129,16 @@ function decide(backups: BackupsRecord, situation: LiveSituation): BackupsDecisi
     return { steps: decision.steps, nextRecord: { ...backups, services }, requeueAfterMs: POLL_MS.requested };
   }
   const upgrade = nextUpgrade(backups.services, situation);
-  if (upgrade) return apply(backups, upgrade, situation);
-  const released = releaseSteps(backups.services, situation);
-  if (released.length > 0) return { steps: released, nextRecord: backups, requeueAfterMs: POLL_MS.requested };
+  if (upgrade) return applyTransition(backups, upgrade, situation);
+  const startSteps = releaseSteps(backups.services, situation);
+  if (startSteps.length > 0) return { steps: startSteps, nextRecord: backups, requeueAfterMs: POLL_MS.requested };
   const routine = nextUpgradeCheck(backups.services, situation) ?? nextRoutine(backups.services, declared, situation);
   return routine
-    ? apply(backups, routine, situation)
+    ? applyTransition(backups, routine, situation)
     : { steps: [], nextRecord: backups, requeueAfterMs: idleMs(backups, situation) };
 }
 
+/** The delay until the next reconciliation while no operation runs. Null if nothing will be due. */
 function idleMs({ services }: BackupsRecord, situation: LiveSituation): number | null {
   const declared = situation.desired.spec.spec.backups;
   if (situation.data?.listing?.isRunning || pendingRequests(situation.record).length > 0) return POLL_MS.requested;
@@ -138,7 +146,11 @@ function idleMs({ services }: BackupsRecord, situation: LiveSituation): number |
   return situation.swarm.services.some(isAwaitingRestore) ? Math.min(POLL_MS.waiting, dueMs ?? POLL_MS.waiting) : dueMs;
 }
 
-function advance(backups: BackupsRecord, operation: Operation, situation: LiveSituation): BackupsDecision {
+/**
+ * Advances the running operation. A finished one leaves the record, and its result is stored. While a phase continues,
+ * its recorded work is started and polled.
+ */
+function advanceOperation(backups: BackupsRecord, operation: Operation, situation: LiveSituation): BackupsDecision {
   const { work } = backups;
   const entry: ServiceBackupRecord = backups.services[operation.service] ?? { since: situation.now };
   if (operation.phase === 'finish') {
@@ -147,13 +159,13 @@ function advance(backups: BackupsRecord, operation: Operation, situation: LiveSi
     const results =
       request &&
       withResult(backups, request, service, outcomeOf(operation, entry, situation.record.cluster), situation.now);
-    const upgraded = isUpgrade(operation) &&
+    const upgradedEntry = isUpgrade(operation) &&
       service in idle.services && {
         [service]: afterUpgrade(entry, operation, situation.record.cluster, situation.now),
       };
     return {
       steps: cleanupWorkSteps(operation, situation),
-      nextRecord: { ...idle, services: { ...idle.services, ...upgraded }, ...(results && { results }) },
+      nextRecord: { ...idle, services: { ...idle.services, ...upgradedEntry }, ...(results && { results }) },
       requeueAfterMs: POLL_MS.next,
     };
   }
@@ -163,11 +175,11 @@ function advance(backups: BackupsRecord, operation: Operation, situation: LiveSi
   const transition: Transition = givesWay
     ? { next: { ...operation, phase: 'finish', since: situation.now }, work: null }
     : transitionOf(operation, input);
-  const decided = apply(backups, { next: operation, ...transition }, situation);
-  if (transition.work !== undefined || (transition.next ?? operation).phase !== operation.phase) return decided;
+  const decision = applyTransition(backups, { next: operation, ...transition }, situation);
+  if (transition.work !== undefined || (transition.next ?? operation).phase !== operation.phase) return decision;
   const startSteps = work && result === null ? startWorkSteps(work, situation, reasonOf(operation)) : [];
   const pace = servicesStoppedBy(operation).length > 0 ? 'stopped' : reasonOf(operation) ? 'requested' : 'routine';
-  return { ...decided, steps: [...decided.steps, ...startSteps], requeueAfterMs: POLL_MS[pace] };
+  return { ...decision, steps: [...decision.steps, ...startSteps], requeueAfterMs: POLL_MS[pace] };
 }
 
 /** Why an operation runs. Undefined for routine work. */
@@ -188,25 +200,35 @@ function mustGiveWay(operation: Operation, entries: BackupsRecord['services'], s
   return isRoutineBackup && isRestoreWaiting(entries, situation);
 }
 
+/** Evaluates the current phase with the state machine for the operation's kind. */
 function transitionOf(operation: Operation, input: PhaseInput): Transition {
   if (operation.kind === 'backup') return advanceBackup(operation, input);
   if (operation.kind !== 'restore') return advanceMaintenance(operation, input);
   return operation.upgrade ? advanceUpgrade(operation, operation.upgrade, input) : advanceRestore(operation, input);
 }
 
-function apply(before: BackupsRecord, transition: Transition, { record, now }: LiveSituation): BackupsDecision {
+/**
+ * Turns a transition into steps and the next record. Its `work` replaces the recorded work, null clears that, and
+ * undefined retains it.
+ */
+function applyTransition(
+  before: BackupsRecord,
+  transition: Transition,
+  { record, now }: LiveSituation,
+): BackupsDecision {
   const { next: operation, work: action, entry, steps = [] } = transition;
   if (!operation) return { steps, nextRecord: before, requeueAfterMs: POLL_MS.next };
   const { service, machine } = operation;
-  const { work: current, ...rest } = before;
+  const { work: recordedWork, ...rest } = before;
   const work =
     action === undefined
-      ? current
+      ? recordedWork
       : action && { id: `${record.revision}-${service}`, machine, service, act: action, at: now };
   const services = entry && service in rest.services ? { ...rest.services, [service]: entry } : rest.services;
   return { steps, nextRecord: { ...rest, operation, ...(work && { work }), services }, requeueAfterMs: POLL_MS.next };
 }
 
+/** The recorded results of requests, with this one appended and the oldest dropped beyond the limit. */
 const withResult = (
   { results = [] }: BackupsRecord,
   request: RequestRef,

@@ -29,7 +29,10 @@ export function sharersOf(service: ServiceView, { services }: SwarmView): readon
   );
 }
 
-/** Null if no such node is in the swarm, or its engine does not respond. */
+/**
+ * The node with this host name, as a place to run data work. Null if it is not in the swarm or is down, or its engine
+ * does not respond.
+ */
 export function reachableNode(hostname: string, { nodes }: LiveSituation): DataNode | null {
   const match = nodes.find(
     ({ machine, member }) => machine.engine !== null && member?.hostname === hostname && member.state !== 'down',
@@ -70,7 +73,10 @@ export function backupLeftBehind(
   return isDeliberate || service.replicas !== 1 || localSourcesOf(service).length === 0 ? null : good;
 }
 
-/** The only node that the service may run on, apart from waiting for a restore. */
+/**
+ * The host name of the only node that the service may run on, ignoring the pin that makes it await a restore. Null if
+ * it is not pinned.
+ */
 export const pinOf = (service: ServiceView): string | null =>
   pinnedNodeFromConstraints(isAwaitingRestore(service) ? withoutPinnedNode(service) : service) ??
   pinnedNodeFromLabels(service.labels);
@@ -80,10 +86,10 @@ export const pinOf = (service: ServiceView): string | null =>
  * Docker has restarted the service on an empty volume elsewhere.
  */
 export function dataNodeOf(service: ServiceView, entry: ServiceBackupRecord, situation: LiveSituation): string | null {
-  const backedUp = (entry.notRestored ?? lastGoodOf(entry))?.node;
-  const isLost = backedUp !== undefined && reachableNode(backedUp, situation) === null;
-  const running = isLost ? null : runningNode(service, entry, situation)?.node;
-  return entry.halfSwappedOn ?? pinOf(service) ?? running ?? backedUp ?? null;
+  const backupNode = (entry.notRestored ?? lastGoodOf(entry))?.node;
+  const isBackupNodeUnreachable = backupNode !== undefined && reachableNode(backupNode, situation) === null;
+  const running = isBackupNodeUnreachable ? null : runningNode(service, entry, situation)?.node;
+  return entry.halfSwappedOn ?? pinOf(service) ?? running ?? backupNode ?? null;
 }
 
 /**
@@ -97,8 +103,8 @@ export function restoreTarget(
 ): string | null {
   const { swarm, nodes } = situation;
   const group = [service, ...sharersOf(service, swarm)];
-  const current = group.flatMap((candidate) => [pinOf(candidate) ?? [], runningOn(candidate, swarm)].flat());
-  const reachable = current.find((hostname) => reachableNode(hostname, situation) !== null);
+  const currentNodes = group.flatMap((candidate) => [pinOf(candidate) ?? [], runningOn(candidate, swarm)].flat());
+  const reachable = currentNodes.find((hostname) => reachableNode(hostname, situation) !== null);
   if (reachable !== undefined) return reachable;
   // A constraint on the host name of a lost node is replaced by the restore.
   const constraints = group.flatMap((candidate) =>

@@ -8,10 +8,10 @@ import type { LiveSituation } from '../situation.ts';
 
 /** Recognizes the disk that has a service's data. See `DataDisk`. */
 
-/** A machine that has not joined yet has no member. It joins under its ID. */
+/** The node's host name. A machine that has not joined the swarm yet has no member, and will join under its ID. */
 export const hostnameOf = ({ member, machine }: Node): string => member?.hostname ?? machine.id;
 
-/** Null if the service does not run on exactly one node whose engine responds. */
+/** The node that runs the service. Null if the service does not run on exactly one node whose engine responds. */
 export function nodeRunning(service: ServiceView, { swarm, nodes }: LiveSituation): Node | null {
   if (nodesRunning(service, swarm).length !== 1) return null;
   const { nodeId } =
@@ -46,6 +46,7 @@ export function hasDisk(node: Node, disk: Omit<DataDisk, 'missing'>): boolean | 
   return !isListComplete || disk.volumes.every((volume) => localData.some(({ name }) => name === volume));
 }
 
+/** Whether the node's engine ID differs from the one recorded for the disk. False if either is unknown. */
 export const hasOtherEngine = ({ machine: { engine } }: Node, disk: Disk): boolean =>
   engine?.id !== undefined && disk.engine !== undefined && engine.id !== disk.engine;
 

@@ -9,8 +9,9 @@ import type { LiveSituation } from '../situation.ts';
 import { isStoppedBySkep } from './missing-data.ts';
 
 /**
- * While Docker runs a service on an empty volume of another node, the last backup of its data stays the default for a
- * restore, unless an operator accepts the new volume. A return to that data counts as a restore of that backup.
+ * Updates a service's backup record when the service is displaced from its data, and when that ends. While Docker runs
+ * a service on an empty volume of another node, the last backup of its data stays the default for a restore, unless an
+ * operator accepts the new volume. A return to that data counts as a restore of that backup.
  */
 export function withDisplacement(
   service: ServiceView,
@@ -20,16 +21,16 @@ export function withDisplacement(
   const { displacedFrom, displacedGood, ...entry } = recorded;
   const { name, displaced, replicas } = service;
   if (displacedFrom) {
-    const running = nodesRunning(service, situation.swarm);
+    const runningNodes = nodesRunning(service, situation.swarm);
     // A backup that is still running is of the volume that the service has left.
-    const isBusy = situation.record.backups?.operation?.service === name;
-    if (displaced || running.length === 0 || isBusy) return recorded;
+    const hasRunningOperation = situation.record.backups?.operation?.service === name;
+    if (displaced || runningNodes.length === 0 || hasRunningOperation) return recorded;
     if (hasSharedBinds(service.labels) && userOf(service).sources.every(isBind)) {
       // The service never left its data.
       const { notRestored, ...rest } = entry;
       return notRestored?.id === displacedGood?.id ? rest : entry;
     }
-    if (!running.every((node) => displacedFrom.includes(node))) return entry;
+    if (!runningNodes.every((node) => displacedFrom.includes(node))) return entry;
     const { good, swappedIn, shrunk, failed, notRestored, ...rest } = entry;
     return {
       ...rest,
@@ -43,8 +44,8 @@ export function withDisplacement(
   const isPinned = displaced.to.some((node) => node === pinnedNodeFromLabels(service.labels));
   if (isPinned || !displaced.volumes.some((volume) => backsUp(userOf(service), volume))) return entry;
   const good = lastGoodOf(entry);
-  const left = { ...entry, displacedFrom: displaced.from };
-  if (!good?.bytes || displaced.to.some((node) => node === good.node)) return left;
+  const displacedEntry = { ...entry, displacedFrom: displaced.from };
+  if (!good?.bytes || displaced.to.some((node) => node === good.node)) return displacedEntry;
   const isDisposable = situation.desired.spec.spec.backups?.restoreBeforeStart === false;
-  return { ...(!isDisposable && { notRestored: good }), ...left, displacedGood: good };
+  return { ...(!isDisposable && { notRestored: good }), ...displacedEntry, displacedGood: good };
 }

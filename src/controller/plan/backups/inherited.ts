@@ -11,15 +11,19 @@ import type { LiveSituation } from '../situation.ts';
 
 type Released = NonNullable<BackupsRecord['released']>;
 
-/** What is known about the backups of services that no longer back up their volumes. */
-export function releasedEntries(names: readonly string[], { record, copies }: LiveSituation): Released {
+/**
+ * What is known about the backups of services that no longer back up their volumes, by name, for a successor to
+ * inherit.
+ * @param stillBackedUp the names of the recorded services that are still backed up
+ */
+export function releasedEntries(stillBackedUp: readonly string[], { record, copies }: LiveSituation): Released {
   const { services = {}, released = {} } = record.backups ?? {};
   const formerUsers = copies.flatMap((copy) => (isCurrent(copy) && copy.backup ? copy.users : []));
   const entries = formerUsers.flatMap((name) => {
     const entry = services[name];
     const { repository, notRestored } = entry ?? released[name] ?? {};
     const good = entry ? lastGoodOf(entry) : released[name]?.good;
-    if (names.includes(name) || !good) return [];
+    if (stillBackedUp.includes(name) || !good) return [];
     return [[name, { good, ...(repository && { repository }), ...(notRestored && { notRestored }) }] as const];
   });
   return Object.fromEntries(entries);

@@ -15,6 +15,10 @@ const MAX_TABLES_NAMED = 5;
 /** The first failure may be that of a busy node or a network, so the test is repeated once, unless the dump is at fault. */
 const RETRY_MS = 30 * 60_000;
 
+/**
+ * Waits (`{}`) for the result of a restore test, an upgrade check or pruning, then records it and finishes the
+ * operation.
+ */
 export function advanceMaintenance(operation: MaintenanceOperation, input: PhaseInput): Transition {
   const { situation, declared, entry, work, result } = input;
   const finish: Transition = { next: { ...operation, phase: 'finish', since: situation.now }, work: null };
@@ -27,6 +31,11 @@ export function advanceMaintenance(operation: MaintenanceOperation, input: Phase
   return act.kind === 'forget' ? { ...finish, entry: afterPruning(entry, act.backups, result) } : finish;
 }
 
+/**
+ * The service's entry after pruning. It counts as failed (`unremoved`) also if the repository still lists a removed
+ * snapshot.
+ * @param removed the IDs of the snapshots that restic was asked to remove
+ */
 function afterPruning(
   previous: ServiceBackupRecord,
   removed: readonly string[],
@@ -42,6 +51,10 @@ function afterPruning(
   return { ...entry, kept: retained, ...(remaining.length > 0 && { untagged: remaining }) };
 }
 
+/**
+ * The service's entry after a restore test of `snapshot`. A success stores the counts as `proof`, and a failure sets
+ * `unproved`. An empty result fails if the previous test found data.
+ */
 function afterTest(
   previous: ServiceBackupRecord,
   snapshot: string,
@@ -58,17 +71,21 @@ function afterTest(
   if (proof.count === 0 && previous.proof?.count)
     return fail(`the backup has no ${proof.of}, and the previously tested one had ${previous.proof.count}`);
   const { unproved, hasErrors, rowsLost, testCaveat, ...entry } = previous;
-  const lost = describeLostRows(previous.proof?.tables ?? {}, proof);
+  const lostRows = describeLostRows(previous.proof?.tables ?? {}, proof);
   return {
     ...entry,
-    proof: { at: now, of: proof.of, count: proof.count, ...(proof.tables && { tables: largest(proof.tables) }) },
+    proof: { at: now, of: proof.of, count: proof.count, ...(proof.tables && { tables: largestTables(proof.tables) }) },
     provedId: snapshot,
-    ...(lost !== null && previous.provedId !== undefined && { rowsLost: { tables: lost, before: previous.provedId } }),
+    ...(lostRows !== null &&
+      previous.provedId !== undefined && { rowsLost: { tables: lostRows, before: previous.provedId } }),
     ...(caveat !== undefined && { testCaveat: caveat }),
   };
 }
 
-/** Null if no table has lost more than half of its rows. A dropped table has lost all of them. */
+/**
+ * Lists the tables that have lost more than half of their rows since the previous restore test. Null if none has. A
+ * dropped table has lost all of them.
+ */
 function describeLostRows(previous: Readonly<Record<string, number>>, { tables }: RestoreTestCounts): string | null {
   if (!tables) return null;
   const lost = Object.entries(previous)
@@ -80,7 +97,7 @@ function describeLostRows(previous: Readonly<Record<string, number>>, { tables }
   return `${lost.slice(0, MAX_TABLES_NAMED).join(', ')}${suffix}`;
 }
 
-const largest = (tables: Readonly<Record<string, number>>): Record<string, number> =>
+const largestTables = (tables: Readonly<Record<string, number>>): Record<string, number> =>
   Object.fromEntries(
     Object.entries(tables)
       .filter(([, rows]) => rows >= MIN_ROWS)

@@ -32,7 +32,10 @@ const MAX_RETRYING_MS = 60_000;
 /** The pause before skep tries again to remove the isolated server. */
 const ABORT_RETRY_MS = 5_000;
 
-/** Starts an upgrade that an operator has confirmed. For MySQL and MariaDB, which convert their own files, it is a backup. */
+/**
+ * Starts an upgrade that an operator has confirmed. Null if there is none, or it cannot start yet. For MySQL and
+ * MariaDB, which convert their own files, it is a backup.
+ */
 export function nextUpgrade(
   entries: Readonly<Record<string, ServiceBackupRecord>>,
   situation: LiveSituation,
@@ -48,6 +51,10 @@ export function nextUpgrade(
   return dataNode && startBackup({ service: pending.service, method, dataNode, entry, isScheduled: false }, situation);
 }
 
+/**
+ * Creates the operation that upgrades PostgreSQL, beginning with the check of the new version. Null if the data's node
+ * is unreachable, the services cannot be stopped, or the database's setup is unknown.
+ */
 function startUpgrade(
   { service, setup, change: { hash, from, to } }: PendingChange,
   entry: ServiceBackupRecord,
@@ -56,8 +63,8 @@ function startUpgrade(
   const { now, swarm } = situation;
   const dataNode = reachableNode(dataNodeOf(service, entry, situation) ?? '', situation);
   const sources = replacedSourcesOf(service, swarm.services);
-  const stopped = dataNode && servicesToStop(service, sources, dataNode.node, situation);
-  if (!dataNode || !stopped?.ok || !setup || !service.database) return null;
+  const toStop = dataNode && servicesToStop(service, sources, dataNode.node, situation);
+  if (!dataNode || !toStop?.ok || !setup || !service.database) return null;
   const mark = timestampSuffixOf(now);
   const marks = backupTagsOf(service, dataNode, entry, false, situation);
   const dump: RecordedAction = { kind: 'backup', way: 'postgres', marks, isolated: true, countRows: true };
@@ -80,9 +87,13 @@ function startUpgrade(
   // A database that is down cannot be asked, and has no uptime to lose.
   return runningNode(service, entry, situation)?.node === dataNode.node
     ? { next: operation, work: checkOf(setup, entry) }
-    : { next: withDowntime({ ...operation, phase: 'stop', stopped: stopped.value }, operation, now), work: null };
+    : { next: withDowntime({ ...operation, phase: 'stop', stopped: toStop.value }, operation, now), work: null };
 }
 
+/**
+ * Evaluates the current phase of a major upgrade or its undo, and records the times from which its downtime is
+ * reported.
+ */
 export function advanceUpgrade(operation: RestoreOperation, upgrade: Upgrade, input: PhaseInput): Transition {
   const transition = transitionOf(operation, upgrade, input);
   const { next } = transition;
@@ -100,17 +111,20 @@ function withDowntime(next: RestoreOperation, previous: RestoreOperation, now: n
   return { ...next, upgrade: { ...upgrade, resumedAt: previous.running?.since ?? now } };
 }
 
-/** An undo of an upgrade has no dump, and needs only the phases of a restore. */
+/**
+ * Evaluates the phases that an upgrade adds to a restore, and leaves the others to `advanceRestore`. An undo of an
+ * upgrade has no dump, and needs only the phases of a restore.
+ */
 function transitionOf(operation: RestoreOperation, upgrade: Upgrade, input: PhaseInput): Transition {
   if (!upgrade.dump) return advanceRestore(operation, input);
-  if (isCheckingUpgrade(operation)) return check(operation, upgrade, input);
+  if (isCheckingUpgrade(operation)) return checkNewVersion(operation, upgrade, input);
   if (operation.phase === 'abort') return awaitAbort(operation, input);
   if (operation.phase === 'dump' || operation.phase === 'stage') {
     const service = serviceNamed(operation.service, input.situation.swarm);
     // Writes after the dump would be lost.
     if (!service || !isAwaitingRestore(service) || !hasStopped(service, input.situation.swarm))
       return abort(operation, `${operation.service} was started or removed during the upgrade`, input);
-    return operation.phase === 'dump' ? dump(operation, upgrade, input) : load(operation, upgrade, input);
+    return operation.phase === 'dump' ? dump(operation, upgrade, input) : loadDump(operation, upgrade, input);
   }
   const transition = advanceRestore(operation, input);
   const { phase, problem } = transition.next ?? operation;
@@ -119,7 +133,11 @@ function transitionOf(operation: RestoreOperation, upgrade: Upgrade, input: Phas
   return operation.phase === 'check' && problem !== undefined ? revert(operation, upgrade, problem, input) : transition;
 }
 
-function check(operation: RestoreOperation, { change }: Upgrade, input: PhaseInput): Transition {
+/**
+ * Waits for the check of the new version, then either refuses the upgrade or enters `stop`. The database still runs
+ * meanwhile.
+ */
+function checkNewVersion(operation: RestoreOperation, { change }: Upgrade, input: PhaseInput): Transition {
   const { situation, declared, result } = input;
   const refuse = (problem: string): Transition => ({
     next: { ...enter(operation, 'finish', input), problem },
@@ -138,6 +156,10 @@ function check(operation: RestoreOperation, { change }: Upgrade, input: PhaseInp
   return { next: { ...enter(operation, 'stop', input), stopped: stopped.value }, work: null, entry };
 }
 
+/**
+ * The `dump` phase: waits for the dump of the stopped database, then stages it with the new version. A failed or
+ * stalled dump aborts the upgrade.
+ */
 function dump(operation: RestoreOperation, upgrade: Upgrade, input: PhaseInput): Transition {
   const { situation, declared, result } = input;
   if (!declared) return abort(operation, BACKUPS_REMOVED, input);
@@ -171,7 +193,11 @@ function dump(operation: RestoreOperation, upgrade: Upgrade, input: PhaseInput):
   };
 }
 
-function load(operation: RestoreOperation, { rows }: Upgrade, input: PhaseInput): Transition {
+/**
+ * The `stage` phase: waits until the new version has loaded the dump. The swap follows only if every table has as many
+ * rows as before.
+ */
+function loadDump(operation: RestoreOperation, { rows }: Upgrade, input: PhaseInput): Transition {
   const transition = advanceRestore(operation, input);
   const { phase, problem } = transition.next ?? operation;
   if (problem !== undefined) return abort(operation, problem, input);
@@ -186,7 +212,10 @@ function load(operation: RestoreOperation, { rows }: Upgrade, input: PhaseInput)
   return { next: enter(operation, 'swap', input), work: operation.swap };
 }
 
-/** The counts of every table would not fit in the record. */
+/**
+ * Condenses row counts into their total, the number of tables and a digest. The counts of every table would not fit in
+ * the record.
+ */
 const summaryOf = ({ count, tables = {} }: RestoreTestCounts): NonNullable<Upgrade['rows']> => ({
   count,
   tables: Object.keys(tables).length,
@@ -196,7 +225,10 @@ const summaryOf = ({ count, tables = {} }: RestoreTestCounts): NonNullable<Upgra
 const describeRows = (rows: Upgrade['rows']): string =>
   rows ? `${rows.count} rows in ${rows.tables} tables` : 'no count';
 
-/** Any new work first removes the isolated server. Two servers on one data directory would corrupt it. */
+/**
+ * Gives the upgrade up before its swap, and discards the staged data. Any new work first removes the isolated server.
+ * Two servers on one data directory would corrupt it.
+ */
 const abort = (operation: RestoreOperation, problem: string, input: PhaseInput): Transition => ({
   next: { ...enter(operation, 'abort', input), problem },
   work: discardOf(operation),
@@ -204,12 +236,16 @@ const abort = (operation: RestoreOperation, problem: string, input: PhaseInput):
 
 const discardOf = ({ sources, mark }: RestoreOperation): RecordedAction => ({ kind: 'discard', sources, mark });
 
+/**
+ * The `abort` phase: starts the old version again once the isolated server is known to be removed, and repeats the
+ * removal until then. After the downtime limit, the data counts as unknown and the service stays stopped.
+ */
 function awaitAbort(operation: RestoreOperation, input: PhaseInput): Transition {
   const { situation, result, work, entry } = input;
-  const { stage, ...discarded } = operation;
+  const { stage, ...withoutStage } = operation;
   if (result === null) return {};
   // Any other failure comes after the removal, and leaves at most staged data behind.
-  if (!result.isCut && !result.isInUse) return { next: enter(discarded, 'start', input), work: null };
+  if (!result.isCut && !result.isInUse) return { next: enter(withoutStage, 'start', input), work: null };
   if (situation.now - operation.since <= MAX_DOWNTIME_MS)
     return situation.now - (work?.at ?? 0) < ABORT_RETRY_MS ? {} : { work: discardOf(operation) };
   // The isolated server may still be running on a node that skep cannot reach.
@@ -220,7 +256,10 @@ function awaitAbort(operation: RestoreOperation, input: PhaseInput): Transition 
   };
 }
 
-/** The new version does not keep running, so the old one gets its data back. */
+/**
+ * Turns an upgrade whose new version does not keep running into its own undo, so that the old version gets its data
+ * back.
+ */
 function revert(
   operation: RestoreOperation,
   { before, after, dump: _, ...facts }: Upgrade,

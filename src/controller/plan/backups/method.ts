@@ -10,7 +10,7 @@ import { hasProtectedData } from '../drains/local-data.ts';
 import { isJob } from '../drains/placement.ts';
 import { pinOf } from './data-nodes.ts';
 
-/** Null if the service is not backed up. */
+/** How the service is backed up, according to its `skep.backup` label or its image. Null if it is not backed up. */
 export function backupMethodOf(service: ServiceView): BackupMethod | null {
   // A job without a volume only uses the client tools of its database image.
   const isClient = isJob(service) && service.localData.length === 0 && service.labels[LABEL.backup] === undefined;
@@ -19,14 +19,17 @@ export function backupMethodOf(service: ServiceView): BackupMethod | null {
 
 const hasOptedOut = ({ labels }: ServiceView): boolean => labels[LABEL.backup] === 'none';
 
-/** The service has an invalid `skep.backup` label, or data that no service backs up. */
+/** Whether the service has an invalid `skep.backup` label, or data that no service backs up. */
 export const lacksMethod = (service: ServiceView, swarm: SwarmView): boolean =>
   backupMethodOf(service) === null &&
   !hasOptedOut(service) &&
   (service.labels[LABEL.backup] !== undefined ||
     (hasProtectedData(service) && service.localData.some((source) => !isBackedUpByOther(service, source, swarm))));
 
-/** A backup has one node's copy of the source, so the service must not use a copy on another node. */
+/**
+ * Whether another service's backup covers this service's data in `source`. A backup has one node's copy of the source,
+ * so the service must not use a copy on another node.
+ */
 const isBackedUpByOther = (service: ServiceView, source: string, swarm: SwarmView): boolean =>
   swarm.services.some((other) => {
     if (!backsUp(userOf(other), normalizeSource(source))) return false;
@@ -46,7 +49,10 @@ export function reasonCannotStop(service: ServiceView, { services }: SwarmView):
   return sources.some((data) => data.includes('{{')) ? `${name} has a separate volume for each task` : null;
 }
 
-/** A bind may be shared storage, unless its service is pinned, is a database or has a backup method. */
+/**
+ * Whether the service's bind mounts count as data that needs a backup. A bind may be shared storage, unless its service
+ * is pinned, is a database or has a backup method.
+ */
 function hasDataOnBind(service: ServiceView): boolean {
   const { hasHome, otherDatabase } = userOf(service);
   const isData = hasHome || [pinOf(service), otherDatabase, backupMethodOf(service)].some((sign) => sign !== null);

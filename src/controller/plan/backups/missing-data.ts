@@ -45,6 +45,7 @@ interface ServicePlan {
   readonly unsafe?: readonly Node[];
 }
 
+/** Combines the result of `planDisk` for every service. Empty while the swarm is unreachable. */
 export function planMissingData(situation: Situation): MissingDataPlan {
   if (!isLive(situation)) return { steps: [], holds: [], unsafe: new Map() };
   const plans = situation.swarm.services.map((service) => ({ name: service.name, ...planDisk(service, situation) }));
@@ -55,7 +56,11 @@ export function planMissingData(situation: Situation): MissingDataPlan {
   };
 }
 
-/** `advanceData` records the `disk` of the result. */
+/**
+ * Decides whether one service must wait for the disk with its data, or may start again, and which nodes must not be
+ * admitted meanwhile. An empty plan means that nothing needs protection. `advanceData` records the `disk` of the
+ * result.
+ */
 export function planDisk(service: ServiceView, situation: LiveSituation): ServicePlan {
   const disk = dataDiskOf(service, situation.copies);
   if (!disk || newDataNodeOf(service, situation) !== null) return {};
@@ -63,16 +68,16 @@ export function planDisk(service: ServiceView, situation: LiveSituation): Servic
   const isWaiting = isAwaitingRestore(service);
   if (!isWaiting && nodeRunning(service, situation))
     return hasStartedEmpty(service, disk, situation) ? { disk, hold: emptyStartHold(service, disk, situation) } : {};
-  const isBusy = isStoppedBySkep(service, situation);
+  const isStoppedForOperation = isStoppedBySkep(service, situation);
   const release = (node: string | null, why: string): ServicePlan =>
-    isBusy || situation.record.backups?.services[service.name]?.halfSwappedOn !== undefined
+    isStoppedForOperation || situation.record.backups?.services[service.name]?.halfSwappedOn !== undefined
       ? {}
       : { step: placeStep(service, { home: node }, why) };
   const { missing } = disk;
   if (missing) {
-    const namesake = situation.nodes.find((node) => hostnameOf(node) === disk.node);
-    const pin = missing.wasPinned && namesake ? disk.node : null;
-    if (namesake && hasDisk(namesake, disk) === true && !missing.isAccepted)
+    const nodeWithSameName = situation.nodes.find((node) => hostnameOf(node) === disk.node);
+    const pin = missing.wasPinned && nodeWithSameName ? disk.node : null;
+    if (nodeWithSameName && hasDisk(nodeWithSameName, disk) === true && !missing.isAccepted)
       return isWaiting ? { disk, ...release(disk.node, 'the disk with its data is back') } : {};
     if (!isProtected(service, disk, situation))
       return isWaiting ? { disk, ...release(pin, 'its data is no longer protected') } : {};
@@ -81,40 +86,44 @@ export function planDisk(service: ServiceView, situation: LiveSituation): Servic
       return { disk: accepted, ...(isWaiting && release(pin, 'an operator started it without its data')) };
     }
   }
-  const candidates = emptyNodesFor(service, disk, situation);
+  const emptyNodes = emptyNodesFor(service, disk, situation);
   const hasNewHostKey =
     (missing?.wasPinned ?? pinOf(service) === disk.node) &&
     situation.nodes.some((node) => seemsReinstalled(node, disk));
-  const isLost = hasNewHostKey || candidates.some((node) => hasDisk(node, disk) === false);
-  const isHeld = missing !== undefined || (isLost && nodesRunning(service, situation.swarm).length === 0);
-  if (!isHeld || isBusy) return { ...(missing && { disk }), unsafe: candidates };
-  const hasSameEngine = candidates.some(
+  const isLost = hasNewHostKey || emptyNodes.some((node) => hasDisk(node, disk) === false);
+  const mustWait = missing !== undefined || (isLost && nodesRunning(service, situation.swarm).length === 0);
+  if (!mustWait || isStoppedForOperation) return { ...(missing && { disk }), unsafe: emptyNodes };
+  const hasSameEngine = emptyNodes.some(
     (node) => hostnameOf(node) === disk.node && hasDisk(node, disk) === false && !hasOtherEngine(node, disk),
   );
-  const { hasNewHostKey: _, ...known } = disk;
-  const held: DataDisk = {
-    ...known,
+  const { hasNewHostKey: _, ...recordedDisk } = disk;
+  const missingDisk: DataDisk = {
+    ...recordedDisk,
     ...(hasSameEngine && { hasSameEngine }),
     ...(hasNewHostKey && { hasNewHostKey }),
     missing: missing ?? { wasPinned: pinOf(service) !== null },
   };
   if (!isWaiting)
     return {
-      disk: held,
-      step: placeStep(service, { home: AWAITING_RESTORE }, describeMissingDisk(held)),
-      unsafe: candidates,
+      disk: missingDisk,
+      step: placeStep(service, { home: AWAITING_RESTORE }, describeMissingDisk(missingDisk)),
+      unsafe: emptyNodes,
     };
   return {
-    disk: held,
-    ...(!isBackedUp(service, situation) && { hold: missingDataHold(service, held, situation) }),
+    disk: missingDisk,
+    ...(!isBackedUp(service, situation) && { hold: missingDataHold(service, missingDisk, situation) }),
     // A deployment that started earlier would replace the pin.
-    ...(isDeploying(service, situation) && { unsafe: candidates }),
+    ...(isDeploying(service, situation) && { unsafe: emptyNodes }),
   };
 }
 
 const isBackedUp = (service: ServiceView, { desired }: LiveSituation): boolean =>
   desired.spec.spec.backups !== undefined && backupMethodOf(service) !== null;
 
+/**
+ * Whether skep keeps the service from starting without this disk. That applies to a pinned service and to a backed-up
+ * one with at most one replica, unless its data is declared disposable.
+ */
 function isProtected(service: ServiceView, disk: DataDisk, situation: LiveSituation): boolean {
   const { desired, swarm } = situation;
   if (localSourcesOf(service).length === 0 || !hasProtectedData(service) || isJob(service)) return false;
@@ -126,17 +135,17 @@ function isProtected(service: ServiceView, disk: DataDisk, situation: LiveSituat
 
 /** The nodes on which the service could start, and that are not known to have its disk. */
 function emptyNodesFor(service: ServiceView, disk: DataDisk, { nodes, swarm }: LiveSituation): readonly Node[] {
-  const others = nodes.filter((node) => node.machine.engine !== null && hasDisk(node, disk) !== true);
+  const nodesWithoutDisk = nodes.filter((node) => node.machine.engine !== null && hasDisk(node, disk) !== true);
   const pin = disk.missing?.wasPinned || isAwaitingRestore(service) ? disk.node : pinOf(service);
   // A pin to another node is somebody's decision.
   if (pin !== null && disk.missing?.wasPinned !== false)
-    return others.filter((node) => pin === disk.node && hostnameOf(node) === pin);
+    return nodesWithoutDisk.filter((node) => pin === disk.node && hostnameOf(node) === pin);
   // Docker restarts an unpinned service on any eligible node by itself. Without one, it waits for the next admission.
   const hasEligibleNode = swarm.members.some(
     (member) => acceptsTasks(member) && meetsConstraints(service.constraints, member),
   );
   const isDiskPresent = nodes.some((node) => hasDisk(node, disk) === true);
-  return hasEligibleNode || isDiskPresent ? [] : others.filter((node) => !isAdmitted(node));
+  return hasEligibleNode || isDiskPresent ? [] : nodesWithoutDisk.filter((node) => !isAdmitted(node));
 }
 
 /** The node on which a restore or a move has put the service's data, and is now starting it. Null if there is none. */
@@ -152,7 +161,9 @@ export function newDataNodeOf(service: ServiceView, { record }: LiveSituation): 
   return operation.service === name || operation.stopped[name]?.next === operation.node ? operation.node : null;
 }
 
-/** The operation or move sets the pin itself when it ends. */
+/**
+ * Whether a backup, restore or move has stopped the service. That operation or move sets the pin itself when it ends.
+ */
 export function isStoppedBySkep({ name }: ServiceView, { record }: LiveSituation): boolean {
   const { operation, move } = record.backups ?? {};
   const isMoving = move !== undefined && isStoppedByMove(move) && servicesInMove(move).includes(name);
@@ -162,10 +173,14 @@ export function isStoppedBySkep({ name }: ServiceView, { record }: LiveSituation
 const isDeploying = ({ labels }: ServiceView, { stacks }: LiveSituation): boolean =>
   stacks.some(({ name, inProgress }) => name === labels[STACK_LABEL] && inProgress?.kind === 'deploy');
 
+/** The confirmation with which an operator lets the service start without this disk. */
 const acceptanceOf = ({ name }: ServiceView, { nodeId }: DataDisk, situation: LiveSituation) =>
   confirmation(situation, `start ${name} without the disk of ${nodeId}`);
 
-/** By `skep confirm`, or by `skep restore --empty` for the service or for one that shares its volumes. */
+/**
+ * Whether an operator is accepting a start without the disk: by `skep confirm`, or by `skep restore --empty` for the
+ * service or for one that shares its volumes.
+ */
 function isAcceptedNow(service: ServiceView, disk: DataDisk, situation: LiveSituation): boolean {
   const names = [service, ...sharersOf(service, situation.swarm)].map(({ name }) => name);
   return (
@@ -177,7 +192,10 @@ function isAcceptedNow(service: ServiceView, disk: DataDisk, situation: LiveSitu
   );
 }
 
-/** Docker started the service on a new disk before skep could hold it. A backed-up service gets `NotRestored` instead. */
+/**
+ * Whether Docker started the service on a new disk before skep could hold it, and no operator has accepted that. A
+ * backed-up service gets `NotRestored` instead.
+ */
 const hasStartedEmpty = (service: ServiceView, disk: DataDisk, situation: LiveSituation): boolean =>
   !disk.missing &&
   !isBackedUp(service, situation) &&

@@ -48,15 +48,19 @@ export function outcomeOf(operation: Operation, entry: ServiceBackupRecord, clus
     : backupOutcome(operation, entry, cluster);
 }
 
+/**
+ * The result of a requested backup, for the operator. A backup that is much smaller than the last good one counts as
+ * failed.
+ */
 function backupOutcome(
   { service, node, problem }: Pick<BackupOperation, 'service' | 'node' | 'problem'>,
   entry: ServiceBackupRecord,
   cluster: string,
 ): Outcome {
   const { shrunk, caveat, displacedFrom, notRestored } = entry;
-  const from = displacedFrom?.join(', ');
-  const displaced = from
-    ? `. Warning: ${service} is displaced to ${node}, so this backup lacks its earlier data on ${from}`
+  const formerNodes = displacedFrom?.join(', ');
+  const displacedWarning = formerNodes
+    ? `. Warning: ${service} is displaced to ${node}, so this backup lacks its earlier data on ${formerNodes}`
     : '';
   const good = lastGoodOf(entry);
   if (problem !== undefined || !good)
@@ -64,32 +68,39 @@ function backupOutcome(
   if (shrunk)
     return {
       hasSucceeded: false,
-      message: `the backup of ${service} has only ${formatByteSize(shrunk.bytes)}, and the last good one has ${formatByteSize(good.bytes)}. If data was lost, run ${SKEP.restore(cluster, service)}. To accept the new size, run ${SKEP.backUp(cluster, service)} again${displaced}`,
+      message: `the backup of ${service} has only ${formatByteSize(shrunk.bytes)}, and the last good one has ${formatByteSize(good.bytes)}. If data was lost, run ${SKEP.restore(cluster, service)}. To accept the new size, run ${SKEP.backUp(cluster, service)} again${displacedWarning}`,
     };
-  const defaultBackup = notRestored
+  const defaultBackupNote = notRestored
     ? `. A restore still uses the backup of ${formatUtcTime(notRestored.at)}`
-    : `. A restore now uses the backups from ${node}, until ${service} returns to ${from}`;
-  const effect = from ? defaultBackup : '';
-  const message = `backed up ${service}: snapshot ${good.id.slice(0, 8)}, ${formatByteSize(good.bytes)}${displaced}${effect}`;
+    : `. A restore now uses the backups from ${node}, until ${service} returns to ${formerNodes}`;
+  const restoreNote = formerNodes ? defaultBackupNote : '';
+  const message = `backed up ${service}: snapshot ${good.id.slice(0, 8)}, ${formatByteSize(good.bytes)}${displacedWarning}${restoreNote}`;
   return { hasSucceeded: true, message: caveat === undefined ? message : `${message}. Warning: ${caveat}` };
 }
 
+/**
+ * The result of a restore or undo, for the operator. After a failure, the message says whether the live data is old,
+ * new or unknown.
+ */
 function restoreOutcome(operation: RestoreOperation, { aside }: ServiceBackupRecord, cluster: string): Outcome {
   const { service, node, from, problem, data, request, caveat } = operation;
   const isUndo = request?.kind === 'Undo';
-  const undo = aside?.replaced?.length === 0 ? '' : `. To undo this, run ${SKEP.undoRestore(cluster, service)}`;
+  const undoHint = aside?.replaced?.length === 0 ? '' : `. To undo this, run ${SKEP.undoRestore(cluster, service)}`;
   const summary = isUndo
     ? `undid the last ${operation.upgrade ? 'change of the major version' : 'restore'} of ${service}`
     : `restored ${service} on ${node} from the backup of ${formatUtcTime(from)}`;
   if (problem === undefined) {
     const replacedNote = aside?.replaced?.length ? `. The replaced data is in ${aside.replaced.join(', ')}` : '';
-    return { hasSucceeded: true, message: `${summary}${replacedNote}${undo}${caveat ? `. Warning: ${caveat}` : ''}` };
+    return {
+      hasSucceeded: true,
+      message: `${summary}${replacedNote}${undoHint}${caveat ? `. Warning: ${caveat}` : ''}`,
+    };
   }
   const failed = `the ${isUndo ? 'undo' : 'restore'} of ${service} failed: ${problem}`;
   const message = {
     old: `${failed}. The live data was not changed`,
     unknown: `${failed}. The data on ${node} may be a mix of old and new, so skep does not start services on it. Run ${SKEP.restore(cluster, service)} again`,
-    new: `skep ${summary}, but ${problem}${undo}`,
+    new: `skep ${summary}, but ${problem}${undoHint}`,
   }[data];
   return { hasSucceeded: false, message };
 }

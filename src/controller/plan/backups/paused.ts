@@ -21,16 +21,16 @@ const RECHECK_MS = 250;
  * or restore continues until its services have started. Null if skep has not stopped any service.
  */
 export function planStoppedServices(situation: Situation): StoppedServicesPlan | null {
-  const { move, work, ...others } = situation.record.backups ?? { services: {} };
+  const { move, work, ...otherFields } = situation.record.backups ?? { services: {} };
   const isMoving = move !== undefined && isStoppedByMove(move);
-  const legacy = work?.still?.since === undefined ? [] : [work.service];
-  const [service] = isMoving ? [move.service] : [...servicesStoppedBy(others.operation), ...legacy];
+  const stoppedByLegacyWork = work?.still?.since === undefined ? [] : [work.service];
+  const [service] = isMoving ? [move.service] : [...servicesStoppedBy(otherFields.operation), ...stoppedByLegacyWork];
   if (service === undefined) return null;
   const wait = { what: `${service} is started again`, recheckMs: RECHECK_MS };
   if (isMoving && move.phase !== 'return')
     return {
       steps: [],
-      nextRecord: { ...others, move: cancelMove(move, situation.now, 'the cluster was paused') },
+      nextRecord: { ...otherFields, move: cancelMove(move, situation.now, 'the cluster was paused') },
       wait,
     };
   const plan = planBackups(situation);

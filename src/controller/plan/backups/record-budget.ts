@@ -11,8 +11,8 @@ const TABLES = { total: 4_500, min: 5 };
  * The entry with only its newest snapshots and its largest tables, if the cluster has many services. `skep backups` and
  * `skep restore --at` read the repository itself.
  */
-export function withinBudget(entry: ServiceBackupRecord, services: number): ServiceBackupRecord {
-  const shareOf = ({ total, min }: typeof SNAPSHOTS): number => Math.max(min, Math.floor(total / services));
+export function withinBudget(entry: ServiceBackupRecord, serviceCount: number): ServiceBackupRecord {
+  const shareOf = ({ total, min }: typeof SNAPSHOTS): number => Math.max(min, Math.floor(total / serviceCount));
   const { kept = [], proof } = entry;
   const tables = Object.entries(proof?.tables ?? {});
   const largest = () => Object.fromEntries(tables.sort(([, a], [, b]) => b - a).slice(0, shareOf(TABLES)));

@@ -12,8 +12,9 @@ export interface StackServiceRef {
 }
 
 /**
- * The names that the service may have had. The repository has backups of its volumes under a name that no longer exists, or of
- * a service with the same name and volumes in a stack that is no longer declared. Unrelated stacks often share names such as `db` and `data`.
+ * The names under which the service may have been backed up before a rename. A name qualifies if it has backups of the
+ * same volumes and no longer exists, or if it is the same service with the same volumes in a stack that is no longer
+ * declared. Unrelated stacks often share names such as `db` and `data`.
  */
 export function formerNamesOf(
   { name, stack, sources }: StackServiceRef,
@@ -21,13 +22,14 @@ export function formerNamesOf(
   { desired, copies, swarm, stacks }: LiveSituation,
 ): readonly string[] {
   if (stack === undefined) return [];
-  const declared = stacks.flatMap((one) =>
+  const declaredNames = stacks.flatMap((one) =>
     one.desired?.ok ? one.desired.value.services.map((each) => each.name) : [],
   );
   const suffix = name.slice(stack.length);
   const isFormer = (snapshot: Snapshot): boolean => {
     const hasSameVolume = volumesOf(snapshot).some((volume) => sources.includes(volume));
-    if (hasSameVolume && !serviceNamed(snapshot.service, swarm) && !declared.includes(snapshot.service)) return true;
+    if (hasSameVolume && !serviceNamed(snapshot.service, swarm) && !declaredNames.includes(snapshot.service))
+      return true;
     const formerStack = snapshot.service.slice(0, -suffix.length);
     if (!snapshot.service.endsWith(suffix) || desired.spec.spec.stacks?.some((other) => other.name === formerStack))
       return false;
@@ -39,9 +41,9 @@ export function formerNamesOf(
       ...volumesOf(snapshot),
       ...copies.flatMap(({ source, users }) => (users.includes(snapshot.service) ? source : [])),
     ];
-    const renamed = (volume: string): string =>
+    const nameInThisStack = (volume: string): string =>
       volume.startsWith(`${formerStack}_`) ? stack + volume.slice(formerStack.length) : volume;
-    return volumes.some((volume) => sources.includes(renamed(volume)));
+    return volumes.some((volume) => sources.includes(nameInThisStack(volume)));
   };
   return [...new Set(snapshots.filter(isFormer).map(({ service }) => service))].sort();
 }

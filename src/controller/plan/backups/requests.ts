@@ -33,7 +33,10 @@ type Decision =
 const refuse = (message: string): Decision => ({ kind: 'end', hasSucceeded: false, message });
 const wait = (message: string): Decision => ({ kind: 'wait', message });
 
-/** Null if no request can be processed now. */
+/**
+ * The first pending request that need not wait, with the decision about it. Null if there is none. A request that has
+ * expired, or waited longer than `GRACE_MS`, is refused.
+ */
 export function nextRequest(
   entries: Readonly<Record<string, ServiceBackupRecord>>,
   situation: LiveSituation,
@@ -50,7 +53,10 @@ export function nextRequest(
   return null;
 }
 
-/** Requests for one service keep their order: a backup that was requested before a restore has the replaced data. */
+/**
+ * Puts the requests of services with a pending restore, undo or `--empty` before the others. Requests for one service
+ * keep their order: a backup that was requested before a restore has the replaced data.
+ */
 function restoresFirst(requests: readonly DataRequest[]): readonly DataRequest[] {
   const isUrgent = ({ service }: DataRequest): boolean =>
     requests.some((other) => other.service === service && other.ref.kind !== 'Backup');
@@ -69,6 +75,9 @@ export const isRestoreWaiting = (
       ['start', 'update'].includes(decide(request, entries, situation).kind),
   );
 
+/**
+ * Decides whether one request starts, waits or is refused. A request that is no restore, undo or `--empty` is a backup.
+ */
 function decide(
   request: DataRequest,
   entries: Readonly<Record<string, ServiceBackupRecord>>,
@@ -97,6 +106,10 @@ function decide(
   };
 }
 
+/**
+ * Handles `skep restore --empty`: lets a waiting service start without its data, and records the backup of that data as
+ * `notRestored`. The request succeeds once the service is seen not to wait any more.
+ */
 function startEmpty(
   request: RequestRef,
   service: ServiceView,
@@ -113,16 +126,25 @@ function startEmpty(
   const availability = backupAvailabilityOf(service, situation);
   // If the repository cannot be read and the record knows no backup, the first backup finds the lost data.
   // The backup of a stack that only seemed to be renamed may belong to another application.
-  const isOwn = availability.kind === 'backup' && availability.snapshot.service === service.name;
-  const lost = entry.notRestored ?? (isOwn ? toRecordedSnapshot(availability.snapshot) : lastGoodOf(entry));
+  const hasOwnBackup = availability.kind === 'backup' && availability.snapshot.service === service.name;
+  const unrestoredBackup =
+    entry.notRestored ?? (hasOwnBackup ? toRecordedSnapshot(availability.snapshot) : lastGoodOf(entry));
   return {
     kind: 'update',
     // `planMissingData` reads the request too, and returns the service to its node.
     steps: isDiskMissing(service, situation.copies) ? [] : [releaseStep(service, situation)],
-    entry: { ...entry, since: Math.max(entry.since, request.at), ...(lost?.bytes && { notRestored: lost }) },
+    entry: {
+      ...entry,
+      since: Math.max(entry.since, request.at),
+      ...(unrestoredBackup?.bytes && { notRestored: unrestoredBackup }),
+    },
   };
 }
 
+/**
+ * Handles a restore request: chooses the snapshot, the target node and the sources to replace, and starts the operation
+ * if all are valid.
+ */
 function restore(
   request: DataRequest,
   service: ServiceView,
@@ -131,8 +153,9 @@ function restore(
   situation: LiveSituation,
 ): Decision {
   const { snapshot, from, to, dropDatabases, ignoreErrors } = request.intent;
-  const listed = entry.kept?.find((backup) => backup.at === from);
-  const chosen = snapshot ?? (listed && { ...listed, bytes: entry.good?.bytes ?? 0, way: method, marks: [] });
+  const recordedBackup = entry.kept?.find((backup) => backup.at === from);
+  const chosen =
+    snapshot ?? (recordedBackup && { ...recordedBackup, bytes: entry.good?.bytes ?? 0, way: method, marks: [] });
   if (!chosen) return refuse(`the record of ${situation.record.cluster} does not list that backup of ${service.name}`);
   if (chosen.way !== method)
     return refuse(`the backup was taken with the method ${chosen.way}, and ${service.name} uses ${method}`);
@@ -164,6 +187,10 @@ function restore(
   );
 }
 
+/**
+ * Handles `skep restore --undo`: starts an operation that swaps back the data which the last restore has set aside, on
+ * the same node.
+ */
 function undo(
   request: RequestRef,
   service: ServiceView,
@@ -177,15 +204,15 @@ function undo(
     return refuse(`the last restore of ${service.name} did not complete. Restore it again`);
   if (aside.replaced?.length === 0)
     return refuse(`the last restore of ${service.name} replaced no data on ${aside.node}`);
-  const current = restoreTarget(service, null, situation);
+  const currentNode = restoreTarget(service, null, situation);
   const pin = pinOf(service);
   if (aside.node !== undefined && pin !== null && pin !== aside.node)
     return refuse(
       `the replaced data is on ${aside.node}, and ${service.name} has since moved to ${pin}. To find that data, run ${SKEP.listReplaced(situation.record.cluster)}`,
     );
-  if (aside.node !== undefined && current !== aside.node)
+  if (aside.node !== undefined && currentNode !== aside.node)
     return wait(`the replaced data is on ${aside.node}, and ${service.name} is not running there`);
-  if (current === null) return wait(`no task of ${service.name} is running on a reachable node`);
+  if (currentNode === null) return wait(`no task of ${service.name} is running on a reachable node`);
   // skep 0.6 restored every source.
   const sources = aside.node === undefined ? sourcesOf(service) : replacedSourcesOf(service, situation.swarm.services);
   const suffix = timestampSuffixOf(situation.now);
@@ -195,9 +222,13 @@ function undo(
   const swap: RecordedAction =
     aside.node === undefined ? byRenaming : { kind: 'swap', sources, mark: suffix, undoes: aside.mark };
   const upgrade = aside.setup && service.database && { upgrade: { before: service.database, after: aside.setup } };
-  return startRestore(request, service, current, { from: aside.from, swap, ...upgrade }, situation);
+  return startRestore(request, service, currentNode, { from: aside.from, swap, ...upgrade }, situation);
 }
 
+/**
+ * Creates the operation for a restore or undo on the node `target`. Waits while that node is unreachable, and refuses
+ * if the services that use the data could not be stopped and started there.
+ */
 function startRestore(
   request: RequestRef,
   service: ServiceView,
@@ -209,8 +240,8 @@ function startRestore(
   if (!dataNode) return wait(`${target} is unreachable`);
   const sources = ('sources' in plan.swap && plan.swap.sources) || sourcesOf(service);
   // Checked again after staging, which may take hours.
-  const group = servicesToStop(service, sources, target, situation);
-  if (!group.ok) return refuse(group.problem);
+  const toStop = servicesToStop(service, sources, target, situation);
+  if (!toStop.ok) return refuse(toStop.problem);
   const times = { startedAt: situation.now, since: situation.now };
   const state = { phase: 'stage', failures: 0, stopped: {}, data: 'old' } as const;
   const identity = { service: service.name, request, sources, mark: timestampSuffixOf(situation.now) };
@@ -218,6 +249,9 @@ function startRestore(
   return { kind: 'start', transition: { next, work: plan.stage ?? null } };
 }
 
-/** `_before_20261223_021005`, in UTC. Requests may share a second, so the suffix comes from the start of the operation. */
+/**
+ * The suffix that marks the data which a restore replaces, such as `_before_20261223_021005`, in UTC. Requests may
+ * share a second, so callers pass the start of the operation.
+ */
 export const timestampSuffixOf = (timestamp: number): string =>
   ['_before', ...isoTime(timestamp).slice(0, 19).replaceAll(/[-:]/g, '').split('T')].join('_');

@@ -38,9 +38,9 @@ export function servicesToStop(
   if (!member || !acceptsTasks(member)) return fail(`${target} is down or drained, so it cannot run ${service.name}`);
   if (replaced.some((source) => source.includes('{{')))
     return fail(`${service.name} has a separate volume for each task, which skep cannot restore`);
-  const filled = filledSourcesOf(service, swarm.services);
-  const remote = remoteSourcesOf(service, replaced);
-  const affected = [target, ...locationsOf(service, swarm)];
+  const filledSources = filledSourcesOf(service, swarm.services);
+  const remoteSources = remoteSourcesOf(service, replaced);
+  const affectedNodes = [target, ...locationsOf(service, swarm)];
   const stopped: Record<string, StoppedService> = {};
   for (const candidate of [service, ...swarm.services.filter(({ id }) => id !== service.id)]) {
     const isRestoredService = candidate === service;
@@ -50,11 +50,11 @@ export function servicesToStop(
     if (!isAwaiting && isJob(candidate)) continue;
     const replicas = candidate.mode === 'replicated' ? candidate.replicas : null;
     // A volume of the same name on another node has other data.
-    const isElsewhere = locations.length > 0 && !locations.some((hostname) => affected.includes(hostname));
+    const isElsewhere = locations.length > 0 && !locations.some((hostname) => affectedNodes.includes(hostname));
     const isSharer = (isAwaiting || !isElsewhere) && sourcesOf(candidate).some((source) => replaced.includes(source));
     if (!isRestoredService && !isSharer) {
       const usesRemote = [...(candidate.pluginData ?? []), ...(candidate.networkData ?? [])].some((name) =>
-        remote.includes(name),
+        remoteSources.includes(name),
       );
       const usesPart = locations.includes(target) && mountsInside(candidate, replaced);
       // The restore pins the service, and the users of a pinned service's directory in its stack share its node.
@@ -84,8 +84,8 @@ export function servicesToStop(
       return fail(`${target} does not meet the placement constraints of ${candidate.name}`);
     const [location = null] = locations;
     // Only a service with backups of its own can wait for a source that this restore leaves as it is.
-    const provided = isRestoredService || backupMethodOf(candidate) === null ? replaced : filled;
-    const otherSources = ownSourcesOf(candidate).filter((source) => !provided.includes(source));
+    const providedSources = isRestoredService || backupMethodOf(candidate) === null ? replaced : filledSources;
+    const otherSources = ownSourcesOf(candidate).filter((source) => !providedSources.includes(source));
     const leavesData = otherSources.length > 0 && location !== null && !locations.includes(target);
     if (leavesData && !isAwaiting && reachableNode(location, situation))
       return fail(
@@ -118,10 +118,14 @@ export function sharersToStop(
   return Object.fromEntries(sharers.map((service) => [service.name, stoppedInPlace(service, swarm)]));
 }
 
+/** The host names of the node that the service is pinned to and of those on which it runs. May contain duplicates. */
 const locationsOf = (service: ServiceView, swarm: SwarmView): readonly string[] =>
   [pinOf(service) ?? [], runningOn(service, swarm)].flat();
 
-/** For a service that does not follow the data. It returns to where it was. */
+/**
+ * The record of a stopped service that does not follow the restored data, but returns to where it was.
+ * @param readsHere it reads the restored directory on the target node, so it needs a pin even without data of its own
+ */
 function stoppedInPlace(service: ServiceView, swarm: SwarmView, readsHere = false): StoppedService {
   const [location = null, ...others] = new Set(locationsOf(service, swarm));
   const needsPin = service.mode !== 'global' && others.length === 0 && (readsHere || sourcesOf(service).length > 0);

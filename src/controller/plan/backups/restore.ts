@@ -32,6 +32,10 @@ const START_TIMEOUT_MS = 5 * 60_000;
 /** A task that crashes on the restored data is briefly reported as running. This is Docker's default update monitor. */
 const STABLE_MS = 5_000;
 
+/**
+ * Evaluates the current phase of a restore. An empty transition means wait. `dump` and `abort` belong to major
+ * upgrades.
+ */
 export function advanceRestore(operation: RestoreOperation, input: PhaseInput): Transition {
   switch (operation.phase) {
     case 'stage':
@@ -53,11 +57,16 @@ export function advanceRestore(operation: RestoreOperation, input: PhaseInput): 
   }
 }
 
+/**
+ * The `stage` phase: waits until the backup is restored next to the live data, and retries if that was interrupted.
+ * Then it determines the services to stop. An undo has nothing to stage, and continues at once.
+ */
 function stage(operation: RestoreOperation, input: PhaseInput): Transition {
   const { situation, declared, result } = input;
-  const { retryAt, ...resumed } = operation;
+  const { retryAt, ...withoutRetry } = operation;
   if (!declared) return fail(operation, BACKUPS_REMOVED, input);
-  if (retryAt !== undefined) return situation.now < retryAt ? {} : { next: resumed, work: operation.stage ?? null };
+  if (retryAt !== undefined)
+    return situation.now < retryAt ? {} : { next: withoutRetry, work: operation.stage ?? null };
   if (result === null && operation.stage) return {};
   if (result && result.problem !== null) {
     const failures = operation.failures + 1;
@@ -72,21 +81,22 @@ function stage(operation: RestoreOperation, input: PhaseInput): Transition {
   }
   const service = serviceNamed(operation.service, situation.swarm);
   if (!service) return fail(operation, `${operation.service} was removed`, input);
-  const current = [replacedSourcesOf(service, situation.swarm.services), sourcesOf(service)];
+  const currentSourceLists = [replacedSourcesOf(service, situation.swarm.services), sourcesOf(service)];
   const excluded = (operation.stage?.kind === 'stage' && operation.stage.exclude) || [];
-  if (!current.some((sources) => without(sources, excluded).join() === operation.sources.join()))
+  if (!currentSourceLists.some((sources) => without(sources, excluded).join() === operation.sources.join()))
     return fail(operation, `the volumes of ${service.name} changed during the restore`, input);
   // skep 0.6 restored databases by renaming them in the running server, and its restores are undone the same way.
   if (!('sources' in operation.swap)) return { next: enter(operation, 'swap', input), work: operation.swap };
-  const stopped = servicesToStop(service, operation.sources, operation.node, situation);
-  if (!stopped.ok) return fail(operation, stopped.problem, input);
+  const toStop = servicesToStop(service, operation.sources, operation.node, situation);
+  if (!toStop.ok) return fail(operation, toStop.problem, input);
   const caveat = result && [result.caveat, describeSkippedErrors(result)].filter(Boolean).join(' ');
   return {
-    next: { ...enter(operation, 'stop', input), stopped: stopped.value, ...(caveat && { caveat }) },
+    next: { ...enter(operation, 'stop', input), stopped: toStop.value, ...(caveat && { caveat }) },
     work: null,
   };
 }
 
+/** The `stop` phase: stops every service that uses the data, and starts the swap once all have stopped. */
 function stop(operation: RestoreOperation, input: PhaseInput): Transition {
   const { now, swarm } = input.situation;
   if (!input.declared) return fail(operation, BACKUPS_REMOVED, input);
@@ -111,6 +121,10 @@ function reasonsOf(operation: RestoreOperation): Readonly<Record<'stop' | Restor
     : reasons(`${upgrade} is being undone`, `${upgrade} was undone`, `${upgrade} could not be undone`);
 }
 
+/**
+ * The updates that scale the restore's services to zero and pin them to no node. Empty once all of them are in that
+ * state.
+ */
 const stopSteps = (operation: RestoreOperation, swarm: SwarmView): readonly Step[] =>
   Object.entries(operation.stopped).flatMap(([name, { replicas }]) => {
     const service = serviceNamed(name, swarm);
@@ -119,13 +133,17 @@ const stopSteps = (operation: RestoreOperation, swarm: SwarmView): readonly Step
     return [placeStep(service, placement, reasonsOf(operation).stop)];
   });
 
+/**
+ * The `swap` phase: waits for the staged data to replace the live data. A swap that found more users of the data
+ * returns to `stop`. One that was blocked or may have changed data is repeated until the downtime limit.
+ */
 function swap(operation: RestoreOperation, input: PhaseInput): Transition {
   const { situation, entry, result } = input;
-  const { retryAt, ...resumed } = operation;
+  const { retryAt, ...withoutRetry } = operation;
   // Someone may have started a service by hand.
   const steps = stopSteps(operation, situation.swarm);
   if (retryAt !== undefined)
-    return situation.now < retryAt ? { steps } : { next: resumed, work: operation.swap, steps };
+    return situation.now < retryAt ? { steps } : { next: withoutRetry, work: operation.swap, steps };
   if (result === null) return { steps };
   if (result.problem === null) {
     const caveat = [operation.caveat, result.caveat, describeLostUndo(entry, operation)].filter(Boolean).join(' ');
@@ -154,13 +172,20 @@ function swap(operation: RestoreOperation, input: PhaseInput): Transition {
   return isHalfSwapped ? { ...failed, entry: { ...entry, halfSwappedOn: operation.node } } : failed;
 }
 
-/** The record has one undo for each service, so a restore ends the undo of an earlier upgrade. */
+/**
+ * A warning that the earlier major upgrade can no longer be undone, or undefined. The record has one undo for each
+ * service, so a restore ends the undo of an earlier upgrade.
+ */
 function describeLostUndo({ aside }: ServiceBackupRecord, { upgrade }: RestoreOperation): string | undefined {
   if (!aside?.setup || upgrade) return undefined;
   const files = aside.replaced?.length ? ` Its files remain in ${aside.replaced.join(', ')} on ${aside.node}.` : '';
   return `--undo now undoes this restore, and no longer returns to ${aside.setup.image}.${files}`;
 }
 
+/**
+ * The service's entry after a successful swap. What is known about the replaced data moves to `aside`, for an undo, and
+ * the backups of the incoming data become the baseline.
+ */
 function afterSwap(
   previous: ServiceBackupRecord,
   operation: RestoreOperation,
@@ -205,6 +230,11 @@ function incomingBackupsOf(
   return { good: { id: stage.backup, at: from, bytes: stage.bytes, way: stage.way } };
 }
 
+/**
+ * The `start` phase: gives the stopped services their replicas back, pinned according to whether the data is old or
+ * new. If its state is unknown, they stay pinned to no node. Then new data is checked, and unused staged data is
+ * discarded.
+ */
 function start(operation: RestoreOperation, input: PhaseInput): Transition {
   const { data, stopped, sources, mark } = operation;
   const steps = Object.entries(stopped).flatMap(([name, saved]) => {
@@ -214,12 +244,12 @@ function start(operation: RestoreOperation, input: PhaseInput): Transition {
     const isPinned =
       pinnedNode === null ? !isAwaitingRestore(service) : pinnedNodeFromConstraints(service) === pinnedNode;
     const setup = name === operation.service && data === 'new' ? operation.upgrade?.after : undefined;
-    const database = setup?.image === service.database?.image ? undefined : setup;
-    if (isPinned && !database && (service.replicas ?? 0) >= (saved.replicas ?? 0)) return [];
+    const changedSetup = setup?.image === service.database?.image ? undefined : setup;
+    if (isPinned && !changedSetup && (service.replicas ?? 0) >= (saved.replicas ?? 0)) return [];
     const placement = {
       home: pinnedNode,
       ...(saved.replicas !== null && { replicas: saved.replicas }),
-      ...(database && { database }),
+      ...(changedSetup && { database: changedSetup }),
     };
     return [placeStep(service, placement, reasonsOf(operation)[data])];
   });
@@ -230,7 +260,10 @@ function start(operation: RestoreOperation, input: PhaseInput): Transition {
   return { next: enter(operation, 'discard', input), work: { kind: 'discard', sources, mark } };
 }
 
-/** A restore succeeds only once its services are seen to keep running on the restored data. */
+/**
+ * The `check` phase: waits until the same tasks have run for `STABLE_MS`, or reports a problem after the timeout. A
+ * restore succeeds only once its services are seen to keep running on the restored data.
+ */
 function check(operation: RestoreOperation, input: PhaseInput): Transition {
   const { now, swarm } = input.situation;
   const node = swarm.members.find(({ hostname, state }) => hostname === operation.node && state !== 'down');
@@ -249,23 +282,29 @@ function check(operation: RestoreOperation, input: PhaseInput): Transition {
         task.state === 'running',
     ),
   );
-  const down = services.filter((_, index) => tasks[index] === undefined);
-  const ids = tasks.map((task) => task?.id).join();
-  const since = operation.running?.tasks === ids ? operation.running.since : now;
-  if (down.length === 0 && (services.length === 0 || now - since >= STABLE_MS))
+  const notRunning = services.filter((_, index) => tasks[index] === undefined);
+  const taskIds = tasks.map((task) => task?.id).join();
+  const stableSince = operation.running?.tasks === taskIds ? operation.running.since : now;
+  if (notRunning.length === 0 && (services.length === 0 || now - stableSince >= STABLE_MS))
     return { next: enter(operation, 'finish', input) };
-  if (now - operation.since <= START_TIMEOUT_MS) return { next: { ...operation, running: { tasks: ids, since } } };
-  const [service = services[0]] = down;
+  if (now - operation.since <= START_TIMEOUT_MS)
+    return { next: { ...operation, running: { tasks: taskIds, since: stableSince } } };
+  const [service = services[0]] = notRunning;
   const detail = service?.deployment?.error?.why ?? swarm.tasks.find((task) => task.serviceId === service?.id)?.detail;
   const problem = `${service?.name} did not keep running on ${operation.node} within 5 minutes${detail ? ` (${detail})` : ''}`;
   return { next: { ...enter(operation, 'finish', input), problem } };
 }
 
+/**
+ * Records the problem, and continues with the `start` phase, so that a failed restore also releases the services that
+ * it stopped.
+ */
 const fail = (operation: RestoreOperation, problem: string, input: PhaseInput): Transition => ({
   next: { ...enter(operation, 'start', input), problem },
   work: null,
 });
 
+/** The operation at the start of another phase, without the retry state and observed tasks of the previous one. */
 export function enter(
   operation: RestoreOperation,
   phase: RestoreOperation['phase'],

@@ -39,9 +39,10 @@ export function expiredSnapshots(
   // A suspiciously small backup never represents its period.
   const candidates = goodSnapshots(ownSnapshots).toReversed();
   for (const period of ['daily', 'weekly', 'monthly'] as const) {
-    const newest = new Map<string, string>();
-    for (const { id, at } of candidates) if (!newest.has(PERIODS[period](at))) newest.set(PERIODS[period](at), id);
-    for (const id of [...newest.values()].slice(0, keep[period])) retained.add(id);
+    const newestByPeriod = new Map<string, string>();
+    for (const { id, at } of candidates)
+      if (!newestByPeriod.has(PERIODS[period](at))) newestByPeriod.set(PERIODS[period](at), id);
+    for (const id of [...newestByPeriod.values()].slice(0, keep[period])) retained.add(id);
   }
   return ownSnapshots.flatMap(({ id, at }) => (retained.has(id) || now - at < MIN_AGE_MS ? [] : [id]));
 }

@@ -38,6 +38,7 @@ interface Schedule {
 /** Evaluating a cron expression takes milliseconds, and the result holds until its next time. */
 const schedules = new Map<string, Schedule>();
 
+/** The scheduled backup times around now, in the time zone of `spec.maintenance`. */
 function scheduleOf({ at }: BackupsSpec, { desired, now }: LiveSituation): Schedule {
   const { timeZone } = desired.spec.spec.maintenance;
   const key = `${timeZone} ${at}`;
@@ -56,7 +57,10 @@ export function declaredInterval(service: ServiceView): number | null {
   return DURATION_PATTERN.test(label) && backupMethodOf(service)?.mode !== 'stop' ? durationMs(label) : null;
 }
 
-/** The time between additional backups, in ms. Null if there are none. */
+/**
+ * The time between additional backups, in ms: the declared interval, raised if it is too short for the duration of a
+ * backup. Null if there are none.
+ */
 export function intervalOf(service: ServiceView, { tookMs = 0 }: ServiceBackupRecord): number | null {
   const declared = declaredInterval(service);
   const needed = Math.round((tookMs * INTERVAL_PER_DURATION) / MINUTE_MS) * MINUTE_MS;
@@ -82,7 +86,7 @@ export function nextRoutine(
   situation: LiveSituation,
 ): Transition | null {
   const { now, swarm } = situation;
-  const scheduled = scheduleOf(declared, situation).last ?? 0;
+  const lastScheduledAt = scheduleOf(declared, situation).last ?? 0;
   const due = swarm.services.flatMap(
     (service): readonly { rank: number; triedAt?: number; transition: Transition }[] => {
       const entry = entries[service.name];
@@ -95,8 +99,8 @@ export function nextRoutine(
         work,
       });
       if (entry.expired) return [{ rank: 0, transition: run('prune', { kind: 'forget', backups: entry.expired }) }];
-      if (backupDueAt(service, entry, scheduled) <= now) {
-        const isScheduled = (entry.scheduledAt ?? -1) < scheduled;
+      if (backupDueAt(service, entry, lastScheduledAt) <= now) {
+        const isScheduled = (entry.scheduledAt ?? -1) < lastScheduledAt;
         const isDump = method.way !== 'files';
         if (!isDump && entry.scheduledAt === undefined && awaitsFirstDump(entries, situation)) return [];
         const transition = startBackup({ service, method, dataNode, entry, isScheduled }, situation);
@@ -126,7 +130,10 @@ export function msUntilDue(
   return Number.isFinite(next) && times.length > 0 ? next - now : null;
 }
 
-/** When the service's next backup is due, if that is ahead and not at a time of `spec.backups.at`. */
+/**
+ * When the service's next backup is due, if that is in the future and not at a time of `spec.backups.at`. Otherwise
+ * undefined.
+ */
 export function extraBackupAt(
   service: ServiceView,
   entry: ServiceBackupRecord,
@@ -152,18 +159,25 @@ export function isOverdue(
   return previous !== null && lastGood < previous;
 }
 
-/** Returns Infinity if no backup is due before the next scheduled time. `scheduled` is the most recent one. */
-function backupDueAt(service: ServiceView, entry: ServiceBackupRecord, scheduled: number): number {
+/**
+ * When the service's next backup is due: after a failure, after a restore, for the first time, by the schedule or by
+ * its interval. Infinity if none is due before the next scheduled time.
+ * @param lastScheduledAt the most recent time of `spec.backups.at`
+ */
+function backupDueAt(service: ServiceView, entry: ServiceBackupRecord, lastScheduledAt: number): number {
   const { since, triedAt = 0, scheduledAt, failed, shrunk, swappedAt } = entry;
   const interval = intervalOf(service, entry) ?? Number.POSITIVE_INFINITY;
   const firstPauseMs = swappedAt === undefined ? BACKOFF_MS.first : AFTER_RESTORE_MS;
   if (failed) return failed.at + Math.min(firstPauseMs * 2 ** (failed.count - 1), BACKOFF_MS.max, interval);
   if (swappedAt !== undefined && !shrunk) return swappedAt + AFTER_RESTORE_MS;
   if (scheduledAt === undefined) return since + FIRST_BACKUP_DELAY_MS;
-  return scheduledAt < scheduled ? scheduled : triedAt + interval;
+  return scheduledAt < lastScheduledAt ? lastScheduledAt : triedAt + interval;
 }
 
-/** A test follows a new good backup. After a failed test, the next backup is tested, but not every frequent one. */
+/**
+ * Whether the service's last good backup is due for a restore test. A test follows a new good backup. After a failed
+ * test, the next backup is tested, but not every frequent one.
+ */
 function isTestDue(service: ServiceView, entry: ServiceBackupRecord, { prove }: BackupsSpec, now: number): boolean {
   const { good, proof, unproved, shrunk, failed, scheduledAt = 0 } = entry;
   if (!good?.bytes || good.of || shrunk || failed || entry.swappedAt) return false;

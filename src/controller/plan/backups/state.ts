@@ -66,6 +66,9 @@ function noMethodReason({ labels }: ServiceView): string {
     : `skep.backup: ${label} is not one of postgres, mysql, files, freeze, stop and none`;
 }
 
+/**
+ * The status of one backed-up service: its state, its snapshots, its last restore and restore test, and its warnings.
+ */
 function stateOf(
   service: ServiceView,
   entry: ServiceBackupRecord,
@@ -111,6 +114,10 @@ function stateOf(
   };
 }
 
+/**
+ * The one state that describes a service's backups, with its reason. The first that applies wins.
+ * @param availability null unless the service awaits a restore
+ */
 function summarizeState(
   service: ServiceView,
   entry: ServiceBackupRecord,
@@ -157,13 +164,16 @@ function summarizeState(
   return { state: 'Good', because: '' };
 }
 
-/** For a service that has a database's image, but no volume at its data directory, and whose dump has never worked. */
+/**
+ * Advice to label the service as a database client, if it has a database's image but no volume at its data directory,
+ * and its dump has never worked. Otherwise empty.
+ */
 const clientHint = (service: ServiceView, { good }: ServiceBackupRecord): string =>
   !good && !(LABEL.backup in service.labels) && !userOf(service).database?.location
     ? `. If ${service.name} runs no database server, label it ${LABEL.database}: client`
     : '';
 
-/** Restore tests and pruning leave the state as it is. */
+/** Whether the operation shows in the service's backup state. Restore tests and pruning leave the state as it is. */
 const affectsService = (operation: Operation, service: string): boolean =>
   operation.kind === 'restore'
     ? operation.service === service || service in operation.stopped
@@ -177,6 +187,7 @@ function describeFirstBackup({ data, record }: LiveSituation): string {
     : 'the first backup has not been taken yet';
 }
 
+/** Explains why a service awaits a restore, and what an operator can do about it. */
 function describeWait(
   view: ServiceView,
   entry: ServiceBackupRecord,
@@ -184,32 +195,32 @@ function describeWait(
   { record: { cluster }, copies }: LiveSituation,
 ): string {
   const service = view.name;
-  const restore = SKEP.restore(cluster, service);
+  const restoreCommand = SKEP.restore(cluster, service);
   if (entry.halfSwappedOn !== undefined)
-    return `a restore was interrupted on ${entry.halfSwappedOn}, and the data there may be a mix of old and new. Run ${restore}`;
+    return `a restore was interrupted on ${entry.halfSwappedOn}, and the data there may be a mix of old and new. Run ${restoreCommand}`;
   const recorded = dataDiskOf(view, copies);
-  const disk = recorded?.missing && recorded;
-  const cause = disk ? describeMissingDisk(disk) : 'the volume is missing';
-  const empty = `To start without the data, run ${SKEP.startEmpty(cluster, service)}`;
+  const missingDisk = recorded?.missing && recorded;
+  const cause = missingDisk ? describeMissingDisk(missingDisk) : 'the volume is missing';
+  const startEmptyHint = `To start without the data, run ${SKEP.startEmpty(cluster, service)}`;
   switch (availability.kind) {
     case 'backup': {
       const { at, bytes, service: source } = availability.snapshot;
       const backup = `a backup of ${formatUtcTime(at)} (${formatByteSize(bytes)})`;
       return source === service
-        ? `${cause}, and the repository has ${backup}. Run ${restore}. ${empty}`
-        : `${cause}, and the service or its stack seems to be renamed: ${source} has ${backup}. To keep later changes, give it its old name again. Otherwise run ${restore}. If ${service} is a new service, run ${SKEP.startEmpty(cluster, service)}`;
+        ? `${cause}, and the repository has ${backup}. Run ${restoreCommand}. ${startEmptyHint}`
+        : `${cause}, and the service or its stack seems to be renamed: ${source} has ${backup}. To keep later changes, give it its old name again. Otherwise run ${restoreCommand}. If ${service} is a new service, run ${SKEP.startEmpty(cluster, service)}`;
     }
     case 'ambiguous':
-      return `${cause}, and the stack may be renamed: ${availability.formerNames.join(' and ')} have backups with the same volume names. To restore one of them, run ${SKEP.restoreFrom(cluster, service, 'SERVICE')}. ${empty}`;
+      return `${cause}, and the stack may be renamed: ${availability.formerNames.join(' and ')} have backups with the same volume names. To restore one of them, run ${SKEP.restoreFrom(cluster, service, 'SERVICE')}. ${startEmptyHint}`;
     case 'error':
       return `${cause}, and the repository cannot be read: ${availability.problem}. Correct spec.backups or its env file, and check the result with ${SKEP.listBackups(cluster)}`;
     case 'unknown':
       return `${cause}, and skep is listing the backups in the repository`;
     case 'none':
       if (isListingDoubtful(availability, entry))
-        return `${cause}, and spec.backups.to now has no ${availability.hasRepository ? 'backup of the service' : 'repository'}: check the address. ${empty}`;
-      return disk
-        ? `${cause}, and the repository has no backup of the service. ${empty}`
+        return `${cause}, and spec.backups.to now has no ${availability.hasRepository ? 'backup of the service' : 'repository'}: check the address. ${startEmptyHint}`;
+      return missingDisk
+        ? `${cause}, and the repository has no backup of the service. ${startEmptyHint}`
         : 'the service shares a volume with a service that waits for a restore';
   }
 }

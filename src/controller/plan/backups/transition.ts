@@ -38,6 +38,7 @@ export const BACKUPS_REMOVED = 'spec.backups was removed from the cluster spec';
 export const serviceNamed = (name: string, { services }: SwarmView): ServiceView | undefined =>
   services.find((service) => service.name === name);
 
+/** The step that updates a service's pin, replicas or database setup, at its observed version. */
 export const placeStep = ({ id, name, version }: ServiceView, placement: Placement, why: string): Step => ({
   kind: 'place-service',
   service: id,
@@ -47,7 +48,10 @@ export const placeStep = ({ id, name, version }: ServiceView, placement: Placeme
   why,
 });
 
-/** Tasks on a node that is down are ignored: the data container works on another node, or cannot start. */
+/**
+ * Whether no task of the service occupies a node any more. Tasks on a node that is down are ignored: the data container
+ * works on another node, or cannot start.
+ */
 export const hasStopped = ({ id }: ServiceView, { tasks, members }: SwarmView): boolean =>
   !tasks.some(
     (task) =>

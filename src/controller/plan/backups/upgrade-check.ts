@@ -16,7 +16,10 @@ import { pendingChangesIn } from './version-changes.ts';
 
 const MAX_NAMES_LISTED = 10;
 
-/** To skep 0.7, which may lead again during an upgrade of skep, this is a restore test of the last good backup. */
+/**
+ * The work that checks a new PostgreSQL version. To skep 0.7, which may lead again during an upgrade of skep, this is a
+ * restore test of the last good backup.
+ */
 export const checkOf = (upgrade: DatabaseSetup, { good }: ServiceBackupRecord): RecordedAction => ({
   kind: 'prove',
   way: 'postgres',
@@ -24,7 +27,9 @@ export const checkOf = (upgrade: DatabaseSetup, { good }: ServiceBackupRecord): 
   upgrade,
 });
 
-/** Starts the check of a held upgrade that has none yet. */
+/**
+ * Starts the check of a held upgrade that has none yet. Null if there is no such upgrade, or its check cannot run yet.
+ */
 export function nextUpgradeCheck(
   entries: Readonly<Record<string, ServiceBackupRecord>>,
   situation: LiveSituation,
@@ -47,10 +52,14 @@ export function nextUpgradeCheck(
   return null;
 }
 
-/** The temporary server has no registry credentials, so it cannot pull a private image itself. */
+/**
+ * Whether the stack's deployment check, which pulls its images, is neither running nor refused. The temporary server
+ * has no registry credentials, so it cannot pull a private image itself.
+ */
 const hasPulled = ({ name, inProgress }: ObservedStack, { record }: LiveSituation): boolean =>
   inProgress?.kind !== 'check-deployment' && record.deployments?.[name]?.check?.refusal === undefined;
 
+/** The service's entry with the result of an upgrade check, for the version change that `hash` identifies. */
 export const withUpgradeCheck = (
   entry: ServiceBackupRecord,
   hash: string,
@@ -60,24 +69,32 @@ export const withUpgradeCheck = (
   upgradeCheck: { hash, ...(replication && { replication }), ...(problem !== null && { problem }) },
 });
 
-/** Why a confirmed upgrade must not stop the database. A confirmation covers only the losses that its hold has named. */
+/**
+ * Why a confirmed upgrade must not stop the database, or null. Either its check has failed, or the check has found
+ * replication that the hold did not name: a confirmation covers only the losses that its hold has named.
+ */
 export function reasonToRefuse(
   { upgradeCheck }: ServiceBackupRecord,
   hash: string,
   { problem, replication }: DataResult,
 ): string | null {
   if (problem !== null || !replication) return problem;
-  const named = upgradeCheck?.hash === hash ? upgradeCheck.replication : undefined;
-  const unnamed = describeReplication({
-    slots: replication.slots.filter((slot) => !named?.slots.includes(slot)),
-    subscriptions: replication.subscriptions.filter((subscription) => !named?.subscriptions.includes(subscription)),
+  const confirmedLosses = upgradeCheck?.hash === hash ? upgradeCheck.replication : undefined;
+  const unconfirmedLosses = describeReplication({
+    slots: replication.slots.filter((slot) => !confirmedLosses?.slots.includes(slot)),
+    subscriptions: replication.subscriptions.filter(
+      (subscription) => !confirmedLosses?.subscriptions.includes(subscription),
+    ),
   });
-  return unnamed && `it ${unnamed}, which the confirmed hold did not name`;
+  return unconfirmedLosses && `it ${unconfirmedLosses}, which the confirmed hold did not name`;
 }
 
 const VERBS = { present: ['drops', 'disables'], past: ['dropped', 'disabled'] } as const;
 
-/** For example `drops the replication slot standby`. Null if the server has neither slots nor subscriptions. */
+/**
+ * Describes what an upgrade does to replication, for example `drops the replication slot standby`. Null if the server
+ * has neither slots nor subscriptions.
+ */
 export function describeReplication(
   replication: Replication | undefined,
   tense: keyof typeof VERBS = 'present',
@@ -90,6 +107,7 @@ export function describeReplication(
   return effects.join(' and ') || null;
 }
 
+/** The phrase `effect` followed by the names, in the plural if there are several. Empty if there are no names. */
 function describeEffect(effect: string, names: readonly string[] = []): readonly string[] {
   if (names.length === 0) return [];
   const more = names.length > MAX_NAMES_LISTED ? ` and ${names.length - MAX_NAMES_LISTED} more` : '';

@@ -36,7 +36,10 @@ export function afterUpgrade(
   return { ...rest, upgraded: { at: now, hasSucceeded: true, message } };
 }
 
-/** What a failed upgrade has left. Only an upgrade that has swapped the old data back has no `dump`. */
+/**
+ * Describes the state in which a failed upgrade has left the database. Only an upgrade that has swapped the old data
+ * back has no `dump`.
+ */
 function describeFallback({ service, node, data, stopped, upgrade }: RestoreOperation, cluster: string): string {
   if (Object.keys(stopped).length === 0) return 'The database was not stopped';
   if (data === 'unknown')
@@ -55,7 +58,7 @@ const describeVersions = ({ change }: Upgrade): string =>
 const downtimeOf = ({ stoppedAt, resumedAt }: Upgrade): string | null =>
   stoppedAt === undefined || resumedAt === undefined ? null : `${Math.round((resumedAt - stoppedAt) / 1_000)} s`;
 
-/** The running upgrade of a service, or else its last one. */
+/** The status of the service's running upgrade, or else of its last one. Empty if it has had none. */
 export function upgradeStateOf(
   service: string,
   { upgraded }: ServiceBackupRecord,

@@ -52,7 +52,7 @@ export function adoptWork(
   const restored = entries[service]?.restored;
   const isChangingData = (act.kind === 'restore' && !('isAhead' in act)) || act.kind === 'undo';
   if (isChangingData && restored && !isOver) {
-    const live = serviceNamed(service, situation.swarm);
+    const liveService = serviceNamed(service, situation.swarm);
     const isSwapping = !still || still.version !== undefined;
     const operation: Operation = {
       ...common,
@@ -61,7 +61,7 @@ export function adoptWork(
       request: { id: work.id, kind: act.kind === 'undo' ? 'Undo' : 'Restore', at: restored.asked },
       from: restored.from,
       mark: restored.mark,
-      sources: live ? sourcesOf(live) : [],
+      sources: liveService ? sourcesOf(liveService) : [],
       swap: act,
       failures: 0,
       stopped: still ? { [service]: { replicas: still.replicas, home: still.home, next: node } } : {},

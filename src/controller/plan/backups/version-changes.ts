@@ -34,7 +34,7 @@ export interface PendingChange {
   readonly digests: { readonly upgrade: string; readonly deploy: string };
 }
 
-/** The state to persist in the record. */
+/** The major version changes to persist in the record, by service, with what operators have decided about them. */
 export function versionChangesOf(situation: Situation): VersionChanges {
   const recorded = situation.record.versionChanges ?? {};
   if (!isLive(situation)) return recorded;
@@ -43,13 +43,13 @@ export function versionChangesOf(situation: Situation): VersionChanges {
   const retained = Object.entries(recorded).filter(([name]) =>
     unreadable.some((one) => name.startsWith(`${one.name}_`)),
   );
-  const current = situation.stacks.flatMap((stack) =>
+  const declaredChanges = situation.stacks.flatMap((stack) =>
     declaredIn(stack).flatMap((declared) => {
       const change = pendingChangeOf(declared, stack, situation)?.change ?? dormantChangeOf(declared, situation);
       return change ? [[declared.name, change] as const] : [];
     }),
   );
-  return Object.fromEntries([...retained, ...current]);
+  return Object.fromEntries([...retained, ...declaredChanges]);
 }
 
 export const pendingChangesIn = (stack: ObservedStack, situation: LiveSituation): readonly PendingChange[] =>
@@ -60,7 +60,10 @@ const declaredIn = ({ desired }: ObservedStack): readonly DesiredService[] =>
 
 const imageOf = ({ database, image = '' }: ServiceView): string => database?.image ?? image;
 
-/** A change that the service already has. An undo makes it pending again, and then it needs a new decision. */
+/**
+ * The recorded change that the service already has, or null. It stays in the record because an undo makes it pending
+ * again, and then it needs a new decision.
+ */
 function dormantChangeOf({ name, hash }: DesiredService, { record, swarm }: LiveSituation): VersionChange | null {
   const recorded = record.versionChanges?.[name];
   if (recorded?.hash !== hash || recorded.decision?.action === 'deploy' || !serviceNamed(name, swarm)) return null;
@@ -68,6 +71,10 @@ function dormantChangeOf({ name, hash }: DesiredService, { record, swarm }: Live
   return record.backups?.operation?.service === name ? recorded : undecided;
 }
 
+/**
+ * The major version change that deploying `declared` would make, with the operator's decision and any obstacle. Null if
+ * the version stays, the service has no data to convert, or the change is already deployed.
+ */
 function pendingChangeOf(
   declared: DesiredService,
   stack: ObservedStack,
@@ -81,19 +88,21 @@ function pendingChangeOf(
   // A restore loads its dump into whichever version the service has, but a missing disk may return with its files.
   const mayHaveFiles = record.backups?.operation?.service === service.name || isDiskMissing(service, situation.copies);
   if (isAwaitingRestore(service) && !mayHaveFiles) return null;
-  const isKnown = recorded?.hash === declared.hash;
-  if (isKnown && recorded.decision?.action === 'deploy' && service.labels[LABEL.deployed] === declared.hash)
+  const isRecorded = recorded?.hash === declared.hash;
+  if (isRecorded && recorded.decision?.action === 'deploy' && service.labels[LABEL.deployed] === declared.hash)
     return null;
   const change =
-    isKnown && recorded.image === imageOf(service) ? recorded : detect(service, declared, stack, isKnown, situation);
+    isRecorded && recorded.image === imageOf(service)
+      ? recorded
+      : detectVersionChange(service, declared, stack, isRecorded, situation);
   if (!change) return null;
   const setup = setupOf(declared, stack);
   const subject = `${service.name} ${change.hash} ${change.image} ${change.failure?.at ?? ''}`;
-  const upgrade = confirmation(situation, `upgrade ${subject}`);
-  const deploy = confirmation(situation, `deploy ${subject}`);
+  const upgradeConfirmation = confirmation(situation, `upgrade ${subject}`);
+  const deployConfirmation = confirmation(situation, `deploy ${subject}`);
   const obstacle = obstacleOf(service, declared, change, setup, situation);
   const lastGood = record.backups?.services[service.name]?.good?.id;
-  const action = deploy.isConfirmed ? 'deploy' : upgrade.isConfirmed && 'upgrade';
+  const action = deployConfirmation.isConfirmed ? 'deploy' : upgradeConfirmation.isConfirmed && 'upgrade';
   const decided: VersionChange =
     action && !change.decision
       ? { ...change, decision: { action, at: situation.now, ...(lastGood && { lastGood }) } }
@@ -102,13 +111,17 @@ function pendingChangeOf(
     service,
     setup,
     obstacle,
-    digests: { upgrade: upgrade.change, deploy: deploy.change },
+    digests: { upgrade: upgradeConfirmation.change, deploy: deployConfirmation.change },
     change: withOutcome(decided, service.name, obstacle, situation),
   };
 }
 
-/** @param hasChanged the service got another image since the nodes reported the variables of its image */
-function detect(
+/**
+ * Compares the major version that wrote the service's data with that of the declared image. Null if they match, either
+ * is unknown, or the service runs no database server.
+ * @param hasChanged the service got another image since the nodes reported the variables of its image
+ */
+function detectVersionChange(
   service: ServiceView,
   { name, hash, image = '' }: DesiredService,
   { desired, pulled }: ObservedStack,
@@ -122,8 +135,10 @@ function detect(
     source ?? service.databaseData ?? ['postgres', 'mysql'].includes(service.labels[LABEL.backup] ?? '');
   const isServer = user.database !== null && Boolean(hasDirectory);
   // An image that has never run, such as one that refused the data, has not changed it.
-  const written = copiesOfSources(copies, [source ?? '']).find((copy) => isCurrent(copy) && copy.image !== user.image);
-  const { product, major } = (record.backups?.operation?.service !== name && written?.database) || {};
+  const copyOfOtherImage = copiesOfSources(copies, [source ?? '']).find(
+    (copy) => isCurrent(copy) && copy.image !== user.image,
+  );
+  const { product, major } = (record.backups?.operation?.service !== name && copyOfOtherImage?.database) || {};
   const env = desired?.ok && pulled?.hash === desired.value.hash && !hasChanged ? pulled.env[name] : undefined;
   const from = product && major ? { product, major } : databaseVersionOf(imageOf(service), env?.current);
   const to = databaseVersionOf(image, env?.pulled);
@@ -133,6 +148,10 @@ function detect(
   return { hash, image: imageOf(service), ...versions, isDowngrade: direction === 'downgrade' };
 }
 
+/**
+ * The image and data mounts that the database gets in an upgrade. Null unless it is PostgreSQL, whose data skep
+ * converts.
+ */
 function setupOf({ image, data }: DesiredService, { desired }: ObservedStack): DatabaseSetup | null {
   if (image === undefined || !data?.database) return null;
   const digest = desired?.ok ? desired.value.followed?.images[image] : undefined;
@@ -209,7 +228,10 @@ function withOutcome(
   return entry.good?.id === decision.lastGood ? change : { ...change, decision: { ...decision, action: 'deploy' } };
 }
 
-/** The files may never have had the volume's name, as for the `VOLUME` of an image. */
+/**
+ * Explains that the new files no longer mount a source of the database, and how to mount it again. The files may never
+ * have had the volume's name, as for the `VOLUME` of an image.
+ */
 function describeDropped(source: string, { name, database }: ServiceView, to: string): string {
   const target = Number(to.split(' ')[1]) >= PARENT_MOUNT.since ? PARENT_MOUNT.target : database?.targets[source];
   const edit = source.startsWith('/') ? 'mount it' : `declare a volume with "name: ${source}", and mount it`;

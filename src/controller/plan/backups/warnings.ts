@@ -52,6 +52,9 @@ export function warningsOf(
   );
 }
 
+/**
+ * A warning if `skep.backup.every` is ignored or has been raised. False if the label is absent or applies as written.
+ */
 function describeInterval(service: ServiceView, entry: ServiceBackupRecord): string | false {
   const label = service.labels[LABEL.backupEvery];
   const interval = intervalOf(service, entry);
