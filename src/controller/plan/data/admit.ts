@@ -34,18 +34,21 @@ export interface Admission {
   readonly warnings: readonly string[];
 }
 
+/** The short key under which the record stores that a finding was confirmed. */
 export const keyOf = ({ subject }: DataFinding): string => sha256(subject).slice(0, 8);
 
 /**
+ * Decides whether a deployment may start without endangering data, and where its services must be pinned. Any finding
+ * that no operator has confirmed holds it.
  * @param names the services to submit
  * @param keepsTasks whether the deployment replaces no task of this service
- * @param others the findings that need a comparison of the services with their files
+ * @param otherFindings the findings that need a comparison of the services with their files
  */
 export function admit(
   change: DataChange,
   names: readonly string[],
   keepsTasks: (name: string) => boolean = () => false,
-  others: readonly DataFinding[] = [],
+  otherFindings: readonly DataFinding[] = [],
 ): Admission {
   const { observed, desired, declared, situation } = change;
   const placements = new Map(
@@ -59,8 +62,8 @@ export function admit(
   const replaced = replacedData(change);
   const isReplaced = ({ copies = [] }: DataFinding): boolean =>
     replaced.some((other) => other.copies?.some((copy) => copies.includes(copy)));
-  const all = [
-    ...others,
+  const allFindings = [
+    ...otherFindings,
     ...secondWriters(change),
     ...changedDevices(change),
     ...reusedNames(change),
@@ -72,24 +75,28 @@ export function admit(
     ...[...placements.values()].flatMap((placement) => placement.findings),
   ];
   // A finding about a source appears once for each of its copies.
-  const findings = [...new Map(all.map((finding) => [finding.subject, finding])).values()];
+  const findings = [...new Map(allFindings.map((finding) => [finding.subject, finding])).values()];
   const previous = situation.record.deployments?.[observed.name];
   const wasAgreed = previous?.agreed !== undefined && previous.attempt?.hash === desired.hash;
-  const confirmed = confirmedOf(observed, situation);
-  const open = findings.filter((finding) => finding.isFinal || !(wasAgreed || confirmed.includes(keyOf(finding))));
-  const covers = open.map(keyOf).sort();
+  const confirmedKeys = confirmedOf(observed, situation);
+  const unconfirmed = findings.filter(
+    (finding) => finding.isFinal || !(wasAgreed || confirmedKeys.includes(keyOf(finding))),
+  );
+  const covers = unconfirmed.map(keyOf).sort();
   const { change: digest, isConfirmed } = confirmation(situation, `deploy ${observed.name} ${covers}`);
-  const isFinal = open.some((finding) => finding.isFinal);
-  const result = { placements, findings: all, warnings: lostScratch(change) };
-  if (open.length === 0 || (isConfirmed && !isFinal)) return { ...result, hold: null };
-  const text = [...new Set(open.map(({ problem, advice }) => `${problem}; ${advice}`))].join('; ');
-  const effect = open.every(({ givesUp, dismisses, outcome }) => !outcome && (givesUp ?? dismisses))
-    ? `deploys the stack${open.some(({ givesUp }) => givesUp) ? ' without the data, which' : ', and deletes nothing: the data'} stays in place`
+  const isFinal = unconfirmed.some((finding) => finding.isFinal);
+  const result = { placements, findings: allFindings, warnings: lostScratch(change) };
+  if (unconfirmed.length === 0 || (isConfirmed && !isFinal)) return { ...result, hold: null };
+  const text = [...new Set(unconfirmed.map(({ problem, advice }) => `${problem}; ${advice}`))].join('; ');
+  const generalOutcome = unconfirmed.every(({ givesUp, dismisses, outcome }) => !outcome && (givesUp ?? dismisses))
+    ? `deploys the stack${unconfirmed.some(({ givesUp }) => givesUp) ? ' without the data, which' : ', and deletes nothing: the data'} stays in place`
     : 'deploys the files as they are';
-  const outcome = open.every((one) => one.outcome) ? open.map((one) => one.outcome).join('; it also ') : effect;
+  const outcome = unconfirmed.every((one) => one.outcome)
+    ? unconfirmed.map((one) => one.outcome).join('; it also ')
+    : generalOutcome;
   const details = {
-    problems: [...new Set(open.map(({ problem }) => problem))],
-    advice: [...new Set(open.map(({ advice }) => advice))],
+    problems: [...new Set(unconfirmed.map(({ problem }) => problem))],
+    advice: [...new Set(unconfirmed.map(({ advice }) => advice))],
   };
   const hold = isFinal
     ? { because: text, dataHold: details }
@@ -102,6 +109,10 @@ export function admit(
   return { ...result, hold };
 }
 
+/**
+ * Warnings about the caches, logs and temporary files that a live service uses and that no service will use after the
+ * deployment.
+ */
 const lostScratch = ({ known, future, liveServices, situation }: DataChange): readonly string[] =>
   known.flatMap((copy) => {
     const { source, disk, users, isScratch } = copy;

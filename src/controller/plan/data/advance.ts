@@ -10,7 +10,8 @@ import { currentCopies } from './current-copies.ts';
 import { futureUsers, nodeNamed, willBeMounted } from './users.ts';
 
 /**
- * The only writer of `data` in the record: what the swarm shows, and what operators have decided.
+ * The volume copies to persist: what the swarm shows, and what operators have decided. This is the only writer of
+ * `data` in the record.
  * @param stacks the stacks' records as this reconciliation writes them
  */
 export const advanceData = (
@@ -18,31 +19,37 @@ export const advanceData = (
   stacks: Readonly<Record<string, StackRecord>>,
 ): readonly VolumeCopy[] => confirmedCopies(situation, stacks).map((copy) => withLeftBehind(copy, situation));
 
-/** An outdated copy on a node that has responded since, or that no operator replaced, does not keep its instance stopped. */
+/**
+ * Sets `isLeftBehind` on a copy that an operator gave up or replaced while its EC2 instance was unreachable, so that
+ * skep does not start that instance for it. The flag is cleared once the node responds or the copy is current again.
+ */
 function withLeftBehind(marked: VolumeCopy, situation: LiveSituation): VolumeCopy {
   if (isCurrent(marked) && !marked.isLeftBehind) return marked;
   const { isLeftBehind: _, ...copy } = marked;
   const { machine } = nodeNamed(copy.disk?.node, situation) ?? {};
   if (isCurrent(copy) || !machine?.instance || machine.engine !== null) return copy;
-  const before = copiesOfSources(situation.copies, [copy.source]).find(({ disk }) => disk?.node === machine.id);
+  const recorded = copiesOfSources(situation.copies, [copy.source]).find(({ disk }) => disk?.node === machine.id);
   const isReplaced =
-    before && isCurrent(before) && (before.isGivenUp || situation.record.backups?.operation?.kind === 'restore');
-  return before?.isLeftBehind || isReplaced ? { ...copy, isLeftBehind: true } : copy;
+    recorded && isCurrent(recorded) && (recorded.isGivenUp || situation.record.backups?.operation?.kind === 'restore');
+  return recorded?.isLeftBehind || isReplaced ? { ...copy, isLeftBehind: true } : copy;
 }
 
+/** The up-to-date copies with operators' confirmations applied, plus the copies that a confirmed finding abandons. */
 function confirmedCopies(
   situation: LiveSituation,
   stacks: Readonly<Record<string, StackRecord>>,
 ): readonly VolumeCopy[] {
   const copies = currentCopies(situation);
-  const confirmed = Object.values(stacks).flatMap(({ allowed = [] }) => allowed);
-  if (confirmed.length === 0 && !copies.some(({ allowed, isGivenUp }) => allowed ?? isGivenUp)) return copies;
+  const confirmedKeys = Object.values(stacks).flatMap(({ allowed = [] }) => allowed);
+  if (confirmedKeys.length === 0 && !copies.some(({ allowed, isGivenUp }) => allowed ?? isGivenUp)) return copies;
   const findings = findingsOf(situation);
-  const abandoned = findings.flatMap((finding) => (confirmed.includes(keyOf(finding)) && finding.abandons) || []);
-  const isFirst = (copy: VolumeCopy): boolean =>
+  const abandoned = findings.flatMap((finding) => (confirmedKeys.includes(keyOf(finding)) && finding.abandons) || []);
+  const isFirstOnItsNode = (copy: VolumeCopy): boolean =>
     [...copies, ...abandoned].find(({ source, disk }) => source === copy.source && disk?.node === copy.disk?.node) ===
     copy;
-  return [...copies, ...abandoned.filter(isFirst)].map((copy) => withDecision(copy, findings, confirmed, situation));
+  return [...copies, ...abandoned.filter(isFirstOnItsNode)].map((copy) =>
+    withDecision(copy, findings, confirmedKeys, situation),
+  );
 }
 
 /**
@@ -56,12 +63,14 @@ function withDecision(
   situation: LiveSituation,
 ): VolumeCopy {
   const { allowed: _, isGivenUp: wasGivenUp, ...facts } = copy;
-  const about = findings.filter((finding) => finding.copies?.includes(copy));
-  const accepted = about.filter((finding) => confirmed.includes(keyOf(finding)));
+  const findingsAboutCopy = findings.filter((finding) => finding.copies?.includes(copy));
+  const accepted = findingsAboutCopy.filter((finding) => confirmed.includes(keyOf(finding)));
   const replacedBy = accepted.flatMap((finding) => finding.replacedBy ?? []);
   const undecided = { ...facts, ...(replacedBy.length > 0 && { replacedBy }) };
   // The confirmation of one stack does not end the hold of another.
-  const isDisputed = about.some((finding) => (finding.givesUp ?? finding.dismisses) && !accepted.includes(finding));
+  const isDisputed = findingsAboutCopy.some(
+    (finding) => (finding.givesUp ?? finding.dismisses) && !accepted.includes(finding),
+  );
   const effective = isDisputed ? [] : accepted;
   const isDismissed = effective.length > 0 && effective.every(({ dismisses }) => dismisses);
   if (isDismissed && !wasGivenUp) return { ...undecided, wasAsked: true };
@@ -71,21 +80,30 @@ function withDecision(
   // The copy was given up, and that finding is gone: the change has happened, is under way, or was reverted.
   if (isReplacementOver(copy, situation)) return { ...undecided, mark: 'abandoned' };
   if (isReplacementPending(copy, situation)) return { ...decided, isGivenUp: true };
-  const { replacedBy: __, ...kept } = decided;
-  return isUnopenedDatabase(copy, situation) ? { ...kept, wasAsked: true } : kept;
+  const { replacedBy: __, ...withoutReplacement } = decided;
+  return isUnopenedDatabase(copy, situation) ? { ...withoutReplacement, wasAsked: true } : withoutReplacement;
 }
 
+/**
+ * Whether the users of a given-up copy have left it permanently: it is released, and no service will mount it again.
+ */
 function isReplacementOver({ source, users, releasedAt }: VolumeCopy, situation: LiveSituation): boolean {
   // A service that awaits a restore has not replaced the data yet.
   const isWaiting = situation.swarm.services.some((one) => users.includes(one.name) && isAwaitingRestore(one));
   return releasedAt !== undefined && !willBeMounted(source, situation) && !isWaiting;
 }
 
-/** A lost copy without `allowed` was given up by accepting the loss, and not for a deployment that could be reverted. */
+/**
+ * Whether a given-up copy is still about to be replaced. A lost copy without `allowed` was given up by accepting the
+ * loss, and not for a deployment that could be reverted.
+ */
 const isReplacementPending = ({ source, mark, allowed = [] }: VolumeCopy, situation: LiveSituation): boolean =>
   mark === 'lost' ? allowed.length === 0 : !willBeMounted(source, situation);
 
-/** A database's volume that is still mounted, but that no server opens any more, must not hold each new server. */
+/**
+ * Whether a database's volume stays mounted although no server will open it. Such a volume must not hold each new
+ * server.
+ */
 const isUnopenedDatabase = ({ source, database }: VolumeCopy, situation: LiveSituation): boolean =>
   database !== undefined &&
   willBeMounted(source, situation) &&

@@ -57,6 +57,10 @@ export interface DataFinding {
   readonly isFinal?: true;
 }
 
+/**
+ * Collects what the data checks need to know about one deployment: the services after it, and the copies of their
+ * sources.
+ */
 export function changeOf(deployment: StackDeployment): DataChange {
   const { observed, desired, liveServices, situation } = deployment;
   const declared = desired.services.map((service) => declaredUserOf(observed.name, service));
@@ -75,10 +79,10 @@ export function changeOf(deployment: StackDeployment): DataChange {
   const isApart = ({ source }: Place, copy: VolumeCopy): boolean => {
     const member = copy.disk && nodeNamed(copy.disk.node, situation)?.member;
     if (!member) return false;
-    const there = future.filter(({ constraints }) => meetsConstraints(constraints, member));
+    const usersOnNode = future.filter(({ constraints }) => meetsConstraints(constraints, member));
     return (
-      !there.some(({ sources }) => sources.includes(source)) &&
-      there.some((user) => nameOfPlace(user, user.writes, copy))
+      !usersOnNode.some(({ sources }) => sources.includes(source)) &&
+      usersOnNode.some((user) => nameOfPlace(user, user.writes, copy))
     );
   };
   const aliases = [...places.values()].flatMap((place) =>
@@ -90,7 +94,7 @@ export function changeOf(deployment: StackDeployment): DataChange {
   );
   const copies = [...recorded, ...aliases];
   const sources = new Set([...declared, ...liveServices.map(userOf)].flatMap((user) => user.sources));
-  const unrecorded = [...sources].flatMap((source) => {
+  const unrecordedCopies = [...sources].flatMap((source) => {
     const services = liveServicesBySource(situation).get(source) ?? [];
     const writers = services.filter((service) => !userOf(service).isJob && !userOf(service).isDiscarded);
     if (writers.length === 0 || copiesOfSources(copies, [source]).some(isCurrent)) return [];
@@ -98,7 +102,14 @@ export function changeOf(deployment: StackDeployment): DataChange {
     if (!isRunning && !situation.nodes.some((node) => hasLocally(node, source))) return [];
     return withFacts({ source, users: writers.map(({ name }) => name), isUnwritten: true }, services, situation);
   });
-  return { ...deployment, declared, future, copies, vanished, known: [...copies.filter(isCurrent), ...unrecorded] };
+  return {
+    ...deployment,
+    declared,
+    future,
+    copies,
+    vanished,
+    known: [...copies.filter(isCurrent), ...unrecordedCopies],
+  };
 }
 
 /** Whether losing the copy needs a confirmation. A plain volume on each of several nodes is usually a cache. */
@@ -108,6 +119,7 @@ export function isPrecious(copy: VolumeCopy, { copies }: DataChange): boolean {
   return !isScratch && (isGuarded(copy) || isOnlyCopy === true);
 }
 
+/** Whether the source is known to contain only a cache, logs or temporary files. */
 export function isScratch(source: string, { known }: DataChange): boolean {
   const copies = copiesOfSources(known, [source]);
   return copies.length > 0 && copies.every((copy) => copy.isScratch);
@@ -121,6 +133,7 @@ export function isEmpty(source: string, { known, copies, situation }: DataChange
   return !situation.nodes.some((node) => hasLocally(node, source) && !empty.includes(node.member?.hostname ?? ''));
 }
 
+/** The host names of the nodes whose copy has no data: a move has emptied it, or it is marked and was never written. */
 export const nodesWithEmptyCopies = (copies: readonly VolumeCopy[]): readonly string[] =>
   copies.flatMap(({ mark, isUnwritten, disk }) =>
     disk && (mark === 'emptied' || (mark && isUnwritten)) ? disk.node : [],

@@ -18,11 +18,14 @@ import { liveServicesBySource } from './users.ts';
 
 /** What a volume contains must stay readable, and backed up. The comparison is with the copy, whatever its user is called. */
 
-/** The product, major version, C library and data directory of a database do not change. */
+/**
+ * Findings for the services that would open an existing database with another product, major version, C library or data
+ * directory.
+ */
 export function changedDatabases(change: DataChange): readonly DataFinding[] {
   const { observed, desired, situation } = change;
   // A service that keeps its name can be upgraded, and has a hold of its own.
-  const upgraded = [
+  const upgradingServices = [
     ...pendingChangesIn(observed, situation).map(({ service }) => service.name),
     ...desired.services.flatMap(({ name, hash }) =>
       situation.record.versionChanges?.[name]?.hash === hash ? name : [],
@@ -42,7 +45,7 @@ export function changedDatabases(change: DataChange): readonly DataFinding[] {
       const live = liveUserOf(next, change);
       const wasServer = live ? isServerOn(live, copy.source) : copy.users[0] === next.name;
       const isBesideServer = hasServer && !wasServer && !isServerOn(next, copy.source);
-      if (upgraded.includes(next.name) || isBesideServer) return [];
+      if (upgradingServices.includes(next.name) || isBesideServer) return [];
       const moved = movedDirectory(copy, next, live);
       const reformatted = changedFormat(copy, next, live, change);
       // PostgreSQL 18 has another directory, so the old mount alone would not help.
@@ -65,12 +68,20 @@ export const opensKnownDatabase = ({ observed, desired, situation }: StackDeploy
     return copiesOfSources(situation.copies, [source]).some((copy) => isCurrent(copy) && copy.database);
   });
 
+/**
+ * A finding if the declared service `next` would look for its data directory elsewhere than where the copy has it. Null
+ * if the directory stays, or its recorded path is unknown.
+ */
 function movedDirectory(copy: VolumeCopy, next: DataUser, live: DataUser | undefined): DataFinding | null {
   const { source, database } = copy;
   const { directory, location } = next.database ?? {};
   if (database?.path === undefined || (location?.source === source && location.path === database.path)) return null;
-  const current = live?.database?.location;
-  if (live?.writes.includes(source) && current?.source === location?.source && current?.path === location?.path)
+  const liveLocation = live?.database?.location;
+  if (
+    live?.writes.includes(source) &&
+    liveLocation?.source === location?.source &&
+    liveLocation?.path === location?.path
+  )
     return null;
   const isElsewhere = location?.source !== source;
   const onVolume =
@@ -83,6 +94,10 @@ function movedDirectory(copy: VolumeCopy, next: DataUser, live: DataUser | undef
   };
 }
 
+/**
+ * A finding if the declared service `next` would open the copy with another or an unknown major version, or with
+ * another C library. Null if the formats match or cannot be compared.
+ */
 function changedFormat(
   copy: VolumeCopy,
   next: DataUser,
@@ -121,25 +136,28 @@ function changedFormat(
 
 const nameOf = (image: string): string => splitImage(image).name;
 
-/** Docker keeps a volume's options on the nodes that have it, so new ones take effect whenever a task starts elsewhere. */
+/**
+ * Findings for the volumes with data whose driver or driver options the files change. Docker keeps a volume's options
+ * on the nodes that have it, so new ones take effect whenever a task starts elsewhere.
+ */
 export function changedDevices(change: DataChange): readonly DataFinding[] {
   const external = change.desired.services.flatMap(({ mountPoints = [] }) =>
     mountPoints.filter((one) => one.isExternal),
   );
   return change.declared.flatMap((next) =>
     copiesOfSources(change.known, next.writes).flatMap((copy): readonly DataFinding[] => {
-      const { source, device: before, disk } = copy;
+      const { source, device: recordedDevice, disk } = copy;
       const device = next.devices?.[source];
       const isShared = next.remote.includes(source);
-      const live = (liveServicesBySource(change.situation).get(source) ?? []).map(userOf);
+      const liveUsers = (liveServicesBySource(change.situation).get(source) ?? []).map(userOf);
       // No device is known for an external volume, for one that skep 0.8 released, or from an older agent.
-      const isUnknown = before === undefined && (disk ? live.some(({ devices }) => !devices) : isShared);
-      if (before === device || isUnknown || next.isDiscarded || !isPrecious(copy, change)) return [];
+      const isUnknown = recordedDevice === undefined && (disk ? liveUsers.some(({ devices }) => !devices) : isShared);
+      if (recordedDevice === device || isUnknown || next.isDiscarded || !isPrecious(copy, change)) return [];
       if (external.some((mount) => mount.source === source)) return [];
-      const isCertain = live.length > 0;
+      const isCertain = liveUsers.length > 0;
       // Another stack defines the volume, and this one has always named it with other options.
-      const own = live.find(({ name }) => name === next.name);
-      if (isCertain && own?.devices && own.devices[source] === device) return [];
+      const liveSelf = liveUsers.find(({ name }) => name === next.name);
+      if (isCertain && liveSelf?.devices && liveSelf.devices[source] === device) return [];
       return [
         {
           subject: `device ${describeCopy(copy)} ${device}`,
@@ -152,7 +170,10 @@ export function changedDevices(change: DataChange): readonly DataFinding[] {
   );
 }
 
-/** A directory gets a name under which a node still has a replaced volume. Docker would mount that one, with its old options. */
+/**
+ * Findings for the directories that get a volume name under which a node still has a replaced volume. Docker would
+ * mount that one, with its old options.
+ */
 export function reusedNames({ declared, known, situation }: DataChange): readonly DataFinding[] {
   return declared.flatMap((next) =>
     next.writes.flatMap((source): readonly DataFinding[] => {
@@ -170,32 +191,35 @@ export function reusedNames({ declared, known, situation }: DataChange): readonl
   );
 }
 
-/** Data never loses its backups silently. The method is not inherited from the record: a rebuilt swarm has only the files. */
+/**
+ * Findings for the copies whose backups the deployment would end, so that data never loses its backups silently. The
+ * method is not inherited from the record: a rebuilt swarm has only the files.
+ */
 export function endedBackups(change: DataChange): readonly DataFinding[] {
   return change.known.flatMap((copy) => {
     const { source, backup } = copy;
     const users = change.future.filter(({ sources }) => sources.includes(source));
-    const stopped = users.find((user) => user.stopsForBackup && copy.disk && backup);
-    const [joining] = change.declared.filter(
-      (user) => user !== stopped && users.includes(user) && !liveUserOf(user, change)?.sources.includes(source),
+    const stoppingUser = users.find((user) => user.stopsForBackup && copy.disk && backup);
+    const [newSharer] = change.declared.filter(
+      (user) => user !== stoppingUser && users.includes(user) && !liveUserOf(user, change)?.sources.includes(source),
     );
     // During a hand-over, only the record still tells that the volume was shared before.
-    const sharers = Math.max(copy.users.length, liveServicesBySource(change.situation).get(source)?.length ?? 0);
-    if (stopped && joining && sharers < 2)
+    const sharerCount = Math.max(copy.users.length, liveServicesBySource(change.situation).get(source)?.length ?? 0);
+    if (stoppingUser && newSharer && sharerCount < 2)
       return {
         subject: `backups ${describeCopy(copy)}`,
-        problem: `its files would end the backups of ${describeCopy(copy)}, because ${LABEL.backup}: stop does not work while ${joining.name} mounts it too`,
-        advice: `to keep them, set ${LABEL.backup}: freeze in the deploy.labels of ${stopped.name}`,
+        problem: `its files would end the backups of ${describeCopy(copy)}, because ${LABEL.backup}: stop does not work while ${newSharer.name} mounts it too`,
+        advice: `to keep them, set ${LABEL.backup}: freeze in the deploy.labels of ${stoppingUser.name}`,
         copies: [copy],
       };
     if (!backup || users.some((user) => backsUp(user, source) || user.backup === 'none')) return [];
     const writer = change.declared.find((user) => !user.isJob && !user.isDiscarded && user.writes.includes(source));
     // A dump that no longer covers the source is a change of the data directory.
     if (!writer || writer.backup === backup) return [];
-    const backer = copy.users
+    const backedUpUser = copy.users
       .flatMap((name) => liveUserOf({ name }, change) ?? [])
       .find((user) => backsUp(user, source));
-    if (backer && backer.stack !== writer.stack) return [];
+    if (backedUpUser && backedUpUser.stack !== writer.stack) return [];
     return {
       subject: `backups ${describeCopy(copy)}`,
       problem: `its files would end the backups of ${describeCopy(copy)}`,

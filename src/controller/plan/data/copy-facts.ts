@@ -19,10 +19,10 @@ import { futureUsers, hasLocally, holdsData, isRemote, isRetained, nodeNamed, wi
  */
 export function withFacts(copy: VolumeCopy, services: readonly ServiceView[], situation: LiveSituation): VolumeCopy {
   const { source, disk, mark, allowed, isGivenUp } = copy;
-  const own = services.filter(({ name }) => copy.users.includes(name));
+  const servicesOnCopy = services.filter(({ name }) => copy.users.includes(name));
   const backups = backupsOf(copy, services, situation);
-  const { users, stack, image, database } = writerFactsOf(copy, own, backups, situation);
-  const isPinned = isPinnedNow(copy, own, situation);
+  const { users, stack, image, database } = writerFactsOf(copy, servicesOnCopy, backups, situation);
+  const isPinned = isPinnedNow(copy, servicesOnCopy, situation);
   const node = nodeNamed(disk?.node, situation);
   const isIdentified = node && !disk?.nodeId && !mark && hasLocally(node, source);
   return {
@@ -50,6 +50,7 @@ interface Backups {
   readonly awaitsBacker?: true;
 }
 
+/** How the copy is backed up, and by which service. Empty if it is not, or the cluster has no backups. */
 function backupsOf(
   { source, backup }: VolumeCopy,
   services: readonly ServiceView[],
@@ -62,10 +63,16 @@ function backupsOf(
   return backup && hasSuccessor ? { method: backup, awaitsBacker: true } : {};
 }
 
-/** While the data is missing, the services' constraints do not show their pin, so the recorded fact stays. */
-function isPinnedNow(copy: VolumeCopy, own: readonly ServiceView[], situation: LiveSituation): boolean {
-  if (copy.mark === 'lost' || own.some(isAwaitingRestore)) return copy.isPinned === true;
-  return own.some((service) => pinOf(service) !== null) && !isRemote(copy.source, own.map(userOf), situation);
+/**
+ * Whether a user of the copy is pinned to a node for it. While the data is missing, the services' constraints do not
+ * show their pin, so the recorded fact stays.
+ */
+function isPinnedNow(copy: VolumeCopy, servicesOnCopy: readonly ServiceView[], situation: LiveSituation): boolean {
+  if (copy.mark === 'lost' || servicesOnCopy.some(isAwaitingRestore)) return copy.isPinned === true;
+  return (
+    servicesOnCopy.some((service) => pinOf(service) !== null) &&
+    !isRemote(copy.source, servicesOnCopy.map(userOf), situation)
+  );
 }
 
 interface WriterFacts {
@@ -77,25 +84,25 @@ interface WriterFacts {
 
 /**
  * The copy's users, and the facts of the main one: the database server, else the service with the backups, else a writer.
- * @param own the live services that use this copy
+ * @param servicesOnCopy the live services that use this copy
  */
 function writerFactsOf(
   copy: VolumeCopy,
-  own: readonly ServiceView[],
+  servicesOnCopy: readonly ServiceView[],
   { backer, awaitsBacker }: Backups,
   situation: LiveSituation,
 ): WriterFacts {
   const { source, stack, image, database } = copy;
-  const server = own.find((service) => isServerOn(userOf(service), source));
+  const server = servicesOnCopy.find((service) => isServerOn(userOf(service), source));
   const rank = (service: ServiceView): number =>
     [service === server, userOf(service) === backer, userOf(service).writes.includes(source), true].indexOf(true);
-  const sorted = [...own].sort((a, b) => rank(a) - rank(b) || (a.name < b.name ? -1 : 1)).map(userOf);
+  const sorted = [...servicesOnCopy].sort((a, b) => rank(a) - rank(b) || (a.name < b.name ? -1 : 1)).map(userOf);
   const users = [...new Set(sorted.map(({ name }) => name))];
   const [main] = sorted;
   if (server) return { users, stack: main?.stack, ...writtenBy(server, copy, situation) };
   // The data of a removed server is still a database, and its successor inherits its backups.
   const [lastWriter = ''] = copy.users;
-  const isOrphaned = database ? !isNoLongerServer(lastWriter, source, own, situation) : awaitsBacker;
+  const isOrphaned = database ? !isNoLongerServer(lastWriter, source, servicesOnCopy, situation) : awaitsBacker;
   if (isOrphaned) return { users: [...new Set([lastWriter, ...users])], stack, image, database };
   return { users, stack: main?.stack, image: splitImage(main?.image ?? '').name };
 }
@@ -104,10 +111,10 @@ function writerFactsOf(
 const isNoLongerServer = (
   name: string,
   source: string,
-  own: readonly ServiceView[],
+  servicesOnCopy: readonly ServiceView[],
   situation: LiveSituation,
 ): boolean =>
-  own.some((service) => service.name === name) &&
+  servicesOnCopy.some((service) => service.name === name) &&
   futureUsers(situation).some(
     (user) =>
       user.name === name &&
@@ -116,18 +123,21 @@ const isNoLongerServer = (
       user.database?.location !== null,
   );
 
-/** How the copy's users mount it. Without a writer, the recorded facts stay. */
+/**
+ * The facts that follow from how the copy's users mount it, such as whether it is a cache or unwritten. Without a
+ * writer, the recorded facts stay.
+ */
 function mountFactsOf(
   copy: VolumeCopy,
   services: readonly ServiceView[],
   situation: LiveSituation,
 ): Partial<VolumeCopy> {
   const { source } = copy;
-  const all = services.map(userOf);
-  const own = all.filter(({ name }) => copy.users.includes(name));
-  const hasPlacedWriter = all.some((user) => holdsData(user) && user.writes.includes(source));
+  const sourceUsers = services.map(userOf);
+  const copyUsers = sourceUsers.filter(({ name }) => copy.users.includes(name));
+  const hasPlacedWriter = sourceUsers.some((user) => holdsData(user) && user.writes.includes(source));
   // A job or a global service writes the copy of its readers.
-  const writers = (hasPlacedWriter ? own : all).filter(({ writes }) => writes.includes(source));
+  const writers = (hasPlacedWriter ? copyUsers : sourceUsers).filter(({ writes }) => writes.includes(source));
   const { isUnplaced, isScratch, isOtherDatabase } =
     writers.length === 0
       ? copy
@@ -135,10 +145,10 @@ function mountFactsOf(
           isUnplaced: !hasPlacedWriter,
           isScratch:
             writers.every(({ kinds }) => kinds[source] === 'scratch') &&
-            !all.some((user) => isLabelledHome(user, copy, situation) || backsUp(user, source)),
+            !sourceUsers.some((user) => isLabelledHome(user, copy, situation) || backsUp(user, source)),
           isOtherDatabase: writers.some((user) => user.otherDatabase && user.kinds[source] === 'exclusive'),
         };
-  const device = deviceOf(copy, own);
+  const device = deviceOf(copy, copyUsers);
   const isUnwritten = staysUnwritten(copy, writers, situation);
   const wasAsked = staysAsked(copy, writers, services, situation);
   const { replacedBy } = copy;
@@ -161,12 +171,16 @@ function isLabelledHome(user: DataUser, { source, isScratch }: VolumeCopy, situa
   return declared && declared !== user ? declared.hasHome && !declared.isHomeImplied : !isScratch;
 }
 
-/** The recorded device stays if no user reports its devices. */
-function deviceOf({ source, device }: VolumeCopy, own: readonly DataUser[]): string | undefined {
-  const reported = own.filter(({ devices }) => devices !== null);
+/**
+ * The device behind the source, as the copy's users report it. The recorded device stays if no user reports its
+ * devices.
+ */
+function deviceOf({ source, device }: VolumeCopy, copyUsers: readonly DataUser[]): string | undefined {
+  const reported = copyUsers.filter(({ devices }) => devices !== null);
   return reported.length > 0 ? reported.flatMap(({ devices }) => devices?.[source] ?? [])[0] : device;
 }
 
+/** Whether a copy that only readers have mounted so far still counts as unwritten. */
 function staysUnwritten(copy: VolumeCopy, writers: readonly DataUser[], situation: LiveSituation): boolean {
   if (!copy.isUnwritten) return false;
   if (writers.length === 0) return true;
@@ -179,7 +193,10 @@ function staysUnwritten(copy: VolumeCopy, writers: readonly DataUser[], situatio
   );
 }
 
-/** An operator's answer holds until a service that stays opens the data again. */
+/**
+ * Whether the copy retains `wasAsked`, an operator's confirmation that it needs no writer. That lasts until a service
+ * that stays opens the data again.
+ */
 function staysAsked(
   { source, database, wasAsked }: VolumeCopy,
   writers: readonly DataUser[],
@@ -193,7 +210,10 @@ function staysAsked(
   return services.every((service) => !opensData(userOf(service)) || isRetained(service, situation));
 }
 
-/** The recorded contents change only once a task of the new version has run on the data. A request alone changes nothing. */
+/**
+ * The image and the database format to record for a copy that this server uses. The recorded contents change only once
+ * a task of the new version has run on the data. A request alone changes nothing.
+ */
 function writtenBy(
   server: ServiceView,
   copy: VolumeCopy,
@@ -211,10 +231,10 @@ function writtenBy(
   const isDrift = futureUsers(situation).some(
     ({ name, database }) => name === server.name && database?.location?.path === path,
   );
-  const known = copy.image === user.image && !isRestored && copy.database;
+  const recordedContents = copy.image === user.image && !isRestored && copy.database;
   return {
     image: user.image,
-    database: { ...known, ...contents, ...(isDrift && !isRestored && path !== undefined && { path }) },
+    database: { ...recordedContents, ...contents, ...(isDrift && !isRestored && path !== undefined && { path }) },
   };
 }
 

@@ -45,7 +45,11 @@ export const currentCopies = oncePerSituation((situation): readonly VolumeCopy[]
   return all.filter((copy) => copy.releasedAt === undefined || !isRenamed(copy));
 });
 
-/** @param services the live services that mount the source */
+/**
+ * The up-to-date copies of one source. Remote storage has one copy. A local source is followed by its services' tasks,
+ * or by the nodes' listings if only jobs and global services write it.
+ * @param services the live services that mount the source
+ */
 function copiesOf(source: string, services: readonly ServiceView[], situation: LiveSituation): readonly VolumeCopy[] {
   const placed = services.filter((service) => holdsData(userOf(service)));
   const writers = services.filter((service) => userOf(service).writes.includes(source) && !userOf(service).isDiscarded);
@@ -65,16 +69,19 @@ function copiesOf(source: string, services: readonly ServiceView[], situation: L
   const copies = followed.flatMap((copy) => {
     const isInUse = isCurrent(copy) && holders.some(({ name }) => copy.users.includes(name));
     const isNew = !recorded.some(({ disk }) => disk?.node === copy.disk?.node) && !isRelocated(placed, situation);
-    const next = isInUse
+    const updated = isInUse
       ? withFacts({ ...copy, ...(isNew && { isUnwritten: true }) }, services, situation)
       : unused(copy, situation);
     const isCacheOnEachNode = isUnplaced && isInUse && followed.filter(isCurrent).length > 1;
-    return next && isWorthRecording(next, isCacheOnEachNode) ? [next] : [];
+    return updated && isWorthRecording(updated, isCacheOnEachNode) ? [updated] : [];
   });
   return withoutReadersCopies(copies, writers, placed);
 }
 
-/** Unguarded data is recorded only on a disk that skep could keep a service on. A network volume also keeps its mark. */
+/**
+ * Whether the record needs the copy. Unguarded data is recorded only on a disk that skep could keep a service on. A
+ * network volume also keeps its mark.
+ */
 function isWorthRecording(copy: VolumeCopy, isCacheOnEachNode: boolean): boolean {
   if (isGuarded(copy)) return true;
   return copy.disk ? !isBind(copy.source) && !isCacheOnEachNode : copy.mark !== undefined;
@@ -89,24 +96,28 @@ function isSidecar(user: DataUser, copy: VolumeCopy): boolean {
   return user.isGlobal && disk !== undefined && splitImage(image).name !== splitImage(user.image).name;
 }
 
+/** Whether a restore or a move is starting one of the services on the node where it has put the data. */
 const isRelocated = (services: readonly ServiceView[], situation: LiveSituation): boolean =>
   services.some((service) => newDataNodeOf(service, situation) !== null);
 
-/** Docker creates an empty volume for a reader on another node. Only if no copy was written may that one have the data. */
+/**
+ * Marks the copies that only readers have mounted as abandoned, provided that another copy was written. Docker creates
+ * an empty volume for a reader on another node. Only if no copy was written may that one have the data.
+ */
 function withoutReadersCopies(
   copies: readonly VolumeCopy[],
   writers: readonly ServiceView[],
   placed: readonly ServiceView[],
 ): readonly VolumeCopy[] {
   const current = copies.filter(isCurrent);
-  const has = (services: readonly ServiceView[], { users }: VolumeCopy) =>
+  const isUsedByAny = (services: readonly ServiceView[], { users }: VolumeCopy) =>
     services.some(({ name }) => users.includes(name));
   // skep 0.8 did not record whether a copy was written.
-  const isRead = (copy: VolumeCopy): boolean =>
+  const isReadersCopy = (copy: VolumeCopy): boolean =>
     !copy.database &&
-    !has(writers, copy) &&
-    current.some((other) => other.database ?? (has(writers, other) && has(placed, copy)));
-  const unwritten = current.filter((copy) => !copy.mark && (copy.isUnwritten ?? isRead(copy)));
+    !isUsedByAny(writers, copy) &&
+    current.some((other) => other.database ?? (isUsedByAny(writers, other) && isUsedByAny(placed, copy)));
+  const unwritten = current.filter((copy) => !copy.mark && (copy.isUnwritten ?? isReadersCopy(copy)));
   if (unwritten.length === current.length) return copies;
   return copies.map((copy) => {
     const { source, disk, users } = copy;
@@ -114,6 +125,10 @@ function withoutReadersCopies(
   });
 }
 
+/**
+ * The one copy of a source on remote storage, which has no disk. Empty if no service has run on it yet, or its marked
+ * copy need not be remembered.
+ */
 function sharedCopy(
   source: string,
   recorded: readonly VolumeCopy[],
@@ -122,11 +137,11 @@ function sharedCopy(
 ): readonly VolumeCopy[] {
   const { disk: _, mark, ...copy }: VolumeCopy = recorded[0] ?? { source, users: [] };
   const isListed = situation.nodes.some((node) => itemsOf(node, source).length > 0);
-  const names = holders.flatMap((service) => {
+  const userNames = holders.flatMap((service) => {
     const hasRun = userOf(service).isJob ? isListed : nodesRunning(service, situation.swarm).length > 0;
     return recorded.length > 0 || hasRun ? service.name : [];
   });
-  if (names.length > 0) return [{ ...copy, users: [...new Set([...copy.users, ...names])] }];
+  if (userNames.length > 0) return [{ ...copy, users: [...new Set([...copy.users, ...userNames])] }];
   if (mark === undefined) return recorded.length > 0 ? [copy] : [];
   return isListed && mark === 'abandoned' && !recorded[0]?.disk ? [{ ...copy, mark }] : [];
 }
@@ -135,7 +150,10 @@ function sharedCopy(
 export const hasVanished = ({ disk, releasedAt }: VolumeCopy, situation: LiveSituation): boolean =>
   disk !== undefined && releasedAt !== undefined && !nodeNamed(disk.node, situation);
 
-/** Null if the copy is gone. */
+/**
+ * What the record retains of a copy that no live service uses: a current one is marked as released, and an outdated one
+ * loses most facts. Null if the copy is gone.
+ */
 function unused({ backup, ...copy }: VolumeCopy, situation: LiveSituation): VolumeCopy | null {
   const node = nodeNamed(copy.disk?.node, situation);
   // Without a backup to wait for, only the record keeps a service that returns from starting empty.

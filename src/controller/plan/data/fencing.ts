@@ -25,7 +25,7 @@ const RECHECK_MS = 500;
 export function withFences(plan: PartialPlan, situation: Situation): PartialPlan {
   const fences = situation.nodes.flatMap((node) => {
     const { member } = node;
-    if (member?.state !== 'down' || member.availability !== 'active' || !mayChange(member)) return [];
+    if (member?.state !== 'down' || member.availability !== 'active' || !mayBeFenced(member)) return [];
     // An operator has activated the node again.
     return isFenced(member) ? [] : (fence(node, member.labels, situation) ?? []);
   });
@@ -37,7 +37,10 @@ export function withFences(plan: PartialPlan, situation: Situation): PartialPlan
   return merge({ ...plan, steps }, { steps: fences }, planFenceRemovals(situation));
 }
 
-/** Also runs while the cluster is paused, because the node's services stay down until then. */
+/**
+ * Lifts the fence of each node that is back, once its old containers have exited. Also runs while the cluster is
+ * paused, because the node's services stay down until then.
+ */
 export function planFenceRemovals(situation: Situation): PartialPlan {
   return merge(
     ...situation.nodes.map((node): Partial<PartialPlan> => {
@@ -62,9 +65,11 @@ export function planFenceRemovals(situation: Situation): PartialPlan {
   );
 }
 
-const mayChange = (member: Member): boolean =>
+/** Whether skep may pause the node: it is neither joining nor leaving, and has no hold label. */
+const mayBeFenced = (member: Member): boolean =>
   !isJoining(member) && intentOf(member) === null && holdLabelOf(member) === null;
 
+/** The step that pauses the node and labels it as fenced. Null if no old server may still run there. */
 function fence(node: Node, labels: Member['labels'], situation: Situation): Step | null {
   const servers = oldServersOn(node, situation);
   if (!node.member || servers.length === 0) return null;
@@ -81,18 +86,23 @@ function oldServersOn(node: Node, situation: Situation): readonly string[] {
   if (!member || !isLive(situation) || machine.state === 'stopped' || machine.isDead) return [];
   const tasks = situation.swarm.tasks.filter((task) => task.nodeId === member.id && occupiesNode(task));
   return situation.swarm.services.filter(needsOneWriter).flatMap((service) => {
-    const own = tasks.filter(({ serviceId }) => serviceId === service.id);
-    if (member.state === 'down' && own.length > 0) return service.name;
-    if (own.some(({ desired }) => desired === 'running')) return [];
+    const serviceTasks = tasks.filter(({ serviceId }) => serviceId === service.id);
+    if (member.state === 'down' && serviceTasks.length > 0) return service.name;
+    if (serviceTasks.some(({ desired }) => desired === 'running')) return [];
     // The engine knows best: the swarm forgets a down node's tasks after a day.
     const items = machine.engine === null ? [] : userOf(service).writes.flatMap((source) => itemsOf(node, source));
     const isReported = items.some(({ writers }) => writers !== undefined);
-    const isRunning = isReported ? items.some(({ writers }) => writers?.includes(service.name)) : own.length > 0;
+    const isRunning = isReported
+      ? items.some(({ writers }) => writers?.includes(service.name))
+      : serviceTasks.length > 0;
     return isRunning ? service.name : [];
   });
 }
 
-/** A database, or a service of which skep knows only that its data ties it to one node. */
+/**
+ * Whether two containers of the service must never write at once: it is a database, or skep knows only that its data
+ * ties it to one node.
+ */
 function needsOneWriter(service: ServiceView): boolean {
   const { writes, isJob, isDiscarded, database, otherDatabase } = userOf(service);
   if (writes.length === 0 || isJob || isDiscarded) return false;

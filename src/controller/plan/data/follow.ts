@@ -19,7 +19,11 @@ import { discardsData, futureUsers, hasLocally, itemsOf, nodeNamed } from './use
 
 /** Which disks have the data of one local source. A task on another disk is followed only after a decision. */
 
-/** @param holders the live services that mount the source, and whose data is recorded */
+/**
+ * Updates the recorded copies of a local source after a restore, a move or the loss of a disk, and otherwise from where
+ * its services run.
+ * @param holders the live services that mount the source, and whose data is recorded
+ */
 export function followDisks(
   source: string,
   recorded: readonly VolumeCopy[],
@@ -31,16 +35,17 @@ export function followDisks(
     (service) => nodeNamed(newDataNodeOf(service, situation) ?? '', situation) ?? [],
   );
   if (destination) return relocated(source, copies, destination, holders);
-  const held = holders.flatMap((service) => planDisk(service, situation).disk ?? []);
-  const isOnHeldDisk = (copy: VolumeCopy) => held.find(({ node }) => isCurrent(copy) && node === copy.disk?.node);
+  const heldDisks = holders.flatMap((service) => planDisk(service, situation).disk ?? []);
+  const isOnHeldDisk = (copy: VolumeCopy) => heldDisks.find(({ node }) => isCurrent(copy) && node === copy.disk?.node);
   if (copies.some(isOnHeldDisk)) return copies.map((copy) => withLoss(copy, isOnHeldDisk(copy)));
   if (holders.some((service) => isStoppedBySkep(service, situation))) return copies;
   return holders.reduce(
-    (before, service) => followService(source, before, service, holders, situation),
+    (updated, service) => followService(source, updated, service, holders, situation),
     holders.length > 0 ? copies.map(withoutLoss) : copies,
   );
 }
 
+/** Marks the copy on the node that the last move has emptied, if that move included this source. */
 function withEmptied(source: string, copies: readonly VolumeCopy[], situation: LiveSituation): readonly VolumeCopy[] {
   const { emptied, sources, service } = situation.record.backups?.move ?? {};
   const node = service !== undefined && sources?.includes(source) && nodeNamed(emptied, situation);
@@ -49,7 +54,10 @@ function withEmptied(source: string, copies: readonly VolumeCopy[], situation: L
   return [...others, { source, disk: diskOf(node), users: [service], mark: 'emptied' }];
 }
 
-/** A restore or a move has put the data on this node. */
+/**
+ * The copies after a restore or a move has put the data on `node`. Its copy becomes the current one, and supersedes the
+ * others.
+ */
 function relocated(
   source: string,
   copies: readonly VolumeCopy[],
@@ -65,9 +73,10 @@ function relocated(
   ];
 }
 
-function withLoss(copy: VolumeCopy, held: DataDisk | undefined): VolumeCopy {
-  if (!held?.missing) return copy;
-  const { volumes: _, missing, ...disk } = held;
+/** Marks the copy as lost if `planDisk` has found its disk missing. Otherwise returns it unchanged. */
+function withLoss(copy: VolumeCopy, heldDisk: DataDisk | undefined): VolumeCopy {
+  if (!heldDisk?.missing) return copy;
+  const { volumes: _, missing, ...disk } = heldDisk;
   const { isPinned: __, ...rest } = copy;
   return {
     ...rest,
@@ -78,6 +87,7 @@ function withLoss(copy: VolumeCopy, held: DataDisk | undefined): VolumeCopy {
   } as VolumeCopy;
 }
 
+/** Makes a lost copy an ordinary current one again. Returns any other copy unchanged. */
 function withoutLoss(copy: VolumeCopy): VolumeCopy {
   if (copy.mark !== 'lost' || !copy.disk) return copy;
   const { mark: _, ...rest } = copy;
@@ -104,6 +114,7 @@ interface Usage {
   readonly isScaledDown: boolean;
 }
 
+/** Classifies the copies of a source from the point of view of one service. `Usage` explains the fields. */
 function usageOf(
   service: ServiceView,
   copies: readonly VolumeCopy[],
@@ -124,6 +135,7 @@ function usageOf(
 }
 
 /**
+ * Updates the copies of a source from where one service runs.
  * - A service that has used no copy yet takes over those that no other service uses.
  * - If it has left a node that may have its data, that copy stays, and the nodes of its new tasks are not added: their
  *   volumes started empty.
@@ -138,19 +150,19 @@ function followService(
 ): readonly VolumeCopy[] {
   const usage = usageOf(service, copies, holders, situation);
   const vacated = usage.own.filter((copy) => isVacated(source, copy, usage, situation));
-  const reached = usage.running.flatMap((hostname) => {
+  const nodesWithData = usage.running.flatMap((hostname) => {
     const node = nodeNamed(hostname, situation);
     const isOwn = usage.retained.some(({ disk }) => disk?.node === hostname);
     return node && !discardsData(node) && (isOwn || (usage.isSettled && vacated.length === 0)) ? [node] : [];
   });
-  const elsewhere = copies.flatMap((copy): readonly VolumeCopy[] => {
-    if (reached.some((node) => diskOf(node).node === copy.disk?.node)) return [];
+  const otherCopies = copies.flatMap((copy): readonly VolumeCopy[] => {
+    if (nodesWithData.some((node) => diskOf(node).node === copy.disk?.node)) return [];
     if (!usage.own.includes(copy)) return [copy];
     // The swarm lists the tasks of a machine for a while after it has vanished.
     const hasVanished = usage.retained.includes(copy) && !nodeNamed(copy.disk?.node, situation);
     return vacated.includes(copy) || hasVanished ? [withUser(copy, service)] : afterLeaving(source, copy, usage);
   });
-  return [...elsewhere, ...reached.map((node) => withUser(currentCopyOn(node, source, copies), service))];
+  return [...otherCopies, ...nodesWithData.map((node) => withUser(currentCopyOn(node, source, copies), service))];
 }
 
 /** Whether the service no longer runs on its copy, although that may still have the data that it needs. */
@@ -201,7 +213,10 @@ export function isGoneFrom(node: Node, { source, disk, mark }: VolumeCopy): bool
   return mark === 'emptied' ? itemsOf(node, source).length === 0 : !hasLocally(node, source);
 }
 
-/** A task that crashes right after its start moves from node to node, and leaves no data worth remembering. */
+/**
+ * Whether the service's last update has ended and outlasted its monitoring period. A task that crashes right after its
+ * start moves from node to node, and leaves no data worth remembering.
+ */
 export function hasSettled({ updating, deployment }: ServiceView, { now }: LiveSituation): boolean {
   const ageMs = now - (deployment?.startedAt ?? 0);
   return !updating && (ageMs < 0 || ageMs >= (deployment?.monitorMs ?? 0));
@@ -214,8 +229,9 @@ const runsAllReplicas = ({ id, replicas, deployment }: ServiceView, { swarm }: L
   (replicas ?? 0) - (deployment?.done ?? 0);
 
 /**
- * False: the service left the node on purpose, because its constraints exclude the node. For a service of a declared
- * stack only its files and skep's own pin count: skep reverts any other constraint.
+ * Whether the service may run on this node again. False means that it left on purpose, because its constraints exclude
+ * the node. For a service of a declared stack only its files and skep's own pin count: skep reverts any other
+ * constraint.
  */
 function mayReturnTo(hostname: string, service: ServiceView, situation: LiveSituation): boolean {
   if (!lacksPinConstraint(service)) return pinnedNodeFromLabels(service.labels) === hostname;

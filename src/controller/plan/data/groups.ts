@@ -19,6 +19,7 @@ export interface DataGroup {
   readonly shared: readonly string[];
 }
 
+/** Whether some node meets the placement constraints of all these services. */
 export const canShareNode = (users: readonly DataUser[], { swarm }: Pick<LiveSituation, 'swarm'>): boolean =>
   swarm.members.some((member) => users.every(({ constraints }) => meetsConstraints(constraints, member)));
 
@@ -28,10 +29,10 @@ export const isPermanentlyPinned = ({ hasHome }: DataUser, service: ServiceView 
 
 /** The services that must share a node for this source. Empty if each node may have its own copy. */
 function sharersOf(source: string, change: DataChange): readonly DataUser[] {
-  const all = change.future.filter(({ mounts }) => mounts.includes(source));
-  const writers = all.filter(({ writes }) => writes.includes(source));
+  const mounters = change.future.filter(({ mounts }) => mounts.includes(source));
+  const writers = mounters.filter(({ writes }) => writes.includes(source));
   // A reader with one task on each node, such as a log shipper, reads whatever its node has.
-  const users = all.filter(
+  const users = mounters.filter(
     (user) => !user.isGlobal && (writers.includes(user) || !user.isOnePerNode || user.replicas < 2),
   );
   if (users.length < 2 || writers.length === 0 || writers.some(({ isGlobal }) => isGlobal) || isTemplate(source))
@@ -65,6 +66,7 @@ export function groupOf(user: DataUser, change: DataChange): DataGroup {
   return { members: [...members], shared: [...shared] };
 }
 
+/** The swarm as if these services had no tasks, so that their own reservations do not count against a node. */
 function withoutTasksOf(users: readonly DataUser[], change: DataChange): SwarmView {
   const { swarm } = change.situation;
   const ids = users.map((user) => liveServiceOf(user, change)?.id);
@@ -94,18 +96,18 @@ export function chooseNode(
   isEligible: (node: Node) => boolean = () => true,
 ): Member | undefined {
   const { nodes, swarm } = change.situation;
-  const live = members.flatMap((user) => liveServiceOf(user, change) ?? []);
-  const others = withoutTasksOf(members, change);
+  const liveMembers = members.flatMap((user) => liveServiceOf(user, change) ?? []);
+  const swarmWithoutGroup = withoutTasksOf(members, change);
   const ranked = nodes.filter(isEligible).flatMap((node) => {
     const { member, machine } = node;
     if (!member || isJoining(member) || !members.every(({ constraints }) => meetsConstraints(constraints, member)))
       return [];
-    const isChosen = live.some(
+    const isChosen = liveMembers.some(
       ({ labels, constraints }) =>
         (LABEL.pin in labels || LABEL.home in labels) && meetsConstraints(constraints, member),
     );
-    const hasMember = live.some((service) => nodesRunning(service, swarm).includes(member.hostname));
-    const tasks = tasksOn(member.id, others).filter(({ desired }) => desired === 'running').length;
+    const hasMember = liveMembers.some((service) => nodesRunning(service, swarm).includes(member.hostname));
+    const taskCount = tasksOn(member.id, swarmWithoutGroup).filter(({ desired }) => desired === 'running').length;
     const preferences = [
       acceptsTasks(member),
       isChosen,
@@ -113,9 +115,9 @@ export function chooseNode(
       hasMember,
       !discardsData(node),
     ].map(Number);
-    return { member, rank: [...preferences, -tasks, machine.disk?.free ?? 0] };
+    return { member, rank: [...preferences, -taskCount, machine.disk?.free ?? 0] };
   });
-  const compare = (a: readonly number[], b: readonly number[]): number =>
+  const byRankDescending = (a: readonly number[], b: readonly number[]): number =>
     a.map((value, i) => (b[i] ?? 0) - value).find((difference) => difference !== 0) ?? 0;
-  return ranked.sort((a, b) => compare(a.rank, b.rank))[0]?.member;
+  return ranked.sort((a, b) => byRankDescending(a.rank, b.rank))[0]?.member;
 }

@@ -26,7 +26,10 @@ export function isJobLeftBehind(service: ServiceView, situation: LiveSituation):
   return locations.some((nodes) => nodes.length > 0 && !nodes.includes(node));
 }
 
-/** Whether a run would write to data that is about to be replaced, or has been. The first round of a move may take hours. */
+/**
+ * Whether a scheduled job must not start, because it would write to data that a move is about to replace, or has
+ * replaced. Jobs still run during the first round of a move, which may take hours.
+ */
 export function mustJobWait(service: ServiceView, situation: LiveSituation): boolean {
   const { move } = situation.record.backups ?? {};
   const isCatchingUp = move !== undefined && move.phase !== 'over' && move.rounds > 0;

@@ -20,7 +20,10 @@ import { hasLocally, nodeNamed } from './users.ts';
 
 /** The findings about a deployment that would run a service on a node without its data. */
 
-/** The deployment would keep a service that has left its only volume on the new copy, unless its files choose a node. */
+/**
+ * A finding if the deployment would keep a displaced service, which Docker has started away from its only volume, on
+ * the new copy. Empty if it is not displaced, or its files choose a node.
+ */
 export function displacement(user: DataUser, change: DataChange): readonly DataFinding[] {
   const service = liveServiceOf(user, change);
   const displaced = service?.displaced;
@@ -32,13 +35,13 @@ export function displacement(user: DataUser, change: DataChange): readonly DataF
   // A bind mount may be shared storage. The report continues after a deployment, unless that pins the service.
   const isReportEnough = (source: string): boolean =>
     isBind(source) && !change.declared.some(({ hasHome, mounts }) => hasHome && mounts.includes(source));
-  const left = copies.filter(
+  const leftCopies = copies.filter(
     ({ source, isScratch }) => displaced?.volumes.includes(source) && !isScratch && !isReportEnough(source),
   );
   if (
     !displaced ||
-    nodesOfCopies(left).length !== 1 ||
-    !nodesOfCopies(left).every((node) => displaced.from.includes(node))
+    nodesOfCopies(leftCopies).length !== 1 ||
+    !nodesOfCopies(leftCopies).every((node) => displaced.from.includes(node))
   )
     return [];
   if (![...displaced.from, ...displaced.to].every(isAllowed)) return [];
@@ -46,14 +49,17 @@ export function displacement(user: DataUser, change: DataChange): readonly DataF
     {
       subject: `keep ${user.name} on ${displaced.to} and leave ${displaced.from}`,
       problem: describeDisplacement(user.name, displaced),
-      advice: `to return to that data, add node.hostname==${displaced.from[0]} under deploy.placement.constraints of ${[...new Set(left.flatMap(({ users }) => users))].join(' and ')}, and then confirm leaving the copy on ${displaced.to.join(', ')}`,
-      copies: left,
+      advice: `to return to that data, add node.hostname==${displaced.from[0]} under deploy.placement.constraints of ${[...new Set(leftCopies.flatMap(({ users }) => users))].join(' and ')}, and then confirm leaving the copy on ${displaced.to.join(', ')}`,
+      copies: leftCopies,
       givesUp: true,
     },
   ];
 }
 
-/** The files exclude a node that has the service's data. */
+/**
+ * A finding if the service's files exclude a node that has its data. Empty if they exclude none, or only nodes with a
+ * cache or with an unused alternative copy.
+ */
 export function stranded(user: DataUser, locations: readonly Location[], change: DataChange): readonly DataFinding[] {
   const { situation } = change;
   const left = locations.flatMap(({ source, nodes, isUsed }) => {
@@ -90,7 +96,10 @@ interface Stranding {
   readonly description: string;
 }
 
-/** The volume left behind may be an empty copy, so do not advise staying on that node. */
+/**
+ * The details of a `stranded` finding for a service that is already displaced. The volume left behind may be an empty
+ * copy, so do not advise staying on that node.
+ */
 function strandedWhileDisplaced(
   { user, left, nodes, description }: Stranding,
   displaced: NonNullable<ServiceView['displaced']>,
@@ -113,41 +122,45 @@ function strandedWhileDisplaced(
   };
 }
 
+/** The problem and the advice of a `stranded` finding for a service that is not displaced. */
 function describeStranding(
   { user, left, nodes, description }: Stranding,
   { situation, copies }: DataChange,
 ): Pick<DataFinding, 'problem' | 'advice'> {
-  const goal = pinnedNodeFromConstraints(user);
-  const goalNode = nodeNamed(goal ?? undefined, situation);
+  const targetHostname = pinnedNodeFromConstraints(user);
+  const targetNode = nodeNamed(targetHostname ?? undefined, situation);
   const isEmptied = (source: string): boolean =>
-    copiesOfSources(copies, [source]).some(({ mark, disk }) => mark === 'emptied' && disk?.node === goal);
-  const others = left.flatMap(({ source }) =>
-    goalNode && hasLocally(goalNode, source) && !isEmptied(source) ? source : [],
+    copiesOfSources(copies, [source]).some(({ mark, disk }) => mark === 'emptied' && disk?.node === targetHostname);
+  const sourcesOnTarget = left.flatMap(({ source }) =>
+    targetNode && hasLocally(targetNode, source) && !isEmptied(source) ? source : [],
   );
-  const kept = situation.infrastructure.keptDisks?.find(({ machine }) => nodes.includes(machine));
+  const retainedDisk = situation.infrastructure.keptDisks?.find(({ machine }) => nodes.includes(machine));
   // That copy may be the one that the operator wants, and a move would replace it.
-  if (others.length > 0)
+  if (sourcesOnTarget.length > 0)
     return {
-      problem: `its files would start ${description}, on the other copy of ${[...new Set(others)].join(', ')} that ${goal} has`,
-      advice: kept
-        ? `${kept.machine} was terminated, so confirm only if you have copied the data from ${kept.volume} to ${goal}`
+      problem: `its files would start ${description}, on the other copy of ${[...new Set(sourcesOnTarget)].join(', ')} that ${targetHostname} has`,
+      advice: retainedDisk
+        ? `${retainedDisk.machine} was terminated, so confirm only if you have copied the data from ${retainedDisk.volume} to ${targetHostname}`
         : `to keep the current data, let ${user.name} run on ${nodes.join(' and ')}`,
     };
   // A move requires a backup repository.
-  const move =
-    goal && !user.isGlobal && situation.desired.spec.spec.backups
-      ? `, or move the data: ${SKEP.move(situation.desired.cluster, user.name, goal)}`
+  const moveHint =
+    targetHostname && !user.isGlobal && situation.desired.spec.spec.backups
+      ? `, or move the data: ${SKEP.move(situation.desired.cluster, user.name, targetHostname)}`
       : '';
   return {
     problem: `its files would start ${description}`,
-    advice: `to keep the data, let ${nodes.map((node) => `${user.name} run on ${node}`).join(' and ')}${move}`,
+    advice: `to keep the data, let ${nodes.map((node) => `${user.name} run on ${node}`).join(' and ')}${moveHint}`,
   };
 }
 
-/** A global service that takes over one node's volume, or may run on more nodes, gets an empty one on each of those. */
+/**
+ * Findings for a global service that takes over one node's volume, or may run on more nodes than before. It would get
+ * an empty volume on each of those.
+ */
 export function spread(user: DataUser, change: DataChange): readonly DataFinding[] {
   const live = liveUserOf(user, change);
-  const others = change.situation.swarm.members.filter(
+  const addedNodes = change.situation.swarm.members.filter(
     (member) =>
       meetsConstraints(user.constraints, member) && !(live?.isGlobal && meetsConstraints(live.constraints, member)),
   );
@@ -155,19 +168,22 @@ export function spread(user: DataUser, change: DataChange): readonly DataFinding
     const [copy, second] = copiesOfSources(change.known, [source]);
     if (!copy?.disk || second || !isPrecious(copy, change) || !allows(user, copy.disk.node, change.situation))
       return [];
-    const empty = others.flatMap(({ hostname }) => (hostname === copy.disk?.node ? [] : hostname));
-    if (empty.length === 0 || change.future.some(({ name, isGlobal }) => !isGlobal && copy.users.includes(name)))
+    const emptyNodes = addedNodes.flatMap(({ hostname }) => (hostname === copy.disk?.node ? [] : hostname));
+    if (emptyNodes.length === 0 || change.future.some(({ name, isGlobal }) => !isGlobal && copy.users.includes(name)))
       return [];
     return {
-      subject: `global ${user.name} ${describeCopy(copy)} ${empty}`,
-      problem: `its files would also start ${user.name} on ${empty.join(', ')}, without the data in ${describeCopy(copy)}`,
+      subject: `global ${user.name} ${describeCopy(copy)} ${emptyNodes}`,
+      problem: `its files would also start ${user.name} on ${emptyNodes.join(', ')}, without the data in ${describeCopy(copy)}`,
       advice: `to keep the data in one place, add node.hostname==${copy.disk.node} under deploy.placement.constraints of ${user.name}`,
       copies: [copy],
     };
   });
 }
 
-/** The files give the service volumes on different disks, or connect it to a service whose data is on another disk. */
+/**
+ * A finding if the files give the service volumes on different disks, or connect it to a service whose data is on
+ * another disk. Empty if one node has all of that data.
+ */
 export function apart(
   user: DataUser,
   locations: readonly Location[],
@@ -181,31 +197,34 @@ export function apart(
     list.length === 0 ||
     list.some(({ nodes }) => nodes.some((node) => list.every((other) => other.nodes.includes(node))));
   // A shared volume that does not exist yet would be created on both nodes.
-  const unborn = added.filter(
+  const uncreated = added.filter(
     (source) => group.shared.includes(source) && !locations.some((one) => one.source === source),
   );
   const sharers = group.members.filter(
-    (other) => other !== user && other.sources.some((source) => unborn.includes(source)),
+    (other) => other !== user && other.sources.some((source) => uncreated.includes(source)),
   );
-  const all = [...locations, ...sharers.flatMap((other) => locate(other, change))].filter(
+  const allLocations = [...locations, ...sharers.flatMap((other) => locate(other, change))].filter(
     ({ source }) => !isScratch(source, change),
   );
-  if (hasCommonNode(all)) return [];
-  const places = [...new Set(all.map(({ source, nodes }) => `${source} on ${nodes.join(' and ')}`))].sort().join(', ');
+  if (hasCommonNode(allLocations)) return [];
+  const places = [...new Set(allLocations.map(({ source, nodes }) => `${source} on ${nodes.join(' and ')}`))]
+    .sort()
+    .join(', ');
   const names = [user, ...sharers].map(({ name }) => name).sort();
-  const goal = all[0]?.nodes[0] ?? '';
-  const away = all.flatMap(({ source, nodes }) => (nodes.includes(goal) ? [] : source));
-  const [mover] = copiesOfSources(change.known, away).flatMap(({ users }) => users);
+  const targetNode = allLocations[0]?.nodes[0] ?? '';
+  const sourcesElsewhere = allLocations.flatMap(({ source, nodes }) => (nodes.includes(targetNode) ? [] : source));
+  const [serviceToMove] = copiesOfSources(change.known, sourcesElsewhere).flatMap(({ users }) => users);
   // A move requires a backup repository, and takes no bind mount.
-  const canMove = mover && change.situation.desired.spec.spec.backups && !all.some(({ source }) => isBind(source));
-  const move = canMove
-    ? `, or first bring the volumes to one node: ${SKEP.move(change.situation.desired.cluster, mover, goal)}`
+  const canMove =
+    serviceToMove && change.situation.desired.spec.spec.backups && !allLocations.some(({ source }) => isBind(source));
+  const moveHint = canMove
+    ? `, or first bring the volumes to one node: ${SKEP.move(change.situation.desired.cluster, serviceToMove, targetNode)}`
     : '';
   return [
     {
       subject: `apart ${names} ${places}`,
       problem: `${names.join(' and ')} would need volumes on different nodes (${places}), and would get an empty volume in place of one`,
-      advice: `to keep the data, leave out ${added.join(', ')}${move}`,
+      advice: `to keep the data, leave out ${added.join(', ')}${moveHint}`,
     },
   ];
 }

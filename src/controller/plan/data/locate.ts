@@ -46,7 +46,10 @@ export function permanentPinOf(user: DataUser, service: ServiceView | undefined)
   return hostname === NOWHERE ? null : hostname;
 }
 
-/** If the node has left the swarm, only a constraint on the host name can tell whether the files still allow it. */
+/**
+ * Whether the service's constraints allow the node with this host name. If the node has left the swarm, only a
+ * constraint on the host name can tell whether the files still allow it.
+ */
 export function allows({ constraints }: DataUser, hostname: string, situation: LiveSituation): boolean {
   const member = nodeNamed(hostname, situation)?.member;
   if (member) return meetsConstraints(constraints, member);
@@ -66,15 +69,18 @@ export function locate(user: DataUser, change: DataChange): readonly Location[] 
   return user.sources.flatMap((source): readonly Location[] => {
     if (isRemote(source, [user], situation)) return [];
     const copies = copiesOfSources(change.copies, [source]);
-    const own = nodesOfCopies(copies.filter((copy) => isCurrent(copy) && copy.users.includes(user.name)));
-    const byTasks = locateByTasks(user, source, own, change);
+    const recordedNodes = nodesOfCopies(copies.filter((copy) => isCurrent(copy) && copy.users.includes(user.name)));
+    const byTasks = locateByTasks(user, source, recordedNodes, change);
     if (byTasks) return [byTasks];
-    const nodes = own.length > 0 ? own : nodesWithOthersData(user, source, change);
+    const nodes = recordedNodes.length > 0 ? recordedNodes : nodesWithOthersData(user, source, change);
     return nodes.length > 0 ? [{ source, nodes: [...new Set(nodes)], isUsed: false }] : [];
   });
 }
 
-/** For a service whose tasks do not show where its data is: a global service, or a job that its data has left. */
+/**
+ * Locates the sources of a service whose tasks do not show where its data is: a global service, or a job that its data
+ * has left.
+ */
 function locateByRecord(user: DataUser, { situation, future, copies }: DataChange): readonly Location[] {
   // A global service has its own copy wherever it runs, apart from those of the services that stay.
   const retained = situation.swarm.services.flatMap((other) => (isRetained(other, situation) ? other.name : []));
@@ -90,7 +96,8 @@ function locateByRecord(user: DataUser, { situation, future, copies }: DataChang
 }
 
 /**
- * Null unless the live service mounts the source, and runs or is pinned.
+ * Locates a source by where the service runs or is pinned. Null unless the live service mounts the source, and runs or
+ * is pinned.
  * @param recorded the nodes of the service's current copies
  */
 function locateByTasks(
@@ -106,14 +113,17 @@ function locateByTasks(
   const pin = permanentPinOf(user, service);
   if (running.length === 0 && pin === null) return null;
   // A replica that is down right now still has its data.
-  const down = running.length > 0 && recorded.length > 1 && !service.displaced ? recorded : [];
+  const downReplicaNodes = running.length > 0 && recorded.length > 1 && !service.displaced ? recorded : [];
   // The label of a pin whose constraint was removed does not show where the service has run since.
-  const strayed = lacksPinConstraint(service) ? recorded : [];
-  const idle = pin === null ? down : [...strayed, pin];
+  const nodesSinceUnpinned = lacksPinConstraint(service) ? recorded : [];
+  const idle = pin === null ? downReplicaNodes : [...nodesSinceUnpinned, pin];
   return { source, nodes: [...new Set([...running, ...idle])], isUsed: running.length > 0 };
 }
 
-/** Where a source is that the service has no copy of: by the record, else by other services' tasks, else by the listings. */
+/**
+ * The host names of the nodes that have a source of which the service has no copy yet: by the record, else by other
+ * services' tasks, else by the nodes' listings.
+ */
 function nodesWithOthersData(user: DataUser, source: string, change: DataChange): readonly string[] {
   const { situation } = change;
   const service = liveServiceOf(user, change);
@@ -132,10 +142,10 @@ function nodesWithOthersData(user: DataUser, source: string, change: DataChange)
   const ignoresListings = isBind(source) && !user.hasHome && !service;
   const found = [recorded, inUse, ignoresListings ? [] : listed].find((list) => list.length > 0) ?? [];
   // Services whose constraints exclude each other are meant to have a copy each.
-  const apart = change.future.filter(
+  const separateUsers = change.future.filter(
     (other) => other.name !== user.name && other.sources.includes(source) && !canShareNode([user, other], situation),
   );
-  return found.filter((node) => !apart.some((other) => allows(other, node, situation)));
+  return found.filter((node) => !separateUsers.some((other) => allows(other, node, situation)));
 }
 
 const hostnamesOf = (nodes: readonly MemberNode[]): readonly string[] => nodes.map(({ member }) => member.hostname);

@@ -14,7 +14,7 @@ import { holdsData, isRemote, itemsOf } from './users.ts';
 
 /** One server writes a directory at a time. PostgreSQL's own lock does not work across containers. */
 
-/** The replicas and writers that a deployment would add to data that tolerates only one. */
+/** Findings for the replicas and writers that a deployment would add to data that tolerates only one. */
 export const secondWriters = (change: DataChange): readonly DataFinding[] =>
   change.declared.flatMap((next) =>
     next.writes.flatMap((source) =>
@@ -27,14 +27,18 @@ export const secondWriters = (change: DataChange): readonly DataFinding[] =>
 const describeData = (source: string, { known }: DataChange): string =>
   copiesOfSources(known, [source]).map(describeCopy).join(', ') || source;
 
-/** skep does not know the data directory of a database such as Redis, so an operator can confirm those findings. */
+/**
+ * A finding if the deployment would add replicas that write one exclusive directory, or null. skep does not know the
+ * data directory of a database such as Redis, so an operator can confirm those findings.
+ */
 function secondReplica(next: DataUser, source: string, change: DataChange): DataFinding | null {
   const isShared = isRemote(source, [next], change.situation);
-  const tasksOf = ({ replicas, isGlobal, isOnePerNode }: DataUser): number =>
+  const tasksPerCopy = ({ replicas, isGlobal, isOnePerNode }: DataUser): number =>
     isShared && isGlobal ? Number.POSITIVE_INFINITY : isShared || !isOnePerNode ? replicas : 1;
   const live = liveUserOf(next, change);
-  const running = live && live.kinds[source] === 'exclusive' ? tasksOf(live) : 1;
-  if (next.kinds[source] !== 'exclusive' || next.isDiscarded || tasksOf(next) <= Math.max(1, running)) return null;
+  const liveTaskCount = live && live.kinds[source] === 'exclusive' ? tasksPerCopy(live) : 1;
+  if (next.kinds[source] !== 'exclusive' || next.isDiscarded || tasksPerCopy(next) <= Math.max(1, liveTaskCount))
+    return null;
   return {
     subject: `replicas ${next.name} ${next.replicas} ${source}`,
     problem: `its files would run several replicas of ${next.name} on one data directory in ${describeData(source, change)}, which corrupts it`,
@@ -51,6 +55,10 @@ interface Writer {
   readonly name: string;
 }
 
+/**
+ * A finding if the deployment would start `next` on a directory that another service writes, or null. No confirmation
+ * allows two database servers on one data directory.
+ */
 function secondService(next: DataUser, source: string, change: DataChange): DataFinding | null {
   if (isWriterAlready(next, source, change)) return null;
   const others = otherWritersOf(next, source, change);
@@ -111,7 +119,10 @@ const isDuplicate = (other: DataUser, next: DataUser, source: string, change: Da
   liveUserOf(other, change) !== undefined &&
   !isScratch(source, change);
 
-/** The files of one stack say that its services belong together. A rollback, or the files of another stack, do not. */
+/**
+ * Whether it seems a mistake that `next` would run beside `other`. The files of one stack say that its services belong
+ * together. A rollback, or the files of another stack, do not.
+ */
 function isUnintended(other: DataUser, next: DataUser, { observed, declared }: DataChange): boolean {
   if (!observed.rollback)
     return other.stack !== next.stack && splitImage(other.image).name === splitImage(next.image).name;
@@ -141,7 +152,8 @@ const UNREPORTED_STOP_MS = 60_000;
 const RECENT_MS = 10 * 60_000;
 
 /**
- * The swarm forgets a task before its container exits, so the nodes decide when a source is free.
+ * Decides which services must be removed, or what skep must wait for, before a wave may write the sources that it takes
+ * over. The swarm forgets a task before its container exits, so the nodes decide when a source is free.
  * @param wave the services that are about to be submitted
  * @param nodesOf the host names of the nodes that a service is pinned to. Empty if it may start anywhere.
  */
@@ -188,7 +200,11 @@ interface Obstacles {
   readonly exits: readonly string[];
 }
 
-/** @param pinnedTo the host names of the nodes that the service is pinned to */
+/**
+ * Everything that keeps `next` from writing the source now: its predecessors, unresponsive nodes and stopping
+ * containers.
+ * @param pinnedTo the host names of the nodes that the service is pinned to
+ */
 function obstaclesTo(next: DataUser, source: string, pinnedTo: readonly string[], change: DataChange): Obstacles {
   const { situation, observed } = change;
   const { services } = situation.swarm;
@@ -232,10 +248,10 @@ function pendingExits(
   const place = placeOf(next, source);
   const writers = change.situation.swarm.services.map(userOf).filter((user) => nameOfPlace(user, user.writes, place));
   const isStaying = (name: string) => writers.some((user) => user.name === name && user.replicas > 0);
-  const names = [...new Set([source, ...copies.map((copy) => copy.source)])];
+  const sourceNames = [...new Set([source, ...copies.map((copy) => copy.source)])];
   const idleMs = idleMsOf(copies, change);
   return nodes.flatMap((node) => {
-    const items = names.flatMap((name) => itemsOf(node, name));
+    const items = sourceNames.flatMap((name) => itemsOf(node, name));
     const [stopping] = items
       .flatMap((item) => item.writers ?? [])
       .filter((name) => !isStaying(name) && !isJobNamed(name, change));
@@ -250,24 +266,28 @@ function pendingExits(
 function isPredecessor(service: ServiceView, next: DataUser, source: string, change: DataChange): boolean {
   const user = userOf(service);
   const place = placeOf(next, source);
-  const own = nameOfPlace(user, user.writes, place);
-  if (user.name === next.name || user.isJob || own === undefined) return false;
+  const liveSource = nameOfPlace(user, user.writes, place);
+  if (user.name === next.name || user.isJob || liveSource === undefined) return false;
   const successor = change.future.find(({ name }) => name === user.name);
-  if (!isServerOn(user, own) && !(user.kinds[own] === 'exclusive' && next.kinds[source] === 'exclusive'))
+  if (!isServerOn(user, liveSource) && !(user.kinds[liveSource] === 'exclusive' && next.kinds[source] === 'exclusive'))
     return !user.isDiscarded && !next.isDiscarded && !user.isGlobal && !successor && !isDeclared(user, change);
   if (user.isDiscarded && (next.isDiscarded || !isServerOn(next, source))) return false;
-  const kept = successor && nameOfPlace(successor, successor.writes, place);
+  const futureSource = successor && nameOfPlace(successor, successor.writes, place);
   if (
     !successor ||
-    !kept ||
-    !(isServerOn(user, own) ? isServerOn(successor, kept) : successor.kinds[kept] === 'exclusive')
+    !futureSource ||
+    !(isServerOn(user, liveSource)
+      ? isServerOn(successor, futureSource)
+      : successor.kinds[futureSource] === 'exclusive')
   )
     return true;
   // skep starts a service again after a backup, restore or move, whatever its new files say.
   return successor.replicas === 0 && (user.replicas > 0 || isStoppedBySkep(service, change.situation));
 }
 
-/** `future` omits the services without data. */
+/**
+ * Whether the files of any stack declare the service. `future` cannot tell, because it omits the services without data.
+ */
 const isDeclared = ({ name }: DataUser, { situation, observed, desired }: DataChange): boolean =>
   desired.services.some((service) => service.name === name) ||
   situation.stacks.some(

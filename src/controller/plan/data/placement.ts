@@ -44,7 +44,11 @@ interface DataNodes {
 
 const ANYWHERE: DataPlacement = { findings: [], nodes: [] };
 
-/** @param keepsTasks the deployment replaces no task of the service, so it cannot move one away from its data */
+/**
+ * Decides how a deployment keeps one service with its data: with a permanent pin, a temporary one or none. Also returns
+ * the findings about data that the service would leave.
+ * @param keepsTasks the deployment replaces no task of the service, so it cannot move one away from its data
+ */
 export function placementOf(
   declared: DesiredService,
   user: DataUser,
@@ -73,7 +77,10 @@ export function placementOf(
 
 const hasSharers = ({ members }: DataGroup): boolean => members.length > 1;
 
-/** A service stays with its own data, else with that of its group. If neither exists, skep may choose a node for it. */
+/**
+ * Finds the nodes to keep the service on. A service stays with its own data, else with that of its group. If neither
+ * exists, skep may choose a node for it.
+ */
 function dataNodesOf(user: DataUser, group: DataGroup, change: DataChange): DataNodes {
   const { situation } = change;
   const locations = locate(user, change).filter(({ source }) => !user.isDiscarded || group.shared.includes(source));
@@ -86,14 +93,18 @@ function dataNodesOf(user: DataUser, group: DataGroup, change: DataChange): Data
   const service = liveServiceOf(user, change);
   const mounted = service ? userOf(service).sources : [];
   const hasOwnData = locations.some(({ source }) => mounted.includes(source) || !group.shared.includes(source));
-  const own = nodesOf(user, locations, change).filter((node) => hasOwnData || suitsGroup(node));
-  const on = (nodes: readonly string[]): DataNodes => ({ group, locations, groupNodes, nodes });
-  if (own.length > 0) return on(own);
-  if (groupNodes.length > 0) return on(groupNodes.filter((node) => allows(user, node, situation)));
+  const ownNodes = nodesOf(user, locations, change).filter((node) => hasOwnData || suitsGroup(node));
+  const keptOn = (nodes: readonly string[]): DataNodes => ({ group, locations, groupNodes, nodes });
+  if (ownNodes.length > 0) return keptOn(ownNodes);
+  if (groupNodes.length > 0) return keptOn(groupNodes.filter((node) => allows(user, node, situation)));
   const chosen = stateNodeFor(user, change) ?? (hasSharers(group) ? chooseNode(group, change) : undefined);
-  return on(chosen ? [chosen.hostname] : []);
+  return keptOn(chosen ? [chosen.hostname] : []);
 }
 
+/**
+ * Whether the service stays pinned after the deployment: it has a permanent pin itself, or gets one from its group or
+ * its predecessor.
+ */
 function needsPermanentPin(user: DataUser, { group, groupNodes, nodes }: DataNodes, change: DataChange): boolean {
   const service = liveServiceOf(user, change);
   const isPinnedByGroup =
@@ -111,7 +122,10 @@ function needsPermanentPin(user: DataUser, { group, groupNodes, nodes }: DataNod
   return isPinnedByGroup || inheritsPin || isPermanentlyPinned(user, service);
 }
 
-/** Null if the service needs no permanent pin, or has no node to be pinned to yet. */
+/**
+ * Pins the service permanently to the node with its data, or reports why that is impossible. Null if it needs no
+ * permanent pin, or has no node to be pinned to yet.
+ */
 function permanentPlacement(user: DataUser, data: DataNodes, change: DataChange): DataPlacement | null {
   if (!needsPermanentPin(user, data, change)) return null;
   const { group, locations, groupNodes, nodes } = data;
@@ -146,30 +160,36 @@ function temporaryPlacement(
 }
 
 /** The nodes that the files allow, and that have all of the service's data. If none has, those that have some. */
-function nodesOf(user: DataUser, all: readonly Location[], change: DataChange): readonly string[] {
+function nodesOf(user: DataUser, allLocations: readonly Location[], change: DataChange): readonly string[] {
   const service = liveServiceOf(user, change);
   const isAllowed = (node: string): boolean => allows(user, node, change.situation);
   // A cache follows the data that matters.
-  const precious = all.filter(({ source }) => !isScratch(source, change));
-  const locations = precious.length > 0 ? precious : all;
-  const some = [...new Set(locations.flatMap(({ nodes }) => nodes))].filter(isAllowed);
-  const complete = some.filter((node) => locations.every(({ nodes }) => nodes.includes(node)));
-  const inUse = some.filter((node) => locations.some(({ nodes, isUsed }) => isUsed && nodes.includes(node)));
-  if (some.length > 0)
+  const precious = allLocations.filter(({ source }) => !isScratch(source, change));
+  const locations = precious.length > 0 ? precious : allLocations;
+  const withSomeData = [...new Set(locations.flatMap(({ nodes }) => nodes))].filter(isAllowed);
+  const withAllData = withSomeData.filter((node) => locations.every(({ nodes }) => nodes.includes(node)));
+  const inUse = withSomeData.filter((node) => locations.some(({ nodes, isUsed }) => isUsed && nodes.includes(node)));
+  if (withSomeData.length > 0)
     return user.replicas > 1 && !user.hasHome
-      ? some
-      : complete.length > 0
-        ? complete
+      ? withSomeData
+      : withAllData.length > 0
+        ? withAllData
         : inUse.length > 0
           ? inUse
-          : some.slice(0, 1);
+          : withSomeData.slice(0, 1);
   // A displaced service returns to its earlier copy, and a pinned one gets its new volumes where it is.
-  const earlier = service ? nodesOfCopies(copiesUsedBy(service, copiesOfSources(change.copies, user.sources))) : [];
+  const earlierNodes = service
+    ? nodesOfCopies(copiesUsedBy(service, copiesOfSources(change.copies, user.sources)))
+    : [];
   const pin = permanentPinOf(user, service);
   const hasLocalData = user.sources.some((source) => !isRemote(source, [user], change.situation));
-  return (earlier.length > 0 ? earlier : pin !== null && hasLocalData ? [pin] : []).filter(isAllowed);
+  return (earlierNodes.length > 0 ? earlierNodes : pin !== null && hasLocalData ? [pin] : []).filter(isAllowed);
 }
 
+/**
+ * Why the service cannot be pinned permanently, or null: several nodes have its data, a node that may have it has not
+ * responded, or the host name is ambiguous. No confirmation overrides these findings.
+ */
 function homeObstacle(
   user: DataUser,
   nodes: readonly string[],
@@ -178,7 +198,7 @@ function homeObstacle(
 ): DataFinding | null {
   const { name } = user;
   const { situation } = change;
-  const final = (problem: string, advice: string): DataFinding => ({
+  const finalFinding = (problem: string, advice: string): DataFinding => ({
     subject: `home ${name}`,
     problem,
     advice,
@@ -187,28 +207,32 @@ function homeObstacle(
   const service = liveServiceOf(user, change);
   const lostPin = service && lacksPinConstraint(service) ? permanentPinOf(user, service) : null;
   if (nodes.length > 1)
-    return final(
+    return finalFinding(
       lostPin !== null && nodes.includes(lostPin)
         ? `${name} has run on ${nodes.filter((node) => node !== lostPin).join(' and ')} since its pin to ${lostPin} was removed, and can be pinned to only one node`
         : `${nodes.join(' and ')} have data for ${name}, which can be pinned to only one node`,
       `choose one, e.g. node.hostname==${nodes[0]} under deploy.placement.constraints in the compose file, and then confirm leaving the other data`,
     );
   const eligible = dataNodesFor(user, situation).filter(({ member }) => meetsConstraints(user.constraints, member));
-  const silent = eligible.flatMap(({ machine, member }) => (machine.localData === null ? member.hostname : []));
-  if (hasNoData && eligible.length > 1 && silent.length > 0)
-    return final(
-      `${name} starts only where its data is, and ${silent.join(', ')} has not reported whether it has the data`,
+  const unreported = eligible.flatMap(({ machine, member }) => (machine.localData === null ? member.hostname : []));
+  if (hasNoData && eligible.length > 1 && unreported.length > 0)
+    return finalFinding(
+      `${name} starts only where its data is, and ${unreported.join(', ')} has not reported whether it has the data`,
       'the deployment continues once every node has responded or the compose files specify a node',
     );
   const namesakes = situation.swarm.members.filter(({ hostname, state }) => hostname === nodes[0] && state !== 'down');
   return namesakes.length > 1
-    ? final(
+    ? finalFinding(
         `${name} is pinned to ${nodes[0]}, but ${namesakes.length} nodes have that hostname`,
         'rename or remove one of them',
       )
     : null;
 }
 
+/**
+ * The constraints that keep the service on `hostnames` during the deployment: one node's identity, or the exclusion of
+ * every other node. There is no pin if the service's own constraints suffice, or allow none of these nodes.
+ */
 function withTemporaryPin(
   declared: DesiredService,
   user: DataUser,
@@ -220,15 +244,18 @@ function withTemporaryPin(
   // With exactly one node for each replica, the new replicas start, and no node with data stays unused.
   const spare = eligible.filter((member) => !nodes.includes(member) && acceptsTasks(member));
   const added = user.isOnePerNode ? spare.slice(0, Math.max(0, user.replicas - nodes.length)) : [];
-  const others = eligible.filter((member) => !nodes.includes(member) && !added.includes(member));
+  const toExclude = eligible.filter((member) => !nodes.includes(member) && !added.includes(member));
   const [first, ...more] = nodes.length > 0 ? [...nodes, ...added] : [];
   if (first === undefined) return ANYWHERE;
-  if (others.length === 0 && (more.length === 0 || user.replicas > 1)) return { findings: [], nodes: hostnames };
+  if (toExclude.length === 0 && (more.length === 0 || user.replicas > 1)) return { findings: [], nodes: hostnames };
   const obstacle = pinObstacle(declared, user, nodes, change);
   if (obstacle) return { findings: [obstacle], nodes: [] };
   // Moves and restores treat `node.hostname==` as permanent. A scheduled job keeps its pin, also when its node rejoins.
-  const single = declared.job ? `node.hostname==${first.hostname}` : `node.id==${first.id}`;
-  const pin = more.length === 0 ? [single] : [...new Set(others.map(({ hostname }) => `node.hostname!=${hostname}`))];
+  const singleNodeConstraint = declared.job ? `node.hostname==${first.hostname}` : `node.id==${first.id}`;
+  const pin =
+    more.length === 0
+      ? [singleNodeConstraint]
+      : [...new Set(toExclude.map(({ hostname }) => `node.hostname!=${hostname}`))];
   return { findings: [], nodes: hostnames, pin };
 }
 
@@ -241,8 +268,9 @@ function pinObstacle(
 ): DataFinding | null {
   const { name } = user;
   const service = liveServiceOf(user, change);
-  const list = (members: readonly Member[]): string => [...new Set(members.map(({ hostname }) => hostname))].join(', ');
-  const unpinned = (problem: string, advice: string): DataFinding => ({
+  const formatHostnames = (members: readonly Member[]): string =>
+    [...new Set(members.map(({ hostname }) => hostname))].join(', ');
+  const unpinnedFinding = (problem: string, advice: string): DataFinding => ({
     subject: `unpin ${problem}`,
     problem: `${problem}, and would start on any node, possibly with an empty volume`,
     advice,
@@ -252,18 +280,18 @@ function pinObstacle(
     (node) => !acceptsTasks(node) || (service && isExcludedFrom(surgeOf(service), node.id)),
   );
   if (unschedulable.length === nodes.length || unschedulable.some(({ hostname }) => running.includes(hostname)))
-    return unpinned(
-      `${name} has its data on ${list(unschedulable)}, which accepts no tasks`,
+    return unpinnedFinding(
+      `${name} has its data on ${formatHostnames(unschedulable)}, which accepts no tasks`,
       'make the node active and ready',
     );
   if (running.length === 0 && new Set(nodes.map(({ hostname }) => hostname)).size > 1 && user.replicas === 1)
-    return unpinned(
-      `${name} has copies of its volumes on ${list(nodes)}`,
+    return unpinnedFinding(
+      `${name} has copies of its volumes on ${formatHostnames(nodes)}`,
       'choose one with node.hostname==NODE under deploy.placement.constraints',
     );
   if (running.length > 0 && data?.needsSpareNode && !user.database?.location)
-    return unpinned(
-      `${name} has its data on ${list(nodes)}, where a second task cannot start`,
+    return unpinnedFinding(
+      `${name} has its data on ${formatHostnames(nodes)}, where a second task cannot start`,
       'set deploy.update_config.order to stop-first',
     );
   return null;

@@ -9,7 +9,11 @@ import { type Candidate, volumeKeyOf } from './rename-candidates.ts';
 
 type Description = Pick<DataFinding, 'problem' | 'advice'>;
 
-/** @param all the candidates with the same service and volume, including this one. The hold prints their text once. */
+/**
+ * Describes a service that starts on a new volume while other data loses its writer, although nothing suggests a
+ * rename.
+ * @param all the candidates with the same service and volume, including this one. The hold prints their text once.
+ */
 export function describeUnrelatedStart(
   { next, volume }: Candidate,
   all: readonly Candidate[],
@@ -28,6 +32,8 @@ export function describeUnrelatedStart(
 }
 
 /**
+ * Describes a service that would get a new volume, or none, in place of existing data, and the edit that keeps the
+ * data.
  * @param leaving the services that leave the copy in the same way, including the candidate's
  * @param canRenameVolume whether to advise giving the new volume the copy's name
  */
@@ -56,7 +62,10 @@ const describeOrigin = ({ releasedAt }: VolumeCopy, writer: string, change: Data
     ? `which ${writer} wrote`
     : `which ${writer} wrote until ${liveUserOf({ name: writer }, change) ? '' : 'it was removed at '}${formatUtcTime(releasedAt)}`;
 
-/** @param volume the new volume that can take the copy's name. Empty if there is none. */
+/**
+ * The edit to the compose file that lets the services keep the copy, as advice for the operator.
+ * @param volume the new volume that can take the copy's name. Empty if there is none.
+ */
 function editOf(
   copy: VolumeCopy,
   next: DataUser,
@@ -66,11 +75,11 @@ function editOf(
 ): string {
   const { source, device, users, database } = copy;
   if (isBind(source)) return `mount ${source} again`;
-  const written = situation.swarm.services.map(userOf).filter((user) => users.includes(user.name));
+  const liveUsers = situation.swarm.services.map(userOf).filter((user) => users.includes(user.name));
   const name = `"name: ${source.replace('{{.Task.Slot}}', '1')}"`;
   // The files may never have had this name, as for a data directory or another stack's volume.
   if (volume === '' || isBind(volume)) {
-    const writers = written.filter(({ targets }) => targets[source]);
+    const writers = liveUsers.filter(({ targets }) => targets[source]);
     const mounts = leaving.map((user) => {
       const writer = writers.find((one) => one.name === user.name) ?? writers[0];
       const target = writer?.targets[source] ?? user.database?.directory;
@@ -82,7 +91,7 @@ function editOf(
   const options = device === next.devices?.[volume] ? '' : ', with its earlier driver and driver_opts';
   /** Mounted above or below its earlier target, a volume shows its files at other paths. A database's directory has its own check. */
   function targetFor(user: string, target: string): string {
-    const before = (written.find((one) => one.name === user) ?? written[0])?.targets[source] ?? target;
+    const before = (liveUsers.find((one) => one.name === user) ?? liveUsers[0])?.targets[source] ?? target;
     return !database && (target.startsWith(`${before}/`) || before.startsWith(`${target}/`)) ? before : target;
   }
   const mounting = declared.flatMap(({ name, targets: { [volume]: target } }) => (target ? { name, target } : []));

@@ -66,6 +66,10 @@ const isDiscardedNow = ({ source, stack }: VolumeCopy, { desired, declared, obse
 const runsSameSoftware = (next: DataUser, { database, image }: VolumeCopy): boolean =>
   database ? database.product === next.database?.product : softwareOf(image) === softwareOf(next.image);
 
+/**
+ * Every pair of a service and a new volume that could take the place of the data, each with its score. If the data's
+ * own service keeps its name, only that service is considered.
+ */
 export function candidatesOf(loss: Loss, starts: readonly Start[], change: DataChange): readonly Candidate[] {
   const [copy] = loss.copies;
   const isCache = isDiscardedNow(copy, change);
@@ -76,7 +80,7 @@ export function candidatesOf(loss: Loss, starts: readonly Start[], change: DataC
         copy.users.includes(user.name) && nameOfPlace(user, copy.isUnwritten ? user.sources : user.writes, copy),
     );
   return (loss.start ? [loss.start] : starts).flatMap((start) =>
-    volumesInPlaceOf(loss, start).map((volume) => rate({ loss, writer, isCache }, start, volume, change)),
+    volumesInPlaceOf(loss, start).map((volume) => rateCandidate({ loss, writer, isCache }, start, volume, change)),
   );
 }
 
@@ -96,7 +100,8 @@ interface LeftData {
   readonly isCache: boolean;
 }
 
-function rate(data: LeftData, { next, live }: Start, volume: string, { situation }: DataChange): Candidate {
+/** Rates how likely it is that this service and volume are meant to replace the data, as in a rename. */
+function rateCandidate(data: LeftData, { next, live }: Start, volume: string, { situation }: DataChange): Candidate {
   const { loss, writer, isCache } = data;
   const { database, releasedAt = 0 } = loss.copies[0];
   const { isSameKey, isSameSoftware, isSameVolumeKey, isSameTarget, isSimilar } = similaritiesOf(data, next, volume);

@@ -7,7 +7,10 @@ import { isRetained, liveServicesBySource } from './users.ts';
 
 /** Decides whether data that a deployment leaves behind holds it, and what a confirmation does to that data. */
 
-/** @returns no finding for a loss that none of the services could be mistaken about */
+/**
+ * One finding for each loss, about the service that most likely replaces its writer: either as a replacement, or as a
+ * probably unrelated start. There is none for a loss that none of the services could be mistaken about.
+ */
 export function findingsForLosses(
   losses: readonly Loss[],
   starts: readonly Start[],
@@ -48,7 +51,10 @@ function matchRenames(candidates: readonly Candidate[]): ReadonlyMap<string, str
   return renames;
 }
 
-/** The services that leave a shared volume together get one text, which the hold prints once. */
+/**
+ * The services that leave the same copies for the same volume as the candidate, including its own. They get one text,
+ * which the hold prints once.
+ */
 function leavingWith(candidate: Candidate, chosen: readonly Candidate[]): readonly DataUser[] {
   const editKeyOf = ({ loss, volume }: Candidate) => loss.start && `${loss.copies.map(describeCopy)} ${volume}`;
   const key = editKeyOf(candidate);
@@ -58,7 +64,11 @@ function leavingWith(candidate: Candidate, chosen: readonly Candidate[]): readon
 const subjectOf = ({ loss, next }: Candidate): string =>
   `leave ${loss.copies.map(describeCopy).join(', ')} ${loss.start?.next.name ?? next.stack}`;
 
-/** A service takes the place of the data's writer. A confirmation gives the data up, unless that writer keeps running. */
+/**
+ * The finding for a service that takes the place of the data's writer. A confirmation gives the data up, unless that
+ * writer keeps running.
+ * @param isMatched `matchRenames` has paired the candidate's volume with this data
+ */
 function replacementFinding(
   candidate: Candidate,
   leaving: readonly DataUser[],
@@ -78,7 +88,10 @@ function replacementFinding(
   };
 }
 
-/** Nothing suggests a rename, but skep cannot rule one out. A confirmation only ends the questions about the data. */
+/**
+ * The finding for a start in which nothing suggests a rename, although skep cannot rule one out. A confirmation only
+ * ends the questions about the data.
+ */
 function unrelatedFinding(candidate: Candidate, unrelated: readonly Candidate[], change: DataChange): DataFinding {
   const alike = unrelated.filter(({ next, volume }) => next === candidate.next && volume === candidate.volume);
   const description = describeUnrelatedStart(candidate, alike, change);

@@ -10,6 +10,10 @@ import { holdsData, isRetained, liveServicesBySource, nodeNamed } from './users.
 
 /** A service never starts on empty, older or another service's data in place of its own. */
 
+/**
+ * Findings for the services that would start on empty, older or another service's data in place of their own. Empty if
+ * the cluster spec declares its data disposable.
+ */
 export function replacedData(change: DataChange): readonly DataFinding[] {
   if (change.situation.desired.spec.spec.backups?.restoreBeforeStart === false) return [];
   const precious = change.known.filter((copy) => isPrecious(copy, change));
@@ -26,12 +30,16 @@ export function replacedData(change: DataChange): readonly DataFinding[] {
   ];
 }
 
+/** Groups copies into one loss for each source. */
 const bySource = (copies: readonly VolumeCopy[], start?: Start): readonly Loss[] =>
   [...new Set(copies.map(({ source }) => source))].map((source) => ({
     copies: copies.filter((copy) => copy.source === source) as [VolumeCopy, ...VolumeCopy[]],
     start,
   }));
 
+/**
+ * Classifies the sources that the declared service `next` mounts and does not mount now. `Start` explains the fields.
+ */
 function startOf(next: DataUser, change: DataChange): Start {
   const { known, copies, future } = change;
   const live = liveUserOf(next, change);
@@ -65,18 +73,21 @@ function startOf(next: DataUser, change: DataChange): Start {
   };
 }
 
-/** The copies that the service uses, or was the last to write, and that it gets something else for. */
+/**
+ * The copies that the service uses, or was the last to write, and that the deployment replaces with another volume or
+ * with none.
+ */
 function droppedBy(
   { next, live, added }: Start,
   precious: readonly VolumeCopy[],
   change: DataChange,
 ): readonly VolumeCopy[] {
-  const keeps = (names: readonly string[], source: string): boolean =>
+  const willAnyWrite = (names: readonly string[], source: string): boolean =>
     change.future.some(({ name, writes }) => names.includes(name) && writes.includes(source));
-  const takesOver = copiesOfSources(change.known, added).some(({ users, source }) => !keeps(users, source));
-  const own = precious.filter(({ users }) => users.includes(next.name));
-  const inUse = own.filter(({ source }) => live?.writes.includes(source));
-  const former = inUse.length > 0 ? inUse : own.filter(({ users }) => users[0] === next.name);
+  const takesOver = copiesOfSources(change.known, added).some(({ users, source }) => !willAnyWrite(users, source));
+  const ownCopies = precious.filter(({ users }) => users.includes(next.name));
+  const inUse = ownCopies.filter(({ source }) => live?.writes.includes(source));
+  const former = inUse.length > 0 ? inUse : ownCopies.filter(({ users }) => users[0] === next.name);
   // With several replicas, an anonymous volume of `format: Compose` has a name for each, and no record.
   const perReplica = copiesOfSources(
     change.known,
@@ -86,7 +97,7 @@ function droppedBy(
     const { source, users, database } = copy;
     const wasServer = database !== undefined && users[0] === next.name;
     if (wasServer && next.database && (!live || isServerOn(live, source))) return true;
-    const isStillUsed = keeps(users, source) && !takesOver;
+    const isStillUsed = willAnyWrite(users, source) && !takesOver;
     // Without any volume in its place, the service writes to its container.
     const isReplaced = added.length > 0 || (isGuarded(copy) && inUse.includes(copy));
     return isReplaced && (wasServer || !isStillUsed);
@@ -115,7 +126,10 @@ function withoutWriter(precious: readonly VolumeCopy[], change: DataChange): rea
   });
 }
 
-/** A sidecar, such as a backup job with a writable mount, does not stand in for the service whose data it is. */
+/**
+ * Whether the copy still has its writer as long as this service runs. A sidecar, such as a backup job with a writable
+ * mount, does not stand in for the service whose data it is.
+ */
 function keepsInUse(user: DataUser, copy: VolumeCopy, change: DataChange): boolean {
   const { source, disk, database, isUnwritten } = copy;
   const name = nameOfPlace(user, isUnwritten ? user.sources : user.writes, copy);
@@ -132,7 +146,7 @@ function keepsInUse(user: DataUser, copy: VolumeCopy, change: DataChange): boole
   return holdsData(user) || Boolean(copy.isUnplaced ?? isUnwritten);
 }
 
-/** A service returns to a copy that was replaced, after a restore, a move or a confirmation. */
+/** Findings for a service that would return to a copy which was replaced, after a restore, a move or a confirmation. */
 function olderData({ next, opened }: Start, { known, copies }: DataChange): readonly DataFinding[] {
   const hasCurrentData = (source: string) =>
     copiesOfSources(known, [source]).some(({ replacedBy, isGivenUp }) => !replacedBy || isGivenUp);
@@ -149,8 +163,8 @@ function olderData({ next, opened }: Start, { known, copies }: DataChange): read
 }
 
 /**
- * A rollback of single services returns one to a copy that an operator has let go. Its successor stays, so no volume loses
- * its writer, and skep cannot tell which service that is.
+ * Findings for a rollback of single services that returns one to a copy which an operator has let go. Its successor
+ * stays, so no volume loses its writer, and skep cannot tell which service that is.
  */
 function dismissedData({ next, live, opened }: Start, change: DataChange): readonly DataFinding[] {
   const { observed, copies, declared, future, situation } = change;
@@ -168,13 +182,16 @@ function dismissedData({ next, live, opened }: Start, change: DataChange): reado
     }));
 }
 
-/** A new name must not end the hold or the report of a service whose data is missing. */
+/**
+ * Findings for the services that take over a source whose node has left the swarm, or whose previous user is displaced
+ * or lacks its disk. A new name must not end the hold or the report of a service whose data is missing.
+ */
 export function unresolvedPredecessors(change: DataChange): readonly DataFinding[] {
   const { situation, declared, future, known } = change;
   return declared.flatMap((next) =>
     next.writes.flatMap((source) => {
       if (next.isJob || next.isDiscarded || liveUserOf(next, change)?.writes.includes(source)) return [];
-      const gone = copiesOfSources(change.vanished, [source]).map(
+      const vanishedFindings = copiesOfSources(change.vanished, [source]).map(
         (copy): DataFinding => ({
           subject: `vanished ${describeCopy(copy)}`,
           problem: `${describeCopy(copy)} has left the swarm with its node, and its files would start ${next.name} on an empty volume`,
@@ -210,7 +227,7 @@ export function unresolvedPredecessors(change: DataChange): readonly DataFinding
           },
         ];
       });
-      return [...gone, ...unresolved];
+      return [...vanishedFindings, ...unresolved];
     }),
   );
 }

@@ -29,17 +29,20 @@ function groupsOf(change: DataChange): readonly DataGroup[] {
 const nodesOf = ({ members }: DataGroup, change: DataChange): readonly string[] =>
   members.flatMap((user) => locate(user, change).flatMap(({ nodes }) => nodes));
 
-/** Undefined if the groups without data fit on no node, or on none that has data of the others. */
+/**
+ * The node for the colocated groups that have no data yet, preferably a worker that retains its data. Undefined if they
+ * fit on no node, or on none that has data of the other groups.
+ */
 function chooseStateNode(groups: readonly DataGroup[], change: DataChange): Member | undefined {
   const located = groups.map((group) => ({ group, nodes: nodesOf(group, change) }));
-  const used = located.flatMap(({ nodes }) => nodes);
+  const nodesWithData = located.flatMap(({ nodes }) => nodes);
   const membersOn = (hostname?: string) => [
     ...new Set(located.flatMap(({ group, nodes }) => (nodes.every((node) => node === hostname) ? group.members : []))),
   ];
   const isEligible = ({ member }: Node): boolean =>
     member !== null &&
     acceptsTasks(member) &&
-    (used.length === 0 || used.includes(member.hostname)) &&
+    (nodesWithData.length === 0 || nodesWithData.includes(member.hostname)) &&
     fitsOn(member, membersOn(member.hostname), change);
   const choose = (isPreferred: (node: Node) => boolean) =>
     chooseNode({ members: membersOn(), shared: [] }, change, (node) => isEligible(node) && isPreferred(node));
@@ -52,7 +55,10 @@ export function stateNodeFor(user: DataUser, change: DataChange): Member | undef
   return groups.some(({ members }) => members.includes(user)) ? chooseStateNode(groups, change) : undefined;
 }
 
-/** For a stack whose data is on several nodes because it fits on none. */
+/**
+ * A notice if a colocating stack has its data on several nodes because its services fit on none of them together.
+ * Otherwise empty.
+ */
 export function stateNodeNotices(observed: ObservedStack, situation: LiveSituation): readonly string[] {
   const liveServices = situation.swarm.services.filter(({ labels }) => labels[STACK_LABEL] === observed.name);
   if (!observed.desired?.ok || !isColocating(observed, situation)) return [];

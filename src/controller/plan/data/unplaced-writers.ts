@@ -30,12 +30,12 @@ export function copiesWrittenBy(
     const isUsed = known ? !isCurrent(known) && running.includes(hostname) : hasLocally(node, source);
     return isUsed && isAllowed(hostname) && !discardsData(node) ? [{ source, disk: diskOf(node), users }] : [];
   });
-  const kept = recorded.flatMap((copy): readonly VolumeCopy[] => {
+  const retained = recorded.flatMap((copy): readonly VolumeCopy[] => {
     const node = nodeNamed(copy.disk?.node, situation);
     if (!node || isGoneFrom(node, copy) || added.some(({ disk }) => disk?.node === copy.disk?.node)) return [];
     if (!isCurrent(copy)) return [copy];
     if (isAllowed(copy.disk?.node)) return [{ ...copy, users: [...new Set([...copy.users, ...users])] }];
     return [copy.isGivenUp ? { ...copy, mark: 'abandoned' } : copy];
   });
-  return [...kept, ...added];
+  return [...retained, ...added];
 }

@@ -80,9 +80,11 @@ export function isRemote(
   return !wasMoved && nodes.some((node) => itemsOf(node, source).length > 0);
 }
 
+/** Whether the node's label or its pool declares its local data disposable. */
 export const discardsData = ({ member, pool }: Node): boolean =>
   isDiscarded(member?.labels) || pool?.localData === 'Discard';
 
+/** The node with this host name. If several have it, one that is not down is preferred. */
 export const nodeNamed = (hostname: string | undefined, { nodes }: LiveSituation): Node | undefined =>
   nodes.find((node) => node.member?.state !== 'down' && hostnameOf(node) === hostname) ??
   nodes.find((node) => hostnameOf(node) === hostname);
