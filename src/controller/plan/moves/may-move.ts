@@ -80,6 +80,7 @@ function reasonUnmovable(
     : `${subject} stores data in ${unsupportedSource}; skep moves only named volumes with the local driver${unsupportedSource.startsWith('/') ? '. For a directory, see docs/guides/moves.md#requirements' : ''}`;
 }
 
+/** The node that the service is pinned to, else the node of its task. Null if it has neither. */
 function hostnameOfService(service: ServiceView, { tasks, members }: SwarmView): string | null {
   const task = tasks.find(({ serviceId, desired }) => serviceId === service.id && desired === 'running');
   return (
@@ -91,8 +92,9 @@ function hostnameOfService(service: ServiceView, { tasks, members }: SwarmView):
 }
 
 /**
- * A service that has left its data may run on an empty volume, which must not replace that data. And a move restarts a
- * service on its pinned node and copies from there, which would replace the data that is in use.
+ * Why the service cannot move because it does not run where its data should be, or null. A service that has left its
+ * data may run on an empty volume, which must not replace that data. And a move restarts a service on its pinned node
+ * and copies from there, which would replace the data that is in use.
  */
 function reasonDisplaced(service: ServiceView, destination: string, swarm: SwarmView): string | null {
   const { name, displaced } = service;
@@ -105,12 +107,13 @@ function reasonDisplaced(service: ServiceView, destination: string, swarm: Swarm
     : `${service.name} runs on ${otherNode} but is pinned to ${pinnedNode}, so skep cannot tell which node has its data; constrain it to the node with the data first`;
 }
 
+/** Why the destination cannot run all services of the group, as a message for the user. Null if it can. */
 function checkDestination(group: readonly ServiceView[], destination: string, swarm: SwarmView): string | null {
   const [member, duplicate] = swarm.members.filter(
     ({ hostname, state }) => hostname === destination && state !== 'down',
   );
-  const names = swarm.members.filter(acceptsTasks).map(({ hostname }) => hostname);
-  if (!member) return `node ${destination} does not exist or is down (available nodes: ${names.join(', ')})`;
+  const availableNodes = swarm.members.filter(acceptsTasks).map(({ hostname }) => hostname);
+  if (!member) return `node ${destination} does not exist or is down (available nodes: ${availableNodes.join(', ')})`;
   if (duplicate) return `two nodes have the host name ${destination}`;
   const obstacle = reasonNotAcceptingTasks(member);
   if (obstacle !== null) return obstacle;

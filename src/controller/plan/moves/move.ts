@@ -51,6 +51,10 @@ const RETRY_INTERVAL_MS = 1_000;
 /** After this long, the move ends with the report that the service is not running. */
 const START_TIMEOUT_MS = 120_000;
 
+/**
+ * The next state of a move, with the updates for its service and for the services that move with it. Outside the
+ * downtime, the phase does not change while those others still have to be pinned.
+ */
 export function planMove(previous: Move, observation: MoveObservation): MovePlan {
   const plan = planService(previous, observation);
   const { next, placement } = plan;
@@ -62,6 +66,10 @@ export function planMove(previous: Move, observation: MoveObservation): MovePlan
   return { next: isWaiting ? previous : next, placement, others };
 }
 
+/**
+ * Plans the move for its main service. First handles what can happen in any phase: a removed or repinned service, a
+ * completed switch to the destination, the downtime limit and obstacles. `planPhase` handles the rest.
+ */
 function planService(previous: Move, observation: MoveObservation): ServiceMovePlan {
   const { service, now } = observation;
   const move =
@@ -105,6 +113,7 @@ const DOWNTIME_PHASES: readonly Move['phase'][] = ['stop', 'last-copy', 'last-br
 /** Whether the move has stopped the service. Any other update of the service could start it. */
 export const isStoppedByMove = ({ phase }: Move): boolean => phase === 'return' || DOWNTIME_PHASES.includes(phase);
 
+/** Whether every service that the move stopped has a running task again, which ends the downtime. */
 function isRunningAgain({ stoppedAt, phase, service, replicas, others }: Move, observation: MoveObservation): boolean {
   if (stoppedAt === undefined || (phase !== 'aside' && phase !== 'tidy')) return false;
   const expectedServices = Object.entries({ [service]: replicas, ...others }).filter(
@@ -123,6 +132,10 @@ export function cancelMove(move: Move, now: number, reason: string): Move {
   return enterPhase(move, move.stoppedAt === undefined ? 'tidy' : 'return', now, cancellation);
 }
 
+/**
+ * The move at the start of a phase. The service version and the problem of the previous phase are dropped, unless
+ * `overrides` has them.
+ */
 function enterPhase(
   { version: _, trouble: __, ...move }: Move,
   phase: Move['phase'],
@@ -133,6 +146,7 @@ function enterPhase(
   return { ...move, phase, since: now, failures: 0, ...finalCopyCount, ...overrides };
 }
 
+/** The move without `isWhole`, its record that the destination has a complete copy. */
 const withoutCopy = ({ isWhole: _, ...move }: Move): Move => move;
 
 /** Retries the phase, or cancels the move. The service has not been stopped yet. */
@@ -150,6 +164,11 @@ function refuse(move: Move, reason: string | null, now: number): ServiceMovePlan
   return { next: enterPhase(move, 'over', now, { why }), placement: move.wasUnpinned ? { home: null } : null };
 }
 
+/**
+ * Evaluates the current phase. `copy` backs the volumes up on the source node, and `bring` restores them on the
+ * destination; both repeat in rounds, and once more after `stop`. `return` restarts a canceled move's service on the
+ * source node. `aside` and `tidy` rename the data that is no longer needed, on the source and the destination.
+ */
 function planPhase(
   move: Move,
   observation: MoveObservation,
@@ -164,7 +183,7 @@ function planPhase(
     ? { problem: 'restic did not report the ID of its snapshot' }
     : observation.result;
   const unchanged: ServiceMovePlan = { next: move, placement: null };
-  const isStarted = tasks.length > 0 || Object.keys(placementsToStop(move, observation)).length > 0;
+  const mayBeWriting = tasks.length > 0 || Object.keys(placementsToStop(move, observation)).length > 0;
   const transitionTo = (nextPhase: Move['phase'], overrides: Partial<Move> = {}): ServiceMovePlan => ({
     next: enterPhase(move, nextPhase, now, overrides),
     placement: null,
@@ -198,12 +217,12 @@ function planPhase(
     case 'stop':
       // Once the version has changed, a late request can no longer start the service on the destination.
       if (service.replicas > 0 || service.version === version) return { next: move, placement: { replicas: 0 } };
-      return isStarted ? unchanged : transitionTo('last-copy', { version: service.version });
+      return mayBeWriting ? unchanged : transitionTo('last-copy', { version: service.version });
     case 'last-copy':
     case 'last-bring':
     case 'start': {
       // The service may have been started meanwhile, and have written data that the copy lacks.
-      if (service.version !== version || service.replicas > 0 || isStarted)
+      if (service.version !== version || service.replicas > 0 || mayBeWriting)
         return {
           next: enterPhase(withoutCopy(move), 'stop', now, version === undefined ? {} : { version }),
           placement: null,

@@ -31,7 +31,10 @@ const REQUEUE_MS = 1;
 
 export const isMoveInProgress = (move: Move | undefined): boolean => move !== undefined && move.phase !== 'over';
 
-/** `advanceData` has read the field by now, and its result is written together with this plan. */
+/**
+ * The move without its report of an emptied node. `advanceData` has read the field by now, and its result is written
+ * together with this plan.
+ */
 export const withoutEmptied = ({ emptied: _, ...move }: Move): Move => move;
 
 /**
@@ -63,7 +66,10 @@ export function planMoves(situation: LiveSituation): MovesPlan | null {
     : null;
 }
 
-/** A request to move the service to its source node cancels the move. */
+/**
+ * Cancels the move if an operator has since requested to move the service to its source node. Otherwise returns the
+ * same object.
+ */
 function applyCancellation(move: Move, intents: readonly Intent[], now: number): Move {
   const { service, from, asked } = move;
   const cancelRequest = intents.find(
@@ -73,6 +79,7 @@ function applyCancellation(move: Move, intents: readonly Intent[], now: number):
   return next === move || !cancelRequest ? move : { ...next, asked: cancelRequest.at };
 }
 
+/** The initial state of a requested move. A move that is not possible starts in the phase `over`, with the reason. */
 function startMove({ service = '', to = '', at: requestedAt, limitMs = 0 }: Intent, situation: LiveSituation): Move {
   const { now, swarm, nodes } = situation;
   const common = { asked: requestedAt, limitMs, since: now, roundAt: now, rounds: 0, failures: 0 };
@@ -100,7 +107,10 @@ function startMove({ service = '', to = '', at: requestedAt, limitMs = 0 }: Inte
   };
 }
 
-/** A volume that only a job mounts does not exist until the job has run on that node. */
+/**
+ * Whether only jobs mount the volume, and the node is known not to have it. A volume that only a job mounts does not
+ * exist until the job has run on that node.
+ */
 function isAbsentJobVolume(source: string, hostname: string, { nodes, swarm }: LiveSituation): boolean {
   const items = nodes.find(({ member }) => member?.hostname === hostname)?.machine.localData;
   const users = swarm.services.filter(({ localData }) => localData.includes(source));
@@ -123,6 +133,10 @@ function composeConstraintConflict(
   return `the compose file excludes ${to} for ${conflictingService.name} (${conflictingService.data?.constraints.join(' and ')}); change the constraint to allow ${to} first. skep holds that deployment until the data has moved`;
 }
 
+/**
+ * Advances the move in progress. While its phase continues, the recorded work is started and polled. A new phase or
+ * attempt is only recorded, and its work starts in the next reconciliation.
+ */
 function advanceMove(move: Move, situation: LiveSituation): MovesPlan {
   const work = situation.record.backups?.work;
   const result = work ? workResultOf(work, situation) : null;
@@ -165,7 +179,7 @@ function standbysFor(move: Move, situation: LiveSituation): readonly Step[] {
   });
 }
 
-/** The work of a phase is recorded together with the phase, before it starts. */
+/** The plan that records a move's new phase together with its work, before that work starts. */
 function recordPhase(move: Move, situation: LiveSituation): MovesPlan {
   const previousWork = situation.record.backups?.work;
   const work = workForPhase(move, situation);
@@ -174,18 +188,19 @@ function recordPhase(move: Move, situation: LiveSituation): MovesPlan {
   return { steps: [], nextRecord: { move, ...(workToRecord && { work: workToRecord }) }, requeueAfterMs: REQUEUE_MS };
 }
 
+/** The record of the container work for the move's phase. Null if the phase has none. */
 function workForPhase(move: Move, situation: LiveSituation): RecordedWork | null {
   const { phase, service, asked, finalCopies = 0 } = move;
-  const next = operationForPhase(move);
+  const operation = operationForPhase(move);
   // The ID of final work is known before the service stops, for its standby container. Every attempt has its own.
   const attempt =
     phase === 'last-copy' || phase === 'last-bring' ? `${phase}-${asked}-${finalCopies}` : situation.record.revision;
   return (
-    next && {
+    operation && {
       id: `${attempt}-${service}`,
-      machine: machineOf(next.hostname, situation),
+      machine: machineOf(operation.hostname, situation),
       service,
-      act: next.act,
+      act: operation.act,
       at: situation.now,
     }
   );
@@ -224,6 +239,7 @@ function operationForPhase(move: Move): { readonly hostname: string; readonly ac
 const volumeSuffix = (label: string, timestamp: number): string =>
   ['', label, ...isoTime(timestamp).slice(0, 19).replaceAll(/[-:]/g, '').split('T')].join('_');
 
+/** The ID of the machine with this host name, or the host name itself if no node has it. */
 const machineOf = (hostname: string, { nodes }: LiveSituation): MachineId =>
   nodes.find(({ member }) => member?.hostname === hostname)?.machine.id ?? (hostname as MachineId);
 
@@ -252,7 +268,10 @@ function observeMove(move: Move, { swarm, now }: LiveSituation, result: MoveObse
   };
 }
 
-/** A service that was deployed during the move would keep writing to the old volume. Null: there is none. */
+/**
+ * Why the move must not continue, if a service was deployed on its volumes meanwhile and would keep writing to the old
+ * ones. Otherwise null.
+ */
 function newVolumeUser(move: Move, { services }: SwarmView): string | null {
   const others = services.filter((service) => !servicesInMove(move).includes(service.name) && !isJob(service));
   const volumeUser = others.find(({ localData }) => localData.some((source) => move.sources.includes(source)));
@@ -261,7 +280,10 @@ function newVolumeUser(move: Move, { services }: SwarmView): string | null {
     : null;
 }
 
-/** skep does not interrupt a job, and the final copy would miss its writes. Null: none runs. */
+/**
+ * Why the move must not continue, if a job is using its volumes. Otherwise null. skep does not interrupt a job, and the
+ * final copy would miss its writes.
+ */
 function runningJob(move: Move, swarm: SwarmView): string | null {
   const job = jobsInMove(move, swarm).find(({ id }) =>
     swarm.tasks.some((task) => task.serviceId === id && task.nodeId !== null && occupiesNode(task)),

@@ -20,11 +20,17 @@ interface MovingGroup {
 
 type Placements = Readonly<Record<string, Placement>>;
 
-/** The services that could still write to the source volumes. A service that was pinned elsewhere uses other volumes. */
+/**
+ * The updates that stop the services which could still write to the source volumes. A service that was pinned elsewhere
+ * uses other volumes.
+ */
 export const placementsToStop = ({ from }: Move, { others }: Pick<MovingGroup, 'others'>): Placements =>
   collectPlacements(others, ({ home }) => (home === null || home === from ? { home: NOWHERE, replicas: 0 } : null));
 
-/** The services that are not yet pinned to the node that has the data. */
+/**
+ * The updates that pin the unpinned and stopped services to the node that has the data. Stopped ones get their replicas
+ * back.
+ */
 export const placementsToFollow = (
   { from, to, isWhole, others: recordedReplicas = {} }: Move,
   { service, others }: MovingGroup,
