@@ -45,6 +45,10 @@ export const needsRerun = ({ last, missed }: JobRecord): boolean =>
 export const hasRunStarted = ({ run }: JobRecord, { labels }: ServiceView): boolean =>
   run !== undefined && (run.hasBegun === true || labels[LABEL.run] === isoTime(run.due));
 
+/**
+ * Updates the record with what the swarm shows about the current run: it has started, has ended, or missed its starting
+ * deadline.
+ */
 function updateCurrentRun(record: JobRecord, { service, now }: ScheduledJob): JobRecord {
   const { run, last, ...rest } = record;
   const observedRun = service.deployment?.run;
@@ -65,7 +69,10 @@ function updateCurrentRun(record: JobRecord, { service, now }: ScheduledJob): Jo
   return { ...rest, last: { due: run.due, endedAt: Math.min(endedAt ?? now, now), ...(why && { why }) } };
 }
 
-/** Null while the run is in progress. */
+/**
+ * When and how the service's run ended. Null while it is in progress. A run that shows no tasks for too long counts as
+ * failed.
+ */
 function runResultOf({ deployment, replicas }: ServiceView, elapsedMs: number) {
   const { run } = deployment ?? {};
   if (!run)
@@ -73,10 +80,17 @@ function runResultOf({ deployment, replicas }: ServiceView, elapsedMs: number) {
   return run.open > 0 || run.ended < (replicas ?? 1) ? null : run;
 }
 
-/** Every start recreates the tasks. With several tasks, swarm-cronjob stops the old ones first. */
+/**
+ * Whether another scheduler seems to be starting the job right now. Every start recreates the tasks. With several
+ * tasks, swarm-cronjob stops the old ones first.
+ */
 const isStarting = ({ deployment, replicas, labels }: ServiceView): boolean =>
   deployment?.run === undefined && (replicas !== 0 || labels['swarm.cronjob.scaledown'] === 'true');
 
+/**
+ * Handles the most recent scheduled time, once: records a run for it, records it as missed, or notes that another
+ * scheduler has started it. The record's `until` is the time up to which the schedule has been handled.
+ */
 function scheduleNextRun(previous: JobRecord, { service, schedule, times, now }: ScheduledJob): JobRecord {
   // Discard a timestamp that was written by a clock far ahead.
   const record = previous.until - now > STARTING_DEADLINE_MS ? { ...previous, until: now } : previous;
@@ -89,16 +103,16 @@ function scheduleNextRun(previous: JobRecord, { service, schedule, times, now }:
     return record.run ? { ...record, until: due } : { ...decided, byOthers: true };
   // A pending run covers both scheduled times.
   if (record.run && !hasRunStarted(record, service)) return { ...record, until: due };
-  const count = countBetween(times, record.until, due);
+  const dueCount = countBetween(times, record.until, due);
   if (isBusy(record, service) && !schedule.replaces) {
     const previouslyMissed = missed?.why === 'busy' ? missed.count : 0;
-    return { ...decided, missed: { count: count + previouslyMissed, due, why: 'busy' } };
+    return { ...decided, missed: { count: dueCount + previouslyMissed, due, why: 'busy' } };
   }
-  if (now - due > STARTING_DEADLINE_MS) return { ...decided, missed: { count, due, why: 'away' } };
-  const earlier = count > 1 ? times.last(due - 1) : null;
+  if (now - due > STARTING_DEADLINE_MS) return { ...decided, missed: { count: dueCount, due, why: 'away' } };
+  const previousDue = dueCount > 1 ? times.last(due - 1) : null;
   return {
     ...decided,
     run: { due, at: now },
-    ...(earlier !== null && { missed: { count: count - 1, due: earlier, why: 'away' } }),
+    ...(previousDue !== null && { missed: { count: dueCount - 1, due: previousDue, why: 'away' } }),
   };
 }

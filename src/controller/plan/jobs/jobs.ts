@@ -43,17 +43,18 @@ const RECHECK_MS = { atFirst: 500, atLast: 30_000 } as const;
 const MAX_RECHECK_MS = 3_600_000;
 
 /**
- * Each run is persisted before it starts, and a service label records that it has started. A crash, a lost response or
- * a second controller therefore never starts a run twice. Returns null if the swarm is unreachable, and in forecasts.
+ * Starts the scheduled jobs that are due, and reports the state of each. Returns null if the swarm is unreachable, and
+ * in forecasts. Each run is persisted before it starts, and a service label records that it has started, so a crash, a
+ * lost response or a second controller never starts a run twice.
  * @param stacks a job waits until its stack's deployment has finished
  */
 export function planJobs(
   situation: Situation,
-  { steps: deployments, records: deployed }: Pick<StacksPlan, 'steps' | 'records'>,
+  { steps: deployments, records: stackRecords }: Pick<StacksPlan, 'steps' | 'records'>,
 ): JobsPlan | null {
   if (!isLive(situation) || situation.facts.isForecast) return null;
   const scheduler = cronjobService(situation.swarm);
-  const isBusy = (stack: string | undefined): boolean =>
+  const isStackDeploying = (stack: string | undefined): boolean =>
     deployments.some((step) => step.stack === stack) ||
     situation.stacks.some(({ name, inProgress }) => name === stack && inProgress);
   const records: Record<string, JobRecord> = {};
@@ -61,10 +62,14 @@ export function planJobs(
   const steps: Step[] = [];
   const recheckDelays: number[] = [];
   for (const service of jobsIn(situation)) {
-    const { loginAt = 0 } = deployed[service.labels[STACK_LABEL] ?? ''] ?? {};
-    const isRenewed = situation.now - loginAt < LOGIN_GRACE_MS;
-    if (isRenewed) recheckDelays.push(LOGIN_GRACE_MS);
-    const job = jobOf(service, situation, isRenewed ? 0 : retriedAt(situation.record.intents, `job/${service.name}`));
+    const { loginAt = 0 } = stackRecords[service.labels[STACK_LABEL] ?? ''] ?? {};
+    const hasNewCredentials = situation.now - loginAt < LOGIN_GRACE_MS;
+    if (hasNewCredentials) recheckDelays.push(LOGIN_GRACE_MS);
+    const job = jobOf(
+      service,
+      situation,
+      hasNewCredentials ? 0 : retriedAt(situation.record.intents, `job/${service.name}`),
+    );
     if (!job) continue;
     if (job.schedule.isCronjobs && scheduler) {
       states.push({
@@ -74,10 +79,12 @@ export function planJobs(
       continue;
     }
     const { schedule, times, now } = job;
-    const text = [schedule.text, schedule.timeZone ?? situation.desired.spec.spec.maintenance.timeZone].join(' ');
-    const previous = situation.record.jobs?.[service.name] ?? { schedule: text, until: now };
+    const scheduleKey = [schedule.text, schedule.timeZone ?? situation.desired.spec.spec.maintenance.timeZone].join(
+      ' ',
+    );
+    const previous = situation.record.jobs?.[service.name] ?? { schedule: scheduleKey, until: now };
     const jobRecord = nextJobRecord(
-      previous.schedule === text ? previous : { ...previous, schedule: text, until: now },
+      previous.schedule === scheduleKey ? previous : { ...previous, schedule: scheduleKey, until: now },
       job,
     );
     records[service.name] = jobRecord;
@@ -88,7 +95,9 @@ export function planJobs(
     const { run } = jobRecord;
     if (!run) continue;
     const shouldStart =
-      !hasRunStarted(jobRecord, service) && !isBusy(service.labels[STACK_LABEL]) && !mustJobWait(service, situation);
+      !hasRunStarted(jobRecord, service) &&
+      !isStackDeploying(service.labels[STACK_LABEL]) &&
+      !mustJobWait(service, situation);
     recheckDelays.push(
       shouldStart ? REQUEUE_MS : Math.min(Math.max((now - run.at) / 10, RECHECK_MS.atFirst), RECHECK_MS.atLast),
     );
@@ -119,7 +128,10 @@ const jobsIn = ({ swarm, stacks, record }: LiveSituation): readonly ServiceView[
     return isDeclared && isScheduled(labels) && labels[LABEL.deployed] !== undefined;
   });
 
-/** Null if the schedule cannot be parsed. */
+/**
+ * The service as a scheduled job. Null if its schedule cannot be parsed. The clock of a swarm-cronjob job runs late by
+ * `CRONJOB_GRACE_MS`.
+ */
 function jobOf(service: ServiceView, situation: LiveSituation, retryRequestedAt: number): ScheduledJob | null {
   const schedule = scheduleOf(service.labels);
   if (schedule === null) return null;
