@@ -5,12 +5,13 @@ import { type Schedule, timesOf } from '../../../model/jobs/schedule.ts';
 const scheduleCache = new Map<string, CronTimes>();
 const MAX_CACHED_SCHEDULES = 1_000;
 
+/** The start times of a job's schedule, in its own time zone or else in `timeZone`. */
 export const cachedStartTimes = (schedule: Schedule, timeZone: string): CronTimes =>
   cachedTimesOf([schedule.timeZone ?? timeZone, schedule.text, schedule.isCronjobs].join(' '), () =>
     timesOf(schedule, timeZone),
   );
 
-/** The same for a schedule in the cluster spec. */
+/** The start times of a schedule in the cluster spec. */
 export const cachedStartsOf = (schedule: string, timeZone: string): CronTimes =>
   cachedTimesOf(`${timeZone} ${schedule}`, () => startsOf(schedule, timeZone));
 
