@@ -53,23 +53,31 @@ export const CHECKS: { readonly deployment: readonly Check<Deployment>[]; readon
   // Afterwards, the step may still wait for a backup (jobs/backup-first.ts) or a restore (deployment/awaiting-data.ts).
 };
 
-/** Null if all checks pass. */
+/** Runs the checks in order, and returns the plan of the first one that blocks. Null if all checks pass. */
 export const firstObstacle = <T>(checks: readonly Check<T>[], subject: T): StackPlan | null =>
   checks.reduce<StackPlan | null>((plan, check) => plan ?? check(subject), null);
 
+/** Delays the deployment until the stacks in its `after` list are up. Null once they all are. */
 function awaitingEarlierStacks({ stack: { declared, situation }, earlierStacks }: Deployment): StackPlan | null {
-  const settled = earlierStacks.filter((other) => isSettled(other, situation));
+  const settled = earlierStacks.filter((other) => unblocksLaterStacks(other, situation));
   const pending = declared.after.filter((name) => !settled.some((other) => other.name === name));
   if (pending.length === 0) return null;
   return { state: 'Waiting', because: `waiting for ${pending.join(', ')} to be healthy`, waitsFor: 'Stacks' };
 }
 
-/** Whether the stacks after this one may be deployed. Drift is reported in preference to a running job. */
-function isSettled(stack: StackState, { swarm }: LiveSituation): boolean {
+/**
+ * Whether the stacks after this one may be deployed. The state Drifted is reported in preference to a running job, so a
+ * drifted stack counts only if none of its jobs is running.
+ */
+function unblocksLaterStacks(stack: StackState, { swarm }: LiveSituation): boolean {
   if (stack.state !== 'Drifted') return stack.state === 'Healthy' || stack.state === 'Degraded';
   return !servicesOf(stack.name, swarm).some((service) => isJobRunning(service, swarm));
 }
 
+/**
+ * Holds a deployment that would revert an image which was changed before skep verified images. Null if none of the
+ * services has such an image, or an operator has confirmed the revert.
+ */
 function unconfirmedInheritedDrift({ stack, names, record }: Wave): StackPlan | null {
   const inherited = inheritedDrift(stack, record);
   const isAffected = inherited && !inherited.isConfirmed && inherited.names.some((name) => names.includes(name));
@@ -79,6 +87,9 @@ function unconfirmedInheritedDrift({ stack, names, record }: Wave): StackPlan | 
 /** No event reports that a container has exited, and the service is down until skep sees it. */
 const EXIT_RECHECK_MS = 300;
 
+/**
+ * Delays a wave until the services whose volumes it takes over have released them. Null if there is no need to wait.
+ */
 function awaitingHandOver({ handOver }: Wave): StackPlan | null {
   if (handOver.wait === null) return null;
   const { wait: because, waitsFor } = handOver;

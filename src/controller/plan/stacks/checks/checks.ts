@@ -31,7 +31,11 @@ import { firstUnplaceable, imagePullsOf } from './eligible-nodes.ts';
 /** The deployment may start. `record` includes an operator's override. */
 export type PassedCheck = { readonly record: StackRecord | undefined; readonly warnings: readonly string[] };
 
-/** @param reason what the deployment changes */
+/**
+ * Checks that the changed services fit on a node and that their images can be pulled. Returns a `PassedCheck` if the
+ * deployment may start, and otherwise a plan that starts the check, waits for it or reports its refusal.
+ * @param reason what the deployment changes
+ */
 export function checkDeployment(
   stack: StackSituation,
   previous: StackRecord | undefined,
@@ -41,23 +45,29 @@ export function checkDeployment(
   const { hash } = desired;
   const { check } = previous ?? {};
   // `registryAuth` is not part of the hash, but it changes what the nodes can pull.
-  const known = check?.hash === hash && (check.hasLogin ?? false) === !!declared.registryAuth ? check : undefined;
+  const recordedCheck =
+    check?.hash === hash && (check.hasLogin ?? false) === !!declared.registryAuth ? check : undefined;
   // A new stack has no task to protect, and repairs and retries deploy files that were checked before.
   const isNew = liveServices.length === 0 && !opensKnownDatabase(stack);
-  if (isNew || hasStarted(stack, previous) || known?.isOverridden) return { record: previous, warnings: [] };
+  if (isNew || hasStarted(stack, previous) || recordedCheck?.isOverridden) return { record: previous, warnings: [] };
   const changed = desired.services.filter(
     (declared) => liveServices.find(({ name }) => name === declared.name)?.labels[LABEL.deployed] !== declared.hash,
   );
   const unplaceable = firstUnplaceable(changed, stack);
   // A refusal also stands while no node is eligible, as during a reboot.
   const pulls = (unplaceable === null ? imagePullsOf(changed, stack) : []).filter(
-    ({ service, nodes }) => nodes.length > 0 || service === refusedServiceOf(known),
+    ({ service, nodes }) => nodes.length > 0 || service === refusedServiceOf(recordedCheck),
   );
   if (unplaceable === null && pulls.length === 0) return { record: previous, warnings: [] };
 
   const withCheck = (fields: Partial<DeploymentCheck> = {}): StackRecord => ({
     ...(previous ?? emptyRecord(situation)),
-    check: { hash, at: known?.at ?? situation.now, ...(declared.registryAuth && { hasLogin: true }), ...fields },
+    check: {
+      hash,
+      at: recordedCheck?.at ?? situation.now,
+      ...(declared.registryAuth && { hasLogin: true }),
+      ...fields,
+    },
   });
   const { change, isConfirmed } = confirmation(situation, `deploy ${observed.name} ${hash} unchecked`);
   if (isConfirmed) return { record: withCheck({ isOverridden: true }), warnings: [] };
@@ -79,10 +89,10 @@ export function checkDeployment(
         } as const)
       : refused(unplaceable);
     // The step has nothing to pull, but it starts the deployment's entry in the history.
-    return { plan: { ...plan, nextRecord: withCheck(), steps: known ? [] : [step] } };
+    return { plan: { ...plan, nextRecord: withCheck(), steps: recordedCheck ? [] : [step] } };
   }
-  const isRetry = known?.refusal !== undefined && retryRequestedAt(stack) > known.at;
-  const lastRefusal = isRetry ? undefined : known?.refusal;
+  const isRetry = recordedCheck?.refusal !== undefined && retryRequestedAt(stack) > recordedCheck.at;
+  const lastRefusal = isRetry ? undefined : recordedCheck?.refusal;
   const verb = pulls.every(({ image }) => isShippedImage(image)) ? 'checking' : 'pulling';
   const pulling: StackPlan = {
     ...(lastRefusal
@@ -91,7 +101,7 @@ export function checkDeployment(
     recheckMs: STACK_RECHECK_MS,
   };
   if (observed.inProgress?.kind === 'check-deployment' && observed.inProgress.hash === hash) return { plan: pulling };
-  const start = (refusal: string | undefined, refusedService: string | undefined): StackPlan => ({
+  const startCheck = (refusal: string | undefined, refusedService: string | undefined): StackPlan => ({
     ...(refusal ? refused(refusal) : pulling),
     recheckMs: STACK_RECHECK_MS,
     steps: [step],
@@ -101,16 +111,18 @@ export function checkDeployment(
       ...(refusal && { refusal, ...(refusedService && { refusedService }) }),
     }),
   });
-  const isLast = observed.last?.kind === 'check-deployment' && observed.last.hash === hash;
-  const error = isLast ? observed.last?.problem : null;
+  const isLastStepThisCheck = observed.last?.kind === 'check-deployment' && observed.last.hash === hash;
+  const error = isLastStepThisCheck ? observed.last?.problem : null;
   // A check that a placement problem cut short has pulled nothing.
-  const isComplete = observed.pulled?.hash === hash && !(isLast && observed.last?.services?.length === 0);
-  if (!known || isRetry || !(error || isComplete)) return { plan: start(lastRefusal, refusedServiceOf(known)) };
-  const { refusal = error, refusedService, warnings } = evaluatePulls(pulls, known, stack);
+  const isComplete = observed.pulled?.hash === hash && !(isLastStepThisCheck && observed.last?.services?.length === 0);
+  if (!recordedCheck || isRetry || !(error || isComplete))
+    return { plan: startCheck(lastRefusal, refusedServiceOf(recordedCheck)) };
+  const { refusal = error, refusedService, warnings } = evaluatePulls(pulls, recordedCheck, stack);
   if (!refusal) return { record: previous, warnings };
   // A pipeline may push the image after the commit, so the check is repeated.
-  const dueMs = known.refusal === undefined ? STACK_RECHECK_MS : remainingBackoffMs(observed.name, hash, situation);
-  if (dueMs <= 0) return { plan: start(refusal, refusedService) };
+  const dueMs =
+    recordedCheck.refusal === undefined ? STACK_RECHECK_MS : remainingBackoffMs(observed.name, hash, situation);
+  if (dueMs <= 0) return { plan: startCheck(refusal, refusedService) };
   return {
     plan: {
       ...refused(refusal),
@@ -120,7 +132,10 @@ export function checkDeployment(
   };
 }
 
-/** A new stack is deployed without checks, so that one service cannot block a rebuild. The diff warns instead. */
+/**
+ * Warns in the diff about each new stack with a service that fits on no node. A new stack is deployed without checks,
+ * so that one service cannot block a rebuild.
+ */
 export function firstDeploymentWarnings(situation: LiveSituation): readonly Difference[] {
   const stacks = isAddingCapacity(situation) ? [] : declaredStacksOf(situation);
   return stacks.flatMap((stack): readonly Difference[] => {
@@ -131,16 +146,18 @@ export function firstDeploymentWarnings(situation: LiveSituation): readonly Diff
 
 const NEEDS_LOGIN = /denied|unauthorized|no basic auth credentials|authorization failed|\b40[13] /i;
 
+/** The service whose image made the check refuse the deployment, if any. Older records name it only in the message. */
 const refusedServiceOf = (check: DeploymentCheck | undefined): string | undefined =>
   check?.refusedService ?? legacyRefusedService(check?.refusal ?? '');
 
 /**
- * Once a node has failed to pull an image, only another node's success lets the deployment start. A node that did not
- * respond, or became eligible after the check, proves nothing.
+ * Turns the nodes' pull results into warnings, and into a refusal if no node can run a service's image. Once a node has
+ * failed to pull an image, only another node's success lets the deployment start. A node that did not respond, or
+ * became eligible after the check, proves nothing.
  */
 function evaluatePulls(
   pulls: readonly ImagePull[],
-  last: DeploymentCheck,
+  lastCheck: DeploymentCheck,
   stack: StackSituation,
 ): { readonly refusal?: string; readonly refusedService?: string; readonly warnings: readonly string[] } {
   const { declared, observed } = stack;
@@ -153,21 +170,21 @@ function evaluatePulls(
       !declared.registryAuth &&
       current !== undefined &&
       normalizeImage(current).repository === normalizeImage(image).repository;
-    const own = failures
+    const serviceFailures = failures
       .filter((failure) => failure.service === service)
       .map((failure) =>
         mayHaveLogin && NEEDS_LOGIN.test(failure.problem) ? { ...failure, isUnknown: true as const } : failure,
       );
-    const failed = own.filter(({ isUnknown }) => !isUnknown);
-    const unknown = own.filter(({ isUnknown }) => isUnknown);
+    const failed = serviceFailures.filter(({ isUnknown }) => !isUnknown);
+    const unknown = serviceFailures.filter(({ isUnknown }) => isUnknown);
     const cause = explainTaskError(failed[0]?.problem ?? '', stack);
     const canRun = successes.some(
       (success) => success.service === service && nodes.some(({ hostname }) => hostname === success.hostname),
     );
     if (!canRun && failed.length > 0)
       return { refusal: `no node can run the image of ${service}: ${cause}`, refusedService: service, warnings };
-    if (!canRun && last.refusal && service === refusedServiceOf(last))
-      return { refusal: last.refusal, refusedService: service, warnings };
+    if (!canRun && lastCheck.refusal && service === refusedServiceOf(lastCheck))
+      return { refusal: lastCheck.refusal, refusedService: service, warnings };
     if (failed.length > 0) warnings.push(`${hostnames(failed)} cannot run the image of ${service}: ${cause}`);
     if (unknown.length > 0)
       warnings.push(`the image of ${service} was not checked on ${hostnames(unknown)}: ${unknown[0]?.problem}`);
@@ -177,7 +194,10 @@ function evaluatePulls(
 
 const STARTING_STAGES: readonly Stage[] = ['booting', 'outside', 'joining', 'unsettled'];
 
-/** One commit may add a pool or a node label together with the service that needs it. */
+/**
+ * Whether nodes are still starting or have yet to be created, so that a service that fits nowhere may fit soon. One
+ * commit may add a pool or a node label together with the service that needs it.
+ */
 const isAddingCapacity = ({ desired, nodes }: LiveSituation): boolean =>
   nodes.some(({ stage }) => STARTING_STAGES.includes(stage)) ||
   desired.pools.some(({ name, count }) => nodes.filter(({ machine }) => machine.pool === name).length < count);

@@ -19,7 +19,10 @@ import { emptyRecord, hasStarted, STACK_RECHECK_MS, type StackPlan, type StackSi
 
 const GUIDE = 'docs/guides/from-compose.md';
 
-/** Null if the deployment may continue. */
+/**
+ * Holds a deployment that switches the stack's format, would start without the data of its Compose project or beside
+ * that project's containers, or lacks an external volume. Null if the deployment may continue.
+ */
 export function composeHold(stack: StackSituation, previous: StackRecord | undefined): StackPlan | null {
   const { observed, declared, liveServices } = stack;
   if (hasStarted(stack, previous) || observed.rollback) return null;
@@ -31,8 +34,12 @@ export function composeHold(stack: StackSituation, previous: StackRecord | undef
   );
 }
 
-/** @param subject identifies what an operator confirms, together with the stack's files */
-function held(stack: StackSituation, subject: string, reason: string, outcome: string): StackPlan | null {
+/**
+ * Holds the stack for `reason`. Null once an operator has confirmed the deployment.
+ * @param outcome tells the operator what confirming does
+ * @param subject identifies what an operator confirms, together with the stack's files
+ */
+function holdUntilConfirmed(stack: StackSituation, subject: string, reason: string, outcome: string): StackPlan | null {
   const { change, isConfirmed } = confirmation(
     stack.situation,
     `${subject} ${stack.observed.name} ${stack.desired.hash}`,
@@ -44,6 +51,10 @@ function held(stack: StackSituation, subject: string, reason: string, outcome: s
 const hasComposeFormat = ({ labels }: ServiceView): boolean =>
   labels[LABEL.fields]?.includes(`"${FORMAT_FIELD}":`) ?? false;
 
+/**
+ * Holds a deployment that changes the stack's `format`, because that restarts its services. Null if no deployed service
+ * has the other format, or an operator has confirmed the switch.
+ */
 function formatHold(stack: StackSituation): StackPlan | null {
   const { declared, desired, liveServices } = stack;
   const { format = 'Stack' } = declared;
@@ -57,9 +68,10 @@ function formatHold(stack: StackSituation): StackPlan | null {
     `format: ${format} restarts ${switched.map(({ service }) => service.name).join(', ')}`,
     ...switched.flatMap(({ service, live }) => describeSwitch(service, live)),
   ];
-  return held(stack, 'switch format of', effects.join('; '), 'deploys it');
+  return holdUntilConfirmed(stack, 'switch format of', effects.join('; '), 'deploys it');
 }
 
+/** Describes how a switch of format changes the service's ports, mounts and pin. Empty if it changes none of them. */
 function describeSwitch(service: DesiredService, live: ServiceView): readonly string[] {
   const ports = requiredPortsOf(service);
   const livePorts = [...(live.ports ?? []), ...live.hostPorts];
@@ -67,22 +79,23 @@ function describeSwitch(service: DesiredService, live: ServiceView): readonly st
   const liveSources = [...live.localData, ...(live.readOnlyData ?? []), ...(live.pluginData ?? [])];
   const isPinned = service.data?.hasHome === true;
   const wasPinned = live.labels[LABEL.data] === 'home';
-  const listed = (verb: string, items: readonly string[], others: readonly string[]) => {
+  const describeDifference = (verb: string, items: readonly string[], others: readonly string[]) => {
     const changed = items.filter((item) => !others.includes(item));
     return changed.length === 0 ? [] : [`${verb} ${changed.join(' ')}`];
   };
   const changes = [
-    ...[...listed('closes port', livePorts, ports), ...listed('opens port', ports, livePorts)],
+    ...[...describeDifference('closes port', livePorts, ports), ...describeDifference('opens port', ports, livePorts)],
     ...[
-      ...listed('no longer mounts', liveSources, sources),
-      ...listed('mounts', service.data?.sources ?? [], liveSources),
+      ...describeDifference('no longer mounts', liveSources, sources),
+      ...describeDifference('mounts', service.data?.sources ?? [], liveSources),
     ],
     ...(isPinned === wasPinned ? [] : [isPinned ? 'is pinned to its node' : 'is no longer pinned']),
   ];
   return changes.length === 0 ? [] : [`${service.name} ${changes.join(', ')}`];
 }
 
-const itemsOf = ({ situation }: StackSituation): readonly (LocalDataItem & { readonly node: string })[] =>
+/** The volumes, directories and containers that the nodes report, each with the name of its node. */
+const localDataItemsOf = ({ situation }: StackSituation): readonly (LocalDataItem & { readonly node: string })[] =>
   situation.nodes.flatMap(({ machine, member }) =>
     (machine.localData ?? []).map((item) => ({ ...item, node: member?.hostname ?? machine.id })),
   );
@@ -90,13 +103,16 @@ const itemsOf = ({ situation }: StackSituation): readonly (LocalDataItem & { rea
 const serviceByKey = (key: string | undefined, { observed, desired }: StackSituation): DesiredService | undefined =>
   desired.services.find(({ name }) => name === `${observed.name}_${key}`);
 
-const sourcesOf = ({ desired }: StackSituation): readonly string[] =>
+const mountSourcesOf = ({ desired }: StackSituation): readonly string[] =>
   desired.services.flatMap(({ mountPoints = [] }) => mountPoints.map(({ source }) => source));
 
-/** The stack, and what Compose has created on the nodes, in the form that selects the stack's project. */
+/**
+ * Collects what is needed to identify the stack's Compose project: the services and volumes that the stack declares,
+ * and the containers and volumes that Compose has created on the nodes.
+ */
 function projectEvidenceOf(stack: StackSituation) {
   const { name } = stack.observed;
-  const items = itemsOf(stack);
+  const items = localDataItemsOf(stack);
   const containers = items.flatMap(({ kind, node, compose }) =>
     kind === 'container' && compose ? { ...compose, service: compose.key, node } : [],
   );
@@ -104,10 +120,10 @@ function projectEvidenceOf(stack: StackSituation) {
     item.kind !== 'container' && item.compose ? { project: item.compose.project, name: item.name } : [],
   );
   const services = stack.desired.services.map((service) => composeKeyOf(service.name, name));
-  return { declared: { name, services, volumes: sourcesOf(stack) }, found: { containers, volumes } };
+  return { declared: { name, services, volumes: mountSourcesOf(stack) }, found: { containers, volumes } };
 }
 
-/** The containers of the stack's application under Compose. */
+/** The containers that Docker Compose has created for the application that this stack replaces. */
 function projectContainersOf(stack: StackSituation) {
   const { declared, found } = projectEvidenceOf(stack);
   const projects = composeProjectsOf(declared, found);
@@ -126,11 +142,15 @@ const isUsedElsewhere = (volume: string, { observed, situation }: StackSituation
 
 const EMPTY_START = 'the stack would start without the data of ';
 
-/** The reason is persisted, because `docker compose down` removes the containers that show where the data is. */
+/**
+ * Holds a first deployment that would not mount the data that its Compose project has left on a node. Null if there is
+ * no such data, or an operator has confirmed the empty start. The reason is persisted, because `docker compose down`
+ * removes the containers that show where the data is.
+ */
 function emptyStartHold(stack: StackSituation, previous: StackRecord | undefined): StackPlan | null {
   const { observed, desired, situation } = stack;
-  const items = itemsOf(stack);
-  const sources = sourcesOf(stack);
+  const items = localDataItemsOf(stack);
+  const sources = mountSourcesOf(stack);
   const leftByContainers = projectContainersOf(stack).flatMap(({ project, key, node, mounts = [] }) =>
     mounts.flatMap(({ source, target }) => {
       const service = serviceByKey(key, stack);
@@ -156,16 +176,17 @@ function emptyStartHold(stack: StackSituation, previous: StackRecord | undefined
       ? { project: compose.project, node, source: name }
       : [];
   });
-  const left = [...leftByContainers, ...leftVolumes];
-  const places = [...new Set(left.map(({ source, node }) => `${source} on ${node}`))].sort().join(', ');
+  const abandonedData = [...leftByContainers, ...leftVolumes];
+  const places = [...new Set(abandonedData.map(({ source, node }) => `${source} on ${node}`))].sort().join(', ');
   const check = previous?.check?.hash === desired.hash ? previous.check : undefined;
-  const remembered =
+  const recordedRefusal =
     check && (check.isEmptyStart ?? isLegacyEmptyStart(check.refusal ?? '')) ? check.refusal : undefined;
   const refusal =
-    remembered ??
-    (left[0] && `${EMPTY_START}the Compose project ${left[0].project} (${places}): to keep it, follow ${GUIDE}`) ??
+    recordedRefusal ??
+    (abandonedData[0] &&
+      `${EMPTY_START}the Compose project ${abandonedData[0].project} (${places}): to keep it, follow ${GUIDE}`) ??
     emptyDirectoriesReason(stack, sources);
-  const plan = refusal ? held(stack, 'start empty', refusal, 'starts it without that data') : null;
+  const plan = refusal ? holdUntilConfirmed(stack, 'start empty', refusal, 'starts it without that data') : null;
   if (!refusal || !plan) return null;
   const { hash } = desired;
   return {
@@ -177,10 +198,13 @@ function emptyStartHold(stack: StackSituation, previous: StackRecord | undefined
   };
 }
 
-/** After `docker compose down`, only its volumes show that a project ran on a node, where its directories have data too. */
+/**
+ * Explains that a data directory of the Compose project would become an empty volume. Undefined if none would. After
+ * `docker compose down`, only its volumes show that a project ran on a node, where its directories have data too.
+ */
 function emptyDirectoriesReason(stack: StackSituation, sources: readonly string[]): string | undefined {
   const { observed, declared, desired } = stack;
-  const volumes = itemsOf(stack).filter(({ kind }) => kind === 'volume' || kind === 'free');
+  const volumes = localDataItemsOf(stack).filter(({ kind }) => kind === 'volume' || kind === 'free');
   const found = volumes.find(
     ({ name, compose }) =>
       compose && (compose.project === observed.name || (sources.includes(name) && !isUsedElsewhere(name, stack))),
@@ -200,9 +224,13 @@ function emptyDirectoriesReason(stack: StackSituation, sources: readonly string[
   return `${EMPTY_START}the Compose project ${compose.project}, which left the volume ${name} on ${node}, because a data directory becomes an empty volume: to keep the data, mount the directory's absolute path on ${node} at ${mounts.join(' and at ')}, with the constraint node.hostname==${node} (${GUIDE})`;
 }
 
+/**
+ * Holds a first deployment while a running Compose container uses the stack's data, or the stack's Compose project
+ * still has containers. Null if neither applies. An operator can override only the second hold.
+ */
 function runningProjectHold(stack: StackSituation): StackPlan | null {
   const sources = stack.desired.services.flatMap(({ data }) => data?.sources ?? []);
-  const replaced = projectContainersOf(stack).flatMap(({ key, mounts = [] }) => {
+  const droppedBinds = projectContainersOf(stack).flatMap(({ key, mounts = [] }) => {
     const service = serviceByKey(key, stack);
     const isMounted = (target: string) => service?.mountPoints?.some((mount) => mount.target === target);
     return mounts.flatMap(({ source, target }) =>
@@ -210,11 +238,11 @@ function runningProjectHold(stack: StackSituation): StackPlan | null {
     );
   });
   const caution =
-    replaced.length === 0
+    droppedBinds.length === 0
       ? ''
-      : `the stack gets only the project's files in place of ${[...new Set(replaced)].sort().join(', ')}, so mount any that holds data; then `;
+      : `the stack gets only the project's files in place of ${[...new Set(droppedBinds)].sort().join(', ')}, so mount any that holds data; then `;
   const advice = `${caution}run docker compose down, without -v, in the project's directory on that node (${GUIDE})`;
-  for (const { name, node, compose } of itemsOf(stack)) {
+  for (const { name, node, compose } of localDataItemsOf(stack)) {
     const shared = compose?.isRunning && compose.mounts?.find(({ source }) => sources.includes(source));
     // Two servers on one data directory corrupt it, so no confirmation ends this hold.
     if (shared)
@@ -227,16 +255,19 @@ function runningProjectHold(stack: StackSituation): StackPlan | null {
   const [container] = projectContainersOf(stack);
   if (!container) return null;
   const reason = `${container.node} has containers of the Compose project ${container.project}: ${advice}`;
-  return held(stack, 'run beside', reason, 'deploys the stack beside them');
+  return holdUntilConfirmed(stack, 'run beside', reason, 'deploys the stack beside them');
 }
 
 /** Nodes do not report these. */
 const ANONYMOUS_VOLUME = /^[0-9a-f]{64}$/;
 
-/** Compose refuses to start without an external volume, but Swarm creates an empty one. */
+/**
+ * Holds a deployment that mounts an external volume which no node has. Null if all exist, or after a confirmation.
+ * Compose refuses to start without an external volume, but Swarm creates an empty one.
+ */
 function externalVolumeHold(stack: StackSituation): StackPlan | null {
   const present = [
-    ...itemsOf(stack).flatMap(({ kind, name }) => (kind === 'volume' || kind === 'free' ? name : [])),
+    ...localDataItemsOf(stack).flatMap(({ kind, name }) => (kind === 'volume' || kind === 'free' ? name : [])),
     ...stack.liveServices.flatMap(({ localData, readOnlyData = [], pluginData = [], networkData = [] }) =>
       [localData, readOnlyData, pluginData, networkData].flat(),
     ),
@@ -255,8 +286,8 @@ function externalVolumeHold(stack: StackSituation): StackPlan | null {
   // Restore before start applies only while the volume is missing.
   if (isRestorable && stack.situation.desired.spec.spec.backups?.restoreBeforeStart) {
     const outcome = 'lets its service wait for a restore if it has a backup, and otherwise start empty';
-    return held(stack, 'create volumes of', `${problem}: create it only together with its data`, outcome);
+    return holdUntilConfirmed(stack, 'create volumes of', `${problem}: create it only together with its data`, outcome);
   }
   const reason = `${problem}: create it on one node`;
-  return held(stack, 'create volumes of', reason, 'starts with an empty one');
+  return holdUntilConfirmed(stack, 'create volumes of', reason, 'starts with an empty one');
 }

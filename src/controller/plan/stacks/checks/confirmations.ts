@@ -6,8 +6,9 @@ import { isSameImage } from '../diff/comparison.ts';
 import { emptyRecord, type StackPlan } from '../stack-plan.ts';
 
 /**
- * The next write of the record consumes a confirmation, and a deployment takes many. So the stack's record retains what
- * was confirmed until its files are healthy or change, whichever hold it was for.
+ * Plans the stack with `evaluate`, and saves the operator's confirmations in the stack's record. The next write of the
+ * cluster's record consumes a confirmation, and a deployment takes many writes. So the stack's record retains what was
+ * confirmed, for any hold, until its files are healthy or change.
  */
 export function withConfirmations(
   observed: ObservedStack,
@@ -20,6 +21,7 @@ export function withConfirmations(
   const { hash } = observed.desired.value;
   const recorded = record.deployments?.[observed.name];
   const requests = record.intents.filter(({ kind }) => kind === 'confirm-change');
+  // Planning again without the confirmations shows which hold they have cleared.
   const intents = record.intents.filter((intent) => !requests.includes(intent));
   const {
     change,
@@ -45,7 +47,10 @@ export function withConfirmations(
   return isUnchanged ? described : { ...described, nextRecord };
 }
 
-/** An edit ends a rollback, even one that has nothing to do with the version that was rolled back. */
+/**
+ * Adds to a hold's message that confirming it also ends the stack's rollback, and which images that deploys. Any edit
+ * ends a rollback, even one that has nothing to do with the version that was rolled back.
+ */
 function withEndOfRollback(plan: StackPlan, { desired }: ObservedStack, { swarm }: Situation): StackPlan {
   const images = (desired?.ok ? desired.value.services : []).flatMap(({ name, image }) => {
     const live = swarm?.services.find((service) => service.name === name);

@@ -16,23 +16,29 @@ import { newBindsOf } from './new-binds.ts';
 const liveServiceOf = ({ name }: DesiredService, { liveServices }: StackSituation): ServiceView | undefined =>
   liveServices.find((service) => service.name === name);
 
-/** The nodes that accept tasks. A deployment keeps a service with local data on its current nodes, if its files allow. */
+/**
+ * The nodes that may get the service's new tasks: normally all that accept tasks. A deployment keeps a service with
+ * local data on its current nodes if its constraints allow that, and `isPinned` is then true.
+ */
 function candidatesFor(declared: DesiredService, stack: StackSituation) {
   const { swarm } = stack.situation;
   const members = swarm.members.filter((member) => acceptsTasks(member) || intentOf(member) === HOLD_BACK);
   const service = liveServiceOf(declared, stack);
-  const current = declared.data && service ? nodesRunning(service, swarm) : [];
-  const withData = members.filter((member) => current.includes(member.hostname) && isAllowed(declared, member));
+  const currentHostnames = declared.data && service ? nodesRunning(service, swarm) : [];
+  const withData = members.filter(
+    (member) => currentHostnames.includes(member.hostname) && meetsDeclaredConstraints(declared, member),
+  );
   return { members: withData.length > 0 ? withData : members, isPinned: withData.length > 0 };
 }
 
-const isAllowed = ({ needs }: DesiredService, member: Member): boolean =>
+const meetsDeclaredConstraints = ({ needs }: DesiredService, member: Member): boolean =>
   meetsConstraints(needs?.constraints ?? [], member);
 
+/** The cluster's nodes on which the declared version of the service may be scheduled. */
 export function eligibleNodesOf(declared: DesiredService, stack: StackSituation): ImagePull['nodes'] {
   const { members } = candidatesFor(declared, stack);
   return stack.situation.nodes.flatMap(({ machine, member }) =>
-    member && members.some(({ id }) => id === member.id) && isAllowed(declared, member)
+    member && members.some(({ id }) => id === member.id) && meetsDeclaredConstraints(declared, member)
       ? { machine: machine.id, hostname: member.hostname, arch: registryArch(member.platform.arch) }
       : [],
   );
@@ -43,7 +49,7 @@ export function eligibleUnmanagedOf(declared: DesiredService, stack: StackSituat
   const { nodes, swarm, desired } = stack.situation;
   const { members } = candidatesFor(declared, stack);
   return membersWithoutMachine(nodes, swarm).flatMap((member) =>
-    members.includes(member) && !isManagedMember(member, desired.spec) && isAllowed(declared, member)
+    members.includes(member) && !isManagedMember(member, desired.spec) && meetsDeclaredConstraints(declared, member)
       ? member.hostname
       : [],
   );
@@ -96,6 +102,7 @@ export function firstUnplaceable(services: readonly DesiredService[], stack: Sta
   return null;
 }
 
+/** Whether the new version has a constraint, a host port or a larger reservation that the live service lacks. */
 const needsMore = (needs: NonNullable<DesiredService['needs']>, service: ServiceView): boolean =>
   needs.constraints.some((constraint) => !service.constraints.includes(constraint)) ||
   needs.hostPorts.some((port) => !service.hostPorts.includes(port)) ||

@@ -11,6 +11,7 @@ import { eligibleNodesOf, eligibleUnmanagedOf } from './eligible-nodes.ts';
 
 /** A node cannot pull a shipped image, so no service is submitted until every node that may run it has its image. */
 
+/** Those of the named services whose image `skep deploy` has built and shipped, each with that image. */
 const builtServicesOf = ({ desired }: StackSituation, names: readonly string[]) =>
   desired.services.flatMap((service) =>
     names.includes(service.name) && isShippedImage(service.image) ? { service, image: service.image } : [],
@@ -19,18 +20,21 @@ const builtServicesOf = ({ desired }: StackSituation, names: readonly string[]) 
 const lostImageCause = (services: readonly string[]): string =>
   `no reachable node has the built image of ${services.join(', ')}`;
 
-/** False while a node may yet turn out to have an image, or none has responded. */
+/**
+ * Whether the nodes' image listings are complete enough to call an image lost. False while a node may yet turn out to
+ * have an image, or none has responded.
+ */
 const areImagesKnown = (situation: Situation): boolean =>
   Object.values(situation.images?.nodes ?? {}).some(({ problem }) => problem === undefined) &&
   !isListingImages(situation);
 
-/** False for an image from a registry. */
-const isLost = (image: string | undefined, situation: Situation): boolean =>
+/** Whether no reachable node has this shipped image. False for an image from a registry, or while that is unknown. */
+const isImageLost = (image: string | undefined, situation: Situation): boolean =>
   isShippedImage(image) && areImagesKnown(situation) && holdersOf(image, situation).length === 0;
 
 /** Why these services cannot be deployed, however long skep waits. Undefined if they can, or if that is not known yet. */
 export function lostImagesOf(stack: StackSituation, names: readonly string[]): string | undefined {
-  const lost = builtServicesOf(stack, names).filter(({ image }) => isLost(image, stack.situation));
+  const lost = builtServicesOf(stack, names).filter(({ image }) => isImageLost(image, stack.situation));
   return lost.length > 0 ? lostImageCause(lost.map(({ service }) => service.name)) : undefined;
 }
 
@@ -44,14 +48,17 @@ export function withLostImages(targets: readonly RollbackTarget[], situation: Si
   return targets.map((target) => ({
     ...target,
     steps: target.steps.map((step) =>
-      step.refusal === undefined && isLost(step.to, situation)
+      step.refusal === undefined && isImageLost(step.to, situation)
         ? { ...step, refusal: `${lostImageCause([step.service])}; ${rebuildAdvice(situation)}` }
         : step,
     ),
   }));
 }
 
-/** Null if these services may be submitted. */
+/**
+ * Delays or holds the deployment until every eligible node has the shipped images of these services. Null if they may
+ * be submitted. An operator can override this, unless no node has the image.
+ */
 export function imageGate(stack: StackSituation, names: readonly string[]): StackPlan | null {
   const { observed, desired, situation } = stack;
   if (!situation.images) return null; // a forecast assumes that the nodes have them
@@ -88,6 +95,7 @@ export function imageGate(stack: StackSituation, names: readonly string[]): Stac
   return { state: 'Held', because, change, recheckMs: STACK_RECHECK_MS };
 }
 
+/** The stack's live services that use a shipped image, sorted by name. */
 const runningBuiltOf = (stack: string, { swarm }: LiveSituation) =>
   servicesOf(stack, swarm)
     .flatMap(({ name: service, image }) => (isShippedImage(image) ? { service, image } : []))
@@ -100,26 +108,29 @@ export function lostImageNoticesOf(
   situation: Situation,
 ): Pick<StackState, 'lostImages'> {
   if (!isLive(situation) || (situation.images && !areImagesKnown(situation))) return {};
-  const current = runningBuiltOf(name, situation).filter(({ image }) => isLost(image, situation));
-  const previous = (target?.steps ?? []).filter(({ to }) => isLost(to, situation));
+  const lostRunning = runningBuiltOf(name, situation).filter(({ image }) => isImageLost(image, situation));
+  const lostInTarget = (target?.steps ?? []).filter(({ to }) => isImageLost(to, situation));
   const causeOf = (lost: readonly { readonly service: string }[]) => lostImageCause(lost.map(({ service }) => service));
   const lostImages: LostImageNotice[] = [];
-  if (current.length > 0)
+  if (lostRunning.length > 0)
     lostImages.push({
       kind: 'BuiltImageLost',
-      what: `${causeOf(current)}, so no new task can start`,
+      what: `${causeOf(lostRunning)}, so no new task can start`,
       cure: `to build and send it, run ${SKEP.deploy(clusterOf(situation))} in the project's directory`,
     });
-  if (previous.length > 0)
+  if (lostInTarget.length > 0)
     lostImages.push({
       kind: 'RollbackImageLost',
-      what: `stack ${name} cannot be rolled back, because ${causeOf(previous)} in the last healthy deployment`,
+      what: `stack ${name} cannot be rolled back, because ${causeOf(lostInTarget)} in the last healthy deployment`,
       cure: `${rebuildAdvice(situation)}; after the next release, the running version is the rollback target`,
     });
   return { lostImages };
 }
 
-/** What could keep a running stack from starting its tasks again. */
+/**
+ * Notices about shipped images that could keep a running stack from starting its tasks again: copies to a node that
+ * keep failing, and the fact that backups do not include these images.
+ */
 export function imageNoticesOf({ name }: ObservedStack, situation: Situation): readonly string[] {
   if (!isLive(situation) || !situation.images) return [];
   const built = runningBuiltOf(name, situation);

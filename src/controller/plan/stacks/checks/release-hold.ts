@@ -6,7 +6,10 @@ import type { StackPlan, StackSituation } from '../stack-plan.ts';
 
 /** A stack whose files cannot be used, and a released stack whose rollback only a new release may end. */
 
-/** @param hasServices whether the stack has services in the swarm */
+/**
+ * Reports why the stack's files cannot be used, and what the operator can do. The plan changes no service.
+ * @param hasServices whether the stack has services in the swarm
+ */
 export function unusableFilesPlan(
   desired: Extract<ObservedStack['desired'], { readonly ok: false }>,
   cluster: string,
@@ -30,7 +33,10 @@ export function withUndoneRelease({ observed: { release } }: StackSituation, rec
     : record;
 }
 
-/** For a stack whose rendering has changed since its rollback. Null unless the spec alone has caused that. */
+/**
+ * Holds a rolled-back stack whose rendering has changed only because of its entry in the spec: that change would also
+ * deploy the release that was rolled back. Null if there is a new release or no such rollback, or after a confirmation.
+ */
 export function undoneReleaseHold(stack: StackSituation, { rollback }: StackRecord): StackPlan | null {
   const { observed, desired, situation } = stack;
   if (rollback?.source === undefined || rollback.source !== observed.release?.id) return null;

@@ -11,7 +11,10 @@ import { STACK_RECHECK_MS, type StackPlan, type StackSituation } from '../stack-
 const portsOf = ({ ports = [], hostPorts }: ServiceView): readonly string[] => [...ports, ...hostPorts];
 const held = (because: string): StackPlan => ({ state: 'Held', because, recheckMs: STACK_RECHECK_MS });
 
-/** Null if the deployment may continue. */
+/**
+ * Holds a rollback to a release that needs a port of the running proxy. If there is no proxy yet, holds a stack with
+ * routes that closes one of its ports while another service blocks the proxy's. Null if the deployment may continue.
+ */
 export function routeHold({ observed, declared, desired, liveServices, situation }: StackSituation): StackPlan | null {
   const { swarm, stacks } = situation;
   const desiredPorts = desired.services.flatMap(requiredPortsOf);
@@ -24,11 +27,11 @@ export function routeHold({ observed, declared, desired, liveServices, situation
   const closesPort = liveServices.flatMap(portsOf).some((port) => !desiredPorts.includes(port));
   if (!declared.routes?.length || !closesPort) return null;
   // The files of a valid stack have no port of the proxy, so its next deployment gives the port up.
-  const yielding = stacks.flatMap(({ name, desired: files, rollback }) =>
+  const releasingPorts = stacks.flatMap(({ name, desired: files, rollback }) =>
     files?.ok && !rollback ? servicesOf(name, swarm) : [],
   );
   const others = swarm.services.filter(
-    (service) => ![...liveServices, ...yielding].some(({ id }) => id === service.id),
+    (service) => ![...liveServices, ...releasingPorts].some(({ id }) => id === service.id),
   );
   const conflict = proxyPortConflictOf(others.map((service) => ({ name: service.name, ports: portsOf(service) })));
   return conflict && held(`service ${conflict.because}: change it, or remove the routes`);

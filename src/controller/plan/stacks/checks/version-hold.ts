@@ -27,7 +27,7 @@ export function versionHold({ observed, situation }: StackSituation, names: read
     return deploying(
       `the upgrade of ${confirmed.service.name} to ${confirmed.change.to} starts with a ${confirmed.setup ? 'check' : 'backup'}`,
     );
-  return pending[0] ? hold(situation.record.cluster, pending[0], services[pending[0].service.name]) : null;
+  return pending[0] ? majorVersionHold(situation.record.cluster, pending[0], services[pending[0].service.name]) : null;
 }
 
 /** What the check of a PostgreSQL upgrade has found, as clauses of the hold. */
@@ -42,8 +42,11 @@ function describeCheck({ change }: PendingChange, entry: ServiceBackupRecord | u
   return `${problem}${dropped === null ? '' : `; the upgrade ${dropped}`}`;
 }
 
-/** The recommended command comes last, where people copy from. */
-function hold(cluster: string, pending: PendingChange, entry: ServiceBackupRecord | undefined): StackPlan {
+/**
+ * Builds the hold for a major version change, with the commands that upgrade the data or deploy without an upgrade. The
+ * recommended command comes last, where people copy from.
+ */
+function majorVersionHold(cluster: string, pending: PendingChange, entry: ServiceBackupRecord | undefined): StackPlan {
   const { service, change, setup, obstacle, digests } = pending;
   const { name } = service;
   const { from, to, failure, isDowngrade } = change;
