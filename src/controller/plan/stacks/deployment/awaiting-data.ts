@@ -31,6 +31,7 @@ export function withRestoreGate(stack: StackSituation, plan: StackPlan): StackPl
   };
 }
 
+/** Pins these services to the placeholder node `AWAITING_RESTORE`, so that Docker starts none of their tasks. */
 function withPins(settings: LiveSettings, heldServices: readonly string[]): LiveSettings {
   const pinned = heldServices.map((name) => {
     const current = settings[name] ?? { constraints: [], labels: {} };
@@ -39,7 +40,10 @@ function withPins(settings: LiveSettings, heldServices: readonly string[]): Live
   return { ...settings, ...Object.fromEntries(pinned) };
 }
 
-/** Other services of the stack fail while their database waits, so the wait is the cause to report. */
+/**
+ * Overrides the stack's state while one of its services awaits or undergoes a restore. Empty if the state stands. Other
+ * services of the stack fail while their database waits, so the wait is the cause to report.
+ */
 function waitingState(
   { liveServices, situation, observed, desired }: StackSituation,
   { state }: StackPlan,
@@ -49,12 +53,12 @@ function waitingState(
   const isDeployed = hash === desired.hash || (attempt?.hash === desired.hash && attempt.queued !== undefined);
   if (!isDeployed || state === 'Held') return {};
   const { operation } = situation.record.backups ?? {};
-  const requested = [
+  const beingRestored = [
     ...(operation?.kind === 'restore' ? [operation.service] : []),
     ...pendingRequests(situation.record).flatMap(({ ref, service }) => (ref.kind === 'Backup' ? [] : [service])),
   ].filter((name) => liveServices.some((service) => service.name === name));
-  if (requested.length > 0 && state !== 'Healthy')
-    return { state: 'Waiting', because: `${requested[0]} is being restored`, recheckMs: STACK_RECHECK_MS };
+  if (beingRestored.length > 0 && state !== 'Healthy')
+    return { state: 'Waiting', because: `${beingRestored[0]} is being restored`, recheckMs: STACK_RECHECK_MS };
   const awaitingRestore = liveServices.filter(isAwaitingRestore).map(({ name }) => name);
   if (awaitingRestore.length === 0) return {};
   const { backups } = situation.record;

@@ -64,11 +64,16 @@ export function evaluateDeployedStack(stack: StackSituation, previous: StackReco
   return { nextRecord: stackRecord, ...withUnpinning(stack, evaluateServices(stack, stackRecord)) };
 }
 
+/**
+ * Plans a stack whose services have all been submitted. Reports the first problem among stopped updates, failed jobs,
+ * drift and unhealthy tasks. Once there is none, the cleanup step removes undeclared services and saves the release,
+ * and `isClean` records its success.
+ */
 function evaluateServices(stack: StackSituation, stackRecord: StackRecord): StackPlan {
   const { observed, desired, liveServices, situation } = stack;
   const declaredServices = liveServices.filter(({ name }) => desired.services.some((service) => service.name === name));
-  const jobs = declaredServices.filter(({ labels }) => isScheduled(labels));
-  const longRunning = declaredServices.filter((service) => !jobs.includes(service));
+  const scheduledJobs = declaredServices.filter(({ labels }) => isScheduled(labels));
+  const longRunning = declaredServices.filter((service) => !scheduledJobs.includes(service));
   const stoppedUpdatePlan = evaluateStoppedUpdates(stack, longRunning, stackRecord);
   if (stoppedUpdatePlan !== null) return stoppedUpdatePlan;
   const driftPlan = evaluateDrift(stack, stackRecord);
@@ -98,7 +103,7 @@ function evaluateServices(stack: StackSituation, stackRecord: StackRecord): Stac
   const { running, declared: desiredCount } = taskCounts;
   const summary =
     desiredCount === 0 ? 'no long-running tasks are expected' : `${running} of ${desiredCount} tasks running`;
-  const jobProblem = firstJobProblem(jobs, stack);
+  const jobProblem = firstJobProblem(scheduledJobs, stack);
   const healthy =
     jobProblem === null
       ? ({ state: 'Healthy', because: summary } as const)
@@ -137,7 +142,10 @@ function evaluateServices(stack: StackSituation, stackRecord: StackRecord): Stac
   };
 }
 
-/** Earlier versions of skep saved no releases. Without this, the first release after an upgrade could not be rolled back. */
+/**
+ * Saves a healthy stack that has no recorded release as its first release. Empty if there is nothing to do now. Earlier
+ * versions of skep saved no releases. Without this, the first release after an upgrade could not be rolled back.
+ */
 function saveInheritedDeployment(stack: StackSituation, stackRecord: StackRecord): Partial<StackPlan> {
   const { observed, desired, situation } = stack;
   if (stackRecord.releases || observed.inProgress !== null || situation.facts.isForecast) return {};
@@ -161,7 +169,10 @@ const awaitingRemoval = (services: readonly string[], problem?: string): StackPl
     ? { state: 'Deploying', because: `removing ${services.join(', ')}, which the compose files no longer declare` }
     : { state: 'Degraded', because: `could not remove ${services.join(', ')}: ${problem}` };
 
-/** The submission forces this update itself, unless the controller dies first. Null if no task has its old ports. */
+/**
+ * Forces an update of the services whose tasks still have their old ports. The submission does that itself, unless the
+ * controller dies first. Null if no task has its old ports, or the deployment has finished.
+ */
 function replaceStaleTasks(stack: StackSituation, services: readonly ServiceView[], record: StackRecord) {
   const { observed, desired, situation } = stack;
   const names = services.flatMap(({ name, deployment }) => (deployment?.hasStalePorts && !deployment.job ? name : []));

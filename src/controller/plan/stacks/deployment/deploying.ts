@@ -30,7 +30,8 @@ import { isScaleUpOnly } from './pins.ts';
 /** Builds the step that submits services to Docker, unless that could lose data. */
 
 /**
- * A service that would lose its data holds the whole stack, because its services may depend on each other.
+ * Plans the step that submits the named services to Docker, or returns the hold or wait that prevents it. A service
+ * that would lose its data holds the whole stack, because its services may depend on each other.
  * @param wave those of the services that are submitted now
  */
 export function deploy(
@@ -125,24 +126,31 @@ export const preservedSettingsOf = ({ observed, desired, liveServices }: StackSi
     }),
   );
 
-/** Adds the pins. A database is also updated stop-first, whatever its files say. */
+/**
+ * Adds to the services' settings the pins that keep them on the nodes with their data. An existing database whose tasks
+ * are replaced is also updated stop-first, whatever its files say.
+ */
 function withPlacements(
   settings: LiveSettings,
   placements: ReadonlyMap<string, DataPlacement>,
   { declared }: DataChange,
   keepsTasks: (name: string) => boolean,
 ): LiveSettings {
-  const placed = declared.flatMap(({ name, constraints: own, database, otherDatabase, isDiscarded }) => {
-    const placement = placements.get(name);
-    const isServer = database?.location ?? otherDatabase;
-    const isStopFirst = Boolean(placement && isServer && !isDiscarded && name in settings && !keepsTasks(name));
-    const { home, pin } = placement ?? {};
-    if (home === undefined && !pin && !isStopFirst) return [];
-    const current = settings[name] ?? { constraints: [], labels: {} };
-    const added = (pin ?? []).filter((constraint) => !own.includes(constraint));
-    const rules = home === undefined ? withPin(current, added) : withPinnedNode(current, home);
-    return [[name, { ...current, ...rules, ...(isStopFirst && { isStopFirst }) }] as const];
-  });
+  const placed = declared.flatMap(
+    ({ name, constraints: declaredConstraints, database, otherDatabase, isDiscarded }) => {
+      const placement = placements.get(name);
+      const isDatabaseServer = database?.location ?? otherDatabase;
+      const isStopFirst = Boolean(
+        placement && isDatabaseServer && !isDiscarded && name in settings && !keepsTasks(name),
+      );
+      const { home, pin } = placement ?? {};
+      if (home === undefined && !pin && !isStopFirst) return [];
+      const current = settings[name] ?? { constraints: [], labels: {} };
+      const added = (pin ?? []).filter((constraint) => !declaredConstraints.includes(constraint));
+      const rules = home === undefined ? withPin(current, added) : withPinnedNode(current, home);
+      return [[name, { ...current, ...rules, ...(isStopFirst && { isStopFirst }) }] as const];
+    },
+  );
   return { ...settings, ...Object.fromEntries(placed) };
 }
 

@@ -15,18 +15,21 @@ import { attemptOf, hasDesiredVersion, hasSafeDefaults } from '../stack-plan.ts'
 
 type Phase = DeploymentRecord['phase'];
 
-/** The deployment of `stack.desired`. A new one if the files have changed, or if skep 0.7 wrote the record. */
+/**
+ * Returns the recorded deployment of `stack.desired`. Creates a new one, which lists the services that change, if the
+ * files have changed or skep 0.7 wrote the record.
+ */
 export function deploymentOf(stack: StackSituation, record: StackRecord | undefined): DeploymentRecord {
   const { desired, liveServices, situation } = stack;
   if (record?.deployment?.hash === desired.hash) return withServingVersions(stack, record, record.deployment);
   const isSubmitted = record?.hash === desired.hash;
-  const others = releasesOf(record).filter(({ hash }) => !isSubmitted || hash !== desired.hash);
-  const before = others.find(({ failure }) => failure === undefined) ?? others[0];
+  const earlierReleases = releasesOf(record).filter(({ hash }) => !isSubmitted || hash !== desired.hash);
+  const previousRelease = earlierReleases.find(({ failure }) => failure === undefined) ?? earlierReleases[0];
   const changes = desired.services.flatMap((declared): [string, ServiceChangeRecord][] => {
     const { name, hash, image } = declared;
     const live = liveServices.find((service) => service.name === name);
     if (!live) return [[name, { isNew: true }]];
-    if (live.labels[LABEL.deployed] === hash && before?.services[name] === hash) return [];
+    if (live.labels[LABEL.deployed] === hash && previousRelease?.services[name] === hash) return [];
     const isOtherImage = image && live.image && !isSameImage(image, live.image);
     const serving = servingOf(declared, live, stack, record);
     return [[name, { ...(isOtherImage && { image: { from: live.image, to: image } }), ...serving }]];
@@ -42,8 +45,8 @@ export function deploymentOf(stack: StackSituation, record: StackRecord | undefi
 }
 
 /**
- * Follows each service's serving version until its submission, because the update of an earlier deployment may still
- * complete, and its routes from then on.
+ * Refreshes what a withdrawal needs to know about each changed service. Until the service is submitted, that is its
+ * serving version, because the update of an earlier deployment may still complete. Afterwards, it is its routes.
  */
 function withServingVersions(stack: StackSituation, record: StackRecord, deployment: DeploymentRecord) {
   const changes = servicePairsOf(stack).flatMap(([declared, live]): [string, ServiceChangeRecord][] => {
@@ -57,7 +60,11 @@ function withServingVersions(stack: StackSituation, record: StackRecord, deploym
   return { ...deployment, services: { ...deployment.services, ...Object.fromEntries(changes) } };
 }
 
-/** Splits off the services that a partial rollback leaves alone, which may still be withdrawn. Nothing follows their outages. */
+/**
+ * Splits the deployment for a partial rollback: `inside` is the record with only the services that are rolled back, and
+ * `outside` has the changes of the others, which may still be withdrawn. Their outages are dropped, because nothing
+ * tracks them any longer.
+ */
 export function splitAtRollback(record: StackRecord, { services: included }: Rollback) {
   if (!record.deployment || !included) return { inside: record, outside: {} };
   const changes = Object.entries(record.deployment.services);
@@ -71,7 +78,10 @@ export function splitAtRollback(record: StackRecord, { services: included }: Rol
   };
 }
 
-/** The phase that follows from what the last one has written. skep 0.7 stored only these fields. */
+/**
+ * Derives the deployment's phase from the fields that the previous phase has written to the stack's record. skep 0.7
+ * stored only these fields, and no phase.
+ */
 export function phaseOf(stack: StackSituation, record: StackRecord, deployment: DeploymentRecord): Phase {
   if (record.hash !== stack.desired.hash) return attemptOf(stack, record) ? 'submit' : 'check';
   const release = currentRelease(stack, record);
@@ -80,6 +90,7 @@ export function phaseOf(stack: StackSituation, record: StackRecord, deployment: 
   return isUndecided || stack.situation.now <= watchOf(stack, release, deployment).endsAt ? 'watch' : 'done';
 }
 
+/** Records the state of each one-shot job that the deployment has submitted. A recorded completion is final. */
 export function withJobResults(stack: StackSituation, deployment: DeploymentRecord) {
   const services = { ...deployment.services };
   for (const service of stack.liveServices.filter((one) => hasDesiredVersion(one, stack))) {
@@ -92,7 +103,8 @@ export function withJobResults(stack: StackSituation, deployment: DeploymentReco
 }
 
 /**
- * A failed deployment can still succeed, e.g. when its image is pushed later. A successful one can fail within its watch.
+ * Sets the deployment's result from the stack's state, and leaves it unset while the outcome is open. A failed
+ * deployment can still succeed, e.g. when its image is pushed later. A successful one can fail within its watch.
  * @param previousPhase the phase in which `plan` was made
  */
 export function withResult(
@@ -116,6 +128,7 @@ export function withResult(
   return { ...deployment, ...(result && { result }) };
 }
 
+/** Converts a recorded deployment for the status, which lists only services with a new image, a job or a failure. */
 export function deploymentStatusOf(deployment: DeploymentRecord, outage: string | undefined): DeploymentStatus {
   const { hash, phase, result } = deployment;
   const services = Object.entries(deployment.services).flatMap(([name, { image, job, failure }]) => {

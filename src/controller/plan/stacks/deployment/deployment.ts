@@ -38,53 +38,64 @@ export function advanceDeployment(
 ): StackPlan {
   const record =
     recorded && withJobRuns(stack, refreshBaseline(stack, withoutStaleCheck(recorded, stack.desired.hash)));
-  const current = withOutages(
+  const observedDeployment = withOutages(
     stack,
     record,
     withJobResults(stack, withPassingChecks(stack, deploymentOf(stack, record))),
   );
   const { deployment, ...plan } = withCheckVerdict(
     stack,
-    withForcedReruns(stack, planPhase(stack, record, current, earlierStacks)),
+    withForcedReruns(stack, planPhase(stack, record, observedDeployment, earlierStacks)),
   );
   const notices = unverifiedServiceNotices(stack);
   if (!plan.nextRecord) return { ...plan, notices };
-  const next = withResult(
+  const nextDeployment = withResult(
     stack,
     plan,
     { ...deployment, phase: phaseOf(stack, plan.nextRecord, deployment) },
-    current.phase,
+    observedDeployment.phase,
   );
-  return { ...plan, notices, nextRecord: withoutSettledVersions(stack, { ...plan.nextRecord, deployment: next }) };
+  return {
+    ...plan,
+    notices,
+    nextRecord: withoutSettledVersions(stack, { ...plan.nextRecord, deployment: nextDeployment }),
+  };
 }
 
+/** Runs the planner of the deployment's current phase, and the failure detection that applies in that phase. */
 function planPhase(
   stack: StackSituation,
   record: StackRecord | undefined,
   deployment: DeploymentRecord,
   earlierStacks: readonly StackState[],
 ): DeploymentPlan {
-  const gated = (plan: StackPlan): DeploymentPlan => {
+  const withGateAndHistory = (plan: StackPlan): DeploymentPlan => {
     const { nextRecord = record, ...rest } = withRestoreGate(stack, plan);
     return { ...rest, ...(nextRecord && { nextRecord: { ...historyOf(record), ...nextRecord } }), deployment };
   };
-  const pending = () => gated(evaluatePendingDeployment(stack, record, earlierStacks));
-  if (!record) return pending();
+  const planPending = () => withGateAndHistory(evaluatePendingDeployment(stack, record, earlierStacks));
+  if (!record) return planPending();
   switch (deployment.phase) {
     case 'check':
-      return pending();
+      return planPending();
     case 'submit':
-      return withEarlyFailure(stack, withSlowStarts(stack, pending()));
+      return withEarlyFailure(stack, withSlowStarts(stack, planPending()));
     case 'settle':
-      return withEarlyFailure(stack, withSlowStarts(stack, gated(evaluateSubmitted(stack, record, earlierStacks))));
+      return withEarlyFailure(
+        stack,
+        withSlowStarts(stack, withGateAndHistory(evaluateSubmitted(stack, record, earlierStacks))),
+      );
     case 'watch':
-      return withLateFailure(stack, gated(evaluateSubmitted(stack, record, earlierStacks)));
+      return withLateFailure(stack, withGateAndHistory(evaluateSubmitted(stack, record, earlierStacks)));
     case 'done':
-      return withCurrentOutage(stack, gated(evaluateSubmitted(stack, record, earlierStacks)));
+      return withCurrentOutage(stack, withGateAndHistory(evaluateSubmitted(stack, record, earlierStacks)));
   }
 }
 
-/** The fields that outlast a deployment. The phases that write a new record need not know them. */
+/**
+ * The fields of a stack's record that outlast a deployment. They are copied into each new record, so the phases that
+ * write one need not know them.
+ */
 function historyOf(record: Partial<StackRecord> = {}): Partial<StackRecord> {
   const fields = [
     'releases',

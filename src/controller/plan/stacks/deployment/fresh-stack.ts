@@ -10,6 +10,7 @@ import type { StackSituation } from '../stack-plan.ts';
  * it must. A stack without services or data has nothing to protect, so its waves overlap those periods.
  */
 
+/** Whether this is the first deployment of an edition 2 stack that has no data anywhere. */
 export function isFreshStack(stack: StackSituation): boolean {
   const { declared, liveServices, situation } = stack;
   if ((declared.edition ?? 1) < 2 || liveServices.length > 0) return false;
@@ -23,7 +24,10 @@ export function isFreshStack(stack: StackSituation): boolean {
   return !mayHaveData && !mayRestore && !hasRemoteData && copiesOfSources(copies, sources).length === 0;
 }
 
-/** The dependency as the next wave judges it: in a fresh stack, it is up once its health check shows that it is ready. */
+/**
+ * Returns the service in the form in which the next wave checks its health. In a fresh stack, a dependency with a
+ * readiness check has no monitor period, so it counts as healthy as soon as that check passes.
+ */
 export function asDependency(service: ServiceView, { desired }: StackSituation, { attempt }: StackRecord): ServiceView {
   const isFresh = attempt?.hash === desired.hash && attempt.isFresh;
   const isChecked = desired.services.some(({ name, hasReadinessCheck }) => name === service.name && hasReadinessCheck);

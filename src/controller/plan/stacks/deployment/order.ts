@@ -127,7 +127,7 @@ function nextWave(
     return { ...plan, steps: plan.steps.map((step) => ({ ...step, why })) };
   }
   const why = wave.length < queued.length && `${reason}; starting with ${waveWithExtras.join(', ')}`;
-  const steps = plan.steps.map((step) => limitTo(waveWithExtras, { ...step, ...(why && { why }) }, stack));
+  const steps = plan.steps.map((step) => limitStepToWave(waveWithExtras, { ...step, ...(why && { why }) }, stack));
   const attemptSoFar = { queued: [...new Set([...(startedAttempt?.queued ?? []), ...queued])], submitted };
   // The submission of an unhealthy service may change its spec, which must not look like a change by hand.
   const services = Object.entries(plan.nextRecord.services).filter(
@@ -149,6 +149,10 @@ export function deployAtOnce(
   return { ...plan, nextRecord: withWaveSubmitted(stack, plan.nextRecord, names, { queued: names, submitted: {} }) };
 }
 
+/**
+ * Records that the wave is being submitted. Stores each service's version before the update (0 if it is new), from
+ * which `isSubmitted` later tells that the update has arrived.
+ */
 function withWaveSubmitted(
   stack: StackSituation,
   record: StackRecord,
@@ -167,13 +171,23 @@ function withWaveSubmitted(
   return { ...record, at: situation.now, attempt };
 }
 
+/**
+ * Sorts services so that each follows its dependencies, which always have fewer transitive dependencies than it has.
+ */
 const inDependencyOrder = (names: readonly string[], services: readonly DesiredService[]): readonly string[] =>
   [...names].sort((a, b) => dependenciesOf(a, services).length - dependenciesOf(b, services).length);
 
-/** Why these dependencies are not healthy or complete, or null if they are. */
-export function obstacleOf(all: readonly ServiceView[], stack: StackSituation, record: StackRecord): StackPlan | null {
+/**
+ * Returns a plan that reports why these dependencies are not healthy or complete: a stopped update, a failed job, or a
+ * wait that fails at the stack's timeout. Null if they all are. Scheduled jobs are ignored.
+ */
+export function obstacleOf(
+  dependencies: readonly ServiceView[],
+  stack: StackSituation,
+  record: StackRecord,
+): StackPlan | null {
   const { situation } = stack;
-  const services = all.filter(({ labels }) => !isScheduled(labels));
+  const services = dependencies.filter(({ labels }) => !isScheduled(labels));
   const rolledBack = Object.entries(rollbackReasonsOf(stack, record)).filter(([name]) =>
     services.some((service) => service.name === name),
   );
@@ -186,20 +200,33 @@ export function obstacleOf(all: readonly ServiceView[], stack: StackSituation, r
   const failedJob = firstFailedJob(services, stack);
   if (failedJob !== null) return failedJob;
   // A job's result belongs to its current version, so there is no need to wait for Docker to start an update.
-  const others = services.flatMap((service) => (service.deployment?.job ? [] : asDependency(service, stack, record)));
-  const healthProblem = others.length > 0 ? firstHealthProblem(others, record.at, stack) : null;
+  const longRunning = services.flatMap((service) =>
+    service.deployment?.job ? [] : asDependency(service, stack, record),
+  );
+  const healthProblem = longRunning.length > 0 ? firstHealthProblem(longRunning, record.at, stack) : null;
   const problem = healthProblem ?? firstRunningJob(services, stack);
   if (problem === null) return null;
   const elapsedMs = situation.now - Math.max(record.at, lastRestoredAt(stack));
-  const monitoredMs = Math.max(
-    ...others.map(({ deployment }) => (deployment?.startedAt ?? 0) + (deployment?.monitorMs ?? 0) - situation.now),
+  const monitorRemainingMs = Math.max(
+    ...longRunning.map(({ deployment }) => (deployment?.startedAt ?? 0) + (deployment?.monitorMs ?? 0) - situation.now),
   );
   // The next wave is due when the last monitor period ends, which no event reports.
-  const recheckMs = Math.min(recheckAfter(elapsedMs), monitoredMs > 0 ? monitoredMs : Number.POSITIVE_INFINITY);
+  const recheckMs = Math.min(
+    recheckAfter(elapsedMs),
+    monitorRemainingMs > 0 ? monitorRemainingMs : Number.POSITIVE_INFINITY,
+  );
   return { ...untilTimeout(problem, elapsedMs, stack), recheckMs };
 }
 
-function limitTo(wave: readonly string[], step: StackStep, { desired, liveServices }: StackSituation): StackStep {
+/**
+ * Restricts a deploy step to the services of one wave. An undeclared service is removed first only if it has a port
+ * that this wave needs.
+ */
+function limitStepToWave(
+  wave: readonly string[],
+  step: StackStep,
+  { desired, liveServices }: StackSituation,
+): StackStep {
   if (step.kind !== 'deploy') return step;
   const inWave = (names: readonly string[] = []) => names.filter((name) => wave.includes(name));
   const ports = desired.services.flatMap((service) => (wave.includes(service.name) ? requiredPortsOf(service) : []));

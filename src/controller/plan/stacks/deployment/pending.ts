@@ -51,7 +51,11 @@ export function evaluatePendingDeployment(
   return { nextRecord: stackRecord, ...evaluateOutstanding(stack, stackRecord, [], earlierStacks) };
 }
 
-/** @param retried the services that an operator's retry redeploys, unless they are queued on the record */
+/**
+ * Finds the services that still have to be submitted, checks them and submits the next wave. If none is left, records
+ * the stack as deployed.
+ * @param retried the services that an operator's retry redeploys, unless they are queued on the record
+ */
 function evaluateOutstanding(
   stack: StackSituation,
   stackRecord: StackRecord | undefined,
@@ -60,26 +64,31 @@ function evaluateOutstanding(
 ): StackPlan {
   const { observed, desired, liveServices, situation } = stack;
   const isOutstanding = (name: string): boolean => !isSubmitted(name, stack, stackRecord);
-  const isBusy = (name: string): boolean => isScheduledJobRunning(name, stack);
+  const isRunningJob = (name: string): boolean => isScheduledJobRunning(name, stack);
   const changed = changedServices(stack, stackRecord?.services).filter(({ name }) => isOutstanding(name));
-  const deployable = changed.filter(({ name }) => !isBusy(name));
-  const queued = (attemptOf(stack, stackRecord)?.queued ?? []).filter((name) => isOutstanding(name) && !isBusy(name));
+  const deployable = changed.filter(({ name }) => !isRunningJob(name));
+  const queued = (attemptOf(stack, stackRecord)?.queued ?? []).filter(
+    (name) => isOutstanding(name) && !isRunningJob(name),
+  );
   // An unhealthy service that the files have removed is never submitted, so nothing may wait for it.
   const isDeclared = (name: string): boolean => desired.services.some((service) => service.name === name);
   const names = [...new Set([...deployable.map(({ name }) => name), ...queued, ...retried])].filter(isDeclared);
-  const isInLast = (name: string): boolean => lastSubmissionOf(stack, stackRecord)?.includes(name) === true;
+  const wasInLastSubmission = (name: string): boolean => lastSubmissionOf(stack, stackRecord)?.includes(name) === true;
   const isAllSent =
-    !isOrdered(stack) && lastSubmissionOf(stack, stackRecord) && deployable.every(({ name }) => isInLast(name));
+    !isOrdered(stack) &&
+    lastSubmissionOf(stack, stackRecord) &&
+    deployable.every(({ name }) => wasInLastSubmission(name));
   // The controller may have died right after deploying. The services' labels then show that the deployment is done.
   const isDeployed = names.length === 0 || (isAllSent && queued.length === 0);
   // A check of files that have since been reverted changes nothing, so it need not finish.
   const isReverted = names.length === 0 && observed.inProgress?.kind === 'check-deployment';
   if (isReverted || (observed.inProgress === null && isDeployed)) {
     const because = isReverted ? 'its files were reverted' : 'its services were updated';
-    const busy = changed.map(({ name }) => name).filter(isBusy);
+    const busy = changed.map(({ name }) => name).filter(isRunningJob);
     return awaitingJobs(busy) ?? requeued(because, deployedRecordOf(stack, stackRecord));
   }
-  if (isAwaitingDocker(stack, stackRecord, names.filter(isInLast))) return deploying('Docker is updating the services');
+  if (isAwaitingDocker(stack, stackRecord, names.filter(wasInLastSubmission)))
+    return deploying('Docker is updating the services');
   const obstacle = firstObstacle(CHECKS.deployment, { stack, names, record: stackRecord, earlierStacks });
   if (obstacle) return obstacle;
   const reason =
@@ -97,14 +106,17 @@ function evaluateOutstanding(
   return withBackoff(stack, withWarnings(deployNextWave(stack, names, reason, checked.record, extras), checked));
 }
 
-/** The services of this controller's last step, if that has submitted the current files. */
+/** The services that this controller's last step submitted. Undefined unless that step deployed the current files. */
 function lastSubmissionOf({ observed: { last }, desired }: StackSituation, record: StackRecord | undefined) {
   // Another controller may have deployed a different version since, in which case the record has that hash.
   const isDone = record?.hash === '' && last?.kind === 'deploy' && last.hash === desired.hash && last.problem === null;
   return isDone ? (last.services ?? desired.services.map(({ name }) => name)) : undefined;
 }
 
-/** @param sent the services of the last submission whose update the swarm does not show yet */
+/**
+ * Whether a submission of the current files is still running, or is too recent to show in the swarm's state.
+ * @param sent the services of the last submission whose update the swarm does not show yet
+ */
 function isAwaitingDocker(stack: StackSituation, record: StackRecord | undefined, sent: readonly string[]): boolean {
   const { inProgress } = stack.observed;
   const isRecent = stack.situation.now - (record?.at ?? 0) < MAX_REPORT_DELAY_MS;
@@ -126,6 +138,7 @@ function withBackoff(
   return { state, because, ...(failure && { cause: failure }), recheckMs: dueMs };
 }
 
+/** Carries a passed check over into the plan: its warnings, or its record if the plan writes none. */
 function withWarnings(plan: StackPlan, { record, warnings }: PassedCheck): StackPlan {
   if (!plan.nextRecord) return { ...plan, ...(record && { nextRecord: record }) };
   const { attempt } = plan.nextRecord;
@@ -151,6 +164,7 @@ function servicesTouchedByOperation({ observed: { inProgress }, desired }: Stack
   );
 }
 
+/** The stack's record once all services of the current files have been submitted. Their health is not known yet. */
 function deployedRecordOf(stack: StackSituation, previous: StackRecord | undefined): StackRecord {
   const { observed, desired, situation } = stack;
   const notices = [...(attemptOf(stack, previous)?.warnings ?? []), ...(observed.last?.notices ?? [])];

@@ -15,7 +15,10 @@ import { remainingBackoffMs, STACK_RECHECK_MS, type StackPlan, type StackSituati
 
 /** When a service with local data needs no temporary pin, and when it loses it again. See `model/policy/pin.ts`. */
 
-/** The deployment only adds replicas. It replaces no task, and a pin would crowd the new ones onto the old nodes. */
+/**
+ * Whether the deployment only adds replicas to the service. It then replaces no task, and a pin would crowd the new
+ * tasks onto the old nodes.
+ */
 export function isScaleUpOnly(name: string, stack: StackSituation, stackRecord: StackRecord | undefined): boolean {
   const [declared, service] = servicePairsOf(stack).find(([candidate]) => candidate.name === name) ?? [];
   // A new registry login replaces tasks.
@@ -55,8 +58,9 @@ export function withUnpinning(stack: StackSituation, plan: StackPlan): StackPlan
 }
 
 /**
- * The new tasks run on the pinned nodes, or those nodes no longer have data to protect. Any update would run a job
- * again and resume a paused update, so these keep their pin until the next deployment.
+ * Whether skep may remove the service's temporary pin: its new tasks run on the pinned nodes, or those nodes no longer
+ * have data to protect. Any update would run a job again and resume a paused update, so such services keep their pin
+ * until the next deployment.
  */
 function mayUnpin(service: ServiceView, situation: LiveSituation): boolean {
   const { labels, deployment, updating, constraints, replicas } = service;
