@@ -24,11 +24,14 @@ export const servicePairsOf = ({
     return service ? [[declared, service] as const] : [];
   });
 
-/** If false, only the image can be compared. */
+/** Whether both the live and the declared spec of the service are known. If not, only the image can be compared. */
 export const isComparable = ({ name, deployment }: ServiceView, { observed }: Stack): boolean =>
   deployment?.spec !== undefined && observed.specs?.[name] !== undefined;
 
-/** An agent of an earlier version reports no fields, and mistakes skep's temporary pin for a change. */
+/**
+ * Whether an outdated agent has reported the service. An agent of an earlier version reports no fields, and mistakes
+ * skep's temporary pin for a change.
+ */
 export const isFromOlderAgent = ({ name, deployment }: ServiceView, { observed, situation }: StackSituation): boolean =>
   deployment?.spec === undefined &&
   observed.specs?.[name] !== undefined &&
@@ -76,7 +79,7 @@ export function differingFields(
   return [...images, ...[...new Set(fields)].sort()];
 }
 
-/** With the digest that `images: Follow` resolved. */
+/** The service's image from the files, with the digest that `images: Follow` resolved, if any. */
 export function declaredImage({ image = '' }: DesiredService, { desired }: Pick<Stack, 'desired'>): string {
   const digest = desired.followed?.images[image];
   return digest === undefined ? image : `${image}@${digest}`;
@@ -89,7 +92,10 @@ export const deployedDigest = (
   verified?: VerifiedService,
 ): string | undefined => (verified?.of === digestOf(declaredImage(declared, stack)) ? verified.digest : undefined);
 
-/** Null if the service has the declared image. */
+/**
+ * Describes how the running image differs from the declared one, by name or digest. Null if they match, or either is
+ * unknown.
+ */
 export function imageDifference(
   declared: DesiredService,
   service: ServiceView,
@@ -123,7 +129,10 @@ export function isSameImage(declared: string | undefined, running: string | unde
   return expected.repository === actual.repository && (expected.digest !== undefined || expected.tag === actual.tag);
 }
 
-/** Ignores skep's own constraints: permanent pins, deployment pins and surge constraints. */
+/**
+ * Whether the service's placement constraints differ from its files. Ignores skep's own constraints: permanent pins,
+ * deployment pins and surge constraints.
+ */
 function hasOtherConstraints({ constraints }: DeclaredSpec, service: ServiceView): boolean {
   const withoutSkepConstraints = excludedNodesOf(service.labels).reduce(
     (rest, node) => withSurge(rest, node, false),
@@ -135,6 +144,7 @@ function hasOtherConstraints({ constraints }: DeclaredSpec, service: ServiceView
   );
 }
 
+/** Whether one of the `OPERATOR_LABELS` differs from the files. Ignores values that were added on skep's advice. */
 function hasOtherLabels(declaredSpec: DeclaredSpec, service: ServiceView): boolean {
   const advised = advisedLabels(declaredSpec, service);
   return OPERATOR_LABELS.some((name) => service.labels[name] !== (advised[name] ?? declaredSpec.labels[name]));

@@ -60,11 +60,15 @@ export const undeclaredServicesOf = ({
 }: Pick<StackSituation, 'desired' | 'liveServices'>): readonly ServiceView[] =>
   liveServices.filter(({ name }) => !desired.services.some((service) => service.name === name));
 
-/** @param previous the last deployment */
+/**
+ * Summarizes a deployment for its step's reason: the new services, the changed ones with their fields, and the tags
+ * that now have another digest.
+ * @param previous the last deployment
+ */
 export function describeChangedServices(
   different: readonly ChangedService[],
   { services, followed }: DeclaredStack,
-  seen: readonly ServiceView[],
+  liveServices: readonly ServiceView[],
   previous: Pick<StackRecord, 'images'> = {},
 ): string {
   const retagged = different.flatMap(({ name }) => {
@@ -79,7 +83,7 @@ export function describeChangedServices(
   const changed = others
     .filter(({ exists }) => exists)
     .map(({ name }) => {
-      const service = seen.find((candidate) => candidate.name === name);
+      const service = liveServices.find((candidate) => candidate.name === name);
       const desired = services.find((candidate) => candidate.name === name);
       if (service && service.labels[LABEL.deployed] === desired?.hash)
         return `${name} (differs from its last deployment)`;
@@ -114,10 +118,10 @@ function describeServiceChange(
   const previousImage = labels[LABEL.image] ?? labels[STACK_IMAGE_LABEL];
   const { image } = desired;
   const digest = followed?.images[image ?? ''];
-  const isSame = digest ? previousImage?.endsWith(digest) : previousImage === image;
+  const isSameDeployedImage = digest ? previousImage?.endsWith(digest) : previousImage === image;
   const changed = changedFields(service, desired);
-  if (changed !== null && (!digest || isSame || hasOtherImage(service, desired))) return changed;
-  if (!previousImage || !image || isSame) return 'compose files changed';
+  if (changed !== null && (!digest || isSameDeployedImage || hasOtherImage(service, desired))) return changed;
+  if (!previousImage || !image || isSameDeployedImage) return 'compose files changed';
   const nextImage = digest ? `${image}@${digest}` : image;
   return `image: ${previousImage} → ${nextImage}`.replaceAll(/(sha256:\w{12})\w+/g, '$1');
 }
@@ -181,14 +185,14 @@ export function serviceDifferences(stacks: readonly ObservedStack[], swarm: Swar
   return stacks.flatMap(({ name, desired, rollback }): readonly Difference[] => {
     if (rollback)
       return [{ sign: '!', subject: `stack ${name}`, change: 'has a rollback, which lasts until its files change' }];
-    const seen = swarm ? servicesOf(name, swarm) : [];
+    const stackServices = swarm ? servicesOf(name, swarm) : [];
     if (desired?.isWithheld) return [];
     if (desired?.ok === false) return [{ sign: '!', subject: `stack ${name}`, change: desired.problem }];
     const services = desired?.value.services ?? [];
-    const removed = seen.filter((live) => !services.some((service) => service.name === live.name));
-    const differences = changedServices({ desired: { services }, liveServices: seen }).map(
+    const removed = stackServices.filter((live) => !services.some((service) => service.name === live.name));
+    const differences = changedServices({ desired: { services }, liveServices: stackServices }).map(
       ({ name: service }): Difference => {
-        const liveService = seen.find((candidate) => candidate.name === service);
+        const liveService = stackServices.find((candidate) => candidate.name === service);
         const declared = services.find((candidate) => candidate.name === service);
         return liveService && declared
           ? {

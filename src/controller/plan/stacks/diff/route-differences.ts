@@ -38,16 +38,21 @@ export function routeDifferences(
 
 export const PROXY_RESTART = 'restarts on one node at a time';
 
+/** Describes the changes to the proxy's own settings, which are its image and `trustedProxies`. */
 function settingChanges(next: ClusterSpec, previous: ClusterSpec, services?: readonly ServiceView[] | null) {
   const from = previous.spec.https;
   const to = next.spec.https;
-  const trustsOthers = String(from?.trustedProxies ?? []) !== String(to?.trustedProxies ?? []);
-  const isEdited = trustsOthers || hostsOf(previous) !== hostsOf(next);
-  const running = from?.image ?? runningProxyImage(services) ?? DEFAULT_PROXY_IMAGE;
-  const image = proxyImageChange(running, to?.image, isEdited);
-  return [...(image ? [`image: ${running} → ${image}`] : []), ...(trustsOthers ? ['trustedProxies'] : [])];
+  const haveTrustedProxiesChanged = String(from?.trustedProxies ?? []) !== String(to?.trustedProxies ?? []);
+  const isEdited = haveTrustedProxiesChanged || hostsOf(previous) !== hostsOf(next);
+  const runningImage = from?.image ?? runningProxyImage(services) ?? DEFAULT_PROXY_IMAGE;
+  const image = proxyImageChange(runningImage, to?.image, isEdited);
+  return [
+    ...(image ? [`image: ${runningImage} → ${image}`] : []),
+    ...(haveTrustedProxiesChanged ? ['trustedProxies'] : []),
+  ];
 }
 
+/** The hosts of the spec's routes as one sorted string, for comparison. */
 const hostsOf = (spec: ClusterSpec): string =>
   String(
     routesOf(spec)
