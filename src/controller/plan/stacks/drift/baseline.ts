@@ -31,16 +31,18 @@ type Baseline = Pick<StackRecord, 'services' | 'verified' | 'mismatches'>;
 
 const specHashOf = ({ deployment }: ServiceView): string => deployment?.specHash ?? '';
 
+/** The baseline entry of a service that is not verified yet. It only identifies the declared image, by its hash. */
 const unverifiedEntry = (declared: DesiredService, stack: StackSituation): VerifiedService => ({
   of: digestOf(declaredImage(declared, stack)),
 });
 
+/** The baseline entry of a service that matches its files, with the image digest and networks that Docker resolved. */
 function verifiedEntry(declared: DesiredService, { deployment }: ServiceView, stack: StackSituation): VerifiedService {
   const { spec } = deployment ?? {};
   return { ...unverifiedEntry(declared, stack), ...(spec && { digest: spec.digest, networks: spec.networks }) };
 }
 
-const withEntries = (
+const baselineOf = (
   services: Baseline['services'],
   verified: Baseline['verified'],
   mismatches: Baseline['mismatches'],
@@ -50,7 +52,10 @@ const withEntries = (
   ...(mismatches && Object.keys(mismatches).length > 0 && { mismatches }),
 });
 
-/** Verifies the services after a deployment. Unchanged services need only an image check. */
+/**
+ * The baseline after a deployment: compares each service with its files, and records it as verified or counts a
+ * mismatch. Unchanged services need only an image check.
+ */
 export function baselineAfter(stack: StackSituation, previous: StackRecord | undefined): Baseline {
   const verified: Record<string, VerifiedService> = {};
   const mismatches: Record<string, number> = {};
@@ -59,9 +64,9 @@ export function baselineAfter(stack: StackSituation, previous: StackRecord | und
     const previousEntry = previous?.verified?.[name];
     if (previousEntry) verified[name] = previousEntry;
     // A service with a different version will be rolled back or redeployed anyway.
-    if (service.labels[LABEL.deployed] !== hash || isInherited(declared, service, stack, previous)) continue;
-    const failures = previous?.mismatches?.[name];
-    const isModified = failures !== undefined || previous?.services[name] !== specHashOf(service);
+    if (service.labels[LABEL.deployed] !== hash || hasInheritedImageDrift(declared, service, stack, previous)) continue;
+    const mismatchCount = previous?.mismatches?.[name];
+    const isModified = mismatchCount !== undefined || previous?.services[name] !== specHashOf(service);
     // The deployment may have created a network, or resolved a tag that had no digest before.
     const expected = previousEntry && {
       of: previousEntry.of,
@@ -70,11 +75,11 @@ export function baselineAfter(stack: StackSituation, previous: StackRecord | und
     const differs = isModified
       ? differingFields(declared, service, stack, expected).length > 0
       : imageDifference(declared, service, stack, expected) !== null;
-    if (differs) mismatches[name] = (failures ?? 0) + 1;
+    if (differs) mismatches[name] = (mismatchCount ?? 0) + 1;
     else verified[name] = verifiedEntry(declared, service, stack);
   }
   const services = Object.fromEntries(stack.liveServices.map((service) => [service.name, specHashOf(service)]));
-  return withEntries(services, verified, mismatches);
+  return baselineOf(services, verified, mismatches);
 }
 
 /**
@@ -99,12 +104,12 @@ export function baselineDuring(
       verified[declared.name] = unverifiedEntry(declared, stack);
   }
   const mismatches = unchanged(previous?.mismatches).map(([name, count]) => [name, isRetry ? 0 : count] as const);
-  return withEntries(Object.fromEntries(unchanged(previous?.services)), verified, Object.fromEntries(mismatches));
+  return baselineOf(Object.fromEntries(unchanged(previous?.services)), verified, Object.fromEntries(mismatches));
 }
 
 /**
- * Accepts changes after which a service still matches its files, such as a label that skep advised. Adds what earlier
- * versions of skep did not record.
+ * Updates the record's baseline, so that a change after which a service still matches its files, such as a label that
+ * skep advised, does not count as drift. Also adds the entries that earlier versions of skep did not record.
  */
 export function refreshBaseline(stack: StackSituation, stackRecord: StackRecord): StackRecord {
   const { services: hashes, verified: previousVerified, mismatches: previousMismatches, ...rest } = stackRecord;
@@ -115,7 +120,7 @@ export function refreshBaseline(stack: StackSituation, stackRecord: StackRecord)
   for (const [declared, service] of servicePairsOf(stack)) {
     const { name, hash } = declared;
     const isUnchanged = hashes[name] === specHashOf(service);
-    if (isInherited(declared, service, stack, stackRecord)) {
+    if (hasInheritedImageDrift(declared, service, stack, stackRecord)) {
       if (!isConfirmed) continue;
       verified[name] = unverifiedEntry(declared, stack);
       mismatches[name] = 0;
@@ -134,7 +139,7 @@ export function refreshBaseline(stack: StackSituation, stackRecord: StackRecord)
       } else verified[name] ??= unverifiedEntry(declared, stack);
     }
   }
-  return { ...rest, ...withEntries(services, verified, mismatches) };
+  return { ...rest, ...baselineOf(services, verified, mismatches) };
 }
 
 /** Service → the image that a deployment must specify, because the Docker CLI would otherwise keep the running one. */
@@ -158,7 +163,7 @@ export function imagesToRestore(
   return Object.fromEntries(entries);
 }
 
-/** The files named the same image at the last deployment. */
+/** Whether the files named the same image at the service's last deployment as they do now. */
 export function wasDeployedWith(declared: DesiredService, { labels }: ServiceView, stack: StackSituation): boolean {
   const image = canonicalImage(declaredImage(declared, stack));
   const labelledImages = [labels[LABEL.image], labels[STACK_IMAGE_LABEL]];
@@ -170,8 +175,11 @@ export function wasDeployedWith(declared: DesiredService, { labels }: ServiceVie
 
 const canonicalImage = (image: string): string => Object.values(normalizeImage(image)).join(' ');
 
-/** Earlier versions of skep did not revert a changed image, so the service may have run it for months. */
-const isInherited = (
+/**
+ * Whether the service runs another image than it was deployed with, and skep has never verified it. Earlier versions of
+ * skep did not revert a changed image, so the service may have run it for months.
+ */
+const hasInheritedImageDrift = (
   declared: DesiredService,
   service: ServiceView,
   stack: StackSituation,
@@ -191,7 +199,7 @@ interface InheritedDrift extends ReturnType<typeof confirmation> {
 /** Images that already differed from the files when this version of skep first observed them, or null. */
 export function inheritedDrift(stack: StackSituation, stackRecord: StackRecord | undefined): InheritedDrift | null {
   const driftedPairs = servicePairsOf(stack).filter(([declared, service]) =>
-    isInherited(declared, service, stack, stackRecord),
+    hasInheritedImageDrift(declared, service, stack, stackRecord),
   );
   if (driftedPairs.length === 0) return null;
   const descriptions = driftedPairs.map(
@@ -208,7 +216,10 @@ export function inheritedDrift(stack: StackSituation, stackRecord: StackRecord |
   };
 }
 
-/** Reverting such an image could downgrade a database. */
+/**
+ * Holds the stack until an operator decides about images that were changed before skep verified them. Reverting such an
+ * image could downgrade a database.
+ */
 export const inheritedDriftHold = (cluster: string, { description, change }: InheritedDrift): StackPlan => ({
   state: 'Held',
   because: `changed before skep verified images: ${description}; reverting could be a downgrade; set the running image in the compose file, or run ${SKEP.confirm(cluster, change)} to revert it`,

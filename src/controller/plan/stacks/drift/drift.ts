@@ -35,7 +35,8 @@ interface DriftedService {
 }
 
 /**
- * Includes services with a different version, because Docker forgets a rollback if the service is changed during it.
+ * The declared services that are missing, have changed since their deployment, or never matched their files. Includes
+ * services with a different version, because Docker forgets a rollback if the service is changed during it.
  */
 function driftedServices(stack: StackSituation, stackRecord: StackRecord): readonly DriftedService[] {
   return stack.desired.services.flatMap((declared): readonly DriftedService[] => {
@@ -84,7 +85,10 @@ function wasLostWithSwarm({ liveServices, situation }: StackSituation, { at }: S
   return at < recoveredAt && (firstReadyAt === null || firstReadyAt >= recoveredAt);
 }
 
-/** Returns null if no service has drifted. */
+/**
+ * Plans the response to drift: reports it with `drift: Report`, and otherwise redeploys the drifted services once no
+ * update, job run or backoff is in the way. Null if no service has drifted, or the deployment is still updating.
+ */
 export function evaluateDrift(stack: StackSituation, stackRecord: StackRecord): StackPlan | null {
   const { observed, desired, situation, declared } = stack;
   if (wasLostWithSwarm(stack, stackRecord)) {
@@ -124,20 +128,20 @@ export function evaluateDrift(stack: StackSituation, stackRecord: StackRecord): 
     drift: report(description, response),
     ...(recheckMs !== undefined && { recheckMs }),
   });
-  const names = drifted.flatMap(({ name, mismatches }) => (mismatches < MAX_MISMATCHES ? name : []));
-  if (names.length === 0)
+  const correctable = drifted.flatMap(({ name, mismatches }) => (mismatches < MAX_MISMATCHES ? name : []));
+  if (correctable.length === 0)
     return {
       ...driftedPlan(
         `the engine may not support the setting: correct the file, or run ${SKEP.retry(situation.record.cluster, `stack/${observed.name}`)}`,
       ),
       isRetryable: true,
     };
-  if (isUpdating || names.some((name) => isScheduledJobRunning(name, stack)))
+  if (isUpdating || correctable.some((name) => isScheduledJobRunning(name, stack)))
     return driftedPlan(`skep redeploys the stack after the current ${isUpdating ? 'update' : 'run'}`, STACK_RECHECK_MS);
   const dueMs = remainingBackoffMs(observed.name, desired.hash, situation);
   if (dueMs > 0)
     return driftedPlan(`skep redeploys the stack at ${formatUtcTime(situation.now + dueMs)}${hint}`, dueMs);
-  const correction = deployNextWave(stack, names, description, stackRecord);
+  const correction = deployNextWave(stack, correctable, description, stackRecord);
   if (!correction.steps) return { ...correction, drift: report(description, 'the correction is held') };
   return { ...correction, isAgain: true, drift: report(description, `skep redeploys the stack${hint}`) };
 }
@@ -145,11 +149,12 @@ export function evaluateDrift(stack: StackSituation, stackRecord: StackRecord): 
 const ONLY_REPORTED = 'not corrected because drift is Report';
 const AUTOSCALER_HINT = `; if an autoscaler sets the replicas, add the label ${LABEL.replicas}: live to the file`;
 
+/** Whether an autoscaler may have caused the drift: the replica count differs, or the fields cannot be compared. */
 const mayBeScaled = ({ name, fields }: DriftedService, stack: StackSituation): boolean =>
   fields?.includes(REPLICAS_FIELD) ||
   stack.liveServices.some((service) => service.name === name && !isComparable(service, stack));
 
-/** An update with such a task never ends, so skep does not wait for it. */
+/** Whether the service has a pending task. An update with such a task never ends, so skep does not wait for it. */
 const hasUnschedulableTask = (id: string, { swarm }: LiveSituation): boolean =>
   swarm.tasks.some(
     ({ serviceId, state, desired }) => serviceId === id && state === 'pending' && desired !== 'shutdown',
