@@ -13,28 +13,39 @@ const UNNOTICED_OUTAGE_MS = 20_000;
 /** How long after the start of such a burst of crashes skep waits for the next one. */
 const BURST_PATIENCE_MS = 60_000;
 
-/** Evaluates a deployment that has not been healthy yet. Its failure lasts only as long as the evidence. */
+/**
+ * Decides whether a deployment that has not been healthy yet has failed, and records which services caused that. The
+ * failure lasts only as long as its evidence.
+ */
 export function withEarlyFailure(stack: StackSituation, plan: DeploymentPlan): DeploymentPlan {
-  const { failure: known, ...deployment } = plan.deployment;
+  const { failure: recordedFailure, ...deployment } = plan.deployment;
   if (plan.nextRecord && currentRelease(stack, plan.nextRecord)?.failure !== undefined) return plan;
   // A repair of a release that has been healthy says nothing about that release.
   const isRepair = plan.nextRecord && currentRelease(stack, plan.nextRecord);
   const hasFailed = !isRepair && plan.failure && (plan.state === 'Failed' || plan.state === 'RolledBack');
   const evidence = hasFailed ? evidenceOf('early', stack, plan) : [];
   // An outage that starts after the verdict does not undo it.
-  const isKnown = ({ service, reason }: Evidence): boolean =>
-    known !== undefined && deployment.services[service]?.failure?.reason === reason;
-  const counted = evidence.filter((one) => isKnown(one) || !outageExplaining(one, deployment, stack.situation.swarm));
-  const next = withSuspects(deployment, counted, stack);
-  if (!plan.failure || counted.length === 0) return withOutageNamed(stack, { ...plan, deployment: next }, evidence);
+  const wasAlreadyCounted = ({ service, reason }: Evidence): boolean =>
+    recordedFailure !== undefined && deployment.services[service]?.failure?.reason === reason;
+  const counted = evidence.filter(
+    (one) => wasAlreadyCounted(one) || !outageExplaining(one, deployment, stack.situation.swarm),
+  );
+  const markedDeployment = withSuspects(deployment, counted, stack);
+  if (!plan.failure || counted.length === 0)
+    return withOutageNamed(stack, { ...plan, deployment: markedDeployment }, evidence);
   // Waiting prolongs the downtime of every failed update, so skep waits only if it cannot reach a node itself.
-  const isInDoubt = stack.situation.nodes.some(({ machine, member }) => !machine.engine && member?.state === 'ready');
-  if (known === undefined && isInDoubt && mayBeOutage(stack, next))
-    return { ...plan, deployment: next, isUndecided: true, recheckMs: STACK_RECHECK_MS };
-  return { ...plan, deployment: { ...next, failure: plan.failure.summary } };
+  const hasUnreachableNode = stack.situation.nodes.some(
+    ({ machine, member }) => !machine.engine && member?.state === 'ready',
+  );
+  if (recordedFailure === undefined && hasUnreachableNode && mayBeOutage(stack, markedDeployment))
+    return { ...plan, deployment: markedDeployment, isUndecided: true, recheckMs: STACK_RECHECK_MS };
+  return { ...plan, deployment: { ...markedDeployment, failure: plan.failure.summary } };
 }
 
-/** Evaluates a deployment within its watch. A failure is final: the release is no longer a rollback target. */
+/**
+ * Decides whether a deployment that became healthy has failed within its watch period. Such a failure is final: the
+ * release is no longer a rollback target. The verdict is postponed while an outage may explain the evidence.
+ */
 export function withLateFailure(stack: StackSituation, plan: DeploymentPlan): DeploymentPlan {
   const { nextRecord } = plan;
   const release = nextRecord && currentRelease(stack, nextRecord);
@@ -45,20 +56,27 @@ export function withLateFailure(stack: StackSituation, plan: DeploymentPlan): De
   const counted = evidence.filter((one) => !outageExplaining(one, deployment, stack.situation.swarm));
   const burstAt = startOfBurst(stack, deployment, counted);
   const hasRecovered = burstAt !== null && stack.situation.now - burstAt >= BURST_PATIENCE_MS;
-  const isEnough = !hasRecovered && (counted.length > 1 || counted.some(({ isWeak }) => !isWeak));
-  const next = withSuspects(deployment, isEnough ? counted : [], stack);
+  const hasEnoughEvidence = !hasRecovered && (counted.length > 1 || counted.some(({ isWeak }) => !isWeak));
+  const markedDeployment = withSuspects(deployment, hasEnoughEvidence ? counted : [], stack);
   const [first] = counted;
-  if (!first || !isEnough) return withOutageNamed(stack, { ...plan, deployment: next }, evidence);
+  if (!first || !hasEnoughEvidence) return withOutageNamed(stack, { ...plan, deployment: markedDeployment }, evidence);
   const names = new Set(counted.flatMap(({ service, reason }) => (reason === first.reason ? service : [])));
   const failure = `${LATE_FAILURES[first.reason]([...names].join(', '))} after the deployment`;
-  if (burstAt === null && !mayBeOutage(stack, next))
-    return { ...plan, nextRecord: withFailure(nextRecord, release.hash, failure), deployment: { ...next, failure } };
+  if (burstAt === null && !mayBeOutage(stack, markedDeployment))
+    return {
+      ...plan,
+      nextRecord: withFailure(nextRecord, release.hash, failure),
+      deployment: { ...markedDeployment, failure },
+    };
   // Between two crashes all tasks run.
   const state = plan.state === 'Healthy' ? ({ state: 'Degraded', because: failure } as const) : {};
-  return { ...plan, ...state, deployment: next, isUndecided: true, recheckMs: STACK_RECHECK_MS };
+  return { ...plan, ...state, deployment: markedDeployment, isUndecided: true, recheckMs: STACK_RECHECK_MS };
 }
 
-/** After its watch, a deployment cannot fail any more, but an outage must still not look like a reason to roll it back. */
+/**
+ * Names the outage, if any, that explains why a stack is Degraded after its watch period. The deployment cannot fail
+ * any more, but an outage must still not look like a reason to roll it back.
+ */
 export function withCurrentOutage(stack: StackSituation, plan: DeploymentPlan): DeploymentPlan {
   if (plan.state !== 'Degraded') return plan;
   const [outage] = Object.keys(plan.deployment.services).flatMap(
@@ -80,7 +98,7 @@ function startOfBurst(stack: StackSituation, { services }: DeploymentRecord, evi
 const mayNeedOtherNode = (name: string, stack: StackSituation): boolean =>
   stack.situation.swarm.members.length > 1 && requiredBy(name, stack).length > 0;
 
-/** Marks exactly these services as failed. */
+/** Marks the services that the evidence names as failed, and clears the failure of all others. */
 function withSuspects(deployment: DeploymentRecord, evidence: readonly Evidence[], { situation }: StackSituation) {
   const services = Object.entries(deployment.services).map(([name, { failure, ...change }]) => {
     const reason = evidence.find(({ service }) => service === name)?.reason;

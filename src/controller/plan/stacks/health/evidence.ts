@@ -32,13 +32,17 @@ export const LATE_FAILURES: Readonly<Record<FailureReason, (services: string) =>
   Timeout: (services) => `${services} became unhealthy`,
 };
 
+/** One piece of evidence for each crashed task. It is weak as long as Docker still restarts the service's tasks. */
 const crashes: Source = ({ liveServices }) =>
   liveServices.flatMap(({ name, deployment: { crashedAt = [], crashedOn = [], givenUp } = {} }) =>
     // Docker does not give a task that it has given up another chance to crash.
     crashedAt.map((at, i) => ({ service: name, reason: 'Crashed', at, node: crashedOn[i] ?? null, isWeak: !givenUp })),
   );
 
-/** Docker may have discarded the error of the last task, which is then at least as old as the submission. */
+/**
+ * When the service last failed. Docker may have discarded the error of the last task, which is then at least as old as
+ * the submission.
+ */
 const failedAt = (name: string, { liveServices }: StackSituation, { nextRecord }: DeploymentPlan): number =>
   Math.max(liveServices.find((service) => service.name === name)?.deployment?.error?.at ?? 0, nextRecord?.at ?? 0);
 
@@ -53,6 +57,7 @@ const dockerRollbacks: Source = (stack, { nextRecord }) =>
 const submittedServices = (stack: StackSituation) =>
   stack.liveServices.filter((service) => hasDesiredVersion(service, stack));
 
+/** Evidence against the submitted services whose update Docker has paused or rolled back. */
 const stoppedUpdates: Source = (stack, plan) => {
   const { nextRecord } = plan;
   const paused = submittedServices(stack).filter(({ deployment }) => deployment?.stopped === 'paused');
@@ -66,7 +71,10 @@ const stoppedUpdates: Source = (stack, plan) => {
   }));
 };
 
-/** A withdrawn version has no task left that could show its failure. */
+/**
+ * Evidence against the services that skep has withdrawn. A withdrawn version has no task left that could show its
+ * failure.
+ */
 const withdrawals: Source = (stack, { deployment }) =>
   stack.liveServices.flatMap((service) => {
     const { at } = withdrawalOf(service, stack, deployment) ?? {};
@@ -79,7 +87,10 @@ const failedJobs: Source = (stack, plan) =>
     .filter(hasJobFailed)
     .map(({ name }) => ({ service: name, reason: 'JobFailed', at: failedAt(name, stack, plan) }));
 
-/** An unhealthy service that the deployment did not change is evidence against the dependencies that it did change. */
+/**
+ * Evidence against the services that the plan's failure names or, after a timeout, that are still unhealthy. An
+ * unhealthy service that the deployment did not change is evidence against the dependencies that it did change.
+ */
 const timeouts: Source = (stack, { failure, nextRecord, deployment }) => {
   const { desired, situation } = stack;
   if (failure?.services)

@@ -128,7 +128,8 @@ function describePinnedWait(
 }
 
 /**
- * Adds the pin to Docker's message, which reports only unmet constraints. The pin does not appear in the compose files.
+ * Docker's message about a task that is not running, with skep's temporary pin added if the task is pending. Docker
+ * reports only unmet constraints, and the pin does not appear in the compose files.
  */
 function withPinNamed(task: TaskView | undefined, { labels }: ServiceView): string | null | undefined {
   if (task?.state !== 'pending' || pinOf(labels).length === 0) return task?.detail;

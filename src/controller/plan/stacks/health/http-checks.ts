@@ -16,7 +16,7 @@ const MIN_FAILING_MS = 15_000;
 const checksOf = ({ observed, situation }: StackSituation): readonly HttpCheck[] =>
   withoutCertificateFaults(situation.httpChecks).filter(({ stack }) => stack === observed.name);
 
-/** A route's check and a declared one may have the same URL. */
+/** Identifies a check in `passingChecks`. A route's check and a declared one may have the same URL. */
 const idOf = ({ url, route }: HttpCheck): string => (route ? `route ${url}` : url);
 
 /** Records which checks pass, until the deployment changes its first service. */
@@ -27,10 +27,15 @@ export function withPassingChecks(stack: StackSituation, deployment: DeploymentR
   return passingChecks.length > 0 ? { ...rest, passingChecks } : rest;
 }
 
+/** The stack's checks that passed before the deployment and are down now. */
 const regressionsOf = (stack: StackSituation, { passingChecks = [] }: DeploymentRecord): readonly HttpCheck[] =>
   checksOf(stack).filter((check) => passingChecks.includes(idOf(check)) && isCheckDown(check));
 
-/** A request may pass through any service and node, so a lasting error counts against every changed service, or against none. */
+/**
+ * Evidence from an HTTP check that passed before the deployment and now keeps failing. Empty if there is none, or if a
+ * new route or an under-replicated, unchanged service may be the cause. A request may pass through any service and
+ * node, so a lasting error counts against every changed service, or against none.
+ */
 export function failedChecks(stack: StackSituation, { nextRecord, deployment }: DeploymentPlan) {
   const { swarm } = stack.situation;
   const { routes = [] } = stack.declared;
@@ -42,7 +47,7 @@ export function failedChecks(stack: StackSituation, { nextRecord, deployment }: 
   if (routes.some(({ host }) => !passing.includes(`route ${routeUrlOf(host)}`))) return [];
   const proxy = swarm.services.filter(({ name }) => name === PROXY_SERVICE && routes.length > 0);
   const services = [...stack.liveServices.filter((service) => !isJob(service)), ...proxy];
-  const isUnchangedShort = services.some((service) => {
+  const unchangedServiceLacksTasks = services.some((service) => {
     const { running, declared } = taskCountsOf([service], swarm);
     return running < declared && !(service.name in deployment.services);
   });
@@ -57,7 +62,7 @@ export function failedChecks(stack: StackSituation, { nextRecord, deployment }: 
     ({ state, since, checkedAt = since }) =>
       state === 'Failing' && fromIsoTime(checkedAt) - Math.max(fromIsoTime(since), steadySince) >= MIN_FAILING_MS,
   );
-  if (!check?.checkedAt || isUnchangedShort) return [];
+  if (!check?.checkedAt || unchangedServiceLacksTasks) return [];
   const at = fromIsoTime(check.checkedAt);
   const evidence = Object.keys(deployment.services).map(
     (service) => ({ service, reason: 'CheckFailed', at, node: null }) as const,
@@ -66,7 +71,10 @@ export function failedChecks(stack: StackSituation, { nextRecord, deployment }: 
   return explained.length > 0 ? explained : evidence;
 }
 
-/** A release that its checks have failed is not Healthy until they pass again, although all its tasks run. */
+/**
+ * Reports a release that an HTTP check has failed as Degraded until that check passes again, although all its tasks
+ * run. During the watch period, a check that is down but has not failed the release only schedules a recheck.
+ */
 export function withCheckVerdict(stack: StackSituation, plan: DeploymentPlan): DeploymentPlan {
   const { deployment, state } = plan;
   const regressions = regressionsOf(stack, deployment);

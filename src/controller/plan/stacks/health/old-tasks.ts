@@ -16,6 +16,7 @@ import { isUnderReplicated } from './health.ts';
 
 /** The tasks that keep serving while a new version, which started first, is not healthy. Edition 2 only. */
 
+/** Whether only tasks of the previous version serve, because no new task is healthy yet. False before edition 2. */
 export const runsOnlyOldTasks = (service: ServiceView, stack: StackSituation): boolean =>
   hasSafeDefaults(stack) && service.deployment?.runsOnlyOldTasks === true;
 
@@ -52,7 +53,10 @@ export function servingOf(
   return { serving, servingState };
 }
 
-/** Set while the service has the version to which skep has returned it from the stack's current files. */
+/**
+ * The record of the service's withdrawal in the deployment of the current files. Undefined unless the service now has
+ * the previous version, to which skep has returned it.
+ */
 export function withdrawalOf(
   { name, labels }: ServiceView,
   { desired }: StackSituation,
@@ -82,8 +86,9 @@ const SERVICE_FIELDS = [
 ];
 
 /**
- * Docker handles an update that creates no task by keeping the replica's new task, healthy or not, and stopping its old
- * one (swarmkit, orchestrator/update, useExistingTask). Null if the submission of these services would not do that.
+ * Blocks a submission that would stop the only healthy tasks of a service. Docker handles an update that creates no
+ * task by keeping the replica's new task, healthy or not, and stopping its old one (swarmkit, orchestrator/update,
+ * useExistingTask). Null if the submission of these services would not do that.
  */
 export function oldTaskHold(
   stack: StackSituation,

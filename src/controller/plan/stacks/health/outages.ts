@@ -19,15 +19,18 @@ const MAX_EXTENSION_MS = 30 * 60_000;
 /** A service may still crash for this long after its dependency has returned. */
 const RECOVERY_MS = 30_000;
 
-/** When the watch of a release ends. It starts again after each outage, and is incomplete if it then reaches its bound. */
+/**
+ * When the watch period of a release ends. The period starts again after each outage, but never lasts beyond `bound`.
+ * `isComplete` is false if that limit cuts it short.
+ */
 export function watchOf({ declared }: StackSituation, { at }: HealthyRelease, { services }: DeploymentRecord) {
   const lengthMs = durationMs(declared.watch ?? DEFAULT_WATCH);
-  const restarts = Object.values(services).flatMap(({ outage }) =>
+  const outageEnds = Object.values(services).flatMap(({ outage }) =>
     outage ? (outage.endedAt ?? Number.POSITIVE_INFINITY) : [],
   );
-  const wanted = Math.max(at, ...restarts) + lengthMs;
+  const extendedEnd = Math.max(at, ...outageEnds) + lengthMs;
   const bound = at + lengthMs + MAX_EXTENSION_MS;
-  return { endsAt: Math.min(wanted, bound), isComplete: wanted <= bound, bound };
+  return { endsAt: Math.min(extendedEnd, bound), isComplete: extendedEnd <= bound, bound };
 }
 
 /**
@@ -51,7 +54,7 @@ export function requiredBy(
   );
 }
 
-/** `unknown` is normal after a change of the Raft leader. */
+/** The members that are down or disconnected. Excludes `unknown`, which is normal after a change of the Raft leader. */
 export const downNodesOf = ({ members }: SwarmView): readonly Member[] =>
   members.filter(({ state }) => state === 'down' || state === 'disconnected');
 
@@ -98,6 +101,10 @@ export function currentOutageOf(name: string, stack: StackSituation, deployment:
   return hanging ? `${hanging.name} fails its health check` : null;
 }
 
+/**
+ * The outage to record for a service: the one in progress, or else the latest that has ended. The restart of an
+ * unchanged dependency with one replica counts as an outage. Undefined if there has been none.
+ */
 function outageOf(name: string, stack: StackSituation, deployment: DeploymentRecord): ServiceChangeRecord['outage'] {
   const { now } = stack.situation;
   const cause = currentOutageOf(name, stack, deployment);

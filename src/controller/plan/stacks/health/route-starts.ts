@@ -63,7 +63,10 @@ export function awaitRoutes(stack: StackSituation, record: StackRecord): StackPl
   return null;
 }
 
-/** Between two crashes all tasks run, so such a service would otherwise become healthy. Null if none crashes repeatedly. */
+/**
+ * Fails the deployment if one of the starting services has crashed repeatedly since the route's check last passed, or
+ * returns null. Between two crashes all tasks run, so such a service would otherwise become healthy.
+ */
 function crashLoopOf(starting: readonly ServiceView[], { url, passedAt }: HttpCheck): StackPlan | null {
   const crashing = starting.filter(({ deployment: { crashedAt = [], givenUp } = {} }) => {
     const crashes = crashedAt.filter((at) => !passedAt || at >= fromIsoTime(passedAt));

@@ -10,7 +10,10 @@ import { hasSafeDefaults, type StackPlan, type StackSituation } from '../stack-p
 
 /** Updates whose new task has not passed its health check yet. Docker itself waits ten minutes. */
 
-/** Excludes a first start, and a version that has been healthy: either may be slow for reasons other than its release. */
+/**
+ * The updated services whose new task is still starting, each with its elapsed time and the ports that it listens on.
+ * Excludes a first start, and a version that has been healthy: either may be slow for reasons other than its release.
+ */
 function startingUpdatesOf(stack: StackSituation, record: StackRecord | undefined) {
   const isUpdate = ({ name, hash }: DesiredService, { labels, deployment }: ServiceView): boolean => {
     const healthy = releasesOf(record).flatMap(({ services }) => services[name] ?? []);
@@ -25,7 +28,10 @@ function startingUpdatesOf(stack: StackSituation, record: StackRecord | undefine
   });
 }
 
-/** Reports the updates that have outlasted the patience of their files. In edition 2 they fail, until they are healthy. */
+/**
+ * Reports the updates whose new task has not passed its health check within the time that its files allow
+ * (`patienceMs`). In edition 2 they fail the deployment, until they are healthy.
+ */
 export function withSlowStarts<Plan extends StackPlan>(stack: StackSituation, plan: Plan): Plan {
   if (!plan.nextRecord || plan.steps?.length || (plan.state !== 'Deploying' && plan.failure?.reason !== 'Timeout'))
     return plan;
@@ -46,7 +52,10 @@ export function withSlowStarts<Plan extends StackPlan>(stack: StackSituation, pl
   return { ...plan, state: 'Failed', because, failure };
 }
 
-/** Until when none of these services may be stopped, because a new task may be migrating data. Undefined if they may. */
+/**
+ * Describes how long a rollback or withdrawal of these services must wait, because a new task that is still starting
+ * may be migrating data. Undefined if they may be stopped now.
+ */
 export function migrationWaitOf(names: readonly string[], stack: StackSituation, record: StackRecord) {
   const { declared, liveServices, situation } = stack;
   if (!hasSafeDefaults(stack) || situation.now - record.at >= durationMs(declared.timeout)) return undefined;
@@ -61,9 +70,12 @@ export function migrationWaitOf(names: readonly string[], stack: StackSituation,
       !releasesOf(record).some(({ services }) => name in services) &&
       situation.swarm.tasks.some(({ serviceId, state }) => serviceId === id && state === 'starting'),
   );
-  const [task] = [
+  const [awaitedCondition] = [
     ...updates.flatMap(({ name }) => (names.includes(name) ? `${name} listens on its port` : [])),
     ...firstStarts.flatMap(({ name }) => (names.includes(name) ? `${name} is healthy` : [])),
   ];
-  return task && `once the new task of ${task}, or after ${declared.timeout}, because it may be migrating data`;
+  return (
+    awaitedCondition &&
+    `once the new task of ${awaitedCondition}, or after ${declared.timeout}, because it may be migrating data`
+  );
 }

@@ -107,7 +107,10 @@ export function untilTimeout(problem: string, elapsedMs: number, stack: StackSit
   return { state: 'Failed', ...withNextStep(summary, stack), failure: { reason: 'Timeout', summary } };
 }
 
-/** A retry leaves a service alone while only its old tasks serve. */
+/**
+ * Appends to the problem what the operator can do next. Suggests no retry if it would redeploy nothing: a retry leaves
+ * a service alone while only its old tasks serve.
+ */
 function withNextStep(problem: string, stack: StackSituation): Pick<StackPlan, 'because' | 'isRetryable'> {
   const { name, images } = stack.declared;
   const skipped = stack.liveServices.flatMap((service) => (runsOnlyOldTasks(service, stack) ? service.name : []));
