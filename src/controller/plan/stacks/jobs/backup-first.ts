@@ -63,7 +63,10 @@ export function withBackupFirst(stack: StackSituation, previous: StackRecord | u
   return plan;
 }
 
-/** False for a service that does not exist yet, that waits for a restore, or that the stack's first deployment created. */
+/**
+ * Whether the service has data to back up before a job. False for a service that does not exist yet, that waits for a
+ * restore, or that the stack's first deployment created.
+ */
 function hasData(name: string, { desired, liveServices }: StackSituation, record: StackRecord | undefined): boolean {
   const service = liveServices.find((candidate) => candidate.name === name);
   const { deployment, releases } = record ?? {};
@@ -71,7 +74,10 @@ function hasData(name: string, { desired, liveServices }: StackSituation, record
   return service !== undefined && !isAwaitingRestore(service) && !isNew;
 }
 
-/** Copies the results of the requested backups, which the backup planner retains only for a while. */
+/**
+ * Copies the results of the backups that jobs have requested into the stack's record, because the backup planner
+ * retains them only for a while.
+ */
 export function withBackupResults({ situation }: StackSituation, record: StackRecord): StackRecord {
   if (!record.jobBackups) return record;
   const { results = [], services = {} } = situation.record.backups ?? {};

@@ -28,25 +28,34 @@ export function withJobRuns(stack: StackSituation, previous: StackRecord): Stack
   const jobRuns = Object.fromEntries(jobs.map((job) => [job.name, observedRunOf(job, stack, previous)]));
   const isUnchanged = isSameJson(jobRuns, previous.jobRuns ?? {});
   return jobs.reduce(
-    (record, job) => withRequest(job, stack, record),
+    (record, job) => withRerunRequest(job, stack, record),
     isUnchanged ? previous : { ...previous, jobRuns },
   );
 }
 
+/** The entry to record for a one-shot job: its version, when that version completed, and the progress of a rerun. */
 function observedRunOf(job: ServiceView, stack: StackSituation, record: StackRecord): JobRun {
   const hash = job.labels[LABEL.deployed] ?? '';
-  const known = record.jobRuns?.[job.name];
+  const recordedRun = record.jobRuns?.[job.name];
   // Before skep 0.9, only the first release with this version shows when it ran.
-  const released = releasesOf(record).findLast(({ services }) => services[job.name] === hash)?.at;
-  const earlier = known ? (known.hash === hash ? known.completedAt : undefined) : released;
-  const rerun = known?.rerun && progressOf(known.rerun, job, stack, record);
-  const hasJustCompleted = rerun?.state === 'Completed' && known?.rerun?.state !== 'Completed';
-  const completedAt = (hasJustCompleted ? undefined : earlier) ?? stack.situation.now;
+  const releasedAt = releasesOf(record).findLast(({ services }) => services[job.name] === hash)?.at;
+  const recordedCompletionAt = recordedRun
+    ? recordedRun.hash === hash
+      ? recordedRun.completedAt
+      : undefined
+    : releasedAt;
+  const rerun = recordedRun?.rerun && progressOf(recordedRun.rerun, job, stack, record);
+  const hasJustCompleted = rerun?.state === 'Completed' && recordedRun?.rerun?.state !== 'Completed';
+  const completedAt = (hasJustCompleted ? undefined : recordedCompletionAt) ?? stack.situation.now;
   return { hash, ...(job.deployment?.job?.state === 'complete' && { completedAt }), ...(rerun && { rerun }) };
 }
 
 type Rerun = NonNullable<JobRun['rerun']>;
 
+/**
+ * Updates the state of a queued or running rerun from the live job. A rerun that has left the deployment's queue
+ * without having started is Refused.
+ */
 function progressOf(rerun: Rerun, job: ServiceView, stack: StackSituation, record: StackRecord): Rerun {
   if (rerun.state !== 'Queued' && rerun.state !== 'Running') return rerun;
   const isUpdated = job.version !== rerun.version;
@@ -61,7 +70,8 @@ function progressOf(rerun: Rerun, job: ServiceView, stack: StackSituation, recor
   return { ...rerun, state: state === 'complete' ? 'Completed' : 'Running' };
 }
 
-function withRequest(job: ServiceView, stack: StackSituation, record: StackRecord): StackRecord {
+/** Records an operator's new request to rerun the job, and either queues the job or stores why that is refused. */
+function withRerunRequest(job: ServiceView, stack: StackSituation, record: StackRecord): StackRecord {
   const { name, version } = job;
   const intent = stack.situation.record.intents.findLast(({ subject }) => subject === rerunSubjectOf(name));
   const run = record.jobRuns?.[name];
@@ -80,6 +90,7 @@ function withRequest(job: ServiceView, stack: StackSituation, record: StackRecor
   return because ? handled : withQueued(job, stack, handled);
 }
 
+/** Why the job cannot be rerun now, or null if it can. */
 function refusalOf(intent: Intent, job: ServiceView, stack: StackSituation, record: StackRecord): string | null {
   const { desired, liveServices, situation } = stack;
   const { operation } = situation.record.backups ?? {};
@@ -94,6 +105,10 @@ function refusalOf(intent: Intent, job: ServiceView, stack: StackSituation, reco
   return job.deployment?.job?.state === 'complete' ? null : 'the job has not completed';
 }
 
+/**
+ * Reopens the deployment with only this job queued, and drops the job's earlier backup so that a new one is taken.
+ * Unless the job is declared compatible, the other releases record that it has run since, which is a rollback risk.
+ */
 function withQueued(job: ServiceView, stack: StackSituation, { jobBackups = {}, ...record }: StackRecord): StackRecord {
   const { name, version } = job;
   const { hash, services } = stack.desired;
@@ -114,7 +129,10 @@ function withQueued(job: ServiceView, stack: StackSituation, { jobBackups = {}, 
   );
 }
 
-/** Only a Docker job runs again after an update without changes. A service with `skep.one-shot` needs a forced one. */
+/**
+ * Adds the queued reruns that need a forced update to the plan's deploy steps. Only a Docker job runs again after an
+ * update without changes. A service with `skep.one-shot` needs a forced one.
+ */
 export function withForcedReruns({ liveServices }: StackSituation, plan: DeploymentPlan): DeploymentPlan {
   const names = liveServices.flatMap(({ name, deployment }) =>
     deployment?.job?.isService && plan.nextRecord?.jobRuns?.[name]?.rerun?.state === 'Queued' ? name : [],

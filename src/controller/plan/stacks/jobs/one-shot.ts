@@ -28,7 +28,9 @@ export function withRecordedResult(service: ServiceView, record: StackRecord | u
 
 export const hasJobFailed = ({ deployment }: ServiceView): boolean => deployment?.job?.state === 'failed';
 
-/** A global job that no node is eligible for has nothing to run. */
+/**
+ * Whether a one-shot job has yet to finish. False for a global job without an eligible node, which has nothing to run.
+ */
 export const isJobRunning = ({ deployment, replicas, constraints }: ServiceView, { members }: SwarmView): boolean =>
   deployment?.job?.state === 'running' &&
   (replicas !== null || members.some((member) => acceptsTasks(member) && meetsConstraints(constraints, member)));
