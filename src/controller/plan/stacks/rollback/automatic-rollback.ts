@@ -14,18 +14,22 @@ import { withoutSteps } from './withdraw.ts';
 
 /** Names the way back to the last healthy release after a failure, and takes it if the spec says so and it has no risk. */
 
-/** @param plan the plan for the stack's current files */
+/**
+ * Adds the rollback targets to the plan. After a failure, starts the rollback if the stack has `onFailure: Rollback`
+ * and there is no risk, and otherwise tells the operator how to roll back.
+ * @param plan the plan for the stack's current files
+ */
 export function withAutomaticRollback(stack: StackSituation, previous: StackRecord, plan: StackPlan): StackPlan {
   if (!plan.nextRecord) return plan;
   const nextRecord = withRoutesRecorded(stack, withLastCommit(stack, plan.nextRecord), plan);
   const { deployment } = nextRecord;
-  const current = currentRelease(stack, nextRecord);
+  const deployedRelease = currentRelease(stack, nextRecord);
   const status = rollbackStatusOf(stack, nextRecord);
   const described = {
     ...withRecentCrashes(stack, nextRecord, plan),
     cause: causeOf(plan),
     nextRecord,
-    ...(current?.failure && { lateFailure: current.failure }),
+    ...(deployedRelease?.failure && { lateFailure: deployedRelease.failure }),
     ...status,
   };
   const [release] = targetsOf(nextRecord, stack.desired.hash);
@@ -33,17 +37,19 @@ export function withAutomaticRollback(stack: StackSituation, previous: StackReco
   if (!release || !target || !lastHealthy) return described;
 
   const isAutomatic = stack.declared.onFailure === 'Rollback';
-  const hasFailed = current ? current.failure !== undefined : plan.state === 'Failed' || plan.state === 'RolledBack';
+  const hasFailed = deployedRelease
+    ? deployedRelease.failure !== undefined
+    : plan.state === 'Failed' || plan.state === 'RolledBack';
   if (!hasFailed || plan.outage || plan.isUndecided)
     return isAutomatic && deployment?.phase === 'watch' ? { recheckMs: STACK_RECHECK_MS, ...described } : described;
   if (target.steps.length === 0) {
     const jobs = target.jobs.map(({ name }) => name).join(', ');
     const since = jobs && `, but job ${jobs} has run since, and may have changed the data`;
     const unchanged = release.commit || jobs ? [`the stack still has ${describeRelease(release)}${since}`] : [];
-    const because = withClauses(described, ...unchanged, ...backupsOf(target));
+    const because = withClauses(described, ...unchanged, ...describeBackups(target));
     return { ...described, lastHealthy: { ...lastHealthy, isRunning: true }, because };
   }
-  const why = current?.failure ?? deployment?.failure;
+  const why = deployedRelease?.failure ?? deployment?.failure;
   const isDue = isAutomatic && why !== undefined && !plan.awaitsWithdrawal;
   if (isDue && risksOf(target).length === 0) {
     const wait = migrationWaitOf(
@@ -67,6 +73,9 @@ export function withAutomaticRollback(stack: StackSituation, previous: StackReco
 
 const withClauses = ({ because }: StackPlan, ...clauses: readonly string[]): string => [because, ...clauses].join('; ');
 
+/**
+ * The advice for a failed stack that skep does not roll back itself: the command to run, and the backups that exist.
+ */
 function nextStepsOf(
   stack: StackSituation,
   plan: StackPlan,
@@ -79,10 +88,13 @@ function nextStepsOf(
     return [
       `to roll back the other services too, which has risks, run ${SKEP.rollback(stack.situation.record.cluster, stack.observed.name)}`,
     ];
-  return [...adviceOf(target, describeRelease(release), stack, isDue), ...backupsOf(target)];
+  return [...adviceOf(target, describeRelease(release), stack, isDue), ...describeBackups(target)];
 }
 
-/** @param isDue skep would have rolled back by itself, if there were no risk */
+/**
+ * The clauses that tell the operator how to roll back to `release`, with the risks and any service that cannot return.
+ * @param isDue skep would have rolled back by itself, if there were no risk
+ */
 function adviceOf(target: RollbackTarget, release: string, stack: StackSituation, isDue: boolean): readonly string[] {
   const refusal = refusalOf(target);
   const refused = refusal ? [`the whole stack cannot be rolled back, because ${refusal.why}`] : [];
@@ -96,13 +108,16 @@ function adviceOf(target: RollbackTarget, release: string, stack: StackSituation
     : [...refused, `${goal}, although ${risks}, run ${command}`];
 }
 
-const backupsOf = ({ backups }: RollbackTarget): readonly string[] =>
+const describeBackups = ({ backups }: RollbackTarget): readonly string[] =>
   backups.map(
     ({ service, id, at }) =>
       `${service} was backed up before the job: snapshot ${id.slice(0, 8)} of ${formatUtcTime(fromIsoTime(at))}`,
   );
 
-/** Between two crashes all tasks run. A failed release is not Healthy until its tasks have stopped crashing. */
+/**
+ * Reports a failed release as Degraded instead of Healthy until its tasks have stopped crashing. Between two crashes
+ * all tasks run.
+ */
 function withRecentCrashes(stack: StackSituation, record: StackRecord, plan: StackPlan): StackPlan {
   const { failure, at: healthyAt = 0 } = currentRelease(stack, record) ?? {};
   if (failure === undefined || plan.state !== 'Healthy') return plan;

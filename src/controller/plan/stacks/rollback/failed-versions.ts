@@ -11,12 +11,16 @@ import type { StackPlan, StackSituation } from '../stack-plan.ts';
 
 /** Any change to a stack's files ends its rollback. That must not bring back a version that is known to fail. */
 
-/** The service as its compose files write it, with its image, but without the values of other variables. */
+/** A hash of the service as its compose files write it, with its image, but without the values of other variables. */
 const definitionOf = (service: DesiredService, stack: StackSituation): string =>
   service.fields ? sha256(canonicalJson([declaredImage(service, stack), service.fields])).slice(0, 12) : service.hash;
 
-/** A variable that several services share may change for another reason. It may be the correction if nothing else had changed. */
-function hasFailed(service: DesiredService, stack: StackSituation, { failedVersions }: StackRecord): boolean {
+/**
+ * Whether deploying the service would bring back a version that has failed. New variable values alone do not make it
+ * another version, because a shared variable may change for another reason. They count as a correction only if the
+ * definition is also that of the live service.
+ */
+function isFailedVersion(service: DesiredService, stack: StackSituation, { failedVersions }: StackRecord): boolean {
   const failed = failedVersions?.[service.name];
   const live = stack.liveServices.find(({ name }) => name === service.name);
   if (!failed || failed.inputs || live?.labels[LABEL.deployed] === service.hash) return false;
@@ -31,8 +35,8 @@ const correctsSuspect = (stack: StackSituation, record: StackRecord): boolean =>
     const service = stack.desired.services.find((declared) => declared.name === name);
     if (!isSuspect || service?.hash === hash) return false;
     if (!service || definitionOf(service, stack) !== definition) return true;
-    // A job is not rolled back, so `hasFailed` cannot tell whether its definition had changed.
-    return !service.isOneShot && !hasFailed(service, stack, record);
+    // A job is not rolled back, so `isFailedVersion` cannot tell whether its definition had changed.
+    return !service.isOneShot && !isFailedVersion(service, stack, record);
   });
 
 /** Records the services that have failed in the deployment that is being rolled back. New files may retry a withdrawn one. */
@@ -58,11 +62,14 @@ export function withFailedVersions(stack: StackSituation, record: StackRecord): 
 const approvalOf = ({ observed, desired, situation }: StackSituation) =>
   confirmation(situation, `deploy ${observed.name} ${desired.hash} although it has failed`);
 
-/** Null if the files would deploy no such version, or an operator has confirmed them. */
+/**
+ * Holds a deployment that would bring back a version that failed and was rolled back. Null if the files would deploy no
+ * such version, or an operator has confirmed them.
+ */
 export function failedVersionHold(stack: StackSituation, record: StackRecord): StackPlan | null {
   const isCleared = (name: string) => record.failedVersions?.[name]?.isSuspect && correctsSuspect(stack, record);
   const names = stack.desired.services.flatMap((service) =>
-    hasFailed(service, stack, record) && !isCleared(service.name) ? service.name : [],
+    isFailedVersion(service, stack, record) && !isCleared(service.name) ? service.name : [],
   );
   if (names.length === 0) return null;
   const { change, isConfirmed } = approvalOf(stack);
@@ -70,7 +77,10 @@ export function failedVersionHold(stack: StackSituation, record: StackRecord): S
   return isConfirmed ? null : { state: 'Held', because, change };
 }
 
-/** The failed versions matter until other files start to deploy. A confirmation is consumed on use, so it ends them too. */
+/**
+ * Drops the record's failed versions once other files start to deploy. A confirmation drops them too, because it is
+ * consumed on use.
+ */
 export function withoutSettledVersions(stack: StackSituation, record: StackRecord): StackRecord {
   const { failedVersions, ...rest } = record;
   return failedVersions && record.deployment?.phase === 'check' && !approvalOf(stack).isConfirmed ? record : rest;

@@ -11,20 +11,23 @@ const STORED_WHOLE = 2;
 
 type ByService = Pick<HealthyRelease, 'services' | 'verified' | 'images'>;
 
-function only({ services, verified, images = {} }: ByService, isIncluded: (name: string) => boolean) {
+/** Restricts a release's per-service fields to the services that `isIncluded` accepts. */
+function pickServices({ services, verified, images = {} }: ByService, isIncluded: (name: string) => boolean) {
   const pick = <T>(entries: Readonly<Record<string, T>>) =>
     Object.fromEntries(Object.entries(entries).filter(([name]) => isIncluded(name)));
   return { services: pick(services), verified: pick(verified), images: pick(images) };
 }
 
-/** Newest first. */
+/**
+ * The stack's healthy releases, newest first. Fills in the services that an older one shares with the next newer one.
+ */
 export function releasesOf(
   record: Pick<StackRecord, 'releases' | 'olderReleases'> | undefined,
 ): readonly HealthyRelease[] {
   const releases = [...(record?.releases ?? [])];
   for (const { without, ...release } of record?.olderReleases ?? []) {
     const newer = releases.at(-1) ?? release;
-    const shared = only(newer, (name) => !(name in release.services) && !without.includes(name));
+    const shared = pickServices(newer, (name) => !(name in release.services) && !without.includes(name));
     releases.push({
       ...release,
       services: { ...shared.services, ...release.services },
@@ -35,7 +38,10 @@ export function releasesOf(
   return releases;
 }
 
-/** The built images of the releases that `next` omits, each with the time of the release that followed it. */
+/**
+ * The record's `droppedImages` field: the built images of the releases that `next` omits, each with the time of the
+ * release that followed it. False if there are none.
+ */
 function droppedImagesOf(previous: readonly HealthyRelease[], next: readonly HealthyRelease[]) {
   const entries = previous.flatMap(({ hash, at, images = {} }, i) => {
     const supersededAt = Math.max(at, (previous[i - 1] ?? next[0])?.at ?? 0);
@@ -58,7 +64,7 @@ export function withReleases(previous: StackRecord, releases: readonly HealthyRe
   ];
   const olderReleases = releases.slice(STORED_WHOLE).map((release, i) => {
     const newer = releases[STORED_WHOLE + i - 1] ?? release;
-    const differing = only(release, (name) => !isSameJson(entryOf(release, name), entryOf(newer, name)));
+    const differing = pickServices(release, (name) => !isSameJson(entryOf(release, name), entryOf(newer, name)));
     const addedByNewer = Object.keys(newer.services).filter((name) => !(name in release.services));
     return { ...release, ...differing, without: addedByNewer };
   });

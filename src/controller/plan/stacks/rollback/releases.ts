@@ -25,7 +25,7 @@ export const targetsOf = (record: StackRecord, filesHash: string): readonly Heal
     .filter(({ hash, failure }) => hash !== filesHash && failure === undefined)
     .slice(0, MAX_TARGETS);
 
-/** The record once the current files are healthy. A repair of the same files changes nothing. */
+/** Adds the current files to the record as its newest healthy release. A repair of the same files changes nothing. */
 export function withCurrentRelease(stack: StackSituation, record: StackRecord, at = stack.situation.now): StackRecord {
   const { desired, liveServices } = stack;
   if (currentRelease(stack, record)) return record;
@@ -46,7 +46,10 @@ export function mapReleases(record: StackRecord, change: (release: HealthyReleas
   return changed.every((release, i) => release === releases[i]) ? record : withReleases(record, changed);
 }
 
-/** Files may be deployed before they are committed. The commit that then adds them must not be reverted after a rollback. */
+/**
+ * Records on the current release the latest commit that has the same files. Files may be deployed before they are
+ * committed. The commit that then adds them must not be reverted after a rollback.
+ */
 export function withLastCommit(stack: StackSituation, record: StackRecord): StackRecord {
   const current = currentRelease(stack, record);
   const commit = commitOf(stack);
@@ -68,12 +71,12 @@ export function withEventsSince({ desired, liveServices }: StackSituation, recor
       ...Object.fromEntries(running.flatMap(({ name, image }) => (image ? [[name, image]] : []))),
       ...knownImages,
     };
-    const undeclared = jobsRunSince(release, liveServices).filter((job) => !isDeclaredCompatible(job));
-    const jobsSince = [...new Set([...knownJobs, ...undeclared.map(({ name }) => name)])];
-    const taken = Object.entries(record.jobBackups ?? {}).flatMap(([service, { snapshot }]) =>
+    const riskyJobs = jobsRunSince(release, liveServices).filter((job) => !isDeclaredCompatible(job));
+    const jobsSince = [...new Set([...knownJobs, ...riskyJobs.map(({ name }) => name)])];
+    const laterBackups = Object.entries(record.jobBackups ?? {}).flatMap(([service, { snapshot }]) =>
       snapshot && snapshot.at > release.at ? [[service, snapshot] as const] : [],
     );
-    const backups = { ...Object.fromEntries(taken), ...knownBackups };
+    const backups = { ...Object.fromEntries(laterBackups), ...knownBackups };
     // A release that runs again has nothing behind it.
     const isRunning = release.hash === desired.hash && record.hash === desired.hash;
     const next = {
@@ -86,13 +89,20 @@ export function withEventsSince({ desired, liveServices }: StackSituation, recor
   });
 }
 
-/** Includes migrations that are not declared as jobs. Erring here only keeps a rollback from touching a service. */
+/**
+ * Whether the service is a one-shot job or has a completed task, which covers migrations that are not declared as jobs.
+ * A false positive only keeps a rollback from touching the service.
+ */
 const hasRunOnce = (service: ServiceView): boolean => isOneShot(service) || (service.deployment?.done ?? 0) > 0;
 
+/** Whether a rollback must leave the service alone, because it is a one-shot job now or was one in the release. */
 export const isMigration = (service: ServiceView, { jobs }: HealthyRelease): boolean =>
   hasRunOnce(service) || jobs.includes(service.name);
 
-/** Excludes a job that the release no longer declared, and that was removed only after the release became healthy. */
+/**
+ * The one-shot jobs that have another version than in the release, and so may have changed the data since. Excludes a
+ * job that the release no longer declared, and that was removed only after the release became healthy.
+ */
 export const jobsRunSince = (release: HealthyRelease, services: readonly ServiceView[]): readonly ServiceView[] =>
   changedSince(release, services).filter(
     (service) =>
@@ -103,6 +113,9 @@ export const jobsRunSince = (release: HealthyRelease, services: readonly Service
 export const changedSince = (release: HealthyRelease, services: readonly ServiceView[]): readonly ServiceView[] =>
   services.filter(({ name, labels }) => labels[LABEL.deployed] !== release.services[name]);
 
+/**
+ * Marks the release with this hash as failed, so that it is no longer a rollback target. An earlier reason is retained.
+ */
 export const withFailure = (record: StackRecord, hash: string, failure: string): StackRecord =>
   mapReleases(record, (release) => (release.hash === hash ? { failure, ...release } : release));
 

@@ -25,38 +25,49 @@ export function applyRollbackRequest(
   const intent = situation.record.intents.findLast((one) => one.kind === 'rollback' && one.change === change);
   if (!intent || intent.id === previous.rollbackRequest?.id) return { record: previous };
   const record = { ...previous, rollbackRequest: { id: intent.id } };
-  const outcome = intent.cancel ? cancel(stack, record) : begin(stack, record, intent);
+  const outcome = intent.cancel ? cancel(stack, record) : startRequestedRollback(stack, record, intent);
   if (typeof outcome === 'string')
     return { record: { ...record, rollbackRequest: { id: intent.id, refusal: outcome } } };
   return outcome ? { plan: outcome } : { record };
 }
 
-/** Returns why the request is refused, or null if the stack has this rollback already. */
-function begin(stack: StackSituation, record: StackRecord, intent: Intent): StackPlan | string | null {
+/**
+ * Starts the rollback that an operator has requested, or extends a partial one to more services. Returns a string with
+ * the reason if the request is refused, or null if the stack has this rollback already.
+ */
+function startRequestedRollback(stack: StackSituation, record: StackRecord, intent: Intent): StackPlan | string | null {
   const { rollback } = record;
   const targets = targetsOf(record, rollback?.from ?? stack.desired.hash);
-  const wanted = intent.release ?? rollback?.to;
-  const target = targets.find(({ hash }) => hash === (wanted ?? hash));
+  const wantedHash = intent.release ?? rollback?.to;
+  const target = targets.find(({ hash }) => hash === (wantedHash ?? hash));
   if (!target) return 'it has no such healthy deployment to return to';
-  const current = inEffect(rollback);
-  const isSameTarget = current?.to === target.hash;
-  if (current && intent.services && !isSameTarget)
+  const activeRollback = rollbackInEffect(rollback);
+  const isSameTarget = activeRollback?.to === target.hash;
+  if (activeRollback && intent.services && !isSameTarget)
     return `it is rolled back to another deployment; first run ${SKEP.rollback(stack.situation.record.cluster, stack.observed.name, { cancel: true })}`;
-  const isCovered = !current?.services || intent.services?.every((name) => current.services?.includes(name));
+  const isCovered =
+    !activeRollback?.services || intent.services?.every((name) => activeRollback.services?.includes(name));
   if (isSameTarget && isCovered) return null;
-  const services = intent.services && [...new Set([...(current?.services ?? []), ...intent.services])];
+  const services = intent.services && [...new Set([...(activeRollback?.services ?? []), ...intent.services])];
   const refusal = refusalOf(limitedTo(targetOf(target, stack, record), services));
   if (refusal) return refusal.why;
   const { by, agreed } = intent;
   return startRollback(stack, record, target, { by, ...(services && { services }), ...(agreed && { agreed }) });
 }
 
-/** The rollback that has changed the stack. One that is held before its start has not. */
-const inEffect = (rollback: Rollback | undefined): Rollback['replaces'] =>
+/**
+ * The target and services of the rollback that has changed the stack, if any. A rollback that has not started has
+ * changed nothing, so the one that it is to replace still applies.
+ */
+const rollbackInEffect = (rollback: Rollback | undefined): Rollback['replaces'] =>
   rollback?.isStarted
     ? { to: rollback.to, ...(rollback.services && { services: rollback.services }) }
     : rollback?.replaces;
 
+/**
+ * Writes a rollback to `target` to the record; a later reconciliation deploys it. Unless it replaces another rollback,
+ * also records which versions of the files have failed.
+ */
 export function startRollback(
   stack: StackSituation,
   record: StackRecord,
@@ -65,7 +76,7 @@ export function startRollback(
 ): StackPlan {
   const { desired, situation } = stack;
   const { rollback: current } = record;
-  const replaces = inEffect(current);
+  const replaces = rollbackInEffect(current);
   const from = current?.from ?? desired.hash;
   const rollback: Rollback = { from, to: target.hash, at: situation.now, ...request, ...(replaces && { replaces }) };
   // With these digests, the files have the same hash after a restart, before any registry has responded.
@@ -81,12 +92,15 @@ export function startRollback(
 export const describeTarget = (record: StackRecord, { from }: Rollback, release: HealthyRelease): string =>
   describeRelease(release, targetsOf(record, from)[0]?.hash === release.hash);
 
-/** The files are deployed like new ones, with a new watch, even if they have failed. */
+/**
+ * Cancels the stack's rollback or withdrawals, or returns a string with the reason why there is nothing to cancel. The
+ * files are then deployed like new ones, with a new watch period, even if they have failed.
+ */
 function cancel(stack: StackSituation, { rollback, failedVersions: _, ...record }: StackRecord): StackPlan | string {
   const retried = withWithdrawalsRetried(stack, record);
   if (!rollback && !retried) return 'it is not rolled back';
   const others = releasesOf(record).filter(({ hash }) => hash !== rollback?.from);
-  const nextRecord = inEffect(rollback) ? withReleases(record, others) : (retried ?? record);
+  const nextRecord = rollbackInEffect(rollback) ? withReleases(record, others) : (retried ?? record);
   return requeued('the rollback was cancelled', nextRecord);
 }
 

@@ -13,6 +13,7 @@ import { currentRelease, mapReleases } from './releases.ts';
 const routeChecksOf = ({ observed, situation }: StackSituation) =>
   withoutCertificateFaults(situation.httpChecks).filter(({ stack, route }) => route && stack === observed.name);
 
+/** The stack's routes, as pairs of a host and the service and port that it leads to. */
 export const upstreamsOf = ({ declared: { name, routes = [] } }: StackSituation) =>
   routes.map(({ host, service, port }) => [host, { service: `${name}_${service}`, port }] as const);
 
@@ -31,6 +32,7 @@ export function withRoutesRecorded(stack: StackSituation, record: StackRecord, {
   return mapReleases(record, (release) => (release === current ? { ...release, routes } : release));
 }
 
+/** The routes that a rollback to the release would point at another service or port, or leave without a service. */
 export function routeChangesOf(release: HealthyRelease, stack: StackSituation): Pick<RollbackTarget, 'routes'> {
   const routes = upstreamsOf(stack).flatMap(([host, current]) => {
     const { service, port } = release.routes?.[host] ?? current;
@@ -51,7 +53,10 @@ export function unpassedChecksOf(stack: StackSituation, at = 0) {
   );
 }
 
-/** Healthy tasks do not show that clients reach them, so a rollback is complete only once its routes' checks have passed. */
+/**
+ * Decides whether a rollback is complete, and adds to the plan's message what it still waits for. Healthy tasks do not
+ * show that clients reach them, so a rollback is complete only once its routes' checks have passed.
+ */
 export function withRouteChecks(
   stack: StackSituation,
   rollback: Rollback,

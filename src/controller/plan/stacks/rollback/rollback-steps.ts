@@ -17,7 +17,10 @@ import { dependenciesOf, hasSafeDefaults, type StackSituation } from '../stack-p
 
 /** What another version would change about one service, and the risks of that. */
 
-/** @param hash the version that the service would get. Undefined if it would be removed. */
+/**
+ * Describes, for the status, how a rollback or its cancellation would change a live service.
+ * @param hash the version that the service would get. Undefined if it would be removed.
+ */
 export function stepOf(
   service: ServiceView,
   { hash, image }: { readonly hash?: string | undefined; readonly image?: string | undefined },
@@ -43,7 +46,8 @@ export function stepOf(
 }
 
 /**
- * Tells apart two images with one name, as after `skep deploy --push` or with `images: Follow`.
+ * Adds short digests to the step's images if they differ but have the same name, as after `skep deploy --push` or with
+ * `images: Follow`.
  * @param digest that of the image which the service would get
  */
 export function withImageDigests(step: ServiceStep, service: ServiceView, digest: string | undefined): ServiceStep {

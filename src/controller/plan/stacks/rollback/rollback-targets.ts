@@ -16,7 +16,10 @@ import { stepOf, withEditionRisks, withImageDigests } from './rollback-steps.ts'
 
 /** What a rollback, or its cancellation, would do. */
 
-/** Why the service must not return to this image, with the ways back that exist. Undefined if it may. */
+/**
+ * Why the service must not return to this image: another major version of the database has written its data. The
+ * message says whether the upgrade can be undone. Undefined if the service may return.
+ */
 export function majorVersionRefusal(
   service: ServiceView,
   image: string | undefined,
@@ -27,20 +30,25 @@ export function majorVersionRefusal(
   // The record also knows the version of a tag such as `latest`, and that an image which refused the data did not write it.
   const source = userOf(service).database?.location?.source ?? '';
   const { product, major } = copiesOfSources(situation.copies, [source]).find(isCurrent)?.database ?? {};
-  const running = isServer && dataMountsOf(userOf(service)).length > 0 ? databaseVersionOf(service.image ?? '') : null;
-  const written = product && major ? { product, major } : running;
-  const wanted = databaseVersionOf(image ?? '');
-  if (!written || !wanted || majorChangeOf(written, wanted) === null) return undefined;
+  const runningVersion =
+    isServer && dataMountsOf(userOf(service)).length > 0 ? databaseVersionOf(service.image ?? '') : null;
+  const dataVersion = product && major ? { product, major } : runningVersion;
+  const targetVersion = databaseVersionOf(image ?? '');
+  if (!dataVersion || !targetVersion || majorChangeOf(dataVersion, targetVersion) === null) return undefined;
   const canUndo = situation.record.backups?.services[service.name]?.aside?.setup !== undefined;
   const advice = canUndo
     ? `to undo the upgrade, and lose the writes since then, run ${SKEP.undoRestore(situation.record.cluster, service.name)}`
     : `skep has no way back to that version that retains the data`;
-  return `${formatVersion(written)} wrote the data of ${service.name}, which ${formatVersion(wanted)} cannot use; ${advice}`;
+  return `${formatVersion(dataVersion)} wrote the data of ${service.name}, which ${formatVersion(targetVersion)} cannot use; ${advice}`;
 }
 
 /** Docker lists services in no fixed order. */
 const byService = (a: ServiceStep, b: ServiceStep): number => a.service.localeCompare(b.service);
 
+/**
+ * Describes what a rollback to the release would do: the services that it updates, removes or recreates, the routes
+ * that change, and the jobs and backups since that release.
+ */
 export function targetOf(release: HealthyRelease, stack: StackSituation, record: StackRecord): RollbackTarget {
   const { liveServices } = stack;
   const { hash, at, commit, services, images = {}, jobsSince = [], backups = {} } = release;
@@ -84,7 +92,7 @@ export function targetOf(release: HealthyRelease, stack: StackSituation, record:
   };
 }
 
-/** What a deployment of the stack's files would change now. */
+/** What cancelling the rollback would change: one entry for each service that differs from the stack's files. */
 export function cancelStepsOf(stack: StackSituation, { failedVersions = {}, deployment }: StackRecord): ServiceStep[] {
   const { observed, desired, liveServices } = stack;
   const declared = (observed.rollback?.files ?? desired).services;
@@ -104,7 +112,11 @@ export function cancelStepsOf(stack: StackSituation, { failedVersions = {}, depl
 
 type RollbackStatusFields = Pick<StackPlan, 'lastHealthy' | 'rollback' | 'rollbackTargets'>;
 
-/** @param rollback the rollback that is in effect, if any */
+/**
+ * The status fields about rollbacks: the last healthy release, the possible targets, and the rollback in effect. Empty
+ * if there is no release to return to.
+ * @param rollback the rollback that is in effect, if any
+ */
 export function rollbackStatusOf(
   stack: StackSituation,
   record: StackRecord,

@@ -27,6 +27,7 @@ import { majorVersionRefusal, rollbackStatusOf } from './rollback-targets.ts';
  */
 
 /**
+ * Plans a stack whose record has a rollback: starts it, advances its deployment, or abandons it if the release is gone.
  * @param stack its `desired` is the saved release, unless that could not be read
  * @param advance plans the deployment of `desired`
  */
@@ -55,7 +56,7 @@ export function evaluateRollback(
   }
   const saved = withinRollback(stack, rollback, release);
   if (!rollback.isStarted) {
-    const plan = start(saved, record, rollback, release);
+    const plan = checkAndStart(saved, record, rollback, release);
     return { ...plan, ...rollbackStatusOf(stack, record, plan.nextRecord?.rollback) };
   }
 
@@ -87,7 +88,7 @@ export function evaluateRollback(
   const checked = isComplete && stack.declared.routes?.length ? ({ ...rollback, isChecked: true } as const) : rollback;
   return {
     ...plan,
-    ...describe(plan, rollback, target, saved),
+    ...describeRollback(plan, rollback, target, saved),
     ...status,
     steps,
     nextRecord: withReleases({ ...nextRecord, ...retained, rollback: checked }, releases),
@@ -113,6 +114,7 @@ function withinRollback(stack: StackSituation, { services }: Rollback, release: 
   };
 }
 
+/** Drops a rollback that cannot be carried out, and reports the stack as Failed. An operator's request is refused. */
 function abandon(record: StackRecord, rollback: Rollback, because: string): StackPlan {
   const { rollbackRequest: request } = record;
   const refused = request && rollback.by !== null && { rollbackRequest: { id: request.id, refusal: because } };
@@ -120,8 +122,17 @@ function abandon(record: StackRecord, rollback: Rollback, because: string): Stac
   return { state: 'Failed', because, recheckMs: REQUEUE_MS, nextRecord };
 }
 
-/** An older image may not understand, or may damage, the data that a newer one has written. */
-function start(stack: StackSituation, record: StackRecord, rollback: Rollback, release: HealthyRelease): StackPlan {
+/**
+ * Checks a recorded rollback and marks it as started, or else abandons, delays or holds it. Changing the image of a
+ * service with data needs the operator's agreement, because an older image may not understand, or may damage, the data
+ * that a newer one has written.
+ */
+function checkAndStart(
+  stack: StackSituation,
+  record: StackRecord,
+  rollback: Rollback,
+  release: HealthyRelease,
+): StackPlan {
   const { observed, desired, liveServices, situation } = stack;
   const pairs = servicePairsOf(stack);
   // The record may lack the images of a release that skep 0.7 saved, so the request could not be checked.
@@ -133,7 +144,7 @@ function start(stack: StackSituation, record: StackRecord, rollback: Rollback, r
   // An automatic rollback would start again at once, so it is held instead.
   if (lost && rollback.by !== null) return abandon(record, rollback, `cannot return to ${target}: ${lost}`);
   const imageWait = imageGate(stack, names);
-  if (imageWait) return { ...imageWait, ...describe(imageWait, rollback, target, stack), nextRecord: record };
+  if (imageWait) return { ...imageWait, ...describeRollback(imageWait, rollback, target, stack), nextRecord: record };
   const downgraded = pairs.flatMap(([declared, service]) =>
     versionedMountsOf(userOf(service)).length > 0 &&
     imageDifference(declared, service, stack, release.verified[service.name])
@@ -172,8 +183,11 @@ function start(stack: StackSituation, record: StackRecord, rollback: Rollback, r
 const cancelHint = ({ observed, situation }: StackSituation): string =>
   `to return to the files instead, run ${SKEP.rollback(situation.record.cluster, observed.name, { cancel: true })}`;
 
-/** A stack that is rolled back is never Healthy, so no pipeline and no other stack takes its files for deployed. */
-function describe(
+/**
+ * Rewrites the state and message of a deployment's plan as those of a rollback. A stack that is rolled back is never
+ * Healthy, so that no pipeline and no other stack assumes that its files are deployed.
+ */
+function describeRollback(
   { state, because }: StackPlan,
   { by, why, services }: Rollback,
   target: string,

@@ -49,10 +49,17 @@ const isRecorded = (plan: StackPlan): plan is RecordedPlan => plan.nextRecord?.d
 /** A failure at the stack's timeout shows only with the next check of a route, or once a node has responded. */
 const VERDICT_GRACE_MS = 60_000;
 
-/** As in a rollback, the step's hash differs from that of any files. */
+/**
+ * The hash that identifies the step which withdraws a service. As in a rollback, the step's hash differs from that of
+ * any files.
+ */
 const stepHashOf = ({ serving }: ServiceChangeRecord): string => `back${serving}`;
 
-/** @param advance plans the deployment of the stack's files */
+/**
+ * Plans the stack's deployment, and withdraws the next service whose new version has failed. While a withdrawal is in
+ * progress, only waits for it.
+ * @param advance plans the deployment of the stack's files
+ */
 export function withWithdrawals(
   stack: StackSituation,
   previous: StackRecord,
@@ -73,7 +80,10 @@ export function withWithdrawalsInRollback(stack: StackSituation, previous: Stack
   return withNextWithdrawal(stack, previous, { ...plan, because: [plan.because, ...clauses].join('; ') });
 }
 
-/** The service whose step runs, or has ended and does not show yet. Any other step would cancel it. */
+/**
+ * The service whose withdrawal step is running, or has finished but does not show in the swarm yet. Undefined if there
+ * is none. Any other step would cancel it.
+ */
 function runningWithdrawalOf(stack: StackSituation, { deployment }: StackRecord): string | undefined {
   const { inProgress, last } = stack.observed;
   if (deployment?.hash !== stack.desired.hash) return undefined;
@@ -87,7 +97,7 @@ function runningWithdrawalOf(stack: StackSituation, { deployment }: StackRecord)
   })?.name;
 }
 
-/** While a withdrawal is repeated, the stack stays Failed. */
+/** The plan that reports a withdrawal in progress. While a withdrawal is repeated, the stack stays Failed. */
 function withdrawing(name: string, { observed, situation }: StackSituation, { deployment }: StackRecord): StackPlan {
   const change = deployment?.services[name] ?? {};
   const isRepeated = remainingBackoffMs(observed.name, stepHashOf(change), situation) > 0;
@@ -115,7 +125,10 @@ export function withWithdrawalsRetried(stack: StackSituation, record: StackRecor
   return { ...record, hash: '', attempt, deployment: { ...deployment, phase: 'submit' } };
 }
 
-/** The record for a plan whose steps are not executed, which must not have what the plan wrote for them. */
+/**
+ * The record to write if the plan's steps are discarded. It omits what the plan recorded for those steps, and takes
+ * only the deployment and the releases from the plan.
+ */
 export function withoutSteps(
   { steps = [], nextRecord }: StackPlan & { nextRecord: StackRecord },
   previous: StackRecord,
@@ -143,8 +156,8 @@ function withoutReplacedVersions(stack: StackSituation, { state, nextRecord }: R
 }
 
 /**
- * The services that may be withdrawn if they have failed. `isOwn`: the deployment in progress has submitted that version.
- * Any other was left by an earlier one, and waits until the stack has nothing else to do.
+ * The services that may be withdrawn if they have failed. `isOwn` is true if the deployment in progress has submitted
+ * the service's version. Otherwise an earlier deployment did, and the withdrawal waits until the stack is idle.
  */
 function candidatesOf(stack: StackSituation, { rollback }: StackRecord, plan: RecordedPlan) {
   const { deployment } = plan.nextRecord;
@@ -162,6 +175,10 @@ function candidatesOf(stack: StackSituation, { rollback }: StackRecord, plan: Re
   });
 }
 
+/**
+ * Replaces the plan's steps with the withdrawal of the first failed service that can be withdrawn now. If a possible
+ * migration or a backoff delays a withdrawal, adds that to the plan's message.
+ */
 function withNextWithdrawal(stack: StackSituation, previous: StackRecord, evaluated: RecordedPlan): StackPlan {
   const { observed, situation } = stack;
   const record = withoutReplacedVersions(stack, evaluated);
@@ -181,7 +198,7 @@ function withNextWithdrawal(stack: StackSituation, previous: StackRecord, evalua
       const problem = observed.last?.hash === stepHashOf(change) && observed.last.problem;
       waiting.because += `; skep could not withdraw ${name}${problem ? `: ${problem}` : ''}`;
     } else {
-      const steps = [stepOf(service, stack, record, why)];
+      const steps = [withdrawalStepOf(service, stack, record, why)];
       const services = { ...record.deployment.services, [name]: { ...change, withdrawal: { at: situation.now, why } } };
       const nextRecord = { ...withoutSteps(plan, previous), deployment: { ...record.deployment, services } };
       if (isOwn)
@@ -207,6 +224,10 @@ function hasItsOldTasks(service: ServiceView, { servingState }: ServiceChangeRec
   return runsOnlyOldTasks(service, stack) && running.length >= replicas;
 }
 
+/**
+ * Whether the service can safely return to its previous version. It can if the old tasks still serve. Restarting that
+ * version also needs `onFailure: Rollback`, and no risk to a mount, a database or a secret.
+ */
 function mayWithdraw(service: ServiceView, stack: StackSituation, record: Recorded): boolean {
   const change = record.deployment.services[service.name] ?? {};
   const { name, image = '', deployment } = service;
@@ -222,7 +243,10 @@ function mayWithdraw(service: ServiceView, stack: StackSituation, record: Record
   return risks.mounts.length === 0 && risks.database === undefined && !risks.restoresSecret;
 }
 
-/** How the service itself has failed. A plan reports only its first problem, which may be that of another service. */
+/**
+ * Why this service has failed. Undefined if it has not, or an outage explains it. The service is evaluated alone,
+ * because a plan reports only its first problem, which may be that of another service.
+ */
 function failureOf(service: ServiceView, stack: StackSituation, record: Recorded): string | undefined {
   const { name } = service;
   const { deployment } = record;
@@ -239,8 +263,16 @@ function failureOf(service: ServiceView, stack: StackSituation, record: Recorded
   return own?.summary ?? (routed?.services?.includes(name) ? routed.summary : undefined);
 }
 
-/** With another digest or pin, Docker would replace the tasks that serve, or start them away from their data. */
-function stepOf({ name, labels }: ServiceView, stack: StackSituation, record: Recorded, why: string): StackStep {
+/**
+ * The step that deploys the service's previous version, with the image digest and pin that its tasks had. With another
+ * digest or pin, Docker would replace the tasks that serve, or start them away from their data.
+ */
+function withdrawalStepOf(
+  { name, labels }: ServiceView,
+  stack: StackSituation,
+  record: Recorded,
+  why: string,
+): StackStep {
   const change = record.deployment.services[name] ?? {};
   const { serving = '', servingState: state } = change;
   // For a deployment that skep 0.9 has started.
@@ -292,15 +324,15 @@ function withWithdrawn(stack: StackSituation, plan: RecordedPlan): RecordedPlan 
   const nextRecord = { ...record, services: { ...record.services, ...baseline } };
   if (plan.state !== 'RolledBack' && plan.state !== 'Failed') return { ...plan, rollback, nextRecord };
   if (problem !== null) {
-    const isLate = stack.situation.now - at >= durationMs(stack.declared.timeout);
+    const isTimedOut = stack.situation.now - at >= durationMs(stack.declared.timeout);
     const because = `${services.join(', ')} returned to the previous version, but ${problem}`;
-    const progress: Pick<StackPlan, 'state' | 'because'> = isLate
+    const progress: Pick<StackPlan, 'state' | 'because'> = isTimedOut
       ? { state: 'Failed', because: `${because}; ${plan.because}` }
       : { state: 'Deploying', because };
     return { ...plan, ...progress, recheckMs: STACK_RECHECK_MS, rollback, nextRecord };
   }
-  const left = undeclaredServicesOf(stack).map(({ name }) => name);
-  const because = `${plan.because}${left.length > 0 ? `; ${left.join(', ')} still runs, although the files no longer declare it` : ''}`;
+  const undeclared = undeclaredServicesOf(stack).map(({ name }) => name);
+  const because = `${plan.because}${undeclared.length > 0 ? `; ${undeclared.join(', ')} still runs, although the files no longer declare it` : ''}`;
   const result = plan.state === 'RolledBack' ? 'RolledBack' : 'Failed';
   return { ...plan, because, rollback, nextRecord: { ...nextRecord, deployment: { ...deployment, result } } };
 }
