@@ -51,7 +51,7 @@ export interface StackPlan
   readonly awaitsWithdrawal?: true;
 }
 
-/** What the history retains about a failure. Its advice would soon be out of date. */
+/** The cause of a failure for the history, without the advice, which would soon be out of date. */
 export const causeOf = ({ cause, failure, because }: StackPlan): string => cause ?? failure?.summary ?? because;
 
 /** A plan within one phase of a deployment. */
@@ -69,6 +69,7 @@ export interface StackSituation {
   readonly situation: LiveSituation;
 }
 
+/** Whether the stack uses edition 2, which enables safeguards such as the withdrawal of a failed version. */
 export const hasSafeDefaults = ({ declared }: Pick<StackSituation, 'declared'>): boolean => declared.edition === 2;
 
 export const isOrdered = ({ declared }: StackSituation): boolean => orderOf(declared) === 'DependsOn';
@@ -83,12 +84,13 @@ export const attemptOf = (
 export const hasStarted = (stack: StackSituation, record: StackRecord | undefined): boolean =>
   record?.hash === stack.desired.hash || attemptOf(stack, record) !== undefined;
 
+/** Whether the live service was deployed from the stack's current files. */
 export const hasDesiredVersion = (
   { name, labels }: ServiceView,
   { desired }: Pick<StackSituation, 'desired'>,
 ): boolean => desired.services.some((declared) => declared.name === name && declared.hash === labels[LABEL.deployed]);
 
-/** Direct and indirect. */
+/** The services on which the named one depends, directly or indirectly. */
 export function dependenciesOf(name: string, services: readonly DesiredService[]): readonly DesiredService[] {
   const found = new Set([name]);
   for (const next of found)

@@ -117,7 +117,10 @@ const withCause = (deployment: StackState['deployment'], plan: StackPlan): Stack
     ? { ...deployment, cause: plan.nextRecord?.deployment?.failure ?? causeOf(plan) }
     : deployment;
 
-/** Includes the rollback of a failed manual update, after which the stack matches its files again. */
+/**
+ * The services that Docker has rolled back. Includes the rollback of a failed manual update, after which the stack
+ * matches its files again.
+ */
 const rolledBackIn = (services: readonly ServiceView[], stackRecord: StackRecord | undefined): string[] =>
   services.flatMap(({ name, deployment }) => {
     const isAutomatic = deployment?.stopped === 'rolled back' && !deployment.isManualRollback;
@@ -130,6 +133,10 @@ const AWAITING_CLUSTER: StackPlan = {
   waitsFor: 'Cluster',
 };
 
+/**
+ * Plans one stack. First handles an unreachable swarm, a removed stack, unusable files and data operations on its
+ * services. Then applies any rollback request, and advances the rollback or else the deployment of the files.
+ */
 function evaluateStack(
   observed: ObservedStack,
   situation: Situation,
