@@ -15,7 +15,10 @@ const MAX_ROUTINE_MS = 86_400_000;
 /** Work that changes no live data. */
 const ROUTINE: readonly string[] = ['backup', 'prove', 'forget', 'discard'];
 
-/** Null if the work is running, or has not started yet. */
+/**
+ * The result of the work, or a failure if the repository is unusable, the node or container is gone, or the work has
+ * timed out. Null if the work is running, or has not started yet.
+ */
 export function workResultOf(work: RecordedWork, situation: LiveSituation): DataResult | null {
   const { helper, repositoryError } = situation.data ?? { helper: { ok: true, value: null }, repositoryError: null };
   if (repositoryError !== null) return { problem: repositoryError };
@@ -41,6 +44,7 @@ export function workErrorOf({ id }: RecordedWork, { data }: Situation): string |
   return helper?.id === id && helper.result === null ? (helper.lastError ?? null) : null;
 }
 
+/** The step that starts the work's container. Empty if the container exists already, or cannot be observed. */
 export function startWorkSteps(
   { id, service, act, machine }: RecordedWork,
   { data }: Situation,
@@ -50,7 +54,7 @@ export function startWorkSteps(
   return [{ kind: 'begin-data-work', machine, work: { id, service, act }, why }];
 }
 
-/** An unreachable machine keeps the container until the next work there. */
+/** The step that removes the work's container. An unreachable machine keeps the container until the next work there. */
 export const cleanupWorkSteps = ({ machine }: Pick<RecordedWork, 'machine'>, { nodes }: Situation): readonly Step[] =>
   nodes.some((node) => node.machine.id === machine && node.machine.engine !== null)
     ? [{ kind: 'end-data-work', machine, why: 'its work has ended' }]

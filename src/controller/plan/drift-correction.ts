@@ -143,6 +143,10 @@ export function planNodeCorrections(situation: Situation, staying: readonly Node
   return mergeCorrections([...unblocked, { ...NO_CORRECTIONS, holds }]);
 }
 
+/**
+ * Corrects one node's labels and availability, unless it has the label `skep.hold`. Also reports a manual drain or
+ * pause.
+ */
 function planNodeCorrection(
   pool: DesiredPool,
   machine: Machine,
@@ -204,8 +208,8 @@ export function isSettled(pool: DesiredPool, member: Member): boolean {
 }
 
 /**
- * An availability that neither the spec nor skep set is an operator's decision, and is preserved unless the spec says
- * otherwise.
+ * The availability that the node should have. An availability that neither the spec nor skep set is an operator's
+ * decision, and is preserved unless the spec says otherwise.
  */
 function availabilityFor(pool: DesiredPool, member: Member): Availability {
   if (pool.availability === 'drain') return 'drain';

@@ -31,7 +31,7 @@ const shippedAmong = (images: readonly (string | undefined)[]): readonly string[
   ...new Set(images.filter(isShippedImage)),
 ];
 
-/** The images that Swarm may start at any time, and those that are about to be deployed. */
+/** The shipped images that Swarm may start at any time, and those that are about to be deployed. */
 const imagesInUse = ({ swarm, stacks }: LiveSituation): readonly string[] =>
   shippedAmong([
     ...swarm.services.flatMap(({ image, runningImages = [] }) => [image, ...runningImages]),
@@ -41,8 +41,8 @@ const imagesInUse = ({ swarm, stacks }: LiveSituation): readonly string[] =>
   ]);
 
 /**
- * Also those of each stack's newest rollback target, and those to which its deployment can be withdrawn. A release lists
- * only the images that it no longer runs.
+ * The shipped images that the nodes should have: those in use, those of each stack's newest rollback target, and those
+ * to which its deployment can be withdrawn. A release lists only the images that it no longer runs.
  */
 function imagesToSupply(situation: LiveSituation): readonly string[] {
   const records = Object.values(situation.record.deployments ?? {});
@@ -57,7 +57,10 @@ function imagesToSupply(situation: LiveSituation): readonly string[] {
   ]);
 }
 
-/** Returns a test of whether a node may lose an image that it received at that time. */
+/**
+ * Returns a predicate for whether a node may delete a shipped image that it received at `receivedAt`. Nothing may still
+ * need the image, and either its release has been dropped or its grace period has expired.
+ */
 function removableIn(situation: LiveSituation): (image: string, receivedAt: number) => boolean {
   const { record, desired, now } = situation;
   const stacks = Object.entries(record.deployments ?? {});
@@ -69,11 +72,11 @@ function removableIn(situation: LiveSituation): (image: string, receivedAt: numb
     ...stacks.flatMap(([, stack]) => releasesOf(stack)).flatMap(({ images = {} }) => Object.values(images)),
   ]);
   // The version that was serving may belong to no release, and have no task left.
-  const changing = stacks.flatMap(([name, { deployment: { phase, result } = {} }]) =>
+  const deployingPrefixes = stacks.flatMap(([name, { deployment: { phase, result } = {} }]) =>
     (phase === 'submit' || phase === 'settle') && result === undefined ? shippedPrefixOf(name) : [],
   );
   return (image, receivedAt) => {
-    if (retained.has(image) || changing.some((prefix) => image.startsWith(prefix))) return false;
+    if (retained.has(image) || deployingPrefixes.some((prefix) => image.startsWith(prefix))) return false;
     // An image that has arrived again since its release waits for a new one.
     const isReleaseGone = receivedAt <= (situation.images?.supersededAt?.[image] ?? Number.NEGATIVE_INFINITY);
     return isReleaseGone || now - receivedAt > UNUSED_GRACE_MS;
@@ -99,15 +102,23 @@ export const holdersOf = (image: string, situation: Situation): readonly Node[] 
 export const isListingImages = ({ images }: Situation): boolean =>
   Object.values(images?.nodes ?? {}).some(({ isCurrent, problem }) => !isCurrent && problem === undefined);
 
-/** Includes drained managers, which retain an image while a pool is replaced or has no nodes. */
+/**
+ * Whether the node should have the image: it is Ready, not leaving, and has the image's architecture. Includes drained
+ * managers, which retain an image while a pool is replaced or has no nodes.
+ */
 const shouldHave = (image: string, node: Node): boolean =>
   node.member?.state === 'ready' &&
   !isLeaving(node) &&
   registryArch(node.member.platform.arch) === shippedArchOf(image);
 
+/** When a failed copy to the node may be repeated, or 0 if none has failed. */
 const retryAtOf = ({ failure }: NodeImages): number =>
   failure ? failure.at + Math.min(RETRY_MS.first * 2 ** (failure.count - 1), RETRY_MS.max) : 0;
 
+/**
+ * One step that copies shipped images to the nodes that lack them, and removes unused ones. Empty if there is nothing
+ * to do, or the previous such step is still running.
+ */
 export function planImageSupply(situation: Situation): readonly Step[] {
   if (!isLive(situation) || !situation.images || situation.images.isSupplying) return [];
   const { nodes, now } = situation;

@@ -46,8 +46,9 @@ export function sortByRemovalOrder(nodes: readonly Node[], outdated: ReadonlySet
 const newestFirst = (a: Machine, b: Machine): number => b.createdAt - a.createdAt;
 
 /**
- * The lowest value is removed first. The state `unknown` is normal after a leader change and does not count against a
- * node.
+ * Ranks a node by its usefulness: leaving, stopped or outside the swarm, joining, down, manually drained or paused, and
+ * then all others. The lowest value is removed first. The state `unknown` is normal after a leader change and does not
+ * count against a node.
  */
 function removalRank({ machine, member }: Node): number {
   const intent = member && intentOf(member);
@@ -94,18 +95,18 @@ export function planTerminatingNodes(
 ): readonly LeavingNode[] {
   const nodesIn = (pool: string): readonly Node[] => nodes.filter((n) => n.machine.pool === pool);
   const serves = (node: Node): boolean => node.pool !== null && isAvailable(node);
-  const spare = new Map<string, number>();
+  const budgetByPool = new Map<string, number>();
   for (const { name, count, rollout } of leaving.length > 0 ? desired.pools : [])
-    spare.set(name, nodesIn(name).filter(serves).length - count + rollout.maxUnavailable);
+    budgetByPool.set(name, nodesIn(name).filter(serves).length - count + rollout.maxUnavailable);
   // Urgent nodes leave regardless, so they use the budget first.
   const inOrder = [...leaving].sort((a, b) => Number(isUrgent(b)) - Number(isUrgent(a)));
   return inOrder.flatMap((node): LeavingNode[] => {
     const { leaving: notice, pool, id } = node.machine;
     if (!notice) return [];
     const cost = serves(node) ? 1 : 0;
-    const budget = spare.get(pool) ?? cost;
+    const budget = budgetByPool.get(pool) ?? cost;
     const mustWait = !isUrgent(node) && mayServe(node) && budget < cost;
-    if (!mustWait) spare.set(pool, budget - cost);
+    if (!mustWait) budgetByPool.set(pool, budget - cost);
     // Report a hold if the manually drained or paused nodes would make up the shortfall.
     const manualHolds = mustWait
       ? nodesIn(pool).flatMap((n) => manualAvailabilityHold(record.cluster, n, `drain ${id}`))

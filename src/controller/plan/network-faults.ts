@@ -6,7 +6,7 @@ import type { InfrastructureView } from '../../model/observed.ts';
 import type { ConnectivityFailure } from '../../model/plan.ts';
 import type { Situation } from './situation.ts';
 
-/** Faults that have lasted long enough to count, oldest first, except that security faults lead. */
+/** The network faults that have lasted long enough to count: security faults first, and then the oldest. */
 export const confirmedFaults = (
   { network }: Pick<InfrastructureView, 'network'>,
   now: number,
@@ -17,7 +17,10 @@ export const confirmedFaults = (
 
 const isSecurityFault = ({ kind }: TrackedFault): boolean => kind === 'TrafficUnencrypted';
 
-/** False for faults that are only notices, such as an MTU mismatch or a port that a firewall closes. */
+/**
+ * Whether the fault counts as an outage. False for faults that are only notices, such as an MTU mismatch or a port that
+ * a firewall closes.
+ */
 export const isOutage = ({ kind }: TrackedFault): boolean => !isNetworkNotice(kind);
 
 /** A shorter polling interval while a fault is new or being repaired, otherwise null. */

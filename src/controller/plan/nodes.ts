@@ -127,8 +127,8 @@ type StageRule<T> = readonly [stage: string, means: string, fits: (subject: T) =
 export type Stage = (typeof MACHINE_STAGES)[number][0] | (typeof MEMBER_STAGES)[number][0] | 'outside' | 'serving';
 
 /**
- * `outside` means that the engine responds but the swarm lists no member for it. `serving` means that no row matches
- * and the node is healthy.
+ * The node's lifecycle stage, from the first matching row of the tables above. `outside` means that the engine responds
+ * but the swarm lists no member for it. `serving` means that no row matches and the node is healthy.
  */
 function stageOf(machine: Machine, member: Member | null, pool: DesiredPool | null): Stage {
   const machineRule = MACHINE_STAGES.find(([, , matches]) => matches(machine));
@@ -139,7 +139,9 @@ function stageOf(machine: Machine, member: Member | null, pool: DesiredPool | nu
 
 const hasRemovalIntent = (member: Member): boolean => ['remove', 'replace'].includes(intentOf(member) ?? '');
 
-/** The pool's `drain` availability has not been applied to the node yet, or another skep wrote its intent label. */
+/**
+ * Whether the pool's `drain` availability has yet to be applied to the node, or another skep wrote its intent label.
+ */
 const isUnsettled = ({ member, pool }: JoinedNode): boolean =>
   intentOf(member) !== null || (pool?.availability === 'drain' && member.labels[LABEL.availability] === undefined);
 

@@ -196,7 +196,7 @@ function planWorkloads(fullSituation: Situation, ready: boolean, missingDataStep
 }
 type WorkloadsPlan = ReturnType<typeof planWorkloads>;
 
-/** What the parts of the plan persist in the record. */
+/** Collects the state that the parts of the plan persist in the record. */
 function recordUpdatesOf(
   situation: Situation,
   fullSituation: Situation,
@@ -262,8 +262,8 @@ const isResized = ({ pools }: Desired, sizes: PoolSizes = {}): boolean =>
 const NO_SURGE: ReadonlyMap<string, number> = new Map();
 
 /**
- * safety.md 5: a node labelled `skep.hold` is never changed. This includes a node that joins with the label, and one
- * whose drain has been cancelled.
+ * The holds for labelled nodes that skep would otherwise admit or return to service. safety.md 5: a node labelled
+ * `skep.hold` is never changed. This includes a node that joins with the label, and one whose drain has been cancelled.
  */
 const labelHoldsOf = (cluster: string, staying: readonly Node[]): readonly Hold[] =>
   staying.flatMap(({ machine, member }) => {
@@ -275,6 +275,7 @@ const uniqueHolds = (holds: readonly Hold[]): Hold[] => [
   ...new Map(holds.map((hold) => [`${hold.reason} ${hold.what}`, hold])).values(),
 ];
 
+/** Reports each difference in the shared infrastructure as drift, and whether skep corrects it now. */
 const infrastructureDrift = ({ differences, stuck, underWay }: SharedInfrastructure): readonly Drift[] => {
   const unlessHeld = underWay ? `not corrected yet: ${underWay}` : 'corrected';
   const answer = stuck ? 'not corrected while the infrastructure is held' : unlessHeld;

@@ -108,6 +108,9 @@ function markUserProvidedMachines(plan: Plan): Plan {
   return { ...plan, batch };
 }
 
+/**
+ * Runs stages 1 to 3 of `planCluster`, and passes a cluster that exists and is not being deleted to the later stages.
+ */
 function planInOrder(declared: Declared, observed: Observed, facts: PlanFacts): Plan {
   if (!observed.record.ok) {
     const { problem } = observed.record;
@@ -142,7 +145,7 @@ interface ExistingCluster {
   readonly differences: Plan['differences'];
 }
 
-/** Stages 4 to 7. */
+/** Runs stages 4 to 7 of `planCluster`: pause, recovery, a missing spec, and normal operation. */
 function planExistingCluster(cluster: ExistingCluster): Plan {
   const { declared, record, situation, specHolds, differences } = cluster;
   const pause = pauseHold(declared, situation.desired, record, situation);
@@ -163,7 +166,10 @@ function planExistingCluster(cluster: ExistingCluster): Plan {
   };
 }
 
-/** The spec is accepted even if nothing else is done. Otherwise a later deletion would use the previous spec's policy. */
+/**
+ * The step that writes the spec to the record, or none if the record is up to date. The spec is accepted even if
+ * nothing else is done. Otherwise a later deletion would use the previous spec's policy.
+ */
 function acceptSpecSteps({ record, situation }: ExistingCluster): readonly Step[] {
   const next = nextRecord(situation, { ready: false });
   return next ? [recordStep(next, recordWriteReason(record, next))] : [];
@@ -181,7 +187,10 @@ function restrictedPlan(cluster: ExistingCluster, fallbackSteps: readonly Step[]
   return { ...EMPTY, batch, waits: [resumePlan.wait, ...waits], differences, holds };
 }
 
-/** Null unless returned managers, a recovery or a backup of the swarm come before all other work. */
+/**
+ * The plan for returned managers, a recovery or a backup of the swarm, which comes before all other work. Null if there
+ * is none. A changed spec is accepted first, in a batch of its own.
+ */
 function planRecoveryStage(
   cluster: ExistingCluster,
   returnedManagersPlan: ReturnType<typeof planReturned>,
@@ -196,6 +205,10 @@ function planRecoveryStage(
   return { ...plan, batch, holds: [...plan.holds, ...specHolds], differences };
 }
 
+/**
+ * Plans a cluster whose spec is missing: leaves it alone, marks it for deletion, or manages it until deletion is
+ * allowed.
+ */
 function planAbsence(cluster: ExistingCluster, { absence }: Extract<Declared, { kind: 'absent' }>): Plan {
   const { record, differences } = cluster;
   const { facts, now } = cluster.situation;
@@ -212,6 +225,10 @@ function planAbsence(cluster: ExistingCluster, { absence }: Extract<Declared, { 
   return { ...plan, holds, waits, asDeclared: false, differences };
 }
 
+/**
+ * Plans the cluster without the machines whose removal a recovery has approved. Adds a hold while the swarm of that
+ * recovery's surviving manager is unreachable.
+ */
 function planNormalOperation({ observed, record, infrastructure, situation }: ExistingCluster) {
   const { desired, facts, hasSpec } = situation;
   const remaining = withoutRemovedManagers(infrastructure, record);
@@ -237,6 +254,7 @@ const waitingPlan = (description: string): Plan => ({
   waits: [{ what: description, recheckMs: RETRY_MS }] satisfies Wait[],
 });
 
+/** Plans a cluster that has no record yet. If its spec is valid and nothing holds it, writes the first record. */
 function planCreation(declared: Declared, observed: Observed, facts: PlanFacts): Plan {
   if (declared.kind === 'conflict')
     return { ...EMPTY, holds: [conflictHold(declared.places.map((location) => `${location.path}:${location.line}`))] };

@@ -37,6 +37,7 @@ export function progressOf(situation: Situation): readonly Wait[] {
   return [...waits, ...removalWaits];
 }
 
+/** The wait for a machine that is booting, unobserved, unreachable or joining the swarm. Empty otherwise. */
 function machineWaits({ machine }: Node, now: number): readonly Wait[] {
   const { id, state, engine, detail } = machine;
   const recheckMs = recheckAfter(now - machine.createdAt);
@@ -51,6 +52,7 @@ function machineWaits({ machine }: Node, now: number): readonly Wait[] {
   return engine?.swarm === 'pending' ? [{ what: `${id} is joining`, recheckMs }] : [];
 }
 
+/** The wait for a member that has no heartbeat yet, or whose promotion or demotion is incomplete. Empty otherwise. */
 function memberWaits({ machine, member, pool }: Node, { record, now }: Situation): readonly Wait[] {
   if (!pool || !member || machine.state !== 'running' || machine.engine === null) return [];
   const { id } = machine;

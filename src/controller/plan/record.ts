@@ -45,7 +45,10 @@ function isRebootPending({ at, until, machines = [] }: Intent, { restarts = [], 
   return !isCanceled && (until === null || now < until) && !machines.every(isDone);
 }
 
-/** The planner fails an expired request, but does not run while the cluster is paused, hence this second time limit. */
+/**
+ * Whether a backup or restore request is still unhandled and less than two days old. The backup planner fails an
+ * expired request itself, but does not run while the cluster is paused, hence this second time limit.
+ */
 const isDataRequestPending = (intent: Intent, record: ClusterRecord, now: number): boolean =>
   now - intent.at < 2 * DAY_MS && pendingRequests(record).some((request) => request.intent === intent);
 
@@ -53,10 +56,13 @@ const DAY_MS = 86_400_000;
 /** A rollback is urgent or not wanted: one that was requested during a pause must not start days later. */
 const ROLLBACK_REQUEST_MS = 3_600_000;
 
+/** Whether a rollback request is recent, and newer than the last one that its stack has handled. */
 function isRollbackPending(intent: Intent, { deployments, intents }: ClusterRecord, now: number): boolean {
-  const handled = deployments?.[intent.change?.split('.')[0] ?? '']?.rollbackRequest?.id;
+  // The request's `change` starts with the name of the stack.
+  const lastHandledId = deployments?.[intent.change?.split('.')[0] ?? '']?.rollbackRequest?.id;
   return (
-    now - intent.at < ROLLBACK_REQUEST_MS && intents.indexOf(intent) > intents.findIndex(({ id }) => id === handled)
+    now - intent.at < ROLLBACK_REQUEST_MS &&
+    intents.indexOf(intent) > intents.findIndex(({ id }) => id === lastHandledId)
   );
 }
 
@@ -267,6 +273,7 @@ export function nextRecord(situation: Situation, updates: RecordUpdates): Cluste
   return stamp(updated, facts);
 }
 
+/** Stores the copies of volumes in the record, and derives the legacy fields from them if those are still needed. */
 function withCopies(record: ClusterRecord, copies: readonly VolumeCopy[], { swarm, facts }: Situation): ClusterRecord {
   const { data: _, volumes: __, disks: ___, backups, ...rest } = record;
   const { outdated: previous, ...otherBackups } = backups ?? { services: {} };
@@ -291,7 +298,10 @@ function securityAfter({ swarmId, security }: ClusterRecord, view: SwarmView | n
   return autolock || rootRotations !== 0 ? { security: { autolock, rootRotations } } : {};
 }
 
-/** Until the spec is fully applied, nodes may still have labels from the previous spec. */
+/**
+ * The record's `applied` field: the spec that has been fully applied, and each pool's label keys. Until the spec is
+ * fully applied, the previous keys are retained, because nodes may still have those labels.
+ */
 function appliedAfter({ applied, specHash }: ClusterRecord, desired: Desired, isApplied: boolean): Applied {
   const declared = labelKeys(desired.spec);
   if (isApplied) return { specHash: desired.specHash, labels: declared };

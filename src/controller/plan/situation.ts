@@ -86,6 +86,7 @@ export interface LiveSituation extends Situation {
 
 export const isLive = (situation: Situation): situation is LiveSituation => situation.swarm !== null;
 
+/** Builds the input of the planner's stages from the spec, the record and the observation. */
 export function situationOf(
   desired: Desired,
   record: ClusterRecord,
