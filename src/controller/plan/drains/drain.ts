@@ -62,6 +62,10 @@ interface DrainRequest {
 }
 export type DrainPolicy = Pick<DesiredPool, 'localData' | 'rollout'>;
 
+/**
+ * Decides the next stage of one node's drain: a step, a wait, a hold, or `over` once the drain is complete. The node's
+ * intent label and availability show how far an earlier reconciliation got.
+ */
 export function planDrain(cluster: string, request: DrainRequest): Drain {
   const { member, swarm } = request;
   const intent = intentOf(member);
@@ -89,7 +93,10 @@ export function planDrain(cluster: string, request: DrainRequest): Drain {
   };
 }
 
-/** Jobs that are no longer awaited would also restart on another node, so their data is checked too. */
+/**
+ * Returns the step that drains the node, or a hold if a job would leave its data behind on a node that will return.
+ * Jobs that are no longer awaited would also restart on another node.
+ */
 function drainNow(cluster: string, request: DrainRequest, taskCounts?: string): Drain {
   const { member, swarm, pool, intent, comesBack } = request;
   const protectsData = comesBack && pool.localData === 'Protect';
@@ -99,7 +106,10 @@ function drainNow(cluster: string, request: DrainRequest, taskCounts?: string): 
   return hold ? { kind: 'held', hold } : { kind: 'begin', step: drainStep(request, 'drain', taskCounts) };
 }
 
-/** A task that moves during an update gets the new spec, which may be broken. */
+/**
+ * Whether the drain waits for this service while the node is only paused. An updating service counts, because a task
+ * that moves during an update gets the new spec, which may be broken.
+ */
 const mustLeaveBeforeDrain = (service: ServiceView): boolean =>
   isJob(service) || service.updating || drainModeOf(service) === 'surge';
 
@@ -169,6 +179,7 @@ const SLOW_DRAIN_MS = 30_000;
 const describeDeadline = (cluster: string, awaited: readonly AwaitedService[], until: number): string =>
   `, until ${formatUtcTime(until)} at most; to stop waiting: ${[...new Set(awaited.map(({ service }) => REMEDIATION_COMMANDS.skipInDrain(cluster, service.name)))].join('; ')}`;
 
+/** Whether a drain that has timed out may continue without this service. Its label overrides the pool's policy. */
 function mayForce(service: ServiceView, pool: DrainPolicy): boolean {
   const mode = drainModeOf(service);
   return mode === 'force' || (mode !== 'wait' && pool.rollout.onDrainTimeout === 'Force');
@@ -213,6 +224,10 @@ export function drainSafetyHold(
   };
 }
 
+/**
+ * The step that pauses or drains the node, and stores the drain's intent, start time and task counts in its labels.
+ * @param taskCounts the counts that were recorded when the node was paused. Defaults to the current counts
+ */
 function drainStep(request: DrainRequest, availability: 'pause' | 'drain', taskCounts?: string, detail?: string): Step {
   const { member, swarm, now, term, why, intent } = request;
   const labels = {

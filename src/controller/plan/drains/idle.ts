@@ -51,10 +51,14 @@ export function findIdleNodes(
     requests.map(({ pool, poolNodes, maxRemovals }) => {
       const nodes: Node[] = [];
       let blockedReason: string | null = null;
-      let moved = 0;
+      let busyNodesRemoved = 0;
       let failedPlacements = 0;
       for (const node of emptiestFirst(poolNodes, swarm)) {
-        if (nodes.length >= maxRemovals || moved >= MAX_BUSY_NODES_REMOVED || failedPlacements >= MAX_FAILED_PLACEMENTS)
+        if (
+          nodes.length >= maxRemovals ||
+          busyNodesRemoved >= MAX_BUSY_NODES_REMOVED ||
+          failedPlacements >= MAX_FAILED_PLACEMENTS
+        )
           break;
         const { member } = node;
         // A node that never accepted tasks or is already draining needs no checks.
@@ -63,7 +67,7 @@ export function findIdleNodes(
             ? reasonCannotRemove(situation.record.cluster, node, member, pool, swarm, remaining)
             : null;
         if (reason === null) nodes.push(node);
-        if (reason === null && taskCountOf(node, swarm) > 0) moved += 1;
+        if (reason === null && taskCountOf(node, swarm) > 0) busyNodesRemoved += 1;
         if (reason === NO_CAPACITY) failedPlacements += 1;
         blockedReason ??= reason;
       }
@@ -77,12 +81,19 @@ const NO_CAPACITY = "the remaining nodes lack capacity for another node's tasks"
 const taskCountOf = ({ member }: Node, swarm: SwarmView): number =>
   member ? tasksOn(member.id, swarm).filter(occupiesNode).length : 0;
 
-/** Nodes that are already leaving or were never admitted sort first. */
+/**
+ * Sorts the nodes by their number of tasks, fewest first. Nodes that are already leaving or were never admitted sort
+ * first.
+ */
 function emptiestFirst(nodes: readonly Node[], swarm: SwarmView): readonly Node[] {
   const tasks = new Map(nodes.map((n) => [n, isLeaving(n) || !isAdmitted(n) ? -1 : taskCountOf(n, swarm)]));
   return [...sortByRemovalOrder(nodes, new Set())].sort((a, b) => (tasks.get(a) ?? 0) - (tasks.get(b) ?? 0));
 }
 
+/**
+ * Why the autoscaler must retain this node, or null if it may be removed. Returning null also moves the node's tasks in
+ * the `remaining` simulation.
+ */
 function reasonCannotRemove(
   cluster: string,
   { machine }: Node,
@@ -123,6 +134,10 @@ function simulateRemainingNodes(swarm: SwarmView, isWindowDeclared: boolean): Re
       return service && !service.mode.startsWith('global') ? Array<ServiceView>(count).fill(service) : [];
     });
 
+  /**
+   * Why a scale-down may not move `count` tasks of this service off the node, or null. Unless the spec declares a
+   * maintenance window, at least half of the service's tasks must keep running.
+   */
   function reasonCannotMove(service: ServiceView, count: number, { hostname }: Member): string | null {
     const { id, name, reservations } = service;
     if (isJob(service)) return `job ${name} is running on ${hostname}`;
@@ -165,7 +180,8 @@ function totalTasksOf({ tasks }: NodeCapacity): number {
 
 /**
  * Places tasks as Docker does: on the node with the fewest tasks of that service, then the fewest overall. Small tasks
- * go first, which is the worst case for the others. Null if a task does not fit.
+ * go first, which is the worst case for the others. Returns the updated capacity of the nodes that received a task,
+ * or null if a task does not fit.
  */
 function placeTasks(
   tasks: readonly ServiceView[],
@@ -177,9 +193,10 @@ function placeTasks(
     let best: NodeCapacity | null = null;
     for (const [id, original] of capacities) {
       const capacity = changed.get(id) ?? original;
-      const difference = best ? (capacity.tasks.get(service.id) ?? 0) - (best.tasks.get(service.id) ?? 0) : -1;
+      const extraServiceTasks = best ? (capacity.tasks.get(service.id) ?? 0) - (best.tasks.get(service.id) ?? 0) : -1;
       const isBetter =
-        difference < 0 || (difference === 0 && best !== null && totalTasksOf(capacity) < totalTasksOf(best));
+        extraServiceTasks < 0 ||
+        (extraServiceTasks === 0 && best !== null && totalTasksOf(capacity) < totalTasksOf(best));
       if (isBetter && canPlace(capacity, service)) best = capacity;
     }
     if (best === null) return null;

@@ -56,8 +56,9 @@ function isPinned(service: ServiceView, member: Member, swarm: SwarmView): boole
 }
 
 /**
- * Only named volumes and bind mounts outlive a task. Docker removes an anonymous volume with its task, wherever the
- * next one starts. Anonymous volumes are identified by their container path.
+ * The service's volumes and host directories that are stored on this machine. Only named volumes and bind mounts
+ * outlive a task. Docker removes an anonymous volume with its task, wherever the next one starts. Anonymous volumes are
+ * identified by their container path.
  */
 function dataOn(machine: Machine | null, { localData, pluginData = [], labels }: ServiceView): readonly string[] {
   const items = machine?.localData;
@@ -94,15 +95,15 @@ export function leftBehindHold(
           `service ${service.name} would start on another node without ${data.join(', ')} on ${hostname}`,
       )
       .join('; '),
-    release: abandoned.map(({ service }) => releaseOf(cluster, service, node.member, swarm)).join('; '),
+    release: abandoned.map(({ service }) => remediationFor(cluster, service, node.member, swarm)).join('; '),
   };
 }
 
 /**
- * For a stack's service, suggests editing the compose file, because the next deployment would revert a change to the
- * live service.
+ * Tells the operator how to clear the hold: pin the service to its data, or discard the data. For a stack's service,
+ * suggests editing the compose file, because the next deployment would revert a change to the live service.
  */
-function releaseOf(cluster: string, service: ServiceView, { id, hostname }: Member, swarm: SwarmView): string {
+function remediationFor(cluster: string, service: ServiceView, { id, hostname }: Member, swarm: SwarmView): string {
   const { name, deployment, displaced } = service;
   const isOnlyOnThisNode = swarm.tasks.every(
     (task) => task.serviceId !== service.id || !occupiesNode(task) || task.nodeId === id,

@@ -21,7 +21,11 @@ import { tasksOn } from './placement.ts';
 /** Maximum number of items listed in a message. */
 const MAX_LISTED_ITEMS = 5;
 
-/** @param recoveredAt from the record. An older node may have data even if the swarm does not list it. */
+/**
+ * The hold that prevents removing or replacing a node whose disk has, or may have, data that no other node has. Null if
+ * the node has no such data, or an operator has discarded it.
+ * @param recoveredAt from the record. An older node may have data even if the swarm does not list it.
+ */
 export function localDataHold(
   cluster: string,
   { machine, member }: Pick<Node, 'machine' | 'member'>,
@@ -70,7 +74,7 @@ export const hasGuardedData = (node: Node, { swarm, record }: Situation): boolea
   node.pool?.localData !== 'Discard' &&
   localDataHold(record.cluster, node, swarm, 'replace', record.recoveredAt) !== null;
 
-/** What saves the disk of an EC2 instance that is silent or being terminated. */
+/** Advice that saves the disk of an EC2 instance that is unreachable or being terminated. Empty if there is none. */
 function instanceRemedies({ id, engine, instance, leaving }: Machine): readonly string[] {
   if (leaving)
     return instance?.protection?.state === 'on'
@@ -88,6 +92,7 @@ function instanceRemedies({ id, engine, instance, leaving }: Machine): readonly 
     : [];
 }
 
+/** Whether the named service has running tasks, and none of them is on this member. */
 function runsOnlyElsewhere(
   name: string,
   member: Member | null,
@@ -135,8 +140,8 @@ interface ServiceData extends LocalDataItem {
 }
 
 /**
- * The data on the disk, plus the data used by the node's tasks, because a task may have started after the engine was
- * queried.
+ * The data that removing this machine would destroy. This is the data on the disk, plus the data used by the node's
+ * tasks, because a task may have started after the engine was queried.
  */
 function protectedDataOn(
   { localData: items }: Machine,
@@ -147,16 +152,17 @@ function protectedDataOn(
   const protectedData = protectedDataOf(items ?? [], services);
   if (member === null || swarm === null) return protectedData;
   const free = (items ?? []).filter(({ kind }) => kind === 'free');
-  const used = services.flatMap((service): readonly ServiceData[] => {
+  const usedByTasks = services.flatMap((service): readonly ServiceData[] => {
     const { id, name, localData } = service;
     const unlisted = localData.filter(
       (data) =>
-        protects(service, data) && ![...free, ...protectedData].some((item) => matchesMountName(item.name, data)),
+        isProtectedSource(service, data) &&
+        ![...free, ...protectedData].some((item) => matchesMountName(item.name, data)),
     );
     if (unlisted.length === 0 || !tasksOn(member.id, swarm).some(({ serviceId }) => serviceId === id)) return [];
     return unlisted.map((data) => ({ kind: data.startsWith('/') ? 'folder' : 'volume', name: data, service: name }));
   });
-  return [...protectedData, ...used];
+  return [...protectedData, ...usedByTasks];
 }
 
 /**
@@ -170,7 +176,7 @@ function protectedDataOf(items: readonly LocalDataItem[], services: readonly Ser
     const sourcesOf = ({ localData, pluginData = [] }: ServiceView) =>
       [...localData, ...pluginData].filter((data) => matchesMountName(item.name, data));
     const users = services.filter((service) => sourcesOf(service).length > 0);
-    const protectedUser = users.find((service) => sourcesOf(service).some((data) => protects(service, data)));
+    const protectedUser = users.find((service) => sourcesOf(service).some((data) => isProtectedSource(service, data)));
     return protectedUser ? [{ ...item, service: protectedUser.name }] : users.length > 0 ? [] : [item];
   });
 }
@@ -179,14 +185,20 @@ function protectedDataOf(items: readonly LocalDataItem[], services: readonly Ser
 export const hasProtectedData = ({ mode, labels }: ServiceView): boolean =>
   !isDiscarded(labels) && mode !== 'global' && mode !== 'global-job';
 
-/** A service that may run on any node can do without its scratch data. */
-function protects(service: ServiceView, source: string): boolean {
+/**
+ * Whether the service's data in this volume or directory must be protected. A service that may run on any node can do
+ * without its scratch data.
+ */
+function isProtectedSource(service: ServiceView, source: string): boolean {
   const { kinds, hasHome } = userOf(service);
   const isPinned = hasHome || pinnedNodeFromConstraints(service) !== null;
   return hasProtectedData(service) && (isPinned || kinds[normalizeSource(source)] !== 'scratch');
 }
 
-/** Docker expands templates, so `db-{{.Task.Slot}}` also matches `db-1`. */
+/**
+ * Whether the volume or directory `name` is the one that the mount source `data` refers to. Docker expands templates,
+ * so `db-{{.Task.Slot}}` also matches `db-1`.
+ */
 export function matchesMountName(name: string, data: string): boolean {
   if (!data.includes('{{')) return name === data;
   const literal = data.split(/\{\{.*?\}\}/).map((part) => part.replace(/[.*+?^${}()|[\]\\]/g, '\\$&'));

@@ -116,6 +116,7 @@ function createCapacityCache({ services, tasks }: SwarmView): CapacityCache {
 const servicesOn = (node: NodeId, services: ServicesById, swarm: SwarmView): readonly ServiceView[] =>
   tasksOn(node, swarm).flatMap((task) => (occupiesNode(task) ? (services.get(task.serviceId) ?? []) : []));
 
+/** The node's capacity after subtracting its tasks. `services` has one entry for each task. */
 function remainingCapacity(member: Member, services: readonly ServiceView[]): NodeCapacity {
   const tasks = new Map<string, number>();
   for (const { id } of services) tasks.set(id, (tasks.get(id) ?? 0) + 1);
@@ -226,7 +227,7 @@ export function placeDisplacedTasks(
   displaced: readonly DisplacedTask[],
   capacities: readonly NodeCapacity[],
 ): ReadonlyMap<string, NodeId | null> {
-  const tightestFirst = [...capacities].sort(byFree);
+  const tightestFirst = [...capacities].sort(byFreeCapacity);
   const services = new Map(displaced.map(({ service }) => [service.id, service]));
   const fitting = new Map(
     [...services].map(([id, service]) => [id, tightestFirst.filter((capacity) => canPlace(capacity, service))]),
@@ -245,14 +246,15 @@ export function placeDisplacedTasks(
     order.map((entry) => {
       const untouched = candidatesOf(entry).find(({ member }) => !changed.has(member.id));
       const fits = [...changed.values()].filter((capacity) => canPlace(capacity, entry.service));
-      const tightest = [...fits, ...(untouched ? [untouched] : [])].sort(byFree)[0];
+      const tightest = [...fits, ...(untouched ? [untouched] : [])].sort(byFreeCapacity)[0];
       if (tightest) changed.set(tightest.member.id, capacityAfterPlacing(tightest, entry.service));
       return [entry.task.id, tightest?.member.id ?? null];
     }),
   );
 }
 
-function byFree(a: NodeCapacity, b: NodeCapacity): number {
+/** Sorts the node with the least free memory first, then by free CPU, then by ID. */
+function byFreeCapacity(a: NodeCapacity, b: NodeCapacity): number {
   const freeA = a.free ?? UNLIMITED_RESOURCES;
   const freeB = b.free ?? UNLIMITED_RESOURCES;
   return (

@@ -17,8 +17,8 @@ interface BlockedSteps {
 const NONE: BlockedSteps = { held: new Set(), holds: [] };
 
 /**
- * Docker stops a task immediately when its node is drained or loses a label that the service requires. Finds the steps
- * that would leave a running service without an eligible node or without its data.
+ * Finds the steps that would leave a running service without an eligible node or without its data, and the holds that
+ * replace them. Docker stops a task immediately when its node is drained or loses a label that the service requires.
  */
 export function findStrandingSteps(
   cluster: string,
@@ -54,11 +54,11 @@ function stepsLosingData(
     const step = changes.get(member.id);
     if (!step) return [];
     const isDrained = step.availability === 'drain' && member.availability !== 'drain';
-    const leaves = ({ constraints }: ServiceView): boolean =>
+    const leavesNode = ({ constraints }: ServiceView): boolean =>
       isDrained || (meetsConstraints(constraints, member) && !meetsConstraints(constraints, applyChange(member)));
     const { machine = null, pool = null } = nodes.find((node) => node.member?.id === member.id) ?? {};
     if (pool?.localData === 'Discard') return [];
-    const view = { ...swarm, members, services: swarm.services.filter(leaves) };
+    const view = { ...swarm, members, services: swarm.services.filter(leavesNode) };
     const what = `${isDrained ? 'drain' : 'change the labels of'} ${step.hostname}`;
     const node = { machine, member };
     // These steps do not wait for jobs to finish, so jobs are checked too.
@@ -68,34 +68,39 @@ function stepsLosingData(
   return { held: new Set(blocked.map(({ step }) => step)), holds: blocked.map(({ hold }) => hold) };
 }
 
+/** The label changes after which no schedulable node would satisfy the constraints of a running service. */
 function stepsLosingLastNode(swarm: SwarmView, applyChange: ApplyChange, changes: Changes): BlockedSteps {
   const schedulable = swarm.members.map(applyChange).filter(acceptsTasks);
   const running = new Set(swarm.tasks.filter(occupiesNode).map(({ serviceId }) => serviceId));
   const fits = (member: Member, { constraints }: ServiceView): boolean => meetsConstraints(constraints, member);
   const unschedulable = swarm.services.filter(
-    (service) => running.has(service.id) && mayHold(service) && !schedulable.some((member) => fits(member, service)),
+    (service) =>
+      running.has(service.id) && mayBlockStep(service) && !schedulable.some((member) => fits(member, service)),
   );
-  const lost = swarm.members.flatMap((member) => {
+  const blockedChanges = swarm.members.flatMap((member) => {
     const step = changes.get(member.id);
     const services = unschedulable.filter((service) => fits(member, service) && !fits(applyChange(member), service));
     return step && services.length > 0 ? [{ step, services }] : [];
   });
-  if (lost.length === 0) return NONE;
-  const stopped = new Set(lost.flatMap(({ services }) => services));
+  if (blockedChanges.length === 0) return NONE;
+  const stopped = new Set(blockedChanges.flatMap(({ services }) => services));
   const reasons = [...stopped].map(
     ({ name, constraints }) => `service ${name} would stop: no node would satisfy ${constraints.join(' and ')}`,
   );
   const hold: Hold = {
     reason: 'Unplaceable',
-    what: `change the labels of ${lost.map(({ step }) => step.hostname).join(', ')}`,
+    what: `change the labels of ${blockedChanges.map(({ step }) => step.hostname).join(', ')}`,
     why: reasons.join('; '),
     release:
       'first update the service to require another label, or none (--constraint-rm); or label it skep.drain=force (skep stops it anyway)',
   };
-  return { held: new Set(lost.map(({ step }) => step)), holds: [hold] };
+  return { held: new Set(blockedChanges.map(({ step }) => step)), holds: [hold] };
 }
 
-/** A constraint in a compose file is the operator's own choice, but skep's pin is easily forgotten. */
+/**
+ * The drains that would stop a service that skep has pinned to the node. A constraint in a compose file is the
+ * operator's own choice, but skep's pin is easily forgotten.
+ */
 function stepsStoppingPinned(
   cluster: string,
   swarm: SwarmView,
@@ -107,7 +112,7 @@ function stepsStoppingPinned(
     if (step?.availability !== 'drain' || member.availability === 'drain' || alreadyHeld.has(step)) return [];
     const running = new Set(tasksOn(member.id, swarm).flatMap((task) => (occupiesNode(task) ? task.serviceId : [])));
     const names = swarm.services.flatMap((service) =>
-      running.has(service.id) && mayHold(service) && !lacksPinConstraint(service) ? service.name : [],
+      running.has(service.id) && mayBlockStep(service) && !lacksPinConstraint(service) ? service.name : [],
     );
     if (names.length === 0) return [];
     const hold: Hold = {
@@ -121,5 +126,6 @@ function stepsStoppingPinned(
   return { held: new Set(blocked.map(({ step }) => step)), holds: blocked.map(({ hold }) => hold) };
 }
 
-const mayHold = (service: ServiceView): boolean =>
+/** Whether a step is held to keep this service running. The drain modes `force` and `skip` opt out. */
+const mayBlockStep = (service: ServiceView): boolean =>
   service.mode === 'replicated' && !['force', 'skip'].includes(drainModeOf(service) ?? '');

@@ -30,6 +30,7 @@ export function planSurge(member: Member, swarm: SwarmView): Step | null {
 
 type NodeRef = Pick<Member, 'id'> & Partial<Pick<Member, 'hostname'>>;
 
+/** The step that adds (`on`) or removes the constraint that excludes a service from a node. */
 function constrain({ id, name, version }: ServiceView, node: NodeRef, on: boolean, why: string): Step {
   const nodeFields = { node: node.id, ...(node.hostname !== undefined && { hostname: node.hostname }) };
   return { kind: 'constrain-service', service: id, name, version, ...nodeFields, on, why };
@@ -53,7 +54,9 @@ interface SurgeCleanup {
 export function planSurgeCleanup(cluster: string, changes: readonly Step[], swarm: SwarmView): SurgeCleanup {
   const activations = changes.flatMap((s) => (s.kind === 'set-node' && s.availability === 'active' ? [s] : []));
   const returning = new Set(activations.map(({ node }) => node));
-  const leaving = new Set(swarm.members.filter((m) => isPreparing(m) && !returning.has(m.id)).map(({ id }) => id));
+  const leaving = new Set(
+    swarm.members.filter((m) => isPausedBeforeDrain(m) && !returning.has(m.id)).map(({ id }) => id),
+  );
   const staleConstraints = swarm.services.flatMap((service) => {
     const [node] = excludedNodesOf(service.labels).filter((other) => !leaving.has(other));
     return node
@@ -62,7 +65,7 @@ export function planSurgeCleanup(cluster: string, changes: readonly Step[], swar
   });
   const blockingConstraints = (step: Step) =>
     'node' in step && returning.has(step.node)
-      ? staleConstraints.filter((l) => excludedNodesOf(l.service.labels).includes(step.node))
+      ? staleConstraints.filter((stale) => excludedNodesOf(stale.service.labels).includes(step.node))
       : [];
   return {
     steps: [
@@ -92,14 +95,15 @@ export function planSurgeCleanup(cluster: string, changes: readonly Step[], swar
   };
 }
 
-/** skep paused the node so that some services can leave before the drain. */
-function isPreparing(member: Member): boolean {
+/** Whether skep paused the node so that some services can leave before the drain. */
+function isPausedBeforeDrain(member: Member): boolean {
   const intent = intentOf(member);
   return member.availability === 'pause' && member.state !== 'down' && (intent === 'remove' || intent === 'replace');
 }
 
 /**
- * If an update starts while a new task is starting next to an older one in the same slot, Docker stops either of them
+ * Whether the service is updating and has a task that is placed but not running, so that another update must wait. If
+ * an update starts while a new task is starting next to an older one in the same slot, Docker stops either of them
  * (swarmkit, orchestrator/update, worker), possibly the one that is serving.
  */
 const isMoving = ({ id, updating }: ServiceView, { tasks }: SwarmView): boolean =>

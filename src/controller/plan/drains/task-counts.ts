@@ -58,10 +58,10 @@ export function degradedServices(
   maySpare = false,
 ): readonly { readonly service: ServiceView; readonly what: string }[] {
   return (member.labels[LABEL.strength] ?? '').split(' ').flatMap((entry) => {
-    const [id = '', before = '0'] = entry.split(':');
+    const [id = '', countBeforeDrain = '0'] = entry.split(':');
     const service = swarm.services.find((s) => s.id === id);
     if (!service || drainModeOf(service) === 'skip') return [];
-    const expected = Math.min(Number(before), service.replicas ?? 0);
+    const expected = Math.min(Number(countBeforeDrain), service.replicas ?? 0);
     const running = runningTaskCountOf(id, swarm);
     if (allowsDowntime(service, maySpare) && isStranded(service, swarm)) return [];
     return running < expected
@@ -80,7 +80,7 @@ export const allowsDowntime = (service: ServiceView, maySpare: boolean): boolean
 export const servicesDownDuringDrain = (member: Member, swarm: SwarmView): readonly string[] =>
   unplaceable(member, withHeldBack(swarm)).map(({ service }) => service.name);
 
-/** No node can run another task of the service, and no task is starting. */
+/** Whether no node can run another task of the service, and no task is starting. */
 const isStranded = (service: ServiceView, swarm: SwarmView): boolean =>
   nodesFor(service, withHeldBack(swarm)).length === 0 &&
   swarm.tasks.every(

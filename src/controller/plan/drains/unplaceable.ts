@@ -78,13 +78,16 @@ export function permanentlyStoppedByDrain(member: Member, swarm: SwarmView): Unp
   return null;
 }
 
+/**
+ * The tasks of replicated services that draining these nodes would move. Excludes services labelled `skep.drain=skip`.
+ */
 function displacedFrom(nodes: ReadonlySet<NodeId>, swarm: SwarmView): readonly DisplacedTask[] {
-  const moved = new Map(
+  const movableServices = new Map(
     swarm.services.filter((s) => s.mode === 'replicated' && drainModeOf(s) !== 'skip').map((s) => [s.id, s]),
   );
   return [...nodes].flatMap((node) =>
     tasksOn(node, swarm).flatMap((task) => {
-      const service = moved.get(task.serviceId);
+      const service = movableServices.get(task.serviceId);
       return service && task.desired === 'running' && occupiesNode(task) ? [{ task, service }] : [];
     }),
   );
