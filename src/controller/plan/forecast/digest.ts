@@ -101,6 +101,7 @@ function digestInputOf(step: Step): string {
   }
 }
 
+/** The hashed text for a step that starts work on a service's data. It must not be reworded: see `digestInputOf`. */
 function workInputOf({ service, act }: DataWork): string {
   switch (act.kind) {
     case 'backup':

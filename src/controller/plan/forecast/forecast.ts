@@ -84,7 +84,8 @@ const hasTasks = (node: NodeId, { swarm }: Observed): boolean =>
 
 /**
  * Estimates the total duration. Batches run sequentially, each as long as its slowest step, until the last member has
- * been removed.
+ * been removed. Also totals the time without manager fault tolerance between the first and the last manager change.
+ * @param marginBefore how many managers may fail before the first batch. Null if there is no swarm
  */
 export function estimateOf(
   batches: readonly (readonly ForecastStep[])[],
@@ -97,17 +98,18 @@ export function estimateOf(
   let totalMs = 0;
   let withoutToleranceMs = 0;
   let margin = marginBefore ?? 0;
-  let leavesAtMs = 0;
+  let memberRemovedAtMs = 0;
   for (const [i, batch] of batches.entries()) {
     const ms = Math.max(...batch.map(({ impact }) => impact.waitMs + impact.takesMs));
-    const after = batch[0]?.impact.marginAfter ?? 0;
+    const toleranceAfter = batch[0]?.impact.marginAfter ?? 0;
     totalMs += ms;
     const isChangingManagers = marginBefore !== null && first <= i && i <= last;
-    if (isChangingManagers && Math.min(margin, after) <= 0) withoutToleranceMs += ms;
-    margin = after;
-    if (batch.some((s) => s.kind === 'remove-machine')) leavesAtMs = totalMs + DEFAULT_MS.leave;
+    if (isChangingManagers && Math.min(margin, toleranceAfter) <= 0) withoutToleranceMs += ms;
+    margin = toleranceAfter;
+    if (batch.some((s) => s.kind === 'remove-machine')) memberRemovedAtMs = totalMs + DEFAULT_MS.leave;
   }
-  if (batches.some((batch) => batch.some((s) => s.kind === 'remove-member'))) totalMs = Math.max(totalMs, leavesAtMs);
+  if (batches.some((batch) => batch.some((s) => s.kind === 'remove-member')))
+    totalMs = Math.max(totalMs, memberRemovedAtMs);
   return { totalMs, withoutToleranceMs, basis: durations.startup || durations.drain ? 'seen' : 'defaults' };
 }
 
@@ -205,7 +207,7 @@ export function makeForecast(
     ...(stop && { stop }),
     estimate: estimateOf(batches, durations, marginOf(observed)),
     // Include holds that appear later, after those of the first plan.
-    holds: [...unique([...held, ...plan.holds]), ...majorUpgradeHolds(plan, state), ...dataHolds(plan)],
+    holds: [...uniqueHolds([...held, ...plan.holds]), ...majorUpgradeHolds(plan, state), ...dataHolds(plan)],
     differences: first.differences,
     meanwhile: [
       ...first.waits.map(({ what }) => `waiting: ${what}`),
@@ -215,7 +217,10 @@ export function makeForecast(
   };
 }
 
-/** Null if the last plan of a forecast waits for nothing. */
+/**
+ * Describes where a forecast cannot predict further: what its last plan waits for, and which nodes are still outdated.
+ * Null if the last plan of a forecast waits for nothing.
+ */
 function stopOf({ waits }: Plan, state: Observed, declared: Declared): ForecastStop | null {
   if (waits.length === 0) return null;
   const record = state.record.ok ? state.record.value : null;
@@ -226,6 +231,7 @@ function stopOf({ waits }: Plan, state: Observed, declared: Declared): ForecastS
   return { waits: [...new Set(waits.map(({ what }) => what))], remainingNodes: remaining.map(({ id }) => id).sort() };
 }
 
+/** The holds for stacks whose deployment waits because it changes the major version of a database. */
 function majorUpgradeHolds({ stacks = [] }: Plan, { record, cluster }: Observed): readonly ForecastHold[] {
   const services = Object.keys((record.ok && record.value?.versionChanges) || {});
   return stacks.flatMap(({ name, state, because, change, alternativeChange }) => {
@@ -248,7 +254,10 @@ function majorUpgradeHolds({ stacks = [] }: Plan, { record, cluster }: Observed)
   });
 }
 
-/** The confirmation is left out: its digest may change once the nodes have reported the new images. */
+/**
+ * The holds for stacks whose deployment waits because of a problem with their data. The confirmation is left out: its
+ * digest may change once the nodes have reported the new images.
+ */
 const dataHolds = ({ stacks = [] }: Plan): readonly ForecastHold[] =>
   stacks.flatMap(({ name, dataHold }) =>
     dataHold
@@ -280,12 +289,13 @@ function healthyRollout({ record }: Observed): Rollout | null {
   return rollout?.state === 'well' ? rollout : null;
 }
 
+/** The effective spec in this predicted state, or the declared spec if the cluster has no record yet. */
 function desiredOf(declared: Declared, observed: Observed): Desired {
   if (observed.record.ok && observed.record.value) return effectiveSpec(declared, observed.record.value).desired;
   if (declared.kind === 'document') return declared.desired;
   throw new Error('a forecast requires a cluster spec or a record');
 }
 
-const unique = (holds: readonly Hold[]): readonly Hold[] => [
+const uniqueHolds = (holds: readonly Hold[]): readonly Hold[] => [
   ...new Map(holds.map((hold) => [JSON.stringify(hold), hold])).values(),
 ];

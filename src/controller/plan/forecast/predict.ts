@@ -88,7 +88,7 @@ function newMember(machine: Machine, id: NodeId, isManager: boolean): Member {
 
 const placeholderNodeId = (machine: MachineId): NodeId => `imagined-${machine}` as NodeId;
 
-/** The machine has joined or initialized the swarm. */
+/** The observed state after the machine has joined the swarm, or has initialized it as the founder. */
 function withJoinedMachine(observed: Observed, id: MachineId, isFounder: boolean): Observed {
   const nodeId = placeholderNodeId(id);
   const newMembers = machinesIn(observed).flatMap((m) => (m.id === id ? newMember(m, nodeId, isFounder) : []));
@@ -118,14 +118,14 @@ function withJobsAndUpdatesFinished(observed: Observed, node: NodeId): Observed 
 /** Moves the tasks of a drained node, or of one service on a paused node, to the first node that accepts tasks. */
 function withoutTasks(observed: Observed, node: NodeId, service?: string): Observed {
   return withSwarm(observed, ({ members, services, tasks }) => {
-    const other = members.find((m) => m.state === 'ready' && m.availability === 'active');
+    const targetNode = members.find((m) => m.state === 'ready' && m.availability === 'active');
     const global = new Set(services.filter((s) => s.mode === 'global').map((s) => s.id));
-    const limited = new Set(services.filter((s) => s.restartMaxAttempts > 0).map((s) => s.id));
+    const withRestartLimit = new Set(services.filter((s) => s.restartMaxAttempts > 0).map((s) => s.id));
     // An update creates tasks from a new spec, which resets Docker's restart count.
     const restartsOf = (t: TaskView): number =>
-      service === undefined && limited.has(t.serviceId) ? t.restarts + 1 : 0;
+      service === undefined && withRestartLimit.has(t.serviceId) ? t.restarts + 1 : 0;
     const moved = (t: TaskView): readonly TaskView[] =>
-      other && !global.has(t.serviceId) ? [{ ...t, nodeId: other.id, restarts: restartsOf(t) }] : [];
+      targetNode && !global.has(t.serviceId) ? [{ ...t, nodeId: targetNode.id, restarts: restartsOf(t) }] : [];
     const leaves = (t: TaskView): boolean => t.nodeId === node && (service === undefined || t.serviceId === service);
     return { tasks: tasks.flatMap((t) => (leaves(t) ? moved(t) : t)) };
   });
@@ -142,7 +142,10 @@ const placeholderMemberEngine = ({ id, pool }: Machine): EngineView => ({
   isManager: pool === MANAGERS,
 });
 
-/** The survivor becomes the only manager of the new swarm. Other machines that report membership become its workers. */
+/**
+ * The observed state after `docker swarm init --force-new-cluster`. The survivor becomes the only manager of the new
+ * swarm. Other machines that report membership become its workers.
+ */
 function predictForcedCluster(observed: Observed, survivor: MachineId, desired: Desired): Observed {
   const record = observed.record.ok ? observed.record.value : null;
   if (!record?.swarmId) return observed;
@@ -198,7 +201,10 @@ function completeTransitions(observed: Observed, desired: Desired): Observed {
 
 const isEngineStarting = ({ engine, state }: Machine): boolean => engine === null && state !== 'stopped';
 
-/** An engine reports its swarm role. Its Raft peer list changes with every manager change and is not predicted. */
+/**
+ * The machine once it has finished starting, unless it is stopped. An engine reports its swarm role. Its Raft peer list
+ * changes with every manager change and is not predicted.
+ */
 function settledMachine({ machine, member }: Node, images: readonly string[]): Machine {
   if (machine.state === 'stopped') return machine;
   const { peers: _, ...engine } = machine.engine ?? newEngine(member, images);
@@ -206,9 +212,11 @@ function settledMachine({ machine, member }: Node, images: readonly string[]): M
   return { ...machine, state: 'running', engine: { ...engine, isManager } };
 }
 
+/** The engine of a machine that has just started: in the swarm if it is a member, otherwise without its images. */
 const newEngine = (member: Member | null, missingImages: readonly string[]): EngineView =>
   member ? { ...NEW_ENGINE, swarm: 'active', nodeId: member.id } : { ...NEW_ENGINE, missingImages };
 
+/** The member once its join or role change has completed. A Down member stays Down unless its machine has returned. */
 function settledMember(m: Member, hasReturned: boolean): Member {
   const raft = m.manager ?? { leader: false, reachability: 'reachable' };
   return {
@@ -229,12 +237,15 @@ export function predictState(observed: Observed, steps: readonly Step[], desired
   );
 }
 
-/** A provider that discovers the nodes itself reports no addresses. */
+/**
+ * The ports after a `follow-ports` step has succeeded. A provider that discovers the nodes itself reports no addresses.
+ */
 const withOpenPorts = (
   { at, forwardTo }: PortsView,
   step: { readonly ports: readonly string[]; readonly forwardTo: readonly string[] },
 ): PortsView => ({ at, open: step.ports, closed: [], ...(forwardTo !== undefined && { forwardTo: step.forwardTo }) });
 
+/** The observed state immediately after this step succeeds. */
 function predictStep(observed: Observed, step: Step, desired: Desired): Observed {
   switch (step.kind) {
     case 'write-record':
