@@ -25,9 +25,9 @@ export function circuitBreakerReason(
   }
   // Ignore replacements that are still joining. Counted as unhealthy, they would trip the circuit breaker, be removed
   // as surplus, and be created again.
-  const isReplaced = nodes.filter((c) => c.node.machine.pool === pool.name).length > pool.count;
+  const hasExtraNodes = nodes.filter((c) => c.node.machine.pool === pool.name).length > pool.count;
   const isReplacement = ({ node, isUnhealthy }: CheckedNode): boolean =>
-    isReplaced && node.machine.pool === pool.name && !isUnhealthy && !isAdmitted(node);
+    hasExtraNodes && node.machine.pool === pool.name && !isUnhealthy && !isAdmitted(node);
   const zone = nodes.filter((c) => c.node.machine.zone === machine.zone && !isReplacement(c));
   if (zone.length > 1 && zone.every((c) => c.isUnhealthy || !isAdmitted(c.node))) {
     return `all ${zone.length} nodes${machine.zone && ` in zone ${machine.zone}`} are unhealthy`;

@@ -109,6 +109,7 @@ const UNHEALTHY_RECHECK_MS = 1_000;
 /** A promoted manager counts as unreachable until its first contact, which normally takes about a second. */
 const FIRST_CONTACT_MS = 5_000;
 
+/** Finds the unhealthy nodes, and decides for each whether skep starts it, replaces it, holds it or keeps waiting. */
 export function triage(situation: Situation): Triage {
   const { record, now, nodes } = situation;
   const unhealthyNodes: UnhealthyNode[] = [];
@@ -122,16 +123,16 @@ export function triage(situation: Situation): Triage {
       unhealthyNodes.push({ node, pool, symptom, since: unhealthySince(node.machine, record.health, now) });
     return { node, isUnhealthy: symptom !== null };
   });
-  const onHold = unhealthyNodes.filter((p) => operatorHold(record.cluster, p.node, 'heal') !== null);
-  const healable = unhealthyNodes.filter((p) => !onHold.includes(p));
-  const startable = healable.filter((p) => mayStart(p, situation) && !terminating.includes(p.node));
-  const due = healable.filter((p) => situation.mayShrink && !startable.includes(p) && isDue(p, situation));
+  const onHold = unhealthyNodes.filter((entry) => operatorHold(record.cluster, entry.node, 'heal') !== null);
+  const healable = unhealthyNodes.filter((entry) => !onHold.includes(entry));
+  const startable = healable.filter((entry) => mayStart(entry, situation) && !terminating.includes(entry.node));
+  const due = healable.filter((entry) => situation.mayShrink && !startable.includes(entry) && isDue(entry, situation));
   const decisions = holdWithoutStandby(
     due.map((unhealthy) => ({ unhealthy, hold: replacementHold(unhealthy, checked, situation) })),
     situation,
   );
-  const replaceable = decisions.flatMap((j) => (j.hold === null ? [j.unhealthy] : []));
-  const breakerReset = replaceable.filter((p) => wasCircuitOpen(p, checked, record));
+  const replaceable = decisions.flatMap((decision) => (decision.hold === null ? [decision.unhealthy] : []));
+  const breakerReset = replaceable.filter((entry) => wasCircuitOpen(entry, checked, record));
   return {
     unhealthy: unhealthyNodes,
     checked,
@@ -139,15 +140,15 @@ export function triage(situation: Situation): Triage {
     startable,
     breakerReset,
     toReplace: replaceable
-      .filter((p) => !breakerReset.includes(p))
+      .filter((entry) => !breakerReset.includes(entry))
       .map(({ node, symptom }) => ({ node, why: symptom.what, intent: 'replace', replaced: true })),
     holds: [
-      ...decisions.flatMap((j) => j.hold ?? []),
-      ...onHold.flatMap((p) => operatorHold(record.cluster, p.node, 'heal') ?? []),
+      ...decisions.flatMap((decision) => decision.hold ?? []),
+      ...onHold.flatMap((entry) => operatorHold(record.cluster, entry.node, 'heal') ?? []),
     ],
     waits: holdWithoutStandby(
       healable
-        .filter((p) => !startable.includes(p) && (!due.includes(p) || breakerReset.includes(p)))
+        .filter((entry) => !startable.includes(entry) && (!due.includes(entry) || breakerReset.includes(entry)))
         .map((unhealthy) => ({ unhealthy, hold: replacementHold(unhealthy, checked, situation) })),
       situation,
     ).map(({ unhealthy, hold }) => waitFor(unhealthy, situation, hold === null)),
@@ -160,14 +161,16 @@ export function planStarts(
   staying: readonly Node[],
   situation: Situation,
 ): { readonly steps: readonly Step[]; readonly waits: readonly Wait[]; readonly markers: readonly HealthMarker[] } {
-  const stayingStartable = startable.filter((p) => staying.includes(p.node));
-  const refused = stayingStartable.filter((p) => p.node.machine.isRefused);
-  const stopped = stayingStartable.filter((p) => !refused.includes(p));
+  const stayingStartable = startable.filter((entry) => staying.includes(entry.node));
+  const refused = stayingStartable.filter((entry) => entry.node.machine.isRefused);
+  const stopped = stayingStartable.filter((entry) => !refused.includes(entry));
   // Start managers first, because workers need a manager to report to.
-  const managers = stopped.filter((p) => p.pool.role === 'manager');
+  const managers = stopped.filter((entry) => entry.pool.role === 'manager');
   const started = managers.length > 0 ? managers : stopped;
-  const failing = unhealthy.filter((p) => p.symptom.kind === 'unhealthy' || p.symptom.kind === 'startup');
-  const neverJoinedNodes = toReplace.filter((c) => unhealthy.some((p) => p.node === c.node && neverJoined(p)));
+  const failing = unhealthy.filter((entry) => entry.symptom.kind === 'unhealthy' || entry.symptom.kind === 'startup');
+  const neverJoinedNodes = toReplace.filter((c) =>
+    unhealthy.some((entry) => entry.node === c.node && neverJoined(entry)),
+  );
   return {
     steps: [
       ...started.map(({ node: { machine }, symptom }) => ({
@@ -183,24 +186,25 @@ export function planStarts(
       })),
     ],
     waits: stopped
-      .filter((p) => !started.includes(p))
+      .filter((entry) => !started.includes(entry))
       .map(({ node }) => ({
         what: `${node.machine.id} is started after the managers`,
         recheckMs: UNHEALTHY_RECHECK_MS,
       })),
     markers: nextHealthMarkers(situation.record.health, {
       nodes: checked.map((c) => c.node),
-      unhealthy: failing.map((p) => p.node),
-      started: started.map((p) => p.node),
+      unhealthy: failing.map((entry) => entry.node),
+      started: started.map((entry) => entry.node),
       neverJoined: neverJoinedNodes.map((c) => c.node),
-      breakerReset: breakerReset.map((p) => p.node),
+      breakerReset: breakerReset.map((entry) => entry.node),
       situation,
     }),
   };
 }
 
 /**
- * A machine that the provider refused to create is retried until there is capacity, because a replacement would be
+ * Whether skep may start this stopped machine: it has not reached the start limit, and its data was not given up. A
+ * machine that the provider refused to create is retried until there is capacity, because a replacement would be
  * refused too.
  */
 function mayStart({ node, symptom }: UnhealthyNode, situation: Situation): boolean {

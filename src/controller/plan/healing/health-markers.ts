@@ -35,7 +35,7 @@ interface HealthFindings {
 export function nextHealthMarkers(markers: readonly HealthMarker[], findings: HealthFindings): readonly HealthMarker[] {
   const { nodes, unhealthy, started, neverJoined, breakerReset, situation } = findings;
   const { now } = situation;
-  const has = (kind: HealthMarker['kind'], { id }: Machine, since = 0): boolean =>
+  const hasMarker = (kind: HealthMarker['kind'], { id }: Machine, since = 0): boolean =>
     markers.some((n) => n.kind === kind && n.machine === id && n.at >= since);
   const marker = (kind: HealthMarker['kind'], { machine }: Node): HealthMarker => ({
     kind,
@@ -44,9 +44,9 @@ export function nextHealthMarkers(markers: readonly HealthMarker[], findings: He
     at: now,
   });
   const newlyUnhealthy = unhealthy.filter(
-    (n) => !has('bad', n.machine) && !has('start', n.machine, now - JUST_STARTED_MS),
+    (n) => !hasMarker('bad', n.machine) && !hasMarker('start', n.machine, now - JUST_STARTED_MS),
   );
-  const failed = neverJoined.filter((n) => !has('startup', n.machine, n.machine.createdAt));
+  const failed = neverJoined.filter((n) => !hasMarker('startup', n.machine, n.machine.createdAt));
   const added = [
     ...newlyUnhealthy.map((n) => marker('bad', n)),
     ...started.map((n) => marker('start', n)),
@@ -59,9 +59,9 @@ export function nextHealthMarkers(markers: readonly HealthMarker[], findings: He
   if (added.length === 0 && breakerReset.length === 0 && !markers.some(isRecovered)) return markers;
   const resetIds = new Set<string>(breakerReset.map((n) => n.machine.id));
   const existingIds = new Set<string>(nodes.map((n) => n.machine.id));
-  const isOld = (n: HealthMarker): boolean =>
+  const isObsolete = (n: HealthMarker): boolean =>
     n.kind !== 'startup' && (!existingIds.has(n.machine) || (n.kind === 'start' && now - n.at >= START_WINDOW_MS));
-  const retained = markers.filter((n) => !isRecovered(n) && !isOld(n));
+  const retained = markers.filter((n) => !isRecovered(n) && !isObsolete(n));
   const renewed = retained.map((n) => (n.kind === 'bad' && resetIds.has(n.machine) ? { ...n, at: now } : n));
   return [...renewed, ...added].slice(-MAX_MARKERS);
 }

@@ -9,6 +9,7 @@ import type { Node } from '../nodes.ts';
  */
 const RESTART_ADVICE = 'restart Docker on the node';
 
+/** Whether the swarm lists a manager as Down although the other managers reach it, so Docker missed its return. */
 const isRejoinMissed = (member: Member | null): boolean =>
   member?.state === 'down' && member.manager?.reachability === 'reachable';
 

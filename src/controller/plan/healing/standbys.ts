@@ -12,8 +12,8 @@ interface ReplacementDecision {
 }
 
 /**
- * When the spec lists the machines, an unhealthy one is removed only if a standby can replace it, because it may still
- * recover and skep cannot create another. Holds the replacements that exceed the number of standbys.
+ * Adds a hold to each replacement for which no standby is left. When the spec lists the machines, an unhealthy one is
+ * removed only if a standby can replace it, because it may still recover and skep cannot create another.
  */
 export function holdWithoutStandby<J extends ReplacementDecision>(
   decisions: readonly J[],

@@ -19,8 +19,9 @@ export interface Symptom {
 }
 
 /**
- * Returns null if the node is healthy or its health is unknown. A machine or member in state `unknown` never counts as
- * unhealthy, nor does a node that is being upgraded. An undeclared pool has no startup timeout.
+ * Describes how the node is unhealthy. Null if it is healthy or its health is unknown. A machine or member in state
+ * `unknown` never counts as unhealthy, nor does a node that is being upgraded. An undeclared pool has no startup
+ * timeout.
  */
 export function symptomOf(node: Node, situation: Situation): Symptom | null {
   const { machine, member, pool } = node;
@@ -55,6 +56,9 @@ export function symptomOf(node: Node, situation: Situation): Symptom | null {
 export const isRestarting = (node: Pick<Node, 'machine' | 'pool'>, situation: Situation): boolean =>
   restartOf(node, situation) !== null;
 
+/**
+ * The reboot from which the machine is expected to return. Null if there is none, or its startup timeout has passed.
+ */
 function restartOf({ machine, pool }: Pick<Node, 'machine' | 'pool'>, { record, now }: Situation): Restart | null {
   const pending = record.restarts?.find((entry) => entry.machine === machine.id && entry.state === 'restarts');
   return pending && pool !== null && now - pending.at < pool.health.startupTimeoutMs ? pending : null;
@@ -78,6 +82,7 @@ export function isOverdue(machine: Machine, pool: DesiredPool, { record, now }: 
   return now - Math.max(machine.createdAt, ...starts) >= pool.health.startupTimeoutMs;
 }
 
+/** Describes how far a machine got that did not join in time. */
 function startupText({ engine, detail }: Machine, member: string | undefined, swarm: SwarmView | null): string {
   if (member !== undefined) return `the node joined but the swarm reports it as ${member}`;
   if (engine === null) return `its engine never responded${detail ? ` (${detail})` : ''}`;
@@ -88,8 +93,9 @@ function startupText({ engine, detail }: Machine, member: string | undefined, sw
 const REFUSES_MANAGERS =
   'Docker 28 and later needs a setting to join older managers: see "Mixed Docker versions" in docs/guides/rollouts.md';
 /**
- * Whether this incompatibility may explain a failed join. The engine does not report it: it retries for 20 s, longer
- * than skep's request timeout, and then discards the reason (observed with 28.5 and 20.10).
+ * Whether a join may have failed because the engine is Docker 28 or later and a manager is older. The engine does not
+ * report it: it retries for 20 s, longer than skep's request timeout, and then discards the reason (observed with 28.5
+ * and 20.10).
  */
 function mayRefuseManagers({ version }: EngineView, swarm: SwarmView | null): boolean {
   const majorOf = (engine: string): number => Number.parseInt(engine, 10);
@@ -97,5 +103,6 @@ function mayRefuseManagers({ version }: EngineView, swarm: SwarmView | null): bo
   return majorOf(version) >= 28 && hasOlder;
 }
 
+/** The markers of the machine's starts within the last `START_WINDOW_MS`. */
 export const startsOf = ({ id }: Machine, markers: readonly HealthMarker[], now: number): readonly HealthMarker[] =>
   markers.filter((n) => n.kind === 'start' && n.machine === id && now - n.at < START_WINDOW_MS);
