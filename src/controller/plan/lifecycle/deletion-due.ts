@@ -19,11 +19,15 @@ export function deletionDueAt(
   const earliest = settled ? 0 : (settlesAt ?? now);
   if (!announced || confirmation(record)) return earliest;
   const { graceMs, deletesAt } = announced;
-  const endedAt = pauseEndedAt(record, now);
-  if (deletesAt !== null && deletesAt - graceMs >= endedAt) return Math.max(deletesAt, earliest);
-  const isNew =
-    !settled && firstMissedAt !== null && firstMissedAt >= endedAt && now - firstMissedAt < MAX_STATUS_DELAY_MS;
-  return isNew ? earliest : Math.max(now + graceMs, earliest);
+  const lastPauseEndedAt = pauseEndedAt(record, now);
+  // An announced time stands if its whole grace period follows the last pause.
+  if (deletesAt !== null && deletesAt - graceMs >= lastPauseEndedAt) return Math.max(deletesAt, earliest);
+  const hasJustGoneMissing =
+    !settled &&
+    firstMissedAt !== null &&
+    firstMissedAt >= lastPauseEndedAt &&
+    now - firstMissedAt < MAX_STATUS_DELAY_MS;
+  return hasJustGoneMissing ? earliest : Math.max(now + graceMs, earliest);
 }
 
 /**
@@ -31,8 +35,8 @@ export function deletionDueAt(
  * them all.
  */
 export function activePauses({ intents }: ClusterRecord, now: number): readonly Intent[] {
-  const since = intents.slice(intents.findLastIndex(({ kind }) => kind === 'resume') + 1);
-  const pauses = since.filter(({ kind }) => kind === 'pause');
+  const sinceLastResume = intents.slice(intents.findLastIndex(({ kind }) => kind === 'resume') + 1);
+  const pauses = sinceLastResume.filter(({ kind }) => kind === 'pause');
   const endOf = ({ until }: Intent): number => until ?? Number.POSITIVE_INFINITY;
   return pauses
     .filter((pause) => pause === pauses.findLast(({ by }) => by === pause.by) && endOf(pause) > now)

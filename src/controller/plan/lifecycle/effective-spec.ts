@@ -97,6 +97,10 @@ export function conflictHold(locations: readonly string[]): Hold {
   };
 }
 
+/**
+ * The hold for a paused cluster, or null if it is not paused. If the cluster spec is missing too, the hold reports
+ * that, and warns if ending the pause would start the deletion.
+ */
 export function pauseHold(
   declared: Declared,
   effective: Desired,
@@ -106,14 +110,20 @@ export function pauseHold(
   const hold = pauseOf(declared, effective, record, now);
   if (hold === null || declared.kind !== 'absent' || record.spec.spec.deletionPolicy === 'Retain') return hold;
   const missing = { ...hold, release: `restore the cluster spec, then ${hold.release}` };
-  const next = evaluateDeletion(record, declared.absence, facts, now);
-  const isDeleted = next.kind === 'allowed' || (next.kind === 'wait' && next.wait.deletesAt !== undefined);
-  if (!isDeleted || hold.ask !== 'resume') return { ...missing, why: `${hold.why}; and the cluster spec is missing` };
+  const deletion = evaluateDeletion(record, declared.absence, facts, now);
+  const wouldBeDeleted =
+    deletion.kind === 'allowed' || (deletion.kind === 'wait' && deletion.wait.deletesAt !== undefined);
+  if (!wouldBeDeleted || hold.ask !== 'resume')
+    return { ...missing, why: `${hold.why}; and the cluster spec is missing` };
   const grace = describeDuration(facts.announced?.graceMs ?? 0);
   const why = `${hold.why}; the cluster spec is missing, so skep deletes the cluster ${grace} after the pause ends, unless the spec is restored by then`;
   return { ...missing, why, beginsDeletion: true };
 }
 
+/**
+ * The hold for `spec.paused` in the effective or the declared spec, or else for an operator's pause. Null if none
+ * applies.
+ */
 function pauseOf(declared: Declared, effective: Desired, record: ClusterRecord, now: number): Hold | null {
   if (effective.spec.spec.paused) return specPause(effective);
   if (declared.kind === 'document' && declared.desired.spec.spec.paused) return specPause(declared.desired);
@@ -164,6 +174,7 @@ export function differencesOf(
   return [...differences, ...routes, ...immutableDifferences(desired, record)];
 }
 
+/** How a pool differs from the spec: in its size, and in the number of outdated nodes. */
 function poolDifferences(
   name: string,
   desired: Desired,
@@ -245,6 +256,7 @@ export function immutableDifferences(desired: Desired, record: ClusterRecord | n
   const { immutableFields } = traitsOf(desired.spec);
   const previousFields = new Map(immutableFields(record.spec).map((entry) => [entry.field, entry]));
   for (const { field, value, counts = value } of immutableFields(desired.spec)) {
+    // `counts` is what is compared, and `value` is what is shown. A field without a previous entry is unchanged.
     const { value: from, counts: previousCounts = from } = previousFields.get(field) ?? { value, counts };
     if (!isSameJson(previousCounts, counts)) refuse(field, from, value);
   }

@@ -30,6 +30,10 @@ const MAX_LISTING_DELAY_MS = 2_000;
  */
 const LISTING_TOLERANCE_MS = 1_000;
 
+/**
+ * Decides what happens to a cluster whose spec is missing: skep deletes it, retains it, holds the deletion, or waits.
+ * An absence is `settled` once the spec has been missing for the whole grace period.
+ */
 export function evaluateDeletion(
   record: ClusterRecord,
   absence: Absence,
@@ -63,6 +67,7 @@ export function evaluateDeletion(
   };
 }
 
+/** The wait that announces when the cluster will be deleted. */
 function pendingDeletion(
   { cluster }: ClusterRecord,
   { commit }: Absence,
@@ -94,6 +99,7 @@ function evaluateRemovedSpec(record: ClusterRecord, facts: PlanFacts): DeletionD
   return { kind: 'allowed', because: 'spec removed; deletionPolicy is Delete' };
 }
 
+/** Holds the deletion. With `mayConfirm`, the hold also offers the command that confirms it. */
 function heldDeletion(
   { cluster, spec }: ClusterRecord,
   why: string,

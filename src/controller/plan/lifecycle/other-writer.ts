@@ -15,7 +15,8 @@ const MANAGED_BY_INSTANCE: Hold = {
 };
 
 /**
- * safety.md 8: if a newer skep or a controller with a different lease wrote the record, skep only observes the cluster.
+ * The hold for a cluster whose record was written by a newer skep or by a controller with a different lease. skep then
+ * only observes the cluster (safety.md 8). Null if this controller may manage it.
  */
 export function otherWriter(
   record: ClusterRecord,
@@ -44,7 +45,10 @@ export function otherWriter(
   return null;
 }
 
-/** A controller outside the swarm only observes a cluster whose spec assigns it to the managers or to an instance. */
+/**
+ * The hold for a controller that does not run where the spec assigns the cluster: on the managers or on an instance.
+ * Such a controller only observes the cluster. Null if the spec does not exclude this controller.
+ */
 export function assignedToManagers(declared: Declared, { keeper }: Pick<PlanFacts, 'keeper'>): Hold | null {
   if (declared.kind !== 'document' || keeper === undefined || isSwarmLeasePlace(keeper.place)) return null;
   const { spec } = declared.desired;
