@@ -9,7 +9,7 @@ import { isLeaving } from '../nodes.ts';
 /** A deregistration takes about a minute. */
 const RECHECK_MS = 2_000;
 
-/** Null unless the load balancer may still open connections to a machine that is being removed. */
+/** The wait while the load balancer may still open connections to a machine that is being removed, or null. */
 export const deregistrationWait = ({ id, balancer }: Machine): Wait | null =>
   balancer === 'deregistering' ? { what: `the load balancer deregisters ${id}`, recheckMs: RECHECK_MS } : null;
 

@@ -67,6 +67,10 @@ type DeadNode = Node & { readonly member: Member };
 const deadNodes = ({ nodes }: Pick<Situation, 'nodes'>): readonly DeadNode[] =>
   nodes.filter((node): node is DeadNode => node.machine.isDead === true && node.member !== null);
 
+/**
+ * The step that force-removes a member. It first drains the member and adds `extraLabels`, unless it is already
+ * drained.
+ */
 function forceRemovalStep(
   { id: node, hostname, version, availability, labels }: Member,
   why: string,
@@ -106,9 +110,9 @@ function canRejoinSafely({ member, pool }: DeadNode, { swarm }: Situation): bool
 }
 
 /**
- * Too many simultaneous losses may mean that the machine list is wrong, so skep then waits for the swarm to confirm
- * them. It also waits while the circuit breaker is open (safety.md 4), which also counts unhealthy and previously
- * removed nodes.
+ * Whether skep may force-remove this lost member before the swarm reports it as Down. Too many simultaneous losses may
+ * mean that the machine list is wrong, so skep then waits for the swarm to confirm them. It also waits while the
+ * circuit breaker is open (safety.md 4), which also counts unhealthy and previously removed nodes.
  */
 function isWithinLossLimit(member: Member, lost: readonly Member[], situation: Situation): boolean {
   const { desired, mayShrink, nodes } = situation;

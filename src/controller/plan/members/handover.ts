@@ -15,7 +15,10 @@ export function handoverWait(steps: readonly Step[], { swarm, now, facts }: Live
   const leader = swarm.members.find(({ manager }) => manager?.leader);
   if (facts.isForecast || !steps.some((step) => step.kind === 'demote' && step.node === leader?.id)) return null;
   // Allow for clock skew by including the near future. A timestamp far in the future does not block.
-  const newest = swarm.members.find((m) => m !== leader && Math.abs(now - (m.changedAt ?? 0)) < CATCH_UP_MS);
-  if (!newest) return null;
-  return { what: `${newest.hostname} catches up with the Raft log before leadership is transferred`, recheckMs: 1_000 };
+  const recentlyChanged = swarm.members.find((m) => m !== leader && Math.abs(now - (m.changedAt ?? 0)) < CATCH_UP_MS);
+  if (!recentlyChanged) return null;
+  return {
+    what: `${recentlyChanged.hostname} catches up with the Raft log before leadership is transferred`,
+    recheckMs: 1_000,
+  };
 }

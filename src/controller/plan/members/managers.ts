@@ -39,13 +39,13 @@ const RAFT_RECHECK_MS = 150;
  */
 function planDeadManagers(situation: LiveSituation, toReplace: readonly LeavingNode[]): PartialPlan {
   const orphanIds = new Set(situation.orphanedMembers.map(({ id }) => id));
-  const absent = situation.swarm.members.filter((m) => orphanIds.has(m.id));
-  const gone = absent.filter((m) => isManagedMember(m, situation.record.spec));
+  const withoutMachine = situation.swarm.members.filter((m) => orphanIds.has(m.id));
+  const gone = withoutMachine.filter((m) => isManagedMember(m, situation.record.spec));
   const failed = toReplace.filter(({ announced }) => !announced);
   const removable = gone.filter((m) => holdLabelOf(m) === null);
   const dead = [...removable, ...failed.flatMap(({ node }) => node.member ?? [])];
   const raft = raftOf(situation.swarm.members);
-  const holds = absent
+  const holds = withoutMachine
     .filter((m) => isUnreachable(m) || isRoleOnlyManager(m))
     .flatMap((m) => {
       const holdLabel = holdLabelOf(m);
@@ -58,33 +58,34 @@ function planDeadManagers(situation: LiveSituation, toReplace: readonly LeavingN
   holds.push(
     ...raft.demoting.filter(isStuckInRaft).map((member) => cannotLeaveRaftHold(situation.record.cluster, member)),
   );
-  const stuck = removable.find(isRoleOnlyManager);
-  if (stuck) return { steps: [removeRoleOnlyManager(stuck)], holds, waits: [] };
-  const first = dead.find((m) => m.role === 'manager' && isUnreachable(m));
+  const roleOnlyManager = removable.find(isRoleOnlyManager);
+  if (roleOnlyManager) return { steps: [removeRoleOnlyManager(roleOnlyManager)], holds, waits: [] };
+  const nextToDemote = dead.find((m) => m.role === 'manager' && isUnreachable(m));
   const waits = raft.demoting
     .filter((m) => !isStuckInRaft(m))
     .map(({ hostname }) => ({ what: `${hostname} is leaving the Raft cluster`, recheckMs: RAFT_RECHECK_MS }));
-  if (first === undefined) return { steps: [], holds, waits };
+  if (nextToDemote === undefined) return { steps: [], holds, waits };
   const blockedReason = isManagerChangeInProgress(raft)
     ? 'another change of the managers is in progress'
     : mayRemoveDead(raft)
-      ? reasonToDoubtFailure(situation, first)
+      ? reasonToDoubtFailure(situation, nextToDemote)
       : 'too few managers are reachable';
   if (blockedReason !== null) {
     const wait = {
-      what: `${first.hostname} has failed but remains in Raft: ${blockedReason}`,
+      what: `${nextToDemote.hostname} has failed but remains in Raft: ${blockedReason}`,
       recheckMs: SLOW_RECHECK_MS,
     };
     return { steps: [], holds, waits: [...waits, wait] };
   }
-  const why = gone.includes(first) ? memberRemovalReason(situation.record.spec) : 'the manager did not recover';
-  const { id: node, version, hostname } = first;
+  const why = gone.includes(nextToDemote) ? memberRemovalReason(situation.record.spec) : 'the manager did not recover';
+  const { id: node, version, hostname } = nextToDemote;
   return { steps: [{ kind: 'demote', node, version, hostname, why }], holds, waits };
 }
 
 /**
- * A new leader lists managers as reachable before it has heard from them. If skep cannot reach them either, they may be
- * the dead ones, and `dead` may be recovering.
+ * Why the manager `dead` should not be demoted yet, or null if its failure is credible. A new leader lists managers as
+ * reachable before it has heard from them. If skep cannot reach them either, they may be the dead ones, and `dead` may
+ * be recovering.
  */
 function reasonToDoubtFailure({ nodes, swarm }: LiveSituation, dead: Member): string | null {
   const reachableIds = new Set(nodes.flatMap(({ machine, member }) => (machine.engine && member ? [member.id] : [])));
@@ -189,13 +190,13 @@ export function planPromotions(
       : [],
   );
   const isReplacing = raft.n === declared && retiring.length > 0;
-  const isNew = record.firstReadyAt === null && vacancies > 0;
-  const allowed = isNew
+  const isBeingCreated = record.firstReadyAt === null && vacancies > 0;
+  const maxPromotions = isBeingCreated
     ? vacancies
     : !isManagerChangeInProgress(raft) && mayPromote(raft, declared, isReplacing)
       ? 1
       : 0;
-  return candidates.slice(0, Math.max(0, allowed)).map((member) => ({
+  return candidates.slice(0, Math.max(0, maxPromotions)).map((member) => ({
     kind: 'promote',
     node: member.id,
     version: member.version,

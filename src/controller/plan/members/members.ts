@@ -33,6 +33,7 @@ import { planDrainCancellations, planShrinking } from './removal.ts';
 
 /** Turns a machine with a reachable engine into an admitted node: images, join, labels, role, availability. */
 
+/** Loads each image in `local.preloadImages` into the engines that lack it. */
 export function planImagePreloads(nodes: readonly Node[]): readonly Step[] {
   return nodes.flatMap(({ machine }) =>
     (machine.engine?.missingImages ?? []).map(
@@ -75,8 +76,9 @@ export function planLeaves(record: ClusterRecord, nodes: readonly Node[], swarm:
 }
 
 /**
- * Workers that were unreachable when their swarm was abandoned are still members of it. Their tasks keep running until
- * a new swarm can be initialized. Null if no swarm was abandoned, or a new one may already exist.
+ * The steps that make the remaining members of an abandoned swarm leave it. Workers that were unreachable when their
+ * swarm was abandoned are still members of it. Their tasks keep running until a new swarm can be initialized. Null if
+ * no swarm was abandoned, or a new one may already exist.
  */
 function planLateLeaves({ record, nodes }: Situation): readonly Step[] | null {
   if (record.swarmId !== null || record.recoveredAt === undefined) return null;
@@ -93,8 +95,8 @@ function planLateLeaves({ record, nodes }: Situation): readonly Step[] | null {
 const mayRejoin = (member: Member): boolean => member.manager === null && holdLabelOf(member) === null;
 
 /**
- * No machine joins until the swarm ID is persisted. Until then only the founder can be lost, and skep may initialize
- * another swarm (S3).
+ * Joins every machine whose engine is up and not in a swarm. No machine joins until the swarm ID is persisted. Until
+ * then only the founder can be lost, and skep may initialize another swarm (S3).
  */
 function planJoins(record: ClusterRecord, nodes: readonly Node[], swarm: SwarmView): readonly Step[] {
   if (record.swarmId === null) return [];
@@ -122,6 +124,7 @@ export function planAdmission(record: ClusterRecord, nodes: readonly Node[]): re
   });
 }
 
+/** The waits for new nodes that are not admitted yet, because a service would start on them without its data. */
 const admissionWaits = (unsafe: ReadonlyMap<Node, string>): readonly Wait[] =>
   [...unsafe]
     .filter(([{ member }]) => member !== null && isJoining(member))
@@ -190,7 +193,7 @@ export function planMembers(
     waits: [...returning.waits, ...admissionWaits(unsafe), ...awaitingImages.values()],
   });
   const surgeCleanup = planSurgeCleanup(record.cluster, changes.steps, swarm);
-  const part = merge(
+  const mergedPlan = merge(
     { steps: [...images, ...planLeaves(record, staying, swarm), ...planJoins(record, staying, swarm)] },
     { ...changes, steps: surgeCleanup.steps },
     shrinking,
@@ -198,7 +201,7 @@ export function planMembers(
     { ...surgeCleanup, steps: [] },
     planGoneMembers(situation),
   );
-  return { ...part, corrections };
+  return { ...mergedPlan, corrections };
 }
 
 /**

@@ -68,6 +68,7 @@ export function planShrinking(
 }
 
 /**
+ * Returns the steps, with pauses in place of drains where draining several nodes at once could waste restart attempts.
  * A task may move to a node that is about to be drained too, and each move costs a restart attempt. If a service limits
  * its attempts, all these nodes are paused first and drained in the next reconciliation.
  */
@@ -113,8 +114,8 @@ function planLeaving(
   if (machine.state === 'unknown')
     return { what: `${machine.id} could not be observed`, recheckMs: UNREACHABLE_RECHECK_MS };
   const inRaft = member?.manager || member?.role === 'manager';
-  const isStuck = member !== null && isRoleOnlyManager(member);
-  if (!isStuck && (inRaft || (replaced && awaitsReplacementManager(situation, node, leaving)))) {
+  const isManagerByRoleOnly = member !== null && isRoleOnlyManager(member);
+  if (!isManagerByRoleOnly && (inRaft || (replaced && awaitsReplacementManager(situation, node, leaving)))) {
     const what = `${machine.id} is removed once ${inRaft ? 'it has left the Raft cluster' : 'another manager has replaced it'}`;
     return { what, recheckMs: UNREACHABLE_RECHECK_MS };
   }
@@ -123,7 +124,7 @@ function planLeaving(
   if (member === null && machine.engine?.isManager) return managerHold(machine.id, desired);
   const hold = operatorHold(situation.record.cluster, node, 'remove');
   if (hold) return hold;
-  if (isStuck) return dataHold ?? removeRoleOnlyManager(member);
+  if (isManagerByRoleOnly) return dataHold ?? removeRoleOnlyManager(member);
   if (replaced && member?.state === 'down') return remove(why);
   if (replaced && machine.state === 'stopped' && member !== null)
     return { what: `the swarm does not report ${machine.id} as down yet`, recheckMs: UNREACHABLE_RECHECK_MS };
@@ -206,8 +207,8 @@ export function planDrainCancellations(staying: readonly Node[]): readonly Step[
 }
 
 /**
- * A replaced manager is removed only after its replacement is in place. This does not apply to a machine that never
- * joined, or to a worker whose server is to become a manager.
+ * Whether the removal of this former manager must wait. A replaced manager is removed only after its replacement is in
+ * place. This does not apply to a machine that never joined, or to a worker whose server is to become a manager.
  */
 function awaitsReplacementManager(situation: LiveSituation, node: Node, leaving: readonly Member[]): boolean {
   const { machine, member } = node;
