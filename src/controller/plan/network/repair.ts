@@ -40,7 +40,11 @@ const REQUEUE_MS = 50;
 /** Delay before a repair is verified. */
 const VERIFY_DELAY_MS = 1_000;
 
-/** @param isIdle all nodes are present and no other work is pending */
+/**
+ * Plans the repairs of confirmed network faults. A service restart takes two reconciliations: the first persists it on
+ * the record, and the second performs it.
+ * @param isIdle all nodes are present and no other work is pending
+ */
 export function planNetworkRepair(situation: Situation, isIdle: boolean): NetworkRepairPlan {
   const restarts = recentRestartsIn(situation);
   const emptyPlan = { steps: [], corrected: [], renewals: restarts, requeueAfterMs: null };
@@ -70,11 +74,11 @@ export function planNetworkRepair(situation: Situation, isIdle: boolean): Networ
   const isBusy = restarts.some(
     (restart) => situation.now - restart.at < RESTART_DEADLINE_MS || serviceOf(restart.service, situation)?.updating,
   );
-  const next =
+  const faultToRepair =
     isIdle && !isWidespreadFault(situation, restarts) && !isBusy
       ? dnsFaults.find((fault) => isRestartCandidate(fault, situation, restarts))
       : undefined;
-  const serviceToRestart = next && serviceOf(next.service?.id, situation);
+  const serviceToRestart = faultToRepair && serviceOf(faultToRepair.service?.id, situation);
   if (!serviceToRestart) return { ...emptyPlan, ...overlayRepair };
   const newRestart = { service: serviceToRestart.id, forceUpdate: serviceToRestart.forceUpdate, at: situation.now };
   return { ...overlayRepair, renewals: [...restarts, newRestart], requeueAfterMs: REQUEUE_MS };
@@ -146,8 +150,8 @@ function isRestartCandidate(
 }
 
 /**
- * A service that no node can resolve can be restarted without further harm. Other restarts wait for a maintenance
- * window.
+ * Whether the restart for this fault may happen now. A service that no node can resolve can be restarted without
+ * further harm. Other restarts wait for a maintenance window.
  */
 const mayRestartNow = ({ isLostToAll }: TrackedFault, situation: Situation): boolean =>
   isLostToAll === true || maintenanceWindowHold(situation, '') === null;
