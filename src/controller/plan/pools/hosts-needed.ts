@@ -40,6 +40,7 @@ function isHostBecomingFree(
   return pool.listed.some(({ id }) => presentHosts.has(id) && countedNodes.every(({ machine }) => machine.id !== id));
 }
 
+/** The hold for a pool that lacks a host. It names the listed hosts that were rejected or taken out of service. */
 function hostNeededHold(pool: DesiredPool, presentCount: number, { desired, infrastructure }: Situation): Hold {
   const { benched = [], refused = [] } = infrastructure;
   const listedIds = new Set(pool.listed.map(({ id }) => id));

@@ -11,12 +11,12 @@ import type { Situation } from '../situation.ts';
 /** Plans the settings of EC2 instances, and the deletion of the disks that outlived them. */
 
 /**
- * Adds these steps to the steps for the nodes. The removal of a machine waits for the end of its protection, because its
- * disk would otherwise be kept.
+ * Returns `steps` with the changes to EC2 instance settings and the confirmed disk deletions added. The removal of a
+ * machine waits for the end of its protection, because its disk would otherwise be kept.
  */
 export function withInstanceSteps(steps: readonly Step[], situation: Situation): readonly Step[] {
   const { nodes, record, infrastructure } = situation;
-  const changes = nodes.flatMap((node) => [...protectionSteps(node, steps, situation), ...markSteps(node)]);
+  const changes = nodes.flatMap((node) => [...protectionSteps(node, steps, situation), ...markHealthySteps(node)]);
   const isPostponed = (step: Step): boolean =>
     step.kind === 'remove-machine' &&
     changes.some(({ machine, change }) => machine === step.machine && change === 'unprotect');
@@ -48,6 +48,10 @@ export function unprotectSteps(machine: Machine, why: string): readonly Instance
     : [];
 }
 
+/**
+ * Protects an instance that has data that no other node has, and ends the protection once it certainly has none. Empty
+ * if nothing needs to change, or skep cannot tell.
+ */
 function protectionSteps(node: Node, steps: readonly Step[], situation: Situation): readonly InstanceStep[] {
   const { machine, member } = node;
   const protection = machine.instance?.protection;
@@ -62,7 +66,8 @@ function protectionSteps(node: Node, steps: readonly Step[], situation: Situatio
   return isCertain ? unprotectSteps(machine, 'it has no data to protect') : [];
 }
 
-const markSteps = ({ machine, member }: Node): readonly InstanceStep[] =>
+/** Clears Auto Scaling's unhealthy mark from an instance whose node is ready again. */
+const markHealthySteps = ({ machine, member }: Node): readonly InstanceStep[] =>
   machine.instance?.hasStaleMark &&
   machine.engine !== null &&
   member?.state === 'ready' &&

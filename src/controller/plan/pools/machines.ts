@@ -106,6 +106,7 @@ function listedHostRequests({ taken }: GrowthRequest, pool: DesiredPool, missing
   return freeHosts.map(({ id, zone }) => requestFor(pool, id, zone));
 }
 
+/** Requests for machines that skep names itself. The first manager gets the founder's name that the record reserved. */
 function generatedNameRequests(
   request: GrowthRequest,
   pool: DesiredPool,
@@ -203,6 +204,9 @@ export function planMachines(situation: Situation, counts: MachineCounts): Parti
   };
 }
 
+/**
+ * The step that creates or corrects the shared infrastructure and its port forwarding. Empty if both are up to date.
+ */
 function planInfrastructure({ desired, record, infrastructure, nodes, swarm }: Situation): readonly Step[] {
   const { shared } = infrastructure;
   const forwardTo = swarm === null ? [...(shared.forwardTo ?? [])].sort() : readyAddresses(nodes);
@@ -238,6 +242,10 @@ function unobservedServers({ desired, infrastructure, swarm }: Situation): reado
   return (swarm?.members ?? []).filter(isServing);
 }
 
+/**
+ * The steps that grow pools to their size. A pool waits while its infrastructure is not ready or one of its servers is
+ * unobserved, and the managers wait while a dead one must leave first.
+ */
 function planMissingMachines(
   situation: Situation,
   { counted, surge }: MachineCounts,

@@ -37,8 +37,8 @@ export const isUnscheduled = ({ nodeId, state }: TaskView): boolean =>
   nodeId === null && (state === 'new' || state === 'allocated');
 
 /**
- * Job tasks have the desired state `complete`. A task that is waiting for its predecessor to exit has `ready`, and
- * needs no capacity of its own.
+ * Whether the task should run, but Docker has found no node for it. Job tasks have the desired state `complete`. A task
+ * that is waiting for its predecessor to exit has `ready`, and needs no capacity of its own.
  */
 const isPendingWithoutNode = ({ nodeId, state, desired }: TaskView): boolean =>
   nodeId === null && state === 'pending' && (desired === 'running' || desired === 'complete');
@@ -96,7 +96,7 @@ export const canScaleUpFor = (service: ServiceView, situation: LiveSituation): b
 
 export const totalTasks = (tasks: TaskCounts): number => [...tasks.values()].reduce((total, count) => total + count, 0);
 
-/** Excludes global services, which follow their nodes. */
+/** Counts these tasks by service. Excludes global services, which follow their nodes. */
 function countByService(tasks: readonly TaskView[], { services }: SwarmView): TaskCounts {
   const byId = new Map(services.map((service) => [service.id, service]));
   const counts = new Map<ServiceView, number>();
@@ -127,7 +127,10 @@ function fitsOnNode(capacity: NodeCapacity, service: ServiceView): boolean {
 
 export const registryArch = (arch: string): string => ({ x86_64: 'amd64', aarch64: 'arm64' })[arch] ?? arch;
 
-/** First-fit decreasing bin packing. `used` is the number of nodes up to and including the last one used. */
+/**
+ * Places the tasks on the nodes with first-fit decreasing bin packing. `left` has the tasks that fit nowhere, and
+ * `used` is the number of nodes up to and including the last one used.
+ */
 function pack(
   tasks: TaskCounts,
   initialCapacities: readonly NodeCapacity[],

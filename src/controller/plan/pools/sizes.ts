@@ -30,6 +30,8 @@ export interface AutoscalePlan {
 const SCHEDULING_RECHECK_MS = 1_000;
 
 /**
+ * Decides the next size of each autoscaled pool. Without a spec, a reachable swarm and a quorum, the sizes stay as they
+ * are.
  * @param countedNodes the nodes that count toward their pool's size
  * @param isRolling outdated nodes are being replaced
  */
@@ -88,6 +90,10 @@ const byName = (sizes: ReadonlyMap<PoolProgress, PoolSize>): PoolSizes =>
 
 const idleMs = ({ pool }: PoolProgress): number => pool.range?.idleAfterMs ?? 0;
 
+/**
+ * Counts the nodes that a pool is still waiting for. Those that exceed the startup timeout make the pool overdue
+ * instead.
+ */
 function poolProgressOf(pool: DesiredPool, countedNodes: readonly Node[], { record, now }: Situation): PoolProgress {
   const isLate = (since: number): boolean => now - since >= pool.health.startupTimeoutMs;
   const poolNodes = countedNodes.filter(({ machine }) => machine.pool === pool.name);
@@ -123,6 +129,10 @@ function mayShrink(progress: PoolProgress, previous: PoolSize | undefined, growt
   return poolNodes.every((node) => isAvailable(node) || isLeaving(node) || !isAdmitted(node));
 }
 
+/**
+ * The number of nodes that the pool needs now, within its range: fewer by its idle nodes, or more for pending tasks.
+ * @param idle undefined if no scale-down was evaluated
+ */
 function requiredNodeCount(
   { pool, poolNodes }: PoolProgress,
   { additionalNodes }: Growth,
@@ -135,8 +145,8 @@ function requiredNodeCount(
 }
 
 /**
- * Scales up immediately. Scales down after `idleAfterMs`, to the peak demand in that period, so a node is removed one
- * to two periods after it was last needed.
+ * The pool's next size, in which `most` is the peak demand since `since`. Scales up immediately. Scales down after
+ * `idleAfterMs`, to the peak demand in that period, so a node is removed one to two periods after it was last needed.
  */
 function nextSize(previous: PoolSize, required: number, idleAfterMs: number, now: number): PoolSize {
   if (required > previous.count) return { ...previous, count: required, most: required, since: now };
@@ -148,6 +158,10 @@ function nextSize(previous: PoolSize, required: number, idleAfterMs: number, now
     : { ...previous, count: most, most: required, since: now };
 }
 
+/**
+ * Adds two observations to the next size: a sample node, and the time (`short`) since which the pool has lacked nodes
+ * while tasks are pending. A new sample alone returns the previous size, so it causes no record write.
+ */
 function withObservations(
   next: PoolSize,
   previous: PoolSize,
@@ -156,8 +170,8 @@ function withObservations(
   now: number,
 ): PoolSize {
   const { short, ...rest } = next;
-  const isShort = progress.poolNodes.length < next.count && pendingTasks.size > 0;
-  const size = isShort ? { ...rest, short: short ?? now } : rest;
+  const lacksNodes = progress.poolNodes.length < next.count && pendingTasks.size > 0;
+  const size = lacksNodes ? { ...rest, short: short ?? now } : rest;
   const node = sampleNode(progress) ?? previous.node;
   return isSameJson(size, previous) ? previous : { ...size, ...(node && { node }) };
 }
