@@ -9,12 +9,18 @@ import type { PartialPlan, Situation } from '../situation.ts';
  */
 const isForgotten = ({ machine }: Node): boolean => machine.isForgotten === true;
 
-/** A machine that will rejoin keeps counting, so that no replacement is created. */
+/**
+ * The situation without the user-provided servers that the swarm has removed from its node list. A machine that will
+ * rejoin keeps counting, so that no replacement is created.
+ */
 export const withoutForgotten = (situation: Situation): Situation =>
   usesExistingMachines(situation.desired.spec.spec.provider) && situation.nodes.some(isForgotten)
     ? { ...situation, nodes: situation.nodes.filter((node) => !isForgotten(node)) }
     : situation;
 
+/**
+ * Removes forgotten servers from service. A forgotten machine that skep created only leaves the swarm, to rejoin it.
+ */
 export const planForgotten = ({ nodes, mayShrink, desired }: Situation): Partial<PartialPlan> => ({
   steps: (mayShrink ? nodes.filter(isForgotten) : []).map(({ machine }) => ({
     kind: usesExistingMachines(desired.spec.spec.provider) ? 'remove-machine' : 'leave',

@@ -46,8 +46,9 @@ export function splitBrainRisks(
 }
 
 /**
- * Until the swarm responds without them, machines approved for removal are only stopped, and retain their disks. Where
- * skep cannot stop a machine, it removes it at once, as the operator confirmed.
+ * The steps that keep the old managers from returning during a recovery. Until the swarm responds without them,
+ * machines approved for removal are only stopped, and retain their disks. Where skep cannot stop a machine, it removes
+ * it at once, as the operator confirmed.
  */
 export const stopStepsFor = (
   formerManagers: readonly Node[],

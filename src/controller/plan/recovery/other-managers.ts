@@ -137,6 +137,10 @@ function validateLostServers(
   return null;
 }
 
+/**
+ * Refuses a recovery because old managers may return. Offers `--lost` only for user-provided servers that all appear to
+ * be off.
+ */
 function splitBrainRefusal(
   { record }: ClusterView,
   risks: readonly string[],

@@ -223,7 +223,10 @@ interface LostSwarm {
   readonly dormant: readonly MachineId[];
 }
 
-/** Returns a string with the reason if there is nothing to recover. */
+/**
+ * Finds the managers that still have the state of an unreachable swarm. Returns a string with the reason if there is
+ * nothing to recover.
+ */
 function inspectLostSwarm({ record, infrastructure, swarm }: ClusterView): LostSwarm | string {
   const name = record.cluster;
   if (swarm.ok && swarm.value !== null)
@@ -246,6 +249,10 @@ function inspectLostSwarm({ record, infrastructure, swarm }: ClusterView): LostS
   return { name, swarmId: record.swarmId, responding: machinesWhere((engine) => engine.isManager), locked, dormant };
 }
 
+/**
+ * Returns the lost swarm if no manager is known to have its state. Otherwise returns the reason for refusing a restore
+ * or a new swarm.
+ */
 function requireAllManagersLost(view: ClusterView): LostSwarm | string {
   const lost = inspectLostSwarm(view);
   if (typeof lost !== 'object') return lost;

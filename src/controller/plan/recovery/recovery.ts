@@ -24,7 +24,7 @@ import { lockedHold, planUnreachableSwarm, unreachableManagerAdvice } from './un
  */
 const EXPIRY_MARGIN_MS = 60_000;
 
-const withoutExpired = ({ intents }: ClusterRecord): ClusterRecord['intents'] =>
+const withoutUnstartedRecoveries = ({ intents }: ClusterRecord): ClusterRecord['intents'] =>
   intents.filter(({ kind, recovery }) => kind !== 'recover' || isRecoveryStarted(recovery));
 
 /** Whether the recovery applies to the swarm named in the record. */
@@ -55,6 +55,7 @@ export function planRecovery(situation: Situation): OverridePlan | null {
   const isAbandoned = isSwarmAbandoned(recovery, record);
   const isUserProvided = usesExistingMachines(desired.spec.spec.provider);
   if (swarm !== null) {
+    // A swarm responds, so only the cleanup remains: remove the old managers, then drop the intent.
     const isOldSwarm = isAbandoned && swarm.id === recovery.swarmId;
     const removalSteps = isOldSwarm || isUserProvided ? [] : removalStepsFor(nodes, recovery.removes);
     return removalSteps.length > 0
@@ -70,7 +71,9 @@ export function planRecovery(situation: Situation): OverridePlan | null {
   if (intent.until !== null && now >= intent.until) {
     const reason = 'the approved recovery has expired';
     if (!isRecoveryStarted(recovery))
-      return planWithSteps([recordStep(stamp({ ...record, intents: withoutExpired(record) }, facts), reason)]);
+      return planWithSteps([
+        recordStep(stamp({ ...record, intents: withoutUnstartedRecoveries(record) }, facts), reason),
+      ]);
     // The survivor's disk may hold a swarm that has continued without the others.
     return nodes.some(({ machine }) => machine.id === recovery.survivor)
       ? null

@@ -23,7 +23,7 @@ export function planReturned(situation: Situation): OverridePlan | null {
   const next = withoutClearedManagers(record, clearedIds, isUninitialized);
   const recordSteps = next === record ? [] : [recordStep(stamp(next, facts), `${clearedIds.join(', ')} returned`)];
   const isLive = swarm !== null && (record.swarmId ?? swarm.id) === swarm.id;
-  const steps = isUninitialized ? [] : returned.flatMap((machine) => stepFor(machine, isLive));
+  const steps = isUninitialized ? [] : returned.flatMap((machine) => stepsForReturnedManager(machine, isLive));
   return recordSteps.length + steps.length === 0 ? null : planWithBatch([...recordSteps, ...steps]);
 }
 
@@ -86,7 +86,11 @@ function reinstateOldSwarm({ record, facts }: Situation, returned: readonly Retu
   ]);
 }
 
-function stepFor({ id, as }: ReturnedMachine, isLive: boolean): readonly Step[] {
+/**
+ * Makes a returned manager leave its old swarm if the recovered one responds (`isLive`), and otherwise stops it. Empty
+ * if it has no old swarm state (`free`), or is already stopped and must stay so.
+ */
+function stepsForReturnedManager({ id, as }: ReturnedMachine, isLive: boolean): readonly Step[] {
   if (as === 'free' || (as === 'stopped' && !isLive)) return [];
   const reason = 'it was declared lost, and returned with outdated swarm state';
   return isLive

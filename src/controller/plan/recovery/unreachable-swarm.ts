@@ -18,7 +18,10 @@ import { isOverdue, restartWait } from '../healing/symptoms.ts';
 import { describeUnreachableEngine, isExpired, type Node } from '../nodes.ts';
 import type { LiveSituation, Situation } from '../situation.ts';
 
-/** Returns a hold for the first reason to doubt the identity of the swarm or of a member. */
+/**
+ * Returns a hold for the first reason to doubt the identity of the swarm or of a member. A locked manager and a CA
+ * rotation also hold every change. Null if the swarm may be changed.
+ */
 export function identityHold({ record, nodes, swarm }: LiveSituation): Hold | null {
   const action = 'every change to the swarm';
   if (record.swarmId !== null && record.swarmId !== swarm.id) {
@@ -74,6 +77,7 @@ export function identityHold({ record, nodes, swarm }: LiveSituation): Hold | nu
   };
 }
 
+/** The hold for the first node that is waiting for the swarm's unlock key, or null. */
 export function lockedHold(nodes: readonly Node[], { spec }: ClusterSpec): Hold | null {
   const id = nodes.find((node) => node.machine.engine?.swarm === 'locked')?.machine.id;
   if (!id) return null;
@@ -126,10 +130,10 @@ export function planUnreachableSwarm(
   const unreachable = managers.filter(({ machine }) => machine.engine === null && machine.state !== 'stopped');
   const [pool] = desired.pools;
   // Raft also counts managers that are no longer declared or are permanently gone.
-  const peers = managers.map((node) => node.machine.engine?.peers?.length ?? 0);
+  const peerCounts = managers.map((node) => node.machine.engine?.peers?.length ?? 0);
   // A leader that has just been demoted is a worker already, while its successor is still being elected.
   const voters = managers.filter(({ machine: { engine } }) => engine?.swarm !== 'active' || engine.isManager);
-  const total = areOthersUnpromoted(managers) ? reachable.length : Math.max(voters.length, pool.count, ...peers);
+  const total = areOthersUnpromoted(managers) ? reachable.length : Math.max(voters.length, pool.count, ...peerCounts);
   // In a new cluster all managers are promoted together, and briefly none responds.
   const newestCreatedAt = Math.max(0, ...managers.map((node) => node.machine.createdAt));
   const isBeingCreated =
@@ -137,6 +141,8 @@ export function planUnreachableSwarm(
   const mayElect = reachable.length > total / 2 && canElect(managers);
   const leaderlessSince = mayElect ? unreachableSince : null;
   const hasElectionTimedOut = leaderlessSince !== null && now - leaderlessSince >= ELECTION_TIMEOUT_MS;
+  // The cases follow from the most to the least hopeful: a leader is expected, unreachable managers could complete a
+  // quorum, expired certificates prevent one, or the quorum is lost.
   if (isBeingCreated || (mayElect && !hasElectionTimedOut)) {
     const description = isBeingCreated ? detail : describeElectionWait(situation, reachable, total, detail);
     return waitingFor({ what: description, recheckMs: RECHECK_MS });
@@ -181,7 +187,10 @@ export function planUnreachableSwarm(
   });
 }
 
-/** A sole manager has no election to wait for, so its failed request is reported as what it is. */
+/**
+ * The wait message while the reachable managers have no leader. A sole manager has no election to wait for, so its
+ * failed request is reported as what it is.
+ */
 function describeElectionWait(
   { swarmProblem }: Situation,
   reachable: readonly MachineId[],
@@ -305,11 +314,13 @@ function lostInstancesHold({ record, nodes }: Situation, unreachable: readonly M
   };
 }
 
+/** The release text for a lost quorum. Suggests the first reachable manager as the survivor. */
 function quorumLossRemedy(record: ClusterRecord, [survivor]: readonly MachineId[], managers: readonly Node[]): string {
   if (managers.length === 0) return noSurvivorRemedy(record.cluster);
   return `enough managers return (skep starts stopped ones); if they are permanently lost: ${recoverCommand(record, { survivor })}`;
 }
 
+/** The `skep recover` command to suggest, with the unlock key option if autolock is on. */
 const recoverCommand = ({ cluster, security }: ClusterRecord, options: RecoverArguments = {}): string =>
   SKEP.recover(cluster, { ...options, ...(security?.autolock && { unlockKeyFile: 'FILE' }) });
 
@@ -317,6 +328,7 @@ const recoverCommand = ({ cluster, security }: ClusterRecord, options: RecoverAr
 const noSurvivorRemedy = (cluster: string): string =>
   `the managers return with their disks; if they are permanently lost: ${SKEP.recover(cluster, { from: 'BACKUP', keyFile: 'FILE' })}, or without a backup: ${SKEP.recover(cluster, { startOver: true })}`;
 
+/** The hold for a cluster whose record names a swarm although no machine is in one. */
 export function swarmGoneHold(record: ClusterRecord, machines: readonly Machine[]): Hold {
   const holders = machines.filter(({ engine }) => engine?.holdsSwarm).map(({ id }) => id);
   const [detail, release] =
