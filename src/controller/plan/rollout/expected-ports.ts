@@ -35,7 +35,10 @@ export const nodesToProbe = ({ nodes }: LiveSituation): readonly Node[] =>
       (intentOf(member) === null || pool.listed.length > 0),
   );
 
-/** Undefined if the service was removed, no longer publishes the port, or has opted out of probes. */
+/**
+ * The service that publishes the port. Undefined if the service was removed, no longer publishes the port, or has opted
+ * out of probes.
+ */
 const publisherOf = ({ service, port }: ExpectedPort, { services }: SwarmView): ServiceView | undefined =>
   services.find(
     ({ id, ports = [], hostPorts, labels }) =>
@@ -43,8 +46,9 @@ const publisherOf = ({ service, port }: ExpectedPort, { services }: SwarmView): 
   );
 
 /**
- * A port in the routing mesh needs a running task anywhere. One in host mode counts wherever a task is assigned, even if
- * that fails to start, for example because another process took the port at boot.
+ * Whether the service has a task that should make the port answer on this node. A port in the routing mesh needs a
+ * running task anywhere. One in host mode counts wherever a task is assigned, even if that fails to start, for example
+ * because another process took the port at boot.
  */
 function hasTaskFor({ port }: ExpectedPort, service: ServiceView, node: NodeId, { tasks }: SwarmView): boolean {
   const wanted = tasks.filter(({ serviceId, desired }) => serviceId === service.id && WANTED_STATES.includes(desired));
@@ -64,7 +68,10 @@ export const resultsFor = ({ service, port }: ExpectedPort, network?: NetworkVie
     ),
   );
 
-/** Ignores nodes that have not been probed since their engines started. */
+/**
+ * The expected ports that should answer on a node but did not, with one entry for each port and node. Ignores nodes
+ * that have not been probed since their engines started.
+ */
 export function missingPorts(ports: readonly ExpectedPort[], situation: LiveSituation): readonly MissingPort[] {
   const { swarm, infrastructure, now, facts } = situation;
   const { network } = infrastructure;
@@ -97,6 +104,7 @@ function withAnsweringPorts(known: readonly ExpectedPort[], situation: LiveSitua
     const pool = poolByNode.get(server);
     if (!isAnswering || pool === undefined) continue;
     const identity = { pool, service: service.id, port };
+    // A new port is expected only on the nodes where it has answered, so the pool's other nodes start as exceptions.
     const except =
       ports.get(keyOf(identity))?.except ?? [...poolByNode].flatMap(([node, name]) => (name === pool ? [node] : []));
     ports.set(keyOf(identity), { ...identity, except: except.filter((node) => node !== server) });

@@ -26,9 +26,9 @@ export function planHoldBack(
   const hasSpareCapacity = isRolling && hasCapacityFor(drained, outdated, swarm);
   const shouldHoldBack = hasSpareCapacity && drained.length > 0 && pools.some((snapshot) => snapshot.hasUpToDateNode);
   const heldBack = nodes.filter(({ member }) => member !== null && intentOf(member) === HOLD_BACK);
-  const isDone = (node: Node): boolean => !outdated.has(node) || !hasSpareCapacity;
+  const needsNoHoldBack = (node: Node): boolean => !outdated.has(node) || !hasSpareCapacity;
   const toReactivate = heldBack.filter(
-    (node) => isDone(node) && !leaving.has(node) && holdLabelOf(node.member) === null,
+    (node) => needsNoHoldBack(node) && !leaving.has(node) && holdLabelOf(node.member) === null,
   );
   // A task that fails on a paused node restarts elsewhere, without its data.
   const hasData = ({ machine, member, pool }: Node): boolean =>

@@ -68,6 +68,10 @@ export function planManagerRollout(
 
 const isLeader = ({ member }: Node): boolean => member?.manager?.leader === true;
 
+/**
+ * Whether a node of the manager pool is still waiting to join or be promoted. False if its engine is unreachable, and
+ * for the founder of a swarm that is not recorded yet.
+ */
 function wasNeverManager({ machine, member }: Node, record: ClusterRecord): boolean {
   if (machine.engine === null || machine.engine.isManager) return false;
   if (record.swarmId === null && machine.id === record.founder) return false;

@@ -44,7 +44,10 @@ export const faultsBlockingReturn = (situation: LiveSituation): readonly Tracked
     (fault) => isPathFault(fault) || (HOST_FAULTS.includes(fault.kind) && situation.swarm.members.length > 1),
   );
 
-/** An outage that is confirmed before the first node is touched is not the rollout's doing. */
+/**
+ * Adds the confirmed outages to those that the rollout ignores (`weak`), until it has touched a node. An outage that is
+ * confirmed before the first node is touched is not the rollout's doing.
+ */
 export function withPriorOutages(rollout: Rollout, { infrastructure, now }: LiveSituation): Rollout {
   if (rollout.state !== 'fresh') return rollout;
   const keys = confirmedFaults(infrastructure, now).flatMap((fault) => (isOutage(fault) ? fault.key : []));
@@ -61,7 +64,10 @@ export function networkBlockingRollout(situation: LiveSituation, rollout: Rollou
   return forcedRolloutBlocker(situation, rollout) ?? pendingProbeWait(situation, rollout);
 }
 
-/** In a rollout that is not forced, a confirmed outage is a regression: see `rolloutHealthOf`. */
+/**
+ * The wait, and later the hold, for a confirmed new outage during `skep rollout --now`. Null if there is none. In a
+ * rollout that is not forced, a confirmed outage is a regression: see `rolloutHealthOf`.
+ */
 function forcedRolloutBlocker(situation: LiveSituation, rollout: Rollout): Wait | Hold | null {
   const { record, swarm, now } = situation;
   if (forcedRolloutIntent(record) === null) return null;

@@ -46,6 +46,7 @@ export function isRolloutIntentDone(
   return asDeclared || (specHash !== record.specHash && specHash !== intent.specHash);
 }
 
+/** The active `skep rollout --now` intent, or null. A later abort cancels it. */
 export function forcedRolloutIntent(record: ClusterRecord): Intent | null {
   const intent = latestIntentOfKinds(record, ['abort', 'rollout']);
   return intent?.kind === 'rollout' ? intent : null;
@@ -91,6 +92,10 @@ export interface RolloutHealth {
   readonly weak: readonly string[];
 }
 
+/**
+ * Evaluates whether a node is joining or leaving, and whether the cluster's health has regressed. Services and outages
+ * that were already degraded when the rollout started (`weak`) are not a regression.
+ */
 export function rolloutHealthOf(
   pools: readonly PoolSnapshot[],
   { swarm, record, infrastructure, now }: Pick<LiveSituation, 'swarm' | 'record' | 'infrastructure' | 'now'>,
@@ -118,6 +123,7 @@ export function rolloutHealthOf(
   };
 }
 
+/** Describes the first sign that a pool is still changing its size, nodes or roles. Null if it is stable. */
 function describeNodeTransition(snapshot: PoolSnapshot): string | null {
   const { pool } = snapshot;
   const spares = sparesIn(snapshot);
@@ -144,8 +150,9 @@ function unhealthyNodesIn({ pool, poolNodes }: PoolSnapshot): readonly string[] 
 }
 
 /**
- * Returns the next rollout state, or the same object if nothing changed.
- * @param isNewSpec the spec changed, so services that were already degraded do not count against the new one
+ * Returns the next rollout state, or the same object if nothing changed. The states are `fresh` (no node touched yet),
+ * `moving` (a node is joining or leaving), `dipped` (health has regressed) and `well` (healthy).
+ * @param isSpecChanged the spec changed, so services that were already degraded do not count against the new one
  */
 export function nextRollout(
   previous: Rollout | null,
@@ -194,6 +201,11 @@ export interface GateInput {
   readonly network?: Wait | Hold | null;
 }
 
+/**
+ * Decides whether the rollout may start on its next node. It must not be aborted, the cluster must have been healthy
+ * for the settle time, and a maintenance window must be open. `skep rollout --now` skips the last two conditions. A
+ * requested reboot needs no window.
+ */
 export function gateOf(situation: Situation, input: GateInput): RolloutGate {
   const { record, now } = situation;
   // Use the persisted state. Anything newer has not been observed for long enough.
@@ -256,7 +268,10 @@ const waitFor = (description: string, ms = RECHECK_MS): RolloutGate & { open: fa
   wait: { what: description, recheckMs: Math.max(50, Math.min(ms, MAX_RECHECK_MS)) },
 });
 
-/** A regression gets the same grace period as an unhealthy node, and then becomes a hold. */
+/**
+ * The closed gate while the cluster is less healthy than before the rollout. A regression gets the same grace period as
+ * an unhealthy node, and then becomes a hold.
+ */
 function regressionGate(
   { record, now }: Situation,
   { pool, isCanary }: GateInput,

@@ -27,6 +27,7 @@ export interface PoolSnapshot {
   readonly hasUpToDateNode: boolean;
 }
 
+/** Classifies the nodes of each declared pool for the rollout: available, outdated, replaceable or in excess. */
 export function poolSnapshotsOf(situation: LiveSituation, nodes: readonly Node[]): readonly PoolSnapshot[] {
   const { desired, record, swarm } = situation;
   const byPool = new Map<string, Node[]>(desired.pools.map((pool) => [pool.name, []]));
@@ -58,8 +59,8 @@ export function poolSnapshotsOf(situation: LiveSituation, nodes: readonly Node[]
     const excess =
       idleExcess(pool, poolNodes, idle.get(pool.name)) ??
       excessOf(record.cluster, pool, sortByRemovalOrder(poolNodes, outdated), outdated, swarm);
-    const hasGood = [...available].some((node) => !outdated.has(node));
-    return { pool, poolNodes, available, outdated, replaceable, holds, excess, hasUpToDateNode: hasGood };
+    const hasUpToDateNode = [...available].some((node) => !outdated.has(node));
+    return { pool, poolNodes, available, outdated, replaceable, holds, excess, hasUpToDateNode };
   });
 }
 
@@ -84,14 +85,15 @@ function excessOf(
     const held: Node[] = [];
     for (const node of group) {
       if (selected.length >= count) break;
-      (isHeld(cluster, node, pool, swarm) ? held : selected).push(node);
+      (isRemovalHeld(cluster, node, pool, swarm) ? held : selected).push(node);
     }
     selected.push(...held.slice(0, Math.max(0, count - selected.length)));
   }
   return selected;
 }
 
-function isHeld(cluster: string, node: Node, pool: DesiredPool, swarm: SwarmView): boolean {
+/** Whether an operator or a drain safety check would hold the removal of this node. */
+function isRemovalHeld(cluster: string, node: Node, pool: DesiredPool, swarm: SwarmView): boolean {
   const { machine, member } = node;
   if (member === null || isLeaving(node)) return machine.standby !== undefined;
   return (

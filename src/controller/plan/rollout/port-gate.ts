@@ -50,6 +50,11 @@ export function portsBlockingReturn({ machine, member }: Node, situation: LiveSi
   );
 }
 
+/**
+ * Reports the most serious missing port: as a wait at first, and as a hold after a timeout. Null if none is missing.
+ * @param action the held action
+ * @param waiting the start of the wait message
+ */
 function waitOrHold(
   missing: readonly MissingPort[],
   action: string,

@@ -46,6 +46,7 @@ export interface RestartsSnapshot {
   readonly pending: readonly PendingRestart[];
 }
 
+/** Finds the reboot in progress, and the servers that are due for one, workers first. */
 export function observeRestarts(situation: Situation, pools: readonly PoolSnapshot[]): RestartsSnapshot {
   const isManagerPool = ({ pool }: PoolSnapshot): boolean => pool.name === MANAGERS;
   const workersFirst = [...pools.filter((snapshot) => !isManagerPool(snapshot)), ...pools.filter(isManagerPool)];
@@ -57,6 +58,10 @@ export function observeRestarts(situation: Situation, pools: readonly PoolSnapsh
   };
 }
 
+/**
+ * The reboot that this server is due for, or null. Either an operator has requested it, or the server needs one and the
+ * spec allows automatic reboots.
+ */
 function pendingRestartOf(node: Node, pool: PoolSnapshot, { desired, record, now }: Situation): PendingRestart | null {
   const { id, signs = [] } = node.machine;
   const lastRestart = record.restarts?.find(({ machine }) => machine === id);
@@ -92,6 +97,7 @@ export interface RebootPlan {
 const NO_RESTARTS: RebootPlan = { leavingNodes: [], holds: [], waits: [] };
 
 /**
+ * Advances the reboot in progress, or else chooses the next server to reboot.
  * @param isUpgrading an engine upgrade is in progress or next. A node that is already drained for it reboots in the
  *   same drain
  * @param gate whether the next node of a pool may start
@@ -145,6 +151,7 @@ function restartBlocker(
 }
 
 /**
+ * The plan that persists a new reboot, in the state `drains`.
  * @param isDrained the node is already drained and stays so. Otherwise the drain starts once the reboot is persisted
  */
 function startRestart(
@@ -175,6 +182,9 @@ function startRestart(
   };
 }
 
+/**
+ * The record's reboots with this one in place of its server's previous entry. Drops entries of machines that are gone.
+ */
 const restartsWith = ({ record, infrastructure }: Situation, restart: Restart): readonly Restart[] => {
   const machineIds = new Set<string>(infrastructure.machines.map(({ id }) => id));
   const others = (record.restarts ?? []).filter(
@@ -186,6 +196,7 @@ const restartsWith = ({ record, infrastructure }: Situation, restart: Restart): 
 const restartsWithout = ({ record }: Situation, restart: Restart): readonly Restart[] =>
   (record.restarts ?? []).filter((other) => other !== restart);
 
+/** The hold that prevents rebooting this server, or null: it might not boot or unlock again, or may not be drained. */
 function restartHold({ node, isRequested }: PendingRestart, situation: LiveSituation): Hold | null {
   const { machine, member } = node;
   const action = `restart ${machine.id}`;
@@ -218,6 +229,7 @@ function restartHold({ node, isRequested }: PendingRestart, situation: LiveSitua
   );
 }
 
+/** Marks the node as leaving for a reboot, so that it is drained but stays in its pool. */
 const removalFor = (node: Node, restart: Restart): LeavingNode => ({
   node,
   why: restart.why,
@@ -226,6 +238,10 @@ const removalFor = (node: Node, restart: Restart): LeavingNode => ({
   restart,
 });
 
+/**
+ * Moves the persisted reboot from `drains` through `restarts` to `over`. A reboot that has not happened yet is dropped
+ * from the record if it is no longer wanted or allowed.
+ */
 function advanceRestart(situation: LiveSituation, pools: readonly PoolSnapshot[], restart: Restart): RebootPlan {
   const pool = pools.find(({ poolNodes }) => poolNodes.some(({ machine }) => machine.id === restart.machine));
   const node = pool?.poolNodes.find(({ machine }) => machine.id === restart.machine);
@@ -234,7 +250,7 @@ function advanceRestart(situation: LiveSituation, pools: readonly PoolSnapshot[]
     ...NO_RESTARTS,
     records: restartsWith(situation, { ...restart, state: 'over', at: now }),
   };
-  if (restart.state === 'drains' || (node && isRefused(node, restart))) {
+  if (restart.state === 'drains' || (node && isRebootRefused(node, restart))) {
     const isStillRequired = restart.isAsked || desired.spec.spec.care?.reboot === 'WhenNeeded';
     // The controller that persisted the reboot may have died before the drain, and the pool may have changed since.
     const isWithinBudget =
@@ -256,7 +272,7 @@ function advanceRestart(situation: LiveSituation, pools: readonly PoolSnapshot[]
 }
 
 /** The server was drained, but a check found that it might not boot, so it has not rebooted. */
-const isRefused = ({ machine: { restart } }: Node, { at: requestedAt }: Restart): boolean =>
+const isRebootRefused = ({ machine: { restart } }: Node, { at: requestedAt }: Restart): boolean =>
   restart?.at === requestedAt && restart.is === 'asked' && restart.failed !== undefined;
 
 /**
@@ -278,6 +294,7 @@ function isRestartAbandoned(node: Node | undefined, restart: Restart, { nodes, d
   return isDown && retriedAt(record.intents, 'reboot') > dueAt;
 }
 
+/** The state of the drain before a reboot. A server outside the swarm or a declared pool has nothing to drain. */
 function drainOf(
   { record, swarm, facts, now }: LiveSituation,
   { machine, member, pool }: Node,

@@ -23,6 +23,10 @@ export interface ReactivationPlan extends Pick<PartialPlan, 'holds' | 'waits'> {
   readonly reactivatable: readonly Node[];
 }
 
+/**
+ * Separates the nodes that may be reactivated from those that must first pass the network checks after an upgrade or
+ * reboot.
+ */
 export function checkReturningNodes(nodes: readonly Node[], situation: LiveSituation): ReactivationPlan {
   const evaluated = nodes.map((node) => ({ node, obstacle: reactivationBlocker(node, situation) }));
   return {

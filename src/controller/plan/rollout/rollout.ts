@@ -70,6 +70,8 @@ export interface RolloutPlan extends PartialPlan, Retiring {
 }
 
 /**
+ * Decides which nodes are replaced, removed, upgraded or rebooted next, how many surge machines each pool needs, and
+ * the rollout state to persist.
  * @param nodes excluding those that healing removes
  * @param checked all nodes, with their health
  */
@@ -82,7 +84,8 @@ export function planRollout(
   const pools = poolSnapshotsOf(situation, nodes);
   const restartState = observeRestarts(situation, pools);
   const isRestarting = restartState.inProgress !== null || restartState.pending.length > 0;
-  const isOutdated =
+  // True while any node still has to be replaced, upgraded, rebooted or reactivated.
+  const hasRemainingNodes =
     isRestarting ||
     pools.some(
       (snapshot) => snapshot.outdated.size > 0 || snapshot.poolNodes.some((node) => isStale(node) || isReturning(node)),
@@ -91,17 +94,17 @@ export function planRollout(
   const isSpecChanged = record.specHash !== desired.specHash;
   const exemptions = { isSpecChanged, forcedAt: forcedRolloutIntent(record)?.at ?? null };
   const hasTouchedNodes = record.rollout !== null && record.rollout.state !== 'fresh';
-  const current =
-    isOutdated || hasTouchedNodes
+  const updatedRollout =
+    hasRemainingNodes || hasTouchedNodes
       ? withExpectedPorts(
           withPriorOutages(nextRollout(record.rollout, health, { isSpecChanged, now }), situation),
           situation,
           exemptions,
         )
       : null;
-  const checks = { health, network: current && networkBlockingRollout(situation, current) };
+  const checks = { health, network: updatedRollout && networkBlockingRollout(situation, updatedRollout) };
   // The last node gets the same network checks as the others, and the rollout is complete only once they pass.
-  const finalCheck = isOutdated ? null : checks.network;
+  const finalCheck = hasRemainingNodes ? null : checks.network;
   const next = nextPoolOf(pools);
   const gate = next && mayShrink ? gateFor(situation, next, pools, checks) : CLOSED_GATE;
   const windowHold = maintenanceWindowHold(situation, 'remove healthy nodes');
@@ -127,7 +130,7 @@ export function planRollout(
     ...undeclared.leavingNodes,
     ...[...restarts.leavingNodes, ...upgrades.leavingNodes].filter(({ node }) => !departing.has(node)),
   ];
-  const isRolling = mayShrink && isOutdated && !(gate.open === false && gate.hold);
+  const isRolling = mayShrink && hasRemainingNodes && !(gate.open === false && gate.hold);
   const steps = planHoldBack(situation, nodes, pools, leavingNodes, isRolling);
   return {
     leavingNodes,
@@ -152,7 +155,7 @@ export function planRollout(
       ...restarts.waits,
       ...(finalCheck && 'recheckMs' in finalCheck ? [finalCheck] : []),
     ],
-    rollout: isOutdated || finalCheck ? current : null,
+    rollout: hasRemainingNodes || finalCheck ? updatedRollout : null,
     ...(restarts.records && { restarts: restarts.records }),
   };
 }
@@ -186,6 +189,10 @@ interface PoolRolloutPlan {
   readonly holds: readonly Hold[];
 }
 
+/**
+ * Plans the removals and the surge of one pool. Only the `next` pool may start a replacement, and only while the gate
+ * is open.
+ */
 function planPoolRollout(
   { record, swarm, mayShrink }: LiveSituation,
   snapshot: PoolSnapshot,

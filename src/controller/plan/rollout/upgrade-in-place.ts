@@ -31,9 +31,13 @@ export interface InPlaceUpgrades {
 
 export const NO_UPGRADES: InPlaceUpgrades = { leavingNodes: [], holds: [], waits: [] };
 
+/** Whether a node of a declared pool needs an in-place upgrade. */
 export const isStale = ({ machine, pool }: Node): boolean => machine.stale !== undefined && pool !== null;
 
-/** @param gate whether the next node of a pool may start */
+/**
+ * Chooses the nodes to upgrade now, or reports why none may start. Upgrades in progress finish before another starts.
+ * @param gate whether the next node of a pool may start
+ */
 export function planInPlaceUpgrades(
   situation: LiveSituation,
   pools: readonly PoolSnapshot[],
@@ -102,6 +106,10 @@ export const fitsDisruptionBudget = (snapshot: PoolSnapshot, node: Node): boolea
 
 const maxUnavailableOf = ({ rollout }: PoolSnapshot['pool']): number => Math.max(1, rollout.maxUnavailable);
 
+/**
+ * Explains why no further node of the pool may go down: with a wait if an unavailable node's engine responds, and with
+ * holds if an operator has to act.
+ */
 export function budgetExhausted(
   cluster: string,
   { pool, poolNodes, available }: PoolSnapshot,
@@ -122,8 +130,8 @@ export function budgetExhausted(
 }
 
 /**
- * All machines must pass the preflight check before the first is changed, because a half-upgraded swarm is worse than
- * an old one.
+ * The hold for machines that failed the preflight check. All machines must pass the preflight check before the first is
+ * changed, because a half-upgraded swarm is worse than an old one.
  */
 function preflightHold(situation: LiveSituation, blockedNodes: readonly Node[]): Hold {
   const retryTimes = blockedNodes.flatMap(({ machine }) => machine.stale?.triesAgainAt ?? []);
@@ -143,7 +151,10 @@ const upgradeRemovalFor = (node: Node): LeavingNode => ({
   isUpgraded: true,
 });
 
-/** A manager's engine is stopped only if the other managers have a quorum without it. A single manager is exempt. */
+/**
+ * The wait before a manager's engine may be stopped, or null. A manager's engine is stopped only if the other managers
+ * have a quorum without it. A single manager is exempt.
+ */
 export function quorumWait({ swarm }: LiveSituation): Wait | null {
   const raft = raftOf(swarm.members);
   const isSafe = raft.n === 1 || raft.reachable - 1 >= majority(raft.n);
@@ -151,7 +162,10 @@ export function quorumWait({ swarm }: LiveSituation): Wait | null {
   return { what: 'skep will not stop a manager until all managers are reachable', recheckMs: SLOW_RECHECK_MS };
 }
 
-/** @param how the held action, and whether downtime is accepted for services that fit nowhere else */
+/**
+ * The hold that prevents draining a node for an upgrade or a reboot, or null. `what` is the held action, and `maySpare`
+ * accepts downtime for services that fit nowhere else.
+ */
 export function maintenanceHold(
   node: Node,
   { record, swarm }: LiveSituation,
@@ -177,7 +191,7 @@ export function maintenanceHold(
   return safetyHold && { ...safetyHold, what };
 }
 
-/** The machine stays drained, and no other upgrade starts. */
+/** The hold for a failed upgrade. The machine stays drained, and no other upgrade starts. */
 function failedHold(situation: LiveSituation, machine: string, reason: string, retryAt?: number): Hold {
   const remediation = `fix the problem on ${machine}: skep retries ${describeNextAttempt(situation, retryAt)}`;
   return { reason: 'CanaryFailed', what: `upgrade ${machine}`, why: reason, release: remediation };
@@ -203,6 +217,7 @@ export function planInPlaceUpgrade(situation: LiveSituation, removal: LeavingNod
 /** Whether the engine's packages have changed, or the engine is stopped for the upgrade. */
 const hasUpgradeStarted = ({ machine }: Node): boolean => machine.engine === null || machine.stale?.isBegun === true;
 
+/** The next action for a machine being upgraded: its drain, then the upgrade itself, or whatever blocks either. */
 function planNextUpgradeAction(situation: LiveSituation, { node, why }: LeavingNode): Step | Hold | Wait {
   const { machine, member, pool } = node;
   const upgradeStep: Step = { kind: 'remake-machine', machine: machine.id, why };

@@ -75,9 +75,9 @@ export function planWorkers(
   const remainingCount = snapshot.replaceable.filter((node) => !leavingNodes.has(node)).length;
   const dueCount = Math.max(limits.maxStarts - startedCount, limits.maxPrepared);
   const surge = poolNodes.length > pool.count ? 0 : Math.min(pool.rollout.maxSurge, dueCount, remainingCount);
-  const isDue = limits.maxStarts > 0 || isReplacementInProgress(snapshot);
+  const isReplacementDue = limits.maxStarts > 0 || isReplacementInProgress(snapshot);
   const holds =
-    isDue && remainingCount > 0 && surge <= 0 && leavingNodes.size === 0
+    isReplacementDue && remainingCount > 0 && surge <= 0 && leavingNodes.size === 0
       ? poolNodes.flatMap((node) => manualAvailabilityHold(cluster, node, `replace outdated nodes of ${pool.name}`))
       : [];
   return { leavingNodes: [...leavingNodes.values()], surge: Math.max(0, surge), kept: deferredCount, holds };
