@@ -4,8 +4,9 @@ import { isUpdatePaused, nodesFor } from '../drains/placement.ts';
 import { isLive, type Situation } from '../situation.ts';
 
 /**
- * A pinned service that is updated while its node is down can stay pending after the node is back. A restart creates tasks
- * that Docker schedules. It interrupts nothing, because only a service without any placed task gets one.
+ * Restarts the services whose pending task Docker no longer schedules. A pinned service that is updated while its node
+ * is down can stay pending after the node is back. A restart creates tasks that Docker schedules. It interrupts
+ * nothing, because only a service without any placed task gets one.
  */
 export function planDroppedTasks(situation: Situation): readonly Step[] {
   if (!isLive(situation)) return [];

@@ -56,10 +56,11 @@ export function planRebalance(
   for (let entry = remaining[0]; entry !== undefined; entry = remaining[0]) {
     const { id, forceUpdate } = entry;
     const service = swarm.services.find((candidate) => candidate.id === id && candidate.mode === 'replicated');
+    // Each entry has the service's ForceUpdate counter from the start of the rebalance, and a restart raises it.
     const isRestarted = service !== undefined && service.forceUpdate !== forceUpdate;
-    if (service && isRestarted && isBusy(service, swarm) && begunAt !== null && now - begunAt <= limitMs)
+    if (service && isRestarted && isUpdatingOrDegraded(service, swarm) && begunAt !== null && now - begunAt <= limitMs)
       return waitFor(`service ${service.name} is being rebalanced`, { services: [...remaining, ...deferred], begunAt });
-    if (service && !isRestarted && !isBusy(service, swarm) && isUneven(service, swarm)) {
+    if (service && !isRestarted && !isUpdatingOrDegraded(service, swarm) && isUneven(service, swarm)) {
       const stepReason = `${reason}, and its tasks are spread unevenly`;
       const { name, version } = service;
       const step: Step = { kind: 'rebalance-service', service: id, name, version, why: stepReason };
@@ -85,8 +86,8 @@ const waitFor = (description: string, next: Rebalance): RebalancePlan => ({
   next,
 });
 
-/** The service is being updated, or runs fewer tasks than declared. */
-function isBusy({ id, updating, replicas }: ServiceView, { tasks }: SwarmView): boolean {
+/** Whether the service is being updated, or runs fewer tasks than declared. */
+function isUpdatingOrDegraded({ id, updating, replicas }: ServiceView, { tasks }: SwarmView): boolean {
   const running = tasks.filter(
     (task) => task.serviceId === id && task.desired === 'running' && task.state === 'running',
   ).length;
