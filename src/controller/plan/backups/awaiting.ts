@@ -142,7 +142,11 @@ export function servicesToHoldBack(
     .map(({ name }) => name);
 }
 
-/** Whether the service still has each volume that it had at a backup. The missing ones are then new, and no backup has them. */
+/**
+ * Whether every volume in `snapshot` is still declared by the service and exists on a node, and the record shows that
+ * one of them is backed up. If so, any volume that the service lacks was added after the backup, so the service need
+ * not wait for a restore.
+ */
 function hasVolumesOf(snapshot: Snapshot, { data }: DesiredService, situation: LiveSituation): boolean {
   const volumes = volumesOf(snapshot);
   return (

@@ -24,8 +24,11 @@ import { pinOf, reachableNode, runningOn } from './data-nodes.ts';
 import { backupMethodOf } from './method.ts';
 
 /**
- * The services that stop while the sources `replaced` of `service` are swapped on the node `target`, and where each one
- * runs afterwards. Fails with a message if one of them cannot run there.
+ * The services that must stop while a restore or upgrade replaces data of `service` on the node `target`: the service
+ * itself, and the others that use that data. Each entry has the replica count to return to, the current pinned node
+ * (`home`) and the pinned node afterwards (`next`). Fails with a message if one of them cannot run on `target` or would
+ * leave other data behind, or if `service` has a separate volume for each task.
+ * @param replaced the volumes and host directories whose contents are replaced
  */
 export function servicesToStop(
   service: ServiceView,

@@ -202,8 +202,9 @@ function completeTransitions(observed: Observed, desired: Desired): Observed {
 const isEngineStarting = ({ engine, state }: Machine): boolean => engine === null && state !== 'stopped';
 
 /**
- * The machine once it has finished starting, unless it is stopped. An engine reports its swarm role. Its Raft peer list
- * changes with every manager change and is not predicted.
+ * Predicts the machine once it has finished starting: it is running, and its engine responds with the same role as its
+ * swarm member. A stopped machine is returned unchanged. The engine's Raft peer list is dropped, because any predicted
+ * change of managers would make it stale.
  */
 function settledMachine({ machine, member }: Node, images: readonly string[]): Machine {
   if (machine.state === 'stopped') return machine;

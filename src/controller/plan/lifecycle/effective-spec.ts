@@ -121,8 +121,10 @@ export function pauseHold(
 }
 
 /**
- * The hold for `spec.paused` in the effective or the declared spec, or else for an operator's pause. Null if none
- * applies.
+ * The hold for `spec.paused`, or else for an operator's pause. Null if the cluster is not paused. `spec.paused` counts
+ * in either spec, so a file that `effectiveSpec` rejects can pause the cluster but cannot resume it.
+ * @param declared the cluster spec as it is in the files now
+ * @param effective the spec that skep applies: the declared one, or else the last valid one
  */
 function pauseOf(declared: Declared, effective: Desired, record: ClusterRecord, now: number): Hold | null {
   if (effective.spec.spec.paused) return specPause(effective);

@@ -11,8 +11,9 @@ import type { Situation } from '../situation.ts';
 /** Plans the settings of EC2 instances, and the deletion of the disks that outlived them. */
 
 /**
- * Returns `steps` with the changes to EC2 instance settings and the confirmed disk deletions added. The removal of a
- * machine waits for the end of its protection, because its disk would otherwise be kept.
+ * Returns `steps` with the changes to EC2 instance settings and the confirmed disk deletions added. A machine's removal
+ * is postponed if this batch turns off its protection: EC2 refuses to terminate a protected On-Demand Instance, and
+ * retains the root volume of any protected instance.
  */
 export function withInstanceSteps(steps: readonly Step[], situation: Situation): readonly Step[] {
   const { nodes, record, infrastructure } = situation;

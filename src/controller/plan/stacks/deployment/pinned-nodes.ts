@@ -7,8 +7,11 @@ import { isJob } from '../../drains/placement.ts';
 import type { StackSituation } from '../stack-plan.ts';
 
 /**
- * The running services that should be pinned permanently but are not yet, or whose constraint was removed. Docker chooses
- * the first node of a service with `skep.data: home`. Services that only share its volume are pinned during a deployment.
+ * The services to redeploy now in order to pin them to the node with their data:
+ * - A running service with `skep.data: home` that lacks its pin constraint. Docker chooses its first node, so the pin
+ *   can only be added once it runs. The constraint may also have been removed since.
+ * - A service that shares such a volume, but only while a deployment of the stack is unfinished.
+ * - Between its runs, a scheduled job that needs a pin for either reason, or whose data has left its pinned node.
  */
 export function servicesAwaitingPin(stack: StackSituation): readonly string[] {
   const { observed, desired, liveServices, situation } = stack;

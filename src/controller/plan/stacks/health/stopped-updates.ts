@@ -44,8 +44,9 @@ export function rollbackReasonsOf(
 }
 
 /**
- * Reports paused updates and rollbacks, together with the other services that are failing, worst first. Null if no
- * update has stopped.
+ * Reports updates that were paused, rolled back or withdrawn, together with the other services that lack tasks. The
+ * service with the smallest share of running tasks comes first. Null if there is no such update. A paused manual update
+ * does not count if drift correction will revert it.
  */
 export function evaluateStoppedUpdates(
   stack: StackSituation,
