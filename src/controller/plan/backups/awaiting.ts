@@ -17,8 +17,10 @@ import { formerNamesOf, type StackServiceRef } from './renamed-stack.ts';
 import { placeStep, serviceNamed } from './transition.ts';
 
 /**
- * Restore before start: a new service whose volume is missing is deployed pinned to no node, unless the repository is
- * known to have no backup of it. The pin is on the service itself, so it does not depend on the controller.
+ * Restore before start: a new service whose volume is missing is deployed pinned to no node, so that it "awaits a
+ * restore", unless the repository is known to have no backup of it. The pin is on the service itself, so it does not
+ * depend on the controller. A listing is the list of snapshots that a node has read from the restic repository. A
+ * source is a named volume or a host directory.
  */
 
 /** Maximum age of a listing that is used for decisions. Also the retry interval after a failed listing. */
@@ -40,7 +42,7 @@ export type BackupAvailability =
 
 /**
  * Whether the repository has a backup for a live service. `unknown` if there is no listing, or it is older than
- * `maxAgeMs`.
+ * `maxAgeMs` or than the service's last backup attempt.
  */
 export const backupAvailabilityOf = (
   service: ServiceView,
@@ -75,8 +77,10 @@ function findBackup(service: StackServiceRef, situation: LiveSituation, maxAgeMs
 }
 
 /**
- * Updates a service's backup record for data that the service lacks. While it awaits a restore, `awaits` tracks whether
- * a listing has shown a backup. If it has left its data without a restore, its last good backup becomes `notRestored`.
+ * Returns the service's backup record, updated for data that the service lacks. While it awaits a restore, `awaits`
+ * remembers whether a listing has shown a backup, for `isListingDoubtful`. If it has left its disk or volume without a
+ * restore, its last good backup becomes `notRestored` and so stays the default for a restore, unless the spec sets
+ * `restoreBeforeStart: false`.
  */
 export function withAwaitedData(
   service: ServiceView,
@@ -101,7 +105,7 @@ export function withAwaitedData(
 
 /**
  * Whether a listing without a backup may come from a mistyped address: an earlier listing had one, or the address has
- * changed during the wait and has no repository.
+ * changed during the wait and has no repository. If so, the service keeps waiting instead of starting empty.
  */
 export function isListingDoubtful(availability: BackupAvailability, entry: ServiceBackupRecord | undefined): boolean {
   if (availability.kind !== 'none' || !entry?.awaits) return false;
@@ -155,7 +159,11 @@ function hasVolumesOf(snapshot: Snapshot, { data }: DesiredService, situation: L
   );
 }
 
-/** Whether the service awaits a restore after its deployment too. False if its files now mount other volumes, which exist. */
+/**
+ * Whether a service that awaits a restore still does so after its deployment. False if it is not waiting now, or if its
+ * files replace all its volumes with others that exist. Even then it keeps waiting if its disk is missing or a restore
+ * was interrupted during its swap.
+ */
 export function keepsWaiting({ name, data }: DesiredService, situation: LiveSituation): boolean {
   const live = serviceNamed(name, situation.swarm);
   if (!live || !isAwaitingRestore(live)) return false;
@@ -167,7 +175,10 @@ export function keepsWaiting({ name, data }: DesiredService, situation: LiveSitu
   return !isReplaced || !volumes.every((volume) => isOnSomeNode(volume, situation));
 }
 
-/** The backed-up services that a deployment would create without their volumes. */
+/**
+ * The backed-up services that a deployment would create without their data, and whose backups must therefore be looked
+ * up first. Empty unless `spec.backups.restoreBeforeStart` is on.
+ */
 function servicesMissingData({ services }: DeclaredStack, situation: LiveSituation): readonly DesiredService[] {
   if (situation.data === undefined || !situation.desired.spec.spec.backups?.restoreBeforeStart) return [];
   return services.filter(({ name, data, storage }) => {
@@ -235,8 +246,8 @@ export function listingSteps(isDeploymentWaiting: boolean, situation: LiveSituat
 }
 
 /**
- * Starts the services that no longer need to wait for a restore. Services that share a volume wait until none of them
- * has to.
+ * The steps that start the services which no longer need to await a restore, for example because a fresh listing has no
+ * backup of them. Services that share a volume wait until none of them has to.
  */
 export function releaseSteps(
   entries: Readonly<Record<string, ServiceBackupRecord>>,

@@ -16,6 +16,8 @@ import {
 } from '../../../model/data/snapshot.ts';
 import { expiredSnapshots, isFromThisSwarm } from './retention.ts';
 
+/** Updates a service's entry in the backups record with the result of a backup. */
+
 /** Limits the size of the record. `skep backups` and `skep restore --at` read the repository itself. */
 const MAX_LISTED = 60;
 /** Another swarm counts as active if it took a backup this recently. */
@@ -34,7 +36,9 @@ export function withFailedBackup(
 
 /**
  * The record entry of a service after the snapshot phase of a backup. The new snapshot counts as failed, as
- * suspiciously small (`shrunk`) or as `good`. Only a good scheduled backup marks older snapshots as expired.
+ * suspiciously small (`shrunk`: less than half the expected size) or as `good`. Only a good scheduled backup marks
+ * older snapshots as expired. If the record knows no backup, but the repository has another swarm's backup of different
+ * data, that one becomes `notRestored`.
  */
 export function afterBackup(
   previous: ServiceBackupRecord,
@@ -90,7 +94,10 @@ export function afterBackup(
   return expired.length > 0 ? { ...withGoodSnapshot, expired } : withGoodSnapshot;
 }
 
-/** Whether a snapshot is of the same volumes as an earlier one, as on a worker that outlived its swarm. */
+/**
+ * Whether the new snapshot `made` is of the same data as `earlier`, as on a worker that outlived its swarm. If so, the
+ * service has lost nothing, and `earlier` need not be restored.
+ */
 function continuesDataOf(made: Snapshot, volumesCreatedAt: number | undefined, earlier: Snapshot): boolean {
   const isOnSameNode = nodeOf(made) !== null && nodeOf(made) === nodeOf(earlier);
   const hasSameVolumes = volumesOf(earlier).every((volume) => volumesOf(made).includes(volume));

@@ -98,13 +98,17 @@ export const backupTagsOf = (
   ...lineageTags(entry, isRequested),
 ];
 
-/** Docker's volume names contain no comma, which separates tags. A name with a template may. */
+/**
+ * The service's local volumes that can be written into a restic tag, which excludes host directories and names with a
+ * template. Docker's volume names contain no comma, which separates tags. A name with a template may.
+ */
 const namedVolumesOf = (service: ServiceView): readonly string[] =>
   localSourcesOf(service).filter((source) => /^[\w.-]+$/.test(source));
 
 /**
- * The tags that repeat in the repository what the record knows about the data, so that a rebuilt swarm chooses the same
- * backup.
+ * The restic tags that record the history of the data: its expected size, the backup from which it was restored, a
+ * backup that was never restored, and the last backup of a service that used the volume before. They repeat what the
+ * record knows, so that a rebuilt swarm without the record chooses the same backup to restore.
  * @param isRequested an operator has requested this backup, which accepts smaller or unrestored data
  */
 function lineageTags(entry: ServiceBackupRecord, isRequested: boolean): readonly string[] {
@@ -148,7 +152,7 @@ export function advanceBackup(operation: BackupOperation, input: PhaseInput): Tr
 
 /**
  * The `stop` phase: scales the service to zero and pins it if it has no pin, then starts the snapshot once its task has
- * stopped.
+ * stopped. Fails the backup if the task has not stopped within the downtime limit.
  */
 function stop(operation: BackupOperation, service: ServiceView, input: PhaseInput): Transition {
   const { now, swarm } = input.situation;
@@ -183,7 +187,7 @@ function limitDowntime(operation: BackupOperation, service: ServiceView, input: 
 
 /**
  * The `start` phase: gives the service its replicas back on the node of the backup, and finishes once the swarm shows
- * that.
+ * that. Also finishes if the service was removed.
  */
 function resume(operation: BackupOperation, service: ServiceView | undefined, now: number): Transition {
   const { replicas = 1, node } = operation;
@@ -193,6 +197,7 @@ function resume(operation: BackupOperation, service: ServiceView | undefined, no
   return { steps: [placeStep(service, { replicas, ...(!isPinned && { home: node }) }, 'its backup has ended')] };
 }
 
+/** Ends the backup as failed, and records the reason. A service that was stopped for it is started first. */
 const fail = (operation: BackupOperation, reason: string, { situation: { now }, entry }: PhaseInput): Transition => ({
   next: afterSnapshot(operation, now, reason),
   work: null,

@@ -31,6 +31,11 @@ import { adoptWork, endAbandonedRestores, entryForRepository, entryForSwarm } fr
 import { nextUpgradeCheck } from './upgrade-check.ts';
 import { afterUpgrade } from './upgrade-result.ts';
 
+/**
+ * An operation is one backup, restore, major upgrade, restore test or pruning, and passes through phases. Work is the
+ * job that a phase runs in a container on a node. An entry is the part of the record about one service's backups.
+ */
+
 /** The backup steps for a cluster, and the backup state of each service. */
 export interface BackupsPlan {
   readonly steps: readonly Step[];
@@ -70,7 +75,10 @@ export function planBackups(situation: Situation): BackupsPlan | null {
   };
 }
 
-/** The recorded state, with one entry for each service that is backed up now. */
+/**
+ * The recorded backup state, brought up to date before planning. It has one entry for each service that is backed up
+ * now, adjusted to the current swarm, repository and location of the data. Results older than a day are dropped.
+ */
 function currentBackupsRecord(situation: LiveSituation): BackupsRecord {
   const { record, desired, swarm, now } = situation;
   const { services: recorded, results = [], released: _, move, ...otherFields } = record.backups ?? { services: {} };
@@ -182,7 +190,10 @@ function advanceOperation(backups: BackupsRecord, operation: Operation, situatio
   return { ...decision, steps: [...decision.steps, ...startSteps], requeueAfterMs: POLL_MS[pace] };
 }
 
-/** Why an operation runs. Undefined for routine work. */
+/**
+ * Why an operation runs, as the reason for the step that starts its work. Undefined for routine work, such as a
+ * scheduled backup, which is also polled less often.
+ */
 function reasonOf(operation: Operation): string | undefined {
   if (operation.request) return 'it was requested';
   if (isUpgrade(operation)) return 'its major upgrade was confirmed';
@@ -190,8 +201,9 @@ function reasonOf(operation: Operation): string | undefined {
 }
 
 /**
- * Whether routine work is canceled for a restore or an upgrade. It is due again afterwards. Pruning is never canceled:
- * restic would leave its exclusive lock behind.
+ * Whether to cancel the running operation for a more urgent one. A restore test or upgrade check gives way to a restore
+ * or an upgrade. A backup gives way to a restore, unless it was requested or has stopped its service. Canceled work is
+ * due again afterwards. Pruning is never canceled: restic would leave its exclusive lock behind.
  */
 function mustGiveWay(operation: Operation, entries: BackupsRecord['services'], situation: LiveSituation): boolean {
   if (operation.kind === 'verify')

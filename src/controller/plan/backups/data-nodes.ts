@@ -48,7 +48,7 @@ export const runningOn = ({ id }: ServiceView, { tasks, members }: SwarmView): r
     )
     .map(({ hostname }) => hostname);
 
-/** A reachable node on which the service runs, preferably that of its last backup. */
+/** A reachable node on which the service runs, preferably that of its last backup. Null if there is none. */
 export function runningNode(
   service: ServiceView,
   entry: ServiceBackupRecord,
@@ -59,8 +59,10 @@ export function runningNode(
 }
 
 /**
- * The last good backup, if its node is unreachable and the service now runs on another one without that data. A move and a
- * restore are deliberate. The tasks of a service with several replicas each have their own data.
+ * Detects that Docker has restarted a service away from its data, and returns the last good backup of that data. That
+ * is the case if the node of that backup is unreachable while the service runs on `node`. Null otherwise, if a move,
+ * restore or pin has put it there deliberately, or if it has no local data. Also null unless it has exactly one
+ * replica, because several tasks each have their own data.
  */
 export function backupLeftBehind(
   service: ServiceView,
@@ -82,8 +84,9 @@ export const pinOf = (service: ServiceView): string | null =>
   pinnedNodeFromLabels(service.labels);
 
 /**
- * The node that holds the service's data. If the node of the last backup is unreachable, it is that node even when
- * Docker has restarted the service on an empty volume elsewhere.
+ * The host name of the node that holds the service's data: that of an interrupted restore, else its pinned node, else
+ * where it runs, else that of its last backup. Null if none is known. If the node of the last backup is unreachable,
+ * where the service runs is ignored, because Docker may have restarted it on an empty volume.
  */
 export function dataNodeOf(service: ServiceView, entry: ServiceBackupRecord, situation: LiveSituation): string | null {
   const backupNode = (entry.notRestored ?? lastGoodOf(entry))?.node;

@@ -6,7 +6,10 @@ import type { ServiceView } from '../../../model/swarm/swarm-view.ts';
 import type { Node } from '../nodes.ts';
 import type { LiveSituation } from '../situation.ts';
 
-/** Recognizes the disk that has a service's data. See `DataDisk`. */
+/**
+ * Recognizes the disk that has a service's data. A host name is not enough, because a reinstalled server keeps its
+ * name, so the record also has the swarm node ID and the Docker engine ID. See `DataDisk`.
+ */
 
 /** The node's host name. A machine that has not joined the swarm yet has no member, and will join under its ID. */
 export const hostnameOf = ({ member, machine }: Node): string => member?.hostname ?? machine.id;
@@ -23,7 +26,7 @@ export function nodeRunning(service: ServiceView, { swarm, nodes }: LiveSituatio
   );
 }
 
-/** The disk that a node has now. */
+/** The identity of the disk that a node has now: its host name, and its node ID and engine ID if they are known. */
 export const diskOf = (node: Node): Disk => ({
   node: hostnameOf(node),
   ...(node.member && { nodeId: node.member.id }),
@@ -31,8 +34,9 @@ export const diskOf = (node: Node): Disk => ({
 });
 
 /**
- * Whether the machine has the disk. Null: unknown, because its engine has not answered. Servers that were cloned from
- * one image share an engine ID, so the host name must match too, and the volumes must exist.
+ * Whether the node still has the recorded disk. Null if that is unknown, because its engine has not responded or listed
+ * its volumes. The same host name and swarm node ID prove it. After a rejoin, the engine ID must not differ and the
+ * volumes must exist, because servers that were cloned from one image share an engine ID.
  */
 export function hasDisk(node: Node, disk: Omit<DataDisk, 'missing'>): boolean | null {
   const { engine, localData } = node.machine;

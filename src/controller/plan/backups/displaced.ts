@@ -9,9 +9,10 @@ import type { LiveSituation } from '../situation.ts';
 import { isStoppedBySkep } from './missing-data.ts';
 
 /**
- * Updates a service's backup record when the service is displaced from its data, and when that ends. While Docker runs
- * a service on an empty volume of another node, the last backup of its data stays the default for a restore, unless an
- * operator accepts the new volume. A return to that data counts as a restore of that backup.
+ * Updates a service's backup record when the service becomes displaced, and when that ends. Displaced means that Docker
+ * runs it on an empty volume of another node than the one with its data. The last backup of that data then stays the
+ * default for a restore, unless an operator accepts the new volume. A return to the data counts as a restore of that
+ * backup.
  */
 export function withDisplacement(
   service: ServiceView,

@@ -6,7 +6,10 @@ import type { DataResult } from '../../../model/data/data-work.ts';
 /** Limits the size of the record, which holds the result of each request for a day. */
 const LISTED = { errors: 10, characters: 250 };
 
-/** The entry with the snapshot marked, if SQL errors stopped its load. The next backup is then tested. */
+/**
+ * Records in the service's entry that SQL errors stopped the load of `snapshot`. If that is the last good backup, it
+ * also counts as a failed restore test, so that the next backup is tested. Without such errors, the entry is unchanged.
+ */
 export function withDumpErrors(
   entry: ServiceBackupRecord,
   snapshot: string,

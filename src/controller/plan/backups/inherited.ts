@@ -12,8 +12,9 @@ import type { LiveSituation } from '../situation.ts';
 type Released = NonNullable<BackupsRecord['released']>;
 
 /**
- * What is known about the backups of services that no longer back up their volumes, by name, for a successor to
- * inherit.
+ * The last good backup, repository and unrestored backup of each service that was removed or is no longer backed up, by
+ * service name. They are retained while the record has its volume as backed up, so that a service which takes over the
+ * volume can inherit them.
  * @param stillBackedUp the names of the recorded services that are still backed up
  */
 export function releasedEntries(stillBackedUp: readonly string[], { record, copies }: LiveSituation): Released {

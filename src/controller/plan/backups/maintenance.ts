@@ -17,7 +17,7 @@ const RETRY_MS = 30 * 60_000;
 
 /**
  * Waits (`{}`) for the result of a restore test, an upgrade check or pruning, then records it and finishes the
- * operation.
+ * operation. Finishes without a result if `spec.backups` was removed or no work is recorded.
  */
 export function advanceMaintenance(operation: MaintenanceOperation, input: PhaseInput): Transition {
   const { situation, declared, entry, work, result } = input;

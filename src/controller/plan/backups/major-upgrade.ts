@@ -52,8 +52,9 @@ export function nextUpgrade(
 }
 
 /**
- * Creates the operation that upgrades PostgreSQL, beginning with the check of the new version. Null if the data's node
- * is unreachable, the services cannot be stopped, or the database's setup is unknown.
+ * Creates the operation that upgrades PostgreSQL. It begins with the check of the new version, or with `stop` if the
+ * database is not running. Null if the data's node is unreachable, the services cannot be stopped, or the database's
+ * image and mounts are unknown.
  */
 function startUpgrade(
   { service, setup, change: { hash, from, to } }: PendingChange,
@@ -102,7 +103,11 @@ export function advanceUpgrade(operation: RestoreOperation, upgrade: Upgrade, in
     : transition;
 }
 
-/** Records when the service first stopped, and when it was last started or, if that was observed, began to run. */
+/**
+ * Adds the times from which an upgrade's downtime is reported, when the operation changes its phase. `stoppedAt` is its
+ * first entry into `stop`. `resumedAt` is when it leaves `start` or `check`, or when the task began to run if that was
+ * observed.
+ */
 function withDowntime(next: RestoreOperation, previous: RestoreOperation, now: number): RestoreOperation {
   const { upgrade } = next;
   if (!upgrade || next.phase === previous.phase) return next;
@@ -113,7 +118,8 @@ function withDowntime(next: RestoreOperation, previous: RestoreOperation, now: n
 
 /**
  * Evaluates the phases that an upgrade adds to a restore, and leaves the others to `advanceRestore`. An undo of an
- * upgrade has no dump, and needs only the phases of a restore.
+ * upgrade has no dump, and needs only the phases of a restore. The upgrade is aborted if the service is started during
+ * the dump or its load, and reverted if the new version does not keep running.
  */
 function transitionOf(operation: RestoreOperation, upgrade: Upgrade, input: PhaseInput): Transition {
   if (!upgrade.dump) return advanceRestore(operation, input);
@@ -226,8 +232,9 @@ const describeRows = (rows: Upgrade['rows']): string =>
   rows ? `${rows.count} rows in ${rows.tables} tables` : 'no count';
 
 /**
- * Gives the upgrade up before its swap, and discards the staged data. Any new work first removes the isolated server.
- * Two servers on one data directory would corrupt it.
+ * Gives the upgrade up before its swap, and discards the staged data. That work, like any new work, first removes the
+ * temporary server that took the dump. The service must not start before then, because two servers on one data
+ * directory would corrupt it.
  */
 const abort = (operation: RestoreOperation, problem: string, input: PhaseInput): Transition => ({
   next: { ...enter(operation, 'abort', input), problem },

@@ -50,8 +50,8 @@ export function reasonCannotStop(service: ServiceView, { services }: SwarmView):
 }
 
 /**
- * Whether the service's bind mounts count as data that needs a backup. A bind may be shared storage, unless its service
- * is pinned, is a database or has a backup method.
+ * Whether the service's bind mounts count as data that needs a backup. They do only if the service is pinned, is a
+ * database or has a backup method. Any other bind mount may be shared storage.
  */
 function hasDataOnBind(service: ServiceView): boolean {
   const { hasHome, otherDatabase } = userOf(service);
@@ -59,7 +59,10 @@ function hasDataOnBind(service: ServiceView): boolean {
   return isData && localSourcesOf(service).length > 0;
 }
 
-/** The names of services with data in volumes or binds, except those labelled `skep.backup: none`. */
+/**
+ * The names of the services with local data that should be backed up, for the warnings of the status and of `skep
+ * doctor`. Omits global services, and those labelled `skep.backup: none` or `skep.data: discard`.
+ */
 export const servicesNeedingBackup = (services: readonly ServiceView[]): readonly string[] =>
   services
     .filter(

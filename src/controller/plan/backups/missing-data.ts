@@ -57,9 +57,11 @@ export function planMissingData(situation: Situation): MissingDataPlan {
 }
 
 /**
- * Decides whether one service must wait for the disk with its data, or may start again, and which nodes must not be
- * admitted meanwhile. An empty plan means that nothing needs protection. `advanceData` records the `disk` of the
- * result.
+ * Decides whether one service must wait for the disk with its data, and which nodes must not be admitted meanwhile.
+ * - If the disk is missing, the service is pinned to no node. Without backups, it also gets a hold.
+ * - It may start again once the disk is back, an operator accepts the loss, or `isProtected` no longer applies.
+ * - If Docker has already started it on an empty disk and it has no backups, it keeps running and gets a hold.
+ * An empty plan means that there is nothing to do. `advanceData` records the `disk` of the result.
  */
 export function planDisk(service: ServiceView, situation: LiveSituation): ServicePlan {
   const disk = dataDiskOf(service, situation.copies);
@@ -122,7 +124,8 @@ const isBackedUp = (service: ServiceView, { desired }: LiveSituation): boolean =
 
 /**
  * Whether skep keeps the service from starting without this disk. That applies to a pinned service and to a backed-up
- * one with at most one replica, unless its data is declared disposable.
+ * one with at most one replica, unless it is a job or a global service, has no local data, or its data is declared
+ * disposable.
  */
 function isProtected(service: ServiceView, disk: DataDisk, situation: LiveSituation): boolean {
   const { desired, swarm } = situation;
@@ -133,7 +136,11 @@ function isProtected(service: ServiceView, disk: DataDisk, situation: LiveSituat
   return isPinned || (isBackedUp(service, situation) && (service.replicas ?? 0) <= 1);
 }
 
-/** The nodes on which the service could start, and that are not known to have its disk. */
+/**
+ * The nodes that must not be admitted yet, because the service could start there without its disk. For a service that
+ * is pinned to the disk's host name, those are the responding nodes with that name. For an unpinned one, they are the
+ * nodes that await admission, but only if no node has the disk and no member can run the service.
+ */
 function emptyNodesFor(service: ServiceView, disk: DataDisk, { nodes, swarm }: LiveSituation): readonly Node[] {
   const nodesWithoutDisk = nodes.filter((node) => node.machine.engine !== null && hasDisk(node, disk) !== true);
   const pin = disk.missing?.wasPinned || isAwaitingRestore(service) ? disk.node : pinOf(service);

@@ -42,6 +42,7 @@ export function describePhase(operation: Operation): string {
   }[operation.phase];
 }
 
+/** Whether a finished backup or restore has succeeded, with the message for the operator who requested it. */
 export function outcomeOf(operation: Operation, entry: ServiceBackupRecord, cluster: string): Outcome {
   return operation.kind === 'restore'
     ? restoreOutcome(operation, entry, cluster)

@@ -17,8 +17,9 @@ export interface StoppedServicesPlan {
 const RECHECK_MS = 250;
 
 /**
- * While skep changes nothing else, such as during a pause, no service stays stopped: a move is cancelled, and a backup
- * or restore continues until its services have started. Null if skep has not stopped any service.
+ * Plans the restart of services that a backup, restore or move has stopped, for when skep changes nothing else, such as
+ * during a pause. A move is canceled, and a backup or restore continues until its services have started. Null if skep
+ * has not stopped any service, or if `planBackups` is needed and has no plan because the swarm is unreachable.
  */
 export function planStoppedServices(situation: Situation): StoppedServicesPlan | null {
   const { move, work, ...otherFields } = situation.record.backups ?? { services: {} };

@@ -19,7 +19,10 @@ import { backupMethodOf, reasonCannotStop } from './method.ts';
 import { servicesToStop } from './restore-group.ts';
 import { serviceNamed, type Transition } from './transition.ts';
 
-/** Turns the next request that can be acted on into an operation, or into its result. */
+/**
+ * Turns the next request that can be acted on into an operation, or into its result. A request asks for a backup, a
+ * restore, an undo or a start without data (`--empty`). A source is a named volume or a host directory.
+ */
 
 /** A request waits this long for its service to run or its node to respond. */
 const GRACE_MS = 2 * 60_000;
@@ -76,7 +79,9 @@ export const isRestoreWaiting = (
   );
 
 /**
- * Decides whether one request starts, waits or is refused. A request that is no restore, undo or `--empty` is a backup.
+ * Decides whether one request starts, waits or is refused. Restores, undos and `--empty` have their own functions. A
+ * backup is refused if the service awaits a restore or cannot be stopped as its label asks, and waits until a task runs
+ * on a reachable node.
  */
 function decide(
   request: DataRequest,
@@ -108,7 +113,8 @@ function decide(
 
 /**
  * Handles `skep restore --empty`: lets a waiting service start without its data, and records the backup of that data as
- * `notRestored`. The request succeeds once the service is seen not to wait any more.
+ * `notRestored`. The request succeeds once the service is seen not to wait any more. It is refused after an interrupted
+ * restore, which may have left mixed data.
  */
 function startEmpty(
   request: RequestRef,
@@ -189,7 +195,8 @@ function restore(
 
 /**
  * Handles `skep restore --undo`: starts an operation that swaps back the data which the last restore has set aside, on
- * the same node.
+ * the same node. Refuses if there is no such data, that restore did not complete, or the service is now pinned
+ * elsewhere. Waits while the service is not on that node.
  */
 function undo(
   request: RequestRef,

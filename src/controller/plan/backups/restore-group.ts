@@ -126,7 +126,9 @@ const locationsOf = (service: ServiceView, swarm: SwarmView): readonly string[] 
   [pinOf(service) ?? [], runningOn(service, swarm)].flat();
 
 /**
- * The record of a stopped service that does not follow the restored data, but returns to where it was.
+ * The entry in `stopped` for a service that must stop during a restore, but does not follow the restored data. It
+ * retains its pin. Without one, it is pinned to the only node that runs it if it has local data, so that it does not
+ * restart on an empty volume.
  * @param readsHere it reads the restored directory on the target node, so it needs a pin even without data of its own
  */
 function stoppedInPlace(service: ServiceView, swarm: SwarmView, readsHere = false): StoppedService {

@@ -17,8 +17,9 @@ import {
 } from './transition.ts';
 
 /**
- * The phases of a restore. The live data changes only in the `swap` phase, while every service that uses it is scaled to
- * zero and pinned to no node. They start again only once the data is known to be all old or all new.
+ * The phases of a restore. The live data changes only in the `swap` phase, while every service that uses it is scaled
+ * to zero and pinned to no node. They start again only once the data is known to be all old or all new. To stage is to
+ * restore a backup next to the live data, and to swap is to exchange the two.
  */
 
 /** Retry policy for an interrupted `stage`, with exponential backoff. */
@@ -59,7 +60,8 @@ export function advanceRestore(operation: RestoreOperation, input: PhaseInput): 
 
 /**
  * The `stage` phase: waits until the backup is restored next to the live data, and retries if that was interrupted.
- * Then it determines the services to stop. An undo has nothing to stage, and continues at once.
+ * Then it determines the services to stop. Any other error, or a change to the service's volumes, fails the restore. An
+ * undo has nothing to stage, and continues at once.
  */
 function stage(operation: RestoreOperation, input: PhaseInput): Transition {
   const { situation, declared, result } = input;
@@ -96,7 +98,10 @@ function stage(operation: RestoreOperation, input: PhaseInput): Transition {
   };
 }
 
-/** The `stop` phase: stops every service that uses the data, and starts the swap once all have stopped. */
+/**
+ * The `stop` phase: stops every service that uses the data, and starts the swap once all have stopped. Fails the
+ * restore if they take longer than `MAX_DOWNTIME_MS`, or `spec.backups` was removed.
+ */
 function stop(operation: RestoreOperation, input: PhaseInput): Transition {
   const { now, swarm } = input.situation;
   if (!input.declared) return fail(operation, BACKUPS_REMOVED, input);
@@ -135,7 +140,9 @@ const stopSteps = (operation: RestoreOperation, swarm: SwarmView): readonly Step
 
 /**
  * The `swap` phase: waits for the staged data to replace the live data. A swap that found more users of the data
- * returns to `stop`. One that was blocked or may have changed data is repeated until the downtime limit.
+ * returns to `stop`. One that was blocked or may have changed data is repeated until the downtime limit. Any other
+ * failure ends the restore at once. If the data may still be mixed at the limit, `halfSwappedOn` is recorded, and the
+ * services stay stopped.
  */
 function swap(operation: RestoreOperation, input: PhaseInput): Transition {
   const { situation, entry, result } = input;
@@ -219,7 +226,11 @@ function afterSwap(
   };
 }
 
-/** What the record knows about the backups of the data that a restore, an undo or an upgrade swaps in. */
+/**
+ * The backups that describe the data which is being swapped in, and against which later backups are compared. For a
+ * restore, that is the restored snapshot. An upgrade retains those of the current data. An undo gets those that were
+ * set aside with the replaced data, or undefined if there are none.
+ */
 function incomingBackupsOf(
   previous: ServiceBackupRecord,
   { stage, from, upgrade }: RestoreOperation,

@@ -23,7 +23,9 @@ export function isFromThisSwarm(snapshot: Snapshot, { swarm, untagged = [] }: Se
 }
 
 /**
- * The IDs of the snapshots to remove. Call this only when the newest backup is good (rule S28).
+ * The IDs of the snapshots that the retention policy `keep` no longer retains. Snapshots of other swarms, those younger
+ * than two days, and those that the entry refers to always stay. Call this only when the newest backup is good (S28 in
+ * `model/rules.ts`).
  * @param snapshots all backups of one service
  */
 export function expiredSnapshots(

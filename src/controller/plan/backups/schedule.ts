@@ -67,7 +67,10 @@ export function intervalOf(service: ServiceView, { tookMs = 0 }: ServiceBackupRe
   return declared === null ? null : Math.max(declared, MIN_INTERVAL_MS, needed);
 }
 
-/** Whether a running database has yet to reach the time of its first dump. */
+/**
+ * Whether any running database is still within the delay before its first dump. The first backups of files wait for it,
+ * so that they have every upload that the dump refers to.
+ */
 const awaitsFirstDump = (entries: Readonly<Record<string, ServiceBackupRecord>>, situation: LiveSituation): boolean =>
   situation.swarm.services.some((service) => {
     const entry = entries[service.name];
@@ -78,7 +81,8 @@ const awaitsFirstDump = (entries: Readonly<Record<string, ServiceBackupRecord>>,
 
 /**
  * Starts the routine operation that is most urgent: pruning, then backups, then restore tests. Null if none is due.
- * Scheduled dumps precede the copies of files, so that every restored row has its upload.
+ * Scheduled dumps precede the copies of files, so that every uploaded file that a restored row refers to is in the
+ * backup too.
  */
 export function nextRoutine(
   entries: Readonly<Record<string, ServiceBackupRecord>>,
@@ -114,7 +118,10 @@ export function nextRoutine(
   return due.sort((a, b) => a.rank - b.rank || (a.triedAt ?? 0) - (b.triedAt ?? 0))[0]?.transition ?? null;
 }
 
-/** The time until the next backup is due, in ms. Null if no service is backed up. */
+/**
+ * The time until the next backup is due, in ms, ignoring those that are due already. Null if no service is backed up,
+ * or no later time is known.
+ */
 export function msUntilDue(
   entries: Readonly<Record<string, ServiceBackupRecord>>,
   declared: BackupsSpec,
@@ -175,8 +182,10 @@ function backupDueAt(service: ServiceView, entry: ServiceBackupRecord, lastSched
 }
 
 /**
- * Whether the service's last good backup is due for a restore test. A test follows a new good backup. After a failed
- * test, the next backup is tested, but not every frequent one.
+ * Whether the service's last good backup is due for a restore test. Normally it is if it is newer than the last test,
+ * and about `spec.backups.prove` has passed. After a failed test, it is due at `retryAt` or after the next backup, not
+ * counting those of `skep.backup.every`. An empty or inherited backup is not tested, nor is any while the last attempt
+ * has failed or shrunk, or no good backup has followed a restore.
  */
 function isTestDue(service: ServiceView, entry: ServiceBackupRecord, { prove }: BackupsSpec, now: number): boolean {
   const { good, proof, unproved, shrunk, failed, scheduledAt = 0 } = entry;

@@ -33,6 +33,10 @@ type StateSummary = Pick<BackupState, 'state' | 'because'>;
 /** Matches the number of snapshots that the record lists. */
 const MAX_RESTORABLE = 60;
 
+/**
+ * The backup status of each backed-up service, and the state `None` for each service that has data but no valid backup
+ * method.
+ */
 export const statesOf = (
   backups: BackupsRecord,
   declared: BackupsSpec,

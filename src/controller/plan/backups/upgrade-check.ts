@@ -17,8 +17,8 @@ import { pendingChangesIn } from './version-changes.ts';
 const MAX_NAMES_LISTED = 10;
 
 /**
- * The work that checks a new PostgreSQL version. To skep 0.7, which may lead again during an upgrade of skep, this is a
- * restore test of the last good backup.
+ * The work that checks a new PostgreSQL version. It has the form of a restore test of the last good backup, and skep
+ * 0.7 runs it as one if that version becomes the leader again during an upgrade of skep.
  */
 export const checkOf = (upgrade: DatabaseSetup, { good }: ServiceBackupRecord): RecordedAction => ({
   kind: 'prove',

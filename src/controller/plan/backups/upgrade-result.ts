@@ -7,7 +7,10 @@ import { describeReplication } from './upgrade-check.ts';
 
 type Upgrade = NonNullable<RestoreOperation['upgrade']>;
 
-/** The entry of a service whose upgrade has just ended. */
+/**
+ * The service's entry with the result of the upgrade that has just ended: whether it succeeded, and the message for the
+ * status and the events.
+ */
 export function afterUpgrade(
   entry: ServiceBackupRecord,
   operation: RestoreOperation & { readonly upgrade: Upgrade },
@@ -37,8 +40,8 @@ export function afterUpgrade(
 }
 
 /**
- * Describes the state in which a failed upgrade has left the database. Only an upgrade that has swapped the old data
- * back has no `dump`.
+ * Describes the state in which a failed upgrade has left the database. An upgrade that is being reverted has no `dump`,
+ * and its `data` is reversed: `new` then means that the old version's data is back.
  */
 function describeFallback({ service, node, data, stopped, upgrade }: RestoreOperation, cluster: string): string {
   if (Object.keys(stopped).length === 0) return 'The database was not stopped';

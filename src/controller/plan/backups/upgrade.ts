@@ -8,7 +8,11 @@ import { serviceNamed } from './transition.ts';
 
 /** Migrates what skep 0.6 recorded, and what was recorded about an earlier swarm or repository. */
 
-/** The record entry of a service, for the current swarm. */
+/**
+ * Adapts a service's record entry to the swarm with the ID `swarm`, so that skep prunes only that swarm's snapshots. An
+ * entry of another swarm loses its lists of snapshots that may be pruned. An entry of skep 0.6, which tagged no
+ * snapshots with a swarm, gets its own ones listed in `untagged`.
+ */
 export function entryForSwarm(entry: ServiceBackupRecord, swarm: string): ServiceBackupRecord {
   if (entry.swarm === swarm) return entry;
   // 0.6 may have marked the backups of a lost swarm as expired, and its own are those of a lost swarm after a recovery.
@@ -37,8 +41,9 @@ export function entryForRepository(entry: ServiceBackupRecord, address: string, 
 }
 
 /**
- * The operation that completes work which 0.6 started. Only a restore that may be changing live data continues. Other
- * work is abandoned, and its service is started again.
+ * Converts work that skep 0.6 recorded, which has no operation, into an operation that completes it. Only a restore or
+ * undo that may be changing live data continues. Other work is abandoned, and a service that it stopped is started
+ * again.
  */
 export function adoptWork(
   work: RecordedWork,
@@ -74,7 +79,10 @@ export function adoptWork(
   return { operation: { ...common, ...stopped, kind: 'backup', phase: 'start', isScheduled: false, act } };
 }
 
-/** Ends the restores that 0.6 accepted and that no operation continues, so that none of them vanishes without a result. */
+/**
+ * Ends one restore that skep 0.6 accepted and that no operation continues, and records it as failed unless it has a
+ * result already. Returns the same object if there is none.
+ */
 export function endAbandonedRestores(backups: BackupsRecord, now: number): BackupsRecord {
   const abandoned = Object.entries(backups.services).find(
     ([, { restored }]) => restored && restored.endedAt === undefined,

@@ -52,6 +52,7 @@ export function versionChangesOf(situation: Situation): VersionChanges {
   return Object.fromEntries([...retained, ...declaredChanges]);
 }
 
+/** The major version changes that deploying the stack's files would make. Empty if the files are invalid. */
 export const pendingChangesIn = (stack: ObservedStack, situation: LiveSituation): readonly PendingChange[] =>
   declaredIn(stack).flatMap((declared) => pendingChangeOf(declared, stack, situation) ?? []);
 
@@ -61,8 +62,9 @@ const declaredIn = ({ desired }: ObservedStack): readonly DesiredService[] =>
 const imageOf = ({ database, image = '' }: ServiceView): string => database?.image ?? image;
 
 /**
- * The recorded change that the service already has, or null. It stays in the record because an undo makes it pending
- * again, and then it needs a new decision.
+ * The recorded version change of a service that has already been upgraded. It stays in the record without its decision,
+ * because an undo makes it pending again, and then it needs a new one. The decision stays while an operation runs on
+ * the service. Null if the record has no change for these files, the decision was `deploy`, or the service is gone.
  */
 function dormantChangeOf({ name, hash }: DesiredService, { record, swarm }: LiveSituation): VersionChange | null {
   const recorded = record.versionChanges?.[name];
@@ -205,7 +207,11 @@ function obstacleOf(
   return group.ok ? null : group.problem;
 }
 
-/** Ends a confirmed upgrade that has failed, and lets the deployment follow the backup of MySQL or MariaDB. */
+/**
+ * Updates a change whose upgrade an operator has confirmed. If the upgrade or its backup has failed, or there is an
+ * obstacle, the decision is replaced by a `failure`, so that a new confirmation is needed. For MySQL and MariaDB, a
+ * good backup turns the decision into `deploy`. Any other change is returned as it is.
+ */
 function withOutcome(
   change: VersionChange,
   name: string,
