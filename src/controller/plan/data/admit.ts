@@ -13,8 +13,9 @@ import { type DataPlacement, placementOf } from './placement.ts';
 import { replacedData, unresolvedPredecessors } from './replaced-data.ts';
 
 /**
- * The gate for every deployment: waves, retries, drift correction and rollbacks. It holds only what a deployment makes worse,
- * and reports all of that at once.
+ * The gate for every deployment: waves, retries, drift correction and rollbacks. It holds only what a deployment makes
+ * worse, and reports all of that at once. A finding is one reason to hold a deployment, such as data that it would
+ * leave behind. An operator can confirm any finding that is not final.
  */
 
 export interface Admission {

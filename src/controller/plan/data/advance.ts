@@ -10,6 +10,12 @@ import { currentCopies } from './current-copies.ts';
 import { futureUsers, nodeNamed, willBeMounted } from './users.ts';
 
 /**
+ * A copy is the record of one source (a volume or host directory) on one disk: see `VolumeCopy` for its states. A
+ * finding is a reason why `admit` holds a deployment. By confirming one, an operator may give a copy up, which lets its
+ * services continue without it.
+ */
+
+/**
  * The volume copies to persist: what the swarm shows, and what operators have decided. This is the only writer of
  * `data` in the record.
  * @param stacks the stacks' records as this reconciliation writes them
@@ -53,7 +59,10 @@ function confirmedCopies(
 }
 
 /**
- * The copy with what operators have decided about it.
+ * Applies the confirmed findings to one copy. A finding can give the copy up (`isGivenUp`), or only stop it from
+ * holding later deployments (`wasAsked`). Neither happens while another such finding about it is unconfirmed. A
+ * given-up copy becomes `abandoned` once its services have left it, and an ordinary one again if the files are
+ * reverted.
  * @param confirmed the keys of the confirmed findings
  */
 function withDecision(
@@ -85,7 +94,8 @@ function withDecision(
 }
 
 /**
- * Whether the users of a given-up copy have left it permanently: it is released, and no service will mount it again.
+ * Whether the services of a given-up copy have left it permanently, so that it can be marked as abandoned: no live
+ * service uses it, none will mount it again, and none of its users awaits a restore.
  */
 function isReplacementOver({ source, users, releasedAt }: VolumeCopy, situation: LiveSituation): boolean {
   // A service that awaits a restore has not replaced the data yet.
@@ -94,22 +104,23 @@ function isReplacementOver({ source, users, releasedAt }: VolumeCopy, situation:
 }
 
 /**
- * Whether a given-up copy is still about to be replaced. A lost copy without `allowed` was given up by accepting the
- * loss, and not for a deployment that could be reverted.
+ * Whether a given-up copy stays given up although its finding is gone. It does while no service's files mount it. A
+ * copy whose disk is lost does only if it has no confirmed findings (`allowed`): the operator then accepted the loss
+ * itself, and not a deployment that could be reverted.
  */
 const isReplacementPending = ({ source, mark, allowed = [] }: VolumeCopy, situation: LiveSituation): boolean =>
   mark === 'lost' ? allowed.length === 0 : !willBeMounted(source, situation);
 
 /**
- * Whether a database's volume stays mounted although no server will open it. Such a volume must not hold each new
- * server.
+ * Whether a database's volume stays mounted although no database server will open it. The caller then sets `wasAsked`,
+ * because the volume would otherwise hold the deployment of every new server.
  */
 const isUnopenedDatabase = ({ source, database }: VolumeCopy, situation: LiveSituation): boolean =>
   database !== undefined &&
   willBeMounted(source, situation) &&
   futureUsers(situation).every((user) => !user.writes.includes(source) || (user.database && !isServerOn(user, source)));
 
-/** What the gate would find if every service were deployed now. */
+/** The findings that `admit` would report if every stack with valid files were deployed now. */
 const findingsOf = (situation: LiveSituation): readonly DataFinding[] =>
   situation.stacks.flatMap((observed) => {
     if (!observed.desired?.ok) return [];

@@ -10,6 +10,12 @@ import { withFacts } from './copy-facts.ts';
 import { currentCopies, hasVanished } from './current-copies.ts';
 import { futureUsers, hasLocally, liveServicesBySource, nodeNamed } from './users.ts';
 
+/**
+ * The input of the data checks. A source is a named volume or a host directory, and a user is a service that mounts
+ * one. A copy is the record of a source on one disk. It is current if it has the data that its users should get, and
+ * released if no live service uses it. See `VolumeCopy` for all states.
+ */
+
 /** The deployment of one stack, from its files or from a saved release. */
 export interface StackDeployment {
   readonly observed: ObservedStack;
@@ -112,7 +118,11 @@ export function changeOf(deployment: StackDeployment): DataChange {
   };
 }
 
-/** Whether losing the copy needs a confirmation. A plain volume on each of several nodes is usually a cache. */
+/**
+ * Whether leaving the copy behind needs an operator's confirmation. It does if the copy is pinned, backed up or a
+ * database, or is the only current copy of a named local volume. A cache never does, and a plain volume on each of
+ * several nodes is usually a cache.
+ */
 export function isPrecious(copy: VolumeCopy, { copies }: DataChange): boolean {
   const { source, disk, isScratch } = copy;
   const isOnlyCopy = disk && !isBind(source) && copiesOfSources(copies, [source]).filter(isCurrent).length === 1;

@@ -16,7 +16,11 @@ import { type DataChange, type DataFinding, isPrecious, liveUserOf, type StackDe
 import { currentCopies } from './current-copies.ts';
 import { liveServicesBySource } from './users.ts';
 
-/** What a volume contains must stay readable, and backed up. The comparison is with the copy, whatever its user is called. */
+/**
+ * Checks that a volume's contents stay readable and backed up after a deployment. Each check returns findings, which
+ * are reasons to hold it. The declared service (`next`) is compared with the copy, the record of the volume on one
+ * disk, so renaming the service does not bypass a check.
+ */
 
 /**
  * Findings for the services that would open an existing database with another product, major version, C library or data
@@ -61,7 +65,10 @@ export function changedDatabases(change: DataChange): readonly DataFinding[] {
   });
 }
 
-/** Whether a server would open a recorded database. Its image is then checked, because a tag may tell no version. */
+/**
+ * Whether any service of the stack would run a database server on a volume that is recorded as having a database. Even
+ * a new stack then has its images checked first, because a tag such as `latest` does not show the major version.
+ */
 export const opensKnownDatabase = ({ observed, desired, situation }: StackDeployment): boolean =>
   desired.services.some((service) => {
     const { source = '' } = declaredUserOf(observed.name, service).database?.location ?? {};
@@ -69,8 +76,9 @@ export const opensKnownDatabase = ({ observed, desired, situation }: StackDeploy
   });
 
 /**
- * A finding if the declared service `next` would look for its data directory elsewhere than where the copy has it. Null
- * if the directory stays, or its recorded path is unknown.
+ * A finding if the declared service `next` would look for its data directory elsewhere than where the copy has it, and
+ * so would start empty. Null if the directory matches, its recorded path is unknown, or the live service already uses
+ * the declared directory.
  */
 function movedDirectory(copy: VolumeCopy, next: DataUser, live: DataUser | undefined): DataFinding | null {
   const { source, database } = copy;
@@ -96,7 +104,8 @@ function movedDirectory(copy: VolumeCopy, next: DataUser, live: DataUser | undef
 
 /**
  * A finding if the declared service `next` would open the copy with another or an unknown major version, or with
- * another C library. Null if the formats match or cannot be compared.
+ * another C library. Null if the formats match or cannot be compared, or the live service already runs that image on
+ * it.
  */
 function changedFormat(
   copy: VolumeCopy,
@@ -171,8 +180,8 @@ export function changedDevices(change: DataChange): readonly DataFinding[] {
 }
 
 /**
- * Findings for the directories that get a volume name under which a node still has a replaced volume. Docker would
- * mount that one, with its old options.
+ * Findings for the services that would mount an existing directory under a volume name that an outdated volume on some
+ * node still has. Docker would mount that old volume instead, with its old options.
  */
 export function reusedNames({ declared, known, situation }: DataChange): readonly DataFinding[] {
   return declared.flatMap((next) =>

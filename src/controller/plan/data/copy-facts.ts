@@ -11,10 +11,15 @@ import type { LiveSituation } from '../situation.ts';
 import { hasSettled } from './follow.ts';
 import { futureUsers, hasLocally, holdsData, isRemote, isRetained, nodeNamed, willBeMounted } from './users.ts';
 
-/** What the live services say about a copy that is in use: who writes it, what it contains, and how it is protected. */
+/**
+ * Derives the recorded facts of a copy from the live services: who writes it, what it contains, and whether it is
+ * pinned or backed up. A copy is the record of one source (a volume or host directory) on one disk, and its users are
+ * the services that mount it there.
+ */
 
 /**
- * The copy with what its live users say about it.
+ * Rebuilds the record of a copy that is in use, with the users, pin, backup method and contents that the live services
+ * show now. Its `mark` and operators' decisions stay, and `releasedAt` is dropped.
  * @param services all live services that mount the source
  */
 export function withFacts(copy: VolumeCopy, services: readonly ServiceView[], situation: LiveSituation): VolumeCopy {
@@ -64,8 +69,8 @@ function backupsOf(
 }
 
 /**
- * Whether a user of the copy is pinned to a node for it. While the data is missing, the services' constraints do not
- * show their pin, so the recorded fact stays.
+ * Whether a user of the copy is pinned to a node, which never counts for remote storage. While the disk is lost or a
+ * user awaits a restore, the constraints do not show the pin, so the recorded value stays.
  */
 function isPinnedNow(copy: VolumeCopy, servicesOnCopy: readonly ServiceView[], situation: LiveSituation): boolean {
   if (copy.mark === 'lost' || servicesOnCopy.some(isAwaitingRestore)) return copy.isPinned === true;
@@ -83,7 +88,9 @@ interface WriterFacts {
 }
 
 /**
- * The copy's users, and the facts of the main one: the database server, else the service with the backups, else a writer.
+ * The copy's users with the main one first, and that one's stack, image and database. The main user is the database
+ * server, else the service with the backups, else a writer. If a server was removed, or the backups await a successor,
+ * the recorded main user and its facts stay.
  * @param servicesOnCopy the live services that use this copy
  */
 function writerFactsOf(
@@ -164,7 +171,11 @@ function mountFactsOf(
   };
 }
 
-/** Whether the service's author asked for a pin. Only files tell that, and a retained or unreadable stack has none. */
+/**
+ * Whether the service's compose file itself sets `skep.data: home`, as opposed to skep implying it. Such a service's
+ * volume never counts as a cache. A stack that was removed but retained, or is unreadable, has no files to tell, so the
+ * copy's recorded `isScratch` then decides.
+ */
 function isLabelledHome(user: DataUser, { source, isScratch }: VolumeCopy, situation: LiveSituation): boolean {
   if (!user.hasHome) return false;
   const declared = futureUsers(situation).find(({ name, sources }) => name === user.name && sources.includes(source));
@@ -180,7 +191,10 @@ function deviceOf({ source, device }: VolumeCopy, copyUsers: readonly DataUser[]
   return reported.length > 0 ? reported.flatMap(({ devices }) => devices?.[source] ?? [])[0] : device;
 }
 
-/** Whether a copy that only readers have mounted so far still counts as unwritten. */
+/**
+ * Whether a copy that only readers have mounted so far still counts as unwritten, and so as possibly empty. It does
+ * while it has no writer, or while only jobs write the source and another node has a written copy.
+ */
 function staysUnwritten(copy: VolumeCopy, writers: readonly DataUser[], situation: LiveSituation): boolean {
   if (!copy.isUnwritten) return false;
   if (writers.length === 0) return true;
@@ -194,8 +208,9 @@ function staysUnwritten(copy: VolumeCopy, writers: readonly DataUser[], situatio
 }
 
 /**
- * Whether the copy retains `wasAsked`, an operator's confirmation that it needs no writer. That lasts until a service
- * that stays opens the data again.
+ * Whether the copy retains `wasAsked`, an operator's confirmation that it needs no writer, which stops it from holding
+ * deployments. That lasts until a service writes the data again. A service that runs only because of `deletionPolicy:
+ * Retain` does not count, nor does a database whose data directory is elsewhere.
  */
 function staysAsked(
   { source, database, wasAsked }: VolumeCopy,
@@ -211,8 +226,8 @@ function staysAsked(
 }
 
 /**
- * The image and the database format to record for a copy that this server uses. The recorded contents change only once
- * a task of the new version has run on the data. A request alone changes nothing.
+ * The image and the database format to record for a copy that this server uses. They change only once a task of the new
+ * version has run on the data, or during a restore: an update that never starts leaves the files as they were.
  */
 function writtenBy(
   server: ServiceView,
@@ -238,7 +253,10 @@ function writtenBy(
   };
 }
 
-/** Whether the server's present version has settled on the copy. */
+/**
+ * Whether the server's present image has run on the copy: its update has outlasted the monitoring period, no task has
+ * another image, and a task runs on the copy's node, or on any node for remote storage.
+ */
 function hasRunOn({ disk }: VolumeCopy, server: ServiceView, situation: LiveSituation): boolean {
   const running = nodesRunning(server, situation.swarm);
   return (

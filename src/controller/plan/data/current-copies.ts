@@ -26,7 +26,16 @@ import {
   oncePerSituation,
 } from './users.ts';
 
-/** The recorded copies, brought up to date with what the swarm shows now. It takes no events, which a crash could lose. */
+/**
+ * A copy is the record of one source (a volume or host directory) on one disk. It is current if it has the data that
+ * its services should get, and released if no live service uses it. It is guarded if it is pinned, backed up or a
+ * database. `VolumeCopy` lists the marks, such as `abandoned`.
+ */
+
+/**
+ * All recorded copies, including outdated ones, brought up to date with what the swarm shows now. Disposable sources
+ * and those with a template in their name have none. The result depends on no events, which a crash could lose.
+ */
 export const currentCopies = oncePerSituation((situation): readonly VolumeCopy[] => {
   const live = liveServicesBySource(situation);
   const discarded = situation.swarm.services.flatMap(({ discardedData = [] }) => discardedData);
@@ -79,15 +88,19 @@ function copiesOf(source: string, services: readonly ServiceView[], situation: L
 }
 
 /**
- * Whether the record needs the copy. Unguarded data is recorded only on a disk that skep could keep a service on. A
- * network volume also keeps its mark.
+ * Whether to store the copy in the record. A guarded copy always is. Any other local copy is stored only for a named
+ * volume that is not a cache on each node, because skep keeps services with those. Any other network volume is stored
+ * only if it has a mark.
  */
 function isWorthRecording(copy: VolumeCopy, isCacheOnEachNode: boolean): boolean {
   if (isGuarded(copy)) return true;
   return copy.disk ? !isBind(copy.source) && !isCacheOnEachNode : copy.mark !== undefined;
 }
 
-/** Whether a job or a global service only accompanies the copy's writer. The copy is released when that writer is removed. */
+/**
+ * Whether a job or a global service, such as a backup job, only accompanies the service whose data the copy is. A
+ * sidecar does not become a user of the copy, so the copy is released when its real writer is removed.
+ */
 function isSidecar(user: DataUser, copy: VolumeCopy): boolean {
   const { source, disk, users, image = user.image, isUnwritten, isUnplaced, wasAsked, isGivenUp } = copy;
   if (!isCurrent(copy) || isUnwritten || users.includes(user.name) || user.kinds[source] === 'exclusive') return false;
@@ -126,8 +139,9 @@ function withoutReadersCopies(
 }
 
 /**
- * The one copy of a source on remote storage, which has no disk. Empty if no service has run on it yet, or its marked
- * copy need not be remembered.
+ * The one copy of a source on remote storage, which has no disk, with `holders` added to its users. Empty if it is
+ * unrecorded and no service has run on it yet. An unused copy with a mark is dropped too, unless it is abandoned and a
+ * node still lists the volume.
  */
 function sharedCopy(
   source: string,
@@ -152,7 +166,8 @@ export const hasVanished = ({ disk, releasedAt }: VolumeCopy, situation: LiveSit
 
 /**
  * What the record retains of a copy that no live service uses: a current one is marked as released, and an outdated one
- * loses most facts. Null if the copy is gone.
+ * loses most facts. Null drops the copy: its node no longer has it, discards its data or has left the swarm. A current,
+ * guarded copy without backups is retained even after its node has left.
  */
 function unused({ backup, ...copy }: VolumeCopy, situation: LiveSituation): VolumeCopy | null {
   const node = nodeNamed(copy.disk?.node, situation);

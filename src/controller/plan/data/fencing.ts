@@ -20,7 +20,8 @@ import { itemsOf } from './users.ts';
 const RECHECK_MS = 500;
 
 /**
- * Adds the fences to a plan for the members. A step of that plan that would activate a node too early pauses it instead.
+ * Adds fencing to a plan for the swarm's nodes: pauses each down node on which an old database container may still run,
+ * and lifts the fences that are no longer needed. A step of the plan that would activate such a node pauses it instead.
  */
 export function withFences(plan: PartialPlan, situation: Situation): PartialPlan {
   const fences = situation.nodes.flatMap((node) => {
@@ -39,7 +40,8 @@ export function withFences(plan: PartialPlan, situation: Situation): PartialPlan
 
 /**
  * Lifts the fence of each node that is back, once its old containers have exited. Also runs while the cluster is
- * paused, because the node's services stay down until then.
+ * paused, because the node's services stay down until then. A node with a hold label gets a hold instead, and one whose
+ * availability an operator has changed only loses the fence's label.
  */
 export function planFenceRemovals(situation: Situation): PartialPlan {
   return merge(
@@ -80,7 +82,11 @@ function fence(node: Node, labels: Member['labels'], situation: Situation): Step
   });
 }
 
-/** The services whose containers the swarm has given up, and that may still write to the node's disk. */
+/**
+ * The names of the single-writer services (see `needsOneWriter`) that may still have a container on the node, although
+ * the node is down or the swarm no longer wants a task there. Empty if the machine is stopped or dead, or the swarm is
+ * unreachable.
+ */
 function oldServersOn(node: Node, situation: Situation): readonly string[] {
   const { machine, member } = node;
   if (!member || !isLive(situation) || machine.state === 'stopped' || machine.isDead) return [];
@@ -100,8 +106,8 @@ function oldServersOn(node: Node, situation: Situation): readonly string[] {
 }
 
 /**
- * Whether two containers of the service must never write at once: it is a database, or skep knows only that its data
- * ties it to one node.
+ * Whether two containers of the service must never write at once. That applies to a database, and to any pinned service
+ * with a writable mount, whose contents skep does not know. Jobs and services with disposable data are exempt.
  */
 function needsOneWriter(service: ServiceView): boolean {
   const { writes, isJob, isDiscarded, database, otherDatabase } = userOf(service);

@@ -17,7 +17,11 @@ import type { Node } from '../nodes.ts';
 import type { LiveSituation } from '../situation.ts';
 import { discardsData, futureUsers, hasLocally, itemsOf, nodeNamed } from './users.ts';
 
-/** Which disks have the data of one local source. A task on another disk is followed only after a decision. */
+/**
+ * Tracks which disks have the data of one local source (a volume or host directory). A copy is the record of the source
+ * on one disk, and is current if it has the data that its services should get. Docker creates an empty volume wherever
+ * a task starts, so a task on another disk does not by itself move the record there. See `VolumeCopy` for the marks.
+ */
 
 /**
  * Updates the recorded copies of a local source after a restore, a move or the loss of a disk, and otherwise from where
@@ -165,7 +169,12 @@ function followService(
   return [...otherCopies, ...nodesWithData.map((node) => withUser(currentCopyOn(node, source, copies), service))];
 }
 
-/** Whether the service no longer runs on its copy, although that may still have the data that it needs. */
+/**
+ * Whether the service has stopped running on its copy without a decision to leave it, although the copy may still have
+ * its data. The copy then stays current, and the nodes of the service's new tasks are not recorded. Leaving is
+ * deliberate after a scale-down, or if the service runs elsewhere and the copy was given up or its constraints exclude
+ * the node.
+ */
 function isVacated(source: string, copy: VolumeCopy, usage: Usage, situation: LiveSituation): boolean {
   const { service, running, own, retained, hasUsedCopy, isSettled, isScaledDown } = usage;
   if (retained.includes(copy) || isScaledDown) return false;
@@ -180,7 +189,11 @@ function isVacated(source: string, copy: VolumeCopy, usage: Usage, situation: Li
   return !isSettled || mayReturnTo(copy.disk?.node ?? '', service, situation);
 }
 
-/** What the record keeps of a copy that the service has left permanently. */
+/**
+ * What the record retains of a copy that the service has left permanently. If another service uses it, it only loses
+ * this user. Otherwise a host directory is dropped, and a volume is marked: `abandoned` if it was given up or left by a
+ * scale-down, else `superseded`.
+ */
 function afterLeaving(
   source: string,
   copy: VolumeCopy,
@@ -190,7 +203,7 @@ function afterLeaving(
   return isBind(source) ? [] : [{ ...copy, mark: copy.isGivenUp || isScaledDown ? 'abandoned' : 'superseded' }];
 }
 
-/** The node's recorded copy without its mark, or a new one. */
+/** The copy to record for a node that has the source's data now: its recorded copy without any mark, or a new one. */
 function currentCopyOn(node: Node, source: string, copies: readonly VolumeCopy[]): VolumeCopy {
   const existing = copies.find(({ disk }) => disk?.node === diskOf(node).node);
   const { mark: _, ...copy }: VolumeCopy = existing ?? { source, users: [] };
@@ -203,7 +216,10 @@ const withUser = (copy: VolumeCopy, { name }: ServiceView): VolumeCopy => ({
   users: [...new Set([...copy.users, name])],
 });
 
-/** Whether the node is known not to have the copy. A listing may be missing, or cut off after 200 items. */
+/**
+ * Whether the node is known not to have the copy, because it has another disk or no longer lists the volume. A listing
+ * that is missing, or cut off after 200 items, proves nothing.
+ */
 export function isGoneFrom(node: Node, { source, disk, mark }: VolumeCopy): boolean {
   const { localData } = node.machine;
   if (disk && hasDisk(node, { ...disk, volumes: isBind(source) ? [] : [source] }) === false) return true;
@@ -222,6 +238,7 @@ export function hasSettled({ updating, deployment }: ServiceView, { now }: LiveS
   return !updating && (ageMs < 0 || ageMs >= (deployment?.monitorMs ?? 0));
 }
 
+/** Whether every replica of the service is running, apart from those that have completed. */
 const runsAllReplicas = ({ id, replicas, deployment }: ServiceView, { swarm }: LiveSituation): boolean =>
   swarm.tasks.filter(
     ({ serviceId, desired, state }) => serviceId === id && desired === 'running' && state === 'running',

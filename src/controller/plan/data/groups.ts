@@ -11,7 +11,10 @@ import type { LiveSituation } from '../situation.ts';
 import { type DataChange, liveServiceOf } from './change.ts';
 import { discardsData, isRemote } from './users.ts';
 
-/** Services that share a local volume must run on one node. Groups are derived from the services, and have no state. */
+/**
+ * Services that share a local source (a volume or host directory) must run on one node, and form a group. Groups are
+ * derived from the services, and are not stored.
+ */
 
 export interface DataGroup {
   readonly members: readonly DataUser[];
@@ -27,7 +30,12 @@ export const canShareNode = (users: readonly DataUser[], { swarm }: Pick<LiveSit
 export const isPermanentlyPinned = ({ hasHome }: DataUser, service: ServiceView | undefined): boolean =>
   hasHome || (service !== undefined && !lacksPinConstraint(service) && service.labels[LABEL.data] !== 'home');
 
-/** The services that must share a node for this source. Empty if each node may have its own copy. */
+/**
+ * The services that must run on one node because they share this source. Empty if they need not or cannot: the source
+ * is remote, disposable or has no writer, a global or unpinned multi-replica writer has a copy on each node, or no node
+ * suits them all. A host directory ties only the services of this stack, and only if one of them is pinned or a
+ * database.
+ */
 function sharersOf(source: string, change: DataChange): readonly DataUser[] {
   const mounters = change.future.filter(({ mounts }) => mounts.includes(source));
   const writers = mounters.filter(({ writes }) => writes.includes(source));
@@ -87,8 +95,10 @@ export function fitsOn(member: Member, users: readonly DataUser[], change: DataC
 }
 
 /**
- * The node for a group that has no data yet. Until it has, the pin of its first member is the only record of the choice.
- * Undefined if no node allows all members.
+ * Chooses the node for a group that has no data yet. In order, it prefers a node that accepts tasks, that a member is
+ * already pinned to, that has room, that runs a member, that retains its data, that has fewer tasks, and that has more
+ * free disk space. Until the data exists, the pin of the first member is the only record of the choice. Undefined if no
+ * eligible node allows all members.
  */
 export function chooseNode(
   { members }: DataGroup,

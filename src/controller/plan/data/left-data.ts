@@ -18,11 +18,16 @@ import type { DataGroup } from './groups.ts';
 import { allows, type Location, locate } from './locate.ts';
 import { hasLocally, nodeNamed } from './users.ts';
 
-/** The findings about a deployment that would run a service on a node without its data. */
+/**
+ * The findings (reasons for a hold) about a deployment that would run a service on a node without its data. A source is
+ * a volume or host directory, and a copy is its record on one disk. A service is displaced if Docker has started it on
+ * another node than the one with its data.
+ */
 
 /**
- * A finding if the deployment would keep a displaced service, which Docker has started away from its only volume, on
- * the new copy. Empty if it is not displaced, or its files choose a node.
+ * A finding if the deployment would keep a displaced service on its new, initially empty volume. Empty if the service
+ * is not displaced, if its files exclude the old or the new node, or if the data that it left is not on exactly one
+ * node. Caches do not count, nor do bind mounts unless the deployment pins a service to them.
  */
 export function displacement(user: DataUser, change: DataChange): readonly DataFinding[] {
   const service = liveServiceOf(user, change);
@@ -182,7 +187,8 @@ export function spread(user: DataUser, change: DataChange): readonly DataFinding
 
 /**
  * A finding if the files give the service volumes on different disks, or connect it to a service whose data is on
- * another disk. Empty if one node has all of that data.
+ * another disk. Empty if one node has all of that data, the files add no source, or the service has several replicas
+ * and no `skep.data: home`.
  */
 export function apart(
   user: DataUser,

@@ -23,6 +23,11 @@ import { canShareNode, isPermanentlyPinned } from './groups.ts';
 import { isJobLeftBehind } from './jobs-on-data.ts';
 import { discardsData, hasLocally, isRemote, isRetained, itemsOf, liveServicesBySource, nodeNamed } from './users.ts';
 
+/**
+ * Finds the nodes that have a service's data, so that a deployment can keep the service there. A source is a volume or
+ * host directory. A copy is its record on one disk, and is current if it has the data that its services should get.
+ */
+
 /** The nodes that have one source of a service. */
 export interface Location {
   readonly source: string;
@@ -34,7 +39,10 @@ export interface Location {
 
 export type MemberNode = Node & { readonly member: Member };
 
-/** The nodes on which the service's data is worth keeping. Its label overrides a node's discard setting. */
+/**
+ * The swarm nodes on which to look for the service's data. Omits joining nodes, and those whose data is declared
+ * disposable unless the service has `skep.data: home`.
+ */
 export const dataNodesFor = ({ hasHome }: DataUser, { nodes }: LiveSituation): readonly MemberNode[] =>
   nodes.filter(
     (node): node is MemberNode => node.member !== null && !isJoining(node.member) && (hasHome || !discardsData(node)),
@@ -58,8 +66,9 @@ export function allows({ constraints }: DataUser, hostname: string, situation: L
 }
 
 /**
- * Locates each local source that exists: where the service runs with it or is pinned, else by the record, else where other
- * services use it, else wherever a node lists it.
+ * Finds the nodes that have each local source of the service: where the service runs with it or is pinned, else by the
+ * record, else where other services use it, else wherever a node lists it. A source that is remote or exists nowhere
+ * has no entry.
  */
 export function locate(user: DataUser, change: DataChange): readonly Location[] {
   const { situation } = change;
@@ -78,8 +87,8 @@ export function locate(user: DataUser, change: DataChange): readonly Location[] 
 }
 
 /**
- * Locates the sources of a service whose tasks do not show where its data is: a global service, or a job that its data
- * has left.
+ * Uses the record alone to locate the sources of a service whose tasks do not show where its data is: a global service,
+ * or a job that its data has left.
  */
 function locateByRecord(user: DataUser, { situation, future, copies }: DataChange): readonly Location[] {
   // A global service has its own copy wherever it runs, apart from those of the services that stay.
@@ -121,8 +130,8 @@ function locateByTasks(
 }
 
 /**
- * The host names of the nodes that have a source of which the service has no copy yet: by the record, else by other
- * services' tasks, else by the nodes' listings.
+ * The host names of the nodes that have a source which this service has not used yet: by the record, else by other
+ * services' tasks, else by the nodes' listings. Omits the nodes of services that can never share a node with this one.
  */
 function nodesWithOthersData(user: DataUser, source: string, change: DataChange): readonly string[] {
   const { situation } = change;
@@ -150,7 +159,10 @@ function nodesWithOthersData(user: DataUser, source: string, change: DataChange)
 
 const hostnamesOf = (nodes: readonly MemberNode[]): readonly string[] => nodes.map(({ member }) => member.hostname);
 
-/** The nodes on which a task uses the source. They need not list it: a task may have started after its engine was queried. */
+/**
+ * The host names of those `nodes` on which the service has a task, and so uses the source, unless the node lists it as
+ * remote or disposable (`free`). A node need not list it at all: a task may have started after its engine was queried.
+ */
 function nodesUsing(
   { id }: ServiceView,
   source: string,

@@ -12,7 +12,11 @@ import { type DataChange, type DataFinding, isPrecious, isScratch, liveServiceOf
 import { canShareNode, isPermanentlyPinned } from './groups.ts';
 import { holdsData, isRemote, itemsOf } from './users.ts';
 
-/** One server writes a directory at a time. PostgreSQL's own lock does not work across containers. */
+/**
+ * Ensures that one server writes a directory at a time. PostgreSQL's own lock does not work across containers. A source
+ * is a volume or host directory, and a mount is exclusive if it has a database's files. `next` is a service as its
+ * files declare it. A finding is a reason to hold the deployment, and an operator can confirm it unless it is final.
+ */
 
 /** Findings for the replicas and writers that a deployment would add to data that tolerates only one. */
 export const secondWriters = (change: DataChange): readonly DataFinding[] =>
@@ -28,8 +32,9 @@ const describeData = (source: string, { known }: DataChange): string =>
   copiesOfSources(known, [source]).map(describeCopy).join(', ') || source;
 
 /**
- * A finding if the deployment would add replicas that write one exclusive directory, or null. skep does not know the
- * data directory of a database such as Redis, so an operator can confirm those findings.
+ * A finding if the deployment would add replicas that write one exclusive directory, or null. It is final for a server
+ * whose data directory is known to be there. skep does not know the data directory of a database such as Redis, so an
+ * operator can confirm those findings.
  */
 function secondReplica(next: DataUser, source: string, change: DataChange): DataFinding | null {
   const isShared = isRemote(source, [next], change.situation);
@@ -56,8 +61,9 @@ interface Writer {
 }
 
 /**
- * A finding if the deployment would start `next` on a directory that another service writes, or null. No confirmation
- * allows two database servers on one data directory.
+ * A finding if the deployment would start `next` on a directory that another service writes, and the two conflict: both
+ * are database servers on one data directory, which no confirmation allows, or `isRival` applies. Null otherwise, and
+ * if the service writes the directory already.
  */
 function secondService(next: DataUser, source: string, change: DataChange): DataFinding | null {
   if (isWriterAlready(next, source, change)) return null;
@@ -81,7 +87,10 @@ function secondService(next: DataUser, source: string, change: DataChange): Data
   };
 }
 
-/** Whether the live service writes the directory, and the deployment does not make its mount exclusive. */
+/**
+ * Whether the live service writes the directory, and the deployment does not make its mount exclusive. If so, the
+ * deployment adds no conflict with other writers.
+ */
 function isWriterAlready(next: DataUser, source: string, change: DataChange): boolean {
   const live = liveUserOf(next, change);
   const liveSource = live && live.replicas > 0 && nameOfPlace(live, live.writes, placeOf(next, source));
@@ -104,7 +113,10 @@ function otherWritersOf(next: DataUser, source: string, change: DataChange): rea
   });
 }
 
-/** Whether both need the directory for themselves, or a new service would join the other one by mistake. */
+/**
+ * Whether `next` needs a confirmation to write a directory next to this other writer. It does if both mounts are
+ * exclusive, or if `next` is new and seems to join the other's data by mistake (see `isUnintended`).
+ */
 function isRival({ user, name }: Writer, next: DataUser, source: string, change: DataChange): boolean {
   if (next.kinds[source] === 'exclusive' && user.kinds[name] === 'exclusive') return true;
   if (liveUserOf(next, change) || user.isGlobal) return false;
@@ -112,7 +124,11 @@ function isRival({ user, name }: Writer, next: DataUser, source: string, change:
   return (isRecorded || isDuplicate(user, next, source, change)) && isUnintended(user, next, change);
 }
 
-/** The same service in two stacks is a mistake even on a bind mount or a network volume, which have no record. */
+/**
+ * Whether `other` is a live service with the same name in its compose file as `next`, and both write the source, which
+ * is no cache. The same service in two stacks is a mistake even on a bind mount or a network volume, which may have no
+ * record.
+ */
 const isDuplicate = (other: DataUser, next: DataUser, source: string, change: DataChange): boolean =>
   [other, next].every((one) => holdsData(one) && one.writes.includes(source)) &&
   composeKeyOf(other.name, other.stack) === composeKeyOf(next.name, next.stack) &&
@@ -120,8 +136,9 @@ const isDuplicate = (other: DataUser, next: DataUser, source: string, change: Da
   !isScratch(source, change);
 
 /**
- * Whether it seems a mistake that `next` would run beside `other`. The files of one stack say that its services belong
- * together. A rollback, or the files of another stack, do not.
+ * Whether it seems a mistake that `next` would run beside `other`. In a deployment, it does if `other` has the same
+ * image name and is in another stack. In a rollback, it does if the saved release lacks `other`. Services that one
+ * stack's files declare together are meant to share their data.
  */
 function isUnintended(other: DataUser, next: DataUser, { observed, declared }: DataChange): boolean {
   if (!observed.rollback)
@@ -177,7 +194,10 @@ export function handOverOf(
   return { stopFirst: [], wait: exit };
 }
 
-/** The sources that the service starts to write, and that another service may have written. */
+/**
+ * The sources that the service starts to write with this deployment, and that another service may have written. Empty
+ * for a job, a service without replicas, and a global service that is no database.
+ */
 function sourcesTakenOverBy(next: DataUser, change: DataChange): readonly string[] {
   if (next.isJob || next.replicas === 0 || (next.isGlobal && !next.database && !next.otherDatabase)) return [];
   const live = liveUserOf(next, change);
@@ -262,7 +282,12 @@ function pendingExits(
   });
 }
 
-/** Whether a live service must be gone before `next` may write the source. */
+/**
+ * Whether a live service must be gone before `next` may write the source. A database must if its files remove it, scale
+ * it to zero or take it off the source. Any other writer must only if no stack declares it any more, and it is not a
+ * global service. A job never must. Nor must a service with disposable data, unless `next` is a database server there
+ * whose data is not disposable.
+ */
 function isPredecessor(service: ServiceView, next: DataUser, source: string, change: DataChange): boolean {
   const user = userOf(service);
   const place = placeOf(next, source);

@@ -20,7 +20,11 @@ import { allows, dataNodesFor, type Location, locate, permanentPinOf } from './l
 import { stateNodeFor } from './state-node.ts';
 import { isRemote } from './users.ts';
 
-/** All users of a volume run on its disk. A deployment replaces tasks, and Docker may schedule the new ones anywhere. */
+/**
+ * Keeps each service on the node with its volumes, because a deployment replaces tasks and Docker may schedule the new
+ * ones anywhere. A pin is a placement constraint that skep adds: permanently (`home`), or until the deployment is over.
+ * A group is the services that share a local volume, and a finding is a reason to hold the deployment.
+ */
 
 export interface DataPlacement {
   readonly findings: readonly DataFinding[];
@@ -102,8 +106,8 @@ function dataNodesOf(user: DataUser, group: DataGroup, change: DataChange): Data
 }
 
 /**
- * Whether the service stays pinned after the deployment: it has a permanent pin itself, or gets one from its group or
- * its predecessor.
+ * Whether the service stays pinned after the deployment: it has a permanent pin itself, or gets one from a member of
+ * its group, or from a removed service whose pinned volume it takes over.
  */
 function needsPermanentPin(user: DataUser, { group, groupNodes, nodes }: DataNodes, change: DataChange): boolean {
   const service = liveServiceOf(user, change);
@@ -123,8 +127,8 @@ function needsPermanentPin(user: DataUser, { group, groupNodes, nodes }: DataNod
 }
 
 /**
- * Pins the service permanently to the node with its data, or reports why that is impossible. Null if it needs no
- * permanent pin, or has no node to be pinned to yet.
+ * Pins the service permanently to the node with its data, or reports why that is impossible. A service that only has
+ * caches on several nodes may run anywhere. Null if it needs no permanent pin, or has no node to be pinned to yet.
  */
 function permanentPlacement(user: DataUser, data: DataNodes, change: DataChange): DataPlacement | null {
   if (!needsPermanentPin(user, data, change)) return null;
@@ -140,7 +144,11 @@ function permanentPlacement(user: DataUser, data: DataNodes, change: DataChange)
   return home === undefined ? null : { findings: [], nodes: [home], home };
 }
 
-/** Keeps the tasks that the deployment starts on the nodes with their data. */
+/**
+ * Pins the service to the nodes with its data until the deployment is over. There is no pin if the deployment starts no
+ * task, the service keeps awaiting a restore, or it has no sharers and at most host directories that no task or record
+ * shows in use.
+ */
 function temporaryPlacement(
   declared: DesiredService,
   user: DataUser,
@@ -159,7 +167,12 @@ function temporaryPlacement(
   return isUncertain && isAlone ? ANYWHERE : withTemporaryPin(declared, user, data.nodes, change);
 }
 
-/** The nodes that the files allow, and that have all of the service's data. If none has, those that have some. */
+/**
+ * The host names of the nodes to keep one service on, among those that its files allow. With several replicas and no
+ * `skep.data: home`, those are all nodes with any of its data. Otherwise they are the nodes with all of its data, else
+ * those where it uses some, else the first that has some. If no allowed node has data, they are the nodes of its
+ * recorded copies, else its pinned node, else none.
+ */
 function nodesOf(user: DataUser, allLocations: readonly Location[], change: DataChange): readonly string[] {
   const service = liveServiceOf(user, change);
   const isAllowed = (node: string): boolean => allows(user, node, change.situation);
@@ -230,8 +243,9 @@ function homeObstacle(
 }
 
 /**
- * The constraints that keep the service on `hostnames` during the deployment: one node's identity, or the exclusion of
- * every other node. There is no pin if the service's own constraints suffice, or allow none of these nodes.
+ * The placement that keeps the service on `hostnames` during the deployment, with a constraint for the one node or
+ * constraints that exclude every other node. There is no pin if the service's own constraints suffice, or allow none of
+ * these nodes. If `pinObstacle` objects, the result has that finding instead.
  */
 function withTemporaryPin(
   declared: DesiredService,
@@ -259,7 +273,11 @@ function withTemporaryPin(
   return { findings: [], nodes: hostnames, pin };
 }
 
-/** Why a pin would stop the service or could choose the wrong copy. Null if the pin is safe. */
+/**
+ * A finding if a temporary pin to `nodes` would stop the service or could choose the wrong copy: the data's node
+ * accepts no tasks, a stopped service has copies on several nodes, or a start-first update cannot run a second task
+ * there. Null if the pin is safe. After a confirmation, the service is deployed without the pin.
+ */
 function pinObstacle(
   { data }: DesiredService,
   user: DataUser,

@@ -5,7 +5,11 @@ import { formatUtcTime } from '../../../model/iso-time.ts';
 import { type DataChange, type DataFinding, liveUserOf } from './change.ts';
 import { type Candidate, volumeKeyOf } from './rename-candidates.ts';
 
-/** Describes the data that a deployment would leave behind, and the edit that keeps it. `rename-findings.ts` decides. */
+/**
+ * Describes the data that a deployment would leave behind, and the edit that keeps it. `rename-findings.ts` decides. A
+ * copy is the record of a volume or host directory on one disk. A candidate is a declared service (`next`) and a new
+ * volume that may be meant to replace it.
+ */
 
 type Description = Pick<DataFinding, 'problem' | 'advice'>;
 

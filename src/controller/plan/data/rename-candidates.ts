@@ -5,7 +5,11 @@ import { splitImage } from '../../../model/image-reference.ts';
 import { SHIPPED_IMAGE_HOST } from '../../../model/shipped-images.ts';
 import type { DataChange } from './change.ts';
 
-/** Names, images and mount targets suggest which service and volume take the place of data that a deployment leaves. */
+/**
+ * Guesses from names, images and mount targets which service and new volume (a candidate) take the place of data that a
+ * deployment leaves behind (a loss). A copy is the record of a volume or host directory on one disk. A key is the name
+ * of a service or volume in its compose file, without the stack's prefix.
+ */
 
 /** What a declared service mounts that it does not mount now. */
 export interface Start {
@@ -52,17 +56,21 @@ const withoutStackName = (name: string, stack: string | undefined): string => na
 export const volumeKeyOf = (volume: string, { volumeKeys, stack }: DataUser): string =>
   volumeKeys[volume] ?? withoutStackName(volume, stack);
 
-/** The name of a built image has only its stack and its processor. */
+/**
+ * The name by which two images count as the same software: the last part of the repository, without a tag. For an image
+ * that skep built, it is the whole name, which consists only of its stack and its processor architecture.
+ */
 const softwareOf = (image = '') =>
   image.startsWith(`${SHIPPED_IMAGE_HOST}/`) ? splitImage(image).name : splitImage(image).name.split('/').at(-1);
 
-/** Whether the files have a volume with the copy's name or key, and allow its data to be lost. */
+/** Whether the stack's files now declare a volume with the copy's name or key as disposable. */
 const isDiscardedNow = ({ source, stack }: VolumeCopy, { desired, declared, observed }: DataChange): boolean =>
   [
     ...desired.services.flatMap(({ storage }) => storage?.discardedData ?? []),
     ...declared.flatMap(({ isDiscarded, writes }) => (isDiscarded ? writes : [])),
   ].some((volume) => volume === source || withoutStackName(volume, observed.name) === withoutStackName(source, stack));
 
+/** Whether the service runs the database product that wrote the copy, or for other data, an image of the same name. */
 const runsSameSoftware = (next: DataUser, { database, image }: VolumeCopy): boolean =>
   database ? database.product === next.database?.product : softwareOf(image) === softwareOf(next.image);
 
@@ -84,7 +92,11 @@ export function candidatesOf(loss: Loss, starts: readonly Start[], change: DataC
   );
 }
 
-/** The service's new volumes that could replace the data. An empty name stands for no volume at all. */
+/**
+ * The service's new volumes that could replace the lost data. If the service itself leaves that data, they are all that
+ * it adds. Otherwise they are those that would start empty, and for the same software also those that other software
+ * writes. An empty name stands for no volume at all.
+ */
 function volumesInPlaceOf(loss: Loss, { next, added, empty, foreign, isEmptyServer }: Start): readonly string[] {
   if (loss.start) return added.length > 0 ? added : [''];
   const [copy] = loss.copies;
@@ -100,7 +112,11 @@ interface LeftData {
   readonly isCache: boolean;
 }
 
-/** Rates how likely it is that this service and volume are meant to replace the data, as in a rename. */
+/**
+ * Rates how likely it is that this service and volume are meant to replace the data, as in a rename. A rename is likely
+ * if the service itself leaves the data, if it resembles the data's live writer, or if it is new and resembles a writer
+ * that left within `RENAME_MS`.
+ */
 function rateCandidate(data: LeftData, { next, live }: Start, volume: string, { situation }: DataChange): Candidate {
   const { loss, writer, isCache } = data;
   const { database, releasedAt = 0 } = loss.copies[0];

@@ -5,11 +5,16 @@ import { describeReplacement, describeUnrelatedStart } from './rename-advice.ts'
 import { type Candidate, candidatesOf, type Loss, type Start } from './rename-candidates.ts';
 import { isRetained, liveServicesBySource } from './users.ts';
 
-/** Decides whether data that a deployment leaves behind holds it, and what a confirmation does to that data. */
+/**
+ * Decides whether data that a deployment leaves behind (a loss) holds that deployment, and what a confirmation does to
+ * the data. A start describes the volumes that a service newly mounts. A candidate is a service and a new volume that
+ * may be meant to replace the loss. A finding is one reason for the hold.
+ */
 
 /**
- * One finding for each loss, about the service that most likely replaces its writer: either as a replacement, or as a
- * probably unrelated start. There is none for a loss that none of the services could be mistaken about.
+ * At most one finding for each loss, about the service that most likely replaces its writer: either as a replacement,
+ * or as a probably unrelated start. A loss has none if it has no candidate, or if no candidate is likely and the
+ * deployment of another stack is held for it instead.
  */
 export function findingsForLosses(
   losses: readonly Loss[],
@@ -39,7 +44,8 @@ export function findingsForLosses(
 }
 
 /**
- * Pairs each new volume with at most one source that it replaces, and each source with at most one volume.
+ * Pairs each new volume with at most one old volume or host directory that it probably replaces, and each old one with
+ * at most one new volume. The map's keys are the new volumes.
  * @param candidates the most likely first
  */
 function matchRenames(candidates: readonly Candidate[]): ReadonlyMap<string, string> {
@@ -61,6 +67,9 @@ function leavingWith(candidate: Candidate, chosen: readonly Candidate[]): readon
   return chosen.filter((other) => other === candidate || (key && editKeyOf(other) === key)).map(({ next }) => next);
 }
 
+/**
+ * The text that identifies a finding for its confirmation: the data, and the service that leaves it or else the stack.
+ */
 const subjectOf = ({ loss, next }: Candidate): string =>
   `leave ${loss.copies.map(describeCopy).join(', ')} ${loss.start?.next.name ?? next.stack}`;
 
@@ -89,8 +98,8 @@ function replacementFinding(
 }
 
 /**
- * The finding for a start in which nothing suggests a rename, although skep cannot rule one out. A confirmation only
- * ends the questions about the data.
+ * The finding for a start in which nothing suggests a rename, although skep cannot rule one out. A confirmation gives
+ * nothing up, and only stops the data from holding later deployments.
  */
 function unrelatedFinding(candidate: Candidate, unrelated: readonly Candidate[], change: DataChange): DataFinding {
   const alike = unrelated.filter(({ next, volume }) => next === candidate.next && volume === candidate.volume);
@@ -98,7 +107,10 @@ function unrelatedFinding(candidate: Candidate, unrelated: readonly Candidate[],
   return { subject: subjectOf(candidate), copies: candidate.loss.copies, ...description, dismisses: true };
 }
 
-/** Whether the copy's writer still runs in another stack, which gets a new volume and so is asked about the copy itself. */
+/**
+ * Whether the copy's writer still runs in another stack whose files add a new, empty volume. That stack's deployment is
+ * held for the copy, so this one need not be.
+ */
 function isHeldElsewhere({ source, users: [name = ''] }: VolumeCopy, change: DataChange): boolean {
   const writer = liveUserOf({ name }, change);
   if (!writer?.writes.includes(source) || writer.stack === change.observed.name) return false;

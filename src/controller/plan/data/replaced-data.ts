@@ -8,7 +8,11 @@ import type { Loss, Start } from './rename-candidates.ts';
 import { findingsForLosses } from './rename-findings.ts';
 import { holdsData, isRetained, liveServicesBySource, nodeNamed } from './users.ts';
 
-/** A service never starts on empty, older or another service's data in place of its own. */
+/**
+ * Keeps a service from starting on empty, older or another service's data in place of its own. A source is a volume or
+ * host directory, and a copy is its record on one disk. A copy is precious if leaving it needs a confirmation (see
+ * `isPrecious`). A finding is a reason to hold the deployment.
+ */
 
 /**
  * Findings for the services that would start on empty, older or another service's data in place of their own. Empty if
@@ -105,7 +109,11 @@ function droppedBy(
   return [...dropped, ...perReplica].filter((copy) => !nameOfPlace(next, next.sources, copy));
 }
 
-/** The copies that no service will write, in any stack, and that no operator has decided about. */
+/**
+ * The precious copies that no service of any stack will write after the deployment, and that a renamed service may
+ * therefore have left behind. Omits those that an operator has already confirmed as unneeded (`wasAsked`), and those
+ * for which their writer's own stack is held.
+ */
 function withoutWriter(precious: readonly VolumeCopy[], change: DataChange): readonly VolumeCopy[] {
   const { future, situation, observed } = change;
   // Another stack that is rolled back runs its old services only until its files change.
@@ -127,7 +135,8 @@ function withoutWriter(precious: readonly VolumeCopy[], change: DataChange): rea
 }
 
 /**
- * Whether the copy still has its writer as long as this service runs. A sidecar, such as a backup job with a writable
+ * Whether the copy counts as still in use as long as this service runs, so that it is not reported as left behind. Its
+ * main writer counts, and so does a service that takes the data over. A sidecar, such as a backup job with a writable
  * mount, does not stand in for the service whose data it is.
  */
 function keepsInUse(user: DataUser, copy: VolumeCopy, change: DataChange): boolean {
@@ -163,8 +172,9 @@ function olderData({ next, opened }: Start, { known, copies }: DataChange): read
 }
 
 /**
- * Findings for a rollback of single services that returns one to a copy which an operator has let go. Its successor
- * stays, so no volume loses its writer, and skep cannot tell which service that is.
+ * Findings for a rollback of single services that recreates a service on a copy which an operator has confirmed as
+ * unneeded, or a global service on an outdated copy. The service that replaced it may have newer data. No other check
+ * notices that, because the replacement keeps running, and skep cannot tell which service it is.
  */
 function dismissedData({ next, live, opened }: Start, change: DataChange): readonly DataFinding[] {
   const { observed, copies, declared, future, situation } = change;
@@ -183,8 +193,9 @@ function dismissedData({ next, live, opened }: Start, change: DataChange): reado
 }
 
 /**
- * Findings for the services that take over a source whose node has left the swarm, or whose previous user is displaced
- * or lacks its disk. A new name must not end the hold or the report of a service whose data is missing.
+ * Findings for the services that take over a source whose node has left the swarm, or whose previous user lacks its
+ * disk or runs on another node than its data. Otherwise, renaming a service whose data is missing would end its hold or
+ * its alert.
  */
 export function unresolvedPredecessors(change: DataChange): readonly DataFinding[] {
   const { situation, declared, future, known } = change;

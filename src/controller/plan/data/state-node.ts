@@ -12,20 +12,25 @@ import { locate } from './locate.ts';
 import { discardsData } from './users.ts';
 
 /**
- * From edition 2, a Compose project keeps its new data on one node. The choice has no record: the pin of the first
- * service shows it to the later waves, and to services that are added later.
+ * From edition 2, a Compose project is colocated: it keeps its new data on one node, its state node. The choice has no
+ * record: the pin of the first service shows it to the later waves, and to services that are added later. A group is
+ * the services that share a local volume.
  */
 
 const isColocating = ({ name }: ObservedStack, { desired }: LiveSituation): boolean =>
   (desired.spec.spec.stacks?.find((stack) => stack.name === name)?.edition ?? 1) >= 2;
 
-/** The colocated services, with those that share their volumes. Leaves out a group that has a member with constraints or a bind. */
+/**
+ * The groups of the stack whose data belongs on its state node. Omits a group that has a member with a bind mount or
+ * with constraints other than on the platform. Empty before edition 2.
+ */
 function groupsOf(change: DataChange): readonly DataGroup[] {
   if (!isColocating(change.observed, change.situation)) return [];
   const users = colocatedUsers(change.declared);
   return users.map((user) => groupOf(user, change)).filter(({ members }) => members.every(isFreelyPlaced));
 }
 
+/** The host names of the nodes that have data of any member of the group. May contain duplicates. */
 const nodesOf = ({ members }: DataGroup, change: DataChange): readonly string[] =>
   members.flatMap((user) => locate(user, change).flatMap(({ nodes }) => nodes));
 
@@ -49,7 +54,7 @@ function chooseStateNode(groups: readonly DataGroup[], change: DataChange): Memb
   return choose((node) => node.member?.role === 'worker' && !discardsData(node)) ?? choose(() => true);
 }
 
-/** The node for a service whose group has no data yet. Undefined if it is not colocated. */
+/** The node for a service whose group has no data yet. Undefined if the service is not colocated, or no node fits. */
 export function stateNodeFor(user: DataUser, change: DataChange): Member | undefined {
   const groups = groupsOf(change);
   return groups.some(({ members }) => members.includes(user)) ? chooseStateNode(groups, change) : undefined;

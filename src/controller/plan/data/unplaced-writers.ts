@@ -9,8 +9,9 @@ import { isGoneFrom } from './follow.ts';
 import { discardsData, hasLocally, nodeNamed } from './users.ts';
 
 /**
- * The copies of a local source that only global services and jobs use. A job's task may end unseen, and a global service
- * never moves, so the nodes' listings tell where they have written.
+ * Updates the recorded copies of a local volume or host directory that only global services and jobs use. A job's task
+ * may end unseen, and a global service never moves, so the nodes' listings tell where they have written. A copy is
+ * added for each allowed node that lists the source, and dropped once its node is gone or no longer has it.
  */
 export function copiesWrittenBy(
   writers: readonly ServiceView[],

@@ -9,7 +9,7 @@ import { matchesMountName } from '../drains/local-data.ts';
 import type { Node } from '../nodes.ts';
 import type { LiveSituation } from '../situation.ts';
 
-/** Which services use a source, and what the nodes list about it. */
+/** Which services use a source (a named volume or a host directory), and what the nodes list about it. */
 
 /** Computes a value once for each situation. Situations are immutable. */
 export function oncePerSituation<T>(compute: (situation: LiveSituation) => T): (situation: LiveSituation) => T {
@@ -30,8 +30,8 @@ export function servicesBySource(swarm: SwarmView): ReadonlyMap<string, readonly
 export const liveServicesBySource = oncePerSituation(({ swarm }) => servicesBySource(swarm));
 
 /**
- * The services as they will be once every stack is deployed or removed. Those outside skep's stacks, and those of a stack
- * whose files are unreadable, stay as they are.
+ * The services as they will be once every stack is deployed or removed. Those outside skep's stacks, and those of a
+ * stack whose files are unreadable, stay as they are. Omits the services that have no mounts and are no database.
  */
 export const futureUsers = oncePerSituation(({ stacks, swarm, desired }): readonly DataUser[] => {
   const retains = desired.spec.spec.deletionPolicy === 'Retain';
@@ -54,7 +54,10 @@ export const isRetained = ({ labels }: ServiceView, { desired: { spec } }: LiveS
   LABEL.deployed in labels &&
   !spec.spec.stacks?.some(({ name }) => name === labels[STACK_LABEL]);
 
-/** Whether the record follows the service from node to node. See `unplaced-writers.ts` for jobs and global services. */
+/**
+ * Whether the record tracks the service's data by where its tasks run. It does not for disposable data, nor for jobs
+ * and global services: see `unplaced-writers.ts` for those.
+ */
 export const holdsData = ({ isJob, isGlobal, isDiscarded: isDisposable }: DataUser): boolean =>
   !isJob && !isGlobal && !isDisposable;
 
@@ -64,6 +67,7 @@ export const itemsOf = ({ machine }: Pick<Node, 'machine'>, source: string) =>
     ({ kind, name }) => kind !== 'container' && matchesMountName(normalizeSource(name), source),
   );
 
+/** Whether the node lists the source as local data, and not as remote or disposable (`free`). */
 export const hasLocally = (node: Pick<Node, 'machine'>, source: string): boolean =>
   itemsOf(node, source).some(({ kind }) => kind !== 'free');
 
