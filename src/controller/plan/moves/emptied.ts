@@ -4,8 +4,9 @@ import { pinnedNodeFromConstraints } from '../../../model/policy/pinned-node.ts'
 import type { SwarmView } from '../../../model/swarm/swarm-view.ts';
 
 /**
- * The machines as planners see them. A volume that a move has emptied counts as free while all its services are pinned to
- * other nodes, so it does not block the removal of its node.
+ * Returns the infrastructure with each volume that a move has emptied listed as disposable (`free`), so that it does
+ * not block the removal of its node. That applies only while services mount the volume, and all of them are pinned to
+ * other nodes.
  */
 export function withoutEmptiedVolumes(
   infrastructure: InfrastructureView,

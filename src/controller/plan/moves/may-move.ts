@@ -10,7 +10,10 @@ import { acceptsTasks, canPlace, capacitiesOf, capacityAfterPlacing, isJob } fro
 /** The services and volumes of a move, with its source and destination nodes. */
 export type Movable = Pick<Move, 'service' | 'from' | 'to' | 'sources' | 'replicas' | 'others'>;
 
-/** Checks whether skep can move a service and its data to a node. The problem is a message for the user. */
+/**
+ * Checks whether skep can move a service and its data to the node `destination`. Returns what would move, including the
+ * services that share its volumes, or else the reason as a message for the user.
+ */
 export function mayMove(name: string, destination: string, swarm: SwarmView): Result<Movable, string> {
   const service = swarm.services.find((candidate) => candidate.name === name);
   if (!service) {

@@ -52,8 +52,9 @@ const RETRY_INTERVAL_MS = 1_000;
 const START_TIMEOUT_MS = 120_000;
 
 /**
- * The next state of a move, with the updates for its service and for the services that move with it. Outside the
- * downtime, the phase does not change while those others still have to be pinned.
+ * The next state of a move, with the updates for its service and for the others that share its volumes. During the
+ * downtime, the others are stopped. Outside it, they are pinned to the node with the data, and the phase does not
+ * change until they are.
  */
 export function planMove(previous: Move, observation: MoveObservation): MovePlan {
   const plan = planService(previous, observation);
@@ -124,7 +125,10 @@ function isRunningAgain({ stoppedAt, phase, service, replicas, others }: Move, o
   return expectedServices.length > 0 && expectedServices.every(([name]) => isRunning(name));
 }
 
-/** Cancels the move: the service keeps running on the source node, or restarts there. Has no effect after the switch. */
+/**
+ * Cancels the move: the service keeps running on the source node, or restarts there. Returns the same object if the
+ * service has already switched to the destination, or the move is already canceled or over.
+ */
 export function cancelMove(move: Move, now: number, reason: string): Move {
   if (['aside', 'return', 'tidy', 'over'].includes(move.phase)) return move;
   const { version } = move;
@@ -149,7 +153,10 @@ function enterPhase(
 /** The move without `isWhole`, its record that the destination has a complete copy. */
 const withoutCopy = ({ isWhole: _, ...move }: Move): Move => move;
 
-/** Retries the phase, or cancels the move. The service has not been stopped yet. */
+/**
+ * Repeats a phase that failed while the service was still running, or cancels the move at `MAX_FAILURES` failures in a
+ * row.
+ */
 function retryOrCancel(move: Move, problem: string, now: number): Move {
   const failures = move.failures + 1;
   return failures < MAX_FAILURES
@@ -157,7 +164,10 @@ function retryOrCancel(move: Move, problem: string, now: number): Move {
     : cancelMove(move, now, problem);
 }
 
-/** Ends a move whose volumes have failed the admission check on either node. Nothing has been written to the destination. */
+/**
+ * Ends a move because the first round of copying found that a volume on either node is not an ordinary local one, and
+ * removes the pin if the move added it. Nothing has been written to the destination.
+ */
 function refuse(move: Move, reason: string | null, now: number): ServiceMovePlan {
   const node = move.phase === 'copy' ? move.from : move.to;
   const why = `on ${node}, ${reason}. skep moves only ordinary local volumes. If both nodes mount the same data, use a placement constraint instead, such as node.hostname==${move.to}`;

@@ -32,14 +32,15 @@ const REQUEUE_MS = 1;
 export const isMoveInProgress = (move: Move | undefined): boolean => move !== undefined && move.phase !== 'over';
 
 /**
- * The move without its report of an emptied node. `advanceData` has read the field by now, and its result is written
- * together with this plan.
+ * The move without `emptied`, the node on which it has just left empty volumes. That field is needed for only one
+ * reconciliation: `advanceData` has read it by now, and its result is written together with this plan.
  */
 export const withoutEmptied = ({ emptied: _, ...move }: Move): Move => move;
 
 /**
- * Moves one service at a time; no backup or restore starts meanwhile. Null: no move is requested, or other work must finish
- * first.
+ * Advances the move in progress, else removes the containers of a finished one, else starts the next requested one.
+ * Only one move runs at a time, and no backup or restore starts meanwhile. Null if no move is requested, or other work
+ * must finish first.
  */
 export function planMoves(situation: LiveSituation): MovesPlan | null {
   const { record, now, desired } = situation;
@@ -163,12 +164,16 @@ function advanceMove(move: Move, situation: LiveSituation): MovesPlan {
   return { steps: [...steps, ...standbysFor(next, situation)], nextRecord, requeueAfterMs };
 }
 
+/** The delay until the move is checked again, in ms. It is shortest early in each phase of the downtime. */
 function pollInterval(move: Move, now: number): number {
   if (move.stoppedAt === undefined) return POLL_MS.running;
   return isStoppedByMove(move) && now - move.since < EAGER_MS ? POLL_MS.eager : POLL_MS.stopped;
 }
 
-/** Starts the containers of the final copy during a catch-up round, so that their startup does not add to the downtime. */
+/**
+ * Starts the containers of the final copy during a catch-up round, so that their startup does not add to the downtime.
+ * A catch-up round is any round of copying after the first. Empty outside the `bring` phase of such a round.
+ */
 function standbysFor(move: Move, situation: LiveSituation): readonly Step[] {
   if (move.phase !== 'bring' || move.rounds === 0) return [];
   return (['last-copy', 'last-bring'] as const).flatMap((phase) => {
@@ -235,7 +240,7 @@ function operationForPhase(move: Move): { readonly hostname: string; readonly ac
   }
 }
 
-/** In UTC, for example `_moved_20261223_021005`. */
+/** The suffix for the name of a volume that a move sets aside, in UTC, for example `_moved_20261223_021005`. */
 const volumeSuffix = (label: string, timestamp: number): string =>
   ['', label, ...isoTime(timestamp).slice(0, 19).replaceAll(/[-:]/g, '').split('T')].join('_');
 
@@ -243,6 +248,7 @@ const volumeSuffix = (label: string, timestamp: number): string =>
 const machineOf = (hostname: string, { nodes }: LiveSituation): MachineId =>
   nodes.find(({ member }) => member?.hostname === hostname)?.machine.id ?? (hostname as MachineId);
 
+/** Collects what `planMove` needs from the swarm: the moving services, their tasks, and any reason not to continue. */
 function observeMove(move: Move, { swarm, now }: LiveSituation, result: MoveObservation['result']): MoveObservation {
   const names = servicesInMove(move);
   const movingServices = swarm.services.filter(({ name }) => names.includes(name));
