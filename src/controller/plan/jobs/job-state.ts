@@ -25,7 +25,10 @@ export interface ScheduledJob {
   readonly retryRequestedAt: number;
 }
 
-/** Returns the job's next persisted state: the progress of its run, and whether to start another. */
+/**
+ * Returns the job's next persisted state: the progress of its run, and whether to start another. A run starts when the
+ * schedule is due, or when an operator requests a retry after a failed or missed run.
+ */
 export function nextJobRecord(previous: JobRecord, job: ScheduledJob): JobRecord {
   const record = scheduleNextRun(updateCurrentRun(previous, job), job);
   const isRetryRequested = job.retryRequestedAt > Math.max(record.last?.endedAt ?? 0, record.missed?.due ?? 0);
@@ -47,7 +50,7 @@ export const hasRunStarted = ({ run }: JobRecord, { labels }: ServiceView): bool
 
 /**
  * Updates the record with what the swarm shows about the current run: it has started, has ended, or missed its starting
- * deadline.
+ * deadline. A failed run is reopened if Docker has restarted its task.
  */
 function updateCurrentRun(record: JobRecord, { service, now }: ScheduledJob): JobRecord {
   const { run, last, ...rest } = record;
@@ -89,7 +92,8 @@ const isStarting = ({ deployment, replicas, labels }: ServiceView): boolean =>
 
 /**
  * Handles the most recent scheduled time, once: records a run for it, records it as missed, or notes that another
- * scheduler has started it. The record's `until` is the time up to which the schedule has been handled.
+ * scheduler has started it. A run is missed if the previous one is still in progress and may not be replaced, or if it
+ * is over an hour late. The record's `until` is the time up to which the schedule has been handled.
  */
 function scheduleNextRun(previous: JobRecord, { service, schedule, times, now }: ScheduledJob): JobRecord {
   // Discard a timestamp that was written by a clock far ahead.
