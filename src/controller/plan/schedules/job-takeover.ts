@@ -29,7 +29,10 @@ const STARTED_BY_SKEP = 'skep starts it, because no swarm-cronjob runs in this s
 export const describeJobSchedule = ({ job }: DesiredService, swarm: SwarmView | null): string =>
   job ? `, runs at ${job.text}${job.isCronjobs && !(swarm && hasCronjob(swarm)) ? `: ${STARTED_BY_SKEP}` : ''}` : '';
 
-/** Existing jobs whose scheduling skep takes over. */
+/**
+ * The lines of the plan that announce which existing swarm-cronjob jobs skep will start from now on. Empty while
+ * swarm-cronjob runs in the swarm.
+ */
 export const jobTakeoverDifferences = ({ stacks, swarm, record }: LiveSituation): readonly Difference[] =>
   hasCronjob(swarm)
     ? []

@@ -15,7 +15,10 @@ export const cachedStartTimes = (schedule: Schedule, timeZone: string): CronTime
 export const cachedStartsOf = (schedule: string, timeZone: string): CronTimes =>
   cachedTimesOf(`${timeZone} ${schedule}`, () => startsOf(schedule, timeZone));
 
-/** The start times of a schedule. Results are cached until the next start time. */
+/**
+ * The start times of a schedule, parsed once for each `key`. The results of `last` and `next` are cached too, until the
+ * next start time.
+ */
 function cachedTimesOf(key: string, parse: () => CronTimes): CronTimes {
   const cached = scheduleCache.get(key);
   if (cached) return cached;
@@ -38,7 +41,10 @@ function cachedTimesOf(key: string, parse: () => CronTimes): CronTimes {
   return cachedTimes;
 }
 
-/** The number of starts after `from`, up to `to`. Stops at one above `MAX_COUNTED_RUNS`, because callers subtract the run that they start. */
+/**
+ * The number of scheduled starts after `from`, up to and including `to`. Counting stops at one above
+ * `MAX_COUNTED_RUNS`, because callers subtract the run that they start.
+ */
 export function countBetween(times: CronTimes, from: number, to: number): number {
   let count = 0;
   for (
