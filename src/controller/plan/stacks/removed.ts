@@ -8,7 +8,11 @@ import { emptyRecord, remainingBackoffMs, STACK_RECHECK_MS, type StackPlan } fro
 /** Stored instead of a hash once the stack's removal has been approved. */
 const REMOVING_HASH = 'going';
 
-/** Plans a stack that was removed from the spec, according to the cluster's `deletionPolicy`. */
+/**
+ * Plans a stack that is no longer in the spec, according to the cluster's `deletionPolicy`: `Retain` leaves it running
+ * and stops managing it, `Confirm` holds its removal for an operator, and `Delete` removes it. A null state means that
+ * the stack leaves the status and the record.
+ */
 export function evaluateRemovedStack({ name, inProgress, last }: ObservedStack, situation: LiveSituation): StackPlan {
   const { deletionPolicy } = situation.desired.spec.spec;
   const stackRecord = situation.record.deployments?.[name];

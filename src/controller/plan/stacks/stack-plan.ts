@@ -72,9 +72,12 @@ export interface StackSituation {
 /** Whether the stack uses edition 2, which enables safeguards such as the withdrawal of a failed version. */
 export const hasSafeDefaults = ({ declared }: Pick<StackSituation, 'declared'>): boolean => declared.edition === 2;
 
+/** Whether the stack's services are deployed in the order of their `depends_on`, instead of all at once. */
 export const isOrdered = ({ declared }: StackSituation): boolean => orderOf(declared) === 'DependsOn';
 
-/** The attempt to deploy the current files, if it has started. */
+/**
+ * The record's progress in submitting the current files. Undefined before their submission starts and after it ends.
+ */
 export const attemptOf = (
   { desired }: StackSituation,
   record: StackRecord | undefined,

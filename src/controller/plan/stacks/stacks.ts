@@ -104,7 +104,10 @@ export function planStacks(situation: Situation, hasBeenReady: boolean, dataStep
   };
 }
 
-/** The deployment of the stack's files, if the plan has evaluated it. A rollback is part of the deployment that it undoes. */
+/**
+ * The deployment to show in the stack's status. Undefined if the plan writes no record of one. A rollback is shown as
+ * part of the deployment that it undoes.
+ */
 function deploymentIn({ nextRecord, rollback, outage }: StackPlan): StackState['deployment'] {
   const { deployment, rollback: undoing } = nextRecord ?? {};
   if (!deployment) return undefined;
@@ -112,6 +115,7 @@ function deploymentIn({ nextRecord, rollback, outage }: StackPlan): StackState['
   return { hash: undoing.from, phase: deployment.phase, ...(rollback?.isComplete && { result: 'RolledBack' }) };
 }
 
+/** Adds the cause to the status of a deployment that has failed or was rolled back. */
 const withCause = (deployment: StackState['deployment'], plan: StackPlan): StackState['deployment'] =>
   deployment?.result === 'Failed' || deployment?.result === 'RolledBack'
     ? { ...deployment, cause: plan.nextRecord?.deployment?.failure ?? causeOf(plan) }
@@ -175,7 +179,10 @@ function evaluateStack(
   return withAutomaticRollback(stack, record, withWithdrawals(stack, record, advance));
 }
 
-/** The services that skep has stopped for a data operation, or null. */
+/**
+ * The services that skep has stopped for a backup, restore, database upgrade or move, which no deployment may start.
+ * `what` completes a message that starts with the service's name. Null if there are none.
+ */
 function stoppedForDataOperation({
   record,
   swarm,
@@ -194,8 +201,8 @@ function stoppedForDataOperation({
 }
 
 /**
- * The services whose placement or replica count changes in this batch. A concurrent deployment would replace their
- * tasks twice.
+ * The services whose placement or replica count a data operation changes in this batch, or null. Their stack waits,
+ * because a concurrent deployment would replace their tasks twice.
  */
 function placedInBatch(dataSteps: readonly Step[]): ReturnType<typeof stoppedForDataOperation> {
   const services = dataSteps.flatMap((step) => (step.kind === 'place-service' ? [step.name] : []));

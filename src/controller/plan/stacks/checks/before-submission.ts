@@ -15,6 +15,11 @@ import { routeHold } from './route-hold.ts';
 import { takeoverHold } from './takeover.ts';
 import { versionHold } from './version-hold.ts';
 
+/**
+ * A submission sends service specs to Docker. A wave is the group of services that are submitted together: all of them,
+ * unless the stack is deployed in dependency order.
+ */
+
 interface Subject {
   readonly stack: StackSituation;
   /** The services that are still to be submitted. */
@@ -57,7 +62,10 @@ export const CHECKS: { readonly deployment: readonly Check<Deployment>[]; readon
 export const firstObstacle = <T>(checks: readonly Check<T>[], subject: T): StackPlan | null =>
   checks.reduce<StackPlan | null>((plan, check) => plan ?? check(subject), null);
 
-/** Delays the deployment until the stacks in its `after` list are up. Null once they all are. */
+/**
+ * Delays the deployment until the stacks in its `after` list are deployed (see `unblocksLaterStacks`). Null once they
+ * are.
+ */
 function awaitingEarlierStacks({ stack: { declared, situation }, earlierStacks }: Deployment): StackPlan | null {
   const settled = earlierStacks.filter((other) => unblocksLaterStacks(other, situation));
   const pending = declared.after.filter((name) => !settled.some((other) => other.name === name));
@@ -66,8 +74,8 @@ function awaitingEarlierStacks({ stack: { declared, situation }, earlierStacks }
 }
 
 /**
- * Whether the stacks after this one may be deployed. The state Drifted is reported in preference to a running job, so a
- * drifted stack counts only if none of its jobs is running.
+ * Whether the stacks that list this one in `after` may be deployed: it is Healthy, Degraded or Drifted. The state
+ * Drifted can hide a running one-shot job, so a drifted stack counts only if none of its jobs is running.
  */
 function unblocksLaterStacks(stack: StackState, { swarm }: LiveSituation): boolean {
   if (stack.state !== 'Drifted') return stack.state === 'Healthy' || stack.state === 'Degraded';
@@ -75,8 +83,9 @@ function unblocksLaterStacks(stack: StackState, { swarm }: LiveSituation): boole
 }
 
 /**
- * Holds a deployment that would revert an image which was changed before skep verified images. Null if none of the
- * services has such an image, or an operator has confirmed the revert.
+ * Holds a deployment that would revert an image which someone changed by hand under an older skep that did not check
+ * images. The revert could downgrade a database. Null if none of the services has such an image, or an operator has
+ * confirmed the revert.
  */
 function unconfirmedInheritedDrift({ stack, names, record }: Wave): StackPlan | null {
   const inherited = inheritedDrift(stack, record);

@@ -33,7 +33,9 @@ export type PassedCheck = { readonly record: StackRecord | undefined; readonly w
 
 /**
  * Checks that the changed services fit on a node and that their images can be pulled. Returns a `PassedCheck` if the
- * deployment may start, and otherwise a plan that starts the check, waits for it or reports its refusal.
+ * deployment may start, and otherwise a plan that starts the check, waits for it or reports its refusal. A new stack
+ * (unless it opens an existing database), a deployment that has started, and one that an operator has confirmed pass
+ * without a check.
  * @param reason what the deployment changes
  */
 export function checkDeployment(
@@ -133,8 +135,8 @@ export function checkDeployment(
 }
 
 /**
- * Warns in the diff about each new stack with a service that fits on no node. A new stack is deployed without checks,
- * so that one service cannot block a rebuild.
+ * Warns in the diff about each new stack with a service that fits on no node. A new stack is deployed without that
+ * check, so that one service cannot block a rebuild. Empty while nodes are still being added.
  */
 export function firstDeploymentWarnings(situation: LiveSituation): readonly Difference[] {
   const stacks = isAddingCapacity(situation) ? [] : declaredStacksOf(situation);

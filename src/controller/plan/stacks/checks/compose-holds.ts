@@ -15,7 +15,11 @@ import { confirmation } from '../../confirmation.ts';
 import { liveServicesBySource } from '../../data/users.ts';
 import { emptyRecord, hasStarted, STACK_RECHECK_MS, type StackPlan, type StackSituation } from '../stack-plan.ts';
 
-/** The holds that belong to `format: Compose`. Each applies only before a deployment has changed any service. */
+/**
+ * The holds for a stack with `format: Compose`, which usually replaces an application that `docker compose` ran on a
+ * node: its Compose project. Each applies only before a deployment has changed any service. A mount's source is a
+ * volume name or a host path.
+ */
 
 const GUIDE = 'docs/guides/from-compose.md';
 
@@ -48,6 +52,7 @@ function holdUntilConfirmed(stack: StackSituation, subject: string, reason: stri
   return isConfirmed ? null : { state: 'Held', because, change, recheckMs: STACK_RECHECK_MS };
 }
 
+/** Whether the live service was deployed with `format: Compose`, according to the label that lists its fields. */
 const hasComposeFormat = ({ labels }: ServiceView): boolean =>
   labels[LABEL.fields]?.includes(`"${FORMAT_FIELD}":`) ?? false;
 
@@ -71,7 +76,10 @@ function formatHold(stack: StackSituation): StackPlan | null {
   return holdUntilConfirmed(stack, 'switch format of', effects.join('; '), 'deploys it');
 }
 
-/** Describes how a switch of format changes the service's ports, mounts and pin. Empty if it changes none of them. */
+/**
+ * Describes how a switch of format changes the service's ports and mounts, and whether it is pinned to a node. Empty if
+ * it changes none of them.
+ */
 function describeSwitch(service: DesiredService, live: ServiceView): readonly string[] {
   const ports = requiredPortsOf(service);
   const livePorts = [...(live.ports ?? []), ...live.hostPorts];
@@ -100,6 +108,7 @@ const localDataItemsOf = ({ situation }: StackSituation): readonly (LocalDataIte
     (machine.localData ?? []).map((item) => ({ ...item, node: member?.hostname ?? machine.id })),
   );
 
+/** The declared service that has this key under `services:` in the compose file, if any. */
 const serviceByKey = (key: string | undefined, { observed, desired }: StackSituation): DesiredService | undefined =>
   desired.services.find(({ name }) => name === `${observed.name}_${key}`);
 
@@ -130,7 +139,10 @@ function projectContainersOf(stack: StackSituation) {
   return found.containers.filter(({ project }) => projects.includes(project));
 }
 
-/** Whether another stack or service has taken a volume over from Compose, which keeps its labels. */
+/**
+ * Whether a live service or another stack mounts the volume. Such a volume is not abandoned Compose data, although it
+ * still has Compose's labels.
+ */
 const isUsedElsewhere = (volume: string, { observed, situation }: StackSituation): boolean =>
   liveServicesBySource(situation).has(volume) ||
   situation.stacks.some(

@@ -17,8 +17,9 @@ const liveServiceOf = ({ name }: DesiredService, { liveServices }: StackSituatio
   liveServices.find((service) => service.name === name);
 
 /**
- * The nodes that may get the service's new tasks: normally all that accept tasks. A deployment keeps a service with
- * local data on its current nodes if its constraints allow that, and `isPinned` is then true.
+ * The nodes that may get the service's new tasks: normally all that accept tasks or that a rollout has only paused. A
+ * deployment keeps a service with local data on its current nodes if its constraints allow that, and `isPinned` is then
+ * true.
  */
 function candidatesFor(declared: DesiredService, stack: StackSituation) {
   const { swarm } = stack.situation;
@@ -55,7 +56,11 @@ export function eligibleUnmanagedOf(declared: DesiredService, stack: StackSituat
   );
 }
 
-/** The new images of these services, each with the nodes that may have to run it. */
+/**
+ * The images to check before these services are deployed, each with the nodes that may have to run it. Omits a service
+ * without replicas. Unless it mounts a new host path, also omits one whose image is unchanged, or was sent by `skep
+ * deploy` and uses no data.
+ */
 export function imagePullsOf(services: readonly DesiredService[], stack: StackSituation): readonly ImagePull[] {
   return services.flatMap((declared) => {
     const service = liveServiceOf(declared, stack);
@@ -81,7 +86,10 @@ export function imagePullsOf(services: readonly DesiredService[], stack: StackSi
   });
 }
 
-/** Describes the first of these services whose new version fits on no node, or returns null. */
+/**
+ * Describes the first of these services whose new version fits on no node, or returns null. Skips a service without
+ * replicas, one that needs no more than its live version, and one for which a pool can scale up.
+ */
 export function firstUnplaceable(services: readonly DesiredService[], stack: StackSituation): string | null {
   const { swarm } = stack.situation;
   // The tasks that the deployment replaces free their resources.

@@ -9,7 +9,10 @@ import { servicesOf } from '../diff/differences.ts';
 import { STACK_RECHECK_MS, type StackPlan, type StackSituation } from '../stack-plan.ts';
 import { eligibleNodesOf, eligibleUnmanagedOf } from './eligible-nodes.ts';
 
-/** A node cannot pull a shipped image, so no service is submitted until every node that may run it has its image. */
+/**
+ * A shipped image is one that `skep deploy` has built and sent straight to the nodes. No registry has it, so no service
+ * is submitted until every node that may run it has its image. An image is lost if no reachable node has it.
+ */
 
 /** Those of the named services whose image `skep deploy` has built and shipped, each with that image. */
 const builtServicesOf = ({ desired }: StackSituation, names: readonly string[]) =>
@@ -32,7 +35,10 @@ const areImagesKnown = (situation: Situation): boolean =>
 const isImageLost = (image: string | undefined, situation: Situation): boolean =>
   isShippedImage(image) && areImagesKnown(situation) && holdersOf(image, situation).length === 0;
 
-/** Why these services cannot be deployed, however long skep waits. Undefined if they can, or if that is not known yet. */
+/**
+ * The message that names those of these services whose shipped image is lost, which no amount of waiting fixes.
+ * Undefined if none is lost, or if that is not known yet.
+ */
 export function lostImagesOf(stack: StackSituation, names: readonly string[]): string | undefined {
   const lost = builtServicesOf(stack, names).filter(({ image }) => isImageLost(image, stack.situation));
   return lost.length > 0 ? lostImageCause(lost.map(({ service }) => service.name)) : undefined;
@@ -43,7 +49,9 @@ const clusterOf = ({ desired }: Situation): string => desired.spec.metadata.name
 const rebuildAdvice = (situation: Situation): string =>
   `to return to that version, check out its source code and run ${SKEP.deploy(clusterOf(situation))}`;
 
-/** Marks the steps whose image no node has as refused, so that the status offers no rollback that cannot start. */
+/**
+ * Marks each rollback step that needs a lost image as refused, so that the status offers no rollback that cannot start.
+ */
 export function withLostImages(targets: readonly RollbackTarget[], situation: Situation): RollbackTarget[] {
   return targets.map((target) => ({
     ...target,
@@ -101,7 +109,10 @@ const runningBuiltOf = (stack: string, { swarm }: LiveSituation) =>
     .flatMap(({ name: service, image }) => (isShippedImage(image) ? { service, image } : []))
     .sort((a, b) => a.service.localeCompare(b.service));
 
-/** Reports the services of the running stack, and of its newest rollback target, whose image no node has. */
+/**
+ * Reports the services of the running stack, and of its newest rollback target, whose image no node has. Omits
+ * `lostImages` while that is unknown, and returns an empty list if nothing is lost.
+ */
 export function lostImageNoticesOf(
   { name }: ObservedStack,
   { rollbackTargets: [target] = [] }: Pick<StackPlan, 'rollbackTargets'>,

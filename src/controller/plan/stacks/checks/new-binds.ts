@@ -2,7 +2,10 @@ import type { DesiredService } from '../../../../model/stack.ts';
 import { isLocalFolder } from '../../../../model/swarm/local-data-item.ts';
 import type { ServiceView } from '../../../../model/swarm/swarm-view.ts';
 
-/** The host paths that a service starts to mount. Swarm creates none of them, and rejects the task instead. */
+/**
+ * The host paths that the declared service mounts and the live one does not, which the nodes must check beforehand.
+ * Swarm does not create a missing path, and rejects the task instead. Paths with a `{{` template are skipped.
+ */
 export function newBindsOf({ mountPoints = [] }: DesiredService, service: ServiceView | undefined): readonly string[] {
   const binds = mountPoints
     .map(({ source }) => source)

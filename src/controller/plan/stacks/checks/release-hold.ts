@@ -4,7 +4,10 @@ import type { StackRecord } from '../../../../model/stack-record.ts';
 import { confirmation } from '../../confirmation.ts';
 import type { StackPlan, StackSituation } from '../stack-plan.ts';
 
-/** A stack whose files cannot be used, and a released stack whose rollback only a new release may end. */
+/**
+ * Holds for a stack whose files cannot be used, and for a rolled-back stack with `released: true`. Such a stack is
+ * rendered from its entry in the cluster spec and from a release, which `skep deploy` publishes.
+ */
 
 /**
  * Reports why the stack's files cannot be used, and what the operator can do. The plan changes no service.
@@ -25,7 +28,10 @@ export function unusableFilesPlan(
     : { state: 'Failed', because: `invalid stack files: ${problem}; correct them to continue${suffix}` };
 }
 
-/** Records the release from which the stack is rolled back. */
+/**
+ * Adds to the record's rollback the ID of the published release that it undoes, so that `undoneReleaseHold` can tell a
+ * new release from an edit of the spec. Unchanged if there is no rollback or no release.
+ */
 export function withUndoneRelease({ observed: { release } }: StackSituation, record: StackRecord): StackRecord {
   const { rollback } = record;
   return rollback && release && rollback.source !== release.id

@@ -13,7 +13,8 @@ const held = (because: string): StackPlan => ({ state: 'Held', because, recheckM
 
 /**
  * Holds a rollback to a release that needs a port of the running proxy. If there is no proxy yet, holds a stack with
- * routes that closes one of its ports while another service blocks the proxy's. Null if the deployment may continue.
+ * routes that would stop publishing a port while another service keeps the proxy from starting, because the site would
+ * then be unreachable. Null if the deployment may continue.
  */
 export function routeHold({ observed, declared, desired, liveServices, situation }: StackSituation): StackPlan | null {
   const { swarm, stacks } = situation;

@@ -6,13 +6,19 @@ import { confirmation } from '../../confirmation.ts';
 import { takeoverRestartsOf, undeclaredServicesOf } from '../diff/differences.ts';
 import type { StackPlan, StackSituation } from '../stack-plan.ts';
 
-/** Whether `skep adopt` found that deploying these files over these services restarts no task, and the operator agreed. */
+/**
+ * Whether skep may take over these existing services without asking again: `skep adopt` found that deploying these
+ * files over them restarts no task, and the operator's agreement has not expired.
+ */
 export function isVerifiedTakeover({ desired, liveServices, situation: { record, now } }: StackSituation): boolean {
   const digest = takeoverDigest(desired.hash, liveServices);
   return record.intents.some(({ takeovers, until }) => takeovers?.includes(digest) && now < (until ?? 0));
 }
 
-/** Holds the takeover of a stack that was deployed outside skep. Null once an operator has confirmed it. */
+/**
+ * Holds the first deployment of a stack whose services were all deployed outside skep, because it may restart or remove
+ * them. Null for any other stack, or once an operator has agreed with `skep confirm` or `skep adopt`.
+ */
 export function takeoverHold(stack: StackSituation, record: StackRecord | undefined): StackPlan | null {
   const { name } = stack.observed;
   const isUnmanaged = stack.liveServices.every(({ labels }) => labels[LABEL.deployed] === undefined);

@@ -8,7 +8,8 @@ import { deploying, type StackPlan, type StackSituation } from '../stack-plan.ts
 
 /**
  * Holds a deployment that changes the major version of a database, which cannot read its files or converts them
- * irreversibly. The old version keeps running. Null if the deployment may start.
+ * irreversibly. The old version keeps running. While a confirmed upgrade or its undo is under way, the deployment waits
+ * instead. Null if the deployment may start.
  */
 export function versionHold({ observed, situation }: StackSituation, names: readonly string[]): StackPlan | null {
   const { operation, services = {} } = situation.record.backups ?? {};
@@ -30,7 +31,10 @@ export function versionHold({ observed, situation }: StackSituation, names: read
   return pending[0] ? majorVersionHold(situation.record.cluster, pending[0], services[pending[0].service.name]) : null;
 }
 
-/** What the check of a PostgreSQL upgrade has found, as clauses of the hold. */
+/**
+ * The clauses to append to the hold about the check before a PostgreSQL upgrade: that it has not run, that it failed,
+ * or which replication the upgrade drops. Empty if there is nothing to report.
+ */
 function describeCheck({ change }: PendingChange, entry: ServiceBackupRecord | undefined): string {
   const check = entry?.upgradeCheck?.hash === change.hash ? entry.upgradeCheck : undefined;
   if (!check) return '; its extensions, replication slots and subscriptions have not been checked yet';
@@ -44,7 +48,7 @@ function describeCheck({ change }: PendingChange, entry: ServiceBackupRecord | u
 
 /**
  * Builds the hold for a major version change, with the commands that upgrade the data or deploy without an upgrade. The
- * recommended command comes last, where people copy from.
+ * recommended command comes last, where people copy from. If skep cannot convert the data, it offers no upgrade.
  */
 function majorVersionHold(cluster: string, pending: PendingChange, entry: ServiceBackupRecord | undefined): StackPlan {
   const { service, change, setup, obstacle, digests } = pending;

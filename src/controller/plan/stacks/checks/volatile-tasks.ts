@@ -9,7 +9,11 @@ import type { StackSituation } from '../stack-plan.ts';
 /** Docker changes these without replacing a task. */
 const SERVICE_FIELDS = ['deploy.labels', 'deploy.update_config', 'deploy.rollback_config'];
 
-/** The running databases among these services that a deployment would restart without their data. */
+/**
+ * Reports each running database among these services that the deployment would wipe: its data is on an anonymous
+ * volume, which a new task does not inherit. Skips a service whose data is declared disposable, or whose change
+ * replaces no task.
+ */
 export function volatileTaskFindings(
   stack: StackSituation,
   names: readonly string[],

@@ -9,8 +9,9 @@ import { changeOf } from '../../data/change.ts';
 import { STACK_RECHECK_MS, type StackPlan, type StackSituation } from '../stack-plan.ts';
 
 /**
- * Applies restore-before-start to a stack: a deployment pins the services that await a restore, and the stack's state
- * reports why.
+ * Keeps new services from starting empty if their data may be in a backup (`restoreBeforeStart`). The deploy step pins
+ * them to a placeholder node, or waits until the repository has been listed. A plan without that step reports the wait
+ * for the restore. Also holds a removal of services that the data checks in `admit` reject.
  */
 export function withRestoreGate(stack: StackSituation, plan: StackPlan): StackPlan {
   const { steps = [] } = plan;
@@ -81,7 +82,10 @@ function waitingState(
   return { state: 'Held', because: `${restorable.join(', ')} will not start without a restore: ${remedy}` };
 }
 
-/** When a service of the stack was last restored, which restarts the stack's timeout. */
+/**
+ * When a data operation other than a backup, such as a restore, last ended for a service of the stack, or 0. The
+ * stack's timeout counts from then.
+ */
 export const lastRestoredAt = ({ liveServices, situation }: StackSituation): number =>
   Math.max(
     0,

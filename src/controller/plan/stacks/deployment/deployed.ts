@@ -163,7 +163,10 @@ function saveInheritedDeployment(stack: StackSituation, stackRecord: StackRecord
   return { steps: [{ kind: 'save-release', stack: name, hash: desired.hash, why }], isAgain: attempt !== null };
 }
 
-/** A stack is not Healthy while it has services that its files no longer declare. */
+/**
+ * The state of a stack that still has services which its files no longer declare: Deploying, or Degraded if their
+ * removal has failed with `problem`.
+ */
 const awaitingRemoval = (services: readonly string[], problem?: string): StackPlan =>
   problem === undefined
     ? { state: 'Deploying', because: `removing ${services.join(', ')}, which the compose files no longer declare` }

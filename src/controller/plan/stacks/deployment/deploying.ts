@@ -27,7 +27,10 @@ import {
 } from '../stack-plan.ts';
 import { isScaleUpOnly } from './pins.ts';
 
-/** Builds the step that submits services to Docker, unless that could lose data. */
+/**
+ * Builds the step that submits services to Docker, unless that could lose data. A pin is a placement constraint that
+ * keeps a service on the node with its data.
+ */
 
 /**
  * Plans the step that submits the named services to Docker, or returns the hold or wait that prevents it. A service
@@ -112,7 +115,10 @@ export function deploy(
   return { ...plan, steps: [{ kind, stack: observed.name, hash, kept, services: [], first: handOver.stopFirst, why }] };
 }
 
-/** The live settings that a deployment preserves. */
+/**
+ * The settings of each live service that a deployment must not overwrite: the replica count under `skep.replicas:
+ * live`, the constraints and labels of a surge during a drain, and the labels that an operator added on skep's advice.
+ */
 export const preservedSettingsOf = ({ observed, desired, liveServices }: StackSituation): LiveSettings =>
   Object.fromEntries(
     liveServices.map((service) => {

@@ -11,13 +11,16 @@ import { upstreamsOf } from '../rollback/rollback-routes.ts';
 import type { StackPlan, StackSituation } from '../stack-plan.ts';
 import { attemptOf, hasDesiredVersion, hasSafeDefaults } from '../stack-plan.ts';
 
-/** What the record says about a deployment: its phase, its changes and its result. */
+/**
+ * What the record says about a deployment: its phase, its changes and its result. See deployment.ts for the phases. A
+ * withdrawal returns one failed service to its serving version, the one that ran before the deployment.
+ */
 
 type Phase = DeploymentRecord['phase'];
 
 /**
  * Returns the recorded deployment of `stack.desired`. Creates a new one, which lists the services that change, if the
- * files have changed or skep 0.7 wrote the record.
+ * record has none for these files: they have changed, the stack is new, or skep 0.7 wrote the record.
  */
 export function deploymentOf(stack: StackSituation, record: StackRecord | undefined): DeploymentRecord {
   const { desired, liveServices, situation } = stack;
@@ -104,7 +107,8 @@ export function withJobResults(stack: StackSituation, deployment: DeploymentReco
 
 /**
  * Sets the deployment's result from the stack's state, and leaves it unset while the outcome is open. A failed
- * deployment can still succeed, e.g. when its image is pushed later. A successful one can fail within its watch.
+ * deployment can still succeed, e.g. when its image is pushed later. A successful one can fail within its watch period,
+ * and becomes Unknown if outages cut that period short.
  * @param previousPhase the phase in which `plan` was made
  */
 export function withResult(

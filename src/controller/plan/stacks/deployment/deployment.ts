@@ -23,12 +23,14 @@ import { deploymentOf, phaseOf, withJobResults, withResult } from './deployment-
 import { evaluatePendingDeployment, servicesToRetry } from './pending.ts';
 
 /**
- * A deployment is a state machine. Its phase is written to the record together with the steps that start it, so after a
- * crash the next controller continues in that phase.
+ * A deployment is a state machine: `check` changes nothing yet, `submit` sends the services to Docker, `settle` waits
+ * until they are healthy, `watch` looks out for late failures, and then it is `done`. The phase is written to the
+ * record together with the steps that start it, so after a crash the next controller continues in that phase.
  */
 
 /**
- * Advances the deployment of `stack.desired`, which is the stack's files or, in a rollback, a saved release.
+ * Plans the next steps of the deployment of `stack.desired`, which is the stack's files or, in a rollback, a saved
+ * release. The plan's record has the resulting phase and result.
  * @param earlierStacks the stacks before this one in the spec
  */
 export function advanceDeployment(
@@ -109,11 +111,16 @@ function historyOf(record: Partial<StackRecord> = {}): Partial<StackRecord> {
   return Object.fromEntries(fields.flatMap((field) => (record[field] ? [[field, record[field]]] : [])));
 }
 
+/** Drops the recorded pre-deployment check if it was made for other files than those with `hash`. */
 function withoutStaleCheck({ check, ...rest }: StackRecord, hash: string): StackRecord {
   return check?.hash === hash ? { ...rest, check } : rest;
 }
 
-/** Plans a stack whose services Docker has all received. A retry redeploys the unhealthy ones. */
+/**
+ * Plans a stack whose services have all been submitted to Docker: normally evaluates its health and drift. Renewing
+ * registry credentials comes first. After `skep retry`, redeploys the unhealthy or differing services, or only marks
+ * the request as handled if there are none.
+ */
 function evaluateSubmitted(
   stack: StackSituation,
   stackRecord: StackRecord,

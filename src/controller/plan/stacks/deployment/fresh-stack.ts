@@ -6,11 +6,15 @@ import { hasLocally } from '../../data/users.ts';
 import type { StackSituation } from '../stack-plan.ts';
 
 /**
- * A wave waits for the monitor period of its dependencies, so that a release that fails at once changes no more than
- * it must. A stack without services or data has nothing to protect, so its waves overlap those periods.
+ * A wave (the services that are submitted together) waits for Docker's update monitor period of its dependencies, so
+ * that a release that fails at once changes no more than it must. A fresh stack has no services or data to protect, so
+ * its waves overlap those periods.
  */
 
-/** Whether this is the first deployment of an edition 2 stack that has no data anywhere. */
+/**
+ * Whether this is the first deployment of an edition 2 stack that has no data anywhere. False if it may have some: a
+ * node has not reported its volumes, a volume is remote, or `restoreBeforeStart` is set.
+ */
 export function isFreshStack(stack: StackSituation): boolean {
   const { declared, liveServices, situation } = stack;
   if ((declared.edition ?? 1) < 2 || liveServices.length > 0) return false;

@@ -26,10 +26,14 @@ import { asDependency, isFreshStack } from './fresh-stack.ts';
 
 /**
  * With `order: DependsOn`, a deployment runs in waves. Each wave has the queued services whose dependencies, direct or
- * indirect, are healthy or complete.
+ * indirect, are healthy or complete. An attempt is the deployment of one version of the stack's files, and records
+ * which services are queued and which have been submitted to Docker.
  */
 
-/** Whether the swarm shows that this attempt's update of the service has arrived, whatever became of it. */
+/**
+ * Whether Docker has received this attempt's update of the service, so that it must not be sent again. Also true if
+ * Docker has since rolled the update back, or skep has withdrawn it.
+ */
 export function isSubmitted(name: string, stack: StackSituation, record: StackRecord | undefined): boolean {
   const versionBefore = attemptOf(stack, record)?.submitted?.[name];
   const service = stack.liveServices.find((candidate) => candidate.name === name);
@@ -57,7 +61,8 @@ export function withRetryQueued(stack: StackSituation, record: StackRecord, name
 }
 
 /**
- * Deploys these services: all at once, or the next wave of an ordered stack.
+ * Plans the deployment of these services: all at once, or the next wave of an ordered stack. A backup that one of the
+ * jobs requires comes first.
  * @param extras unhealthy services whose files did not change, which are redeployed with the first wave
  */
 export const deployNextWave = (
@@ -70,7 +75,7 @@ export const deployNextWave = (
 
 /**
  * Submits the queued services that no dependency blocks, and records them as this attempt's next wave. If all are
- * blocked, reports why. An attempt is the deployment of one version of the stack's files.
+ * blocked, reports why. A stack without an order submits all services at once.
  */
 function nextWave(
   stack: StackSituation,

@@ -33,7 +33,10 @@ const ATTEMPTS_BEFORE_FAILED = 4;
 /** On AWS, the swarm's state comes from the agents' reports, which may be this much older than a deployment. */
 export const MAX_REPORT_DELAY_MS = 30_000;
 
-/** Plans a stack whose files are undeployed or partly deployed, or for which a retry was requested. */
+/**
+ * Plans a stack whose files are undeployed or partly deployed, or for which a retry was requested. An ordered stack
+ * whose deployment has started queues the retried services on its record, so that they follow the dependency order.
+ */
 export function evaluatePendingDeployment(
   stack: StackSituation,
   previous: StackRecord | undefined,
@@ -106,7 +109,10 @@ function evaluateOutstanding(
   return withBackoff(stack, withWarnings(deployNextWave(stack, names, reason, checked.record, extras), checked));
 }
 
-/** The services that this controller's last step submitted. Undefined unless that step deployed the current files. */
+/**
+ * The services that this controller's last step submitted. Undefined unless that step successfully deployed the current
+ * files, and the record does not show the deployment as finished yet.
+ */
 function lastSubmissionOf({ observed: { last }, desired }: StackSituation, record: StackRecord | undefined) {
   // Another controller may have deployed a different version since, in which case the record has that hash.
   const isDone = record?.hash === '' && last?.kind === 'deploy' && last.hash === desired.hash && last.problem === null;
@@ -124,7 +130,10 @@ function isAwaitingDocker(stack: StackSituation, record: StackRecord | undefined
   return isUnreported || (inProgress?.kind === 'deploy' && inProgress.hash === stack.desired.hash);
 }
 
-/** Delays the plan if Docker has rejected the last submission. */
+/**
+ * Returns `plan`, unless the last submission of these files failed and its backoff has not expired. Then reports the
+ * error and the time of the next try instead, as Failed after `ATTEMPTS_BEFORE_FAILED` retries.
+ */
 function withBackoff(
   { observed: { name, last }, desired: { hash }, situation }: StackSituation,
   plan: StackPlan,
@@ -154,8 +163,9 @@ export const servicesToRetry = (stack: StackSituation): readonly string[] => [
 ];
 
 /**
- * The services that the operation in progress, which this deployment cancels, may have changed since they were
- * observed. Excludes one-shot jobs: the label of a changed job shows whether it was submitted.
+ * The services to submit again because this deployment cancels a deploy or removal step that is still running, and that
+ * may have changed them since they were observed. Excludes one-shot jobs: the label of a changed job shows whether it
+ * was submitted.
  */
 function servicesTouchedByOperation({ observed: { inProgress }, desired }: StackSituation): readonly string[] {
   if (inProgress?.kind !== 'deploy' && inProgress?.kind !== 'remove-deployment') return [];

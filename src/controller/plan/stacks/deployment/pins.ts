@@ -13,7 +13,10 @@ import { isUnderReplicated } from '../health/health.ts';
 import { runsOnlyOldTasks } from '../health/old-tasks.ts';
 import { remainingBackoffMs, STACK_RECHECK_MS, type StackPlan, type StackSituation } from '../stack-plan.ts';
 
-/** When a service with local data needs no temporary pin, and when it loses it again. See `model/policy/pin.ts`. */
+/**
+ * A temporary pin is a placement constraint that keeps a service on the nodes with its local data while a deployment
+ * replaces its tasks. This file decides when none is needed, and when it is removed. See `model/policy/pin.ts`.
+ */
 
 /**
  * Whether the deployment only adds replicas to the service. It then replaces no task, and a pin would crowd the new
@@ -58,9 +61,9 @@ export function withUnpinning(stack: StackSituation, plan: StackPlan): StackPlan
 }
 
 /**
- * Whether skep may remove the service's temporary pin: its new tasks run on the pinned nodes, or those nodes no longer
- * have data to protect. Any update would run a job again and resume a paused update, so such services keep their pin
- * until the next deployment.
+ * Whether the service has a temporary pin or stop-first setting that skep may now remove: its new tasks have outlasted
+ * the monitor period on the pinned nodes, or those nodes no longer have data to protect. Any update would run a job
+ * again and resume a paused update, so such services keep their pin until the next deployment.
  */
 function mayUnpin(service: ServiceView, situation: LiveSituation): boolean {
   const { labels, deployment, updating, constraints, replicas } = service;

@@ -50,7 +50,10 @@ export function changedFields(service: DeployedService, declared: DesiredService
     : descriptions.join(', ');
 }
 
-/** The deployed and the declared image, if they differ. An image is no secret: every listing of tasks shows it. */
+/**
+ * The deployed and the declared image. Null if they match or either is unknown. Both may be shown to users, because an
+ * image name is no secret: every listing of tasks shows it.
+ */
 function imageChangeOf(
   { labels, image: running }: DeployedService,
   { image }: DesiredService,
@@ -67,7 +70,7 @@ export const hasOtherImage = (service: ServiceView, declared: DesiredService): b
   parseFieldsLabel(service.labels[LABEL.fields])?.image !== declared.fields?.image ||
   imageChangeOf(service, declared) !== null;
 
-/** Null if the label is missing or invalid. */
+/** Parses the label that records a service's compose fields as of its deployment. Null if it is missing or invalid. */
 function parseFieldsLabel(label: string | undefined): WrittenFields | null {
   try {
     const parsed: unknown = JSON.parse(label ?? 'null');

@@ -37,7 +37,10 @@ export const isFromOlderAgent = ({ name, deployment }: ServiceView, { observed, 
   observed.specs?.[name] !== undefined &&
   !isSimulated(situation.desired.spec.spec.provider);
 
-/** Notices for services on real engines that skep could not compare. */
+/**
+ * Notices that name the services for which skep can detect drift only in the image, because the declared or the live
+ * spec is unknown. Simulated clusters get none.
+ */
 export function unverifiedServiceNotices(stack: StackSituation): readonly string[] {
   const services = servicePairsOf(stack).map(([, service]) => service);
   const notice = (affected: readonly ServiceView[], reason: string): readonly string[] =>
@@ -53,8 +56,8 @@ export function unverifiedServiceNotices(stack: StackSituation): readonly string
 }
 
 /**
- * The fields in which the service differs, e.g. `environment`. Only image and replicas include their values, because
- * others may be secret.
+ * The fields in which the live service differs from its files, e.g. `environment`. Only image and replicas include
+ * their values, because others may be secret. If either spec is unknown, only the image is compared.
  * @param verified the values that the files leave unspecified, as of the last deployment
  */
 export function differingFields(
@@ -85,7 +88,10 @@ export function declaredImage({ image = '' }: DesiredService, { desired }: Pick<
   return digest === undefined ? image : `${image}@${digest}`;
 }
 
-/** The digest that the declared tag resolved to at deployment. Empty if there was none, undefined if unknown. */
+/**
+ * The digest that the declared tag resolved to at deployment. Empty if there was none. Undefined if `verified`, the
+ * service's recorded entry, is missing, has no digest yet or belongs to another image.
+ */
 export const deployedDigest = (
   declared: DesiredService,
   stack: Stack,
@@ -121,7 +127,10 @@ export function imageDifference(
 /** `sha256:` and 12 digits, as docker shows a digest. */
 export const SHORT_DIGEST_LENGTH = 19;
 
-/** Compares repositories and tags. Also true if either image is unknown. */
+/**
+ * Whether two images have the same repository and tag. The tag is ignored if `declared` has a digest, and digests are
+ * never compared. Also true if either image is unknown.
+ */
 export function isSameImage(declared: string | undefined, running: string | undefined): boolean {
   if (declared === undefined || running === undefined) return true;
   const expected = normalizeImage(declared);
@@ -150,7 +159,10 @@ function hasOtherLabels(declaredSpec: DeclaredSpec, service: ServiceView): boole
   return OPERATOR_LABELS.some((name) => service.labels[name] !== (advised[name] ?? declaredSpec.labels[name]));
 }
 
-/** The labels that an operator added on skep's advice. No such label may switch off a backup that the files declare. */
+/**
+ * The live service's labels that skep's messages advise operators to add by hand, such as `skep.drain=force`, and that
+ * differ from the files. They do not count as drift. No such label may switch off a backup that the files declare.
+ */
 export function advisedLabels({ labels: declared }: DeclaredSpec, { labels }: ServiceView): ServiceView['labels'] {
   const advice: Readonly<Record<string, readonly string[]>> = {
     [LABEL.data]: ['discard'],

@@ -7,7 +7,8 @@ import { PROXY_SERVICE, type Route, routesOf } from '../../../../model/sites/rou
 import type { ServiceView } from '../../../../model/swarm/swarm-view.ts';
 
 /**
- * What a spec changes about the routes and their proxy, for the user-facing diff. No step does this work.
+ * Lists the routes that a spec adds, changes or removes, and the effect on their proxy, for the user-facing diff.
+ * Routes have their own reconciler, so no step of the plan shows these changes. Empty for a simulated cluster.
  * @param previous the spec that the controller accepted last. Undefined if the cluster does not exist yet
  * @param services the cluster's services, if they are known
  */

@@ -23,8 +23,9 @@ import {
 import type { StackPlan, StackSituation } from '../stack-plan.ts';
 
 /**
- * The record holds a baseline for each service: the hash of its spec, by which skep notices a change. A service counts as
- * deployed only after it was compared with its files; one that differs is listed in `mismatches`.
+ * The baseline is the part of a stack's record against which skep detects drift. `services` has the hash of each live
+ * spec. `verified` has the image digest and networks that Docker resolved for a service that matched its files.
+ * `mismatches` counts the deployments after which a service still differed, and so did not count as deployed.
  */
 
 type Baseline = Pick<StackRecord, 'services' | 'verified' | 'mismatches'>;
@@ -142,7 +143,10 @@ export function refreshBaseline(stack: StackSituation, stackRecord: StackRecord)
   return { ...rest, ...baselineOf(services, verified, mismatches) };
 }
 
-/** Service → the image that a deployment must specify, because the Docker CLI would otherwise keep the running one. */
+/**
+ * Maps each of these services that runs the wrong image to the image that its deployment must specify, with the
+ * recorded digest if there is one. The Docker CLI would otherwise keep the running image.
+ */
 export function imagesToRestore(
   stack: StackSituation,
   names: readonly string[],
@@ -196,7 +200,10 @@ interface InheritedDrift extends ReturnType<typeof confirmation> {
   readonly description: string;
 }
 
-/** Images that already differed from the files when this version of skep first observed them, or null. */
+/**
+ * Finds the services whose image was changed by hand under an older skep that did not check images, and whether an
+ * operator has confirmed reverting them. Null if there are none.
+ */
 export function inheritedDrift(stack: StackSituation, stackRecord: StackRecord | undefined): InheritedDrift | null {
   const driftedPairs = servicePairsOf(stack).filter(([declared, service]) =>
     hasInheritedImageDrift(declared, service, stack, stackRecord),

@@ -57,6 +57,10 @@ function driftedServices(stack: StackSituation, stackRecord: StackRecord): reado
   });
 }
 
+/**
+ * Lists the drifted services and their fields, grouped by cause: a manual change, an undone database upgrade, or a
+ * deployment that left the difference in place.
+ */
 function describeDrift(drifted: readonly DriftedService[]): string {
   const list = (heading: string, services: readonly DriftedService[]): readonly string[] => {
     const items = services.map(({ name, fields }) =>
@@ -77,7 +81,10 @@ function describeDrift(drifted: readonly DriftedService[]): string {
   ].join('; ');
 }
 
-/** Whether the stack was last deployed to a swarm that `skep recover --start-over` abandoned. */
+/**
+ * Whether the stack has no services because it was last deployed to a swarm that `skep recover --start-over` abandoned.
+ * It is then redeployed even with `drift: Report`.
+ */
 function wasLostWithSwarm({ liveServices, situation }: StackSituation, { at }: StackRecord): boolean {
   const { recoveredAt, firstReadyAt } = situation.record;
   if (!recoveredAt || liveServices.length > 0) return false;
@@ -87,7 +94,8 @@ function wasLostWithSwarm({ liveServices, situation }: StackSituation, { at }: S
 
 /**
  * Plans the response to drift: reports it with `drift: Report`, and otherwise redeploys the drifted services once no
- * update, job run or backoff is in the way. Null if no service has drifted, or the deployment is still updating.
+ * update, job run or backoff is in the way. Gives up after `MAX_MISMATCHES` deployments, and holds an `inheritedDrift`
+ * for confirmation. Otherwise null if no service has drifted, or the deployment is still updating.
  */
 export function evaluateDrift(stack: StackSituation, stackRecord: StackRecord): StackPlan | null {
   const { observed, desired, situation, declared } = stack;
@@ -161,7 +169,8 @@ const hasUnschedulableTask = (id: string, { swarm }: LiveSituation): boolean =>
   );
 
 /**
- * Drift for the user-facing diff, in any stack state. `serviceDifferences` lists missing services and other versions.
+ * Lists the services that differ from their unchanged files, for the user-facing diff, whatever the stack's state.
+ * `serviceDifferences` lists missing services and changed files.
  */
 export function driftDifferences(situation: LiveSituation): readonly Difference[] {
   return declaredStacksOf(situation).flatMap((stack): readonly Difference[] => {

@@ -4,7 +4,11 @@ import { type DeploymentPlan, STACK_RECHECK_MS, type StackSituation } from '../s
 import { type Evidence, evidenceOf, LATE_FAILURES } from './evidence.ts';
 import { currentOutageOf, outageExplaining, requiredBy, watchOf } from './outages.ts';
 
-/** Decides whether a deployment has failed. It has only if a service that it changed fails, and no outage explains that. */
+/**
+ * Decides whether a deployment has failed. It has only if a service that it changed fails, and no outage of a node or
+ * dependency explains that. Evidence is a sign of failure, such as a crashed task (see evidence.ts). The watch period
+ * follows the moment at which the deployment first became healthy, and was saved as a release.
+ */
 
 /** A service crashes as soon as the node of its database fails, but Docker marks that node down only after 15 to 20 s. */
 const NODE_DETECTION_MS = 25_000;
@@ -44,7 +48,8 @@ export function withEarlyFailure(stack: StackSituation, plan: DeploymentPlan): D
 
 /**
  * Decides whether a deployment that became healthy has failed within its watch period. Such a failure is final: the
- * release is no longer a rollback target. The verdict is postponed while an outage may explain the evidence.
+ * release is no longer a rollback target. The verdict is postponed while an outage may explain the evidence. A single
+ * crash that Docker restarts is not enough.
  */
 export function withLateFailure(stack: StackSituation, plan: DeploymentPlan): DeploymentPlan {
   const { nextRecord } = plan;
@@ -85,7 +90,10 @@ export function withCurrentOutage(stack: StackSituation, plan: DeploymentPlan): 
   return outage === undefined ? plan : { ...plan, outage };
 }
 
-/** When the crashes started, if one brief outage of a dependency can explain them all. Otherwise null. */
+/**
+ * When the crashes started, if they are so close together that one brief outage of a dependency, which Docker never
+ * noticed, can explain them all. Otherwise null.
+ */
 function startOfBurst(stack: StackSituation, { services }: DeploymentRecord, evidence: readonly Evidence[]) {
   if (evidence.length === 0 || !evidence.every(({ service, isWeak }) => isWeak && mayNeedOtherNode(service, stack)))
     return null;
@@ -95,6 +103,7 @@ function startOfBurst(stack: StackSituation, { services }: DeploymentRecord, evi
   return Math.max(...times) - start < UNNOTICED_OUTAGE_MS ? start : null;
 }
 
+/** Whether the service has a dependency that could run on another node, whose failure would then crash it. */
 const mayNeedOtherNode = (name: string, stack: StackSituation): boolean =>
   stack.situation.swarm.members.length > 1 && requiredBy(name, stack).length > 0;
 
@@ -115,7 +124,10 @@ const mayBeOutage = (stack: StackSituation, { services }: DeploymentRecord): boo
       !failure || (stack.situation.now - failure.at < NODE_DETECTION_MS && mayNeedOtherNode(name, stack)),
   );
 
-/** Puts the root cause first in the message of a stack that is failing because of an outage. */
+/**
+ * Puts the outage first in the message of a stack that is failing because of one, so that operators do not blame the
+ * deployment. Returns the plan unchanged if the stack is not failing, or there is no outage.
+ */
 function withOutageNamed(stack: StackSituation, plan: DeploymentPlan, evidence: readonly Evidence[]): DeploymentPlan {
   const { deployment, state, because } = plan;
   if (state !== 'Degraded' && state !== 'Failed' && state !== 'RolledBack') return plan;

@@ -46,6 +46,7 @@ const crashes: Source = ({ liveServices }) =>
 const failedAt = (name: string, { liveServices }: StackSituation, { nextRecord }: DeploymentPlan): number =>
   Math.max(liveServices.find((service) => service.name === name)?.deployment?.error?.at ?? 0, nextRecord?.at ?? 0);
 
+/** Evidence against the services that the record lists as rolled back by Docker. */
 const dockerRollbacks: Source = (stack, { nextRecord }) =>
   Object.keys(nextRecord?.rolledBack ?? {}).map((service) => ({
     service,
@@ -72,8 +73,8 @@ const stoppedUpdates: Source = (stack, plan) => {
 };
 
 /**
- * Evidence against the services that skep has withdrawn. A withdrawn version has no task left that could show its
- * failure.
+ * Evidence against the services that skep has withdrawn, that is, returned to their previous version. The failed
+ * version has no task left that could show its failure.
  */
 const withdrawals: Source = (stack, { deployment }) =>
   stack.liveServices.flatMap((service) => {
@@ -89,7 +90,8 @@ const failedJobs: Source = (stack, plan) =>
 
 /**
  * Evidence against the services that the plan's failure names or, after a timeout, that are still unhealthy. An
- * unhealthy service that the deployment did not change is evidence against the dependencies that it did change.
+ * unhealthy service that the deployment did not change is evidence against the dependencies that it did change. That
+ * does not apply while a node is down.
  */
 const timeouts: Source = (stack, { failure, nextRecord, deployment }) => {
   const { desired, situation } = stack;
@@ -117,6 +119,9 @@ const SOURCES = {
   late: [crashes, dockerRollbacks, failedChecks],
 } satisfies Record<string, readonly Source[]>;
 
-/** The evidence against the services that the deployment changed. */
+/**
+ * The signs of failure in the services that the deployment changed: `early` before it has been healthy, and `late`
+ * during the watch period afterwards.
+ */
 export const evidenceOf = (when: keyof typeof SOURCES, stack: StackSituation, plan: DeploymentPlan): Evidence[] =>
   SOURCES[when].flatMap((source) => source(stack, plan)).filter(({ service }) => service in plan.deployment.services);

@@ -45,7 +45,11 @@ export function explainTaskError(error: string, { declared, situation }: HealthC
   return `${error}: the image is not in the registry, or the nodes are denied access; for a private image, ${remediation}`;
 }
 
-/** Describes the first unhealthy service, or returns null if the stack is healthy. */
+/**
+ * Describes the first service that lacks tasks, is being updated or is still in its monitor period, or returns null if
+ * all are healthy. Nothing counts as healthy in the first second after `since`, the time of the submission, because
+ * Docker may not have started the update yet.
+ */
 export function firstHealthProblem(
   services: readonly ServiceView[],
   since: number,
@@ -101,8 +105,8 @@ export function firstJobProblem(jobs: readonly ServiceView[], stack: HealthConte
 }
 
 /**
- * Explains that a pinned service is waiting for the only node that has its data. Null if that node accepts tasks or the
- * service is not pinned.
+ * Explains that a pinned service is waiting for the only node that has its data, and what to do if that node is lost.
+ * Null if that node accepts tasks or the service is not pinned.
  */
 function describePinnedWait(
   { name, labels }: ServiceView,
@@ -144,7 +148,7 @@ export function isUnderReplicated(service: ServiceView, swarm: SwarmView): boole
 
 /**
  * Whether missing tasks return only after a forced update, because Docker has stopped restarting them or is waiting out
- * the restart delay.
+ * the restart delay. Among jobs, true only for a failed service with `skep.one-shot`: any update reruns a Docker job.
  */
 export const needsForceUpdate = (service: ServiceView, { tasks }: SwarmView): boolean =>
   isJob(service)

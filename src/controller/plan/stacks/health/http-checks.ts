@@ -19,7 +19,10 @@ const checksOf = ({ observed, situation }: StackSituation): readonly HttpCheck[]
 /** Identifies a check in `passingChecks`. A route's check and a declared one may have the same URL. */
 const idOf = ({ url, route }: HttpCheck): string => (route ? `route ${url}` : url);
 
-/** Records which checks pass, until the deployment changes its first service. */
+/**
+ * Records which HTTP checks pass, until the deployment changes its first service. Only those can later count against
+ * the deployment, because the others were not working before it either.
+ */
 export function withPassingChecks(stack: StackSituation, deployment: DeploymentRecord): DeploymentRecord {
   if (deployment.phase !== 'check' || !stack.situation.httpChecks) return deployment;
   const { passingChecks: _, ...rest } = deployment;

@@ -22,7 +22,12 @@ export const runsOnlyOldTasks = (service: ServiceView, stack: StackSituation): b
 
 type Serving = Pick<ServiceChangeRecord, 'serving' | 'servingState'>;
 
-/** The version that the service's running tasks have, as far as it is known, before `declared` is submitted. */
+/**
+ * Captures the version that is serving before `declared` is submitted, so that a failed update can return to it: its
+ * hash, image, replicas, pinned node and routes. `mayRestart` is set if it runs fully and its mounts allow a later
+ * restart. While only old tasks run, the earlier entry is carried over. Otherwise empty for a job, a service that skep
+ * did not deploy, or before edition 2.
+ */
 export function servingOf(
   declared: DesiredService,
   service: ServiceView,
@@ -54,8 +59,8 @@ export function servingOf(
 }
 
 /**
- * The record of the service's withdrawal in the deployment of the current files. Undefined unless the service now has
- * the previous version, to which skep has returned it.
+ * When and why skep withdrew the service, that is, returned it to its previous version after the current files failed.
+ * Undefined if it did not, or the service does not have that previous version now.
  */
 export function withdrawalOf(
   { name, labels }: ServiceView,

@@ -11,7 +11,10 @@ import type { StackSituation } from '../stack-plan.ts';
 import { dependenciesOf } from '../stack-plan.ts';
 import { taskCountsOf } from './health.ts';
 
-/** Outages that a deployment did not cause, and that make its services fail: of a node, or of a dependency. */
+/**
+ * Outages that a deployment did not cause, and that make its services fail: of a node, or of a dependency. The watch
+ * period is the time after a deployment has become healthy during which a failure still counts against it.
+ */
 
 const DEFAULT_WATCH = '5m';
 /** Outages extend the watch by at most this much. */
@@ -34,8 +37,9 @@ export function watchOf({ declared }: StackSituation, { at }: HealthyRelease, { 
 }
 
 /**
- * The services without which this one may fail. Few files declare `depends_on` for Swarm, so they include the services
- * with data in its own stack and in the stacks of `after`.
+ * The services without which this one may fail: those in its `depends_on`. Few files declare that for Swarm, so the
+ * result also has the services with data in its own stack and in the stacks of `after`, unless they depend on this one.
+ * Excludes jobs.
  */
 export function requiredBy(
   name: string,
@@ -58,7 +62,10 @@ export function requiredBy(
 export const downNodesOf = ({ members }: SwarmView): readonly Member[] =>
   members.filter(({ state }) => state === 'down' || state === 'disconnected');
 
-/** Records the outages that are in progress, and the end of those that are over. */
+/**
+ * Records on the deployment the down nodes and each changed service's outage, or when they ended, so that failures
+ * during them are not blamed on it. Does nothing before the first submission or after the watch period.
+ */
 export function withOutages(
   stack: StackSituation,
   record: StackRecord | undefined,
@@ -81,7 +88,10 @@ export function withOutages(
   return { ...deployment, services: Object.fromEntries(services), ...(hasDownNodes && { downNodes }) };
 }
 
-/** The outage in progress of something that the service needs, or null. */
+/**
+ * Describes the outage that affects the service now: it or a dependency has lost its node, or a dependency that the
+ * deployment did not change has no running task or fails its health check. Null if there is none.
+ */
 export function currentOutageOf(name: string, stack: StackSituation, deployment: DeploymentRecord): string | null {
   const { swarm } = stack.situation;
   const required = requiredBy(name, stack);
@@ -137,7 +147,8 @@ function nodesMissedBy({ id, labels }: ServiceView, swarm: SwarmView): readonly 
 }
 
 /**
- * The outage that explains a failure, or null.
+ * Describes the outage that explains a failure at the time `at`: the service's recorded outage, or that of the failed
+ * task's node. An outage also explains failures up to `RECOVERY_MS` after its end. Null if there is none.
  * @param node the ID of the failed task's node, if the failure is that of one task. Null if it is unknown
  */
 export function outageExplaining(

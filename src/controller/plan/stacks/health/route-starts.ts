@@ -16,15 +16,16 @@ import {
 
 /** Docker reports a task without a health check as running before it listens. In edition 2, its route's check stands in. */
 
-/** The routed service and its dependencies. */
+/** The names of the services that a request to this route may need: the routed service and its dependencies. */
 export function servicesBehind({ service }: { readonly service: string }, { declared, desired }: StackSituation) {
   const routed = `${declared.name}_${service}`;
   return [routed, ...dependenciesOf(routed, desired.services).map(({ name }) => name)];
 }
 
 /**
- * Keeps a deployment whose tasks all run from becoming healthy while a route that worked before responds with 502, for at
- * most the stack's timeout, or until a service crashes twice. Null if there is nothing to wait for. Other errors count in the watch.
+ * Keeps a deployment whose tasks all run from becoming healthy while a route that worked before has not been checked
+ * again, or responds with 502. Fails it if the 502 outlasts the stack's timeout, or a service crashes repeatedly. Null
+ * if there is nothing to wait for. Other HTTP errors count only later, in the watch period.
  */
 export function awaitRoutes(stack: StackSituation, record: StackRecord): StackPlan | null {
   const { observed, declared, desired, situation } = stack;

@@ -18,8 +18,9 @@ const MAX_NAMED_SERVICES = 3;
 const RECENT_FAILURE_MS = 3_600_000;
 
 /**
- * Why Docker rolled back each service, by name. The reason is empty if no failed task is known. Persisted on the
- * record, because Docker forgets a rollback on any later update, even scaling.
+ * Why Docker rolled back each service, by name. The reason is empty if no failed task is known. Includes the reasons on
+ * the record, because Docker forgets a rollback on any later update, even scaling. Omits a service that matches its
+ * files again, and a manual rollback that followed no failure.
  */
 export function rollbackReasonsOf(
   { desired, liveServices, situation }: StackSituation,

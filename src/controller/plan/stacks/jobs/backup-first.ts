@@ -76,7 +76,7 @@ function hasData(name: string, { desired, liveServices }: StackSituation, record
 
 /**
  * Copies the results of the backups that jobs have requested into the stack's record, because the backup planner
- * retains them only for a while.
+ * retains them only for a while. A later successful backup of the service replaces a failed one.
  */
 export function withBackupResults({ situation }: StackSituation, record: StackRecord): StackRecord {
   if (!record.jobBackups) return record;

@@ -90,7 +90,7 @@ function withRerunRequest(job: ServiceView, stack: StackSituation, record: Stack
   return because ? handled : withQueued(job, stack, handled);
 }
 
-/** Why the job cannot be rerun now, or null if it can. */
+/** Why the operator's request to rerun the job is refused. Null if the job may run again. */
 function refusalOf(intent: Intent, job: ServiceView, stack: StackSituation, record: StackRecord): string | null {
   const { desired, liveServices, situation } = stack;
   const { operation } = situation.record.backups ?? {};

@@ -12,8 +12,9 @@ import { deploying, isOrdered, type StackSituation } from '../stack-plan.ts';
 /** One-shot jobs, such as migrations, which must complete before their stack is deployed. */
 
 /**
- * Gives a job whose result Docker has lost the result that the record implies: it completed if its stack has been healthy
- * with this version. Earlier versions of skep recorded no releases, so a stack without any is not failed for this.
+ * Fills in the result of a one-shot job if Docker has lost it: complete if the stack has been healthy with this version
+ * of the job, and otherwise failed. Earlier versions of skep recorded no releases, so without that list the job counts
+ * as complete. Any other service is returned unchanged.
  */
 export function withRecordedResult(service: ServiceView, record: StackRecord | undefined): ServiceView {
   const { name, labels, deployment } = service;
@@ -43,8 +44,9 @@ function isJobInProgress(service: ServiceView, swarm: SwarmView): boolean {
 }
 
 /**
- * The jobs among these services whose previous version is still at work. Docker would start the new version next to it
- * and then kill it, which can leave a migration half applied. A job that hangs is replaced after the stack's timeout.
+ * The jobs among these services whose previous version is still running, and which the deployment must wait for. Docker
+ * would start the new version next to it and then kill it, which can leave a migration half applied. Empty for a stack
+ * without `order: DependsOn`, and after the stack's timeout, so that a job that hangs is replaced.
  */
 export function unfinishedJobs(
   stack: StackSituation,
@@ -58,6 +60,7 @@ export function unfinishedJobs(
   );
 }
 
+/** The plan that waits for these running jobs. Null if there are none. */
 export const awaitingJobs = (names: readonly string[]): StackPlan | null =>
   names.length > 0 ? deploying(`waiting for the current job run to finish before updating: ${names.join(', ')}`) : null;
 

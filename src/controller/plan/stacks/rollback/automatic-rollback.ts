@@ -12,7 +12,11 @@ import { withRoutesRecorded } from './rollback-routes.ts';
 import { rollbackStatusOf } from './rollback-targets.ts';
 import { withoutSteps } from './withdraw.ts';
 
-/** Names the way back to the last healthy release after a failure, and takes it if the spec says so and it has no risk. */
+/**
+ * After a failed deployment, rolls the stack back or tells the operator how to. A release is a healthy deployment that
+ * skep has saved, and a target describes what returning to one would change. A risk is a reason why the older version
+ * may not work with today's data, such as a migration job that has run since.
+ */
 
 /**
  * Adds the rollback targets to the plan. After a failure, starts the rollback if the stack has `onFailure: Rollback`

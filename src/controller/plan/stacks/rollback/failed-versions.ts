@@ -9,7 +9,11 @@ import { declaredImage } from '../diff/comparison.ts';
 import { servicesBehind } from '../health/route-starts.ts';
 import type { StackPlan, StackSituation } from '../stack-plan.ts';
 
-/** Any change to a stack's files ends its rollback. That must not bring back a version that is known to fail. */
+/**
+ * Any change to a stack's files ends its rollback. That must not bring back a version that is known to fail, so the
+ * record lists those versions. A suspect is a service that was blamed only because an HTTP check failed, which any of
+ * the changed services may have caused.
+ */
 
 /** A hash of the service as its compose files write it, with its image, but without the values of other variables. */
 const definitionOf = (service: DesiredService, stack: StackSituation): string =>
@@ -17,8 +21,8 @@ const definitionOf = (service: DesiredService, stack: StackSituation): string =>
 
 /**
  * Whether deploying the service would bring back a version that has failed. New variable values alone do not make it
- * another version, because a shared variable may change for another reason. They count as a correction only if the
- * definition is also that of the live service.
+ * another version, because a shared variable may change for another reason. They count as a correction only if they are
+ * all that differs from the live service.
  */
 function isFailedVersion(service: DesiredService, stack: StackSituation, { failedVersions }: StackRecord): boolean {
   const failed = failedVersions?.[service.name];
@@ -29,7 +33,10 @@ function isFailedVersion(service: DesiredService, stack: StackSituation, { faile
   return failed.definition === definitionOf(service, stack) && changed !== ONLY_VALUES_CHANGED;
 }
 
-/** Whether the files change one of the services that may have caused a failed check. That clears the others. */
+/**
+ * Whether the files change or remove one of the suspects. That counts as an attempt to fix the failed check, so the
+ * other suspects may be deployed again too.
+ */
 const correctsSuspect = (stack: StackSituation, record: StackRecord): boolean =>
   Object.entries(record.failedVersions ?? {}).some(([name, { isSuspect, hash, definition }]) => {
     const service = stack.desired.services.find((declared) => declared.name === name);
@@ -39,7 +46,11 @@ const correctsSuspect = (stack: StackSituation, record: StackRecord): boolean =>
     return !service.isOneShot && !isFailedVersion(service, stack, record);
   });
 
-/** Records the services that have failed in the deployment that is being rolled back. New files may retry a withdrawn one. */
+/**
+ * Records the versions that have failed in the deployment that is being rolled back, so that `failedVersionHold` can
+ * block their return. Omits a service that skep has already returned to its previous version: new files may retry it.
+ * If a failed service is behind a route, also omits the suspects that are not.
+ */
 export function withFailedVersions(stack: StackSituation, record: StackRecord): StackRecord {
   const { declared, desired } = stack;
   const { hash, services = {} } = record.deployment ?? {};
@@ -78,8 +89,8 @@ export function failedVersionHold(stack: StackSituation, record: StackRecord): S
 }
 
 /**
- * Drops the record's failed versions once other files start to deploy. A confirmation drops them too, because it is
- * consumed on use.
+ * Drops the record's list of failed versions once a deployment has left its check phase. An operator's confirmation
+ * drops it at once, because the confirmation is consumed on use and the hold would otherwise return.
  */
 export function withoutSettledVersions(stack: StackSituation, record: StackRecord): StackRecord {
   const { failedVersions, ...rest } = record;

@@ -3,8 +3,9 @@ import { isShippedImage } from '../../../../model/shipped-images.ts';
 import type { HealthyRelease, StackRecord } from '../../../../model/stack-record.ts';
 
 /**
- * How a stack's releases are stored. The record has a size limit, so all but the two newest have only the services that
- * differ from the next newer release. skep 0.7 reads those two.
+ * How a stack's releases, the healthy deployments to which it can be rolled back, are stored. The record has a size
+ * limit, so all but the two newest have only the services that differ from the next newer release. skep 0.7 reads those
+ * two.
  */
 
 const STORED_WHOLE = 2;
@@ -39,8 +40,8 @@ export function releasesOf(
 }
 
 /**
- * The record's `droppedImages` field: the built images of the releases that `next` omits, each with the time of the
- * release that followed it. False if there are none.
+ * The record's `droppedImages` field, which tells the nodes' cleanup that built images are no longer needed: those of
+ * the releases that `next` omits, each with the time of the release that followed it. False if there are none.
  */
 function droppedImagesOf(previous: readonly HealthyRelease[], next: readonly HealthyRelease[]) {
   const entries = previous.flatMap(({ hash, at, images = {} }, i) => {

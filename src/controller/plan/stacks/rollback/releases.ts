@@ -7,11 +7,17 @@ import type { ServiceView } from '../../../../model/swarm/swarm-view.ts';
 import type { StackSituation } from '../stack-plan.ts';
 import { releasesOf, withReleases } from './release-list.ts';
 
-/** The healthy deployments to which a stack can return, and what has happened since each of them. */
+/**
+ * A release is a deployment that became healthy and was saved, so that the stack can be rolled back to it. This file
+ * maintains a stack's releases, and what has happened since each of them.
+ */
 
 const MAX_TARGETS = 5;
 
-/** The commit of the stack's current files. A released stack has its own, which need not be the spec's. */
+/**
+ * The git commit of the stack's current files, or null if there is none. A stack that `skep deploy` has published has
+ * its own commit, which need not be that of the cluster spec.
+ */
 export const commitOf = ({ observed: { release }, situation }: StackSituation): string | null =>
   release ? (release.commit?.commit ?? null) : situation.desired.source.commit;
 
@@ -19,7 +25,10 @@ export const commitOf = ({ observed: { release }, situation }: StackSituation): 
 export const currentRelease = ({ desired }: StackSituation, { releases: [latest] = [] }: StackRecord) =>
   latest?.hash === desired.hash ? latest : undefined;
 
-/** The releases to which the files with this hash can be rolled back, newest first. */
+/**
+ * The releases to which the files with this hash can be rolled back: the five newest of other files that have not
+ * failed, newest first.
+ */
 export const targetsOf = (record: StackRecord, filesHash: string): readonly HealthyRelease[] =>
   releasesOf(record)
     .filter(({ hash, failure }) => hash !== filesHash && failure === undefined)
@@ -58,8 +67,9 @@ export function withLastCommit(stack: StackSituation, record: StackRecord): Stac
 }
 
 /**
- * Adds to each release what the swarm will not show later: the images of services that are about to change, the jobs that
- * have run, and the backups before them.
+ * Adds to each release what a rollback to it must know, and the swarm will not show later: the images of services that
+ * are about to change, the jobs that have run since and are not declared backward compatible, and the backups taken
+ * before those jobs.
  */
 export function withEventsSince({ desired, liveServices }: StackSituation, record: StackRecord): StackRecord {
   const hashes = new Map(desired.services.map(({ name, hash }) => [name, hash]));
@@ -95,7 +105,10 @@ export function withEventsSince({ desired, liveServices }: StackSituation, recor
  */
 const hasRunOnce = (service: ServiceView): boolean => isOneShot(service) || (service.deployment?.done ?? 0) > 0;
 
-/** Whether a rollback must leave the service alone, because it is a one-shot job now or was one in the release. */
+/**
+ * Whether a rollback must leave the service alone, because it is a one-shot job now or was one in the release. Updating
+ * it would run its older version again.
+ */
 export const isMigration = (service: ServiceView, { jobs }: HealthyRelease): boolean =>
   hasRunOnce(service) || jobs.includes(service.name);
 

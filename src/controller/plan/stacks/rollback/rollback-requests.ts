@@ -10,11 +10,15 @@ import { describeRelease, targetsOf, withFailure } from './releases.ts';
 import { rollbackStatusOf, targetOf } from './rollback-targets.ts';
 import { withWithdrawalsRetried } from './withdraw.ts';
 
-/** How a rollback starts and ends. These steps only change the record; the next observation reads the release. */
+/**
+ * How a rollback to a release (a saved healthy deployment) starts and ends. These functions only change the record; the
+ * next observation reads the release, and rollback.ts deploys it.
+ */
 
 /**
- * Records an operator's request for the stack's current files. Returns a plan if that changes the rollback, and otherwise
- * the record, which has the reason if the request was refused.
+ * Handles an operator's new request to roll back the stack's current files, or to cancel a rollback. Returns a plan if
+ * that changes the rollback. Otherwise returns the record with which planning continues, which has the reason if the
+ * request was refused.
  */
 export function applyRollbackRequest(
   stack: StackSituation,
@@ -89,6 +93,7 @@ export function startRollback(
   return { ...plan, ...rollbackStatusOf(stack, nextRecord, rollback) };
 }
 
+/** Names the rollback's target for messages: the last healthy deployment or an earlier one, with its commit. */
 export const describeTarget = (record: StackRecord, { from }: Rollback, release: HealthyRelease): string =>
   describeRelease(release, targetsOf(record, from)[0]?.hash === release.hash);
 
@@ -104,13 +109,19 @@ function cancel(stack: StackSituation, { rollback, failedVersions: _, ...record 
   return requeued('the rollback was cancelled', nextRecord);
 }
 
-/** The record without a rollback that cannot start. The stack stays on the rollback that this one was to replace. */
+/**
+ * Removes a rollback that cannot proceed from the record. If it has not started and was to replace another rollback,
+ * the stack stays on that one.
+ */
 export function withoutRollback(record: StackRecord, { from, at, by, replaces, isStarted }: Rollback): StackRecord {
   const { rollback: _, ...rest } = record;
   return replaces && !isStarted ? { ...rest, rollback: { from, at, by, ...replaces, isStarted: true } } : rest;
 }
 
-/** The record once new files have ended a rollback. The releases that the operator went back past are no longer targets. */
+/**
+ * Removes the rollback from the record once new files have ended it. If the whole stack went back past newer releases,
+ * marks those as failed, so that they are no longer rollback targets.
+ */
 export function afterRollback({ rollback, ...record }: StackRecord): StackRecord {
   if (!rollback?.isStarted || rollback.services) return record;
   const targets = targetsOf(record, rollback.from);

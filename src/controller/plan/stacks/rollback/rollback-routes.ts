@@ -17,7 +17,10 @@ const routeChecksOf = ({ observed, situation }: StackSituation) =>
 export const upstreamsOf = ({ declared: { name, routes = [] } }: StackSituation) =>
   routes.map(({ host, service, port }) => [host, { service: `${name}_${service}`, port }] as const);
 
-/** Records on the healthy release where its routes lead. An edit of a route replaces that only once its check passes. */
+/**
+ * Records on the current release the service and port of each route, so that a rollback can restore them. An edited
+ * route replaces its entry only once its check passes. Does nothing unless the stack is Healthy.
+ */
 export function withRoutesRecorded(stack: StackSituation, record: StackRecord, { state }: StackPlan): StackRecord {
   const current = currentRelease(stack, record);
   if (!current || !stack.declared.routes?.length || state !== 'Healthy') return record;
@@ -43,7 +46,10 @@ export function routeChangesOf(release: HealthyRelease, stack: StackSituation): 
   return routes.length > 0 ? { routes } : {};
 }
 
-/** The checks of the stack's routes that have not passed since `at`, and since the last start of a task. */
+/**
+ * The HTTP checks of the stack's routes that do not yet show that its current tasks work: they are not passing, or last
+ * ran before `at` or before the latest start of a task.
+ */
 export function unpassedChecksOf(stack: StackSituation, at = 0) {
   const starts = stack.liveServices.map(({ deployment }) => deployment?.startedAt ?? 0);
   // Ignore a future timestamp from a node whose clock is ahead.

@@ -57,7 +57,10 @@ export function withImageDigests(step: ServiceStep, service: ServiceView, digest
   return { ...step, from: named(current), to: named(digest) };
 }
 
-/** The risks of starting the older version `hash` of the service, which the newer one may have removed. */
+/**
+ * The risks of starting the older version `hash` of the named service: data that the newer version may have converted
+ * or migrated, and an old secret that would return. The service need not exist any more.
+ */
 export function restartRisksIn(
   name: string,
   hash: string,
@@ -73,7 +76,10 @@ export function restartRisksIn(
   return restartRisksOf(service, { ...change, required: requiredBy(name, stack), jobs, dependencies, settings });
 }
 
-/** Adds the risks that only edition 2 counts to the step back to version `hash`. */
+/**
+ * Marks a rollback step to version `hash` with the two risks that only edition 2 stacks count: it restores an old
+ * secret, or the newer version may have migrated a database. Other stacks get the step unchanged.
+ */
 export function withEditionRisks(step: ServiceStep, hash: string, stack: StackSituation): ServiceStep {
   if (!hasSafeDefaults(stack)) return step;
   const hasNewImage = step.action === 'create' || step.to !== step.from;

@@ -14,7 +14,7 @@ import { changedSince, isMigration, jobsRunSince, targetsOf } from './releases.t
 import { routeChangesOf } from './rollback-routes.ts';
 import { stepOf, withEditionRisks, withImageDigests } from './rollback-steps.ts';
 
-/** What a rollback, or its cancellation, would do. */
+/** What a rollback to a release (a saved healthy deployment), or its cancellation, would do. */
 
 /**
  * Why the service must not return to this image: another major version of the database has written its data. The

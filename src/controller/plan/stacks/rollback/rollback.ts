@@ -22,8 +22,9 @@ import { withRouteChecks } from './rollback-routes.ts';
 import { majorVersionRefusal, rollbackStatusOf } from './rollback-targets.ts';
 
 /**
- * A rollback is an ordinary deployment of a saved release instead of the stack's files, so pins, live replica counts,
- * holds and drift correction apply as usual. It skips the checks and the order, and leaves all jobs as they are.
+ * A rollback is an ordinary deployment of a release (a saved healthy deployment) instead of the stack's files, so pins,
+ * live replica counts, holds and drift correction apply as usual. It skips the pre-deployment checks and the dependency
+ * order, and leaves all one-shot jobs as they are.
  */
 
 /**
@@ -97,7 +98,10 @@ export function evaluateRollback(
 
 const isNamed = (name: string) => (service: { readonly name: string }) => service.name === name;
 
-/** The stack without its jobs, and without the services to which the rollback does not apply. */
+/**
+ * The part of the stack that the rollback deploys: without one-shot jobs, which must not run again, and without the
+ * services that a partial rollback omits. It waits for no other stack, and updates all services at once.
+ */
 function withinRollback(stack: StackSituation, { services }: Rollback, release: HealthyRelease): StackSituation {
   const { declared, desired, liveServices } = stack;
   const jobs = [

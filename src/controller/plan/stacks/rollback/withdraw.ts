@@ -37,9 +37,10 @@ import { restartRisksIn } from './rollback-steps.ts';
 import { cancelStepsOf } from './rollback-targets.ts';
 
 /**
- * In edition 2, a service whose new version fails before its stack is healthy returns to the version that was serving, if
- * that has already run on the data as it is now. A withdrawal starts no task or changes no mount, so it needs no gate. It
- * is decided again until the service has that version, so it needs no cancellation either.
+ * A withdrawal returns one service whose new version fails before its stack is healthy to the version that was serving,
+ * if that has already run on the data as it is now. Edition 2 only. It starts no task or changes no mount, so it skips
+ * the data checks of a deployment. It is decided again in each reconciliation until the service has that version, so it
+ * needs no cancellation either.
  */
 
 type Recorded = StackRecord & { readonly deployment: DeploymentRecord };
@@ -72,7 +73,10 @@ export function withWithdrawals(
   return isRecorded(plan) ? withNextWithdrawal(stack, record, withWithdrawn(stack, plan)) : plan;
 }
 
-/** Withdraws the failed services that a rollback leaves alone, or has not started to change. */
+/**
+ * Adds to a rollback's plan the withdrawal of a failed service that the rollback leaves alone, or has not started to
+ * change. Also names the services that are already withdrawn in the plan's message.
+ */
 export function withWithdrawalsInRollback(stack: StackSituation, previous: StackRecord, plan: StackPlan): StackPlan {
   if (!isRecorded(plan)) return plan;
   const withdrawn = stack.liveServices.filter((service) => withdrawalOf(service, stack, plan.nextRecord.deployment));
@@ -113,7 +117,10 @@ function mapChanges(
   return { ...deployment, services: Object.fromEntries(services) };
 }
 
-/** The record with which the withdrawn services are submitted again. Null if there are none. */
+/**
+ * Reopens the deployment so that the withdrawn services get their new version again, as after `skep retry`. Null if no
+ * service is withdrawn.
+ */
 export function withWithdrawalsRetried(stack: StackSituation, record: StackRecord): StackRecord | null {
   if (!record.deployment || !stack.liveServices.some((one) => withdrawalOf(one, stack, record.deployment))) return null;
   const {
@@ -126,8 +133,8 @@ export function withWithdrawalsRetried(stack: StackSituation, record: StackRecor
 }
 
 /**
- * The record to write if the plan's steps are discarded. It omits what the plan recorded for those steps, and takes
- * only the deployment and the releases from the plan.
+ * The record to write when a rollback or withdrawal discards the plan's steps, so that they do not count as done:
+ * `previous` with only the deployment and the releases from the plan. A plan without steps retains its whole record.
  */
 export function withoutSteps(
   { steps = [], nextRecord }: StackPlan & { nextRecord: StackRecord },
@@ -140,8 +147,9 @@ export function withoutSteps(
 }
 
 /**
- * Forgets the previous version of each service whose update has outlasted the deployment. The new version is then the one
- * that serves, even if the stack is unhealthy, and a later restart that fails says nothing about it.
+ * Forgets a service's previous version, so that it can no longer be withdrawn: once the stack is Healthy, or once its
+ * update is complete and the stack's timeout has passed. The new version is then the one that serves, even if the stack
+ * is unhealthy, and a later restart that fails says nothing about it.
  */
 function withoutReplacedVersions(stack: StackSituation, { state, nextRecord }: RecordedPlan): Recorded {
   const { observed, declared, liveServices, situation } = stack;
@@ -210,7 +218,10 @@ function withNextWithdrawal(stack: StackSituation, previous: StackRecord, evalua
   return waiting;
 }
 
-/** Whether the new version has replaced none of the tasks that were serving. */
+/**
+ * Whether the new version has replaced none of the tasks that were serving, so that a withdrawal restarts none of them.
+ * Replicas that the new version has scaled away need not run if they can safely start again.
+ */
 function hasItsOldTasks(service: ServiceView, { servingState }: ServiceChangeRecord, stack: StackSituation): boolean {
   const { id, deployment } = service;
   const tasks = stack.situation.swarm.tasks.filter((task) => task.serviceId === id && task.desired !== 'shutdown');
@@ -296,7 +307,11 @@ function withdrawalStepOf(
   };
 }
 
-/** Reports the withdrawn services as a rollback of those services, which is complete once they are healthy. */
+/**
+ * Reports the withdrawn services as a rollback of those services, which is complete once they are healthy and the
+ * routes' checks pass. Until they are healthy, a failed stack is Deploying, for at most its timeout. Also records their
+ * live spec hashes, so that a later deployment does not see them as changed by hand.
+ */
 function withWithdrawn(stack: StackSituation, plan: RecordedPlan): RecordedPlan {
   const record = plan.nextRecord;
   const { deployment } = record;
