@@ -2,7 +2,11 @@ import { sha256 } from '../../model/hash.ts';
 import type { ObservedStack } from '../../model/stack.ts';
 import type { Situation } from './situation.ts';
 
-/** The confirmation digest for `subject`, and whether an operator has confirmed it. */
+/**
+ * Looks up whether an operator has approved the action that `subject` describes. `change` is the digest that the
+ * operator passes to `skep confirm`. The approval is either a pending request or one that a stack's record has
+ * retained.
+ */
 export function confirmation(
   situation: Situation,
   subject: string,
@@ -13,7 +17,10 @@ export function confirmation(
   return { change, isConfirmed: isRequested || stacks.some((stack) => confirmedOf(stack, situation).includes(change)) };
 }
 
-/** What operators have confirmed for the stack's present files. See `stacks/checks/confirmations.ts`. */
+/**
+ * The digests that operators have confirmed for the stack. Empty if they were confirmed for another version of its
+ * files. See `stacks/checks/confirmations.ts`.
+ */
 export function confirmedOf({ name, desired }: ObservedStack, { record }: Situation): readonly string[] {
   const { allowed = [], allowedFor } = record.deployments?.[name] ?? {};
   return allowedFor === undefined || (desired?.ok && desired.value.hash === allowedFor) ? allowed : [];

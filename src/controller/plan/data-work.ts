@@ -4,7 +4,10 @@ import { describeProblem } from '../../model/problem.ts';
 import type { Step } from '../../model/step.ts';
 import type { LiveSituation, Situation } from './situation.ts';
 
-/** The container work that the record names: its result, and the steps that start and remove it. */
+/**
+ * "Work" is one phase of a backup, restore or move. The record names it, and it runs in a helper container on one node.
+ * This file reads its result, and plans the steps that start and remove that container.
+ */
 
 /** Work whose container is still missing after this long has failed. */
 const MISSING_MS = 10 * 60_000;
@@ -16,8 +19,9 @@ const MAX_ROUTINE_MS = 86_400_000;
 const ROUTINE: readonly string[] = ['backup', 'prove', 'forget', 'discard'];
 
 /**
- * The result of the work, or a failure if the repository is unusable, the node or container is gone, or the work has
- * timed out. Null if the work is running, or has not started yet.
+ * The result of the work, or a failure if the repository is unusable, the node is gone, the container has been missing
+ * for too long, or `ROUTINE` work has run for a day. Null while the work is running, may yet start, or cannot be
+ * observed on a node that is still Ready.
  */
 export function workResultOf(work: RecordedWork, situation: LiveSituation): DataResult | null {
   const { helper, repositoryError } = situation.data ?? { helper: { ok: true, value: null }, repositoryError: null };

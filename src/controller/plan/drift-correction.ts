@@ -39,7 +39,10 @@ export interface DriftDifference {
   readonly step: Step;
 }
 
-/** When the backoff after the last correction expires. */
+/**
+ * The earliest time at which a difference may be corrected again: the delay doubles with each correction, up to five
+ * minutes. Returns `now` if there was no earlier correction.
+ */
 export function dueAt(lastCorrection: ClusterRecord['corrections'][string] | undefined, now: number): number {
   // Ignore a future timestamp written by a controller whose clock is ahead.
   if (!lastCorrection || lastCorrection.at > now) return now;
@@ -47,8 +50,8 @@ export function dueAt(lastCorrection: ClusterRecord['corrections'][string] | und
 }
 
 /**
- * Corrects a difference now, or when its backoff expires. The difference counts as drift if this spec was once fully
- * applied.
+ * Plans the step that corrects a difference, or a wait if its backoff has not expired. The difference is also reported
+ * as drift if the cluster once matched this spec; before that, it is only a change that has yet to be applied.
  */
 export function correctWithBackoff(
   difference: DriftDifference,
@@ -68,7 +71,10 @@ export function correctWithBackoff(
   return { ...NO_CORRECTIONS, waits: [wait], drift };
 }
 
-/** Whether labels, availability and options have all matched this spec at some point. */
+/**
+ * Whether the nodes' labels and availability and the swarm's options have all matched this spec at some point. A later
+ * difference is then drift, not a pending change.
+ */
 export const isApplied = ({ applied }: ClusterRecord, { specHash }: Desired): boolean => applied.specHash === specHash;
 
 export function mergeCorrections(parts: readonly DriftCorrectionPlan[]): DriftCorrectionPlan {
@@ -113,7 +119,7 @@ export function optionChanges({ swarmOptions }: Desired, { options }: SwarmView)
   );
 }
 
-/** Sets all options in one update, at the observed version. */
+/** Plans one update that returns the swarm's options to the spec, subject to the backoff. Empty if they match. */
 export function planOptions(situation: Situation, swarm: SwarmView): DriftCorrectionPlan {
   const { desired } = situation;
   const changes = optionChanges(desired, swarm).map(({ name, from, to }) => `${name} is ${from}, declared ${to}`);
@@ -127,7 +133,10 @@ export function planOptions(situation: Situation, swarm: SwarmView): DriftCorrec
   return correctWithBackoff({ subject: 'swarm options', changes, step }, situation);
 }
 
-/** Reconciles the labels and availability of admitted nodes, regardless of who changed them. */
+/**
+ * Plans the updates that return the labels and availability of admitted nodes to the spec, regardless of who changed
+ * them. An update that would leave a running service without an eligible node or without its data is held instead.
+ */
 export function planNodeCorrections(situation: Situation, staying: readonly Node[]): DriftCorrectionPlan {
   const parts = staying.map(({ machine, member, pool }) =>
     pool && member && isSettled(pool, member) ? planNodeCorrection(pool, machine, member, situation) : NO_CORRECTIONS,
@@ -196,7 +205,8 @@ export function nodeChanges(
 }
 
 /**
- * Whether drift correction applies to the node: it is Ready, admitted, and neither leaving nor fenced.
+ * Whether drift correction may change the node: it is Ready and admitted, has no intent label from a drain or rollout,
+ * and is not fenced (paused after an outage until its old containers have exited).
  */
 export function isSettled(pool: DesiredPool, member: Member): boolean {
   if (member.state !== 'ready' || intentOf(member) !== null || isFenced(member)) return false;
@@ -208,8 +218,8 @@ export function isSettled(pool: DesiredPool, member: Member): boolean {
 }
 
 /**
- * The availability that the node should have. An availability that neither the spec nor skep set is an operator's
- * decision, and is preserved unless the spec says otherwise.
+ * The availability that the node should have: `drain` if its pool declares that, and otherwise `active`. A drain or
+ * pause that an operator set by hand is preserved, unless the pool has `health.undoManualDrain`.
  */
 function availabilityFor(pool: DesiredPool, member: Member): Availability {
   if (pool.availability === 'drain') return 'drain';
@@ -224,7 +234,10 @@ export function retiredLabelKeys(pool: DesiredPool, { applied }: ClusterRecord):
   return (applied.labels[pool.name] ?? []).filter((key) => !Object.hasOwn(pool.nodeLabels, key));
 }
 
-/** Reports a manual drain or pause that skep preserves. */
+/**
+ * Reports as drift that an operator has drained or paused the node, and that skep leaves it so. Empty if the pool
+ * declares `drain`, or the node is or will be active.
+ */
 function manualAvailabilityDrift(
   cluster: string,
   pool: DesiredPool,

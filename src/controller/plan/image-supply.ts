@@ -14,7 +14,11 @@ import { isLive, type LiveSituation, type PartialPlan, type Situation, SLOW_RECH
 import { releasesOf } from './stacks/rollback/release-list.ts';
 import { targetsOf } from './stacks/rollback/releases.ts';
 
-/** Copies the images that `skep deploy` has shipped to the nodes that lack them, and removes those that are unused. */
+/**
+ * A shipped image is one that `skep deploy` has built and sent straight to the nodes, so no registry has it. This file
+ * copies such images to the nodes that lack them, and removes unused ones. A listing is the last known list of one
+ * node's shipped images. A release is a healthy deployment that was saved as a rollback target.
+ */
 
 /** How long an image waits for its release. A controller that follows git deploys it only once its commit arrives. */
 const UNUSED_GRACE_MS = 24 * 3_600_000;
@@ -41,8 +45,9 @@ const imagesInUse = ({ swarm, stacks }: LiveSituation): readonly string[] =>
   ]);
 
 /**
- * The shipped images that the nodes should have: those in use, those of each stack's newest rollback target, and those
- * to which its deployment can be withdrawn. A release lists only the images that it no longer runs.
+ * The shipped images that every node should have, so that any node can start a task or a rollback: those in use, those
+ * of each stack's newest rollback target, and those that a deployment replaces, until it has succeeded. A release lists
+ * only the images that no longer run.
  */
 function imagesToSupply(situation: LiveSituation): readonly string[] {
   const records = Object.values(situation.record.deployments ?? {});
@@ -83,9 +88,13 @@ function removableIn(situation: LiveSituation): (image: string, receivedAt: numb
   };
 }
 
+/** The listing of the shipped images on this machine. Undefined if there is none. */
 export const imagesOn = ({ images }: Situation, machine: MachineId): NodeImages | undefined => images?.nodes[machine];
 
-/** Why the node cannot receive images. Undefined while that may be transient. */
+/**
+ * Why the node cannot receive images: its listing has failed for a minute, or copies to it have failed three times.
+ * Undefined if there is no problem, or it may still be transient.
+ */
 export function lastingProblemOf({ problem, failure }: NodeImages, { now }: Situation): string | undefined {
   if (problem && now - problem.since >= LASTING_PROBLEM_MS) return problem.text;
   return failure && failure.count >= LASTING_COPY_FAILURES ? failure.problem : undefined;
@@ -98,7 +107,7 @@ export const holdersOf = (image: string, situation: Situation): readonly Node[] 
     return listing !== undefined && listing.problem === undefined && image in listing.images;
   });
 
-/** Whether a node may yet turn out to have an image. */
+/** Whether skep still awaits an up-to-date listing from a node, which may yet turn out to have an image. */
 export const isListingImages = ({ images }: Situation): boolean =>
   Object.values(images?.nodes ?? {}).some(({ isCurrent, problem }) => !isCurrent && problem === undefined);
 
@@ -144,7 +153,10 @@ export function planImageSupply(situation: Situation): readonly Step[] {
   return [{ kind: 'supply-images', copies, removals, why }];
 }
 
-/** The new nodes that stay paused until they have their images. An image that no node has is not waited for. */
+/**
+ * The joining nodes that stay paused until they have the shipped images in use, each with the wait to report. A node
+ * does not wait for an image that no node has, after a lasting problem, or for more than five minutes.
+ */
 export function nodesAwaitingImages(situation: LiveSituation): ReadonlyMap<Node, Wait> {
   const inUse = situation.images ? imagesInUse(situation) : [];
   const waiting = situation.nodes.filter((node) => {
@@ -162,7 +174,11 @@ export function nodesAwaitingImages(situation: LiveSituation): ReadonlyMap<Node,
   return new Map(waiting.map((node) => [node, waitOf(node)]));
 }
 
-/** Delays the removal of a working node that has the last copy of an image, as long as another node can receive it. */
+/**
+ * Replaces the removal of a working node with a wait if that node may have a shipped image that none of the remaining
+ * nodes has yet. No registry has the image, so it would be lost. The removal proceeds if no remaining node can receive
+ * it.
+ */
 export function withoutLastImageHolders(plan: PartialPlan, situation: LiveSituation): PartialPlan {
   if (!situation.images) return plan;
   const removed = new Set(plan.steps.flatMap((step) => (step.kind === 'remove-machine' ? step.machine : [])));

@@ -34,10 +34,7 @@ export interface LeavingNode {
   };
 }
 
-/**
- * Sorts nodes in removal order: outdated ones first, and within each group those already leaving, then the least
- * useful.
- */
+/** Sorts nodes in the order in which to remove them: outdated ones first, then by `removalRank`, then the newest. */
 export function sortByRemovalOrder(nodes: readonly Node[], outdated: ReadonlySet<Node>): readonly Node[] {
   const rank = (node: Node): number => (outdated.has(node) ? 0 : 10) + removalRank(node);
   return [...nodes].sort((a, b) => rank(a) - rank(b) || newestFirst(a.machine, b.machine));
@@ -59,7 +56,10 @@ function removalRank({ machine, member }: Node): number {
   return member.availability === 'active' || intent !== null ? 5 : 4;
 }
 
-/** Returns a hold on `what` if the node is unavailable only because an operator drained or paused it. */
+/**
+ * The hold on the action `what` if the node is unavailable only because an operator drained or paused it. Empty
+ * otherwise. Such a node uses up the disruption budget until an operator activates it.
+ */
 export function manualAvailabilityHold(cluster: string, { member, stage, pool }: Node, what: string): readonly Hold[] {
   if (!member || !pool || stage !== 'aside') return [];
   const { hostname, availability } = member;
@@ -74,8 +74,8 @@ export function manualAvailabilityHold(cluster: string, { member, stage, pool }:
 }
 
 /**
- * Nodes with a termination notice. Empty while the spec is missing or the swarm is unreachable, because skep then
- * cannot tell how critical a node is.
+ * The nodes whose provider has announced their termination. Empty while no removal may start (`mayShrink`), or while
+ * the swarm is unreachable and skep cannot tell how critical a node is.
  */
 export function terminatingNodesIn({ nodes, swarm, record, mayShrink }: Situation): readonly Node[] {
   if (!mayShrink || (swarm === null && record.swarmId !== null)) return [];
@@ -121,11 +121,12 @@ export function planTerminatingNodes(
   });
 }
 
+/** Whether the termination is a spot interruption, which cannot wait for a replacement. */
 const isUrgent = ({ machine }: Node): boolean => machine.leaving?.cause === 'spot';
 
 /**
- * Whether the node has or may have tasks. After a leader change its member is `unknown`, and an unreachable engine
- * cannot be asked.
+ * Whether the node has or may have tasks, so that its drain must respect the disruption budget. The state `unknown`
+ * counts, because members have it after a leader change. So does a node whose engine is unreachable.
  */
 function mayServe(node: Node): boolean {
   const { machine, member } = node;

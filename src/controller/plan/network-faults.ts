@@ -23,7 +23,10 @@ const isSecurityFault = ({ kind }: TrackedFault): boolean => kind === 'TrafficUn
  */
 export const isOutage = ({ kind }: TrackedFault): boolean => !isNetworkNotice(kind);
 
-/** A shorter polling interval while a fault is new or being repaired, otherwise null. */
+/**
+ * How soon to reconcile again for the network's sake: a short interval while a fault is too new to be confirmed, or an
+ * outage may end without manual action. Null if the normal interval is enough.
+ */
 export function faultRecheckMs(
   { infrastructure, now }: Situation,
   outages: readonly ConnectivityFailure[],

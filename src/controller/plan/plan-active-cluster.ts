@@ -38,7 +38,10 @@ import { planClusterRebalance } from './services/rebalance.ts';
 import { isEmpty, isLive, labelHold, merge, type Situation } from './situation.ts';
 import { planStacks } from './stacks/stacks.ts';
 
-/** Decides which nodes leave (unhealthy, outdated or surplus) and which stay. */
+/**
+ * Decides which nodes leave (unhealthy, outdated, surplus or about to be terminated) and which stay. `counted` has the
+ * nodes that count toward their pool's size: all but those that need a replacement.
+ */
 function decideNodes(situation: Situation) {
   const { nodes } = situation;
   const triageResult = triage(situation);
@@ -120,7 +123,10 @@ export function planActiveCluster(fullSituation: Situation): Omit<Plan, 'differe
   };
 }
 
-/** Heals, replaces, creates and admits nodes, and sizes their pools. */
+/**
+ * Plans the healing, replacement, creation and admission of nodes, and the sizes of their pools. `isComplete` is true
+ * if the swarm exists, has the declared number of machines, all admitted or leaving, and no pool is being resized.
+ */
 function planNodes(situation: Situation, fullSituation: Situation) {
   const { desired, record, infrastructure } = situation;
   const { triageResult, rolloutPlan, removals, staying, counted } = decideNodes(situation);
@@ -160,7 +166,11 @@ function planNodes(situation: Situation, fullSituation: Situation) {
 }
 type NodesPlan = ReturnType<typeof planNodes>;
 
-/** Adds the maintenance that waits for idle nodes, and decides whether the cluster is ready. */
+/**
+ * Adds to the nodes' plan the maintenance that waits until they have no work: rebalancing, network repair and leftover
+ * disks. The cluster is `ready` if its nodes are complete and there is no step, hold or wait, apart from network
+ * repair.
+ */
 function planSwarm(situation: Situation, { work, isComplete, rollout }: NodesPlan) {
   const isIdle = isComplete && situation.mayShrink && isEmpty(work);
   const rebalancePlan = planClusterRebalance(situation, rollout, isIdle);
@@ -180,7 +190,10 @@ function planSwarm(situation: Situation, { work, isComplete, rollout }: NodesPla
 }
 type SwarmPlan = ReturnType<typeof planSwarm>;
 
-/** Plans the stacks, scheduled jobs and backups. */
+/**
+ * Plans the stacks, scheduled jobs and backups. Stacks wait until the cluster is first Ready, but not for later node
+ * changes.
+ */
 function planWorkloads(fullSituation: Situation, ready: boolean, missingDataSteps: readonly Step[]) {
   const backups = planBackups(fullSituation);
   const dataSteps = [...missingDataSteps, ...(backups?.steps ?? [])];
@@ -240,8 +253,9 @@ const hasDesiredMachineCount = ({ pools }: Desired, { machines }: Infrastructure
   machines.length === pools.reduce((sum, pool) => sum + pool.count, 0);
 
 /**
- * Puts the record write first. A changed spec or pool size is persisted alone, before any step that depends on it.
- * Machine creation is deferred too, because machine names contain the record revision under which they were planned.
+ * Returns the batch with the write of the record `next` first, or unchanged if there is nothing to write. A changed
+ * spec, first manager (`founder`) or pool size is persisted alone, before any step that depends on it. Any write defers
+ * machine creation, because machine names contain the record revision under which they were planned.
  */
 function withRecordWriteFirst(
   steps: readonly Step[],
@@ -255,7 +269,7 @@ function withRecordWriteFirst(
   return [recordStep(next, recordWriteReason(record, next)), ...rest];
 }
 
-/** Whether any pool's size is changing. */
+/** Whether `sizes` gives any autoscaled pool another node count than the one that this plan works with. */
 const isResized = ({ pools }: Desired, sizes: PoolSizes = {}): boolean =>
   pools.some(({ name, count }) => (sizes[name]?.count ?? count) !== count);
 

@@ -175,7 +175,11 @@ function acceptSpecSteps({ record, situation }: ExistingCluster): readonly Step[
   return next ? [recordStep(next, recordWriteReason(record, next))] : [];
 }
 
-/** A plan that changes nothing, except for resuming the services and nodes that skep itself has stopped. */
+/**
+ * The plan for a cluster that is paused or whose spec is duplicated. It only resumes the services and nodes that skep
+ * itself has stopped. `fallbackSteps` run if no stopped service needs attention; otherwise the plan writes the record
+ * itself.
+ */
 function restrictedPlan(cluster: ExistingCluster, fallbackSteps: readonly Step[], holds: Plan['holds']): Plan {
   const { record, situation, differences } = cluster;
   const resumePlan = planStoppedServices(situation);
@@ -188,8 +192,9 @@ function restrictedPlan(cluster: ExistingCluster, fallbackSteps: readonly Step[]
 }
 
 /**
- * The plan for returned managers, a recovery or a backup of the swarm, which comes before all other work. Null if there
- * is none. A changed spec is accepted first, in a batch of its own.
+ * The plan that comes before all other work: for managers that have returned after being declared lost, for a recovery
+ * from quorum loss, or for a backup of the swarm's state. Null if there is none. A changed spec is accepted first, in a
+ * batch of its own.
  */
 function planRecoveryStage(
   cluster: ExistingCluster,

@@ -23,21 +23,32 @@ import { founderName } from './pools/machines.ts';
 import { isRolloutIntentDone } from './rollout/pace.ts';
 import type { PlanFacts, Situation } from './situation.ts';
 
+/**
+ * The record is the cluster's persisted state. An intent is an operator's request, such as a pause, a retry or a
+ * confirmation, and stays on the record until it is handled or expires.
+ */
+
 /** The latest intent of a kind, which supersedes earlier ones, or null. */
 export const latestIntent = ({ intents }: ClusterRecord, kind: Intent['kind']): Intent | null =>
   intents.filter((intent) => intent.kind === kind).at(-1) ?? null;
 
-/** The recovery intents that are still relevant: the latest one, and all that forced a new cluster on a manager. */
+/**
+ * The `skep recover` requests that must stay on the record: the latest one, and all that have already forced a new
+ * cluster on a manager, because they name the old managers that must be removed.
+ */
 export const recoveriesIn = (record: ClusterRecord): readonly Intent[] =>
   record.intents.filter((intent) => intent === latestIntent(record, 'recover') || isRecoveryStarted(intent.recovery));
 
-/** Whether the intent still sets a minimum size for its pool. The latest intent for a pool wins. */
+/** Whether this request for a minimum pool size still applies: it has not expired, and is the latest for its pool. */
 export const isScaling = (intent: Intent, { intents }: ClusterRecord, now: number): boolean =>
   intent.until !== null &&
   intent.until > now &&
   intent === intents.findLast(({ kind, size }) => kind === 'scale' && size?.pool === intent.size?.pool);
 
-/** Whether any server in a reboot request has yet to reboot. `skep abort` cancels the request. */
+/**
+ * Whether a reboot request still applies: it has not expired, no later `skep abort` has cancelled it, and one of its
+ * servers has yet to reboot.
+ */
 function isRebootPending({ at, until, machines = [] }: Intent, { restarts = [], intents }: ClusterRecord, now: number) {
   const isDone = (id: MachineId): boolean =>
     restarts.some((restart) => restart.machine === id && restart.state === 'over' && restart.at >= at);
@@ -78,8 +89,9 @@ interface ReconcileOutcome {
 }
 
 /**
- * Drops intents that no longer apply. A deletion confirmation is dropped once a later listing finds the spec. Pauses
- * expire, and only the latest retry of each subject is retained.
+ * Returns the record's intents without those that are handled, superseded or expired, or the same array if all still
+ * apply. For example, a deletion confirmation is dropped once a later listing finds the spec, and only the latest retry
+ * of each subject is retained. Whenever it drops any, it also enforces `MAX_INTENTS`.
  */
 export function pruneIntents(
   record: ClusterRecord,
@@ -273,7 +285,10 @@ export function nextRecord(situation: Situation, updates: RecordUpdates): Cluste
   return stamp(updated, facts);
 }
 
-/** Stores the copies of volumes in the record, and derives the legacy fields from them if those are still needed. */
+/**
+ * Stores in the record which disk has each volume (`copies`). skep 0.7 reads only the older fields `volumes`, `disks`
+ * and `backups.outdated`, so those are derived too while that version may still write the record.
+ */
 function withCopies(record: ClusterRecord, copies: readonly VolumeCopy[], { swarm, facts }: Situation): ClusterRecord {
   const { data: _, volumes: __, disks: ___, backups, ...rest } = record;
   const { outdated: previous, ...otherBackups } = backups ?? { services: {} };
@@ -291,7 +306,10 @@ function withCopies(record: ClusterRecord, copies: readonly VolumeCopy[], { swar
   };
 }
 
-/** The swarm's current or last known security settings. Docker's defaults are not persisted. */
+/**
+ * The record's `security` field: the swarm's autolock setting and its number of root CA rotations. Retains the last
+ * known values if this cluster's swarm does not report them. Empty for Docker's defaults, which are not persisted.
+ */
 function securityAfter({ swarmId, security }: ClusterRecord, view: SwarmView | null): Pick<ClusterRecord, 'security'> {
   if (!view?.security || view.id !== (swarmId ?? view.id)) return security ? { security } : {};
   const { autolock, rootRotations = security?.rootRotations ?? 0 } = view.security;
@@ -327,10 +345,12 @@ export function recordWriteReason(record: ClusterRecord, next: ClusterRecord): s
   return record.specHash === next.specHash ? OBSERVATION_ONLY_REASON : ACCEPTED;
 }
 
+/** The step that writes `next`, provided that the stored record still has the revision before it. */
 export function recordStep(next: ClusterRecord, reason: string): Step {
   return { kind: 'write-record', next, seenRevision: next.revision === 1 ? null : next.revision - 1, why: reason };
 }
 
+/** Maps each pool's machine hash to the settings from which it was computed. */
 function hashInputsOf(desired: Desired): Readonly<Record<string, unknown>> {
   return Object.fromEntries(desired.pools.map((pool) => [pool.machineHash, pool.hashInputs]));
 }

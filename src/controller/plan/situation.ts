@@ -129,7 +129,10 @@ export function situationOf(
   };
 }
 
-/** True once the provider has finished changing machines, so that skep can evaluate and remove them. */
+/**
+ * Whether skep may evaluate and remove machines. A provider that names machines itself, such as AWS, must first have
+ * finished changing the shared infrastructure. Always true for other providers.
+ */
 export const isInfrastructureSettled = ({ namedBy }: Desired, { shared }: InfrastructureView): boolean =>
   namedBy !== 'provider' || shared.state === 'ready';
 
@@ -217,7 +220,7 @@ const memberChangedBy = (step: Step): string | null =>
 export const isEmpty = ({ steps, holds, waits }: PartialPlan): boolean =>
   steps.length + holds.length + waits.length === 0;
 
-/** safety.md 5: a node with the label `skep.hold` is never changed. */
+/** The hold on `action` for a node with the label `skep.hold`, which skep never changes (safety.md 5). */
 export const labelHold = (cluster: string, action: string, hostname: string, labelValue: string): Hold => ({
   reason: 'Paused',
   what: action,
@@ -225,7 +228,10 @@ export const labelHold = (cluster: string, action: string, hostname: string, lab
   release: REMEDIATION_COMMANDS.removeHoldLabel(cluster, hostname),
 });
 
-/** The hold on an action such as `replace`, if an operator labelled the node `skep.hold` or put its machine in Standby. */
+/**
+ * The hold on an action such as `replace`, if an operator labelled the node `skep.hold` or put its machine in Standby.
+ * Null if neither applies.
+ */
 export function operatorHold(
   cluster: string,
   { machine, member }: Pick<Node, 'machine' | 'member'>,
@@ -246,8 +252,8 @@ const RAFT_RECHECK_MS = 150;
 export const SLOW_RECHECK_MS = 1_000;
 
 /**
- * The polling interval grows with the elapsed time, so that completion is detected late by at most a tenth of the
- * duration.
+ * The polling interval for a change that has run for `elapsedMs`: a tenth of that time, between 150 ms and 1 s. Short
+ * changes are thus seen to complete promptly, and long ones are polled less often.
  */
 export const recheckAfter = (elapsedMs: number): number =>
   Math.round(Math.min(Math.max(elapsedMs / 10, RAFT_RECHECK_MS), SLOW_RECHECK_MS));
