@@ -94,8 +94,9 @@ export function planDrain(cluster: string, request: DrainRequest): Drain {
 }
 
 /**
- * Returns the step that drains the node, or a hold if a job would leave its data behind on a node that will return.
- * Jobs that are no longer awaited would also restart on another node.
+ * Returns the step that drains the node. Returns a hold instead if the node will return to service, its pool protects
+ * local data, and a job still running there would leave its data behind: the drain would restart that job on another
+ * node.
  */
 function drainNow(cluster: string, request: DrainRequest, taskCounts?: string): Drain {
   const { member, swarm, pool, intent, comesBack } = request;
@@ -121,8 +122,8 @@ interface AwaitedService {
 const describeRemainingTasks = ({ name }: ServiceView): string => `tasks of ${name} are still running on the node`;
 
 /**
- * What must finish before the drain starts: jobs, updates, and surge services that have not moved or not recovered
- * their task count.
+ * The services that a paused node's drain still waits for, each with a message: those in `mustLeaveFirst`, and the
+ * start-first (`skep.drain=surge`) services that have not recovered their task count. Empty if the drain may start.
  */
 function pendingBeforeDrain(
   { member, swarm }: DrainRequest,
@@ -136,7 +137,11 @@ function pendingBeforeDrain(
   return [...mustLeaveFirst.map((service) => ({ service, what: describePending(service) })), ...degraded];
 }
 
-/** What must finish on a drained node: its tasks stop, and those of replicated services run on other nodes. */
+/**
+ * The services that a drained node still waits for, each with a message: first those with tasks still running on it,
+ * then those that have not recovered their task count elsewhere. Global services must stop too, unless the drain is
+ * urgent. Empty once the drain is complete.
+ */
 function pendingAfterDrain({ member, swarm, maySpare, isUrgent }: DrainRequest): readonly AwaitedService[] {
   const stillRunning = (service: ServiceView): AwaitedService => ({ service, what: describeRemainingTasks(service) });
   const moving = servicesAwaitedOn(member, swarm).map(stillRunning);
@@ -144,7 +149,10 @@ function pendingAfterDrain({ member, swarm, maySpare, isUrgent }: DrainRequest):
   return [...(moving.length > 0 ? moving : degradedServices(member, swarm, maySpare)), ...stopping];
 }
 
-/** Waits for these services as long as the pool's policy and each service's label require, then returns `next`. */
+/**
+ * Waits for the `awaited` services until the pool's drain timeout. Returns `next` if none is awaited, or if the timeout
+ * has passed and the drain may be forced for all of them. Otherwise the timeout becomes a hold.
+ */
 function waitUntilTimeout(
   cluster: string,
   { machine, member, pool, now }: DrainRequest,
@@ -191,7 +199,11 @@ function drainStartOf(member: Member, now: number): number {
   return Number.isFinite(since) ? since : now;
 }
 
-/** Returns the hold that forbids draining the node, or null. */
+/**
+ * Returns the hold that forbids draining the node, or null if the drain is safe. A drain is unsafe if it would lose or
+ * leave behind local data that the pool protects, or stop a service that cannot restart on another node and whose
+ * downtime has not been accepted.
+ */
 export function drainSafetyHold(
   cluster: string,
   {

@@ -37,8 +37,9 @@ const MAX_BUSY_NODES_REMOVED = 10;
 const MAX_FAILED_PLACEMENTS = 5;
 
 /**
- * The nodes, by pool, that the autoscaler can remove together: no service has an outage, no data is lost, and all their
- * tasks fit elsewhere.
+ * Chooses the nodes, by pool name, that the autoscaler can remove together, emptiest first. A node qualifies if no
+ * operator holds it, it has no protected data, and its tasks may move (`reasonCannotMove`) and fit on the remaining
+ * nodes.
  */
 export function findIdleNodes(
   requests: readonly ScaleDownRequest[],
@@ -116,7 +117,11 @@ interface RemainingNodes {
   tryRemove(member: Member): string | null;
 }
 
-/** Simulates the remaining nodes as others are removed one by one. */
+/**
+ * Returns a simulation of a scale-down, in which nodes are removed one by one. Each removal uses up capacity on the
+ * remaining nodes, so all accepted removals are possible together.
+ * @param isWindowDeclared the spec declares a maintenance window, so brief outages are acceptable
+ */
 function simulateRemainingNodes(swarm: SwarmView, isWindowDeclared: boolean): RemainingNodes {
   const services = new Map(swarm.services.map((service) => [service.id, service]));
   const capacities = new Map(
@@ -135,8 +140,9 @@ function simulateRemainingNodes(swarm: SwarmView, isWindowDeclared: boolean): Re
     });
 
   /**
-   * Why a scale-down may not move `count` tasks of this service off the node, or null. Unless the spec declares a
-   * maintenance window, at least half of the service's tasks must keep running.
+   * Why a scale-down may not move `count` tasks of this service off the node, or null if it may. Jobs never move, and
+   * services labelled `skep.drain=surge`, `skip` or `force` always may. Any other service needs resource reservations,
+   * and at least half of its tasks must keep running unless the spec declares a maintenance window.
    */
   function reasonCannotMove(service: ServiceView, count: number, { hostname }: Member): string | null {
     const { id, name, reservations } = service;

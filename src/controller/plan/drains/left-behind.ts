@@ -19,8 +19,9 @@ export interface LeftBehind {
 }
 
 /**
- * The data that services would leave behind if their tasks left this node. A service pinned to the node waits for it
- * instead.
+ * The services that would restart on another node without their data if their tasks left this one, each with that data.
+ * Excludes global services, data labelled `skep.data=discard`, and services that can run only on this node, which wait
+ * for it instead.
  * @param desired `complete` checks jobs, which normally finish before they have to leave
  */
 export function leftBehind(
@@ -40,8 +41,9 @@ export function leftBehind(
 }
 
 /**
- * Whether no other node can ever run the task. Down, drained and full nodes count as candidates, because they may
- * become available before this one returns.
+ * Whether the service can run only on this node, because every other node fails its constraints or has its maximum
+ * replicas per node. The temporary pin of a deployment is ignored. Nodes that are down, drained or short of resources
+ * count as candidates, because they may become available before this one returns.
  */
 function isPinned(service: ServiceView, member: Member, swarm: SwarmView): boolean {
   const { id, maxReplicasPerNode: maxReplicas } = service;
@@ -74,7 +76,12 @@ function dataOn(machine: Machine | null, { localData, pluginData = [], labels }:
   ];
 }
 
-/** Returns the hold that keeps tasks on this node, or null if they may leave. */
+/**
+ * Returns the hold that keeps tasks on this node because they would restart elsewhere without their data. Null if they
+ * may leave.
+ * @param what the held action
+ * @param desired `complete` checks jobs instead of long-running services
+ */
 export function leftBehindHold(
   cluster: string,
   node: { readonly machine: Machine | null; readonly member: Member },

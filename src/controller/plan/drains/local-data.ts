@@ -23,8 +23,9 @@ const MAX_LISTED_ITEMS = 5;
 
 /**
  * The hold that prevents removing or replacing a node whose disk has, or may have, data that no other node has. Null if
- * the node has no such data, or an operator has discarded it.
- * @param recoveredAt from the record. An older node may have data even if the swarm does not list it.
+ * the node has no such data, an operator has discarded it, or its EC2 instance is already terminated.
+ * @param recoveredAt when the swarm was last recovered. An older machine may have data even if the swarm does not list
+ *   it
  */
 export function localDataHold(
   cluster: string,
@@ -69,12 +70,18 @@ export function localDataHold(
   };
 }
 
-/** Whether the node has data that prevents its removal. A pool that is no longer declared protects its data. */
+/**
+ * Whether the node has, or may have, local data that prevents its removal. False if its pool sets `localData: Discard`.
+ * A pool that is no longer declared protects its data.
+ */
 export const hasGuardedData = (node: Node, { swarm, record }: Situation): boolean =>
   node.pool?.localData !== 'Discard' &&
   localDataHold(record.cluster, node, swarm, 'replace', record.recoveredAt) !== null;
 
-/** Advice that saves the disk of an EC2 instance that is unreachable or being terminated. Empty if there is none. */
+/**
+ * Advice for the operator on how to save the disk of an EC2 instance that is unreachable or being terminated. Empty for
+ * any other machine, or if nothing would help.
+ */
 function instanceRemedies({ id, engine, instance, leaving }: Machine): readonly string[] {
   if (leaving)
     return instance?.protection?.state === 'on'
@@ -107,8 +114,9 @@ function runsOnlyElsewhere(
 }
 
 /**
- * Removes the disks of manually removed machines. This is the last step of healing, because manager disks also hold the
- * swarm state.
+ * The steps that delete the disks left by manually removed machines, unless they are in use or may hold protected data.
+ * Empty while the swarm is unreachable. This is the last step of healing, because manager disks also hold the swarm
+ * state.
  */
 export function planLeftDisks({ desired, infrastructure, swarm }: Situation): readonly Step[] {
   if (swarm === null) return [];
@@ -120,7 +128,10 @@ export function planLeftDisks({ desired, infrastructure, swarm }: Situation): re
 export const unusedDisks = ({ leftDisks = [] }: Pick<InfrastructureView, 'leftDisks'>): readonly LeftDisk[] =>
   leftDisks.filter(({ isUsed }) => !isUsed);
 
-/** Returns why a leftover disk is retained, or null if it may be removed. */
+/**
+ * Why the disk of a manually removed machine must be retained: it has data that no other node has, or its contents are
+ * unknown. Null if it may be deleted, which is always so in a pool with `localData: Discard`.
+ */
 export function diskRetentionReason(
   { pool, localData }: LeftDisk,
   { pools }: Desired,
@@ -166,8 +177,9 @@ function protectedDataOn(
 }
 
 /**
- * The data on a disk that no operator has marked as discardable. Unreferenced data is protected too, because its stack
- * may be redeployed.
+ * The items on a disk that must not be deleted, each with a service that needs it, if any. An item may be deleted if it
+ * is marked as disposable (`free`), or if every service that mounts it can do without it. Containers are protected, and
+ * so is data that no service mounts, because its stack may be redeployed.
  */
 function protectedDataOf(items: readonly LocalDataItem[], services: readonly ServiceView[]): readonly ServiceData[] {
   return items.flatMap((item): readonly ServiceData[] => {
@@ -181,13 +193,16 @@ function protectedDataOf(items: readonly LocalDataItem[], services: readonly Ser
   });
 }
 
-/** Whether a service's data must be protected. Global services have data on every node. */
+/**
+ * Whether skep protects this service's local data. False if it is labelled `skep.data=discard`, and for global
+ * services, which have data on every node.
+ */
 export const hasProtectedData = ({ mode, labels }: ServiceView): boolean =>
   !isDiscarded(labels) && mode !== 'global' && mode !== 'global-job';
 
 /**
- * Whether the service's data in this volume or directory must be protected. A service that may run on any node can do
- * without its scratch data.
+ * Whether the service's data in `source`, a volume or host directory, must be protected. As `hasProtectedData`, except
+ * that a service that is not pinned to a node can do without its scratch (temporary) data.
  */
 function isProtectedSource(service: ServiceView, source: string): boolean {
   const { kinds, hasHome } = userOf(service);

@@ -35,13 +35,13 @@ function groupByNode(tasks: readonly TaskView[]): ReadonlyMap<NodeId, readonly T
 export const isJob = ({ mode }: ServiceView): boolean => mode === 'replicated-job' || mode === 'global-job';
 
 /**
- * Docker paused a failed update before it reached every task. Any further update of the service resumes it, and a task
- * that moves is created from the failed spec.
+ * Whether Docker paused a failed update before it reached every task. Any further update of the service resumes it, and
+ * a task that moves is created from the failed spec.
  */
 export const isUpdatePaused = ({ id }: ServiceView, { tasks }: SwarmView): boolean =>
   tasks.some((task) => task.serviceId === id && task.spared);
 
-/** The release text for a hold caused by a paused update. */
+/** Tells the operator how to clear a hold that a service's paused update causes. */
 export const pausedUpdateRemedy = (cluster: string, { name }: ServiceView): string =>
   `${REMEDIATION_COMMANDS.rollBack(cluster, name)}, or update the service to a working spec`;
 
@@ -181,7 +181,7 @@ export const canPlace = (capacity: NodeCapacity, service: ServiceView): boolean 
 
 /**
  * Returns why none of these nodes can run a task of this service, or null if one can.
- * @param other empty if the task is not leaving a node
+ * @param other the word before "node" in the message. Empty if the task is not leaving a node
  */
 export function unschedulableReason(
   service: ServiceView,

@@ -17,8 +17,9 @@ interface BlockedSteps {
 const NONE: BlockedSteps = { held: new Set(), holds: [] };
 
 /**
- * Finds the steps that would leave a running service without an eligible node or without its data, and the holds that
- * replace them. Docker stops a task immediately when its node is drained or loses a label that the service requires.
+ * Finds the drains and node label changes among `steps` that would leave a running service without an eligible node or
+ * without its data, and the holds that replace them. Finds none while the swarm is unreachable. Docker stops a task
+ * immediately when its node is drained or loses a label that the service requires.
  */
 export function findStrandingSteps(
   cluster: string,
@@ -41,7 +42,10 @@ export function findStrandingSteps(
 type ApplyChange = (member: Member) => Member;
 type Changes = ReadonlyMap<string, SetNode>;
 
-/** The steps that would restart a service on another node with an empty volume. */
+/**
+ * The drains and label changes that would restart a service on another node with an empty volume, and their holds.
+ * Nodes of a pool with `localData: Discard` are exempt.
+ */
 function stepsLosingData(
   cluster: string,
   swarm: SwarmView,
@@ -98,8 +102,8 @@ function stepsLosingLastNode(swarm: SwarmView, applyChange: ApplyChange, changes
 }
 
 /**
- * The drains that would stop a service that skep has pinned to the node. A constraint in a compose file is the
- * operator's own choice, but skep's pin is easily forgotten.
+ * The drains that would stop a service that skep has pinned to the node, and their holds. Skips the steps in
+ * `alreadyHeld`. A constraint in a compose file is the operator's own choice, but skep's pin is easily forgotten.
  */
 function stepsStoppingPinned(
   cluster: string,
@@ -126,6 +130,9 @@ function stepsStoppingPinned(
   return { held: new Set(blocked.map(({ step }) => step)), holds: blocked.map(({ hold }) => hold) };
 }
 
-/** Whether a step is held to keep this service running. The drain modes `force` and `skip` opt out. */
+/**
+ * Whether skep holds a step that would stop this service. True for replicated services, unless they opt out with
+ * `skep.drain=force` or `skip`.
+ */
 const mayBlockStep = (service: ServiceView): boolean =>
   service.mode === 'replicated' && !['force', 'skip'].includes(drainModeOf(service) ?? '');

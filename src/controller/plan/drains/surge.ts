@@ -8,9 +8,14 @@ import { drainModeOf, drainOrder, isJob, isUpdatePaused, occupiesNode, pausedUpd
 import { degradedServices, servicesAwaitedOn } from './task-counts.ts';
 
 /**
- * Returns the step that moves the next service off this node start-first, or null if none can start now. skep adds a
- * constraint, which triggers the service's own update policy. Services move one at a time, each after the previous one
- * has left the node and recovered its task count.
+ * A service labelled `skep.drain=surge` leaves a node start-first, before the drain. skep triggers that move with a
+ * surge constraint: a temporary placement constraint that excludes the node.
+ */
+
+/**
+ * Returns the step that moves the next surge service off this node start-first, or null if none remains or can move
+ * now. skep adds a constraint, which triggers the service's own update policy. Services move one at a time, each after
+ * the previous one has left the node and recovered its task count.
  *
  * The node is already paused. On an active node Docker would stop tasks that violate a constraint (swarmkit,
  * constraintenforcer). On a paused node it leaves them to the update.
@@ -46,7 +51,9 @@ interface SurgeCleanup {
 }
 
 /**
- * Removes surge constraints whose node is drained, gone or no longer leaving, including those left behind by a crash.
+ * Returns `changes` plus the steps that remove surge constraints whose node is drained, gone or no longer leaving,
+ * including those left behind by a crash. A constraint stays while its service's update is paused or is starting a
+ * task.
  *
  * Steps in `changes` that reactivate a node are deferred until no constraint excludes it, because on an active node
  * Docker stops tasks that violate a constraint (swarmkit, constraintenforcer).

@@ -8,8 +8,8 @@ import { unplaceable } from './unplaceable.ts';
 /** Counts a service's running tasks, and finds the services that still have tasks on a draining node. */
 
 /**
- * The services on this node that a drain waits for, sorted by name. Excludes services labelled `skep.drain=skip`. Empty
- * for a down node, whose tasks Docker lists as running for a day.
+ * The services with a running task on this node, which its drain waits for, sorted by name. Excludes services labelled
+ * `skep.drain=skip`. Empty for a down node, whose tasks Docker lists as running for a day.
  */
 function awaitedOn(member: Member, swarm: SwarmView): readonly ServiceView[] {
   if (member.state === 'down') return [];
@@ -19,11 +19,17 @@ function awaitedOn(member: Member, swarm: SwarmView): readonly ServiceView[] {
     .sort((a, b) => (a.name < b.name ? -1 : 1));
 }
 
-/** The awaited services whose tasks must move to other nodes, or complete if they are jobs. */
+/**
+ * The services that this node's drain waits for until their tasks have moved to other nodes, or have completed if they
+ * are jobs. Excludes global services and those labelled `skep.drain=skip`.
+ */
 export const servicesAwaitedOn = (member: Member, swarm: SwarmView): readonly ServiceView[] =>
   awaitedOn(member, swarm).filter(({ mode }) => mode !== 'global');
 
-/** The awaited services whose tasks do not move, but need their `stop_grace_period` once the node is drained. */
+/**
+ * The global services that this node's drain waits for. Their tasks do not move, but need their `stop_grace_period`
+ * once the node is drained.
+ */
 export const globalServicesAwaitedOn = (member: Member, swarm: SwarmView): readonly ServiceView[] =>
   awaitedOn(member, swarm).filter(({ mode }) => mode === 'global');
 
@@ -40,7 +46,10 @@ function runningTaskCountOf(serviceId: string, swarm: SwarmView): number {
   ).length;
 }
 
-/** The label value that records task counts before a drain: `<service id>:<running> …`. */
+/**
+ * The value of the node label that records, before a drain, how many tasks each of the node's replicated services runs
+ * in the whole swarm: `<service id>:<running> …`. `degradedServices` later compares against these counts.
+ */
 export function taskCountsLabel(member: Member, swarm: SwarmView): string {
   return servicesAwaitedOn(member, swarm)
     .filter((service) => !isJob(service))
@@ -49,8 +58,9 @@ export function taskCountsLabel(member: Member, swarm: SwarmView): string {
 }
 
 /**
- * Services that run fewer tasks than recorded in the node's label, without having been scaled down. Excludes a service
- * that may be stopped (`skep.drain=force`) and fits nowhere, because it needs a node and waiting would not help.
+ * The services that have not recovered from this node's drain, each with a message: they run fewer tasks than its label
+ * recorded, without having been scaled down. Excludes services labelled `skep.drain=skip`, and those that may be
+ * stopped (`allowsDowntime`) and fit nowhere, because waiting would not help them.
  */
 export function degradedServices(
   member: Member,
@@ -70,13 +80,20 @@ export function degradedServices(
   });
 }
 
-/** Whether skep may stop the service even if no other node can run it. */
+/**
+ * Whether skep may stop the service even if no other node can run it. The label `skep.drain=force` always allows that,
+ * and `skep.drain=wait` never does.
+ * @param maySpare the answer for other services: true if downtime is accepted until the node returns, as for a reboot
+ */
 export const allowsDowntime = (service: ServiceView, maySpare: boolean): boolean => {
   const mode = drainModeOf(service);
   return mode === 'force' || (maySpare && mode !== 'wait');
 };
 
-/** The services that fit nowhere else, whose tasks stay pending until the node returns. */
+/**
+ * The names of the services with a task that cannot restart on another node if this one is drained. Tasks that only
+ * lack capacity stay pending until the node returns.
+ */
 export const servicesDownDuringDrain = (member: Member, swarm: SwarmView): readonly string[] =>
   unplaceable(member, withHeldBack(swarm)).map(({ service }) => service.name);
 
@@ -87,7 +104,10 @@ const isStranded = (service: ServiceView, swarm: SwarmView): boolean =>
     (t) => t.serviceId !== service.id || t.nodeId === null || t.state === 'running' || !occupiesNode(t),
   );
 
-/** Treats held-back nodes as available, because a rollout reactivates them when tasks fit nowhere else. */
+/**
+ * The swarm with its held-back nodes active, for placement checks. A rollout holds back (pauses) outdated nodes, but
+ * reactivates them when tasks fit nowhere else.
+ */
 export function withHeldBack(swarm: SwarmView): SwarmView {
   const members = swarm.members.map(
     (m): Member => (intentOf(m) === 'hold-back' ? { ...m, availability: 'active' } : m),

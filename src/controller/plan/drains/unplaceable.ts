@@ -67,8 +67,8 @@ const noCapacity = (service: ServiceView, capacities: readonly NodeCapacity[]): 
 });
 
 /**
- * The first replicated service on the node with a task that would not restart after a drain, regardless of capacity, or
- * null.
+ * The first replicated service on the node with a task that would not restart after a drain, regardless of capacity.
+ * Null if there is none. Ignores services labelled `skep.drain=force` or `skip`.
  */
 export function permanentlyStoppedByDrain(member: Member, swarm: SwarmView): Unplaceable | null {
   for (const { task, service } of displacedFrom(new Set([member.id]), swarm)) {
