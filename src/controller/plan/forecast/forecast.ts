@@ -51,7 +51,10 @@ const DEFAULT_MS = {
   leave: 12_500,
 } as const;
 
-/** The duration of a single step. The steps of a batch run concurrently. */
+/**
+ * The estimated duration of one step in ms, or 0 if the forecast ignores it. Durations that were observed in this
+ * cluster take precedence over the defaults.
+ */
 export function stepMs(step: Step, before: Observed, durations: Durations): number {
   switch (step.kind) {
     case 'grow-pool':
@@ -83,8 +86,9 @@ const hasTasks = (node: NodeId, { swarm }: Observed): boolean =>
   swarm.ok && swarm.value !== null && tasksOn(node, swarm.value).some((t) => t.state === 'running');
 
 /**
- * Estimates the total duration. Batches run sequentially, each as long as its slowest step, until the last member has
- * been removed. Also totals the time without manager fault tolerance between the first and the last manager change.
+ * Estimates the total duration of a forecast. Batches run sequentially, each as long as its slowest step. If a member
+ * is removed from the swarm, the total includes the time until Docker marks it Down. Also totals the time without
+ * manager fault tolerance between the first and the last manager change.
  * @param marginBefore how many managers may fail before the first batch. Null if there is no swarm
  */
 export function estimateOf(
@@ -133,7 +137,7 @@ export function annotateSteps({ steps, before, after, waitMs, durations }: Batch
   });
 }
 
-/** Manager fault tolerance, or null if there is no swarm. */
+/** How many more managers may fail without losing the quorum. Null if there is no swarm or it is unreachable. */
 function marginOf(observed: Observed): number | null {
   const swarm = swarmOf(observed);
   return swarm === null ? null : raftOf(swarm.members).margin;
@@ -142,8 +146,9 @@ function marginOf(observed: Observed): number | null {
 const swarmOf = ({ swarm }: Observed): SwarmView | null => (swarm.ok ? swarm.value : null);
 
 /**
- * The services with a brief outage, because the drain stops their tasks before replacements run. Services labelled
- * `skep.drain=surge` start the new tasks first.
+ * The replicated services that have a brief outage if this step drains a node, because the drain stops their tasks
+ * before replacements run. Empty for any other step. Excludes services labelled `skep.drain=surge`, which start the new
+ * tasks first.
  */
 function servicesInterruptedBy(step: Step, swarm: SwarmView | null): readonly string[] {
   if (step.kind !== 'set-node' || step.availability !== 'drain' || swarm === null) return [];
@@ -161,9 +166,10 @@ const MAX_PLANS = 500;
 export const FORECAST_WORK = { forStatus: 5_000, forPlan: 100_000 } as const;
 
 /**
- * Predicts all batches, assuming that each succeeds and skipping over rollout settle times and closed maintenance
- * windows. The controller executes only the first batch and then observes again. Backups and jobs are omitted because
- * they change no nodes.
+ * Predicts the batches of steps that bring the cluster to its spec, assuming that each succeeds and skipping over
+ * rollout settle times and closed maintenance windows. The controller executes only the first batch and then observes
+ * again. Backups and jobs are omitted because they change no nodes.
+ * @param maxWork the work budget (`FORECAST_WORK`). A forecast that exhausts it is truncated and marked `isCut`
  */
 export function makeForecast(
   declared: Declared,
@@ -270,7 +276,10 @@ const dataHolds = ({ stacks = [] }: Plan): readonly ForecastHold[] =>
       : [],
   );
 
-/** The time in ms until skep can continue without any other change. Null if unpredictable. */
+/**
+ * How far a forecast should advance its clock, in ms, when the plan has no steps: until the next maintenance window
+ * opens, or by one polling interval while a rollout waits out its settle time. Null if time alone would not help.
+ */
 function timeUntilProgressMs(plan: Plan, state: Observed, declared: Declared): number | null {
   if (plan.holds.some((h) => h.reason === 'OutsideWindow')) {
     const { changesAt } = windowAt(desiredOf(declared, state).maintenance, state.now);
@@ -289,7 +298,10 @@ function healthyRollout({ record }: Observed): Rollout | null {
   return rollout?.state === 'well' ? rollout : null;
 }
 
-/** The effective spec in this predicted state, or the declared spec if the cluster has no record yet. */
+/**
+ * The spec that skep would apply in this predicted state: the declared one, or the last valid one if that is rejected
+ * or missing. Throws if there is neither a declared spec nor a record.
+ */
 function desiredOf(declared: Declared, observed: Observed): Desired {
   if (observed.record.ok && observed.record.value) return effectiveSpec(declared, observed.record.value).desired;
   if (declared.kind === 'document') return declared.desired;

@@ -10,7 +10,10 @@ import type { Member, NewSwarmOptions, ServiceView, SwarmView, TaskView } from '
 import { isJob } from '../drains/placement.ts';
 import { labelsFor, type Node, nodesOf } from '../nodes.ts';
 
-/** These helpers modify the observed state. A part that could not be observed is left unchanged. */
+/**
+ * Predicts what skep would observe after a batch of steps, for forecasts. The `with…` helpers return a modified copy of
+ * the observed state, and leave a part that could not be observed unchanged.
+ */
 
 function withInfrastructure(
   observed: Observed,
@@ -67,7 +70,10 @@ function newSwarm(id: SwarmId, through: MachineId, options: NewSwarmOptions, mem
   return { ...empty, id, version: 1, through, members, init: options, options };
 }
 
-/** A new member is paused and has no labels. A new manager is the first of its swarm, and so the leader. */
+/**
+ * Predicts the swarm member for a machine that has just joined: paused and without labels. A new manager is the first
+ * of its swarm, and so the leader.
+ */
 function newMember(machine: Machine, id: NodeId, isManager: boolean): Member {
   return {
     id,
@@ -115,7 +121,10 @@ function withJobsAndUpdatesFinished(observed: Observed, node: NodeId): Observed 
   });
 }
 
-/** Moves the tasks of a drained node, or of one service on a paused node, to the first node that accepts tasks. */
+/**
+ * Predicts that the node's tasks, or only those of `service`, move to the first node that accepts tasks. Tasks of
+ * global services are dropped instead, as are all tasks if there is no such node.
+ */
 function withoutTasks(observed: Observed, node: NodeId, service?: string): Observed {
   return withSwarm(observed, ({ members, services, tasks }) => {
     const targetNode = members.find((m) => m.state === 'ready' && m.availability === 'active');
@@ -160,8 +169,8 @@ function predictForcedCluster(observed: Observed, survivor: MachineId, desired: 
 }
 
 /**
- * Sets the state of a manager that returned after being declared lost. Null means that it has left its old swarm and
- * can be reused like any other machine.
+ * Predicts what happens to a manager that returned after being declared lost: it is `stopped`, or (null) it has left
+ * its old swarm and can be reused like any other machine. Changes nothing for other machines.
  */
 function withReturned(observed: Observed, id: MachineId, state: 'stopped' | null): Observed {
   return withInfrastructure(observed, ({ returned = [], benched = [], machines }) => {
@@ -177,15 +186,15 @@ function withReturned(observed: Observed, id: MachineId, state: 'stopped' | null
   });
 }
 
-/** An unreachable swarm ceases to exist once the last machine has left it. */
+/** Predicts that an unreachable swarm ceases to exist once the last machine has left it. Otherwise changes nothing. */
 function predictEmptySwarm(observed: Observed): Observed {
   const allHaveLeft = machinesIn(observed).every((m) => !m.engine?.nodeId);
   return !observed.swarm.ok && allHaveLeft ? { ...observed, swarm: { ok: true, value: null } } : observed;
 }
 
 /**
- * Completes everything in progress: engines respond (members under their existing IDs), members are ready, and promoted
- * members are reachable.
+ * Predicts the observed state once everything in progress has completed: engines respond (members under their existing
+ * IDs), members are ready, and promoted members are reachable.
  */
 function completeTransitions(observed: Observed, desired: Desired): Observed {
   if (!observed.infrastructure.ok) return observed;
