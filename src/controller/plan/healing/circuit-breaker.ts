@@ -9,7 +9,8 @@ export interface CheckedNode {
 
 /**
  * The circuit breaker for self-healing (safety.md 4). Returns why an unhealthy machine must not be removed, or null if
- * it may be. When many nodes are unhealthy at once, they usually share an external cause.
+ * it may be. The breaker opens if the pool has more than `maxUnhealthy` unhealthy nodes, or if the machine's zone has
+ * several nodes and none is healthy. So many failures usually share an external cause.
  */
 export function circuitBreakerReason(
   { machine }: { readonly machine: Pick<Machine, 'zone'> },

@@ -8,8 +8,10 @@ import type { Node } from '../nodes.ts';
 import { operatorHold, type Situation } from '../situation.ts';
 
 /**
- * Whether an operator has given up a stopped EC2 instance, by discarding its data or by restoring all of it elsewhere. It
- * would return with outdated data.
+ * Whether an operator has given up a stopped EC2 instance, so that skep must not start it: it would return with
+ * outdated data. It is given up if its node is labelled `skep.data=discard`, if a restore to another node is replacing
+ * some of its data, or if all of its data has been superseded elsewhere. A manager is never given up while the quorum
+ * is lost.
  */
 export function isGivenUp({ machine, member }: Node, situation: Situation): boolean {
   const { copies, record } = situation;
@@ -35,9 +37,10 @@ const lacksManagers = ({ swarm, nodes, desired }: Situation): boolean =>
   swarm === null && nodes.filter(({ machine }) => machine.engine?.isManager).length < majority(desired.pools[0].count);
 
 /**
- * Whether a manager is terminated before its replacement is launched. Auto Scaling launches into the zone with the fewest
- * instances, and would count the dead one. That is safe only if EC2 confirms that it is dead: Auto Scaling's mark
- * may be from an earlier failure.
+ * Whether a dead EC2 manager is terminated before its replacement is launched. Auto Scaling launches into the zone with
+ * the fewest instances, and would count the dead one. Auto Scaling's unhealthy mark may be from an earlier failure, so
+ * it counts only if EC2 reports the instance's state and the swarm lists the node as Down. A stopped or terminated
+ * instance needs no mark. False if it has protected data, an operator holds it, or no removal may start.
  */
 export function leavesBeforeReplacement(node: Node, situation: Situation): boolean {
   const { machine, member } = node;

@@ -35,13 +35,17 @@ interface UnhealthyNode {
   readonly since: number;
 }
 
-/** The machine never became a member: its engine never responded, it did not join, or it stopped after every start. */
+/**
+ * Whether the machine failed to start up: its engine never responded, it did not become a ready member in time, or it
+ * stopped before joining.
+ */
 const neverJoined = ({ node, symptom }: UnhealthyNode): boolean =>
   symptom.kind === 'startup' || (symptom.kind === 'stopped' && node.member === null);
 
 /**
- * Returns the hold that prevents replacing a node whose grace period has expired, or null. Managers are protected by
- * the quorum rules instead of the circuit breaker.
+ * Returns the hold that prevents replacing an unhealthy node, or null if it may be replaced. The causes, in order:
+ * `health.replace` is false, too many of the pool's machines have failed to join, the circuit breaker is open, or the
+ * node has protected data. The last two do not apply to managers, which the quorum rules protect instead.
  */
 function replacementHold(
   unhealthy: UnhealthyNode,
@@ -155,7 +159,10 @@ export function triage(situation: Situation): Triage {
   };
 }
 
-/** Starts the stopped machines that are staying, and returns the updated health markers for the record. */
+/**
+ * Plans the starts of the stopped machines among `staying`, managers first, and retries the creations that the provider
+ * refused. Also returns the updated health markers, with which the record tracks starts and failures.
+ */
 export function planStarts(
   { unhealthy, checked, startable, toReplace, breakerReset }: Triage,
   staying: readonly Node[],
@@ -203,9 +210,9 @@ export function planStarts(
 }
 
 /**
- * Whether skep may start this stopped machine: it has not reached the start limit, and its data was not given up. A
- * machine that the provider refused to create is retried until there is capacity, because a replacement would be
- * refused too.
+ * Whether skep may start this machine: it is stopped, has not reached the start limit, and no operator has given up its
+ * data (`isGivenUp`). A machine that the provider refused to create is retried until there is capacity, because a
+ * replacement would be refused too.
  */
 function mayStart({ node, symptom }: UnhealthyNode, situation: Situation): boolean {
   if (symptom.kind !== 'stopped' || isGivenUp(node, situation)) return false;
@@ -213,8 +220,9 @@ function mayStart({ node, symptom }: UnhealthyNode, situation: Situation): boole
 }
 
 /**
- * Whether the node's grace period has expired. While the swarm is unreachable, skep cannot tell how critical a node is,
- * so it only starts machines.
+ * Whether an unhealthy node is due for replacement, because its grace period has expired or its provider reports it as
+ * unhealthy. A stopped machine has no grace period, but is not due while the swarm is unreachable: skep then cannot
+ * tell how critical a node is, so it only starts machines.
  */
 function isDue({ node, symptom, pool, since }: UnhealthyNode, { record, swarm, now }: Situation): boolean {
   // A machine that its provider reports as unhealthy will not recover.
@@ -224,8 +232,9 @@ function isDue({ node, symptom, pool, since }: UnhealthyNode, { record, swarm, n
 }
 
 /**
- * Whether the persisted health markers show that the pool's circuit breaker was open. Once the first nodes recover the
- * others may follow, so their grace periods restart.
+ * Whether the record's health markers show that the circuit breaker of this node's pool was open. If so, the node's
+ * grace period restarts, because once the first nodes recover the others may follow. False for managers, and for
+ * machines that are stopped or never joined.
  */
 function wasCircuitOpen(
   { pool, symptom }: UnhealthyNode,
@@ -241,7 +250,7 @@ function wasCircuitOpen(
 }
 
 /**
- * The wait that precedes any action on an unhealthy node.
+ * The wait to report for an unhealthy node that skep does not start or replace yet, with its deadline if it has one.
  * @param isReplaced whether the node would currently be replaced after the wait. If not, a hold will tell the operator
  *   what to do
  */

@@ -7,6 +7,12 @@ import type { Situation } from '../situation.ts';
 import type { CheckedNode } from './circuit-breaker.ts';
 import { START_WINDOW_MS } from './symptoms.ts';
 
+/**
+ * Health markers are timestamps on the cluster record that let healing span reconciliations. `bad`: a node became
+ * unhealthy, which started its grace period. `start`: skep started a stopped machine. `startup`: a machine was replaced
+ * because it never joined.
+ */
+
 /** When the node became unhealthy. Defaults to now if that is not persisted yet. */
 export const unhealthySince = ({ id }: Machine, markers: readonly HealthMarker[], now: number): number =>
   markers.find((n) => n.kind === 'bad' && n.machine === id)?.at ?? now;
@@ -29,8 +35,9 @@ interface HealthFindings {
 }
 
 /**
- * Returns the updated health markers. If the only change would be dropping old ones, returns the same list to save a
- * write.
+ * Returns the markers to persist: adds those for new failures and starts, restarts the grace periods in `breakerReset`,
+ * and drops those of recovered nodes and obsolete ones. If the only change would be dropping obsolete markers, returns
+ * the same list to save a write.
  */
 export function nextHealthMarkers(markers: readonly HealthMarker[], findings: HealthFindings): readonly HealthMarker[] {
   const { nodes, unhealthy, started, neverJoined, breakerReset, situation } = findings;
@@ -66,13 +73,16 @@ export function nextHealthMarkers(markers: readonly HealthMarker[], findings: He
   return [...renewed, ...added].slice(-MAX_MARKERS);
 }
 
-/** False if the node's state is unknown or the swarm is unreachable. Its grace period then keeps running. */
+/**
+ * Whether skep can tell that a node without symptoms has recovered. False if the node's state is unknown or the swarm
+ * is unreachable. Its grace period then keeps running.
+ */
 const isStateKnown = ({ machine, member }: Node, { swarm, record }: Situation): boolean =>
   machine.state !== 'unknown' && member?.state !== 'unknown' && (swarm !== null || record.swarmId === null);
 
 /**
- * Counts consecutive failed startups in the pool before this one, since the last admitted node and the last `skep
- * retry`.
+ * Counts the other machines of this node's pool that failed to join since its newest admitted node was created and
+ * since the last `skep retry`. Healing stops replacing them once this reaches `health.startupRetries`.
  */
 export function failedStartups(
   { machine }: Node,

@@ -26,7 +26,10 @@ export function describePartition({ machine: { engine }, member, stage }: Node):
   return member?.manager ? partitioned : `${partitioned}; if those ports are open, ${RESTART_ADVICE}`;
 }
 
-/** The remediation that reconnects the node to a swarm with these members. */
+/**
+ * Tells the operator how to reconnect a node that skep can reach but its swarm cannot: restart Docker, or make a
+ * manager's address reachable again.
+ */
 export function reconnectRemedy({ machine: { id }, member }: Node, members: readonly Member[]): string {
   if (isRejoinMissed(member)) return `${id} reconnects to the swarm: ${RESTART_ADVICE}`;
   const managers = member?.manager ? [member] : members.filter(({ manager }) => manager !== null);

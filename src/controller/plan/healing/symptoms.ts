@@ -19,9 +19,9 @@ export interface Symptom {
 }
 
 /**
- * Describes how the node is unhealthy. Null if it is healthy or its health is unknown. A machine or member in state
- * `unknown` never counts as unhealthy, nor does a node that is being upgraded. An undeclared pool has no startup
- * timeout.
+ * Describes how the node is unhealthy: stopped, overdue to join, or failing in the swarm. Null if it is healthy, is
+ * locked (autolock), is being upgraded or rebooted, or its health is unknown. The state `unknown` is no symptom, and
+ * while the swarm is unreachable only a stopped machine has one. An undeclared pool has no startup timeout.
  */
 export function symptomOf(node: Node, situation: Situation): Symptom | null {
   const { machine, member, pool } = node;
