@@ -31,7 +31,10 @@ export function asAdopted(desired: Desired, observed: Observed, facts: PlanFacts
   return { ...withLabels(observed, labellingSteps(desired, observed)), record: ok(record) };
 }
 
-/** Sets the labels that identify managed nodes. Preserves user labels and availability. */
+/**
+ * The steps that give each member of a declared pool the labels that identify it as managed by skep. Preserves user
+ * labels and availability. Empty if the machines or the swarm could not be observed.
+ */
 export function labellingSteps(desired: Desired, { infrastructure, swarm }: Observed): readonly SetNode[] {
   if (!infrastructure.ok || !swarm.ok) return [];
   return nodesOf(infrastructure.value, swarm.value, desired.pools).flatMap(({ machine, member, pool }) => {
@@ -43,8 +46,9 @@ export function labellingSteps(desired: Desired, { infrastructure, swarm }: Obse
 }
 
 /**
- * Removes skep's own labels. Labels from the spec are retained because services may depend on them. A node that skep
- * was draining is reactivated, because its operators would not know why it is drained.
+ * The steps that remove skep's own node labels when it stops managing a swarm. Labels from the spec are retained
+ * because services may depend on them. A node that skep drained or paused is reactivated, because its operators would
+ * not know why it takes no tasks.
  */
 export function unlabellingSteps({ members }: SwarmView): readonly SetNode[] {
   return members.flatMap((member) => {

@@ -6,9 +6,9 @@ import type { PlanFacts } from '../situation.ts';
 const MAX_STATUS_DELAY_MS = 2_000;
 
 /**
- * The earliest deletion time, in ms since the epoch. An unconfirmed deletion must be announced in the status for the
- * whole grace period. A pause, a hold or a controller stop restarts that period, so that ending one never triggers an
- * immediate deletion.
+ * The earliest time at which a cluster whose spec is missing may be deleted, in ms since the epoch. An unconfirmed
+ * deletion must be announced in the status for the whole grace period. A pause, a hold or a controller stop restarts
+ * that period, so that ending one never triggers an immediate deletion.
  */
 export function deletionDueAt(
   record: ClusterRecord,
@@ -51,7 +51,10 @@ function pauseEndedAt({ intents }: ClusterRecord, now: number): number {
   return Math.max(0, ...ends.filter((end) => end <= now));
 }
 
-/** The intent that confirms the deletion, or null. A later pause revokes it. */
+/**
+ * The operator's request (intent) that confirms the cluster's deletion. Null if there is none, or a later pause has
+ * revoked it.
+ */
 export function confirmation({ intents }: ClusterRecord): Intent | null {
   const last = intents.findLast(({ kind }) => kind === 'confirm' || kind === 'pause');
   return last?.kind === 'confirm' ? last : null;

@@ -6,7 +6,8 @@ import { deleteDisk, isDeletionConfirmed, keptDiskHold, unprotectSteps } from '.
 import { confirmation } from './deletion-due.ts';
 
 /**
- * Deletes a marked cluster: all machines at once, then the shared infrastructure and the kept disks, then the record. The safety rules for
+ * Plans the next batch for a cluster that is marked for deletion: all machines at once, then the shared infrastructure,
+ * then the disks that outlived their instances, which need a confirmation, and finally the record. The safety rules for
  * running clusters no longer apply (safety.md 6). A failed removal becomes a hold but is still retried, because only a
  * retry shows whether the cause is gone.
  */

@@ -16,7 +16,8 @@ export type DeletionDecision =
   | { readonly kind: 'allowed'; readonly because: string };
 
 /**
- * The suffix of a hold's release text. The effect precedes each command, because operators tend to paste the command.
+ * The end of a deletion hold's advice, which offers the alternatives to restoring the spec. The effect precedes each
+ * command, because operators tend to paste the command.
  */
 const deleteAlternativeText = (cluster: string, provider: string | null): string =>
   usesExistingMachines(provider)
@@ -83,7 +84,11 @@ function pendingDeletion(
   return { kind: 'wait', wait: { what, recheckMs, deletesAt } };
 }
 
-/** The verdict for a spec that was definitely removed. Paused clusters are planned elsewhere. */
+/**
+ * Applies `deletionPolicy` to a cluster whose spec was definitely removed: retained, allowed or held. Without an
+ * operator's confirmation, the deletion is held if the policy is Confirm or the hourly limit of deletions is reached.
+ * Pauses and the grace period are checked elsewhere.
+ */
 function evaluateRemovedSpec(record: ClusterRecord, facts: PlanFacts): DeletionDecision {
   const policy = record.spec.spec.deletionPolicy;
   const confirmed = confirmation(record);

@@ -7,6 +7,11 @@ import { describeProblem, type Problem } from '../../../model/problem.ts';
 import type { ClusterRecord, ManagingController } from '../../../model/record.ts';
 import type { PlanFacts } from '../situation.ts';
 
+/**
+ * Keeps two controllers from managing one cluster. A `keeper` is a managing controller, and its `place` is where its
+ * leader lease is stored. Controllers with different places do not exclude each other through the lease.
+ */
+
 const MANAGED_BY_INSTANCE: Hold = {
   reason: 'ManagedElsewhere',
   what: 'all changes',
@@ -15,8 +20,9 @@ const MANAGED_BY_INSTANCE: Hold = {
 };
 
 /**
- * The hold for a cluster whose record was written by a newer skep or by a controller with a different lease. skep then
- * only observes the cluster (safety.md 8). Null if this controller may manage it.
+ * The hold for a cluster whose record was written by a newer skep, under a later lease term, or by a controller with a
+ * different lease from which this one may not take over. skep then only observes the cluster (safety.md 8). Null if
+ * this controller may manage it.
  */
 export function otherWriter(
   record: ClusterRecord,
@@ -72,7 +78,7 @@ export const isElsewhere = (
 const describeController = ({ controller }: ManagingController): string =>
   controller.replace(/^(.+)-(\d+)-\w+$/, 'process $2 on $1');
 
-/** An unreadable record was written by a different skep version, so all changes are held. */
+/** The hold on all changes for a cluster record that skep cannot read, which implies that another version wrote it. */
 export function unreadableRecord(problem: Problem): Hold {
   return {
     reason: 'NewerWriter',
