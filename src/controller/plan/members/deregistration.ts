@@ -14,9 +14,10 @@ export const deregistrationWait = ({ id, balancer }: Machine): Wait | null =>
   balancer === 'deregistering' ? { what: `the load balancer deregisters ${id}`, recheckMs: RECHECK_MS } : null;
 
 /**
- * Returns what must precede `step`, or null. A drain closes the ports that the node's tasks publish in host mode, so the
- * load balancer has to stop using the node first. Only its removal does that, and the provider then holds the machine
- * until it has left the swarm. The node is paused before, so that no task brings new data after the last data check.
+ * Takes a node out of the load balancer before `step` drains it, because a drain closes the ports that its tasks
+ * publish in host mode. Returns the action that replaces `step`: first a pause, so that no task brings new data after
+ * the last data check, then the machine's removal, then a wait. Only a removal deregisters a machine, and the provider
+ * retains the machine until it has left the swarm. Null if `step` can run as it is.
  * @param remove the removal, or the hold that protects the node's data
  */
 export function planDeregistration(

@@ -21,8 +21,9 @@ interface FullDisk {
 }
 
 /**
- * Servers whose disk usage exceeds the spec's threshold. An image is needed on every server while a declared stack or a
- * service's current or rollback spec references it, because a task may be scheduled there while the registry is down.
+ * The servers whose disk usage exceeds `care.images.above`, each with its unneeded images. Empty if that is not set or
+ * the swarm is unreachable. An image is needed on every server while a declared stack or a service's current or
+ * rollback spec references it, because a task may be scheduled there while the registry is down.
  */
 export function fullDisks(
   { spec }: ClusterSpec,
@@ -45,8 +46,9 @@ export function fullDisks(
 }
 
 /**
- * Prunes images on one server at a time, even while a service is updating or a task is preparing, because either may be
- * waiting for disk space.
+ * The step that removes images from the first available server with a full disk, or none. It takes the unneeded images
+ * that have been unused for `care.images.unusedFor`, longest unused first, until enough space is free. Pruning runs
+ * even while a service is updating or a task is preparing, because either may be waiting for disk space.
  */
 export function planImagePruning(situation: Situation): readonly Step[] {
   const limits = situation.desired.spec.spec.care?.images;

@@ -6,10 +6,10 @@ import type { LiveSituation } from '../situation.ts';
 const CATCH_UP_MS = 10_000;
 
 /**
- * Delays the leader's demotion until new managers have caught up. Null if no wait is needed. The leader transfers
- * leadership to any reachable manager, even one that has just joined. That manager cannot stand for election while it
- * applies the Raft log, so the swarm rejects changes for 25 s and often has no leader afterwards (swarmkit,
- * `TransferLeadership`).
+ * The wait that delays the leader's demotion until new managers have caught up. Null if `steps` do not demote the
+ * leader, no other member has changed recently, or this is a forecast. The leader transfers leadership to any reachable
+ * manager, even one that has just joined. That manager cannot stand for election while it applies the Raft log, so the
+ * swarm rejects changes for 25 s and often has no leader afterwards (swarmkit, `TransferLeadership`).
  */
 export function handoverWait(steps: readonly Step[], { swarm, now, facts }: LiveSituation): Wait | null {
   const leader = swarm.members.find(({ manager }) => manager?.leader);

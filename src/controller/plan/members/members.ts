@@ -43,8 +43,9 @@ export function planImagePreloads(nodes: readonly Node[]): readonly Step[] {
 }
 
 /**
- * Initializes the swarm, once per cluster. This happens only on the founder named in the record, and only if the record
- * has no swarm ID and no machine has, or may have, swarm state on disk (S3).
+ * The step that initializes the swarm, once per cluster, on the founder: the first manager, which the record names.
+ * Empty until the founder's engine responds, and if the record has a swarm ID or any machine has, or may have, swarm
+ * state on disk (S3).
  */
 export function planInit(desired: Desired, record: ClusterRecord, machines: readonly Machine[]): readonly Step[] {
   if (record.swarmId !== null) return [];
@@ -76,9 +77,9 @@ export function planLeaves(record: ClusterRecord, nodes: readonly Node[], swarm:
 }
 
 /**
- * The steps that make the remaining members of an abandoned swarm leave it. Workers that were unreachable when their
- * swarm was abandoned are still members of it. Their tasks keep running until a new swarm can be initialized. Null if
- * no swarm was abandoned, or a new one may already exist.
+ * The steps that make the remaining members of an abandoned swarm leave it: the workers that were unreachable when an
+ * operator started over. Empty until the founder of the new swarm is ready to initialize it, so that their tasks keep
+ * running. Null if no swarm was abandoned, or a new one may already exist.
  */
 function planLateLeaves({ record, nodes }: Situation): readonly Step[] | null {
   if (record.swarmId !== null || record.recoveredAt === undefined) return null;
@@ -92,6 +93,7 @@ function planLateLeaves({ record, nodes }: Situation): readonly Step[] | null {
   );
 }
 
+/** Whether skep may make this member leave the swarm and join again: it is not in Raft and has no `skep.hold` label. */
 const mayRejoin = (member: Member): boolean => member.manager === null && holdLabelOf(member) === null;
 
 /**
@@ -106,7 +108,11 @@ function planJoins(record: ClusterRecord, nodes: readonly Node[], swarm: SwarmVi
   });
 }
 
-/** Labels and activates joined members that are still paused. Future managers are promoted first. */
+/**
+ * The steps that admit new nodes. A node joins paused, and admission gives it its pool's labels and availability. It
+ * must first be ready, have its preloaded images and, in the manager pool, be promoted. Nodes that are leaving or
+ * labelled `skep.hold` are skipped.
+ */
 export function planAdmission(record: ClusterRecord, nodes: readonly Node[]): readonly Step[] {
   return nodes.flatMap(({ machine, member, pool }): readonly Step[] => {
     if (!pool || !member || !isJoining(member) || member.state !== 'ready') return [];

@@ -39,9 +39,9 @@ const DRAIN_RECHECK_MS = 500;
 const UNREACHABLE_RECHECK_MS = 1_000;
 
 /**
- * Drains and removes leaving nodes. They are drained together so that no task moves twice, and each is removed when its
- * own drain completes.
- * @param mayStart false if other nodes must be held back first
+ * Plans the next action for each leaving node: its drain, and then its removal, in-place upgrade or reboot. Nodes to
+ * remove are drained together so that no task moves twice, and each is removed when its own drain completes.
+ * @param mayStart false if drains for a removal must wait while a rollout pauses or reactivates other nodes
  */
 export function planShrinking(
   situation: LiveSituation,
@@ -92,7 +92,13 @@ function pauseBeforeDraining(
   });
 }
 
-/** Returns the next step for a leaving node, or the hold or wait that prevents it. */
+/**
+ * Returns the next step toward removing a node, or the hold or wait that prevents it. A manager must first leave Raft.
+ * A node that is not in the swarm, is not admitted yet and runs no tasks, or is Down and being replaced needs no drain.
+ * Any other node is drained first.
+ * @param leaving all members that are leaving, which cannot receive this node's tasks
+ * @param mayStart false if the drain must not start yet
+ */
 function planLeaving(
   situation: LiveSituation,
   leavingNode: LeavingNode,
@@ -207,8 +213,9 @@ export function planDrainCancellations(staying: readonly Node[]): readonly Step[
 }
 
 /**
- * Whether the removal of this former manager must wait. A replaced manager is removed only after its replacement is in
- * place. This does not apply to a machine that never joined, or to a worker whose server is to become a manager.
+ * Whether the removal of this former manager must wait: while a Raft member is unreachable, or while its seat is vacant
+ * and another machine can fill it. False for a machine that never joined, a worker whose server is to become a manager,
+ * and a dead EC2 instance that must go first (`leavesBeforeReplacement`).
  */
 function awaitsReplacementManager(situation: LiveSituation, node: Node, leaving: readonly Member[]): boolean {
   const { machine, member } = node;
@@ -244,6 +251,7 @@ const undeclaredPolicy = ({ spec }: Desired): DrainPolicy => ({
   rollout: rolloutPolicy(spec.spec.rollout, {}, 0),
 });
 
+/** The hold on removing a machine that may still be a manager, although skep cannot match it to a swarm member. */
 function managerHold(machine: string, { spec }: Desired): Hold {
   return {
     reason: 'MembershipUnsettled',
