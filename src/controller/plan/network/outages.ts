@@ -8,7 +8,10 @@ import { confirmedFaults, isOutage, remedyForFault } from '../network-faults.ts'
 import type { Situation } from '../situation.ts';
 import { automaticRepairOf } from './repair.ts';
 
-/** Current network outages, each with its automatic or manual remediation. */
+/**
+ * The confirmed network outages, for the status. Each has an `answer`: how skep repairs it, or what an operator must
+ * do. `isByHand` is set unless skep repairs it without waiting for a maintenance window.
+ */
 export function networkOutagesOf(situation: Situation): readonly ConnectivityFailure[] {
   const { infrastructure, swarm, now } = situation;
   const nameOf = (node: string): string => swarm?.members.find(({ id }) => id === node)?.hostname ?? node;
@@ -30,7 +33,10 @@ export function networkOutagesOf(situation: Situation): readonly ConnectivityFai
     });
 }
 
-/** Pin advice for each service whose tasks the remediation restarts. */
+/**
+ * The text that precedes a fault's manual remediation: advice to pin each service whose tasks that remediation
+ * restarts, so that they stay with their data. Empty if no service needs it.
+ */
 function pinAdviceFor(fault: TrackedFault, situation: Situation): string {
   const { swarm, nodes } = situation;
   if (!fault.fixes) return pinAdvicePrefix(fault, situation);

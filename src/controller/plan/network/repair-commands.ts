@@ -12,8 +12,10 @@ const BACKEND_GRACE_MS = 120_000;
 const isBackendFault = ({ kind }: TrackedFault): boolean => kind === 'StaleBackend' || kind === 'MissingBackend';
 
 /**
- * Whether skep will run the fault's repair commands. While packets are dropped, a wrong backend may be Docker's correct
- * response, and an address that is in use looks left over. Nodes labelled `skep.hold` are never changed (safety.md 5).
+ * Whether skep may run the fault's repair commands. False if it has none, the last probe had no data on it, or one of
+ * its nodes is labelled `skep.hold` (safety.md 5). While packets are dropped between servers, only disabled IP
+ * forwarding is repaired: a wrong load balancer backend may then be Docker's correct response, and an address that is
+ * in use looks left over.
  */
 export function isRepairable(fault: TrackedFault, { infrastructure, swarm }: LiveSituation): boolean {
   if (!fault.repair || fault.isUnheard) return false;
@@ -21,7 +23,10 @@ export function isRepairable(fault: TrackedFault, { infrastructure, swarm }: Liv
   return !swarm.members.some((member) => fault.servers.includes(member.id) && holdLabelOf(member) !== null);
 }
 
-/** One step for each server with repairable faults. Repeated repairs back off like other corrections. */
+/**
+ * One `repair-network` step for each reachable server with confirmed faults that skep may repair now. The record tracks
+ * each repair under its `subject`, so that repeated repairs back off like other corrections.
+ */
 export function planRepairCommands(situation: LiveSituation): readonly { step: Step; subject: string }[] {
   const { infrastructure, nodes, record, now } = situation;
   const due = confirmedFaults(infrastructure, now).filter(

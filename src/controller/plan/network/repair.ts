@@ -14,9 +14,9 @@ import { isLive, type LiveSituation, type Situation } from '../situation.ts';
 import { isRepairable, planRepairCommands } from './repair-commands.ts';
 
 /**
- * With `care.network: Mend`, skep applies the smallest repair that fixes a fault: it writes the missing FDB or neighbor
- * entry or corrects a load balancer, which causes no disruption, or restarts the tasks of a service whose DNS record is missing. It never restarts
- * an engine or drains a node.
+ * With `care.network: Mend`, skep applies the smallest repair that fixes a fault. It writes the missing FDB or neighbor
+ * entry or corrects a load balancer, which causes no disruption, or restarts the tasks of a service whose DNS record is
+ * missing. It never restarts an engine or drains a node.
  */
 
 export interface NetworkRepairPlan {
@@ -85,7 +85,8 @@ export function planNetworkRepair(situation: Situation, isIdle: boolean): Networ
 }
 
 /**
- * Whether the fault is too widespread for service restarts to help. New faults count too, because a widespread fault
+ * Whether service restarts are unlikely to restore DNS records: many services lack theirs, the hourly limit of restarts
+ * is reached, or packets are being dropped between servers. Unconfirmed faults count too, because a widespread fault
  * does not appear everywhere in one probe.
  */
 function isWidespreadFault({ infrastructure }: Situation, restarts: readonly ServiceRestart[]): boolean {
@@ -105,7 +106,9 @@ const serviceOf = (id: string | undefined, { swarm }: LiveSituation): ServiceVie
   swarm.services.find((service) => service.id === id);
 
 /**
- * The repairs that restart nothing: of FDB and neighbor entries, and of load balancers. safety.md 5: nodes labelled `skep.hold` are skipped.
+ * Plans the repairs that restart nothing: writing missing FDB and neighbor entries, and running the repair commands of
+ * other faults, such as a wrong load balancer backend. Skips nodes that are unreachable, were just repaired, or are
+ * labelled `skep.hold` (safety.md 5).
  */
 function repairOverlayEntries(situation: LiveSituation): Omit<NetworkRepairPlan, 'renewals'> {
   const { infrastructure, nodes, record, now } = situation;
@@ -131,7 +134,10 @@ function repairOverlayEntries(situation: LiveSituation): Omit<NetworkRepairPlan,
   };
 }
 
-/** Whether a service may be restarted now to restore its DNS record. At most once an hour. */
+/**
+ * Whether the fault's service may be restarted now to restore its DNS record. The last probe must have seen the fault,
+ * the restart must be safe and allowed at this time, and the service must not be in `restarts`, those of the last hour.
+ */
 function isRestartCandidate(
   fault: TrackedFault,
   situation: LiveSituation,
