@@ -8,7 +8,7 @@ import type { Situation } from '../situation.ts';
 
 /**
  * Holds for pools that lack machines while the spec lists no free host, each with the reasons why its listed hosts
- * cannot be used.
+ * cannot be used. Empty if the provider can create machines.
  * @param countedNodes nodes that count toward their pool's size
  * @param growSteps the steps that add machines in this batch
  */

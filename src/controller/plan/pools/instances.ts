@@ -8,7 +8,10 @@ import { hasGuardedData } from '../drains/local-data.ts';
 import type { Node } from '../nodes.ts';
 import type { Situation } from '../situation.ts';
 
-/** Plans the settings of EC2 instances, and the deletion of the disks that outlived them. */
+/**
+ * Plans the settings of EC2 instances, and the deletion of the disks that outlived them ("kept disks"). An instance
+ * with data is protected: EC2 then retains its root volume and, if it is On-Demand, refuses to terminate it.
+ */
 
 /**
  * Returns `steps` with the changes to EC2 instance settings and the confirmed disk deletions added. A machine's removal
@@ -41,7 +44,10 @@ const changeInstance = ({ id }: Machine, change: InstanceChange, why: string): I
   why,
 });
 
-/** Ends the protection of a machine. Empty if it has none, or if that has just failed. */
+/**
+ * The step that turns off an EC2 instance's termination and disk protection. Empty if it is already off, or if the last
+ * attempt to change it has just failed.
+ */
 export function unprotectSteps(machine: Machine, why: string): readonly InstanceStep[] {
   const protection = machine.instance?.protection;
   return protection && protection.state !== 'off' && !protection.error
@@ -82,7 +88,10 @@ export const isDeletionConfirmed = (disk: KeptDisk, { intents }: ClusterRecord):
 
 export const deleteDisk = ({ volume }: KeptDisk, why: string): Step => ({ kind: 'delete-disk', volume, why });
 
-/** For a deletion of the cluster that no operator has confirmed. Forgetting the cluster would leave the disk billed and unlisted. */
+/**
+ * The hold on a cluster's deletion until an operator confirms the deletion of a disk that outlived its EC2 instance.
+ * Forgetting the cluster earlier would leave the disk billed and unlisted.
+ */
 export const keptDiskHold = (disk: KeptDisk, { cluster }: ClusterRecord): Hold => ({
   reason: 'DeletionHeld',
   what: `delete the EBS volume ${disk.volume}`,

@@ -53,7 +53,11 @@ export interface GrowthRequest {
   readonly founder: MachineId | null;
 }
 
-/** Creates all missing machines in one batch, each in the zone with the fewest machines of its pool. */
+/**
+ * One `grow-pool` step for each pool that has fewer machines than its declared count plus its surge. It requests all
+ * missing machines at once. Those that skep names go to the zones with the fewest machines of their pool. A pool of
+ * listed hosts gets only as many as are free.
+ */
 export function planGrowth(request: GrowthRequest): readonly Step[] {
   /** Includes machines claimed in this batch, because a standby host can serve only one pool. */
   const taken = new Set(request.taken);
@@ -86,7 +90,10 @@ export const requestFor = (pool: DesiredPool, id: MachineId, zone: string): Mach
   hash: pool.machineHash,
 });
 
-/** The name of a new cluster's first manager. Null if the provider assigns names. */
+/**
+ * The name of a new cluster's first manager. Null if the provider assigns names, or the spec should list the hosts but
+ * has no manager.
+ */
 export function founderName(desired: Desired, salt: number, taken: ReadonlySet<string>): MachineRequest['id'] | null {
   if (desired.namedBy === 'document') return desired.pools[0].listed[0]?.id ?? null;
   if (desired.namedBy !== 'skep') return null;
@@ -149,7 +156,10 @@ function unconfirmedChanges(shared: SharedInfrastructure, record: ClusterRecord)
   return (shared.held ?? []).filter(({ digest }) => !confirmed.includes(digest));
 }
 
-/** Whether the unconfirmed changes account for all differences. */
+/**
+ * Whether the shared infrastructure differs from the spec only by changes that await an operator's confirmation, so
+ * that nothing can be applied now. False if there is no such change.
+ */
 function isOnlyHeld({ differences }: SharedInfrastructure, pendingChanges: readonly HeldChange[]): boolean {
   const heldDifferences = new Set(pendingChanges.flatMap((change) => change.differences));
   return pendingChanges.length > 0 && differences.every((difference) => heldDifferences.has(difference));
@@ -177,7 +187,8 @@ const IN_PROGRESS_RECHECK_MS = 3_000;
 
 /**
  * Plans the shared infrastructure and the missing machines. If the provider creates machines from that infrastructure,
- * creation waits until it matches the spec, because they would otherwise get the previous configuration.
+ * creation waits until it matches the spec, because they would otherwise get the previous configuration. If only an
+ * operator can make it match, pools grow anyway.
  */
 export function planMachines(situation: Situation, counts: MachineCounts): PartialPlan {
   const { shared } = situation.infrastructure;
@@ -243,8 +254,9 @@ function unobservedServers({ desired, infrastructure, swarm }: Situation): reado
 }
 
 /**
- * The steps that grow pools to their size. A pool waits while its infrastructure is not ready or one of its servers is
- * unobserved, and the managers wait while a dead one must leave first.
+ * The steps that grow pools to their size. Empty while the shared infrastructure does not exist, or a cluster that has
+ * been Ready lacks a quorum. A pool waits while its infrastructure is not ready or one of its servers is `unobserved`,
+ * and the managers wait while a dead one must leave first.
  */
 function planMissingMachines(
   situation: Situation,
@@ -285,12 +297,14 @@ export function takenNames({ infrastructure, swarm }: Situation): ReadonlySet<st
 }
 
 /**
- * A running cluster grows only while it has a quorum. Without one, no node can join, and the stopped nodes may return.
+ * Whether the swarm responds and a majority of its managers is reachable. A running cluster grows only then: without a
+ * quorum no node can join, and the stopped nodes may return.
  */
 export const hasQuorum = (swarm: SwarmView | null): boolean => swarm !== null && raftOf(swarm.members).margin >= 0;
 
 /**
- * The targets of published ports. While the swarm is unreachable the ports are left unchanged, because its tasks keep
+ * The sorted addresses to which published ports are forwarded: those of the admitted nodes that are ready and not
+ * drained. Empty while the swarm is unreachable. Callers then leave the ports unchanged, because its tasks keep
  * running.
  */
 export function readyAddresses(nodes: readonly Node[]): readonly string[] {

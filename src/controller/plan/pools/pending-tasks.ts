@@ -32,7 +32,7 @@ export interface Growth {
   readonly eligiblePools: ReadonlySet<string>;
 }
 
-/** Docker has not tried to schedule the task yet. */
+/** Whether Docker has not tried to schedule the task yet. */
 export const isUnscheduled = ({ nodeId, state }: TaskView): boolean =>
   nodeId === null && (state === 'new' || state === 'allocated');
 
@@ -44,8 +44,9 @@ const isPendingWithoutNode = ({ nodeId, state, desired }: TaskView): boolean =>
   nodeId === null && state === 'pending' && (desired === 'running' || desired === 'complete');
 
 /**
- * Computes the new nodes that pending tasks need. skep simulates placement itself, because Docker's message names only
- * the first filter that each node fails. No node is added for a task that it would not help.
+ * Computes how many nodes each autoscaled pool must add for the pending tasks, beyond those already requested. skep
+ * simulates placement itself, because Docker's message names only the first filter that each node fails. No node is
+ * added for a task that it would not help.
  */
 export function growthFor(pools: readonly PoolProgress[], situation: LiveSituation): Growth {
   const { swarm } = situation;
@@ -108,8 +109,9 @@ function countByService(tasks: readonly TaskView[], { services }: SwarmView): Ta
 }
 
 /**
- * Whether the task could run on the node (swarmkit, scheduler/filter.go, PlatformFilter). A new node's devices are not
- * known in advance, so no pool scales up for them.
+ * Whether a task of the service could run on the node: it passes `canPlace`, and the platform matches if the node's is
+ * known (swarmkit, scheduler/filter.go, PlatformFilter). False for a service that needs devices: a new node's devices
+ * are not known in advance, so no pool scales up for them.
  */
 function fitsOnNode(capacity: NodeCapacity, service: ServiceView): boolean {
   const { os, arch } = capacity.member.platform;
@@ -164,8 +166,9 @@ function pack(
 }
 
 /**
- * The resources and platform of a typical node in the pool. Null if none has been observed. Capacity then counts as
- * unlimited, so that one node is created and can be measured.
+ * The resources and platform to expect of the pool's new nodes, taken from a ready node, preferably an up-to-date one.
+ * Null if no node is ready. Without a sample here or on the record, capacity counts as unlimited, so that one node is
+ * created and can be measured.
  */
 export function sampleNode({ pool, poolNodes }: PoolProgress): PoolSize['node'] | null {
   const readyNodes = poolNodes.filter((node) => isAdmitted(node) && node.member?.state === 'ready');
@@ -174,8 +177,8 @@ export function sampleNode({ pool, poolNodes }: PoolProgress): PoolSize['node'] 
 }
 
 /**
- * Simulated capacity, with only global tasks, of the joining nodes and of the next `count` machines after `skipped`
- * others.
+ * Simulates the capacity of a pool's future nodes, which run only global tasks: the next `count` machines after the
+ * first `skipped`. If `skipped` is 0, the nodes that are still joining are included too.
  */
 function emptyNodes(
   progress: PoolProgress,
@@ -218,7 +221,10 @@ function emptyNodes(
   );
 }
 
-/** The zones of the next machines. A spec that lists its hosts may provide fewer than requested. */
+/**
+ * The zones of the pool's next `count` machines after the first `skipped`. A spec that lists its hosts may provide
+ * fewer than requested.
+ */
 function nextMachineZones(
   { pool, poolNodes }: PoolProgress,
   skipped: number,

@@ -30,8 +30,8 @@ export interface AutoscalePlan {
 const SCHEDULING_RECHECK_MS = 1_000;
 
 /**
- * Decides the next size of each autoscaled pool. Without a spec, a reachable swarm and a quorum, the sizes stay as they
- * are.
+ * Decides the next size of each autoscaled pool. The sizes stay as they are if the spec is missing, the swarm is
+ * unreachable or it has no quorum.
  * @param countedNodes the nodes that count toward their pool's size
  * @param isRolling outdated nodes are being replaced
  */
@@ -104,7 +104,10 @@ function poolProgressOf(pool: DesiredPool, countedNodes: readonly Node[], { reco
   return { pool, poolNodes, joining, missing, isOverdue: joining.length < unadmitted.length || missing < shortfall };
 }
 
-/** The persisted size. A new range starts from the existing machines, and a changed range applies immediately. */
+/**
+ * The size from which autoscaling continues, normally the one on the record. A pool that has just become autoscaled
+ * starts from its existing machines, and a changed range applies immediately.
+ */
 function previousSize({ pool, poolNodes }: PoolProgress, { record, now }: Situation): PoolSize {
   const recorded = record.sizes?.[pool.name];
   const count = recorded || !pool.range ? pool.count : clampToRange(pool.range, poolNodes.length);
@@ -115,11 +118,17 @@ function previousSize({ pool, poolNodes }: PoolProgress, { record, now }: Situat
 const scaleRequestFor = ({ name }: DesiredPool, { record, now }: Situation): Intent | undefined =>
   record.intents.find((intent) => intent.size?.pool === name && isScaling(intent, record, now));
 
-/** The pool's minimum size: its `min`, or the operator's request. */
+/**
+ * The pool's minimum size: its `min`, or an operator's active scale request, limited to the range. 0 if the pool is not
+ * autoscaled.
+ */
 const minimumSizeOf = (pool: DesiredPool, situation: Situation): number =>
   pool.range ? clampToRange(pool.range, scaleRequestFor(pool, situation)?.size?.count ?? 0) : 0;
 
-/** Whether to evaluate a scale-down. While any node is starting or unhealthy, all count as needed. */
+/**
+ * Whether to search the pool for idle nodes to remove. All nodes count as needed while any is starting or unhealthy,
+ * while pending tasks could use the pool, or if all were needed within the current idle period.
+ */
 function mayShrink(progress: PoolProgress, previous: PoolSize | undefined, growth: Growth, now: number): boolean {
   const { pool, poolNodes, joining, missing } = progress;
   if (joining.length + missing > 0 || growth.eligiblePools.has(pool.name)) return false;
