@@ -5,9 +5,10 @@ import type { Situation } from '../situation.ts';
 import { dropIntent, type OverridePlan, planWithSteps, waitingFor } from './override-plan.ts';
 
 /**
- * Stops a manager's engine until the backup intent ends, so that its swarm state can be read. No other work starts
- * meanwhile. If another manager becomes unhealthy, the intent is dropped and the engine is restarted. Null if no backup
- * was requested.
+ * The plan that keeps a manager's engine stopped while an operator backs up its swarm state. No other work starts
+ * meanwhile. Null if no backup was requested. The request (intent) is dropped, so that normal planning restarts the
+ * engine, when it expires or the stop is unsafe: another manager is unreachable, the quorum would be lost, or the
+ * manager is the leader of several.
  */
 export function planBackupStop({ record, infrastructure, swarm, nodes, now, facts }: Situation): OverridePlan | null {
   const intent = latestIntent(record, 'backup');

@@ -3,9 +3,9 @@ import type { Node } from '../nodes.ts';
 import type { PartialPlan, Situation } from '../situation.ts';
 
 /**
- * Machines that were down when the swarm removed them from its node list. Their tasks have been rescheduled and nothing
- * depends on them, so they leave immediately. User-provided servers then become standbys for any pool that needs them.
- * Machines that skep created rejoin.
+ * Whether the swarm removed the machine from its node list while it was down. The tasks of such machines have been
+ * rescheduled and nothing depends on them, so they leave immediately. User-provided servers then become standbys for
+ * any pool that needs them. Machines that skep created rejoin.
  */
 const isForgotten = ({ machine }: Node): boolean => machine.isForgotten === true;
 
@@ -19,7 +19,8 @@ export const withoutForgotten = (situation: Situation): Situation =>
     : situation;
 
 /**
- * Removes forgotten servers from service. A forgotten machine that skep created only leaves the swarm, to rejoin it.
+ * The steps for machines that returned after the swarm removed them from its node list. A user-provided server is taken
+ * out of service. A machine that skep created only leaves the swarm, to rejoin it. Empty while no removal may start.
  */
 export const planForgotten = ({ nodes, mayShrink, desired }: Situation): Partial<PartialPlan> => ({
   steps: (mayShrink ? nodes.filter(isForgotten) : []).map(({ machine }) => ({

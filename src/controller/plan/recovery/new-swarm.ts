@@ -10,8 +10,10 @@ import type { Situation } from '../situation.ts';
 import { type OverridePlan, planWithSteps, waitingFor } from './override-plan.ts';
 
 /**
- * Makes every machine leave the old swarm, then marks that swarm as abandoned on the record. skep then builds the
- * cluster from the existing machines as if it were new. An unreachable worker is skipped, and healed once it responds.
+ * Plans `skep recover --start-over`: makes every machine leave the old swarm, starting it first if it is stopped, and
+ * then marks that swarm as abandoned on the record. skep then builds the cluster from the existing machines as if it
+ * were new. The plan waits for machines that are booting or unobserved. A running but unreachable worker is skipped,
+ * and healed once it responds.
  */
 export function planNewSwarm({ desired, record, now, facts }: Situation, nodes: readonly Node[]): OverridePlan {
   const leaveSteps = nodes.flatMap(({ machine: { id, state, neverStarted, engine } }): readonly Step[] => {

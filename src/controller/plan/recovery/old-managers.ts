@@ -13,6 +13,11 @@ import type { Situation } from '../situation.ts';
 import type { OverridePlan } from './override-plan.ts';
 import { unreachableServersAdvice } from './unreachable-swarm.ts';
 
+/**
+ * A recovery continues from one manager, the survivor, or from none. The other, old managers still have the previous
+ * swarm state. `approvedRemovals` are those whose removal the operator confirmed in `skep recover`.
+ */
+
 /** Every machine that was or may have been a manager, except the survivor. */
 export const oldManagers = (nodes: readonly Node[], survivor: MachineId | null): readonly Node[] =>
   nodes.filter(({ machine }) => {
@@ -75,7 +80,10 @@ export const removalStepsFor = (nodes: readonly Node[], approvedRemovals: readon
       : [],
   );
 
-/** The infrastructure without the machines approved for removal, so that nothing else is planned for them. */
+/**
+ * The infrastructure without the machines whose removal an operator approved in a recovery, so that nothing else is
+ * planned for them.
+ */
 export function withoutRemovedManagers(infrastructure: InfrastructureView, record: ClusterRecord): InfrastructureView {
   const approvedRemovals = recoveriesIn(record).flatMap(({ recovery }) => recovery?.removes ?? []);
   if (approvedRemovals.length === 0) return infrastructure;
@@ -83,8 +91,9 @@ export function withoutRemovedManagers(infrastructure: InfrastructureView, recor
 }
 
 /**
- * Adds a hold when the survivor of a forced new cluster is still unreachable after the recovery has expired. The old
- * managers stay stopped: they would form a quorum of the old swarm, and the survivor may return with its own.
+ * Returns `plan`, with a hold added if the survivor of a forced new cluster is still unreachable after the recovery has
+ * expired. The old managers stay stopped: they would form a quorum of the old swarm, and the survivor may return with
+ * its own.
  */
 export function holdOldManagersStopped(plan: OverridePlan, { record, swarm, nodes }: Situation): OverridePlan {
   const recovery = latestIntent(record, 'recover')?.recovery;

@@ -38,7 +38,11 @@ type OtherManagersPlan =
     }
   | RecoveryRefusal;
 
-/** Plans what happens to the other managers once the swarm is recovered. */
+/**
+ * Decides what a proposed recovery does with the managers other than the survivor. Returns those to remove (`removes`),
+ * and a description for the operator to confirm (`steps`). Refuses if a server cannot be declared lost, or if an old
+ * manager could return and cause a split brain.
+ */
 export function planOtherManagers(
   view: ClusterView,
   { except, declaredLost, addressHolder }: OtherManagersOptions,
@@ -105,7 +109,10 @@ export function planOtherManagers(
   };
 }
 
-/** Servers that were declared lost and have returned with their old swarm state. */
+/**
+ * The servers that an earlier recovery declared lost and that have returned with their old swarm state. Excludes those
+ * in `declaredLost`, which the current command declares lost again.
+ */
 export const returnedServers = (
   { infrastructure: { returned = [] } }: ClusterView,
   declaredLost: readonly string[],
@@ -115,7 +122,10 @@ export const returnedServers = (
 const previouslyDeclaredLost = ({ record }: ClusterView, declaredLost: readonly string[]): readonly MachineId[] =>
   lostManagersIn(record).flatMap(({ machine }) => (declaredLost.includes(machine) ? [machine] : []));
 
-/** Why these servers cannot be declared lost. Null if each is a manager that may really be off. */
+/**
+ * Why these servers cannot be declared lost. Null if each is a manager that may really be off, or was already declared
+ * lost. Only user-provided servers qualify.
+ */
 function validateLostServers(
   { record }: ClusterView,
   formerManagers: readonly Machine[],

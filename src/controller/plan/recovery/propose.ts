@@ -29,7 +29,9 @@ export interface BackupSummary {
 }
 
 /**
- * Proposes recovering from a reachable manager: `requested`, or else the first one.
+ * Proposes a recovery in which one manager that has the swarm state, the survivor, becomes the only manager:
+ * `requested`, or else the first candidate. Refuses if there is nothing to recover, no such manager exists, the unlock
+ * key is missing, or another manager could cause a split brain.
  * @param canUnlock the operator provided the unlock key
  * @param declaredLost servers that the operator declared permanently lost
  */
@@ -132,11 +134,17 @@ function noSurvivorRefusal(
 export const UNLOCK_KEY_REQUIRED =
   'autolock is on, and Docker cannot recover a swarm while its keys are locked. Nothing was changed. Provide the unlock key: --unlock-key-file FILE';
 
-/** For a provider that gives skep no access to the disks. */
+/**
+ * The refusal for a swarm with autolock on, if the provider gives skep no access to the disks that hold the locked
+ * keys.
+ */
 const cannotUnlockMessage = ({ record }: ClusterView, survivor: MachineId): string =>
   `autolock is on, and skep cannot access the locked keys, so the swarm recovers only when a quorum of managers returns. Only if they never return: ${REMEDIATION_COMMANDS.leave(survivor, record.spec.spec.provider)} abandons the swarm; then ${SKEP.recover(record.cluster, { startOver: true })}.`;
 
-/** Proposes a new swarm after all managers were lost. */
+/**
+ * Proposes abandoning the swarm and creating a new one. Refuses if there is nothing to recover, or a manager still has
+ * the swarm state or could return with it.
+ */
 export function proposeNewSwarm(view: ClusterView, declaredLost: readonly string[] = []): Proposal {
   const lost = requireAllManagersLost(view);
   if (typeof lost !== 'object') return { refusal: lost };
@@ -159,7 +167,10 @@ export function proposeNewSwarm(view: ClusterView, declaredLost: readonly string
   };
 }
 
-/** Proposes restoring a manager's backup after all managers were lost. */
+/**
+ * Proposes restoring a manager's backup after all managers were lost. Refuses if there is nothing to recover, a manager
+ * still has the swarm state or could return with it, or a worker has the address that the restored manager needs.
+ */
 export function proposeRestore(
   view: ClusterView,
   backup: BackupSummary,
@@ -225,7 +236,7 @@ interface LostSwarm {
 
 /**
  * Finds the managers that still have the state of an unreachable swarm. Returns a string with the reason if there is
- * nothing to recover.
+ * nothing to recover: the swarm responds, never existed or was abandoned.
  */
 function inspectLostSwarm({ record, infrastructure, swarm }: ClusterView): LostSwarm | string {
   const name = record.cluster;

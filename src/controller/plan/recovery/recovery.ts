@@ -27,22 +27,26 @@ const EXPIRY_MARGIN_MS = 60_000;
 const withoutUnstartedRecoveries = ({ intents }: ClusterRecord): ClusterRecord['intents'] =>
   intents.filter(({ kind, recovery }) => kind !== 'recover' || isRecoveryStarted(recovery));
 
-/** Whether the recovery applies to the swarm named in the record. */
+/**
+ * Whether an approved recovery still applies to the record. The record must name the swarm for which it was approved,
+ * or show the recovery's own progress: the restored swarm's ID, or the old swarm abandoned.
+ */
 export const isRecoveryForSwarm = (recovery: Recovery, record: ClusterRecord): boolean =>
   record.swarmId === recovery.swarmId ||
   (recovery.how === 'restore' && record.swarmId === recovery.restored) ||
   isSwarmAbandoned(recovery, record);
 
-/** The recovery's swarm has been abandoned, and the new one does not exist yet. */
+/** Whether a `--start-over` recovery has abandoned its swarm, and the new one is not on the record yet. */
 const isSwarmAbandoned = (recovery: Recovery, { swarmId, givenUp = [] }: ClusterRecord): boolean =>
   recovery.how === 'start-over' && swarmId === null && givenUp.includes(recovery.swarmId);
 
 /**
  * Plans an operator-approved recovery from a lost quorum or lost managers (safety.md 3). Nothing that may be needed
- * again is removed before the swarm responds. Until then, old managers that cannot be kept are only stopped. The
- * recovery ends when the swarm responds and they are gone.
+ * again is removed before the swarm responds. Until then, old managers that cannot be kept are only stopped, where the
+ * provider can stop them. The recovery ends when the swarm responds and they are gone.
  *
- * Returns null if no recovery was approved, or normal planning can do the rest.
+ * Returns null if no recovery was approved, or normal planning does the rest: after the old swarm was abandoned, or
+ * after a started recovery has expired.
  */
 export function planRecovery(situation: Situation): OverridePlan | null {
   const { desired, record, swarm, nodes, now, facts } = situation;
@@ -130,7 +134,10 @@ export function planRecovery(situation: Situation): OverridePlan | null {
   }
 }
 
-/** The wait message if enough managers are reachable to elect a leader soon. Null if the quorum is lost. */
+/**
+ * The wait message if the swarm may still regain a leader without a recovery, e.g. during an election or a manager's
+ * reboot. Null if there is nothing to wait for.
+ */
 function electionWaitMessage(situation: Situation): string | null {
   if (situation.swarmProblem === null) return null;
   return (
@@ -139,7 +146,11 @@ function electionWaitMessage(situation: Situation): string | null {
   );
 }
 
-/** Starts the survivor if it is stopped, then forces a new cluster with it as the only manager. */
+/**
+ * The next step toward forcing a new cluster with the survivor as its only manager. The survivor is first started, or
+ * restarted if it is locked or its certificate has expired. If old managers must not return, the record first notes
+ * that the recovery has begun. Holds if the survivor no longer exists or lacks the swarm state.
+ */
 function recoverFromSurvivor(
   { record, nodes, facts }: Situation,
   recovery: Extract<Recovery, { how: 'survivor' }>,
@@ -175,8 +186,8 @@ function recoverFromSurvivor(
 }
 
 /**
- * Prepares a restore: persists the restored swarm's ID, creates the first manager at an address that the workers know,
- * and stops it.
+ * The next step toward restoring a swarm backup: persist the restored swarm's ID, create the first manager at an
+ * address that the workers know, and stop it. The plan then waits for the backup to be copied onto that machine.
  */
 function prepareRestoreTarget(
   { desired, record, infrastructure: { machines, shared }, facts }: Situation,

@@ -28,8 +28,9 @@ export function planReturned(situation: Situation): OverridePlan | null {
 }
 
 /**
- * Drops lost managers that no longer hold any old swarm state. Before a new swarm exists, they are also dropped from
- * the recovery intent, because skep may need them to initialize it.
+ * The record without the lost managers in `clearedIds`, which have returned and hold no old swarm state. Returns the
+ * same object if nothing changes. Before a new swarm exists, they are also dropped from the recovery intent, because
+ * skep may need them to initialize it.
  */
 function withoutClearedManagers(
   record: ClusterRecord,
@@ -57,8 +58,9 @@ const planWithBatch = (batch: readonly Step[]): OverridePlan => ({
 });
 
 /**
- * Whether a new swarm may exist that skep cannot currently see. It would start on the founder, which is never a lost
- * manager. Workers that missed the end of the old swarm are still members of that one.
+ * Whether a new swarm may exist that skep cannot currently see. It would start on the founder, the first manager that
+ * the record names, which is never a lost manager. Workers that missed the end of the old swarm are still members of
+ * that one.
  */
 function mayNewSwarmExist({ record, infrastructure, swarmProblem }: Situation): boolean {
   const founder = infrastructure.machines.find(({ id }) => id === record.founder);

@@ -19,7 +19,8 @@ import { describeUnreachableEngine, isExpired, type Node } from '../nodes.ts';
 import type { LiveSituation, Situation } from '../situation.ts';
 
 /**
- * Returns a hold for the first reason to doubt the identity of the swarm or of a member. A locked manager and a CA
+ * The hold on every change to the swarm while its identity is in doubt: its ID differs from the record's, two machines
+ * report the same node ID, or it does not list a machine that claims to be a manager. A locked manager and a CA
  * rotation also hold every change. Null if the swarm may be changed.
  */
 export function identityHold({ record, nodes, swarm }: LiveSituation): Hold | null {
@@ -104,8 +105,11 @@ interface UnreachablePlan {
 }
 
 /**
- * The plan when machines report swarm membership but no manager responds: an election is in progress, the engines are
- * unreachable, or the quorum is lost.
+ * Decides what to report when machines are in a swarm but no manager answers for it. Returns a wait if a leader is
+ * expected: during an election, a manager's reboot or the cluster's creation. Otherwise returns a hold, for a locked
+ * manager, unreachable engines, expired certificates or a lost quorum.
+ * @param unreachableSince since when the swarm has not responded, in ms since the epoch. Null if unknown
+ * @param detail the error of the failed request
  */
 export function planUnreachableSwarm(
   situation: Situation,
@@ -265,8 +269,8 @@ function canElect(managers: readonly Node[]): boolean {
 }
 
 /**
- * The plan when no engine reports swarm membership and some managers have been unreachable for longer than the startup
- * timeout.
+ * Decides what to report when the record names a swarm but no reachable engine is in one. Returns a wait while a
+ * manager reboots, and a hold if an unreachable manager is past its startup timeout. Otherwise returns neither.
  */
 export function planUnreachableManagers(situation: Situation): UnreachablePlan {
   const { desired, record, nodes } = situation;
@@ -293,8 +297,9 @@ export function planUnreachableManagers(situation: Situation): UnreachablePlan {
 }
 
 /**
- * Whether a manager can only be terminated. Auto Scaling keeps counting an instance that is stopped or that EC2 has lost,
- * and skep cannot stop one.
+ * Whether an unreachable manager must be terminated, rather than stopped, to keep it out of a recovery: it is an EC2
+ * instance that is stopped, unhealthy or already terminating. Auto Scaling keeps counting such an instance, and skep
+ * cannot stop one.
  */
 export const canOnlyBeTerminated = ({ state, engine, unhealthy, leaving }: Machine, spec: ClusterSpec): boolean =>
   !traitsOf(spec).hasDiskAccess &&
@@ -314,7 +319,10 @@ function lostInstancesHold({ record, nodes }: Situation, unreachable: readonly M
   };
 }
 
-/** The release text for a lost quorum. Suggests the first reachable manager as the survivor. */
+/**
+ * Tells the operator how to regain a lost quorum. Suggests the first reachable manager as the survivor, or a restore or
+ * a new swarm if no manager machine exists.
+ */
 function quorumLossRemedy(record: ClusterRecord, [survivor]: readonly MachineId[], managers: readonly Node[]): string {
   if (managers.length === 0) return noSurvivorRemedy(record.cluster);
   return `enough managers return (skep starts stopped ones); if they are permanently lost: ${recoverCommand(record, { survivor })}`;
@@ -324,7 +332,7 @@ function quorumLossRemedy(record: ClusterRecord, [survivor]: readonly MachineId[
 const recoverCommand = ({ cluster, security }: ClusterRecord, options: RecoverArguments = {}): string =>
   SKEP.recover(cluster, { ...options, ...(security?.autolock && { unlockKeyFile: 'FILE' }) });
 
-/** The release text when no manager survives. */
+/** Tells the operator what to do when no manager survives: restore a backup or start over. */
 const noSurvivorRemedy = (cluster: string): string =>
   `the managers return with their disks; if they are permanently lost: ${SKEP.recover(cluster, { from: 'BACKUP', keyFile: 'FILE' })}, or without a backup: ${SKEP.recover(cluster, { startOver: true })}`;
 
