@@ -24,7 +24,10 @@ export interface MissingPort {
   readonly cause: TrackedFault | undefined;
 }
 
-/** The nodes whose ports count. A node that is being removed or has not been admitted serves no clients. */
+/**
+ * The nodes whose network a rollout checks: the admitted, ready and reachable nodes of declared pools. Nodes that skep
+ * is draining or holding back are excluded, except for servers listed in the spec, which return to service.
+ */
 export const nodesToProbe = ({ nodes }: LiveSituation): readonly Node[] =>
   nodes.filter(
     ({ machine, member, pool }) =>
@@ -94,7 +97,10 @@ export function missingPorts(ports: readonly ExpectedPort[], situation: LiveSitu
   });
 }
 
-/** Adds the ports that answer now, and drops those that are no longer published. */
+/**
+ * Returns the `known` expected ports plus those that answer now, without those that are no longer published or probed.
+ * A node on which a port answers is removed from that port's exceptions.
+ */
 function withAnsweringPorts(known: readonly ExpectedPort[], situation: LiveSituation): readonly ExpectedPort[] {
   const { nodes, swarm, infrastructure } = situation;
   const poolByNode = new Map(nodes.flatMap(({ member, pool }) => (member && pool ? [[member.id, pool.name]] : [])));
@@ -120,8 +126,10 @@ interface Exemptions {
 }
 
 /**
- * Returns the rollout with its expected ports updated. An override accepts only the ports that were already missing, so
- * that skipping a maintenance window does not let a bad kernel reach every node.
+ * Returns the rollout with its expected ports updated, and with the time since which any has been missing. A missing
+ * port is no longer expected on its node if it fails when the spec changes, had a confirmed fault before the first node
+ * was touched, or an operator ran `skep rollout --now`. That command accepts only the ports that were already missing,
+ * so that skipping a maintenance window does not let a bad kernel reach every node.
  */
 export function withExpectedPorts(
   { ports: _, portsMissingSince: _since, ...rollout }: Rollout,

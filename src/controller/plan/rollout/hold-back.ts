@@ -10,8 +10,10 @@ import type { LiveSituation } from '../situation.ts';
 import type { PoolSnapshot } from './pool-snapshots.ts';
 
 /**
- * Pauses the remaining outdated nodes during a rollout, so that each task moves only once, provided that the tasks fit
- * elsewhere. A node that no longer needs to be held back is reactivated, whichever controller paused it.
+ * The steps that hold back (pause) the remaining outdated nodes while another is drained, so that each task moves only
+ * once, to an up-to-date node. Nodes with protected data or a `skep.hold` label stay active. A held-back node is
+ * reactivated, whichever controller paused it, once it is up to date, the rollout stops, or the tasks do not fit
+ * elsewhere.
  */
 export function planHoldBack(
   { swarm, facts: { term } }: LiveSituation,
@@ -50,7 +52,10 @@ export function planHoldBack(
 const hasPendingTasks = (swarm: SwarmView): boolean =>
   swarm.tasks.some((task) => task.desired === 'running' && task.state === 'pending' && task.nodeId === null);
 
-/** Whether all tasks of the leaving nodes fit while the other outdated nodes are paused. */
+/**
+ * Whether all tasks of the leaving nodes fit while the other outdated nodes are paused. False if any task is already
+ * pending without a node.
+ */
 function hasCapacityFor(leaving: readonly Member[], outdated: ReadonlySet<Node>, swarm: SwarmView): boolean {
   if (hasPendingTasks(swarm)) return false;
   const outdatedIds = new Set([...outdated].map((node) => node.member?.id));

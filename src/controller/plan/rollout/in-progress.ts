@@ -2,15 +2,18 @@ import { MANAGERS } from '../../../model/ids.ts';
 import { isAdmitted, isJoining, isLeaving, type Node } from '../nodes.ts';
 import type { PoolSnapshot } from './pool-snapshots.ts';
 
-/** Whether the node is a former manager, demoted by skep or manually. */
+/**
+ * Whether a node of the manager pool is a former manager, demoted by skep or manually: it is admitted, but is a worker
+ * outside Raft. The caller must check the pool.
+ */
 export const isDemoted = ({ member }: Node): boolean =>
   member !== null && !isJoining(member) && member.role === 'worker' && member.manager === null;
 
 type PoolNodes = Pick<PoolSnapshot, 'pool' | 'poolNodes' | 'outdated'>;
 
 /**
- * Machines created for the next replacements but not yet admitted. They run no tasks and are not in Raft, so they can
- * safely be created while the previous replacement settles.
+ * The pool's spares: machines above its count that were created for the next replacements but not yet admitted. They
+ * run no tasks and are not in Raft, so they can safely be created while the previous replacement settles.
  */
 export function sparesIn({ pool, poolNodes, outdated }: PoolNodes): readonly Node[] {
   if (outdated.size === 0) return [];
@@ -24,8 +27,8 @@ export function sparesIn({ pool, poolNodes, outdated }: PoolNodes): readonly Nod
 }
 
 /**
- * Whether a replacement is in progress and must be completed: a new node was admitted for an outdated one, or an
- * outdated node is leaving.
+ * Whether a replacement is in progress and must be completed: a new node was admitted for an outdated one, or a node of
+ * the pool is leaving.
  */
 export function isReplacementInProgress(snapshot: PoolNodes): boolean {
   return (
@@ -34,8 +37,8 @@ export function isReplacementInProgress(snapshot: PoolNodes): boolean {
 }
 
 /**
- * Whether the newest node with the current spec is a canary, the only new node in its pool. No further machine is
- * created until it has settled.
+ * Whether the newest up-to-date node of all pools is a canary: the only such node in a pool with `rollout.canary`. No
+ * further machine is created until the cluster has stayed healthy with it for the settle time.
  */
 export function isCanaryNewest(pools: readonly PoolNodes[]): boolean {
   const admitted = pools.map((snapshot) => ({

@@ -17,9 +17,9 @@ interface ManagerRolloutPlan {
 }
 
 /**
- * Decides which managers to demote, which nodes of their pool to remove, and whether to create a replacement.
- * Managers surge by exactly one. A new manager must be reachable before an old one is demoted, and only nodes outside
- * Raft are drained and removed (safety.md 2).
+ * Decides which managers to demote, which nodes of their pool to remove, and whether to create a replacement. The pool
+ * has at most one extra machine (its surge). A new manager must be reachable before an old one is demoted, and only
+ * nodes outside Raft are drained and removed (safety.md 2).
  * @param mayPrepare the replacement for the next outdated manager may be created
  * @param isAborted no further manager is replaced
  */

@@ -11,6 +11,11 @@ import { nodesToProbe } from './expected-ports.ts';
 import { forcedRolloutIntent } from './pace.ts';
 import { portsBlockingRollout } from './port-gate.ts';
 
+/**
+ * Network checks between the nodes of a rollout. A fault is confirmed once it has lasted long enough to count. A
+ * rollout is `fresh` until it touches a node, and `rollout.weak` lists the problems that predate it.
+ */
+
 /** After this long, the wait for a fault to clear becomes a hold that needs an operator. */
 export const NETWORK_WAIT_TIMEOUT_MS = 60_000;
 /** The longest wait for conclusive probes before each node. Inconclusive ones prove no fault. */
@@ -25,8 +30,9 @@ const HOST_FAULTS: readonly TrackedFault['kind'][] = [
 ];
 
 /**
- * The outages, confirmed or not, that count against the rollout. `skep rollout --now` accepts all but later host faults,
- * so that skipping a maintenance window does not let a bad kernel reach every node.
+ * The outages, confirmed or not, that count against the rollout because they do not predate it. After
+ * `skep rollout --now`, only `HOST_FAULTS` that began after that command count, so that skipping a maintenance window
+ * does not let a bad kernel reach every node.
  */
 function newOutages({ infrastructure, record }: LiveSituation, rollout: Rollout | null): readonly TrackedFault[] {
   const forcedAt = forcedRolloutIntent(record)?.at;
@@ -38,7 +44,10 @@ function newOutages({ infrastructure, record }: LiveSituation, rollout: Rollout 
   );
 }
 
-/** The faults that keep their servers drained. Tasks have nowhere else to run if there is only one node. */
+/**
+ * The new faults that keep a server drained after its upgrade or reboot: packet loss between servers, and
+ * `HOST_FAULTS`. The latter are ignored in a single-node swarm, where tasks have nowhere else to run.
+ */
 export const faultsBlockingReturn = (situation: LiveSituation): readonly TrackedFault[] =>
   newOutages(situation, situation.record.rollout).filter(
     (fault) => isPathFault(fault) || (HOST_FAULTS.includes(fault.kind) && situation.swarm.members.length > 1),
@@ -55,7 +64,9 @@ export function withPriorOutages(rollout: Rollout, { infrastructure, now }: Live
 }
 
 /**
- * Why the network does not let the rollout touch its next node or complete, or null.
+ * Why the network does not let the rollout touch its next node or complete: a published port no longer answers, a
+ * forced rollout has a new outage, or probes are still pending. Null if it may proceed. A single-node swarm has only
+ * its ports checked.
  * @param rollout the state after this reconciliation
  */
 export function networkBlockingRollout(situation: LiveSituation, rollout: Rollout): Wait | Hold | null {
@@ -85,7 +96,11 @@ function forcedRolloutBlocker(situation: LiveSituation, rollout: Rollout): Wait 
   };
 }
 
-/** Waits until the probes describe the swarm as it is now: for a baseline before the first node, and after each node. */
+/**
+ * The wait until the network probes describe the swarm as it is now: for a baseline before the first node, and after
+ * each node. Null once every node is probed and no new fault awaits confirmation. Also null without probes, in a
+ * forecast, and after `PROBE_WAIT_TIMEOUT_MS`.
+ */
 function pendingProbeWait(situation: LiveSituation, rollout: Rollout): Wait | null {
   const { infrastructure, swarm, facts, now } = situation;
   const { network } = infrastructure;

@@ -13,7 +13,11 @@ import type { LiveSituation, Situation } from '../situation.ts';
 import { sparesIn } from './in-progress.ts';
 import type { PoolSnapshot } from './pool-snapshots.ts';
 
-/** Operator requests about the current rollout: `skep abort` and `skep rollout --now`. The latest intent wins. */
+/**
+ * Decides when a rollout may proceed with its next node. The settle time is how long the cluster must stay healthy
+ * between nodes. Intents are operator requests on the record: of `skep abort` and `skep rollout --now`, the latest
+ * wins.
+ */
 
 /** The active abort intent, or null. A later retry or rollout intent cancels it. */
 export function isAborted(record: ClusterRecord): Intent | null {
@@ -137,7 +141,10 @@ function describeNodeTransition(snapshot: PoolSnapshot): string | null {
   return roleChangingNode ? `${roleChangingNode.machine.id} is changing its role` : null;
 }
 
-/** Unhealthy admitted nodes. A manual drain, pause or hold does not make a node unhealthy. */
+/**
+ * Describes each admitted node of the pool that is stopped, not ready, or an unreachable manager. A manual drain, pause
+ * or hold does not make a node unhealthy, nor does the state `unknown`.
+ */
 function unhealthyNodesIn({ pool, poolNodes }: PoolSnapshot): readonly string[] {
   return poolNodes.flatMap(({ machine, member }) => {
     if (member === null || isJoining(member) || member.state === 'unknown') return [];
@@ -202,9 +209,10 @@ export interface GateInput {
 }
 
 /**
- * Decides whether the rollout may start on its next node. It must not be aborted, the cluster must have been healthy
- * for the settle time, and a maintenance window must be open. `skep rollout --now` skips the last two conditions. A
- * requested reboot needs no window.
+ * Decides whether the rollout may start on its next node. It must not be aborted, no node may be joining, leaving or in
+ * an unknown state, the network checks must pass, the cluster must have been healthy for the settle time, and a
+ * maintenance window must be open. `skep rollout --now` skips the last two conditions. A requested reboot needs no
+ * window.
  */
 export function gateOf(situation: Situation, input: GateInput): RolloutGate {
   const { record, now } = situation;
@@ -247,7 +255,10 @@ export function gateOf(situation: Situation, input: GateInput): RolloutGate {
   return windowHold ? { open: false, hold: windowHold } : { open: true };
 }
 
-/** Returns a hold outside maintenance windows, or null if healthy nodes may be removed now. */
+/**
+ * The hold on `action` outside the maintenance windows. Null if disruptive work may start now, because a window is open
+ * or an operator ran `skep rollout --now`.
+ */
 export function maintenanceWindowHold({ desired, record, now }: Situation, action: string): Hold | null {
   if (isRolloutForced(record)) return null;
   const { open, changesAt } = windowAt(desired.maintenance, now);
@@ -269,8 +280,8 @@ const waitFor = (description: string, ms = RECHECK_MS): RolloutGate & { open: fa
 });
 
 /**
- * The closed gate while the cluster is less healthy than before the rollout. A regression gets the same grace period as
- * an unhealthy node, and then becomes a hold.
+ * Stops the rollout while the cluster is less healthy than before it. Returns a wait for the grace period that an
+ * unhealthy node gets (`health.unhealthyAfter`), and then a hold.
  */
 function regressionGate(
   { record, now }: Situation,

@@ -64,14 +64,20 @@ export function poolSnapshotsOf(situation: LiveSituation, nodes: readonly Node[]
   });
 }
 
-/** The nodes to remove from an autoscaled pool. Null if the pool has no range or would still exceed its maximum. */
+/**
+ * The nodes to remove from an autoscaled pool: its idle ones. Null if the pool is not autoscaled, was not searched for
+ * idle nodes, or would still exceed its maximum. The caller then chooses by removal order.
+ */
 const idleExcess = (
   { range }: DesiredPool,
   poolNodes: readonly Node[],
   idle: IdleNodes | undefined,
 ): readonly Node[] | null => (range && idle && poolNodes.length - idle.nodes.length <= range.max ? idle.nodes : null);
 
-/** Nodes beyond the declared count. Held nodes are picked last, because they would block the removal of the others. */
+/**
+ * Chooses the nodes to remove from a pool that has more than its declared count, outdated ones first. Among the
+ * outdated nodes and among the others, held nodes are picked last, because they would block the removal of the others.
+ */
 function excessOf(
   cluster: string,
   pool: DesiredPool,
@@ -104,7 +110,10 @@ function isRemovalHeld(cluster: string, node: Node, pool: DesiredPool, swarm: Sw
 
 const maxConcurrentReplacements = ({ rollout }: DesiredPool): number => rollout.maxSurge + rollout.maxUnavailable;
 
-/** Returns the hold that prevents replacing a node regardless of the rollout's state, or null. */
+/**
+ * The hold that prevents replacing a node regardless of the rollout's state: an operator holds it, or its drain would
+ * lose data or stop a service. Null if it may be replaced.
+ */
 function nodeReplacementHold(
   cluster: string,
   { machine, member }: Node,

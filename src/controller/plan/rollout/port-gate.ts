@@ -13,7 +13,10 @@ const FAULT_TIMEOUT_MS = 60_000;
 /** Any other port gets longer: an application may be slow to listen, and full probes are up to three minutes apart. */
 const UNEXPLAINED_TIMEOUT_MS = 300_000;
 
-/** Why the rollout may not touch its next node or complete, or null if every port that answered before answers again. */
+/**
+ * The wait or hold that keeps the rollout from touching its next node or completing, while a node's published ports are
+ * not probed yet or a port that answered before does not. Null if all answer, or there are no probes or TCP ports.
+ */
 export function portsBlockingRollout(situation: LiveSituation): Wait | Hold | null {
   const { infrastructure, swarm, record, facts } = situation;
   const { network } = infrastructure;
@@ -31,8 +34,9 @@ export function portsBlockingRollout(situation: LiveSituation): Wait | Hold | nu
 }
 
 /**
- * Why an upgraded or rebooted node must stay drained, or null. A port that fails on other nodes and answers on none does
- * not count, because its service may need a task that can run only on this node.
+ * The wait or hold that keeps an upgraded or rebooted node drained while a port that answered before does not answer on
+ * it. Null if none is missing. A port that fails on other nodes and answers on none does not count, because its service
+ * may need a task that can run only on this node.
  */
 export function portsBlockingReturn({ machine, member }: Node, situation: LiveSituation): Wait | Hold | null {
   const missing = missingPorts(situation.record.rollout?.ports ?? [], situation);

@@ -60,7 +60,8 @@ export function observeRestarts(situation: Situation, pools: readonly PoolSnapsh
 
 /**
  * The reboot that this server is due for, or null. Either an operator has requested it, or the server needs one and the
- * spec allows automatic reboots.
+ * spec allows automatic reboots. An automatic reboot is skipped within a day of the last one, or if the last one did
+ * not help.
  */
 function pendingRestartOf(node: Node, pool: PoolSnapshot, { desired, record, now }: Situation): PendingRestart | null {
   const { id, signs = [] } = node.machine;
@@ -97,7 +98,8 @@ export interface RebootPlan {
 const NO_RESTARTS: RebootPlan = { leavingNodes: [], holds: [], waits: [] };
 
 /**
- * Advances the reboot in progress, or else chooses the next server to reboot.
+ * Advances the reboot in progress, or else chooses the next server to reboot, or reports the holds and waits that
+ * prevent it.
  * @param isUpgrading an engine upgrade is in progress or next. A node that is already drained for it reboots in the
  *   same drain
  * @param gate whether the next node of a pool may start
@@ -132,7 +134,10 @@ export function planRestarts(
     : { ...startRestart(situation, next, false), holds };
 }
 
-/** Why this node may not be drained now, or null if it may. */
+/**
+ * The holds and waits that postpone this server's reboot: the rollout's gate is closed, too many nodes of its pool are
+ * unavailable, or stopping a manager would risk the quorum. Null if its drain may start now.
+ */
 function restartBlocker(
   situation: LiveSituation,
   { node, pool: snapshot, isRequested }: PendingRestart,
@@ -239,8 +244,9 @@ const removalFor = (node: Node, restart: Restart): LeavingNode => ({
 });
 
 /**
- * Moves the persisted reboot from `drains` through `restarts` to `over`. A reboot that has not happened yet is dropped
- * from the record if it is no longer wanted or allowed.
+ * Moves the persisted reboot through its states: `drains` until the node is drained, `restarts` until the server is
+ * back or an operator continues without it, and then `over`. A reboot that has not happened yet is dropped from the
+ * record if it is no longer wanted or allowed.
  */
 function advanceRestart(situation: LiveSituation, pools: readonly PoolSnapshot[], restart: Restart): RebootPlan {
   const pool = pools.find(({ poolNodes }) => poolNodes.some(({ machine }) => machine.id === restart.machine));
@@ -271,21 +277,28 @@ function advanceRestart(situation: LiveSituation, pools: readonly PoolSnapshot[]
   return { ...NO_RESTARTS, leavingNodes: [removalFor(node, restart)], ...records };
 }
 
-/** The server was drained, but a check found that it might not boot, so it has not rebooted. */
+/** Whether the drained server did not reboot, because a check found that it might not boot again. */
 const isRebootRefused = ({ machine: { restart } }: Node, { at: requestedAt }: Restart): boolean =>
   restart?.at === requestedAt && restart.is === 'asked' && restart.failed !== undefined;
 
 /**
- * The engine responds but the node no longer has skep's drain, because it was reinstalled or its labels were removed.
+ * Whether the engine responds but the node lacks the label with which skep marks its drain, because it was reinstalled
+ * or its labels were removed. skep then treats the reboot as finished.
  */
 const isDrainMarkGone = (node: Node): boolean =>
   node.machine.engine !== null && (node.member ? !isLeaving(node) : node.machine.engine.swarm === 'inactive');
 
-/** An unreachable engine counts as rebooted, because it may have been. */
+/**
+ * Whether the server reports that it has booted since this reboot was requested. An unreachable engine counts as
+ * rebooted, because it may have been.
+ */
 const hasRestarted = ({ machine: { engine, restart } }: Node, { at: requestedAt }: Restart): boolean =>
   engine === null || (restart?.at === requestedAt && restart.is !== 'asked');
 
-/** Whether an operator asked to continue without a server that is overdue. */
+/**
+ * Whether an operator has run `skep retry` to continue without a rebooted server that is still down after its startup
+ * timeout.
+ */
 function isRestartAbandoned(node: Node | undefined, restart: Restart, { nodes, desired, record }: Situation): boolean {
   const isDown = node === undefined || node.machine.engine === null;
   // Healing may have removed the node from its pool.
@@ -305,7 +318,10 @@ function drainOf(
   return planDrain(record.cluster, { machine, member, swarm, pool, now, term: facts.term, why, ...drainOptions });
 }
 
-/** The engine can start containers again and the swarm lists the node as healthy. */
+/**
+ * Whether the server has returned from this reboot: its engine can start containers again, and the swarm lists the node
+ * as healthy.
+ */
 const isBackOnline = ({ machine, member }: Node, { at: requestedAt }: Restart): boolean =>
   machine.restart?.at === requestedAt &&
   machine.restart.is === 'over' &&

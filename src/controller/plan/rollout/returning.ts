@@ -12,8 +12,9 @@ import { portsBlockingReturn } from './port-gate.ts';
 const UNCONFIRMED_TIMEOUT_MS = 600_000;
 
 /**
- * Whether skep drained the node for an upgrade or reboot that has now finished. Never true for a node that is being
- * replaced.
+ * Whether skep drained this server for an upgrade or reboot, and no upgrade is outstanding, so that it is to be
+ * reactivated. Also true while the reboot is in progress. Only servers listed in the spec qualify, because other
+ * machines are replaced instead.
  */
 export const isReturning = ({ machine, member, pool }: Node): boolean =>
   member !== null && intentOf(member) === 'replace' && (pool?.listed.length ?? 0) > 0 && machine.stale === undefined;
@@ -37,9 +38,9 @@ export function checkReturningNodes(nodes: readonly Node[], situation: LiveSitua
 }
 
 /**
- * An upgraded or rebooted node stays drained until its packets reach other nodes and its ports answer, because a reboot
- * loses unsaved firewall rules and may load another kernel. Returns null if the node may be reactivated. Faults that
- * predate the rollout are ignored.
+ * The wait, and later the hold, that keeps an upgraded or rebooted node drained until its packets reach other nodes and
+ * its ports answer. A reboot loses unsaved firewall rules and may load another kernel. Null if the checks pass or do
+ * not apply to the node. Faults that predate the rollout are ignored.
  */
 function reactivationBlocker(node: Node, situation: LiveSituation): Wait | Hold | null {
   const { infrastructure, record, now } = situation;

@@ -37,8 +37,8 @@ export interface NextPool {
 }
 
 /**
- * Chooses the next pool: one worker as a canary, then the managers, then the worker pools in spec order. Null if no
- * replacement can start.
+ * Chooses the pool whose outdated nodes are replaced next: one worker as a canary if a pool sets `rollout.canary`, then
+ * the managers, then the worker pools in spec order. Null if no pool has a replaceable node.
  */
 export function nextPoolOf(pools: readonly PoolSnapshot[]): NextPool | null {
   const ready = pools.filter((snapshot) => snapshot.replaceable.length > 0);
@@ -160,7 +160,10 @@ export function planRollout(
   };
 }
 
-/** A new manager has already joined to replace an outdated one, so the replacement completes even outside a window. */
+/**
+ * Whether a new manager has already joined to replace an outdated one. That replacement completes even outside a
+ * maintenance window.
+ */
 const isFinishing = (snapshot: PoolSnapshot): boolean =>
   snapshot.pool.name === MANAGERS &&
   snapshot.outdated.size > 0 &&
@@ -190,8 +193,8 @@ interface PoolRolloutPlan {
 }
 
 /**
- * Plans the removals and the surge of one pool. Only the `next` pool may start a replacement, and only while the gate
- * is open.
+ * Plans which nodes of one pool leave, and how many extra (surge) machines it needs. Only the `next` pool may start a
+ * replacement, and only while `gate` is open, which means that the rollout may proceed.
  */
 function planPoolRollout(
   { record, swarm, mayShrink }: LiveSituation,
@@ -230,8 +233,9 @@ function planPoolRollout(
 }
 
 /**
- * Removes the nodes of undeclared pools once the declared pools are complete, so that renaming a pool never reduces
- * capacity.
+ * Chooses the nodes to remove from pools that are no longer in the spec. Nodes that are ready and active leave only in
+ * a maintenance window, and once the declared pools are complete, so that renaming a pool never reduces capacity.
+ * Others leave at once. `kept` counts those that wait for a window.
  */
 function planUndeclared(
   nodes: readonly Node[],

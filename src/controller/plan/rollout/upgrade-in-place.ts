@@ -88,8 +88,9 @@ export function planInPlaceUpgrades(
 }
 
 /**
- * The workers that may be down together. At least one is allowed regardless of the spec, because skep cannot surge.
- * Unavailable workers already count as down, so they use no further budget.
+ * Chooses the workers among `unblocked` that may be down together under `rollout.maxUnavailable`. That limit is at
+ * least one regardless of the spec, because skep cannot add a temporary server. Unavailable workers already count as
+ * down, so they use no further budget.
  */
 function workersWithinBudget({ pool, available }: PoolSnapshot, unblocked: readonly Node[]): readonly Node[] {
   const unavailable = unblocked.filter((node) => !available.has(node));
@@ -107,8 +108,8 @@ export const fitsDisruptionBudget = (snapshot: PoolSnapshot, node: Node): boolea
 const maxUnavailableOf = ({ rollout }: PoolSnapshot['pool']): number => Math.max(1, rollout.maxUnavailable);
 
 /**
- * Explains why no further node of the pool may go down: with a wait if an unavailable node's engine responds, and with
- * holds if an operator has to act.
+ * Explains why no further node of the pool may go down. Returns holds for nodes that an operator drained or paused, or
+ * else a wait if an unavailable node's engine responds, or else a hold on the shortage.
  */
 export function budgetExhausted(
   cluster: string,
@@ -152,8 +153,8 @@ const upgradeRemovalFor = (node: Node): LeavingNode => ({
 });
 
 /**
- * The wait before a manager's engine may be stopped, or null. A manager's engine is stopped only if the other managers
- * have a quorum without it. A single manager is exempt.
+ * The wait before a manager's engine may be stopped. Null if all managers are reachable, none is changing its role, and
+ * the others have a quorum without it. A single manager is exempt from the last condition.
  */
 export function quorumWait({ swarm }: LiveSituation): Wait | null {
   const raft = raftOf(swarm.members);
@@ -163,8 +164,9 @@ export function quorumWait({ swarm }: LiveSituation): Wait | null {
 }
 
 /**
- * The hold that prevents draining a node for an upgrade or a reboot, or null. `what` is the held action, and `maySpare`
- * accepts downtime for services that fit nowhere else.
+ * The hold that prevents draining a node for an upgrade or a reboot: it is labelled `skep.hold`, an operator paused it,
+ * or the drain would leave data behind or stop a service. Null if it may be drained, or needs no drain. `what` is the
+ * held action, and `maySpare` accepts downtime for services that fit nowhere else.
  */
 export function maintenanceHold(
   node: Node,
@@ -214,7 +216,9 @@ export function planInPlaceUpgrade(situation: LiveSituation, removal: LeavingNod
     : [next];
 }
 
-/** Whether the engine's packages have changed, or the engine is stopped for the upgrade. */
+/**
+ * Whether the engine's packages have changed, or the engine is unreachable and so presumably stopped for the upgrade.
+ */
 const hasUpgradeStarted = ({ machine }: Node): boolean => machine.engine === null || machine.stale?.isBegun === true;
 
 /** The next action for a machine being upgraded: its drain, then the upgrade itself, or whatever blocks either. */

@@ -30,8 +30,9 @@ interface WorkerRolloutPlan {
 }
 
 /**
- * Chooses the workers to remove from a pool. Removing surplus nodes must leave the declared count available. Removing
- * outdated nodes must leave that count minus `maxUnavailable`. Nodes that are already unavailable use no budget.
+ * Chooses the workers to remove from a pool, and how many extra (surge) machines to create as replacements. Removing
+ * surplus nodes must leave the declared count available. Removing outdated nodes must leave that count minus
+ * `maxUnavailable`. Nodes that are already unavailable do not count against these limits.
  */
 export function planWorkers(
   cluster: string,
@@ -88,20 +89,23 @@ export const OUTDATED_REASON = 'it was created from another machine spec';
 const surplusReason = ({ pool, poolNodes }: PoolSnapshot): string =>
   `${pool.name}: ${pool.count} declared, ${poolNodes.length} present`;
 
-/** A new leader has not heard from the node yet. Its state is unknown, so skep leaves it alone. */
+/**
+ * Whether a new leader has not heard from this node yet, so that skep must leave it alone. False for a node that is
+ * joining or already leaving.
+ */
 const isMemberStateUnknown = (node: Node): boolean =>
   node.member?.state === 'unknown' && !isJoining(node.member) && !isLeaving(node);
 
 /**
- * The engine is unreachable although the swarm lists the node as ready. Its tasks may be running, but it does not count
- * as available.
+ * Whether the engine is unreachable although the swarm lists the node as ready. Its tasks may be running, but it does
+ * not count as available.
  */
 const isEngineUnreachable = ({ machine, member }: Node): boolean =>
   machine.state === 'running' && machine.engine === null && member?.state === 'ready' && !isJoining(member);
 
 /**
- * Whether an outdated node can be removed without using budget: it was never admitted, or it is down and the circuit
- * breaker is closed.
+ * Whether an outdated node can be removed without counting against `maxUnavailable`: it was never admitted, or it is
+ * down and healing's circuit breaker is closed. False while its state is unknown or its join is in progress.
  */
 function isFreelyRemovable(
   { pool, available }: PoolSnapshot,
