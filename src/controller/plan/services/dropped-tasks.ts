@@ -4,9 +4,10 @@ import { isUpdatePaused, nodesFor } from '../drains/placement.ts';
 import { isLive, type Situation } from '../situation.ts';
 
 /**
- * Restarts the services whose pending task Docker no longer schedules. A pinned service that is updated while its node
- * is down can stay pending after the node is back. A restart creates tasks that Docker schedules. It interrupts
- * nothing, because only a service without any placed task gets one.
+ * The steps that restart the replicated services of declared stacks whose pending task Docker no longer schedules, once
+ * a node can run it and no update or deployment is in progress. A pinned service that is updated while its node is down
+ * can stay pending after the node is back. A restart creates tasks that Docker schedules. It interrupts nothing,
+ * because only a service without any placed task gets one.
  */
 export function planDroppedTasks(situation: Situation): readonly Step[] {
   if (!isLive(situation)) return [];

@@ -8,8 +8,9 @@ const RETRY_MS = 60_000;
 const IN_PROGRESS_RECHECK_MS = 3_000;
 
 /**
- * Opens and closes ports to match those that services publish. Readiness does not depend on them, so nothing waits for
- * these steps. While the swarm is unreachable the ports are left unchanged, because its tasks keep running.
+ * Opens and closes the provider's forwarded ports, such as a load balancer's, to match those that services publish, and
+ * points them at the ready nodes. Readiness does not depend on them, so nothing waits for these steps. The ports are
+ * left unchanged while no node is ready or the swarm is unreachable, because its tasks may keep running.
  */
 export function planPorts({ desired, infrastructure: { ports }, swarm, nodes, now }: Situation): PartialPlan {
   const forwardTo = readyAddresses(nodes);

@@ -35,7 +35,7 @@ export function initialRebalance({ services }: SwarmView): Rebalance | null {
 /**
  * Restarts all tasks of the next unevenly spread service, if it is healthy. A service is done when it is healthy again
  * or `limitMs` has elapsed. Each service is therefore rebalanced at most once, and the status shows any that does not
- * recover.
+ * recover. A service whose update is paused goes last, and is held.
  */
 export function planRebalance(
   cluster: string,
@@ -118,8 +118,9 @@ export interface ClusterRebalancePlan extends RebalancePlan {
 }
 
 /**
- * Rebalances services within maintenance windows. Triggered by the end of a rollout that replaced nodes, if
- * `rollout.rebalance` is set, or by `skep rebalance`, after any rollout in progress.
+ * Starts or advances the rebalancing of services across the nodes. It starts when a rollout that touched nodes ends, if
+ * `rollout.rebalance` is set, or on `skep rebalance`, after any rollout in progress. It advances only while the cluster
+ * is idle and a maintenance window is open.
  * @param rollout the rollout state after this reconciliation
  * @param isIdle all nodes are present and no other work is pending
  */
