@@ -87,7 +87,7 @@ export interface Machine {
     readonly triesAgainAt?: number;
     /** Why the last attempt failed, if nothing blocks a retry. */
     readonly failed?: string;
-    /** True if the fix has already modified the machine, which takes no tasks until it finishes. */
+    /** True if the fix has or may have started on the machine, which takes no tasks until it finishes. */
     readonly isBegun?: true;
   };
   /**

@@ -55,6 +55,9 @@ export function createStaleness(
       signal,
     );
     if (host.engine === null && !isReachable) return null;
-    return { what: difference, hindrance: reason, ...details, ...(isIncomplete && { isBegun: isIncomplete }) };
+    // An installation outlives the connection that started it, and stops the engine only once it has its packages. If
+    // the check failed, one may be running, so the node must stay drained.
+    const mayHaveBegun = isIncomplete || (!isReachable && isDrainedForUpgrade(member));
+    return { what: difference, hindrance: reason, ...details, ...(mayHaveBegun && { isBegun: mayHaveBegun }) };
   };
 }

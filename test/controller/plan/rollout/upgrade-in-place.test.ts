@@ -4,12 +4,17 @@ import { adoptedRecord, labellingSteps, withLabels } from '../../../../src/contr
 import { planCluster } from '../../../../src/controller/plan/plan-cluster.ts';
 import type { Declared } from '../../../../src/model/declared.ts';
 import { expand } from '../../../../src/model/desired.ts';
-import type { MachineId } from '../../../../src/model/ids.ts';
+import type { ListedMember, ObservedHost } from '../../../../src/model/hosts/observed-host.ts';
+import type { SshMachines } from '../../../../src/model/hosts/ssh-machines.ts';
+import type { ClusterName, MachineId } from '../../../../src/model/ids.ts';
 import { formatUtcTime } from '../../../../src/model/iso-time.ts';
 import type { Machine, Observed } from '../../../../src/model/observed.ts';
 import type { Intent } from '../../../../src/model/record.ts';
 import { describeStep } from '../../../../src/model/step.ts';
 import type { Member, ServiceView, SwarmView, TaskView } from '../../../../src/model/swarm/swarm-view.ts';
+import type { RemoteConnections } from '../../../../src/providers/remote/connections.ts';
+import { createStaleness } from '../../../../src/providers/remote/engine/staleness.ts';
+import type { UpgradeBlocker, UpgradeBlockers } from '../../../../src/providers/remote/engine/upgrade-blockers.ts';
 import { aHostsSpec, hostsSeen } from '../../../support/hosts/hosts-world.ts';
 import { aService, aTask, SOURCE, START } from '../../../support/planner/builders.ts';
 
@@ -150,6 +155,33 @@ describe('an in-place engine upgrade', () => {
     const { steps, holds } = forecastOf({ hindered: 'm2', member: inHand });
     expect(steps).toEqual([['set m2 to Active, with its labels']]);
     expect(holds).toMatchObject([{ reason: 'ReplacementHeld', why: 'm2: its disk is full' }]);
+  });
+
+  /** The forecast after the provider has checked m2, which is drained and still runs its old engine. */
+  async function forecastAfterCheck(result: UpgradeBlocker) {
+    const staleness = createStaleness(
+      { retriedAt: () => 0 } as unknown as SshMachines,
+      { to: () => ({ call: async () => ({ Volumes: [] }) }) } as unknown as RemoteConnections,
+      { of: async () => result } as unknown as UpgradeBlockers,
+    );
+    const sshMachine = { line: { ssh: 'm2', hostKey: null }, ssh: {} };
+    const host = { id: 'm2', engine: { version: '26.1.5' }, sshMachine } as unknown as ObservedHost;
+    const member = { labels: { 'skep.intent': 'replace:1' } } as unknown as ListedMember;
+    const spec = aHostsSpec({ more: '  engine: {version: 28.5.2}' });
+    const stale = await staleness('demo' as ClusterName, host, member, spec, new AbortController().signal);
+    return forecastOf({ member: inHand, machine: (m) => (m.id === 'm2' && stale ? { stale } : {}) });
+  }
+
+  it('leaves a host drained after a failed SSH check, because an installation may be about to stop its engine', async () => {
+    expect(await forecastAfterCheck({ reason: 'Connection timed out', isReachable: false })).toMatchObject({
+      steps: [],
+      holds: [{ reason: 'CanaryFailed', what: 'upgrade m2', why: 'Connection timed out' }],
+    });
+  });
+
+  it('reactivates a host whose check has run and found a blocker', async () => {
+    const { steps } = await forecastAfterCheck({ reason: 'its disk is full', isReachable: true });
+    expect(steps).toEqual([['set m2 to Active, with its labels']]);
   });
 
   it('holds a failed host until an attempt succeeds, including during retries', () => {
