@@ -10,14 +10,14 @@ export function conditionsOf(
   verdict: ClusterVerdict,
   stacks: NonNullable<ClusterStatus['stacks']>,
   problems: readonly HealthProblem[],
+  notices: readonly Notice[],
   input: StatusInput,
 ): Condition[] {
   const { reason, message } = verdict;
   // The problems of workloads belong to Healthy.
   const hasOnlyWorkloadProblems = verdict.reason === 'AsDeclared' && problems.length > 0;
-  const conditions = [
-    readyCondition(hasOnlyWorkloadProblems ? { ...verdict, message: 'the nodes match the spec' } : verdict, input),
-  ];
+  const nodesMessage = otherEngineOf(notices) ?? 'the nodes match the spec';
+  const conditions = [readyCondition(hasOnlyWorkloadProblems ? { ...verdict, message: nodesMessage } : verdict, input)];
   if (verdict.reconciling)
     conditions.push(withTransitionTime({ type: 'Reconciling', status: 'True', reason, message }, input));
   if (verdict.stalled) conditions.push(withTransitionTime({ type: 'Stalled', status: 'True', reason, message }, input));
@@ -31,8 +31,15 @@ export function conditionsOf(
   const readiness = readinessOf(stacks);
   if (readiness) conditions.push(withTransitionTime(readiness, input));
   conditions.push(withTransitionTime(healthyCondition(verdict, problems), input));
-  return conditions;
+  return conditions.map((condition) => ({ ...condition, message: withOtherEngine(condition.message, notices) }));
 }
+
+const otherEngineOf = (notices: readonly Notice[]): string | undefined =>
+  notices.find(({ kind }) => kind === 'OtherEngine')?.what;
+
+/** An engine that differs from the declared one changes no condition, but the cluster is then not as declared. */
+const withOtherEngine = (message: string, notices: readonly Notice[]): string =>
+  message.replace(AS_DECLARED, () => otherEngineOf(notices) ?? AS_DECLARED);
 
 /** True only when the nodes are ready and no stack, service, backup or job has a problem. */
 function healthyCondition(
@@ -61,9 +68,7 @@ export function messagesOf(
   notices: readonly Notice[],
   input: StatusInput,
 ): Pick<ClusterStatus, 'because' | 'summary'> {
-  const otherEngine = notices.find(({ kind }) => kind === 'OtherEngine');
-  if (verdict.ready && otherEngine && verdict.message === AS_DECLARED) return { because: `${otherEngine.what}.` };
-  if (verdict.ready) return { because: `${verdict.message}.` };
+  if (verdict.ready) return { because: `${withOtherEngine(verdict.message, notices)}.` };
   const since = formatUtcTime(fromIsoTime(readyCondition(verdict, input).lastTransitionTime));
   const because = `${verdict.message}; not Ready since ${since}; next check ${describeNextReconcile(input)}.`;
   return { because, summary: verdict.message };

@@ -112,7 +112,7 @@ function statusFileOf(input: StatusInput): StatusFile {
       phase: verdict.phase,
       ...messagesOf(verdict, notices, input),
       ...(verdict.released && { released: true as const }),
-      conditions: conditionsOf(verdict, stacks, problems, input),
+      conditions: conditionsOf(verdict, stacks, problems, notices, input),
       holds: holdsOf(input),
       warnings: [...(desired?.warnings ?? [])],
       ...(notices.length > 0 ? { notices } : {}),

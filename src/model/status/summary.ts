@@ -21,7 +21,9 @@ export function summaryOf(status: ClusterStatus): string {
   const problems = healthProblemsOf(status);
   if (problems.length > 0) return `${describeHealth(problems)}.`;
   const warning = headlineProblemOf(status);
-  return warning ? `nodes and services are as declared, but ${warning.message}.` : status.because;
+  if (!warning) return status.because;
+  const hasOtherEngine = status.notices?.some(({ kind }) => kind === 'OtherEngine');
+  return hasOtherEngine ? `${warning.message}.` : `nodes and services are as declared, but ${warning.message}.`;
 }
 
 /** `summaryOf` without timestamps. */

@@ -1,5 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import { planListSchema } from '../../../src/model/status/plan-list.ts';
+import { summaryOf } from '../../../src/model/status/summary.ts';
 import type { Provider } from '../../../src/providers/provider.ts';
 import { aSpec, type SpecOptions } from '../../support/planner/builders.ts';
 import { createSimulatedController } from '../../support/planner/simulated-controller.ts';
@@ -68,7 +69,10 @@ describe('a plan', () => {
     const { status } = sim.status();
     expect(status.notices).toMatchObject([{ kind: 'OtherEngine' }]);
     expect(status.because).toContain('runs 27.5.1');
-    expect(status.conditions.map((condition) => condition.status)).toEqual(['True', 'True', 'True']);
+    const mismatch = { status: 'True', reason: 'AsDeclared', message: expect.stringContaining('runs 27.5.1') };
+    expect(status.conditions).toMatchObject([mismatch, { status: 'True', reason: 'Accepted' }, mismatch]);
+    const notices = [...(status.notices ?? []), { kind: 'DiskLow', what: 'its disk is full', cure: '' } as const];
+    expect(summaryOf({ ...status, notices })).toBe('its disk is full.');
     const { code, text } = await plan(onVersion('28.5.2'), '--detailed-exitcode');
     expect([code, text]).toEqual([0, expect.stringContaining('runs 27.5.1')]);
     expect(text).not.toMatch(/as declared/i);
