@@ -227,10 +227,16 @@ export function isManagedMember(member: Member, spec: ClusterSpec): boolean {
 }
 
 /**
- * The reason for removing a member that has no machine. A user-provided server still exists and is only out of service.
+ * The reason for removing a member that belongs to no machine, as far as skep has observed it. A user-provided server
+ * still exists and is only out of service. On AWS, skep sees only the instances of the cluster's groups.
  */
-export const memberRemovalReason = ({ spec }: ClusterSpec): string =>
-  usesExistingMachines(spec.provider) ? 'it is out of service' : 'its machine no longer exists';
+export function memberRemovalReason({ hostname }: Member, spec: ClusterSpec, nodes: readonly Node[]): string {
+  if (usesExistingMachines(spec.spec.provider)) return 'it is out of service';
+  if (nodes.some(({ machine }) => machine.id === hostname)) return 'its engine no longer reports this node ID';
+  return traitsOf(spec).namedBy === 'provider'
+    ? 'its instance is no longer in a group'
+    : 'its machine no longer exists';
+}
 
 /** Describes a running machine whose engine is unreachable. */
 export function describeUnreachableEngine(machine: Machine): string {

@@ -31,7 +31,7 @@ export function progressOf(situation: Situation): readonly Wait[] {
       ? '. If its instance was detached from its group, attach or terminate it'
       : '';
   const removalWaits = orphanedMembers.map((member) => ({
-    what: `${member.hostname} will be removed from the node list: ${memberRemovalReason(situation.record.spec)}, but the swarm still reports it as ${member.state}${detachedHint(member)}`,
+    what: `${member.hostname} will be removed from the node list: ${memberRemovalReason(member, situation.record.spec, situation.nodes)}, but the swarm still reports it as ${member.state}${detachedHint(member)}`,
     recheckMs: SLOW_RECHECK_MS,
   }));
   return [...waits, ...removalWaits];

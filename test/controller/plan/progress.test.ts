@@ -1,6 +1,8 @@
 import { describe, expect, it } from 'vitest';
+import { memberRemovalReason } from '../../../src/controller/plan/nodes.ts';
 import { progressOf } from '../../../src/controller/plan/progress.ts';
 import type { Member } from '../../../src/model/swarm/swarm-view.ts';
+import { anAwsSpec } from '../../support/aws/an-aws-spec.ts';
 import { aMember, START } from '../../support/planner/builders.ts';
 import { withMore, withRecord } from '../../support/planner/guard-rows.ts';
 import { plannersView } from '../../support/planner/rollout-worlds.ts';
@@ -106,4 +108,12 @@ describe('the progress report', () => {
     ['nothing for an unmanaged member', () => waits(withMore(base, aMember('laptop'))), []],
     ['nothing for members without a swarm', () => waits(withMore(base, gone()), START, null), []],
   ])('includes %s', (_, found, expected) => expect(found()).toEqual(expected));
+});
+
+it('a member is reported as having lost its machine only if skep has observed that', () => {
+  const { record, nodes } = plannersView(base, { now: START });
+  const named = (hostname: string) => aMember('x', { hostname });
+  expect(memberRemovalReason(named(W1), record.spec, nodes)).toBe('its engine no longer reports this node ID');
+  expect(memberRemovalReason(named('demo-web-gone'), record.spec, nodes)).toBe('its machine no longer exists');
+  expect(memberRemovalReason(named('i-0123'), anAwsSpec(), nodes)).toBe('its instance is no longer in a group');
 });

@@ -23,12 +23,12 @@ export function planGoneMembers(situation: Situation): PartialPlan {
   const gone = situation.orphanedMembers.filter(isWorker);
   const dead = deadNodes(situation).filter(({ member }) => isWorker(member));
   const lost = [...gone, ...dead.map(({ member }) => member)];
-  const why = memberRemovalReason(situation.record.spec);
   return {
     steps: [
       ...gone.flatMap((member): readonly Step[] => {
         if (holdLabelOf(member) !== null) return [];
         const { id: node, hostname } = member;
+        const why = memberRemovalReason(member, situation.record.spec, situation.nodes);
         if (member.state === 'down') return [{ kind: 'remove-member', node, hostname, force: false, why }];
         return isPermanentlyGone(member, situation) && isWithinLossLimit(member, lost, situation)
           ? [forceRemovalStep(member, why, {})]

@@ -77,7 +77,9 @@ function planDeadManagers(situation: LiveSituation, toReplace: readonly LeavingN
     };
     return { steps: [], holds, waits: [...waits, wait] };
   }
-  const why = gone.includes(nextToDemote) ? memberRemovalReason(situation.record.spec) : 'the manager did not recover';
+  const why = gone.includes(nextToDemote)
+    ? memberRemovalReason(nextToDemote, situation.record.spec, situation.nodes)
+    : 'the manager did not recover';
   const { id: node, version, hostname } = nextToDemote;
   return { steps: [{ kind: 'demote', node, version, hostname, why }], holds, waits };
 }
