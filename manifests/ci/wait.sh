@@ -9,6 +9,8 @@
 #   SKEP     the skep command, default skep
 #
 # Exit 0: all clusters match; 1: a stack failed, a cluster is stalled or held, or the timeout expired; 2: bad input.
+# SPECS without any cluster is bad input, because it may be the wrong directory. After removing the last spec, wait with
+# `skep wait NAME --for Deleted` instead.
 set -eu
 
 exec ${SKEP:-skep} wait --file "${SPECS:-clusters}" --specs "${SPECS:-clusters}" --for "${FOR:-Deployed}" \

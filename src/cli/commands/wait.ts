@@ -4,7 +4,7 @@ import type { Paths } from '../../model/paths.ts';
 import { filesHashOf } from '../../model/stack.ts';
 import type { WaitTarget } from '../../operations/wait/evaluate-wait.ts';
 import { printable } from '../../report/printable.ts';
-import { readStatus } from '../../report/status-files.ts';
+import { readController, readStatus } from '../../report/status-files.ts';
 import {
   formatValidationErrors,
   type LocatedSpec,
@@ -51,6 +51,12 @@ export const addWait: AddCommand = ({ program, context, action }) => {
       const paths = pathsOf(flags, context);
       const targets =
         name === undefined ? await fileTargets(flags, context) : [await nameTarget(name, flags, paths, context)];
+      // This is no error, because a script may start the controller and the wait together.
+      if (flags.for !== 'Deleted' && (await readController(paths.status)) === null)
+        printStderr(
+          context,
+          printable(`No controller has written to ${paths.status}. If one is running, check --status.`),
+        );
       const { waitFor } = await import('../wait/wait-for.ts');
       const { timeout: timeoutMs, wellFor: wellForMs = 0 } = flags;
       // With `--well-for`, the first failure aborts the other waits, so that a pipeline fails fast.
