@@ -1,4 +1,7 @@
 import { EXIT } from '../../base/exit.ts';
+import { bundledTemplatePaths } from '../../model/cluster-spec/cross-field-aws-template.ts';
+import type { Path } from '../../model/cluster-spec/document-path.ts';
+import type { ClusterSpec } from '../../model/cluster-spec/schema.ts';
 import { printableJson } from '../../report/printable.ts';
 import { formatValidationErrors, readSpecArgument, validationErrorsIn } from '../../spec-files/spec-files.ts';
 import { print, printStderr } from '../command.ts';
@@ -6,7 +9,7 @@ import type { CliContext } from '../context.ts';
 
 /** Prints every valid cluster spec with all defaults filled in, as YAML or JSON. */
 export async function showSpecs(paths: readonly string[], output: string, context: CliContext): Promise<number> {
-  const specs: unknown[] = [];
+  const specs: ClusterSpec[] = [];
   const errors: string[] = [];
   for (const path of paths) {
     for (const file of await readSpecArgument(path, context.cwd)) {
@@ -15,8 +18,19 @@ export async function showSpecs(paths: readonly string[], output: string, contex
     }
   }
   for (const line of errors) printStderr(context, line);
-  const { stringify } = await import('yaml');
-  if (output === 'json') print(context, printableJson(specs));
-  else print(context, specs.map((spec) => stringify(spec, { lineWidth: 0 })).join('---\n'));
+  const { Document } = await import('yaml');
+  const toYaml = (spec: ClusterSpec): string => {
+    const document = new Document(spec, { aliasDuplicateObjects: false });
+    for (const path of inapplicablePaths(spec)) if (document.hasIn(path)) document.deleteIn(path);
+    return document.toString({ lineWidth: 0 });
+  };
+  print(context, output === 'json' ? printableJson(specs) : specs.map(toYaml).join('---\n'));
   return errors.length > 0 ? EXIT.badInput : EXIT.success;
+}
+
+/** The fields whose defaults have no effect in this spec, and which a spec file therefore must not set. */
+function inapplicablePaths({ spec: { aws, workers } }: ClusterSpec): readonly Path[] {
+  if (aws?.template)
+    return bundledTemplatePaths([['spec', 'managers'], ...workers.map((_, i): Path => ['spec', 'workers', i])]);
+  return aws?.network.vpcId ? [['spec', 'aws', 'network', 'cidr']] : [];
 }

@@ -32,21 +32,21 @@ export function validateTemplateFields(root: Located, reportAt: ReportErrorAt): 
     return;
   }
   validateTemplateSource(root, reportAt);
-  for (const path of [
-    ...BUNDLED_TEMPLATE_FIELDS.map((key): Path => [...AWS, key]),
-    [...AWS, 'access', 'ssh', 'from'],
-    ['spec', 'engine', 'config'],
-    ...machinePaths(root),
-  ])
+  for (const path of bundledTemplatePaths(poolPaths(root)))
     if (nodeAt(root, path) !== null) reportAt(path, 'cannot be set with a custom template: use spec.aws.parameters');
   validatePoolBindings(root, reportAt);
 }
 
-const machinePaths = (root: Located): readonly Path[] =>
-  poolPaths(root).flatMap((pool): Path[] => [
+/** The fields that a spec with these pools cannot set together with a custom template. */
+export const bundledTemplatePaths = (pools: readonly Path[]): readonly Path[] => [
+  ...BUNDLED_TEMPLATE_FIELDS.map((key): Path => [...AWS, key]),
+  [...AWS, 'access', 'ssh', 'from'],
+  ['spec', 'engine', 'config'],
+  ...pools.flatMap((pool): Path[] => [
     [...pool, 'machine'],
     [...pool, 'zones'],
-  ]);
+  ]),
+];
 
 function validateTemplateSource(root: Located, reportAt: ReportErrorAt): void {
   const specified = ['file', 'url'].filter((key) => nodeAt(root, [...TEMPLATE, key])?.value != null);

@@ -363,6 +363,28 @@ describe('skep plan', () => {
     expect(parseFile('x', harness.stdout.text()).documents[0]?.errors).toEqual([]);
   });
 
+  const bundled = {
+    image: { id: 'ami-0123456789abcdef0' },
+    agent: { source: 'https://example.com/agent.tgz', sha256: '0'.repeat(64) },
+  };
+  const pools = { managers: { group: 'M', countParameter: 'Ms' }, web: { group: 'W', countParameter: 'Ws' } };
+  it.each([
+    ['its own VPC', bundled],
+    ['an existing VPC', { ...bundled, network: { vpcId: 'vpc-01234567', subnetIds: ['subnet-01234567'] } }],
+    ['a custom template', { template: { url: 'https://example.com/swarm.json', pools } }],
+  ])('prints an equivalent spec with --show-spec for an AWS cluster with %s', async (_, aws) => {
+    const harness = await createCliHarness();
+    const workers = [{ name: 'web', count: 1 }];
+    const spec = { provider: 'aws', managers: { count: 1 }, workers, aws: { region: 'eu-west-3', ...aws } };
+    const text = JSON.stringify({ apiVersion: 'skep/v1alpha1', kind: 'ClusterSpec', metadata: { name: 'demo' }, spec });
+    await put(harness.dir, 'clusters/demo.yaml', text);
+    expect(await harness.run('plan', '--show-spec')).toBe(0);
+    const { parseFile } = await import('../../../src/model/cluster-spec/parse.ts');
+    const [printed] = parseFile('x', harness.stdout.text()).documents;
+    expect(printed?.errors).toEqual([]);
+    expect(printed?.spec).toEqual(parseFile('x', text).documents[0]?.spec);
+  });
+
   it('requests a preview from the provider only with --change-sets, in every output format', async () => {
     const asked: string[] = [];
     const world = showing(anObserved());
