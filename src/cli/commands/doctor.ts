@@ -45,8 +45,9 @@ export const addDoctor: AddCommand = ({ program, context, action }) => {
   withPaths(withSshOptions(command), 'specs', 'status', 'state').action(
     action(async (argument: string | undefined, otherServers: readonly string[], flags: Flags) => {
       if (argument === undefined) {
-        await pointToRemoteClusters(flags, context);
-        return printResult(await diagnoseLocalhost(flags, context), flags, context);
+        const files = await readSpecDirectory(pathsOf(flags, context).specs).catch(() => []);
+        pointToRemoteClusters(files, context);
+        return printResult(await diagnoseLocalhost(files, flags, context), flags, context);
       }
       if (otherServers.length > 0)
         return printResult(await diagnoseServers([argument, ...otherServers], flags, context), flags, context);
@@ -76,8 +77,7 @@ export const addDoctor: AddCommand = ({ program, context, action }) => {
 };
 
 /** Without an argument, the command checks only this host, which says nothing about a cluster on other servers. */
-async function pointToRemoteClusters(flags: Flags, context: CliContext): Promise<void> {
-  const files = await readSpecDirectory(pathsOf(flags, context).specs).catch(() => []);
+function pointToRemoteClusters(files: readonly SpecFile[], context: CliContext): void {
   const commands = allLocatedSpecs(files).flatMap(({ document: { spec } }) =>
     spec?.spec.hosts || spec?.spec.aws ? SKEP.doctor(spec.metadata.name) : [],
   );
@@ -144,10 +144,14 @@ async function diagnoseServers(servers: readonly string[], flags: Flags, context
 }
 
 /** Checks this host: its swarm if it is a manager, and whether it can run local clusters. */
-async function diagnoseLocalhost(flags: Flags, context: CliContext): Promise<DoctorResult> {
+async function diagnoseLocalhost(files: readonly SpecFile[], flags: Flags, context: CliContext): Promise<DoctorResult> {
   const exam = await context.hostPreflight(pathsOf(flags, context));
   const engineInfo = await exam.engine(context.signal).finally(() => exam.close());
-  const host = await diagnoseLocalClusters(null, flags, context);
+  // A missing engine is no problem if no declared cluster runs here.
+  const declared = allLocatedSpecs(files).map(({ document }) => document.spec?.spec);
+  const hasOnlyRemoteClusters =
+    declared.length > 0 && declared.every((spec) => spec?.hosts || spec?.aws || spec?.cloud);
+  const host = await diagnoseLocalClusters(!engineInfo.answers && hasOnlyRemoteClusters ? [] : null, flags, context);
   // Only managers report the node count.
   if (!engineInfo.answers || (engineInfo.facts.swarm?.nodes ?? null) === null) return host;
   const { socket } = engineInfo.facts;

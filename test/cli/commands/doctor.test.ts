@@ -59,6 +59,18 @@ describe('skep doctor', () => {
     expect(harness.stderr.text()).toContain('To check a cluster: skep doctor prod');
   });
 
+  it('needs no engine if all clusters run on other servers', async () => {
+    const exam = anExam({ answers: false, why: 'connect ENOENT', isApiIncompatible: false });
+    const harness = await createCliHarness({ hostPreflight: async () => exam });
+    const spec = JSON.parse(document('prod', 'hosts'));
+    spec.spec = { ...spec.spec, local: undefined, hosts: { machines: [{ name: 's1', ssh: 's1', pool: 'managers' }] } };
+    await put(harness.dir, 'clusters/prod.yaml', JSON.stringify(spec));
+    expect(await harness.run('doctor')).toBe(0);
+    expect(harness.stdout.text()).toContain('no cluster here needs a Docker engine');
+    await put(harness.dir, 'clusters/dev.yaml', document('dev', 'local'));
+    expect(await harness.run('doctor')).toBe(1);
+  });
+
   it('distinguishes a failing binary from a missing one', async () => {
     const harness = await createCliHarness();
     await writeFile(join(harness.dir, 'docker'), '#!/bin/sh\nexit 3\n', { mode: 0o755 });
