@@ -40,6 +40,10 @@ function differencesOf(change: FieldChange): readonly Difference[] {
   const { path: subject, before, after } = change;
   const added = (value: unknown): Difference => ({ sign: '+', subject, change: textOf(value, subject) });
   const removed = (value: unknown): Difference => ({ sign: '-', subject, change: textOf(value, subject) });
+  // A list that is added or removed whole gets a line for each entry.
+  const whole = before ?? after;
+  if ((before === undefined || after === undefined) && Array.isArray(whole) && whole.some(isObject))
+    return fieldChanges(before ?? [], after ?? [], subject).flatMap(differencesOf);
   if (before === undefined) return [added(after)];
   if (after === undefined) return [removed(before)];
   if (Array.isArray(before) && Array.isArray(after) && [...before, ...after].some(isObject)) {

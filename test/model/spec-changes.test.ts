@@ -47,6 +47,15 @@ describe('the spec changes of a plan', () => {
     ]);
   });
 
+  it('show each stack on its own line, even if the whole list is added or removed', () => {
+    const stacks = ['shop', 'blog'].map((name) => ({ name, compose: [`${name}.yaml`] }));
+    const withStacks = aSpec({ spec: { stacks } });
+    const entries = (sign: string) =>
+      stacks.map(({ name }) => expect.stringContaining(`${sign} spec.stacks.${name} {name: ${name}, `));
+    expect(lines(aSpec(), withStacks)).toEqual(entries('+'));
+    expect(lines(withStacks, aSpec())).toEqual(entries('-'));
+  });
+
   it('show no secret, not even within a block that is added or removed whole', () => {
     const stack = { name: 'shop', compose: ['a.yaml'], httpChecks: [{ url: 'https://a.example/up?token=hunter2' }] };
     const secrets = anAwsSpec(

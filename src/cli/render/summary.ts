@@ -5,7 +5,7 @@ import type { Step } from '../../model/step.ts';
 import { isPending, type Planned, refusalOf } from '../../operations/preview/planned.ts';
 import { nameList } from '../../report/words.ts';
 
-/** How many nodes and stack services a forecast creates, changes and removes. */
+/** How many nodes, stack services and routes a forecast creates, changes and removes. */
 export interface ForecastSummary {
   readonly make: number;
   readonly change: number;
@@ -24,20 +24,29 @@ export function summarize({ batches, differences }: Forecast): ForecastSummary {
     differences.some((difference) => difference.sign === '+' && difference.subject === subject);
   for (const step of batches.flat()) {
     countStep(step, created, removed, changed);
+    if (step.kind === 'remove-deployment') {
+      const services = removedServicesOf(step.stack, differences);
+      for (const subject of services.length > 0 ? services : [`stack ${step.stack}`]) removed.add(subject);
+    }
     if (step.kind !== 'deploy') continue;
     for (const subject of step.services.map((name) => `service ${name}`))
       (isNew(subject) ? created : changed).add(subject);
     // A forecast ends with a stack's first step, before the services that its files no longer declare are removed.
-    for (const { sign, subject } of differences)
-      if (sign === '-' && subject.startsWith(`service ${step.stack}_`)) removed.add(subject);
+    for (const subject of removedServicesOf(step.stack, differences)) removed.add(subject);
   }
-  // The proxy follows the routes without a step.
-  const proxy = differences.find(({ subject }) => subject === `service ${PROXY_SERVICE}`);
-  if (proxy) (proxy.sign === '+' ? created : proxy.sign === '-' ? removed : changed).add(proxy.subject);
+  // The routes and their proxy follow the accepted spec without a step of their own.
+  for (const { sign, subject } of differences)
+    if (subject === `service ${PROXY_SERVICE}` || (subject.startsWith('route ') && batches.length > 0))
+      (sign === '+' ? created : sign === '-' ? removed : changed).add(subject);
   const change = [...changed].filter((name) => !created.has(name) && !removed.has(name)).length;
   const nodes = created.size + removed.size + change;
   return { make: created.size, change: nodes === 0 && batches.length > 0 ? 1 : change, takeAway: removed.size };
 }
+
+const removedServicesOf = (stack: string, differences: Forecast['differences']): readonly string[] =>
+  differences.flatMap(({ sign, subject }) =>
+    sign === '-' && subject.startsWith(`service ${stack}_`) ? [subject] : [],
+  );
 
 function countStep(step: Step, created: Set<string>, removed: Set<string>, changed: Set<string>): void {
   switch (step.kind) {
@@ -68,9 +77,6 @@ function countStep(step: Step, created: Set<string>, removed: Set<string>, chang
     case 'unpin-services':
     case 'renew-login':
       changed.add(`stack ${step.stack}`);
-      return;
-    case 'remove-deployment':
-      removed.add(`stack ${step.stack}`);
       return;
     case 'delete-disk':
       removed.add(step.volume);
@@ -106,6 +112,7 @@ function countStep(step: Step, created: Set<string>, removed: Set<string>, chang
     case 'check-deployment':
     case 'save-release':
     case 'deploy':
+    case 'remove-deployment':
       return;
     default:
       never(step);

@@ -227,7 +227,7 @@ function liveDifferences(situation: LiveSituation): readonly Difference[] {
   return [
     ...options,
     ...changed,
-    ...serviceDifferences(situation.stacks, swarm),
+    ...serviceDifferences(situation.stacks, swarm, situation.desired.spec.spec.deletionPolicy === 'Retain'),
     ...driftDifferences(situation),
     ...firstDeploymentWarnings(situation),
     ...jobTakeoverDifferences(situation),

@@ -20,6 +20,8 @@ import { isSameImage, SHORT_DIGEST_LENGTH } from './comparison.ts';
 
 /** How a stack's services differ from their compose files or from the last deployment. */
 
+const RETAINED_STACK = 'is no longer in the spec, but keeps running because deletionPolicy is Retain';
+
 interface ChangedService {
   readonly name: string;
   readonly exists: boolean;
@@ -180,9 +182,15 @@ function describeHandOver(next: DataUser, removed: readonly ServiceView[]): stri
 /**
  * The services that a deployment would create, change or remove, for the user-facing diff.
  * @param swarm null if the cluster does not exist yet
+ * @param retainsStacks whether a stack keeps running after its removal from the spec
  */
-export function serviceDifferences(stacks: readonly ObservedStack[], swarm: SwarmView | null): readonly Difference[] {
+export function serviceDifferences(
+  stacks: readonly ObservedStack[],
+  swarm: SwarmView | null,
+  retainsStacks = false,
+): readonly Difference[] {
   return stacks.flatMap(({ name, desired, rollback }): readonly Difference[] => {
+    if (desired === null && retainsStacks) return [{ sign: '!', subject: `stack ${name}`, change: RETAINED_STACK }];
     if (rollback)
       return [{ sign: '!', subject: `stack ${name}`, change: 'has a rollback, which lasts until its files change' }];
     const stackServices = swarm ? servicesOf(name, swarm) : [];

@@ -37,3 +37,13 @@ it.each([
     { change },
   ]);
 });
+
+it.each([
+  [false, { sign: '-', subject: 'service shop_web' }],
+  [true, { sign: '!', subject: 'stack shop', change: expect.stringContaining('keeps running') }],
+])('a plan removes the services of an undeclared stack unless it is retained (%s)', (retainsStacks, difference) => {
+  const labels = { 'com.docker.stack.namespace': 'shop' };
+  const swarm = { services: [aService('shop_web', { labels })] } as unknown as SwarmView;
+  const stack = { name: 'shop', desired: null, inProgress: null, last: null };
+  expect(serviceDifferences([stack], swarm, retainsStacks)).toMatchObject([difference]);
+});
