@@ -53,11 +53,14 @@ export async function checkContexts(
   );
   const { tracked } = plan.release?.tree ?? (await gitStatesOf(candidates, caller));
   const history = realPathOf(join(plan.project.source, '.git'));
-  const untracked = [...(existsSync(history) ? [history] : []), ...candidates.filter((path) => !tracked.has(path))];
+  // Mirrored statuses have no secrets, but change with every run. Scripts that never excluded them must keep working.
+  const { statusCopy } = plan.paths;
+  const changing = [history, ...(statusCopy ? [realPathOf(statusCopy)] : [])].filter((path) => existsSync(path));
+  const untracked = [...changing, ...candidates.filter((path) => !tracked.has(path))];
   const advice = adviceFor(contexts, untracked);
   if (advice.length === 0) return [];
   return [
-    'Warning: a build context contains private files or .git. An image that copies them discloses them, and one with .git changes with every commit. Exclude each of them, unless the build reads it.',
+    "Warning: a build context contains private files, .git or skep's status. An image that copies them discloses them, and one with .git or the status changes with every release. Exclude each of them, unless the build reads it.",
     ...advice,
   ];
 }

@@ -1,0 +1,44 @@
+import { execFileSync } from 'node:child_process';
+import { existsSync } from 'node:fs';
+import { join } from 'node:path';
+import { describe, expect, it } from 'vitest';
+import { pathsOf } from '../../../src/cli/files/paths.ts';
+import { layerDigest } from '../../../src/model/installed/file-set.ts';
+import { resolveBuilds } from '../../../src/operations/deploy/build/build-sections.ts';
+import { checkContexts } from '../../../src/operations/deploy/build/check-contexts.ts';
+import { draftDeployment } from '../../../src/operations/deploy/draft-deployment.ts';
+import { planDeployment } from '../../../src/operations/deploy/plan-deployment.ts';
+import { encodeFile } from '../../../src/spec-files/delivery/cluster-files.ts';
+import { aProject } from '../support/compose-project.ts';
+import { createInstalledHarness, RUNS_ON, specOf } from '../support/fake-managers.ts';
+import { aStatus, put } from '../support/status-builder.ts';
+
+const COMPOSE = 'name: shop\nservices: {web: {build: .}}\n';
+
+describe("the status directory that skep deploy fills with an installed controller's status", () => {
+  it('does not make the release dirty', async () => {
+    const { run, dir, managers, output, context } = await createInstalledHarness();
+    Object.assign(context, { env: { ...context.env, PATH: process.env.PATH } });
+    Object.assign(managers, { heartbeat: { version: '0.10.0' }, status: aStatus('prod', { nodes: [] }) });
+    await put(dir, 'compose.yaml', COMPOSE);
+    const git = 'git init -q && git add . && git -c user.name=ana -c user.email=ana@shop.test commit -qm Start';
+    execFileSync('sh', ['-c', git], { cwd: dir });
+    const files = { 'project/prod.yaml': encodeFile(specOf('prod', RUNS_ON)) };
+    const pushed = { files, commit: null, by: 'ana', at: 0, digest: layerDigest(files) };
+    managers.fileSet = { sequence: 1, git: null, pushed };
+    await run('deploy', 'prod', '--yes');
+    expect(existsSync(join(dir, 'status/prod.json'))).toBe(true);
+    expect(output()).toMatch(/shop → prod: \w{8} “Start” by ana/);
+  });
+
+  it('gets a warning in a build context', async () => {
+    const files = { 'compose.yaml': COMPOSE, 'compose.override.yaml': '{}', 'status/prod.json': '{}' };
+    const { context, dir } = (await aProject(files)).harness;
+    const directory = join(dir, 'My.Shop');
+    const paths = pathsOf({ statusCopy: join(directory, 'status') }, context);
+    const request = { cluster: 'prod', directory, files: [], profiles: [], data: [], open: [] };
+    const draft = await draftDeployment({ ...request, isEmptyAccepted: false, isForced: false }, paths, context);
+    const plan = await planDeployment(draft, context);
+    expect(await checkContexts(plan, resolveBuilds(plan, ['web'], {}), context)).toContain('/status');
+  });
+});
