@@ -317,8 +317,9 @@ function securityAfter({ swarmId, security }: ClusterRecord, view: SwarmView | n
 }
 
 /**
- * The record's `applied` field: the spec that has been fully applied, and each pool's label keys. Until the spec is
- * fully applied, the previous keys are retained, because nodes may still have those labels.
+ * The record's next `applied` field: the hash of the spec that has been fully applied, and each pool's label keys. A
+ * changed spec resets the hash to null, so that differences count as pending changes and not as drift, even if the spec
+ * is then reverted. Until it is fully applied, the previous keys are retained, because nodes may still have the labels.
  */
 function appliedAfter({ applied, specHash }: ClusterRecord, desired: Desired, isApplied: boolean): Applied {
   const declared = labelKeys(desired.spec);

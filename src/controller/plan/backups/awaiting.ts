@@ -217,7 +217,11 @@ const isOnSomeNode = (volume: string, { nodes, copies }: LiveSituation): boolean
 
 /**
  * The step that lists the repository, if a deployment or a service that awaits a restore needs a newer listing. Empty
- * if none does, a listing is running, or no node is reachable.
+ * if none does, the spec declares no backups, a listing is running, or no node is reachable.
+ *
+ * For waiting services, a listing lasts `REFRESH_MS` if it has a backup to offer each of them, and otherwise only
+ * `FRESH_MS`. A backup under a former name counts only if that name's last good backup is listed too, because the old
+ * service of a renamed stack is backed up until it is removed.
  * @param isDeploymentWaiting a stack waits for the result
  */
 export function listingSteps(isDeploymentWaiting: boolean, situation: LiveSituation): readonly Step[] {

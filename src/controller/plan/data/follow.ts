@@ -246,9 +246,12 @@ const runsAllReplicas = ({ id, replicas, deployment }: ServiceView, { swarm }: L
   (replicas ?? 0) - (deployment?.done ?? 0);
 
 /**
- * Whether the service may run on this node again. False means that it left on purpose, because its constraints exclude
- * the node. For a service of a declared stack only its files and skep's own pin count: skep reverts any other
- * constraint.
+ * Whether the service may run on this node again. If not, it left on purpose and is not expected back at its data.
+ * A service that skep has pinned may return only to its pinned node. Otherwise its placement constraints decide:
+ * - in a declared stack, those in the files, because skep reverts any other constraint;
+ * - elsewhere, the live ones, without the temporary exclusions that skep adds to drain a node.
+ *
+ * If the node is no longer in the swarm, only a constraint that pins the service to another host name rules it out.
  */
 function mayReturnTo(hostname: string, service: ServiceView, situation: LiveSituation): boolean {
   if (!lacksPinConstraint(service)) return pinnedNodeFromLabels(service.labels) === hostname;

@@ -113,9 +113,13 @@ interface LeftData {
 }
 
 /**
- * Rates how likely it is that this service and volume are meant to replace the data, as in a rename. A rename is likely
- * if the service itself leaves the data, if it resembles the data's live writer, or if it is new and resembles a writer
- * that left within `RENAME_MS`.
+ * Rates how likely it is that this service and volume are meant to replace the data, as in a rename. It is likely if:
+ * - the service keeps its name and stops mounting the data (`keepsName`);
+ * - it resembles the live service that writes the data, or shares its software or mount target (`isSuccessor`); or
+ * - it is new, and resembles a service that stopped using the data within `RENAME_MS` (`isRecent`).
+ *
+ * The last two also need the same mount target (`fits`) if the files now declare the data disposable, or if it is a
+ * database's and the service is a database server, whose other volumes are not meant for a data directory.
  */
 function rateCandidate(data: LeftData, { next, live }: Start, volume: string, { situation }: DataChange): Candidate {
   const { loss, writer, isCache } = data;

@@ -68,8 +68,9 @@ export function planMoves(situation: LiveSituation): MovesPlan | null {
 }
 
 /**
- * Cancels the move if an operator has since requested to move the service to its source node. Otherwise returns the
- * same object.
+ * Cancels the move if an operator has since requested to move the service to its source node. Returns the same object
+ * if there is no such request, or it is too late: the service has switched to the destination, or the move is already
+ * canceled or over.
  */
 function applyCancellation(move: Move, intents: readonly Intent[], now: number): Move {
   const { service, from, asked } = move;

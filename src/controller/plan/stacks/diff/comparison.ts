@@ -153,7 +153,10 @@ function hasOtherConstraints({ constraints }: DeclaredSpec, service: ServiceView
   );
 }
 
-/** Whether one of the `OPERATOR_LABELS` differs from the files. Ignores values that were added on skep's advice. */
+/**
+ * Whether the live service's data, drain or backup label (`OPERATOR_LABELS`) differs from the files. A value that
+ * skep tells operators to set by hand, such as `skep.drain=force`, is ignored, or it would be reverted as drift.
+ */
 function hasOtherLabels(declaredSpec: DeclaredSpec, service: ServiceView): boolean {
   const advised = advisedLabels(declaredSpec, service);
   return OPERATOR_LABELS.some((name) => service.labels[name] !== (advised[name] ?? declaredSpec.labels[name]));

@@ -31,7 +31,10 @@ export interface HealthContext {
   readonly situation: LiveSituation;
 }
 
-/** Docker's error, with a remediation if an image pull failed. */
+/**
+ * The message for a task's error. A failed image pull gets its likely cause or a remediation, which replaces Docker's
+ * text if skep built the image, because no registry has such an image. Any other error is returned unchanged.
+ */
 export function explainTaskError(error: string, { declared, situation }: HealthContext): string {
   if (error.includes(`${SHIPPED_IMAGE_HOST}/`) && (PULL_DENIED.test(error) || REGISTRY_UNREACHABLE.test(error)))
     return `the node lacks the built image: ${SHIPPED_IMAGE_ADVICE}`;

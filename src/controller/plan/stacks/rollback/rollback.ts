@@ -127,9 +127,15 @@ function abandon(record: StackRecord, rollback: Rollback, because: string): Stac
 }
 
 /**
- * Checks a recorded rollback and marks it as started, or else abandons, delays or holds it. Changing the image of a
- * service with data needs the operator's agreement, because an older image may not understand, or may damage, the data
- * that a newer one has written.
+ * Checks a recorded rollback, and marks it as started unless one of these applies, in this order:
+ * - Another major version of a database has written a service's data: the rollback is abandoned.
+ * - A shipped image is lost: an operator's rollback is abandoned. An automatic one is held, or it would start again.
+ * - The nodes do not have the images yet: `imageGate` delays or holds it.
+ * - It changes the image of a service with data: it is held until the operator agrees, because an older image may
+ *   misread or damage what a newer one has written. A retry request cancels it instead.
+ *
+ * Starting clears the stack's hash, so that the release is deployed next. Of the undone deployment, only the services
+ * that a partial rollback omits stay on the record, because they may still be withdrawn.
  */
 function checkAndStart(
   stack: StackSituation,
