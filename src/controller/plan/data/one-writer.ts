@@ -3,6 +3,7 @@ import { type DataUser, isServerOn, nameOfPlace, placeOf, userOf } from '../../.
 import { isSamePlace } from '../../../model/data/device.ts';
 import { copiesOfSources, describeCopy, isTemplate, type VolumeCopy } from '../../../model/data/volumes.ts';
 import { splitImage } from '../../../model/image-reference.ts';
+import { isShippedImage } from '../../../model/shipped-images.ts';
 import { LABEL } from '../../../model/swarm/labels.ts';
 import type { ServiceView } from '../../../model/swarm/swarm-view.ts';
 import { hostnameOf } from '../backups/disk-identity.ts';
@@ -136,16 +137,19 @@ const isDuplicate = (other: DataUser, next: DataUser, source: string, change: Da
   !isScratch(source, change);
 
 /**
- * Whether it seems a mistake that `next` would run beside `other`. In a deployment, it does if `other` has the same
- * image name and is in another stack. In a rollback, it does if the saved release lacks `other`. Services that one
+ * Whether it seems a mistake that `next` would run beside `other`. In a deployment, it does if `other` is in another
+ * stack and may run the same software. In a rollback, it does if the saved release lacks `other`. Services that one
  * stack's files declare together are meant to share their data.
  */
 function isUnintended(other: DataUser, next: DataUser, { observed, declared }: DataChange): boolean {
-  if (!observed.rollback)
-    return other.stack !== next.stack && splitImage(other.image).name === splitImage(next.image).name;
+  if (!observed.rollback) return other.stack !== next.stack && mayBeSameSoftware(other.image, next.image);
   const release = observed.desired?.ok ? observed.desired.value.services : declared;
   return !release.some(({ name }) => name === other.name);
 }
+
+/** A built image is named after its stack, so its name changes with the stack's and says nothing about its software. */
+const mayBeSameSoftware = (a: string, b: string): boolean =>
+  [a, b].every(isShippedImage) || splitImage(a).name === splitImage(b).name;
 
 /** Whether two data directories on one volume are the same, or one contains the other. An unknown one may be any. */
 const overlaps = (a = '', b = ''): boolean =>

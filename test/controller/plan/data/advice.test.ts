@@ -166,6 +166,22 @@ it('the hold for a removed volume names it once, with each service that has shar
   expect(stack?.because.match(/would start/g)).toHaveLength(1);
 });
 
+it('a built service in a renamed stack is held while the retained stack writes its volume', async () => {
+  const imageOf = (stack: string) => shippedImageName(stack, 'amd64', '1'.repeat(16));
+  const files = (stack: string) => ({
+    services: { ledger: app('data', { image: imageOf(stack) }) },
+    volumes: { data: { name: 'rows' } },
+  });
+  const cluster = createDataCluster({ deletionPolicy: 'Retain' });
+  await cluster.commit({}, 15);
+  await cluster.sim.worlds.change(cluster.sim.cluster, null, AbortSignal.any([]), ({ world, now }) => {
+    for (const machine of world?.machines ?? [])
+      machine.shippedImages = { [imageOf('shop')]: now, [imageOf('store')]: now };
+  });
+  expect(await cluster.commit({ shop: files('shop') })).toMatchObject(HEALTHY);
+  expect(await cluster.commit({ store: files('store') }, 6)).toMatchObject(held('next to shop_ledger'));
+});
+
 it("a built service is not taken for another stack's, and gets one question about all of that stack's data", async () => {
   const built = (stack: string) => ({ image: shippedImageName(stack, 'amd64', '1'.repeat(16)) });
   const cluster = createDataCluster();
