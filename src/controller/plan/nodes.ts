@@ -12,17 +12,25 @@ import type { Member, SwarmView } from '../../model/swarm/swarm-view.ts';
 /** The intent label of an outdated node that skep paused so that tasks move only once. */
 export const HOLD_BACK = 'hold-back';
 
-/** The kind of the member's intent label, e.g. `remove` for `remove:7`. */
+/**
+ * What skep is doing to the member, from its intent label: e.g. `remove` for `remove:7`. Null if it has no such label.
+ */
 export const intentOf = (member: Member): string | null => member.labels[LABEL.intent]?.split(':')[0] ?? null;
 
-/** The member has joined but is not admitted yet: it has no labels and is not active. */
+/**
+ * Whether the member has joined the swarm but is not admitted yet. Admission gives it its pool label and activates it.
+ */
 export const isJoining = (member: Member): boolean => member.labels[LABEL.pool] === undefined;
 
-/** The value of `skep.hold=<reason>`, with which an operator stops skep from changing the node. */
+/**
+ * The reason in the label `skep.hold=<reason>`, with which an operator stops skep from changing the node. Null if
+ * unset.
+ */
 export const holdLabelOf = (member: Member | null): string | null => member?.labels[LABEL.hold] ?? null;
 
 /**
- * The desired labels of an admitted node. Labels from skep and the spec override foreign labels with the same key.
+ * The complete set of labels to write to an admitted node: `managedLabels`, plus the labels that others have added.
+ * Labels from skep and the spec override those with the same key, and any other `skep.*` label is dropped.
  * @param retired keys that have been removed from the spec
  */
 export function labelsFor(
@@ -140,12 +148,16 @@ function stageOf(machine: Machine, member: Member | null, pool: DesiredPool | nu
 const hasRemovalIntent = (member: Member): boolean => ['remove', 'replace'].includes(intentOf(member) ?? '');
 
 /**
- * Whether the pool's `drain` availability has yet to be applied to the node, or another skep wrote its intent label.
+ * Whether skep has yet to update the node: its pool's `drain` availability is not applied, or it has an intent label
+ * that no earlier stage recognizes, as one written by another skep.
  */
 const isUnsettled = ({ member, pool }: JoinedNode): boolean =>
   intentOf(member) !== null || (pool?.availability === 'drain' && member.labels[LABEL.availability] === undefined);
 
-/** The node is able to run tasks. Disruption budgets count these nodes. */
+/**
+ * Whether the node is healthy and in service, which is what disruption budgets count. Includes an outdated node that a
+ * rollout has paused, because it still runs its tasks.
+ */
 export const isAvailable = ({ stage }: Node): boolean => stage === 'serving' || stage === 'held-back';
 
 export const isAdmitted = ({ member }: Node): boolean => member !== null && !isJoining(member);
@@ -154,13 +166,14 @@ export const isAdmitted = ({ member }: Node): boolean => member !== null && !isJ
 export const isLeaving = ({ member }: Pick<Node, 'member'>): boolean => member !== null && hasRemovalIntent(member);
 
 /**
- * The machine is being upgraded in place, so its engine may be stopped for any length of time. An unreachable machine
- * is not known to be stale, and is healed like any other.
+ * Whether skep has taken the machine out of service to upgrade it in place, so that its engine may be stopped for any
+ * length of time. False for an unreachable machine: it is not known to be outdated (`stale`), and is healed like any
+ * other.
  */
 export const isBeingUpgraded = ({ machine, member }: Pick<Node, 'machine' | 'member'>): boolean =>
   machine.stale !== undefined && isLeaving({ member });
 
-/** All machines with their members, sorted by name. */
+/** Pairs each machine with its swarm member and pool, and classifies its lifecycle stage. Sorted by machine name. */
 export function nodesOf(
   { machines }: Pick<InfrastructureView, 'machines'>,
   swarm: SwarmView | null,
@@ -181,8 +194,8 @@ export function nodesOf(
 }
 
 /**
- * Matches by hostname when the engine cannot report its node ID, provided that exactly one unclaimed member has that
- * name.
+ * Finds the member of a machine whose engine cannot report its node ID, by hostname. Null if the engine can report it,
+ * or unless exactly one member has that name and belongs to no other machine.
  */
 function matchByHostname(machine: Machine, members: readonly Member[], claimed: ReadonlySet<string>): Member | null {
   if (!isNodeIdUnknown(machine)) return null;

@@ -13,7 +13,10 @@ import { recheckAfter, type Situation, SLOW_RECHECK_MS } from './situation.ts';
 /** Polling interval for a booting machine. Hints provide low latency, and polling provides reliability. */
 const BOOT_RECHECK_MS = 400;
 
-/** Waits for changes that complete on their own. Anything that needs an operator is a hold instead. */
+/**
+ * The waits to report for changes that complete on their own: machines that are starting, members that are changing
+ * role, and workers without a machine that will leave the node list. Anything that needs an operator is a hold instead.
+ */
 export function progressOf(situation: Situation): readonly Wait[] {
   const waits = situation.nodes.flatMap((node) => [
     ...machineWaits(node, situation.now),

@@ -27,8 +27,9 @@ import { evaluateDeletion } from './may-be-deleted.ts';
 export const ALL_CHANGES = 'all changes';
 
 /**
- * Returns the declared spec if it is valid and applicable. Otherwise returns the last valid spec, with a hold that
- * explains why.
+ * Chooses the spec that skep applies: the declared one from the files, or else the last valid one from the record. A
+ * hold explains the fallback if the declared spec is invalid or duplicated, comes from an outdated checkout, changes an
+ * immutable field or names a harmful Docker version. A missing spec falls back without a hold.
  */
 export function effectiveSpec(declared: Declared, record: ClusterRecord): { desired: Desired; holds: readonly Hold[] } {
   const lastValid = () => expand(record.spec, record.source, record.sizes);
@@ -63,9 +64,9 @@ const invalidSpecHold = (why: string, release: string): Hold => ({
 });
 
 /**
- * Refuses to install a Docker version that is known to harm the swarm. A version already in the last valid spec stays
- * allowed, because the swarm may need more machines. Null if the version has no known problem or skep does not install
- * it.
+ * The hold for a spec that would install a Docker version that is known to harm the swarm. A version already in the
+ * last valid spec stays allowed, because the swarm may need more machines. Null if the version has no known problem or
+ * skep does not install it.
  */
 export function harmfulEngineHold({ spec }: Desired, record: ClusterRecord | null): Hold | null {
   const { version } = spec.spec.engine;
@@ -75,7 +76,10 @@ export function harmfulEngineHold({ spec }: Desired, record: ClusterRecord | nul
   return why === null ? null : invalidSpecHold(`spec.engine.version: ${why}`, 'correct the file');
 }
 
-/** @param accepted the commit of the effective spec */
+/**
+ * The hold for a git checkout that is older than the commit that skep has already applied.
+ * @param accepted the applied commit
+ */
 const sourceBehindHold = (why: string, accepted: string): Hold => ({
   reason: 'SourceBehind',
   what: 'apply the spec',
@@ -98,8 +102,8 @@ export function conflictHold(locations: readonly string[]): Hold {
 }
 
 /**
- * The hold for a paused cluster, or null if it is not paused. If the cluster spec is missing too, the hold reports
- * that, and warns if ending the pause would start the deletion.
+ * The hold for a paused cluster, or null if it is not paused. If the cluster spec is missing too and `deletionPolicy`
+ * is not Retain, the hold reports that, and warns if ending the pause would start the deletion.
  */
 export function pauseHold(
   declared: Declared,
@@ -206,14 +210,17 @@ function poolDifferences(
   return differences;
 }
 
-/** The fixed size of a pool in the last accepted spec. 0 if it has none. */
+/** The fixed size of a pool in the last accepted spec. 0 if the pool is autoscaled or not in that spec. */
 function acceptedCountOf(pool: string, record: ClusterRecord | null): number {
   const { managers, workers = [] } = record?.spec.spec ?? {};
   const { count } = (pool === MANAGERS ? managers : workers.find(({ name }) => name === pool)) ?? {};
   return typeof count === 'number' ? count : 0;
 }
 
-/** Differences that are corrected in place, without creating or removing anything. */
+/**
+ * The differences that only a reachable swarm shows: in its options, in the settings of its nodes, and in the services
+ * of the stacks. Includes warnings about first deployments.
+ */
 function liveDifferences(situation: LiveSituation): readonly Difference[] {
   const { desired, record, swarm, nodes } = situation;
   const options = optionChanges(desired, swarm).map(

@@ -11,11 +11,12 @@ import { holdLabelOf, intentOf, isManagedMember, memberRemovalReason, type Node 
 import { labelHold, type PartialPlan, type Situation } from '../situation.ts';
 
 /**
- * Removes workers whose machine is gone from the node list, unless they are labelled `skep.hold`.
+ * Removes workers from the swarm's node list if their machine is gone or powered off, unless they are labelled
+ * `skep.hold`.
  *
  * The swarm detects a lost node after 12 s and reschedules its tasks after their restart delay. skep knows immediately.
- * It drains the dead member, because tasks from a drained node skip that delay, and force-removes it, because new tasks
- * wait while the old ones are listed.
+ * Where that is safe, it drains the dead member, because tasks from a drained node skip that delay, and force-removes
+ * it, because new tasks wait while the old ones are listed.
  */
 export function planGoneMembers(situation: Situation): PartialPlan {
   const isWorker = (m: Member): boolean =>
@@ -80,7 +81,10 @@ function forceRemovalStep(
   return { kind: 'remove-member', node, hostname, force: true, why, ...(availability !== 'drain' && { drained }) };
 }
 
-/** Whether the machine is permanently gone, with no leftover disk whose data could return. */
+/**
+ * Whether the member's machine certainly cannot return: the provider detects lost machines and no longer lists it, and
+ * it left no disk that has, or may have, data.
+ */
 function isPermanentlyGone({ hostname }: Member, { desired, infrastructure }: Situation): boolean {
   const disk = infrastructure.leftDisks?.find(({ machine }) => machine === hostname);
   return (
@@ -93,8 +97,9 @@ function isPermanentlyGone({ hostname }: Member, { desired, infrastructure }: Si
 }
 
 /**
- * Whether the node could rejoin without losing anything. Its node ID and any manual changes to the member would be
- * lost.
+ * Whether a powered-off node can be removed from the swarm and later rejoin without losing anything. It would lose its
+ * node ID and manual changes, so this is false if a service's constraint needs that ID, or an operator has labelled,
+ * paused or drained the node.
  */
 function canRejoinSafely({ member, pool }: DeadNode, { swarm }: Situation): boolean {
   const rejoined = { ...member, id: '' as NodeId };
@@ -110,9 +115,10 @@ function canRejoinSafely({ member, pool }: DeadNode, { swarm }: Situation): bool
 }
 
 /**
- * Whether skep may force-remove this lost member before the swarm reports it as Down. Too many simultaneous losses may
- * mean that the machine list is wrong, so skep then waits for the swarm to confirm them. It also waits while the
- * circuit breaker is open (safety.md 4), which also counts unhealthy and previously removed nodes.
+ * Whether skep may force-remove this lost member before the swarm reports it as Down. More losses in its pool than
+ * `maxUnhealthy` may mean that the machine list is wrong, so skep then waits for the swarm to confirm them. It also
+ * waits while the circuit breaker is open (safety.md 4), which also counts unhealthy and previously removed nodes.
+ * False for an undeclared pool, and while no removal may start.
  */
 function isWithinLossLimit(member: Member, lost: readonly Member[], situation: Situation): boolean {
   const { desired, mayShrink, nodes } = situation;

@@ -99,8 +99,8 @@ function reasonToDoubtFailure({ nodes, swarm }: LiveSituation, dead: Member): st
 const isUnreachable = ({ manager }: Member): boolean => manager?.reachability === 'unreachable';
 
 /**
- * A manager by role only, which Docker can no longer demote. It died between promotion and joining Raft, or was left
- * behind by a forced new cluster.
+ * Whether a Down member has the manager role but is not in Raft, so that Docker can no longer demote it. It died
+ * between promotion and joining Raft, or was left behind by a forced new cluster.
  */
 export const isRoleOnlyManager = ({ role, manager, state }: Member): boolean =>
   role === 'manager' && manager === null && state === 'down';
@@ -137,7 +137,8 @@ const unmanagedManagerHold = (cluster: string, member: Member): Hold => ({
 });
 
 /**
- * Demotes the first manager in `retiring` that is not held. Managers leave one at a time, and only while all Raft
+ * Demotes the first manager in `retiring` that is not held, or returns their holds if all are. Returns neither while a
+ * demotion is unsafe: managers leave one at a time, and only while the swarm knows the state of its nodes and all Raft
  * members are reachable and outnumber the declared count.
  */
 function planDemotion(
@@ -168,7 +169,8 @@ function planDemotion(
 }
 
 /**
- * Promotes all managers at once until the cluster is first Ready, and afterwards one at a time, as safety.md 2 allows.
+ * The steps that promote newly joined nodes of the manager pool, to fill vacancies or to replace a retiring manager.
+ * All are promoted at once until the cluster is first Ready, and afterwards one at a time, as safety.md 2 allows.
  * @param retiring managers that leave Raft once they have been replaced
  */
 export function planPromotions(
@@ -208,8 +210,10 @@ export function planPromotions(
 }
 
 /**
- * Plans Raft membership changes, one at a time. Dead managers leave before new ones join.
+ * Plans the next change of Raft membership: the removal of a dead manager, or else promotions, or else one demotion.
+ * All changes are held while Raft has members that the swarm's node list lacks.
  * @param staying nodes that may be promoted
+ * @param toReplace nodes that are being replaced because they are unhealthy, demoted or about to be terminated
  */
 export function planManagerChanges(
   situation: LiveSituation,
@@ -253,8 +257,9 @@ export function planManagerChanges(
 const LARGE_STATE_BYTES = RAFT_CHUNK_BYTES * 0.75;
 
 /**
- * A new manager would receive this much state in chunks, which these managers' Docker versions corrupt. The leader then
- * fails too.
+ * The hold on promotions while the swarm state is large and a manager runs a Docker version that corrupts it in
+ * transfer. A new manager would receive this much state in chunks, which triggers the bug, and the leader then fails
+ * too. Null if the state is small or no manager is affected.
  */
 function largeStateHold({ stateBytes = 0, members }: SwarmView): Hold | null {
   const affected = members.filter(({ manager, engineVersion }) => manager !== null && hasRaftChunkBug(engineVersion));
@@ -268,7 +273,10 @@ function largeStateHold({ stateBytes = 0, members }: SwarmView): Hold | null {
   };
 }
 
-/** Returns the given hold if a demotion was otherwise possible, or else the holds that an operator must clear first. */
+/**
+ * Chooses what to report for a demotion that `hold` postpones: `hold` itself if the demotion was otherwise possible, or
+ * else the holds that an operator must clear first.
+ */
 const blockedDemotionHolds = ({ steps, holds }: ReturnType<typeof planDemotion>, hold: Hold): readonly Hold[] =>
   steps.length > 0 ? [hold] : holds;
 
