@@ -5,7 +5,7 @@ import type { SshRoute } from '../../model/installed/routes.ts';
 import { printable } from '../../report/printable.ts';
 import type { OpenServers } from './open-servers.ts';
 
-export interface RouteChange {
+interface RouteChange {
   readonly before: readonly SshRoute[];
   readonly after: readonly SshRoute[];
 }
@@ -13,6 +13,7 @@ export interface RouteChange {
 /**
  * Empty unless the change removes a server, whose address the provider may give to another customer. The command cuts off
  * every node that it does not list, also one that the spec lacks, so it is printed only if the manager lists the nodes.
+ * Call this before the change is published: the change may demote that manager within seconds.
  */
 export async function firewallReminder(
   opened: OpenServers,

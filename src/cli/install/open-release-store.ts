@@ -13,7 +13,7 @@ import type { LocatedSpec } from '../../spec-files/spec-files.ts';
 import { printStderr } from '../command.ts';
 import type { CliContext } from '../context.ts';
 import { waitForCopy } from '../remote/find-leader.ts';
-import { firewallReminder, type RouteChange } from './firewall-reminder.ts';
+import { firewallReminder } from './firewall-reminder.ts';
 import { withServers } from './open-servers.ts';
 
 /** Opens the releases of the controller that the local spec names: on the managers, on AWS, or on this computer. */
@@ -37,13 +37,13 @@ export async function withReleaseStore<T>(
   }
   return withServers(cluster, paths, context, async (opened) => {
     const { machine } = await waitForCopy(opened, context);
-    let change: RouteChange | undefined;
+    let reminder: readonly string[] = [];
     /** The spec may add a server, to which the managers need access. */
     async function extra(before: Files, sent: LocatedSpec | null): Promise<Files> {
       // A clone that is behind sends the controller's spec, and does not know which servers that lists.
       if (!isDeepStrictEqual(sent?.document.spec?.spec.hosts?.machines, opened.machines)) return {};
       const { routes, failures } = await updateRoutes(opened, routesIn(before), context);
-      change = { before: routesIn(before), after: routes };
+      reminder = await firewallReminder(opened, machine, { before: routesIn(before), after: routes });
       for (const failure of failures) printStderr(context, printable(failure));
       if (failures.length > 0)
         printStderr(context, `The managers cannot use these servers yet. Retry with: ${SKEP.push(cluster)}`);
@@ -56,10 +56,9 @@ export async function withReleaseStore<T>(
     return use({
       ...store,
       async publish(base, publication) {
-        change = undefined;
+        reminder = [];
         const result = await store.publish(base, publication);
-        if (result === 'published' && change)
-          for (const line of await firewallReminder(opened, machine, change)) printStderr(context, line);
+        if (result === 'published') for (const line of reminder) printStderr(context, line);
         return result;
       },
     });

@@ -12,7 +12,7 @@ import { print, printStderr } from '../command.ts';
 import type { CliContext } from '../context.ts';
 import { operatorOf } from '../operator.ts';
 import { waitForCopy } from '../remote/find-leader.ts';
-import { firewallReminder, type RouteChange } from './firewall-reminder.ts';
+import { firewallReminder } from './firewall-reminder.ts';
 import type { OpenServers } from './open-servers.ts';
 
 export interface PushOptions {
@@ -31,18 +31,17 @@ export async function push(
   const { cluster } = opened;
   const { machine } = await waitForCopy(opened, context);
   let failures: readonly string[] = [];
-  let change: RouteChange = { before: [], after: [] };
+  let reminder: readonly string[] = [];
   async function extra(before: Files): Promise<Files> {
     const updated = await updateRoutes(opened, routesIn(before), context);
     failures = updated.failures;
-    change = { before: routesIn(before), after: updated.routes };
+    reminder = await firewallReminder(opened, machine, { before: routesIn(before), after: updated.routes });
     return routeFiles(updated.routes);
   }
   const request = { cluster, located: opened.located, settings: settings.files, force, by: operatorOf(context), extra };
   const result = await pushFiles(managerDestination(opened, machine), request, paths, context);
   await deliverQueuedRequests(opened, machine, paths, context);
   printPushResult(cluster, result, context);
-  const reminder = await firewallReminder(opened, machine, change);
   if (reminder.length > 0) print(context, reminder);
   for (const failure of failures) printStderr(context, printable(failure));
   if (failures.length > 0)

@@ -48,13 +48,15 @@ async function shopHarness() {
   return { ...harness, stored, storedText: (path: string) => decodeFile(stored()[path]) };
 }
 
-/** Lets the managers list the swarm's nodes, of which w9 is not in the spec. */
-function reportNodes({ servers }: Awaited<ReturnType<typeof shopHarness>>): void {
+/** Lets the managers list the swarm's nodes, of which w9 is not in the spec. A new spec demotes them at once. */
+function reportNodes({ servers, managers }: Awaited<ReturnType<typeof shopHarness>>): void {
   const { run } = servers;
+  const { fileSet } = managers;
   const members = [...MANAGERS, 'w9'].map((name) => `member=${name} ${name} worker 29.8.1 10.0.0.${name.slice(1)}`);
   servers.run = async (machine, request, signal) => {
     if (request.script.endsWith(scriptText('survey'))) return 'user=root\nconnection=10.0.1.1 50000 10.0.0.2 22';
-    return request.script.endsWith(scriptText('inspect')) ? members.join('\n') : run(machine, request, signal);
+    if (!request.script.endsWith(scriptText('inspect'))) return run(machine, request, signal);
+    return managers.fileSet === fileSet ? members.join('\n') : '';
   };
 }
 
