@@ -72,7 +72,8 @@ async function changeTo(folder, seen, requests) {
 
   const whyNot = (key) => {
     const own = errors.find(({ address }) => address?.endsWith(`[${JSON.stringify(key)}]`));
-    return pluginErrorOf((own ?? errors[0])?.message ?? 'OpenTofu did not apply the change, and reported no error').answer;
+    return pluginErrorOf((own ?? errors[0])?.message ?? 'OpenTofu did not apply the change, and reported no error')
+      .answer;
   };
   for (const each of decided.values()) {
     const { make, remove: keys } = each;

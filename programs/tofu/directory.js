@@ -9,7 +9,8 @@ const IS_MODULE_FILE = /\.(tf|tofu)(\.json)?$/;
 
 /** Works in the module's directory from now on: paths are short there, which sockets need. */
 export function enterModule(directory) {
-  if (!directory) throw new PluginError('refused', 'specify a module directory instead of tofu: see docs/guides/clouds.md');
+  if (!directory)
+    throw new PluginError('refused', 'specify a module directory instead of tofu: see docs/guides/clouds.md');
   process.chdir(directory);
   try {
     mkdirSync('.skep', { recursive: true });

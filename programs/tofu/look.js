@@ -42,7 +42,10 @@ function listOf(plan) {
   const value = planned_values.outputs.machines.value ?? after;
   const hasUnknown = ({ id, name, tags } = {}) => JSON.stringify([id, name, tags]).includes('true');
   if (unknown === true || (Array.isArray(unknown) && unknown.some((each) => each === true || hasUnknown(each))))
-    throw new PluginError('refused', objection(plan) ?? 'the output "machines" of the module is not known before an apply');
+    throw new PluginError(
+      'refused',
+      objection(plan) ?? 'the output "machines" of the module is not known before an apply',
+    );
   if (!Array.isArray(value)) throw new PluginError('refused', 'the output "machines" of the module is not a list');
   return value.filter(({ tags }) => tags?.['skep-owner']);
 }
