@@ -112,6 +112,9 @@ it('retains only the images of the listed releases, after 15 that share no depen
 it("leaves nothing on a node that cannot unpack the controller's copy, and copies again once it has room", async () => {
   const { cluster } = site;
   const image = await site.imageOf('app_web');
+  const page = await site.request('/');
+  // The controller copies the running image, and that of the newest rollback target.
+  const supplied = Math.min(2, (await site.imagesOn(node)).length);
   const path = join(cluster.workspace.specs, 'small.yaml');
   const spec = parseDocument(await readFile(path, 'utf8'));
   spec.setIn(['spec', 'workers'], [{ name: 'web', count: 1 }]);
@@ -123,7 +126,9 @@ it("leaves nothing on a node that cannot unpack the controller's copy, and copie
   );
   const inWorker = (script: string) => cluster.engine.docker('exec', worker, 'sh', '-ec', script);
   const imagesOnWorker = () => site.imagesOn(worker).catch((): readonly string[] => []);
-  await eventually('it gets both images', 120_000, async () => ((await imagesOnWorker()).length >= 2 ? true : null));
+  await eventually('it gets the images', 120_000, async () =>
+    (await imagesOnWorker()).length >= supplied ? true : null,
+  );
 
   // No task runs there. The disk is too small before the images go, so the controller cannot copy one in between.
   await inWorker(`mount -t tmpfs -o size=1m tmpfs "${SNAPSHOTS}"; docker image prune --all --force`);
@@ -136,11 +141,11 @@ it("leaves nothing on a node that cannot unpack the controller's copy, and copie
   await eventually('no image is left between two attempts', 60_000, async () =>
     (await cluster.engine.inNode(worker, 'images', '--all', '--quiet')).trim() === '' ? true : null,
   );
-  expect([await imagesOnWorker(), await site.request('/')]).toEqual([[], '10']);
+  expect([await imagesOnWorker(), await site.request('/')]).toEqual([[], page]);
 
   await inWorker(`mount -o remount,size=${DISK_MB}m "${SNAPSHOTS}"`);
   await eventually('the image returns', 120_000, async () => ((await imagesOnWorker()).includes(image) ? true : null));
-  expect(
-    await cluster.engine.inNode(worker, 'run', '--rm', '--network=none', image, 'cat', '/www/index.html'),
-  ).toContain('10');
+  expect(await cluster.engine.inNode(worker, 'run', '--rm', '--network=none', image, 'cat', '/www/index.html')).toBe(
+    page,
+  );
 });
