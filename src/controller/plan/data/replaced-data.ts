@@ -3,7 +3,7 @@ import { describeDisplacement } from '../../../model/data/volume-locations.ts';
 import { copiesOfSources, describeCopy, isGuarded, type VolumeCopy } from '../../../model/data/volumes.ts';
 import { splitImage } from '../../../model/image-reference.ts';
 import { type DataChange, type DataFinding, isEmpty, isPrecious, liveUserOf } from './change.ts';
-import { allows } from './locate.ts';
+import { allows, locate } from './locate.ts';
 import type { Loss, Start } from './rename-candidates.ts';
 import { findingsForLosses } from './rename-findings.ts';
 import { holdsData, isRetained, liveServicesBySource, nodeNamed } from './users.ts';
@@ -173,16 +173,18 @@ function olderData({ next, opened }: Start, { known, copies }: DataChange): read
 
 /**
  * Findings for a rollback of single services that recreates a service on a copy which an operator has confirmed as
- * unneeded, or a global service on an outdated copy. The service that replaced it may have newer data. No other check
- * notices that, because the replacement keeps running, and skep cannot tell which service it is.
+ * unneeded, or on an outdated copy. The service that replaced it may have newer data. No other check notices that,
+ * because the replacement keeps running, and skep cannot tell which service it is.
  */
 function dismissedData({ next, live, opened }: Start, change: DataChange): readonly DataFinding[] {
   const { observed, copies, declared, future, situation } = change;
   const isPartial = future.some((user) => user.stack === observed.name && !declared.includes(user));
   if (!observed.rollback || !isPartial || live) return [];
-  // Only a global service is not kept with the current copy.
-  const isReopened = ({ disk, mark, isUnwritten }: VolumeCopy): boolean =>
-    next.isGlobal && mark !== undefined && !isUnwritten && disk !== undefined && allows(next, disk.node, situation);
+  // A global service is not kept with the current copy, nor is one whose constraints keep it apart from that copy's users.
+  const isKept = (source: string): boolean =>
+    !next.isGlobal && locate(next, change).some((location) => location.source === source);
+  const isReopened = ({ source, disk, mark, isUnwritten }: VolumeCopy): boolean =>
+    !isKept(source) && mark !== undefined && !isUnwritten && disk !== undefined && allows(next, disk.node, situation);
   return copiesOfSources(copies, opened)
     .filter((copy) => next.writes.includes(copy.source) && (copy.wasAsked ?? isReopened(copy)))
     .map((copy) => ({

@@ -383,17 +383,20 @@ describe('a partial rollback to a volume that an operator has called unrelated',
   });
 });
 
-describe('a partial rollback of a global database that was renamed and left its node', () => {
-  it('is held, because it would start on the copy that was given up', async () => {
-    const { commit, confirm, ask, stack, status } = await aDataCluster(shop({ web: WEB }));
-    const [first, second] = status().nodes.map(({ name }) => name);
-    const db = (node?: string) => postgres('data', { deploy: { mode: 'global', ...on(node).deploy } });
-    await commit(shop({ db: db(first) }));
-    const { hash = '' } = (await commit(shop({ main: db(second) }), 4)) ?? {};
-    expect(await confirm()).toMatchObject(HEALTHY);
-    await ask('rollback', rollbackRequestOf({ name: 'shop', hash }), 6, { services: ['shop_db'] });
-    expect(stack()).toMatchObject(held(`start shop_db on shop_data on ${first}, and a service`));
-  });
+describe('a partial rollback of a database that was renamed and left its node', () => {
+  it.each(['global', 'replicated'])(
+    'is held in mode %s, because it would start on the copy that was given up',
+    async (mode) => {
+      const { commit, confirm, ask, stack, status } = await aDataCluster(shop({ web: WEB }));
+      const [first, second] = status().nodes.map(({ name }) => name);
+      const db = (node?: string) => postgres('data', { deploy: { mode, ...on(node).deploy } });
+      await commit(shop({ db: db(first) }));
+      const { hash = '' } = (await commit(shop({ main: db(second) }), 4)) ?? {};
+      expect(await confirm()).toMatchObject(HEALTHY);
+      await ask('rollback', rollbackRequestOf({ name: 'shop', hash }), 6, { services: ['shop_db'] });
+      expect(stack()).toMatchObject(held(`start shop_db on shop_data on ${first}, and a service`));
+    },
+  );
 });
 
 describe('a reader next to a service that is stopped for its backups', () => {
