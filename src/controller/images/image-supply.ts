@@ -4,7 +4,6 @@ import { withTimeout } from '../../base/limit.ts';
 import type { ClusterName, MachineId } from '../../model/ids.ts';
 import type { Observed } from '../../model/observed.ts';
 import { isShippedImage, type NodeImages, type ObservedImages } from '../../model/shipped-images.ts';
-import { shorten } from '../../model/shorten.ts';
 import type { Step } from '../../model/step.ts';
 import type { Provider } from '../../providers/provider.ts';
 import { releasesOf } from '../plan/stacks/rollback/release-list.ts';
@@ -52,6 +51,15 @@ interface NodeState {
   changes: number;
 }
 
+/** The characters that a status shows of each end of an error. Docker puts the cause last, after digests and paths. */
+const PROBLEM_END_LENGTH = 150;
+
+function describe(problem: string): string {
+  const text = problem.replace(/\s+/g, ' ');
+  if (text.length <= 2 * PROBLEM_END_LENGTH) return text;
+  return `${text.slice(0, PROBLEM_END_LENGTH)}…${text.slice(-PROBLEM_END_LENGTH)}`;
+}
+
 function setProblem(node: NodeState, scope: string, text: string, now: number): void {
   node.listed = { scope, at: now, problem: { text, since: node.listed?.problem?.since ?? now } };
 }
@@ -73,7 +81,6 @@ export function createImageSupply(onChange: (cluster: ClusterName) => void, scra
     provider.images
       ? simulatedImageStore(cluster, provider.images)
       : (await import('./engine-image-store.ts')).engineImageStore(cluster, provider, clock, scratch);
-  const describe = (problem: string): string => shorten(problem.replace(/\s+/g, ' '), 300);
 
   async function list(cluster: ClusterName, machine: MachineId, node: NodeState, scope: string, access: Access) {
     const before = node.images;

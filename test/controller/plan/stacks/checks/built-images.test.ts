@@ -22,7 +22,8 @@ async function aBuiltCluster(fields: object = {}) {
   const { set } = port;
   /** The machines whose disks are full. */
   const full = new Set<string>();
-  port.set = async (...args) => (full.has(args[1]) ? fail({ kind: 'no-capacity', what: 'disk full' }) : set(...args));
+  const what = `write ${'/a/long/path'.repeat(30)}: disk full`;
+  port.set = async (...args) => (full.has(args[1]) ? fail({ kind: 'no-capacity', what }) : set(...args));
   /** The machines that skep cannot reach, although the swarm can. */
   const closed = new Set<string>();
   const { list } = port;
