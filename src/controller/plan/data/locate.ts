@@ -1,3 +1,4 @@
+import { composeKeyOf } from '../../../model/compose-key.ts';
 import { type DataUser, userOf } from '../../../model/data/data-users.ts';
 import {
   copiesOfSources,
@@ -131,7 +132,8 @@ function locateByTasks(
 
 /**
  * The host names of the nodes that have a source which this service has not used yet: by the record, else by other
- * services' tasks, else by the nodes' listings. Omits the nodes of services that can never share a node with this one.
+ * services' tasks, else by the nodes' listings. Omits the nodes of services that can never share a node with this one,
+ * unless this one has written the data there under an earlier stack name.
  */
 function nodesWithOthersData(user: DataUser, source: string, change: DataChange): readonly string[] {
   const { situation } = change;
@@ -154,7 +156,17 @@ function nodesWithOthersData(user: DataUser, source: string, change: DataChange)
   const separateUsers = change.future.filter(
     (other) => other.name !== user.name && other.sources.includes(source) && !canShareNode([user, other], situation),
   );
-  return found.filter((node) => !separateUsers.some((other) => allows(other, node, situation)));
+  const inherited = service ? [] : nodesOfCopies(copies.filter((copy) => isInherited(copy, user, change)));
+  return found.filter(
+    (node) => inherited.includes(node) || !separateUsers.some((other) => allows(other, node, situation)),
+  );
+}
+
+/** Whether the copy is current, and its writer is gone from the files and had this service's name in its compose file. */
+function isInherited(copy: VolumeCopy, user: DataUser, { future }: DataChange): boolean {
+  const [writer = ''] = copy.users;
+  const isSameKey = composeKeyOf(writer, copy.stack) === composeKeyOf(user.name, user.stack);
+  return isCurrent(copy) && isSameKey && !future.some(({ name }) => name === writer);
 }
 
 const hostnamesOf = (nodes: readonly MemberNode[]): readonly string[] => nodes.map(({ member }) => member.hostname);

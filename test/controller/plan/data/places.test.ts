@@ -399,6 +399,19 @@ describe('a partial rollback of a database that was renamed and left its node', 
   );
 });
 
+describe("a renamed stack that constrains a service to another node, and adds a second one on its data's node", () => {
+  it('is held, because the first service would start without its data', async () => {
+    const { commit, confirm, status, nodeOf } = await aDataCluster(shop({ web: WEB }));
+    const [first, second] = status().nodes.map(({ name }) => name);
+    const volumes = { data: { name: 'rows' } };
+    await commit(shop({ db: postgres('data', on(first)) }, { volumes }), 10);
+    const services = { db: postgres('data', on(second)), standby: postgres('data', on(first)) };
+    expect(await commit({ store: { services, volumes } }, 6)).toMatchObject(held(`store_db without rows of ${first}`));
+    expect(await confirm('store')).toMatchObject(HEALTHY);
+    expect([nodeOf('store_standby'), nodeOf('store_db')]).toEqual([first, second]);
+  });
+});
+
 describe('a reader next to a service that is stopped for its backups', () => {
   it('is not held in another stack if both have shared the volume before', async () => {
     const proxy = { image: 'proxy:1', volumes: [mount('data', '/www', { read_only: true })] };
