@@ -19,4 +19,14 @@ describe('the search of the data gate alone', () => {
     expect([...seeds], 'the seeds with a silent loss, or with advice that does not work').toEqual([]);
     expect(result.needlessHolds.length, result.needlessHolds[0]).toBeLessThan(result.harmless / 100);
   });
+
+  it.each([
+    [22033, "a renamed stack's built service would start next to the retained one"],
+    [26028, 'a dismissed service returns with a new name and a new volume'],
+    [28012, 'a partial rollback would start a constrained database on an outdated copy'],
+    [31004, 'two servers of one volume are constrained to different nodes'],
+  ])('finds no silent loss in seed %i, where %s', (seed) => {
+    const { losses, failedAdvice } = searchSequences(seed, 1);
+    expect([...losses, ...failedAdvice]).toEqual([]);
+  });
 });

@@ -98,6 +98,34 @@ export const isAmbiguous = (edits: readonly string[]): boolean =>
   (edits.includes('exchange-volumes') && edits.some(changesNames)) ||
   (edits.includes('second-server') && edits.lastIndexOf('change-pgdata') > edits.indexOf('second-server'));
 
+/**
+ * Whether a removed service returns with a new name and a new volume, after its author has confirmed that skep need not
+ * ask about its data again. Those files are the same as the ones that add an unrelated service, which skep must deploy.
+ */
+export const returnsUnrecognizably = (app: Application, deployed: Application, oracle: Oracle): boolean =>
+  deployed.removed.some(({ stack, key, role }) => {
+    const data = role?.data ?? '';
+    const volume = app.volumes[data];
+    const written = oracle.latest(data)?.place.name ?? '';
+    const users = usersOf(app, data);
+    if (!volume || volume.kind || users.length === 0 || !oracle.wasAsked(written)) return false;
+    return users.every(
+      (user) => !(user.stack === stack && user.key === key) && sourceOf(volume, user.stack) !== written,
+    );
+  });
+
+/**
+ * Whether two users of one volume have constraints that exclude each other, which declares a copy for each. The oracle
+ * knows one copy of each role's data, so the author confirms no hold of such files. It still judges a deployment that
+ * skep does not hold.
+ */
+export const declaresCopyEach = (app: Application): boolean =>
+  app.services.some(
+    ({ stack, role, node }) =>
+      node !== undefined &&
+      usersOf(app, role?.data).some((other) => other.stack === stack && (other.node ?? node) !== node),
+  );
+
 /** The edits that `followAdvice` does not make. `test/controller/plan/data` applies them. */
 const UNFOLLOWED = [/restore the target of the mount/, /if only one may write it, remove/];
 

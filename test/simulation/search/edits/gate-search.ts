@@ -5,11 +5,13 @@ import type { Restore } from './checkpoint.ts';
 import {
   accept,
   areHarmless,
+  declaresCopyEach,
   followAdvice,
   isAboutNewData,
   isAmbiguous,
   isQuestion,
   repeatsAdvice,
+  returnsUnrecognizably,
 } from './decisions.ts';
 import { EDITS, GATE_EDITS, HARMLESS } from './edits.ts';
 import { describeUnreported, isReported } from './exceptions.ts';
@@ -126,6 +128,7 @@ function startStory(seed: number, result: GateResult, record?: Recorder) {
       if (what) story.push(`${name}: ${what}`);
     }
     if (edits.length === 0) return true;
+    if (returnsUnrecognizably(app, deployed, oracle)) return false;
     // The services of a retained stack keep running, next to their successors.
     const isRetained =
       deletionPolicy === 'Retain' &&
@@ -145,7 +148,7 @@ function startStory(seed: number, result: GateResult, record?: Recorder) {
     }
     const reaction = dice.pick(['confirm', 'follow']);
     for (let round = 0; hold && round < MAX_REACTIONS; round++) {
-      if (reaction === 'confirm' && hold.covers) hold = confirm(hold);
+      if (reaction === 'confirm' && hold.covers && !declaresCopyEach(app)) hold = confirm(hold);
       else if (followAdvice(hold, app, deployed, oracle)) {
         story.push('follow the advice');
         const advised: GateHold = hold;
