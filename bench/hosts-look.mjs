@@ -125,7 +125,7 @@ async function skepsLook(dir, count) {
   const from = (path) => import(new URL(`../dist/${path}.js`, import.meta.url).href);
   const [
     { createHostsProvider },
-    { textsIn },
+    { createDirectoryStore },
     { systemClock },
     { systemRandom },
     { noFailpoint },
@@ -134,7 +134,7 @@ async function skepsLook(dir, count) {
   ] = await Promise.all(
     [
       'providers/hosts/provider',
-      'providers/remote/book',
+      'providers/remote/host-store',
       'base/clock',
       'base/random',
       'base/failpoint',
@@ -154,7 +154,8 @@ async function skepsLook(dir, count) {
   const clock = { ...systemClock, sleep: (ms, signal) => systemClock.sleep(ms * 100, signal) };
   const options = {
     owner: 'bench',
-    notes: textsIn(join(dir, 'book')),
+    specs: dir,
+    textStore: createDirectoryStore(join(dir, 'hosts')),
     clock,
     random: systemRandom,
     failpoint: noFailpoint,
