@@ -22,6 +22,7 @@ describe('the search of the data gate alone', () => {
 
   it.each([
     [22033, "a renamed stack's built service would start next to the retained one"],
+    [8039, 'a service returns with edits that were never deployed'],
     [26028, 'a dismissed service returns with a new name and a new volume'],
     [28012, 'a partial rollback would start a constrained database on an outdated copy'],
     [31004, 'two servers of one volume are constrained to different nodes'],

@@ -1,4 +1,5 @@
 import type { DataHold } from '../../../../src/model/data/data-hold.ts';
+import { isSameJson } from '../../../../src/model/same-json.ts';
 import { type Application, declaredSources, sourceOf, usersOf } from './application.ts';
 import { HARMLESS } from './edits.ts';
 import type { Decision, Oracle } from './oracle.ts';
@@ -124,6 +125,17 @@ export const declaresCopyEach = (app: Application): boolean =>
     ({ stack, role, node }) =>
       node !== undefined &&
       usersOf(app, role?.data).some((other) => other.stack === stack && (other.node ?? node) !== node),
+  );
+
+/**
+ * The data of the services that one commit has both edited and removed. skep first sees those edits when such a service
+ * returns, so that commit counts as several edits, and the advice about one of them may lead to a hold about another.
+ */
+export const removedWithEdits = (app: Application, deployed: Application): readonly string[] =>
+  app.removed.flatMap((service) =>
+    [...deployed.services, ...deployed.removed].some((one) => isSameJson(one, service))
+      ? []
+      : (service.role?.data ?? []),
   );
 
 /** The edits that `followAdvice` does not make. `test/controller/plan/data` applies them. */

@@ -1,6 +1,6 @@
 import { seededRandom } from '../../../../src/base/random.ts';
 import { diceOf } from '../../../../src/simulation/dice.ts';
-import { noApplication, renderStacks } from './application.ts';
+import { noApplication, renderStacks, usersOf } from './application.ts';
 import type { Restore } from './checkpoint.ts';
 import {
   accept,
@@ -10,6 +10,7 @@ import {
   isAboutNewData,
   isAmbiguous,
   isQuestion,
+  removedWithEdits,
   repeatsAdvice,
   returnsUnrecognizably,
 } from './decisions.ts';
@@ -84,6 +85,8 @@ function startStory(seed: number, result: GateResult, record?: Recorder) {
   let previous = app;
   const findings: string[] = [];
   const history: string[] = [];
+  /** See `removedWithEdits`. */
+  let withUnseenEdits: readonly string[] = [];
   let reported = 0;
   const told = (problems: readonly string[]): string => [...problems, ...story].join('\n  ');
   const seen = (holds: readonly GateHold[]): GateHold | undefined => {
@@ -146,13 +149,14 @@ function startStory(seed: number, result: GateResult, record?: Recorder) {
       if (hold) result.held += 1;
       if (hold) result.needlessHolds.push(told([`D6: ${hold.because}`]));
     }
+    const isSingle = edits.length === 1 && withUnseenEdits.every((data) => usersOf(app, data).length === 0);
     const reaction = dice.pick(['confirm', 'follow']);
     for (let round = 0; hold && round < MAX_REACTIONS; round++) {
       if (reaction === 'confirm' && hold.covers && !declaresCopyEach(app)) hold = confirm(hold);
       else if (followAdvice(hold, app, deployed, oracle)) {
         story.push('follow the advice');
         const advised: GateHold = hold;
-        const mustDeploy = round === 0 && edits.length === 1 && !isRetained && !isAboutNewData(advised, app, oracle);
+        const mustDeploy = round === 0 && isSingle && !isRetained && !isAboutNewData(advised, app, oracle);
         hold = commit();
         if (hold && mustDeploy && !isQuestion(hold, app, oracle) && !repeatsAdvice(advised, hold))
           result.failedAdvice.push(told([`D6: the advice leads to: ${hold.because}`]));
@@ -160,6 +164,9 @@ function startStory(seed: number, result: GateResult, record?: Recorder) {
     }
     // A stack may be half deployed by now, which only the full search follows.
     if (hold || isRetained) return false;
+    withUnseenEdits = [...withUnseenEdits, ...removedWithEdits(app, deployed)].filter(
+      (data) => usersOf(app, data).length === 0,
+    );
     [previous, deployed] = [deployed, app];
     oracle.forgetDecisions();
     return losses.length === 0;
@@ -176,10 +183,15 @@ function startStory(seed: number, result: GateResult, record?: Recorder) {
     },
     checkpoint(): Restore {
       const restores = [model.checkpoint(), oracle.checkpoint()];
-      const saved = { deployed, previous, lengths: [story.length, history.length, findings.length] as const };
+      const saved = {
+        deployed,
+        previous,
+        withUnseenEdits,
+        lengths: [story.length, history.length, findings.length] as const,
+      };
       return () => {
         for (const restore of restores) restore();
-        ({ deployed, previous } = saved);
+        ({ deployed, previous, withUnseenEdits } = saved);
         [story.length, history.length, findings.length, losses, reported] = [...saved.lengths, [], 0];
       };
     },
