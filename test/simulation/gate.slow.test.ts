@@ -21,6 +21,7 @@ describe('the search of the data gate alone', () => {
   });
 
   it.each([
+    [2002, 'another major version would open a given-up directory under a new volume name'],
     [22033, "a renamed stack's built service would start next to the retained one"],
     [8039, 'a service returns with edits that were never deployed'],
     [26028, 'a dismissed service returns with a new name and a new volume'],

@@ -5,6 +5,7 @@ import {
   declaredUserOf,
   describeDatabase,
   isServerOn,
+  nameOfPlace,
   userOf,
 } from '../../../model/data/data-users.ts';
 import { majorChangeOf } from '../../../model/data/database-version.ts';
@@ -14,6 +15,7 @@ import { LABEL } from '../../../model/swarm/labels.ts';
 import { pendingChangesIn } from '../backups/version-changes.ts';
 import { type DataChange, type DataFinding, isPrecious, liveUserOf, type StackDeployment } from './change.ts';
 import { currentCopies } from './current-copies.ts';
+import { allows } from './locate.ts';
 import { liveServicesBySource } from './users.ts';
 
 /**
@@ -35,14 +37,7 @@ export function changedDatabases(change: DataChange): readonly DataFinding[] {
       situation.record.versionChanges?.[name]?.hash === hash ? name : [],
     ),
   ];
-  // A service that mounts a volume again opens the copy that was given up, if there is no other.
-  const givenUp = change.copies.filter(
-    ({ source, mark }) => mark !== 'emptied' && !change.known.some((copy) => copy.source === source),
-  );
-  const reopened = givenUp.filter(({ source }) =>
-    change.declared.some((next) => next.writes.includes(source) && !liveUserOf(next, change)?.writes.includes(source)),
-  );
-  return [...change.known, ...reopened].flatMap((copy) => {
+  return [...change.known, ...reopenedCopies(change)].flatMap((copy) => {
     const hasServer = change.future.some((user) => isServerOn(user, copy.source));
     return change.declared.flatMap((next) => {
       if (!copy.database || !next.database || next.isDiscarded || !next.writes.includes(copy.source)) return [];
@@ -64,6 +59,24 @@ export function changedDatabases(change: DataChange): readonly DataFinding[] {
     });
   });
 }
+
+/**
+ * The copies that were given up, and that a service would open because it mounts their directory again and there is no
+ * other copy. Each has the name under which that service mounts it.
+ */
+const reopenedCopies = (change: DataChange): readonly VolumeCopy[] =>
+  change.copies.flatMap((copy) => {
+    if (copy.mark === 'emptied') return [];
+    const sources = change.declared.flatMap((next) => {
+      const isReachable = !copy.disk || allows(next, copy.disk.node, change.situation);
+      const alias = !isCurrent(copy) && isReachable ? nameOfPlace(next, next.writes, copy) : undefined;
+      const source = next.writes.includes(copy.source) ? copy.source : alias;
+      return source === undefined || liveUserOf(next, change)?.writes.includes(source) ? [] : source;
+    });
+    return [...new Set(sources)]
+      .filter((source) => copiesOfSources(change.known, [source]).length === 0)
+      .map((source) => (source === copy.source ? copy : { ...copy, source }));
+  });
 
 /**
  * Whether any service of the stack would run a database server on a volume that is recorded as having a database. Even

@@ -180,13 +180,14 @@ function unused({ backup, ...copy }: VolumeCopy, situation: LiveSituation): Volu
       ...(backup && situation.desired.spec.spec.backups && { backup }),
       releasedAt: copy.releasedAt ?? situation.now,
     };
-  const { source, disk, users, mark, database, image, isUnwritten, replacedBy } = copy;
+  const { source, disk, users, mark, database, image, device, isUnwritten, replacedBy } = copy;
   return {
     source,
     users,
     ...(disk && { disk }),
     ...(mark && { mark }),
     ...(database && image && { database, image }),
+    ...(database && device && { device }),
     ...(isUnwritten && { isUnwritten }),
     ...(replacedBy && { replacedBy }),
   };

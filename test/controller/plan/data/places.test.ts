@@ -412,6 +412,16 @@ describe("a renamed stack that constrains a service to another node, and adds a 
   });
 });
 
+describe('a directory whose database was given up', () => {
+  it('holds another major version that mounts it under a new volume name', async () => {
+    const { commit, confirm } = await aDataCluster(shop({ db: postgres() }, { volumes: { data: BOUND } }));
+    await commit(shop({ db: postgres('fresh') }), 4);
+    expect(await confirm()).toMatchObject(HEALTHY);
+    const services = { db: postgres('fresh'), archive: postgres('old', { image: 'postgres:16' }) };
+    expect(await commit(shop(services, { volumes: { old: BOUND } }), 6)).toMatchObject(held('PostgreSQL 17 wrote'));
+  });
+});
+
 describe('a reader next to a service that is stopped for its backups', () => {
   it('is not held in another stack if both have shared the volume before', async () => {
     const proxy = { image: 'proxy:1', volumes: [mount('data', '/www', { read_only: true })] };
