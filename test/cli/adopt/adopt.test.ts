@@ -274,7 +274,7 @@ describe('skep release', () => {
 it('skep doctor checks every server in a spec', async () => {
   const exams = [
     { machine: 'm1', level: 'ok', saw: 'Docker 28.5.2, a manager', cure: null },
-    { machine: 'w1', level: 'fault', saw: 'its host name is web-1', cure: 'write name: web-1 in its line' },
+    { machine: 'w1', level: 'trouble', saw: 'its host name is web-1', cure: 'write name: web-1 in its line' },
   ] as const;
   const provider = { preflightMachines: async () => exams, close: async () => {} } as unknown as Provider;
   const harness = await createCliHarness({ provider: async () => provider, defaultOwner: () => 'me' });

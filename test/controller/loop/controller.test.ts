@@ -331,7 +331,7 @@ describe('runController --once', () => {
         { name: 'a', ok: true, because: 'as declared' },
         { name: 'b', ok: false, because: 'held' },
       ],
-      complaints: [],
+      errors: [],
       vanished: false,
     });
     expect(world.times('a').length).toBeGreaterThanOrEqual(3);

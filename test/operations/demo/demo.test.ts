@@ -65,7 +65,7 @@ describe('the demo', () => {
     expect(documents).toMatchObject([
       {
         name: 'demo',
-        complaints: [],
+        errors: [],
         spec: { spec: { provider: 'local', local: { image: 'docker:28-dind', capAdd: ['SYS_ADMIN', 'NET_ADMIN'] } } },
       },
     ]);

@@ -30,8 +30,8 @@ it.each<[string, Partial<Info['Swarm']>, SurvivingSwarm, string]>([
   ['is still listed, but not in Raft', { ControlAvailable: false }, listed('unreachable'), 'member'],
   ['rejoined Raft in time', { Cluster: { ID: 'swarm1' } }, listed('reachable'), 'free'],
   ['was reinstalled', { NodeID: '', LocalNodeState: 'inactive' }, GONE_ON, 'free'],
-  ['is now in another swarm, and must not be changed', { Cluster: { ID: 'swarm2' } }, GONE_ON, 'stranger'],
-  ['is in another swarm that has no leader', peers('id-x', 'id-m2'), GONE_ON, 'stranger'],
+  ['is now in another swarm, and must not be changed', { Cluster: { ID: 'swarm2' } }, GONE_ON, 'unmanaged'],
+  ['is in another swarm that has no leader', peers('id-x', 'id-m2'), GONE_ON, 'unmanaged'],
 ])('classifyReturnedManager classifies an abandoned manager that %s', (_, said, goneOn, is) => {
   expect(classifyReturnedManager(saying(said).Swarm, LOST, goneOn)).toBe(is);
 });
