@@ -5,7 +5,7 @@
 import process from 'node:process';
 import { json } from 'node:stream/consumers';
 import { change } from './tofu/change.js';
-import { inFolder, Trouble } from './tofu/command.js';
+import { inFolder, PluginError } from './tofu/command.js';
 import { enterModule, isInitialised } from './tofu/directory.js';
 import { look } from './tofu/look.js';
 import { readState } from './tofu/plan.js';
@@ -40,7 +40,7 @@ async function answer(request) {
     enterModule(process.argv[2]);
     return await DO[request.do](request);
   } catch (error) {
-    if (error instanceof Trouble) return error.answer;
+    if (error instanceof PluginError) return error.answer;
     throw error;
   }
 }
