@@ -138,9 +138,11 @@ it("leaves nothing on a node that cannot unpack the controller's copy, and copie
       notices?.some((text) => /cannot copy the built images .*could not unpack.*no space left/.test(text)) ?? false
     );
   });
-  await eventually('no image is left between two attempts', 60_000, async () =>
-    (await cluster.engine.inNode(worker, 'images', '--all', '--quiet')).trim() === '' ? true : null,
-  );
+  // A load that fails leaves an image without a name. The harness keeps its own image on every node.
+  await eventually('no image is left between two attempts', 60_000, async () => {
+    const repositories = await cluster.engine.inNode(worker, 'images', '--all', '--format={{.Repository}}');
+    return repositories.includes('<none>') ? null : true;
+  });
   expect([await imagesOnWorker(), await site.request('/')]).toEqual([[], page]);
 
   await inWorker(`mount -o remount,size=${DISK_MB}m "${SNAPSHOTS}"`);
