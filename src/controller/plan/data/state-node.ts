@@ -41,16 +41,18 @@ const nodesOf = ({ members }: DataGroup, change: DataChange): readonly string[] 
 function chooseStateNode(groups: readonly DataGroup[], change: DataChange): Member | undefined {
   const located = groups.map((group) => ({ group, nodes: nodesOf(group, change) }));
   const nodesWithData = located.flatMap(({ nodes }) => nodes);
-  const membersOn = (hostname?: string) => [
-    ...new Set(located.flatMap(({ group, nodes }) => (nodes.every((node) => node === hostname) ? group.members : []))),
-  ];
+  const membersOf = (selected: typeof located) => [...new Set(selected.flatMap(({ group }) => group.members))];
+  const withoutData = membersOf(located.filter(({ nodes }) => nodes.length === 0));
+  // A node needs room for the groups without data, and for those whose data is all on that node.
+  const wouldRunOn = ({ hostname }: Member) =>
+    membersOf(located.filter(({ nodes }) => nodes.every((node) => node === hostname)));
   const isEligible = ({ member }: Node): boolean =>
     member !== null &&
     acceptsTasks(member) &&
     (nodesWithData.length === 0 || nodesWithData.includes(member.hostname)) &&
-    fitsOn(member, membersOn(member.hostname), change);
+    fitsOn(member, wouldRunOn(member), change);
   const choose = (isPreferred: (node: Node) => boolean) =>
-    chooseNode({ members: membersOn(), shared: [] }, change, (node) => isEligible(node) && isPreferred(node));
+    chooseNode({ members: withoutData, shared: [] }, change, (node) => isEligible(node) && isPreferred(node));
   return choose((node) => node.member?.role === 'worker' && !discardsData(node)) ?? choose(() => true);
 }
 

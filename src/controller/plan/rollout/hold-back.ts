@@ -13,7 +13,7 @@ import type { PoolSnapshot } from './pool-snapshots.ts';
  * The steps that hold back (pause) the remaining outdated nodes while another is drained, so that each task moves only
  * once, to an up-to-date node. Nodes with protected data or a `skep.hold` label stay active. A held-back node is
  * reactivated, whichever controller paused it, once it is up to date, the rollout stops, or the tasks do not fit
- * elsewhere.
+ * elsewhere. It stays paused if it is leaving or has a `skep.hold` label.
  */
 export function planHoldBack(
   { swarm, facts: { term } }: LiveSituation,

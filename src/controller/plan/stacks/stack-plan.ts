@@ -29,7 +29,7 @@ export interface StackPlan
   readonly waitsFor?: NonNullable<StackState['waitsFor']>;
   readonly isUnseen?: true;
   readonly steps?: readonly StackStep[];
-  /** True if the steps retry a failure or repeat a reverted correction, which increases the backoff. */
+  /** True if the steps increase the backoff, as a retry or a drift correction does. */
   readonly isAgain?: boolean;
   readonly nextRecord?: StackRecord | null;
   readonly drift?: Drift;

@@ -113,9 +113,10 @@ export function cancelStepsOf(stack: StackSituation, { failedVersions = {}, depl
 type RollbackStatusFields = Pick<StackPlan, 'lastHealthy' | 'rollback' | 'rollbackTargets'>;
 
 /**
- * The status fields about rollbacks: the last healthy release, the possible targets, and the rollback in effect. Empty
- * if there is no release to return to.
+ * The status fields about rollbacks. `lastHealthy` is the target of the rollback in effect, or else the newest possible
+ * target. Empty if there is no release to return to.
  * @param rollback the rollback that is in effect, if any
+ * @param isComplete whether that rollback is complete
  */
 export function rollbackStatusOf(
   stack: StackSituation,

@@ -163,11 +163,18 @@ function withoutReplacedVersions(stack: StackSituation, { state, nextRecord }: R
   return { ...nextRecord, deployment };
 }
 
+interface Candidate {
+  readonly service: ServiceView;
+  readonly change: ServiceChangeRecord;
+  /** False if an earlier deployment submitted the service's live version, and always during a rollback. */
+  readonly isFromCurrentDeployment: boolean;
+}
+
 /**
- * The services that may be withdrawn if they have failed. `isOwn` is true if the deployment in progress has submitted
- * the service's version. Otherwise an earlier deployment did, and the withdrawal waits until the stack is idle.
+ * The services that may be withdrawn if they have failed. A version from the current deployment qualifies once that
+ * deployment has failed, and any other version once the stack is idle.
  */
-function candidatesOf(stack: StackSituation, { rollback }: StackRecord, plan: RecordedPlan) {
+function candidatesOf(stack: StackSituation, { rollback }: StackRecord, plan: RecordedPlan): readonly Candidate[] {
   const { deployment } = plan.nextRecord;
   const hasFailed = deployment.failure !== undefined && !currentRelease(stack, plan.nextRecord);
   const isIdle = plan.state !== 'Deploying' && !plan.steps?.length && stack.observed.inProgress === null;
@@ -176,9 +183,9 @@ function candidatesOf(stack: StackSituation, { rollback }: StackRecord, plan: Re
     const service = stack.liveServices.find((candidate) => candidate.name === name);
     if (!service || !change.serving || change.serving === service.labels[LABEL.deployed]) return [];
     if (isScheduled(service.labels) || (rolledBack && (rolledBack.services?.includes(name) ?? true))) return [];
-    const isOwn = !rollback && deployment.phase !== 'check' && hasDesiredVersion(service, stack);
-    return (isOwn ? hasFailed : isIdle) && mayWithdraw(service, stack, plan.nextRecord)
-      ? { service, change, isOwn }
+    const isFromCurrentDeployment = !rollback && deployment.phase !== 'check' && hasDesiredVersion(service, stack);
+    return (isFromCurrentDeployment ? hasFailed : isIdle) && mayWithdraw(service, stack, plan.nextRecord)
+      ? { service, change, isFromCurrentDeployment }
       : [];
   });
 }
@@ -194,28 +201,50 @@ function withNextWithdrawal(stack: StackSituation, previous: StackRecord, evalua
   const candidates = candidatesOf(stack, previous, plan);
   if (candidates.length === 0) return plan;
   let waiting = { ...plan, recheckMs: STACK_RECHECK_MS };
-  for (const { service, change, isOwn } of candidates) {
-    const { name } = service;
+  for (const candidate of candidates) {
+    const { service, change, isFromCurrentDeployment } = candidate;
     const why = failureOf(service, stack, record);
-    const wait = migrationWaitOf([name], stack, record);
-    if (why === undefined || (wait && !isOwn)) continue;
-    if (wait) {
-      const because = `${waiting.because}; skep withdraws it ${wait}`;
+    const migrationWait = migrationWaitOf([service.name], stack, record);
+    // An earlier deployment's version must not make the current files Failed.
+    if (why === undefined || (migrationWait && !isFromCurrentDeployment)) continue;
+    if (migrationWait) {
+      const because = `${waiting.because}; skep withdraws it ${migrationWait}`;
       waiting = { ...waiting, state: 'Failed', because, awaitsWithdrawal: true };
     } else if (remainingBackoffMs(observed.name, stepHashOf(change), situation) > 0) {
       const problem = observed.last?.hash === stepHashOf(change) && observed.last.problem;
-      waiting.because += `; skep could not withdraw ${name}${problem ? `: ${problem}` : ''}`;
+      waiting.because += `; skep could not withdraw ${service.name}${problem ? `: ${problem}` : ''}`;
     } else {
-      const steps = [withdrawalStepOf(service, stack, record, why)];
-      const services = { ...record.deployment.services, [name]: { ...change, withdrawal: { at: situation.now, why } } };
-      const nextRecord = { ...withoutSteps(plan, previous), deployment: { ...record.deployment, services } };
-      if (isOwn)
-        return { ...withdrawing(name, stack, nextRecord), cause: why, steps, isAgain: !!change.withdrawal, nextRecord };
-      // Files that wait must not count as tried. In a rollback, the record returns the service's route.
-      return { ...waiting, steps, isAgain: true, ...(previous.rollback && { nextRecord }) };
+      return startWithdrawal(stack, previous, waiting, candidate, why);
     }
   }
   return waiting;
+}
+
+/**
+ * The plan whose only step withdraws the candidate. If the failed version is from the current deployment, the stack
+ * reports the withdrawal. Otherwise it retains the plan's state and message, which describe other files or a rollback.
+ * @param why how the service has failed
+ */
+function startWithdrawal(
+  stack: StackSituation,
+  previous: StackRecord,
+  plan: RecordedPlan,
+  { service, change, isFromCurrentDeployment }: Candidate,
+  why: string,
+): StackPlan {
+  const { deployment } = plan.nextRecord;
+  const steps = [withdrawalStepOf(service, stack, plan.nextRecord, why)];
+  const withdrawal = { at: stack.situation.now, why };
+  const services = { ...deployment.services, [service.name]: { ...change, withdrawal } };
+  const nextRecord = { ...withoutSteps(plan, previous), deployment: { ...deployment, services } };
+  if (isFromCurrentDeployment) {
+    const isAgain = change.withdrawal !== undefined;
+    return { ...withdrawing(service.name, stack, nextRecord), cause: why, steps, isAgain, nextRecord };
+  }
+  // During a rollback the withdrawal is recorded, because the proxy then restores the service's previous routes.
+  if (previous.rollback) return { ...plan, steps, isAgain: true, nextRecord };
+  // The deployment on the record has not submitted this service yet. A withdrawal there would mark its files as tried.
+  return { ...plan, steps, isAgain: true };
 }
 
 /**
