@@ -8,7 +8,7 @@ import { ScriptFailed } from '../ssh/run-script.ts';
 import { sshTargetOf } from '../ssh/ssh-args.ts';
 import type { Tunnels } from '../ssh/tunnels.ts';
 import { UNVERIFIED_ENGINE_VOLUME } from './check-script.ts';
-import { installScript } from './install-script.ts';
+import { installScript, NO_INSTALL_RESULT } from './install-script.ts';
 import { parseFailure, type UpgradeBlockers } from './upgrade-blockers.ts';
 
 /** Allows for downloading packages, waiting for apt's lock (5 min), installing and starting. */
@@ -30,21 +30,24 @@ export const createInstallEngine =
   async (sshMachine, desiredVersion, host, signal) => {
     const { name } = sshMachine.line;
     const script = installScript(desiredVersion, host !== 'member', host !== 'new-unheld');
-    const run = async (): Promise<string> => {
+    const run = async (): Promise<{ readonly text: string; readonly hasEnded: boolean }> => {
       try {
-        return await tunnels.run(sshTargetOf(sshMachine), script, INSTALL_TIMEOUT_MS, signal);
+        const text = await tunnels.run(sshTargetOf(sshMachine), script, INSTALL_TIMEOUT_MS, signal);
+        return { text, hasEnded: !text.startsWith(NO_INSTALL_RESULT) };
       } catch (error) {
-        if (error instanceof ScriptFailed) return error.message;
+        // The script only waits for the installation, so its failure is not the installation's result.
+        if (error instanceof ScriptFailed) return { text: error.message, hasEnded: false };
         throw error;
       }
     };
     const output = await tryEngineCall(name, signal, run);
     if (!output.ok) return output;
-    if (output.value === 'done') {
+    const { text, hasEnded } = output.value;
+    if (text === 'done') {
       blockers.forget(sshTargetOf(sshMachine), desiredVersion);
       return ok(undefined);
     }
-    const failure = parseFailure(output.value);
+    const failure = { ...parseFailure(text), mayBeInstalling: !hasEnded };
     blockers.recordFailure(sshTargetOf(sshMachine), desiredVersion, failure);
     return refused(`${name}: ${failure.reason}`);
   };

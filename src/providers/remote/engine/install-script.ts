@@ -164,6 +164,9 @@ fi
 touch ${INSTALL_MARKER}
 `;
 
+/** How the last line starts if the unit has recorded no result. It may still be running if systemd did not respond. */
+export const NO_INSTALL_RESULT = 'the installation exited without a message';
+
 /**
  * Installs or upgrades an engine, and starts a test container. The work runs in a systemd unit, which survives the exit
  * of ssh or skep, and the script waits for that unit. If the unit is already running, the script only waits. The last
@@ -187,5 +190,5 @@ SKEP
   sleep 0.2
 fi
 while runs; do sleep 0.3; done
-cat $at/end 2>/dev/null || echo "the installation exited without a message: see $at/log on the host"
+cat $at/end 2>/dev/null || echo "${NO_INSTALL_RESULT}: see $at/log on the host"
 `;

@@ -48,7 +48,7 @@ export function createStaleness(
       staleEngine(host.engine, member, desiredVersion) ?? (isIncomplete ? UNVERIFIED_ENGINE_MESSAGE : null);
     if (difference === null) return null;
     const since = sshMachines.retriedAt(cluster, 'rollout');
-    const { reason, isReachable, ...details } = await blockers.of(
+    const { reason, isReachable, mayBeInstalling, ...details } = await blockers.of(
       sshTargetOf(host.sshMachine),
       desiredVersion,
       since,
@@ -56,8 +56,9 @@ export function createStaleness(
     );
     if (host.engine === null && !isReachable) return null;
     // An installation outlives the connection that started it, and stops the engine only once it has its packages. If
-    // the check failed, one may be running, so the node must stay drained.
-    const mayHaveBegun = isIncomplete || (!isReachable && isDrainedForUpgrade(member));
+    // the check or the wait for an installation failed, one may be running, so the node must stay drained.
+    const isUnknown = !isReachable || mayBeInstalling === true;
+    const mayHaveBegun = isIncomplete || (isUnknown && isDrainedForUpgrade(member));
     return { what: difference, hindrance: reason, ...details, ...(mayHaveBegun && { isBegun: mayHaveBegun }) };
   };
 }

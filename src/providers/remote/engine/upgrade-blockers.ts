@@ -23,6 +23,8 @@ export interface UpgradeBlocker {
   readonly awaits?: string;
   /** False if the SSH login failed. `reason` is then ssh's error message. */
   readonly isReachable: boolean;
+  /** True if the wait for an installation ended without its result. */
+  readonly mayBeInstalling?: boolean;
   /** When skep retries, in ms since the epoch. Undefined if it retries as soon as nothing blocks the upgrade. */
   readonly triesAgainAt?: number;
   /** Why the last attempt failed, if nothing blocks another one. Undefined if none failed. */

@@ -5,7 +5,7 @@ import { planCluster } from '../../../../src/controller/plan/plan-cluster.ts';
 import type { Declared } from '../../../../src/model/declared.ts';
 import { expand } from '../../../../src/model/desired.ts';
 import type { ListedMember, ObservedHost } from '../../../../src/model/hosts/observed-host.ts';
-import type { SshMachines } from '../../../../src/model/hosts/ssh-machines.ts';
+import type { SshMachine, SshMachines } from '../../../../src/model/hosts/ssh-machines.ts';
 import type { ClusterName, MachineId } from '../../../../src/model/ids.ts';
 import { formatUtcTime } from '../../../../src/model/iso-time.ts';
 import type { Machine, Observed } from '../../../../src/model/observed.ts';
@@ -13,8 +13,16 @@ import type { Intent } from '../../../../src/model/record.ts';
 import { describeStep } from '../../../../src/model/step.ts';
 import type { Member, ServiceView, SwarmView, TaskView } from '../../../../src/model/swarm/swarm-view.ts';
 import type { RemoteConnections } from '../../../../src/providers/remote/connections.ts';
+import { createInstallEngine } from '../../../../src/providers/remote/engine/install-engine.ts';
 import { createStaleness } from '../../../../src/providers/remote/engine/staleness.ts';
-import type { UpgradeBlocker, UpgradeBlockers } from '../../../../src/providers/remote/engine/upgrade-blockers.ts';
+import {
+  createUpgradeBlockers,
+  type UpgradeBlocker,
+  type UpgradeBlockers,
+} from '../../../../src/providers/remote/engine/upgrade-blockers.ts';
+import { ScriptFailed } from '../../../../src/providers/remote/ssh/run-script.ts';
+import type { Tunnels } from '../../../../src/providers/remote/ssh/tunnels.ts';
+import { createFakeClock } from '../../../support/fake-clock.ts';
 import { aHostsSpec, hostsSeen } from '../../../support/hosts/hosts-world.ts';
 import { aService, aTask, SOURCE, START } from '../../../support/planner/builders.ts';
 
@@ -157,20 +165,51 @@ describe('an in-place engine upgrade', () => {
     expect(holds).toMatchObject([{ reason: 'ReplacementHeld', why: 'm2: its disk is full' }]);
   });
 
+  const sshMachine = { line: { name: 'm2', ssh: 'm2', hostKey: null }, ssh: {} } as unknown as SshMachine;
+  const { signal } = new AbortController();
+
   /** The forecast after the provider has checked m2, which is drained and still runs its old engine. */
-  async function forecastAfterCheck(result: UpgradeBlocker) {
+  async function forecastWith(blockers: UpgradeBlockers) {
     const staleness = createStaleness(
       { retriedAt: () => 0 } as unknown as SshMachines,
       { to: () => ({ call: async () => ({ Volumes: [] }) }) } as unknown as RemoteConnections,
-      { of: async () => result } as unknown as UpgradeBlockers,
+      blockers,
     );
-    const sshMachine = { line: { ssh: 'm2', hostKey: null }, ssh: {} };
     const host = { id: 'm2', engine: { version: '26.1.5' }, sshMachine } as unknown as ObservedHost;
     const member = { labels: { 'skep.intent': 'replace:1' } } as unknown as ListedMember;
     const spec = aHostsSpec({ more: '  engine: {version: 28.5.2}' });
-    const stale = await staleness('demo' as ClusterName, host, member, spec, new AbortController().signal);
+    const stale = await staleness('demo' as ClusterName, host, member, spec, signal);
     return forecastOf({ member: inHand, machine: (m) => (m.id === 'm2' && stale ? { stale } : {}) });
   }
+
+  const forecastAfterCheck = (result: UpgradeBlocker) =>
+    forecastWith({ of: async () => result } as unknown as UpgradeBlockers);
+
+  /** @param output the last line of the script that waits for the installation, or its error */
+  async function forecastAfterInstallation(output: string | Error) {
+    const run = () => (output instanceof Error ? Promise.reject(output) : Promise.resolve(output));
+    const tunnels = { run } as unknown as Tunnels;
+    const blockers = createUpgradeBlockers(tunnels, createFakeClock(), signal);
+    expect(await createInstallEngine(tunnels, blockers)(sshMachine, '28.5.2', 'member', signal)).toMatchObject({
+      ok: false,
+    });
+    return forecastWith(blockers);
+  }
+
+  it.each([
+    new ScriptFailed('Failed to start transient service unit: Unit skep-engine.service already exists.'),
+    'the installation exited without a message: see /run/skep-engine/log on the host',
+  ])('leaves a host drained if the wait for its installation ends without a result: %s', async (output) => {
+    expect(await forecastAfterInstallation(output)).toMatchObject({
+      steps: [],
+      holds: [{ reason: 'CanaryFailed', what: 'upgrade m2', why: output instanceof Error ? output.message : output }],
+    });
+  });
+
+  it('reactivates a host whose installation has failed before it stopped the engine', async () => {
+    const { steps } = await forecastAfterInstallation('later 1766314800 apt could not fetch docker-ce');
+    expect(steps).toEqual([['set m2 to Active, with its labels']]);
+  });
 
   it('leaves a host drained after a failed SSH check, because an installation may be about to stop its engine', async () => {
     expect(await forecastAfterCheck({ reason: 'Connection timed out', isReachable: false })).toMatchObject({
