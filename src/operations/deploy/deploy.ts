@@ -75,10 +75,11 @@ export async function runDeployment(
       .catch(() => undefined);
   });
   const { inspectProject, previewStack } = await loadLaterSteps();
-  const inspection = withRememberedAnswers(context);
+  const answers = new Map<string, Promise<string | null>>();
   let draft = built;
   let confirmed = '';
   for (let attempt = 1; attempt <= MAX_ATTEMPTS; attempt++) {
+    const inspection = withRememberedAnswers(context, answers);
     const proposal = await planDeployment(await inspectProject(draft, images, inspection, await volumes), context);
     const preview = await previewStack(proposal, context);
     if (effectsOf(proposal, preview) !== confirmed) {
@@ -113,12 +114,17 @@ function effectsOf({ entry, rendered, release }: DeployPlan, preview: StackPrevi
   return JSON.stringify([entry, rendered.desired.hash, release?.current?.releasedAt, sentFields, preview]);
 }
 
-/** Asks each question once, although a lost race repeats the steps. */
-function withRememberedAnswers(context: DeployContext): DeployContext {
-  const answers = new Map<string, Promise<string | null>>();
+/**
+ * The context of one attempt, which takes the answers of earlier attempts, because a lost race repeats the steps. A question
+ * that recurs within an attempt, as after a typo, gets a new answer.
+ */
+function withRememberedAnswers(context: DeployContext, answers: Map<string, Promise<string | null>>): DeployContext {
+  const asked: string[] = [];
   function ask(question: string): Promise<string | null> {
-    const answer = answers.get(question) ?? context.ask(question);
-    answers.set(question, answer);
+    asked.push(question);
+    const key = `${asked.filter((other) => other === question).length} ${question}`;
+    const answer = answers.get(key) ?? context.ask(question);
+    answers.set(key, answer);
     return answer;
   }
   return { ...context, ask };

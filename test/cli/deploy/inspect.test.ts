@@ -40,6 +40,14 @@ describe('the question about plain files', () => {
     expect(asked(project).slice(4)).toEqual(['/srv/admin']);
   });
 
+  it('gets a new answer after each typo, and never that for another volume', async () => {
+    const project = await aBuiltProject({ web: { ...APP, volumes: ['uploads:/uploads', 'data:/data'] } });
+    project.volumeAnswers.push('yse', 'y', 'on', 'm', 'n');
+    project.answers.push('y');
+    await project.run();
+    expect(project.entry().plainFiles).toEqual({ uploads: true, data: false });
+  });
+
   it('is not answered by --yes, nor asked while the controller would reject the field', async () => {
     const project = await aBuiltProject({ web: WITH_DATA });
     project.volumeAnswers.push('y');
@@ -233,6 +241,17 @@ describe('a dropped bind of source code', () => {
     expect([await deploy('--yes'), isUntouched()]).toEqual([2, true]);
     expect(output()).toMatch(/compose.yaml:1:\d+: service web: .*could not start.*add "COPY \. \/app" to Dockerfile/);
     expect(calls()).toContain('rm --volumes container');
+  });
+
+  it('refuses no service whose mount is left out, as the refusal advises', async () => {
+    const { build, deploy, output, put, run } = await aBuiltProject({ web });
+    await build({ WorkingDir: '/app' });
+    expect([await deploy('--yes'), output()]).toEqual([
+      2,
+      expect.stringContaining('"volumes: !override" in compose.skep'),
+    ]);
+    await put('My.Shop', { 'compose.skep.yaml': 'services: {web: {volumes: !override []}}' });
+    expect(await run('--yes')).not.toContain('COPY');
   });
 
   it('is a warning if nothing needs it, or the service runs already', async () => {

@@ -39,7 +39,7 @@ it("gains no right to undo a colleague's release by repeating it", async () => {
 });
 
 it('gives advice that works in a clone whose spec lacks the entry, and whose status directory is not ignored', async () => {
-  const { ana, clone, release } = await aTeam();
+  const { ana, clone, release, stack } = await aTeam();
   const ben = clone('ben');
   await ana.deploy();
   await ben.commit('Change 1', { 'compose.yaml': composeWith(1) });
@@ -47,6 +47,8 @@ it('gives advice that works in a clone whose spec lacks the entry, and whose sta
   const { output } = await ben.deploy({ isInterrupted: true });
   expect([release().commit?.commit, release().commit?.isDirty], output).toEqual([ben.head(), false]);
   expect(output).toContain('To follow it: skep status demo.');
+  // The status is still that of the previous release.
+  expect([stack()?.state, output]).toEqual(['Healthy', expect.stringMatching(/ shop {2}Waiting {2}/)]);
   await expect(ben.push()).rejects.toThrow('removed these stacks from the spec: shop');
 });
 
@@ -61,6 +63,17 @@ it('asks nothing again after a race that leaves its plan unchanged, and names no
   const { code, output } = await ana.deploy({ answers: ['y'], beforePublish: releaseAnotherStack });
   expect([code, output.match(/Checking this release again|\[y\/N\]/g)?.length], output).toEqual([0, 2]);
   expect(output).not.toContain('--secret .env.staging');
+});
+
+it('keeps the answers about plain files after a race', async () => {
+  const { ana, destination, spec } = await aTeam({ 'compose.yaml': composeWith(0, '    volumes: [/uploads]\n') });
+  async function releaseAnotherStack(): Promise<void> {
+    const { files, commit = null } = (await destination.read())?.pushed ?? {};
+    await destination.publish({ layer: 'pushed', files: { ...files, 'releases/blog.json': '' }, commit, by: 'ben' });
+  }
+  const { code, output } = await ana.deploy({ answers: ['yse', 'y', 'y'], beforePublish: releaseAnotherStack });
+  expect([code, spec().spec.stacks?.[0]?.plainFiles], output).toEqual([0, { web_uploads: true }]);
+  expect(output.match(/hold only plain files|Answer y or n|Checking this release again/g)).toHaveLength(3);
 });
 
 it('says after a timeout that the release continues', async () => {

@@ -67,6 +67,7 @@ describe('the result of skep deploy', () => {
     expect([code, stack()?.state, questions], output).toEqual([1, 'Held', [expect.stringContaining('will hold it')]]);
     expect(hold).toContain('myshop_old');
     expect(stack()?.because).toContain(hold);
+    expect(output).toContain(' myshop  is held: ');
   });
 
   it('is that of its own stack, while another one fails', async () => {

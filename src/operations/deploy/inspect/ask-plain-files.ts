@@ -23,6 +23,7 @@ export async function askPlainFiles(draft: DeployDraft, context: DeployContext):
     const reason = `${key} writes to ${source} at ${target}. If two versions may share its files, a failed release can leave the old one serving.`;
     const answer = await askYesOrNo(
       `${reason}\nDoes ${source} hold only plain files, such as uploads, and no SQLite or other database? [y/n] `,
+      source,
       context,
     );
     if (answer === null) break;
@@ -32,8 +33,8 @@ export async function askPlainFiles(draft: DeployDraft, context: DeployContext):
 }
 
 /** Null without a terminal, and after an empty line, which Ctrl-C and Ctrl-D also give. */
-async function askYesOrNo(question: string, context: DeployContext): Promise<boolean | null> {
-  for (let prompt = question; ; prompt = 'Answer y or n, or press Enter to decide in a later run: ') {
+async function askYesOrNo(question: string, source: string, context: DeployContext): Promise<boolean | null> {
+  for (let prompt = question; ; prompt = `Answer y or n for ${source}, or press Enter to decide in a later run: `) {
     const answer = (await context.ask(prompt))?.trim();
     if (!answer) return null;
     if (/^(y(es)?|no?)$/i.test(answer)) return /^y/i.test(answer);
