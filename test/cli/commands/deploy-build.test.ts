@@ -177,6 +177,13 @@ describe('the input of buildx', () => {
     ]);
   });
 
+  it("lacks a secret's owner and mode, about which the command warns", async () => {
+    const build = { secrets: [{ source: 'token', uid: '1000', mode: '0400' }] };
+    const project = await aBuiltProject({ web: { build } }, undefined, { secrets: { token: { file: 'token.txt' } } });
+    await project.deploy('--yes');
+    expect(project.output()).toMatch(/the build of web ignores secrets\.uid .*, secrets\.mode /);
+  });
+
   it('lacks only keys about which the command warns', async () => {
     const build = { tags: ['a'], provenance: false, 'x-bake': { 'cache-from': 'type=gha', output: 'type=registry' } };
     const project = await aBuiltProject({ web: { build } });

@@ -132,6 +132,7 @@ export function omittedKeysOf(build: ResolvedBuild): readonly string[] {
   const extensions = Object.keys(isFields(build.extension) ? build.extension : {}).filter((key) => !isPassed(key));
   return [
     ...OMITTED_KEYS.filter((key) => build[key] !== undefined && String(build[key]) !== 'false'),
+    ...build.secretOptions.map((option) => `secrets.${option} (set it in RUN --mount)`),
     ...extensions.map((key) => (key === 'cache-to' ? 'x-bake.cache-to (move it to cache_to)' : `x-bake.${key}`)),
   ];
 }

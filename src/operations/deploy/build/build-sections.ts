@@ -34,6 +34,8 @@ export interface ResolvedBuild extends Omit<BuildSection, 'args' | 'secrets' | '
   readonly additional_contexts: Readonly<Record<string, string>>;
   readonly args: Readonly<Record<string, string>>;
   readonly secrets: readonly BuildSecret[];
+  /** Those of `uid`, `gid` and `mode` that a secret has. BuildKit takes them only from the Dockerfile. */
+  readonly secretOptions: readonly string[];
   /** ID → the path of a key or socket. Null for the operator's SSH agent. */
   readonly ssh: Readonly<Record<string, string | null>>;
   /** The value of `x-bake`. */
@@ -120,6 +122,7 @@ function resolveBuild(source: BuildSource, key: string, shell: Env): ResolvedBui
       id: target || name,
       ...secretOf(source, key, name, variable, shell),
     })),
+    secretOptions: ['uid', 'gid', 'mode'].filter((option) => secrets.some((secret) => option in secret)),
     ssh: Object.fromEntries(Object.entries(ssh).map(([id, path]) => [id, path && pathOf(source, path, shell)])),
     extension: written?.['x-bake'],
   };
@@ -144,7 +147,9 @@ function secretOf(
   }
   const value = environment === undefined ? undefined : variable(environment);
   if (value !== undefined) return { value };
-  const missing = environment ? `the variable ${environment}` : 'a file or an environment under the top-level secrets';
+  const missing = environment
+    ? `the variable ${environment}: export it, or ${source.loaded.variableAdvice}`
+    : 'a file or an environment under the top-level secrets';
   throw refusal(source, key, ['secrets'], `the build secret ${name} needs ${missing}`);
 }
 
