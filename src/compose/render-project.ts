@@ -49,8 +49,10 @@ export async function renderProject(
   const envPath = stack.env === null ? null : resolve(directory, stack.env);
   if (envPath !== null && missingFiles.includes(envPath))
     return { ...fail(`the env file ${envPath} does not exist`), isEnvMissing: true };
-  // An empty variable explains errors such as a mount without a source.
-  const hints = project.unsetVariables === undefined ? [] : [`note: ${project.unsetVariables}`];
+  // An empty variable explains errors such as a mount without a source, or an image without a tag.
+  const { unsetVariables, variableAdvice } = project;
+  const hints =
+    unsetVariables === undefined ? [] : [`note: ${unsetVariables}. If one needs a value, ${variableAdvice}`];
   if (loaded.errors.size > 0) return { ...failWith([...loaded.errors, ...hints]), missingFiles };
 
   const secrets = new Set(filesIn({ services: {}, secrets: loaded.file.secrets ?? {} }));
@@ -72,9 +74,12 @@ export async function renderProject(
   const { values, locate } = project;
   const names = [stack.name, ...Object.keys(file.services)];
   if (errors.length > 0)
-    return failWith(
-      errors.map(({ path, word, message }) => `${locate(path, word)}: ${redactVariableValues(message, values, names)}`),
-    );
+    return failWith([
+      ...errors.map(
+        ({ path, word, message }) => `${locate(path, word)}: ${redactVariableValues(message, values, names)}`,
+      ),
+      ...hints,
+    ]);
   const written = Object.fromEntries(
     [...project.services].map(([key, { origins }]) => [
       key,

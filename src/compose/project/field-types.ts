@@ -54,7 +54,7 @@ export const listOf = <T extends z.ZodType>(item: T) =>
   from(
     (value) => {
       if (Array.isArray(value) && value.length > MAX_LIST_ITEMS)
-        throw new SyntaxError(`has more than ${MAX_LIST_ITEMS} items`);
+        throw new SyntaxError(`has more than ${MAX_LIST_ITEMS} items: remove some of them`);
       return value;
     },
     z.array(item, 'must be a list'),
@@ -97,7 +97,7 @@ export function fields<T extends z.ZodRawShape>(shape: T, nullable: readonly str
     !key.startsWith('x-') && (value !== null || nullable.includes(key) || !Object.hasOwn(shape, key));
   const unknownKey = (key: string): string => {
     const closest = nearest(key, Object.keys(shape));
-    return `is not part of the Compose Specification${closest === null ? '' : ` (did you mean ${closest}?)`}`;
+    return `is not part of the Compose Specification${closest === null ? ': remove it, or start it with x-' : ` (did you mean ${closest}?)`}`;
   };
   return z.preprocess((value, context) => {
     if (!isFields(value)) return value ?? {};

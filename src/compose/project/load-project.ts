@@ -116,7 +116,9 @@ export function loadProject(declaration: ProjectDeclaration, directory: string, 
       `${compose[0]}:1:1: the project has no services: declare them under services, or name another file`,
     );
   else if (active.length === 0 && all.size > 0)
-    reader.errors.add(`${compose[0]}:1:1: every service has a profile, and none is enabled: set the stack's profiles`);
+    reader.errors.add(
+      `${compose[0]}:1:1: every service has a profile, and none is enabled: deploy with --profile, which sets profiles in the stack's entry`,
+    );
   return {
     inactiveServices: new Map([...all].filter(([key]) => !active.some(([other]) => other === key))),
     ...(model as Pick<Project, Exclude<Section, 'services'>>),

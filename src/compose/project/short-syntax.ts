@@ -25,12 +25,14 @@ export function splitCommand(line: string): string[] {
       if (char === '>' && /^\d+$/.test(word ?? '')) word = null;
       break;
     } else {
-      if (char === ')' || (char === '(' && !word?.endsWith('$'))) throw new SyntaxError('has an unquoted parenthesis');
+      if (char === ')' || (char === '(' && !word?.endsWith('$')))
+        throw new SyntaxError('has an unquoted parenthesis: quote it, or write the command as a list');
       closer = { '`': '`', '(': ')' }[char] ?? '';
       word = (word ?? '') + char;
     }
   }
-  if (closer !== '' || isEscaped) throw new SyntaxError('has an unterminated quote');
+  if (closer !== '' || isEscaped)
+    throw new SyntaxError('has an unterminated quote: close it, or write the command as a list');
   return word === null ? words : [...words, word];
 }
 
@@ -54,7 +56,8 @@ export function parsePorts(text: string): Port[] {
   if (target === undefined) throw new SyntaxError('must have the form [ADDRESS:][PUBLISHED:]TARGET[/PROTOCOL]');
   const [first, count] = rangeOf(target);
   const [firstPublished, publishedCount] = published ? rangeOf(published) : [0, count];
-  if (publishedCount !== count && count > 1) throw new SyntaxError('has port ranges of different sizes');
+  if (publishedCount !== count && count > 1)
+    throw new SyntaxError('has port ranges of different sizes: give both the same size');
   const portAt = (i: number): Port => ({
     target: first + i,
     protocol: protocol.toLowerCase(),
@@ -66,7 +69,8 @@ export function parsePorts(text: string): Port[] {
 
 function rangeOf(text: string): readonly [first: number, count: number] {
   const [, first, last = first] = /^(\d+)(?:-(\d+))?$/.exec(text) ?? [];
-  if (!(Number(first) <= Number(last) && Number(last) <= 65_535)) throw new SyntaxError('has an invalid port number');
+  if (!(Number(first) <= Number(last) && Number(last) <= 65_535))
+    throw new SyntaxError('has an invalid port number: use one up to 65535, or an ascending range');
   return [Number(first), Number(last) - Number(first) + 1];
 }
 

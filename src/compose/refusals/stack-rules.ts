@@ -71,7 +71,7 @@ function* networkErrors({ networks = {}, services }: StackFile): Generator<Stack
     if (network.name !== undefined && !/^[a-z\d]([-_]*[a-z\d]+)*$/i.test(network.name))
       yield {
         path: ['networks', key, 'name'],
-        message: `network ${key} has an invalid name: ${network.name} (use only letters, digits, - and _)`,
+        message: `network ${key} has an invalid name: ${network.name} (use only letters, digits, - and _, with a letter or digit at each end)`,
       };
   }
 }
@@ -102,7 +102,7 @@ function* contentErrors(
     if (name !== undefined && !/^[a-z\d]([\w.-]{0,62}[a-z\d])?$/i.test(name))
       yield {
         path: [...path, 'name'],
-        message: `${kind} ${key} has an invalid name: ${name} (use at most 64 letters, digits, ., - and _)`,
+        message: `${kind} ${key} has an invalid name: ${name} (use at most 64 letters, digits, ., - and _, with a letter or digit at each end)`,
       };
   }
 }

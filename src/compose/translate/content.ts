@@ -3,7 +3,6 @@ import { sha256 } from '../../model/hash.ts';
 import { isWithin, type ReadEntry } from '../project/entries.ts';
 import type { ComposeMount } from '../project/schema.ts';
 import { isSopsEncrypted } from '../sops.ts';
-import { variableAdviceOf } from '../variable-advice.ts';
 import { compact, labelsOf, type ServiceContext, subjectOf, type Translation } from './translation.ts';
 
 /** Delivers files to the nodes as configs and secrets: the declared ones, and those that relative binds mount. Pure. */
@@ -120,7 +119,10 @@ function declareFile(kind: Kind, key: string, translation: Translation): Buffer 
   const fromVariable =
     environment !== undefined && Object.hasOwn(item.values, environment) ? item.values[environment] : undefined;
   if (environment !== undefined && fromVariable === undefined && translation.reader.encrypted.size === 0)
-    refuse('environment', `the variable ${environment} is not set in the stack's env file: ${variableAdviceOf(null)}`);
+    refuse(
+      'environment',
+      `the variable ${environment} is not set in the stack's env file: ${translation.project.variableAdvice}`,
+    );
   const bytes =
     file === undefined
       ? null

@@ -59,5 +59,8 @@ export function assertRoutable(routes: Routes, { services }: StackFile): void {
       ports: ports.map(({ published, protocol = 'tcp' }) => `${published}/${protocol}`),
     })),
   );
-  if (conflict) throw badInput(`${conflict.because}. Nothing was written.`);
+  if (conflict)
+    throw badInput(
+      `${conflict.because}. Route a host to that port's target with --route, or list the service's other ports under "ports: !override" in compose.skep.yaml. Nothing was written.`,
+    );
 }

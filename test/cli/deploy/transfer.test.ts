@@ -216,6 +216,17 @@ describe('a transfer that fails', () => {
     expect([await deploy('--yes'), written()]).toEqual([1, before]);
   });
 
+  it('on a node that is then drained, as its error advises, is only a warning', async () => {
+    const { deploy, full, output, harness, built } = await aProjectWithNodes();
+    full.add('w2');
+    await deploy('--yes', '--build');
+    expect(output()).toContain('node update --availability drain w2');
+    const nodes = [aNode('w1'), aNode('w2', { state: 'drained' })];
+    await putStatus(harness.dir, aStatus('prod', { provider: 'local', nodes }));
+    await deploy('--yes', '--build');
+    expect(built()).toContain(sha256(CONFIG).slice(0, 16));
+  });
+
   it('to a registry writes nothing', async () => {
     const { deploy, put, isUntouched, output } = await aProjectWithNodes();
     await put('bin', { denied: '' });

@@ -126,7 +126,9 @@ async function toEachNode(
     context.warn(`Cannot send the image of ${nameList(services)} to ${machine}: ${error.message}`);
   const required = failures.find(({ isRequired }) => isRequired);
   if (failures.length === nodes.length)
-    throw new CliError('No node has received the image. Nothing was written: correct that problem, and try again.');
+    throw new CliError(
+      `No node has received the image. Nothing was written: correct the cause above, and try again. To check the nodes: ${SKEP.explain(cluster)}`,
+    );
   if (required)
     throw new CliError(
       `Nothing was written. Repair ${required.machine}, or deploy without it after: ${SKEP.docker(cluster, `node update --availability drain ${required.machine}`)}`,

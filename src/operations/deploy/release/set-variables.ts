@@ -44,7 +44,8 @@ export async function withVariables(
         throw refuse('is in git, so the next release would undo this: name an ignored file with --env');
       if (valuesIn(bytesOf(path)) === null) throw refuse('has a syntax error: correct it, and send it with --secret');
       files.set(path, withAssignment(bytesOf(path), name, assignmentOf(name, value)));
-      if (valuesIn(bytesOf(path))?.[name] !== value) throw refuse('cannot hold that value');
+      if (valuesIn(bytesOf(path))?.[name] !== value)
+        throw refuse('cannot hold that value: put it into a file, and declare that under secrets');
       set.push({ name, path, isSaved: valuesIn(bytesOf(path, place.read))?.[name] === value });
     }
   }
