@@ -75,3 +75,12 @@ export const deploymentRecordSchema = z.object({
   result: optional(z.enum(DEPLOYMENT_RESULTS)),
 });
 export type DeploymentRecord = Stored<typeof deploymentRecordSchema>;
+
+/** The deployment with the entry of each changed service replaced by the result of `map`. */
+export function mapChanges(
+  deployment: DeploymentRecord,
+  map: (change: ServiceChangeRecord, name: string) => ServiceChangeRecord,
+): DeploymentRecord {
+  const services = Object.entries(deployment.services).map(([name, change]) => [name, map(change, name)] as const);
+  return { ...deployment, services: Object.fromEntries(services) };
+}

@@ -5,12 +5,11 @@ import { isShippedImage } from '../../../../model/shipped-images.ts';
 import type { ImagePull } from '../../../../model/stack.ts';
 import type { DeploymentCheck, StackRecord } from '../../../../model/stack-record.ts';
 import { legacyRefusedService } from '../../../../model/status/legacy-text.ts';
-import { LABEL } from '../../../../model/swarm/labels.ts';
 import { confirmation } from '../../confirmation.ts';
 import { opensKnownDatabase } from '../../data/contents.ts';
 import type { Stage } from '../../nodes.ts';
 import type { LiveSituation } from '../../situation.ts';
-import { declaredStacksOf } from '../diff/differences.ts';
+import { changedServices, declaredStacksOf } from '../diff/differences.ts';
 import { explainTaskError } from '../health/health.ts';
 import {
   emptyRecord,
@@ -52,9 +51,8 @@ export function checkDeployment(
   // A new stack has no task to protect, and repairs and retries deploy files that were checked before.
   const isNew = liveServices.length === 0 && !opensKnownDatabase(stack);
   if (isNew || hasStarted(stack, previous) || recordedCheck?.isOverridden) return { record: previous, warnings: [] };
-  const changed = desired.services.filter(
-    (declared) => liveServices.find(({ name }) => name === declared.name)?.labels[LABEL.deployed] !== declared.hash,
-  );
+  const changedNames = changedServices(stack).map(({ name }) => name);
+  const changed = desired.services.filter(({ name }) => changedNames.includes(name));
   const unplaceable = firstUnplaceable(changed, stack);
   // A refusal also stands while no node is eligible, as during a reboot.
   const pulls = (unplaceable === null ? imagePullsOf(changed, stack) : []).filter(

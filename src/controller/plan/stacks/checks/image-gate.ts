@@ -44,10 +44,8 @@ export function lostImagesOf(stack: StackSituation, names: readonly string[]): s
   return lost.length > 0 ? lostImageCause(lost.map(({ service }) => service.name)) : undefined;
 }
 
-const clusterOf = ({ desired }: Situation): string => desired.spec.metadata.name;
-
 const rebuildAdvice = (situation: Situation): string =>
-  `to return to that version, check out its source code and run ${SKEP.deploy(clusterOf(situation))}`;
+  `to return to that version, check out its source code and run ${SKEP.deploy(situation.desired.cluster)}`;
 
 /**
  * Marks each rollback step that needs a lost image as refused, so that the status offers no rollback that cannot start.
@@ -72,7 +70,7 @@ export function imageGate(stack: StackSituation, names: readonly string[]): Stac
   if (!situation.images) return null; // a forecast assumes that the nodes have them
   const lost = lostImagesOf(stack, names);
   if (lost !== undefined) {
-    const because = `${lost}; to build and send it, run ${SKEP.deploy(clusterOf(situation))} in the project's directory`;
+    const because = `${lost}; to build and send it, run ${SKEP.deploy(situation.desired.cluster)} in the project's directory`;
     return { state: 'Held', because, recheckMs: STACK_RECHECK_MS };
   }
   const lacking = builtServicesOf(stack, names).flatMap(({ service, image }) =>
@@ -89,8 +87,8 @@ export function imageGate(stack: StackSituation, names: readonly string[]): Stac
     eligibleUnmanagedOf(service, stack).map((hostname) => ({ service: service.name, hostname })),
   );
   if (unmanaged) {
-    const drain = SKEP.docker(clusterOf(situation), `node update --availability drain ${unmanaged.hostname}`);
-    const because = `${unmanaged.hostname} may get tasks of ${unmanaged.service}, but cannot get its built image, because skep does not manage that node; exclude it with a placement constraint, run ${drain}, or run ${SKEP.confirm(clusterOf(situation), change)} to deploy anyway`;
+    const drain = SKEP.docker(situation.desired.cluster, `node update --availability drain ${unmanaged.hostname}`);
+    const because = `${unmanaged.hostname} may get tasks of ${unmanaged.service}, but cannot get its built image, because skep does not manage that node; exclude it with a placement constraint, run ${drain}, or run ${SKEP.confirm(situation.desired.cluster, change)} to deploy anyway`;
     return { state: 'Held', because, change, recheckMs: STACK_RECHECK_MS };
   }
   if (lacking.length === 0) return null;
@@ -99,7 +97,7 @@ export function imageGate(stack: StackSituation, names: readonly string[]): Stac
     const hostnames = [...new Set(lacking.map(({ hostname }) => hostname))].join(', ');
     return { state: 'Deploying', because: `waiting for the built images on ${hostnames}`, recheckMs: SLOW_RECHECK_MS };
   }
-  const because = `cannot bring the built image of ${stuck.service} to ${stuck.hostname}: ${stuck.problem}; repair or drain that node, or run ${SKEP.confirm(clusterOf(situation), change)} to deploy anyway`;
+  const because = `cannot bring the built image of ${stuck.service} to ${stuck.hostname}: ${stuck.problem}; repair or drain that node, or run ${SKEP.confirm(situation.desired.cluster, change)} to deploy anyway`;
   return { state: 'Held', because, change, recheckMs: STACK_RECHECK_MS };
 }
 
@@ -127,7 +125,7 @@ export function lostImageNoticesOf(
     lostImages.push({
       kind: 'BuiltImageLost',
       what: `${causeOf(lostRunning)}, so no new task can start`,
-      cure: `to build and send it, run ${SKEP.deploy(clusterOf(situation))} in the project's directory`,
+      cure: `to build and send it, run ${SKEP.deploy(situation.desired.cluster)} in the project's directory`,
     });
   if (lostInTarget.length > 0)
     lostImages.push({
@@ -152,6 +150,6 @@ export function imageNoticesOf({ name }: ObservedStack, situation: Situation): r
       ? `cannot copy the built images to ${machine}, where their tasks cannot start: ${problem}`
       : [];
   });
-  const unsaved = `backups do not include the built images of ${built.map(({ service }) => service).join(', ')}: losing every node loses them, and only ${SKEP.deploy(clusterOf(situation))} with the source code brings them back; --push stores them in a registry`;
+  const unsaved = `backups do not include the built images of ${built.map(({ service }) => service).join(', ')}: losing every node loses them, and only ${SKEP.deploy(situation.desired.cluster)} with the source code brings them back; --push stores them in a registry`;
   return [...failures, ...(situation.desired.spec.spec.backups ? [unsaved] : [])];
 }

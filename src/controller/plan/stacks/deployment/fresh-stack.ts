@@ -3,7 +3,7 @@ import type { StackRecord } from '../../../../model/stack-record.ts';
 import type { ServiceView } from '../../../../model/swarm/swarm-view.ts';
 import { changeOf } from '../../data/change.ts';
 import { hasLocally } from '../../data/users.ts';
-import type { StackSituation } from '../stack-plan.ts';
+import { attemptOf, hasSafeDefaults, type StackSituation } from '../stack-plan.ts';
 
 /**
  * A wave (the services that are submitted together) waits for Docker's update monitor period of its dependencies, so
@@ -16,8 +16,8 @@ import type { StackSituation } from '../stack-plan.ts';
  * node has not reported its volumes, a volume is remote, or `restoreBeforeStart` is set.
  */
 export function isFreshStack(stack: StackSituation): boolean {
-  const { declared, liveServices, situation } = stack;
-  if ((declared.edition ?? 1) < 2 || liveServices.length > 0) return false;
+  const { liveServices, situation } = stack;
+  if (!hasSafeDefaults(stack) || liveServices.length > 0) return false;
   const { declared: users, copies } = changeOf(stack);
   const sources = users.flatMap((user) => user.sources);
   const mayHaveData = situation.nodes.some(
@@ -32,10 +32,10 @@ export function isFreshStack(stack: StackSituation): boolean {
  * Returns the service in the form in which the next wave checks its health. In a fresh stack, a dependency with a
  * readiness check has no monitor period, so it counts as healthy as soon as that check passes.
  */
-export function asDependency(service: ServiceView, { desired }: StackSituation, { attempt }: StackRecord): ServiceView {
-  const isFresh = attempt?.hash === desired.hash && attempt.isFresh;
+export function asDependency(service: ServiceView, stack: StackSituation, record: StackRecord): ServiceView {
+  const { desired } = stack;
   const isChecked = desired.services.some(({ name, hasReadinessCheck }) => name === service.name && hasReadinessCheck);
-  return isFresh && isChecked && service.deployment
+  return attemptOf(stack, record)?.isFresh && isChecked && service.deployment
     ? { ...service, deployment: { ...service.deployment, monitorMs: 0 } }
     : service;
 }

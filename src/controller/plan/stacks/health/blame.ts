@@ -1,4 +1,4 @@
-import type { DeploymentRecord } from '../../../../model/deployment.ts';
+import { type DeploymentRecord, mapChanges } from '../../../../model/deployment.ts';
 import { currentRelease, withFailure } from '../rollback/releases.ts';
 import { type DeploymentPlan, STACK_RECHECK_MS, type StackSituation } from '../stack-plan.ts';
 import { type Evidence, evidenceOf, LATE_FAILURES } from './evidence.ts';
@@ -109,11 +109,10 @@ const mayNeedOtherNode = (name: string, stack: StackSituation): boolean =>
 
 /** Marks the services that the evidence names as failed, and clears the failure of all others. */
 function withSuspects(deployment: DeploymentRecord, evidence: readonly Evidence[], { situation }: StackSituation) {
-  const services = Object.entries(deployment.services).map(([name, { failure, ...change }]) => {
+  return mapChanges(deployment, ({ failure, ...change }, name) => {
     const reason = evidence.find(({ service }) => service === name)?.reason;
-    return [name, reason ? { ...change, failure: { reason, at: failure?.at ?? situation.now } } : change] as const;
+    return reason ? { ...change, failure: { reason, at: failure?.at ?? situation.now } } : change;
   });
-  return { ...deployment, services: Object.fromEntries(services) };
 }
 
 /** Whether each failed service has a dependency whose node may have failed without Docker having noticed yet. */

@@ -5,7 +5,7 @@ import { isBehindPendingRoute, PROXY_SERVICE, routeUrlOf } from '../../../../mod
 import { isJob } from '../../drains/placement.ts';
 import { currentRelease } from '../rollback/releases.ts';
 import { type DeploymentPlan, STACK_RECHECK_MS, type StackSituation } from '../stack-plan.ts';
-import { taskCountsOf } from './health.ts';
+import { isUnderReplicated } from './health.ts';
 import { outageExplaining } from './outages.ts';
 
 /** What a stack's HTTP checks say about its deployment. A check that gets no response says nothing. */
@@ -50,10 +50,9 @@ export function failedChecks(stack: StackSituation, { nextRecord, deployment }: 
   if (routes.some(({ host }) => !passing.includes(`route ${routeUrlOf(host)}`))) return [];
   const proxy = swarm.services.filter(({ name }) => name === PROXY_SERVICE && routes.length > 0);
   const services = [...stack.liveServices.filter((service) => !isJob(service)), ...proxy];
-  const unchangedServiceLacksTasks = services.some((service) => {
-    const { running, declared } = taskCountsOf([service], swarm);
-    return running < declared && !(service.name in deployment.services);
-  });
+  const unchangedServiceLacksTasks = services.some(
+    (service) => isUnderReplicated(service, swarm) && !(service.name in deployment.services),
+  );
   const steadySince = Math.max(
     (nextRecord && currentRelease(stack, nextRecord)?.at) ?? Number.POSITIVE_INFINITY,
     ...services.map((service) => service.deployment?.startedAt ?? 0),

@@ -1,14 +1,13 @@
 import { durationMs } from '../../../../model/cluster-spec/duration.ts';
 import { userOf } from '../../../../model/data/data-users.ts';
-import type { DeploymentRecord, ServiceChangeRecord } from '../../../../model/deployment.ts';
+import { type DeploymentRecord, mapChanges, type ServiceChangeRecord } from '../../../../model/deployment.ts';
 import { pinnedNodeFromLabels } from '../../../../model/policy/pinned-node.ts';
 import type { HealthyRelease, StackRecord } from '../../../../model/stack-record.ts';
 import type { Member, ServiceView, SwarmView } from '../../../../model/swarm/swarm-view.ts';
 import { isJob } from '../../drains/placement.ts';
 import { servicesOf } from '../diff/differences.ts';
 import { currentRelease } from '../rollback/releases.ts';
-import type { StackSituation } from '../stack-plan.ts';
-import { dependenciesOf } from '../stack-plan.ts';
+import { dependenciesOf, type StackSituation } from '../stack-plan.ts';
 import { taskCountsOf } from './health.ts';
 
 /**
@@ -80,12 +79,12 @@ export function withOutages(
     ...Object.fromEntries(Object.entries(deployment.downNodes ?? {}).map(([id, until]) => [id, until ?? now])),
     ...Object.fromEntries(downNodesOf(swarm).map(({ id }) => [id, null])),
   };
-  const services = Object.entries(deployment.services).map(([name, change]) => {
+  const { services } = mapChanges(deployment, (change, name) => {
     const outage = outageOf(name, stack, deployment);
-    return [name, outage ? { ...change, outage } : change] as const;
+    return outage ? { ...change, outage } : change;
   });
   const hasDownNodes = Object.keys(downNodes).length > 0;
-  return { ...deployment, services: Object.fromEntries(services), ...(hasDownNodes && { downNodes }) };
+  return { ...deployment, services, ...(hasDownNodes && { downNodes }) };
 }
 
 /**

@@ -1,6 +1,6 @@
 import { durationMs } from '../../../../model/cluster-spec/duration.ts';
 import { userOf } from '../../../../model/data/data-users.ts';
-import type { DeploymentRecord, ServiceChangeRecord } from '../../../../model/deployment.ts';
+import { type DeploymentRecord, mapChanges, type ServiceChangeRecord } from '../../../../model/deployment.ts';
 import { hasDigest, withDigest } from '../../../../model/image-reference.ts';
 import { isoTime } from '../../../../model/iso-time.ts';
 import { isScheduled } from '../../../../model/jobs/schedule.ts';
@@ -107,14 +107,6 @@ function withdrawing(name: string, { observed, situation }: StackSituation, { de
   const isRepeated = remainingBackoffMs(observed.name, stepHashOf(change), situation) > 0;
   const because = `withdrawing the new version of ${name}: ${change.withdrawal?.why}`;
   return { state: isRepeated ? 'Failed' : 'Deploying', because, recheckMs: STACK_RECHECK_MS };
-}
-
-function mapChanges(
-  deployment: DeploymentRecord,
-  map: (change: ServiceChangeRecord, name: string) => ServiceChangeRecord,
-) {
-  const services = Object.entries(deployment.services).map(([name, change]) => [name, map(change, name)] as const);
-  return { ...deployment, services: Object.fromEntries(services) };
 }
 
 /**
