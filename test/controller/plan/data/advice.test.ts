@@ -126,6 +126,8 @@ describe('a mount for a cache, logs or temporary files', () => {
   it.each<[string, object]>([
     ['the label skep.data: home', labelled(HOME)],
     ['backups', labelled({ 'skep.backup': 'files' })],
+    ['backups that freeze its service', labelled({ 'skep.backup': 'freeze' })],
+    ['backups that stop its service', labelled({ 'skep.backup': 'stop' })],
     ['a database', { image: 'redis:7' }],
     ['a broker', { image: 'apache/kafka:3.9.0' }],
   ])('stays guarded with %s', async (_, fields) => {

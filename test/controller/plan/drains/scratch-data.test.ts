@@ -17,5 +17,7 @@ describe("a node's removal", () => {
     ['the scratch volume of a pinned service', '/tmp', { labels: { 'skep.data': 'home' } }],
     ['the scratch volume of a service that names its node', '/tmp', { constraints: ['node.hostname==w1'] }],
     ['a scratch path that is backed up', '/tmp', { labels: { 'skep.backup': 'files' } }],
+    ['a scratch path that is frozen for its backups', '/tmp', { labels: { 'skep.backup': 'freeze' } }],
+    ['a scratch path whose service is stopped for its backups', '/tmp', { labels: { 'skep.backup': 'stop' } }],
   ])('is held for %s', (_, target, fields) => expect(holdWith(target, fields)).toBe('LocalDataHeld'));
 });
