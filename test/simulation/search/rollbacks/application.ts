@@ -6,6 +6,7 @@ import { LABEL } from '../../../../src/model/swarm/labels.ts';
 import { isEngineUp, machineOfNode } from '../../../../src/providers/simulated/reach.ts';
 import { matchesServiceSpec } from '../../../../src/providers/simulated/workload.ts';
 import type { World, WorldSwarm } from '../../../../src/providers/simulated/world.ts';
+import { translated } from '../edits/application.ts';
 
 /** A web application with a database and a migration. The tag of a bad release says how it fails. */
 
@@ -21,7 +22,7 @@ type Version = { readonly tag: (typeof BAD_TAGS)[number] | `${number}`; readonly
 
 export interface Release {
   readonly db: string;
-  /** True: `skep deploy` has built the application's images, and no registry has them. */
+  /** True: `skep deploy` has built the application's images, which no registry has, and has read their `VOLUME`s. */
   readonly isBuilt?: true;
   readonly web: Version;
   readonly api: Version;
@@ -57,6 +58,14 @@ const imagesIn = (file: string): readonly string[] =>
   Object.values<{ readonly image: string }>(JSON.parse(file).services).map(({ image }) => image);
 
 export const builtImagesOf = (release: Release): readonly string[] => imagesIn(render(release)).filter(isShippedImage);
+
+/** What the loader makes of an application that leaves its volume to its image, whose `VOLUME` the entry lists. */
+function withImageVolume() {
+  const project = { services: { notes: { image: 'notes' } } };
+  const entry = { edition: 2 as const, imageVolumes: { notes: ['/files'] } };
+  const { services, volumes } = JSON.parse(translated('shop', project, [], entry));
+  return { mounts: services.notes.volumes, labels: services.notes.deploy.labels, volumes };
+}
 
 /** The stack's file, in the format of `docker stack config`. In edition 2, `web` and `api` start their new tasks first. */
 export function render({ db, isBuilt, web, api, worker, notes, migration }: Release, edition = 1): string {
@@ -97,6 +106,7 @@ export function render({ db, isBuilt, web, api, worker, notes, migration }: Rele
     depends_on: [migrate ? 'migrate' : 'db'],
     deploy: { labels: { [LABEL.data]: 'home', ...failureOf(tag), ...labels } },
   });
+  const ofImage = notes && isBuilt ? withImageVolume() : undefined;
   const services = {
     db: {
       image: db,
@@ -108,9 +118,16 @@ export function render({ db, isBuilt, web, api, worker, notes, migration }: Rele
     web: { ...app('web', web), depends_on: [migrate ? 'migrate' : 'db'] },
     api: app('api', api),
     worker: worker && withVolume('worker', worker, { [LABEL.plainFiles]: 'true' }),
-    notes: notes && withVolume('notes', notes),
+    // It answers requests and has a health check, so only its volume keeps its new task from starting first.
+    notes: notes && {
+      ...withVolume('notes', notes, ofImage?.labels),
+      ...(ofImage && { volumes: ofImage.mounts }),
+      ports: [{ target: 80, published: 8080 }],
+      healthcheck: { test: ['CMD', 'wget', 'http://127.0.0.1/'] },
+    },
   };
-  const text = JSON.stringify({ services, volumes: { [DATA]: {}, worker: worker && {}, notes: notes && {} } });
+  const volumes = { [DATA]: {}, worker: worker && {}, ...(ofImage?.volumes ?? { notes: notes && {} }) };
+  const text = JSON.stringify({ services, volumes });
   if (edition !== 2) return text;
   const file = withUpdateOrders(JSON.parse(text), {});
   // Without this label, each release would be held as a switch to `format: Compose`.
