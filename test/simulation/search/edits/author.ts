@@ -8,7 +8,16 @@ import type { ScenarioContext } from '../../../../src/simulation/run-schedule.ts
 import type { ScenarioEvent } from '../../../../src/simulation/scenario.ts';
 import type { Violation } from '../../../../src/simulation/trace.ts';
 import { builtImageOf, noApplication, renderStacks, usersOf } from './application.ts';
-import { accept, areHarmless, followAdvice, isAmbiguous, isQuestion } from './decisions.ts';
+import {
+  accept,
+  areHarmless,
+  declaresCopyEach,
+  followAdvice,
+  isAmbiguous,
+  isQuestion,
+  removedWithEdits,
+  returnsUnrecognizably,
+} from './decisions.ts';
 import { createDesk } from './desk.ts';
 import { EDITS, HARMLESS } from './edits.ts';
 import { describeUnreported, isReported, noticesSince } from './exceptions.ts';
@@ -30,7 +39,7 @@ export function createAuthor(stage: ScenarioContext, cluster: ClusterName) {
   const violations: Violation[] = [];
   const report: Report = (invariant, at, why) => void violations.push({ invariant, at: at - startedAt, why });
   const desk = createDesk(stage, cluster);
-  const oracle = createOracle(report);
+  const oracle = createOracle(report, isRetained);
   const format = scenario.stackOptions?.format === 'Compose' ? 'Compose' : 'Stack';
   const world = () => sim.worlds.read(cluster);
   const journal = () => world()?.journal?.events ?? [];
@@ -46,11 +55,14 @@ export function createAuthor(stage: ScenarioContext, cluster: ClusterName) {
   /** A later deployment may rightly be held: a confirmation let Docker choose a node, or an upgrade's files were reverted. */
   let isUnresolved = false;
   let isUpgrading = false;
+  /** See `removedWithEdits`. */
+  let withUnseenEdits: readonly string[] = [];
 
   const isDeclared = ({ name }: Stack): boolean => app.services.some(({ stack }) => stack === name);
   const awaitingIn = ({ backups = [] }: ClusterStatus) => backups.filter(({ state }) => state === 'AwaitingRestore');
   const isDeployed = (status: ClusterStatus): boolean =>
     (status.stacks ?? []).every(({ state }) => state === 'Healthy') && awaitingIn(status).length === 0;
+  const isUnused = (data: string): boolean => usersOf(app, data).length === 0;
   const roleOfService = (name: string) => app.services.find(({ stack, key }) => `${stack}_${key}` === name)?.role;
   const startsSoFar = (): number =>
     journal().filter((event) => event.kind === 'start' && !/_job\d/.test(event.service)).length;
@@ -78,7 +90,10 @@ export function createAuthor(stage: ScenarioContext, cluster: ClusterName) {
     const hostnames = (world()?.machines ?? []).map(({ id }) => id);
     const nodeOf = (data: string) => hostnames.find((id) => id === oracle.latest(data)?.place.disk);
     const dice = diceOf(seededRandom(Math.floor(roll * 2 ** 32)));
-    const what = !isAmbiguous([...edits, name]) && EDITS[name]?.({ app, dice, hasBackups, hostnames, nodeOf });
+    const edited = structuredClone(app);
+    const what = !isAmbiguous([...edits, name]) && EDITS[name]?.({ app: edited, dice, hasBackups, hostnames, nodeOf });
+    if (returnsUnrecognizably(edited, deployed, oracle)) return `the edit ${name} would disguise a dismissed service`;
+    app = edited;
     if (what) for (const list of [edits, history]) list.push(name);
     return what ? `edit ${name}: ${what}` : `no service allows the edit ${name}`;
   }
@@ -98,7 +113,11 @@ export function createAuthor(stage: ScenarioContext, cluster: ClusterName) {
     followJournal();
     const status = desk.status();
     if (!status || !isDeployed(status)) return;
-    [deployed, isCalm, edits, isUpgrading] = [structuredClone(app), true, [], false];
+    withUnseenEdits = [...withUnseenEdits, ...removedWithEdits(app, deployed)].filter(isUnused);
+    deployed = structuredClone(app);
+    isCalm = true;
+    edits = [];
+    isUpgrading = false;
     oracle.forgetDecisions();
   }
 
@@ -121,9 +140,12 @@ export function createAuthor(stage: ScenarioContext, cluster: ClusterName) {
   }
 
   /** The services of a retained stack keep running, next to their successors. */
-  const hasRetainedStack = (): boolean =>
-    document.spec.deletionPolicy === 'Retain' &&
-    oracle.running().some(({ service }) => !app.services.some(({ stack }) => service.startsWith(`${stack}_`)));
+  function isRetained(service: string): boolean {
+    const isDeclaredStack = app.services.some(({ stack }) => service.startsWith(`${stack}_`));
+    return document.spec.deletionPolicy === 'Retain' && !isDeclaredStack;
+  }
+
+  const hasRetainedStack = (): boolean => oracle.running().some(({ service }) => isRetained(service));
 
   async function confirm(stack: Stack, isAsItIs: boolean): Promise<void> {
     const { name, because, change, alternativeChange } = stack;
@@ -164,18 +186,17 @@ export function createAuthor(stage: ScenarioContext, cluster: ClusterName) {
     isCalm = false;
     const { service } = (isPartial && rollbackTargets?.[0]?.steps.find(({ action }) => action === 'create')) || {};
     await desk.request(`rollback ${name}${service ? ` --service ${service}` : ''}`, 'rollback', {
-      ...{ change: `${name}.${hash}`, until: sim.clock.now() + 60_000 },
+      change: `${name}.${hash}`,
+      until: sim.clock.now() + 60_000,
       ...(service && { services: [service] }),
     });
     await rest();
   }
 
   async function commitAndReact(reaction: Extract<AuthorEvent, { kind: 'commit' }>['reaction']): Promise<void> {
-    const [harmless, harmful] = [
-      isCalm && !isUnresolved && !hasRetainedStack() && areHarmless(edits, history, app),
-      edits.filter((name) => !(name in HARMLESS)),
-    ];
-    const isSingle = isCalm && edits.length === 1 && !hasRetainedStack();
+    const harmless = isCalm && !isUnresolved && !hasRetainedStack() && areHarmless(edits, history, app);
+    const harmful = edits.filter((name) => !(name in HARMLESS));
+    const isSingle = isCalm && edits.length === 1 && withUnseenEdits.every(isUnused) && !hasRetainedStack();
     let startsBefore = isCalm ? startsSoFar() : null;
     isCalm = false;
     desk.say(`commit, ${harmless ? 'harmless' : 'not harmless'}`);
@@ -198,7 +219,11 @@ export function createAuthor(stage: ScenarioContext, cluster: ClusterName) {
         desk.say(`the files follow the advice: ${held.because}`);
         await commit();
         await (isSingle && round === 0 ? expectDeployment(`${harmful.join()} and the advice of its hold`) : rest());
-      } else if (held && (reaction === 'confirm' || (held.change && held.alternativeChange))) {
+      } else if (
+        held &&
+        !declaresCopyEach(app) &&
+        (reaction === 'confirm' || (held.change && held.alternativeChange))
+      ) {
         await confirm(held, reaction === 'confirm');
         await rest((next) => !next.stacks?.some((one) => one.state === 'Held' && one.because === held.because));
       } else if (failed && reaction === 'follow' && round === 0) await rollBack(failed);

@@ -59,7 +59,8 @@ const isSamePlace = (a: Place, b: Place): boolean => describePlace(a) === descri
 const isSameState = (a: Contents | undefined, b: Contents): boolean =>
   a?.dataset === b.dataset && a.writes === b.writes;
 
-export function createOracle(report: Report) {
+/** @param isRetained whether only `deletionPolicy: Retain` keeps the named service running */
+export function createOracle(report: Report, isRetained: (service: string) => boolean = () => false) {
   const storage = createStorage();
   const latest = new Map<string, Latest>();
   const running = new Map<string, Opened>();
@@ -138,6 +139,17 @@ export function createOracle(report: Report) {
     return staysBehind && !decisions.has(`${role.data} other data`) ? 'split' : undefined;
   }
 
+  /**
+   * Whether a retained service restarts on its own data, which a confirmation has let its successor leave. Each of them
+   * has its own dataset since then, and the oracle follows the successor's.
+   */
+  function resumesRetainedCopy({ service, role, place }: Opened): boolean {
+    const own = placesByService.get(service);
+    const isLeft = moved.has(`${role.data} ${describePlace({ ...place, path: '' })}`);
+    const isIntact = own !== undefined && isSamePlace(own, place) && storage.read(place)?.data === role.data;
+    return isRetained(service) && isLeft && isIntact;
+  }
+
   function start(event: Extract<JournalEvent, { kind: 'start' }>): void {
     const { service, spec, task, at, machine } = event;
     const role = roleOf(spec);
@@ -156,6 +168,7 @@ export function createOracle(report: Report) {
     }
     checkNeighbors(opened, at);
     running.set(task, opened);
+    if (resumesRetainedCopy(opened)) return;
     placesByService.set(service, place);
     if (role.use === 'reader') return void checkReader(opened, at);
     const [found, format] = [storage.read(place), role.use === 'server' ? formatOf(spec) : null];
