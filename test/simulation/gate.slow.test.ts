@@ -23,6 +23,7 @@ describe('the search of the data gate alone', () => {
   it.each([
     [2002, 'another major version would open a given-up directory under a new volume name'],
     [22033, "a renamed stack's built service would start next to the retained one"],
+    [14035, 'Redis shares a host directory with a reader'],
     [8039, 'a service returns with edits that were never deployed'],
     [26028, 'a dismissed service returns with a new name and a new volume'],
     [28012, 'a partial rollback would start a constrained database on an outdated copy'],

@@ -55,7 +55,8 @@ function sharersOf(source: string, change: DataChange): readonly DataUser[] {
     (user) =>
       isPermanentlyPinned(user, liveServiceOf(user, change)) ||
       pinnedNodeFromConstraints(user) !== null ||
-      user.database?.location,
+      user.database?.location ||
+      user.kinds[source] === 'exclusive',
   );
   return isLocal && inStack.length > 1 && canShareNode(inStack, change.situation) ? inStack : [];
 }

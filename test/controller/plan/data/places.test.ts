@@ -355,6 +355,15 @@ describe.each([
   });
 });
 
+it('the reader of a host directory starts on the node on which Redis writes it', async () => {
+  const bind = { type: 'bind', source: '/srv/kv', target: '/data' };
+  const kv = { image: 'redis:7', volumes: [bind] };
+  const reader = { ...WEB, volumes: [{ ...bind, read_only: true }] };
+  const cluster = await aDataCluster(shop({ kv, reader }));
+  expect(cluster.nodeOf('shop_kv')).toBeDefined();
+  expect(cluster.nodeOf('shop_reader')).toBe(cluster.nodeOf('shop_kv'));
+});
+
 describe('a renamed writer of a volume that a job writes too, and that a service reads on every node', () => {
   it('starts on the node with the data', async () => {
     const job = app('data', labelled({ 'skep.one-shot': 'true' }));
