@@ -14,8 +14,9 @@ import { LABEL } from './swarm/labels.ts';
  */
 
 /**
- * Stands for the cluster's name in code that knows no cluster: SSH connections, network probes, and the doctor's checks
- * of a swarm that skep may not manage. Their callers apply `withName`. The planner has the name, and passes it.
+ * Stands for the cluster's name in code that knows no cluster: SSH connections, network probes, the translation of
+ * Compose files, and the doctor's checks of a swarm that skep may not manage. Their callers apply `withName`. The planner has
+ * the name, and passes it.
  */
 export const UNNAMED_CLUSTER = 'NAME';
 
@@ -277,7 +278,8 @@ export const ON_SERVER = {
     `iptables -I INPUT -s ${from.join(',')} -p ${protocol} --dport ${port} -j ACCEPT`,
   /**
    * Admits only these addresses to the swarm's ports, now and whenever Docker starts. A later run replaces the list.
-   * Docker also listens on IPv6, unless the kernel has none. A server gets iptables together with Docker.
+   * Docker also listens on IPv6, unless the kernel has none. A server gets iptables together with Docker. The script deletes
+   * the earlier jumps in the transaction that inserts the new ones, so they neither accumulate nor lapse.
    */
   limitSwarmPorts(from: readonly string[], dataPathPort: number) {
     const jumps = ['tcp --dport 2377', 'tcp --dport 7946', 'udp --dport 7946', `udp --dport ${dataPathPort}`];
@@ -292,8 +294,11 @@ export const ON_SERVER = {
       return `printf '%s\\n' ${['*filter', ...rules, 'COMMIT'].map(quoteShellWord).join(' ')} >${file}`;
     };
     const isIpv6 = (address: string): boolean => address.includes(':');
-    const restore = 'iptables-restore --noflush /etc/swarm.rules';
-    const restoreIpv6 = 'ip6tables-restore --noflush /etc/swarm6.rules';
+    // The old jumps are listed first, because iptables-legacy-restore holds the lock while it reads its input.
+    const script = [
+      'load() { old=$($1 -w -S INPUT | sed -n "/ -j SWARM$/s/^-A/-D/p"); { head -n 1 $2; echo "$old"; tail -n +2 $2; } | $1-restore -w --noflush; }',
+      'load iptables /etc/swarm.rules && if [ -e /proc/net/if_inet6 ]; then load ip6tables /etc/swarm6.rules; fi',
+    ];
     const dropIns = '/etc/systemd/system/docker.service.d';
     return [
       write(
@@ -301,10 +306,11 @@ export const ON_SERVER = {
         from.filter((address) => !isIpv6(address)),
       ),
       write('/etc/swarm6.rules', from.filter(isIpv6)),
+      `printf '%s\\n' ${script.map(quoteShellWord).join(' ')} >/etc/swarm-rules.sh`,
       `mkdir -p ${dropIns}`,
-      `printf '[Service]\\nExecStartPre=-${restore}\\nExecStartPre=-${restoreIpv6}\\n' >${dropIns}/swarm-rules.conf`,
+      `printf '[Service]\\nExecStartPre=-/bin/sh /etc/swarm-rules.sh\\n' >${dropIns}/swarm-rules.conf`,
       'systemctl daemon-reload',
-      `if command -v iptables-restore >/dev/null; then ${restore} && if [ -e /proc/net/if_inet6 ]; then ${restoreIpv6}; fi; fi`,
+      'if command -v iptables-restore >/dev/null; then sh /etc/swarm-rules.sh; fi',
     ].join(' && ');
   },
   /**

@@ -85,6 +85,8 @@ describe('skep init on a server without Docker, whose apt offers only Docker 29'
     await limitTo(address);
     expect([await responds(2377), await responds(8080)]).toEqual([false, true]);
     expect(await connectOverIpv6()).toContain('timed out');
+    const countJumps = () => onServer("{ iptables -S INPUT; ip6tables -S INPUT; } | grep -c ' -j SWARM$'");
+    expect(await countJumps()).toBe('8');
     // A reboot loses the rules.
     await onServer('iptables -F INPUT && ip6tables -F INPUT && systemctl restart docker');
     expect([await responds(2377), await connectOverIpv6()]).toEqual([false, expect.stringContaining('timed out')]);
