@@ -15,7 +15,7 @@ process.umask(0o022);
 /** Where cloud-init looks for what a cloud tells a new machine. */
 const SEED = 'var/lib/cloud/seed/nocloud';
 
-class Trouble extends Error {
+class PluginError extends Error {
   constructor(kind, message) {
     super(message);
     this.kind = kind;
@@ -26,12 +26,12 @@ class Trouble extends Error {
 async function docker(...args) {
   const child = spawn('docker', args, { stdio: ['ignore', 'pipe', 'pipe'] });
   const ended = new Promise((resolve, reject) => {
-    child.once('error', ({ message }) => reject(new Trouble('refused', `cannot run docker: ${message}`)));
+    child.once('error', ({ message }) => reject(new PluginError('refused', `cannot run docker: ${message}`)));
     child.once('close', resolve);
   });
   const [out, said, code] = await Promise.all([text(child.stdout), text(child.stderr), ended]);
   if (code === 0) return out;
-  throw new Trouble(/(cannot|failed to) connect|error during connect/i.test(said) ? 'busy' : 'refused', said.trim());
+  throw new PluginError(/(cannot|failed to) connect|error during connect/i.test(said) ? 'busy' : 'refused', said.trim());
 }
 
 /** Null: there is no such container. */
@@ -61,7 +61,7 @@ const machineOf = ({ Id, Name, Created, State, Config, NetworkSettings }) => ({
 /** Whether this owner has a machine of this name. Refuses when another container has the name. */
 async function hasOurs(owner, name) {
   const there = await inspect(name);
-  if (there && !isOf(owner, there)) throw new Trouble('refused', `the container name ${name} is already in use`);
+  if (there && !isOf(owner, there)) throw new PluginError('refused', `the container name ${name} is already in use`);
   return there !== null;
 }
 
@@ -76,7 +76,7 @@ const DO = {
 
   async create({ owner, settings, machine }) {
     const { name, userData, tags } = machine;
-    if (typeof settings.image !== 'string') throw new Trouble('refused', 'spec.cloud.machine.image is missing');
+    if (typeof settings.image !== 'string') throw new PluginError('refused', 'spec.cloud.machine.image is missing');
     if (await hasOurs(owner, name)) return {};
     const labels = Object.entries(tags).map(([key, value]) => `--label=${key}=${value}`);
     const options = [`--name=${name}`, `--hostname=${name}`, ...labels, ...(settings.options ?? [])];
@@ -84,7 +84,7 @@ const DO = {
       // Somebody else asked for the same machine at the same time. Docker takes its name a moment before it knows the container.
       const isTaken = /already in use/.test(error.message);
       if (isTaken && (await hasOurs(owner, name))) return null;
-      throw new Trouble(isTaken ? 'busy' : error.kind, `${settings.image}: ${error.message}`);
+      throw new PluginError(isTaken ? 'busy' : error.kind, `${settings.image}: ${error.message}`);
     });
     if (made === null) return {};
     const id = made.trim();
@@ -105,7 +105,7 @@ const DO = {
   async delete({ owner, machine: { id } }) {
     const there = await inspect(id);
     if (there === null) return {};
-    if (!isOf(owner, there)) throw new Trouble('refused', 'it belongs to another owner');
+    if (!isOf(owner, there)) throw new PluginError('refused', 'it belongs to another owner');
     await docker('rm', '--force', '--volumes', id).catch((error) => {
       if (!/No such container|already in progress/i.test(error.message)) throw error;
     });
@@ -115,7 +115,7 @@ const DO = {
   /** Switches a stopped machine on. */
   async start({ owner, machine: { id } }) {
     const there = await inspect(id);
-    if (there === null || !isOf(owner, there)) throw new Trouble('refused', 'no such machine belongs to this owner');
+    if (there === null || !isOf(owner, there)) throw new PluginError('refused', 'no such machine belongs to this owner');
     await docker('start', id);
     return {};
   },
@@ -127,7 +127,7 @@ async function answer(request) {
   try {
     return await DO[request.do](request);
   } catch (error) {
-    if (error instanceof Trouble) return { error: { kind: error.kind, message: error.message } };
+    if (error instanceof PluginError) return { error: { kind: error.kind, message: error.message } };
     throw error;
   }
 }

@@ -8,7 +8,7 @@
 import { readFileSync } from 'node:fs';
 import { json } from 'node:stream/consumers';
 
-/** skep's way out, which also Node 20 leads by the proxy of the environment. A copy of this program elsewhere has Node's own. */
+/** skep's fetch uses the environment's HTTP proxy, also on Node 20. A copy of this plugin in another directory uses Node's own. */
 const { fetch } = await import('../dist/base/http/fetch.js').catch(() => globalThis);
 
 const API = process.env.HCLOUD_ENDPOINT || 'https://api.hetzner.cloud/v1';
@@ -16,7 +16,7 @@ const API = process.env.HCLOUD_ENDPOINT || 'https://api.hetzner.cloud/v1';
 const NETWORK = '172.16.0.0/16';
 const EVERYBODY = ['0.0.0.0/0', '::/0'];
 
-class Trouble extends Error {
+class PluginError extends Error {
   constructor(kind, message, code) {
     super(message);
     this.kind = kind;
@@ -39,7 +39,7 @@ function token() {
   } catch {
     // The message below says where a token belongs.
   }
-  throw new Trouble('denied', 'no API token: set HCLOUD_TOKEN, or HCLOUD_TOKEN_FILE to a file that contains it');
+  throw new PluginError('denied', 'no API token: set HCLOUD_TOKEN, or HCLOUD_TOKEN_FILE to a file that contains it');
 }
 
 /** Asks the API. Throws its errors. */
@@ -49,52 +49,52 @@ async function call(method, path, body) {
   const [status, said] = await fetch(`${API}/${path}`, request)
     .then(async (answer) => [answer.status, answer.status === 204 ? {} : await answer.json()])
     .catch(({ message, code, cause }) => {
-      throw new Trouble('busy', `no response from ${API}: ${cause?.message || message || code}`);
+      throw new PluginError('busy', `no response from ${API}: ${cause?.message || message || code}`);
     });
   if (status < 300) return said;
   const { code = status, message = 'no reason given' } = said.error ?? {};
-  throw new Trouble(KINDS[code] ?? (status < 500 ? 'refused' : 'busy'), `${message} (${code})`, code);
+  throw new PluginError(KINDS[code] ?? (status < 500 ? 'refused' : 'busy'), `${message} (${code})`, code);
 }
 
 /** What has these labels. What is made meanwhile comes first, and hides nothing on the next page. */
 const labelled = (kind, labels) => all(kind, { label_selector: labels, sort: 'id:desc' });
 
-/** Things of one kind, from all pages. */
+/** The resources of one kind, from all pages. */
 async function all(kind, query) {
   const found = new Map();
   let total;
   for (let page = 1; page !== null; ) {
     const paging = new URLSearchParams({ ...query, per_page: 50, page });
-    const { [kind]: things, meta } = await call('GET', `${kind}?${paging}`);
+    const { [kind]: resources, meta } = await call('GET', `${kind}?${paging}`);
     // One was deleted, so another has moved to a page that was read before.
     if (meta.pagination.total_entries < total) return all(kind, query);
-    for (const thing of things) found.set(thing.id, thing);
+    for (const resource of resources) found.set(resource.id, resource);
     total = meta.pagination.total_entries;
     page = meta.pagination.next_page;
   }
   return [...found.values()];
 }
 
-/** Makes a thing, unless the owner has it already. Its name is unique in the project. */
+/** Creates a resource, unless the owner already has it. Its name is unique in the project. */
 async function ensure(kind, body) {
   const look = async () => (await call('GET', `${kind}?name=${body.name}`))[kind][0];
   const make = async () => (await call('POST', kind, body))[kind.slice(0, -1)];
   const there =
     (await look()) ??
     (await make().catch(async (error) => {
-      // Somebody else asked for the same thing at the same time.
+      // Another process requested the same resource at the same time.
       const other = error.code === 'uniqueness_error' && (await look());
       if (other) return other;
       throw error;
     }));
   if (there.labels['skep-owner'] === body.labels['skep-owner']) return there;
-  throw new Trouble('refused', `the name ${body.name} is used by another owner among the ${kind} of this project`);
+  throw new PluginError('refused', `the name ${body.name} is used by another owner among the ${kind} of this project`);
 }
 
 /** Undefined: there is no such server. Refuses one of another owner. */
 async function serverOf(owner, { id }) {
   const { server } = await call('GET', `servers/${id}`).catch(unlessGone);
-  if (server && server.labels['skep-owner'] !== owner) throw new Trouble('refused', 'it belongs to another owner');
+  if (server && server.labels['skep-owner'] !== owner) throw new PluginError('refused', 'it belongs to another owner');
   return server;
 }
 
@@ -164,12 +164,12 @@ const DO = {
     const { type, image, keys, ...others } = settings;
     for (const [key, value] of Object.entries({ type, image }))
       if (!['string', 'number'].includes(typeof value))
-        throw new Trouble('refused', `spec.cloud.machine.${key} is missing`);
+        throw new PluginError('refused', `spec.cloud.machine.${key} is missing`);
     for (const key of Object.keys(others))
-      throw new Trouble('refused', `spec.cloud.machine.${key} is unknown (allowed: type, image, keys)`);
+      throw new PluginError('refused', `spec.cloud.machine.${key} is unknown (allowed: type, image, keys)`);
     const location = zone ?? LOCATION;
     const { locations } = await call('GET', `locations?name=${location}`);
-    if (locations.length === 0) throw new Trouble('refused', `location ${location} does not exist`);
+    if (locations.length === 0) throw new PluginError('refused', `location ${location} does not exist`);
     const cluster = tags['skep-cluster'];
     const shared = { name: `skep-${cluster}`, labels: { 'skep-owner': owner, 'skep-cluster': cluster } };
     const subnet = { type: 'cloud', ip_range: NETWORK, network_zone: locations[0].network_zone };
@@ -193,7 +193,7 @@ const DO = {
     const { id } = await ensure('servers', server).catch((error) => {
       // Not every type is sold in every location, and the code does not tell that from other faults.
       const kind = /unsupported location/i.test(error.message) ? 'full' : error.kind;
-      throw new Trouble(kind, `${type} in ${location}: ${error.message}`, error.code);
+      throw new PluginError(kind, `${type} in ${location}: ${error.message}`, error.code);
     });
     return { id: String(id) };
   },
@@ -208,7 +208,7 @@ const DO = {
   /** Switches a stopped server on. */
   async start({ owner, machine }) {
     const server = await serverOf(owner, machine);
-    if (!server) throw new Trouble('refused', 'server not found');
+    if (!server) throw new PluginError('refused', 'server not found');
     await call('POST', `servers/${server.id}/actions/poweron`);
     return {};
   },
@@ -221,7 +221,7 @@ const DO = {
         `skep-owner==${owner},skep-cluster==${cluster}`,
       )) {
         // Whatever else is in the network would lose it without a word.
-        if (servers.length + load_balancers.length > 0) throw new Trouble('busy', `${name} is still in use`);
+        if (servers.length + load_balancers.length > 0) throw new PluginError('busy', `${name} is still in use`);
         await call('DELETE', `${kind}/${id}`).catch(unlessGone);
       }
     return {};
@@ -234,7 +234,7 @@ async function answer(request) {
   try {
     return await DO[request.do](request);
   } catch (error) {
-    if (!(error instanceof Trouble)) throw error;
+    if (!(error instanceof PluginError)) throw error;
     return { error: { kind: error.kind, message: error.message, retryAfter: WAIT[error.code] } };
   }
 }

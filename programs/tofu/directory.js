@@ -4,7 +4,7 @@ import { join } from 'node:path';
 import process from 'node:process';
 import { outputOf, PluginError } from './command.js';
 
-const NOTE = '.skep/initialised';
+const MARKER = '.skep/initialised';
 const IS_MODULE_FILE = /\.(tf|tofu)(\.json)?$/;
 
 /** Works in the module's directory from now on: paths are short there, which sockets need. */
@@ -20,13 +20,13 @@ export function enterModule(directory) {
 }
 
 /** Whether `tofu init` ran since the module's files changed. */
-export const isInitialised = () => existsSync(NOTE) && readFileSync(NOTE, 'utf8') === hashOfFiles();
+export const isInitialised = () => existsSync(MARKER) && readFileSync(MARKER, 'utf8') === hashOfFiles();
 
 export async function initialise(folder) {
   const hash = hashOfFiles();
   if (isInitialised()) return;
   await outputOf(folder, 'init', '-input=false', '-no-color');
-  replaceFile(NOTE, hash);
+  replaceFile(MARKER, hash);
 }
 
 function hashOfFiles() {
