@@ -13,15 +13,22 @@ export interface FormatFindings {
   readonly warnings: readonly string[];
 }
 
+interface FormatContext {
+  readonly cluster: string;
+  /** The directory of the cluster spec. */
+  readonly directory: string;
+  readonly root: string;
+  /** True if the stack has errors in its own format. */
+  readonly isRejected: boolean;
+}
+
 /**
  * The checks of `skep validate` that depend on which files happen to be next to a stack's, and so cannot be part of
  * rendering it: a controller may not have those files.
- * @param directory the directory of the cluster spec
- * @param isRejected true if the stack has errors in its own format
  */
 export async function checkFormat(
   stack: StackDeclaration,
-  { directory, root, isRejected }: { readonly directory: string; readonly root: string; readonly isRejected: boolean },
+  { cluster, directory, root, isRejected }: FormatContext,
   caller: Caller,
 ): Promise<FormatFindings> {
   const read = diskEntries(root);
@@ -52,7 +59,7 @@ export async function checkFormat(
     warnings: [
       ...(unlisted.length > 0 ? [`${shown(unlisted)} has no effect: add it to the stack's compose`] : []),
       ...(ignored.size > 0
-        ? [`git ignores ${shown(ignored)}, which a service mounts: only ${SKEP.push('NAME')} delivers such a file`]
+        ? [`git ignores ${shown(ignored)}, which a service mounts: only ${SKEP.push(cluster)} delivers such a file`]
         : []),
     ],
   };

@@ -26,11 +26,13 @@ export async function waitUntilReady(spec: ClusterSpec, timeoutMs: number, launc
     if (result.kind === 'done' && leader) return;
     const reason = result.kind === 'done' || !leader ? 'the controller is not responding' : result.reason;
     if (result.kind === 'failed')
-      throw new CliError(withRemedy(`${cluster} will not be Ready without intervention: ${result.reason}`));
+      throw new CliError(withRemedy(`${cluster} will not be Ready without intervention: ${result.reason}`, cluster));
     report(`${cluster}  ${status ? headlineOf(status.status).label : 'waiting'}  ${reason}`);
     for (const { name, launchFailure } of await groupsOf(launcher))
       if (launchFailure && launchFailure.at >= startedAt && remedyFor(launchFailure.message))
-        throw new CliError(withRemedy(`EC2 refused to launch an instance of ${name}: ${launchFailure.message}`));
+        throw new CliError(
+          withRemedy(`EC2 refused to launch an instance of ${name}: ${launchFailure.message}`, cluster),
+        );
     if (clock.monotonic() < deadline) continue;
     if (!leader) throw new CliError(await describeMissingController(table, cluster));
     throw new CliError(`${cluster} is not Ready after ${describeDuration(timeoutMs)}: ${reason}.`);

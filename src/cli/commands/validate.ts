@@ -130,7 +130,7 @@ async function checkStackFiles(located: LocatedSpec, root: string, context: CliC
     if (missing.length > 0 && ignored.every(Boolean))
       unchecked.set(stack, desired?.isEnvMissing ? 'the env file' : relative(directory, missing[0] ?? ''));
     const isRejected = desired?.ok === false && desired.problem !== NO_CLIENT && !desired.isEnvMissing;
-    formatFindings.set(stack, await checkFormat(declaration, { directory, root, isRejected }, context));
+    formatFindings.set(stack, await checkFormat(declaration, { cluster: name, directory, root, isRejected }, context));
   }
   const withLocation = (stack: string, text: string): string =>
     printable(`${locateStack(located, stack)}:1: stack ${stack}: ${text}`);

@@ -2,7 +2,7 @@ import { relative } from 'node:path';
 import { isDeepStrictEqual } from 'node:util';
 import { stringify } from 'yaml';
 import { isSopsEncrypted } from '../../compose/sops.ts';
-import { SKEP } from '../../model/commands.ts';
+import { SKEP, withName } from '../../model/commands.ts';
 import { withImageLabels } from '../../model/image-names.ts';
 import { UNKNOWN_DIGEST } from '../../operations/deploy/choose-builds.ts';
 import { describeDataLocation } from '../../operations/deploy/data-location.ts';
@@ -138,10 +138,11 @@ function describeWarnings(
   const withoutPositions = (warning: string): string => warning.replace(/:\d+:\d+/g, '');
   // skep 0.8 did not show all the warnings that its copy has now.
   const known = new Set(project.hasOrigin ? previous?.notices.map(withoutPositions) : []);
-  const fresh = warnings.filter((warning) => !known.has(withoutPositions(warning)));
+  const cluster = located.document.name ?? '';
+  const fresh = warnings.flatMap((warning) => (known.has(withoutPositions(warning)) ? [] : withName(warning, cluster)));
   const count = warnings.length - fresh.length;
   // The specs directory has no files of a released stack to validate.
-  const command = release ? SKEP.explain(located.document.name ?? '') : SKEP.validate(show(located.file.path));
+  const command = release ? SKEP.explain(cluster) : SKEP.validate(show(located.file.path));
   const earlier = `${plural(count, 'earlier warning')} still ${count === 1 ? 'applies' : 'apply'}: ${command}`;
   return count === 0 ? fresh : [...fresh, earlier];
 }

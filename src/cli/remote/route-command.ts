@@ -1,7 +1,7 @@
 import type { Command } from 'commander';
 import { badInput, EXIT } from '../../base/exit.ts';
 import { runsOnInstance } from '../../model/aws-controller.ts';
-import { SKEP } from '../../model/commands.ts';
+import { SKEP, UNNAMED_CLUSTER } from '../../model/commands.ts';
 import type { Paths } from '../../model/paths.ts';
 import { printStderr } from '../command.ts';
 import type { CliContext } from '../context.ts';
@@ -75,8 +75,9 @@ export async function routeCommand(
   const isEditing = isTopLevel && (EDITING.includes(name) || isFirstBackup) && !isTemporaryScale;
   if (context.env.SKEP_INSTALLED) {
     if (!isEditing) return run();
+    const cluster = command.registeredArguments[0]?.name() === 'name' ? command.processedArgs[0] : undefined;
     throw badInput(
-      `This command edits the cluster's files, which are read-only on a manager. Run it in the directory with your specs, and then commit the change or send it: ${SKEP.push('NAME')}`,
+      `This command edits the cluster's files, which are read-only on a manager. Run it in the directory with your specs, and then commit the change or send it: ${SKEP.push(cluster ?? UNNAMED_CLUSTER)}`,
     );
   }
   if (context.env.SKEP_GIT && isEditing && flags.specs === undefined)

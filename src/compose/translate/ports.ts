@@ -1,4 +1,4 @@
-import { SKEP } from '../../model/commands.ts';
+import { SKEP, UNNAMED_CLUSTER } from '../../model/commands.ts';
 import { MAX_PORT_RANGE, type Port } from '../project/short-syntax.ts';
 import { attachmentsOf } from './networks.ts';
 import type { ServiceContext } from './translation.ts';
@@ -30,7 +30,7 @@ export function portsOf(context: ServiceContext): readonly object[] {
       return skip(warn, 'a port is not published, as in Compose, if all networks of its service are internal');
     if (isLoopback(address)) {
       const problem = 'a port on a loopback address is not published, because Swarm would open it to every network';
-      const advice = `to serve it over HTTPS, deploy with --route HOST=SERVICE:PORT; to reach it privately, run ${SKEP.forward('NAME', 'SERVICE', 'PORT')}`;
+      const advice = `to serve it over HTTPS, deploy with --route HOST=SERVICE:PORT; to reach it privately, run ${SKEP.forward(UNNAMED_CLUSTER, 'SERVICE', 'PORT')}`;
       if (!isRouted) warn('ports', `${problem}: ${advice}`, word, `${context.key}:${target}`);
       return [];
     }

@@ -12,6 +12,7 @@ import type { ReleaseRendering } from '../../compose/render-release.ts';
 import { createSopsDecryptor } from '../../compose/sops.ts';
 import { desiredFrom } from '../../compose/stack-file.ts';
 import { withoutClient } from '../../compose/without-client.ts';
+import { withName } from '../../model/commands.ts';
 import type { ClusterName } from '../../model/ids.ts';
 import { isSimulated } from '../../model/provider-traits.ts';
 import type { Intent } from '../../model/record.ts';
@@ -250,7 +251,7 @@ export function createStacks(options: StacksOptions): StackDeployer {
       name,
       desired,
       ...(rendered?.release && { release: rendered.release }),
-      notices,
+      notices: notices.map((notice) => withName(notice, ref.cluster)),
       updateGaps,
       ...(rendered?.ok &&
         entry && {

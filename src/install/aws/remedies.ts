@@ -1,5 +1,5 @@
 import { BALANCER_REMEDY, BALANCERS_UNSUPPORTED } from '../../model/aws-controller.ts';
-import { SKEP } from '../../model/commands.ts';
+import { SKEP, UNNAMED_CLUSTER, withName } from '../../model/commands.ts';
 
 export const VCPU_REMEDY =
   'In the Service Quotas console, request a higher value for the EC2 quota "Running On-Demand Standard instances" (L-1216C47A), or declare fewer nodes.';
@@ -15,7 +15,7 @@ const REMEDIES: readonly (readonly [RegExp, string])[] = [
   ],
   [
     /skep-stacks-[\w-]+\/AWSCloudFormation is not authorized/,
-    `CloudFormation's role in the stack skep-account lacks a permission. ${SKEP.install('NAME')} updates that stack, and its parameter StackPolicies grants further permissions.`,
+    `CloudFormation's role in the stack skep-account lacks a permission. ${SKEP.install(UNNAMED_CLUSTER)} updates that stack, and its parameter StackPolicies grants further permissions.`,
   ],
   [
     /eligible for Free Tier/i,
@@ -51,5 +51,5 @@ const NEW_SERVICE_ROLE = /attempting to assume role.*AWSServiceRoleFor/i;
 export const remedyFor = (message: string): string | null =>
   NEW_SERVICE_ROLE.test(message) ? null : (REMEDIES.find(([pattern]) => pattern.test(message))?.[1] ?? null);
 
-export const withRemedy = (message: string): string =>
-  [message.replace(/\.?\s*$/, '.'), remedyFor(message) ?? []].flat().join('\n');
+export const withRemedy = (message: string, cluster: string): string =>
+  withName([message.replace(/\.?\s*$/, '.'), remedyFor(message) ?? []].flat().join('\n'), cluster);

@@ -56,7 +56,7 @@ const isUnchanged = (before: AwsStack, now: AwsStack | null): boolean =>
 export async function stackError(name: string, verb: string, launcher: Launcher): Promise<CliError> {
   const stack = await launcher.account.stack(name);
   const cause = stack ? ((await launcher.account.failureOf(stack)) ?? `it is ${stack.status}`) : 'it was deleted';
-  return new CliError(withRemedy(`The stack ${name} could not be ${verb}: ${cause}`));
+  return new CliError(withRemedy(`The stack ${name} could not be ${verb}: ${cause}`, launcher.cluster));
 }
 
 interface NewStack {

@@ -85,7 +85,7 @@ export async function startController(
   }
   if (!isWanted(stack)) {
     const cause = refusal()
-      ? withRemedy(`EC2 refused to launch the controller's instance: ${refusal()}`)
+      ? withRemedy(`EC2 refused to launch the controller's instance: ${refusal()}`, cluster)
       : ((await describeBootFailure(table, cluster)) ?? (await stackError(name, 'updated', launcher)).message);
     const previous = stack?.status === 'UPDATE_ROLLBACK_COMPLETE' && stack.parameters.Release;
     if (!previous) throw new CliError(cause);

@@ -182,3 +182,9 @@ it('skep validate does not count valid files among those with errors', async () 
   expect(await harness.run('validate', 'clusters')).toBe(2);
   expect(harness.stderr.text()).toContain('1 error; 2 files read.');
 });
+
+it("skep validate names the cluster in the commands that a stack's warnings suggest", async () => {
+  const compose = 'services: {web: {image: web, ports: ["127.0.0.1:80:80"]}}';
+  const { err } = await withStack(compose, '', ', format: Compose');
+  expect(err).toMatch(/skep forward (?!NAME)\S+ SERVICE PORT/);
+});

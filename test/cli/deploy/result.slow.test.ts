@@ -33,7 +33,7 @@ describe('the result of skep deploy', () => {
       ...FILES,
       'compose.yaml': compose(', deploy: {replicas: 3}', loopback),
     });
-    expect((await deploy()).output).toMatch(/loopback.*90\/tcp/s);
+    expect((await deploy()).output).toMatch(/loopback.*skep forward (?!NAME).*90\/tcp/s);
     await put('My.Shop', { '.env': 'TAG=1\nKEY=swordfish' });
     const second = (await deploy()).output;
     expect(second).toMatch(/Changes:\n {2}restart web: variable KEY\n/);

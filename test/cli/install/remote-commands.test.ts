@@ -103,7 +103,7 @@ describe('a request for a cluster whose skep is installed', () => {
   ])('does not edit the files on a manager: %s', async (...argv) => {
     const { context, output } = await createInstalledHarness();
     expect(await runCli(argv, { ...context, env: { ...context.env, SKEP_INSTALLED: '/nonexistent' } })).toBe(2);
-    expect(output()).toContain('read-only on a manager');
+    expect(output()).toMatch(/read-only on a manager.*skep push prod/s);
   });
 
   it('stays local for another cluster', async () => {

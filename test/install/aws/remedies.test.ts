@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import { remedyFor } from '../../../src/install/aws/remedies.ts';
+import { remedyFor, withRemedy } from '../../../src/install/aws/remedies.ts';
 
 it("waits for the service-linked role of an account's first group, but not for a missing permission", () => {
   const role = 'arn:aws:iam::123456789012:role/aws-service-role/autoscaling.amazonaws.com/AWSServiceRoleForAutoScaling';
@@ -14,3 +14,9 @@ it.each([
     'Repeat this command',
   ],
 ])('has a remedy for: %s', (message, remedy) => expect(remedyFor(message)).toContain(remedy));
+
+it("names the command that updates an older account stack, whose role lacks a load balancer's permission", () => {
+  const role = 'arn:aws:sts::1:assumed-role/skep-stacks-eu-west-3/AWSCloudFormation';
+  const message = `User: ${role} is not authorized to perform: ec2:GetSecurityGroupsForVpc`;
+  expect(withRemedy(message, 'prod')).toContain('skep install prod updates that stack');
+});
