@@ -121,7 +121,9 @@ it('a failed migration costs no request', async () => {
 });
 
 it('after a release that broke the worker, a crash costs no request, and web returns to that release', async () => {
-  const earlier = await release('2', 'notes/management/commands/work.py', crash);
+  // On a busy machine, Django takes longer to load the worker's module than Docker monitors an update.
+  const crashWorker = (text: string) => `import sys\nif "work" in sys.argv: import missing\n${text}`;
+  const earlier = await release('2', 'manage.py', crashWorker);
   expect(earlier).toMatchObject({ code: 1, output: withdrew('worker'), failures: [] });
   await eventually('the new web task serves', 120_000, async () => (await servedVersion()) === '2');
   expect(await versionAfterReboot()).toBe('2');
