@@ -3,6 +3,7 @@ import type { RenderedStack } from '../../compose/rendered-stack.ts';
 import { desiredFrom } from '../../compose/stack-file.ts';
 import { ONLY_VALUES_CHANGED } from '../../controller/plan/stacks/diff/changed-fields.ts';
 import { composeKeyOf } from '../../model/compose-key.ts';
+import { userOf } from '../../model/data/data-users.ts';
 import type { Difference } from '../../model/plan.ts';
 import { STACK_LABEL } from '../../model/stack.ts';
 import { LABEL } from '../../model/swarm/labels.ts';
@@ -37,7 +38,7 @@ export function serviceChangesOf(
     const changed = desired ?? running;
     if (!changed) return [];
     const service = composeKeyOf(changed.name, stack.name);
-    if (!desired) return { service, action: 'remove', reason: '' };
+    if (!desired) return { service, action: 'remove', reason: running ? describeRetainedData(running) : '' };
     // The planner's text starts with what the action says already, and then has its remarks.
     if (sign === '+') return { service, action: 'create', reason: change.split('; ').slice(1).join('; ') };
     const isPreviousLive = previous?.desired.services.some(({ hash }) => hash === running?.labels[LABEL.deployed]);
@@ -46,6 +47,12 @@ export function serviceChangesOf(
     const action = desired.isOneShot ? 'run' : keepsTasks ? 'update' : 'restart';
     return { service, action, reason: withValueChanges(change.split('; ')[0] ?? '', service, plan) };
   });
+}
+
+/** Removing a service deletes none of its named volumes and host directories. */
+function describeRetainedData(service: ServiceView): string {
+  const { writes } = userOf(service);
+  return writes.length > 0 ? `its data stays in ${writes.join(', ')}` : '';
 }
 
 /** Leaves out the settings that Docker changes without replacing a task. */
