@@ -70,6 +70,25 @@ describe('the result of skep deploy', () => {
     expect(output).toContain(' myshop  is held: ');
   });
 
+  it("says that a removed service's data stays, and shows the edit that gives it to a later service", async () => {
+    const withService = (key: string, volume: string, volumes = `volumes: {${volume}: {}}`) => ({
+      'compose.yaml': compose('', `  ${key}: {image: app, volumes: ["${volume}:/data"]}\n${volumes}`),
+    });
+    const { deploy, put, reconcile } = await aProjectWithController({ ...FILES, ...withService('app', 'old') });
+    await deploy();
+    await reconcile(5);
+    await put('My.Shop', { 'compose.yaml': compose() });
+    expect((await deploy()).output).toContain('remove app: its data stays in myshop_old\n');
+    await reconcile(5);
+    await put('My.Shop', withService('api', 'new'));
+    const held = (await deploy()).output;
+    expect(held).toMatch(/will hold this deployment:\n {2}myshop_api would start with the empty volume myshop_new/);
+    expect(held).toContain('or deploy the files unchanged, and then run the skep confirm command');
+    await put('My.Shop', withService('api', 'new', /"(volumes: .*?)"/.exec(held)?.[1]));
+    const { code, output } = await deploy();
+    expect(code, output).toBe(0);
+  });
+
   it('is that of its own stack, while another one fails', async () => {
     const { deploy, run, put, stack } = await aProjectWithController(FILES);
     await put('staging', { 'compose.yaml': BROKEN });

@@ -90,7 +90,7 @@ export function admit(
   if (unconfirmed.length === 0 || (isConfirmed && !isFinal)) return { ...result, hold: null };
   const text = [...new Set(unconfirmed.map(({ problem, advice }) => `${problem}; ${advice}`))].join('; ');
   const generalOutcome = unconfirmed.every(({ givesUp, dismisses, outcome }) => !outcome && (givesUp ?? dismisses))
-    ? `deploys the stack${unconfirmed.some(({ givesUp }) => givesUp) ? ' without the data, which' : ', and deletes nothing: the data'} stays in place`
+    ? `deploys the stack without the data, ${unconfirmed.some(({ givesUp }) => givesUp) ? 'which stays in place' : 'deletes nothing, and stops skep from asking about that data again'}`
     : 'deploys the files as they are';
   const outcome = unconfirmed.every((one) => one.outcome)
     ? unconfirmed.map((one) => one.outcome).join('; it also ')

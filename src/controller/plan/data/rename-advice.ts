@@ -1,4 +1,3 @@
-import { groupedBy } from '../../../base/grouped-by.ts';
 import { type DataUser, userOf } from '../../../model/data/data-users.ts';
 import { describeCopy, isBind, isTemplate, type VolumeCopy } from '../../../model/data/volumes.ts';
 import { formatUtcTime } from '../../../model/iso-time.ts';
@@ -11,29 +10,7 @@ import { type Candidate, volumeKeyOf } from './rename-candidates.ts';
  * volume that may be meant to replace it.
  */
 
-type Description = Pick<DataFinding, 'problem' | 'advice'>;
-
-/**
- * Describes a service that starts on a new volume while other data loses its writer, although nothing suggests a
- * rename.
- * @param all the candidates with the same service and volume, including this one. The hold prints their text once.
- */
-export function describeUnrelatedStart(
-  { next, volume }: Candidate,
-  all: readonly Candidate[],
-  change: DataChange,
-): Description {
-  const writerOf = ({ loss }: Candidate): string => loss.copies[0].users[0] ?? next.name;
-  const origins = groupedBy(all, (one) => describeOrigin(one.loss.copies[0], writerOf(one), change));
-  const data = [...origins].map(
-    ([origin, own]) => `${own.flatMap(({ loss }) => loss.copies.map(describeCopy)).join(', ')}, ${origin}`,
-  );
-  const writers = [...new Set(all.map(writerOf))].join(' or ');
-  return {
-    problem: `no service would write ${data.join(', or ')}, and its files would start ${next.name} with ${volume ? `the new volume ${volume}` : 'no volume'}, so ${next.name} may be ${writers} under a new name, without its data`,
-    advice: `if ${next.name} is unrelated to ${writers}, confirm, and skep does not ask about that data again; otherwise declare ${writers} again`,
-  };
-}
+export type Description = Pick<DataFinding, 'problem' | 'advice'>;
 
 /**
  * Describes a service that would get a new volume, or none, in place of existing data, and the edit that keeps the
@@ -61,7 +38,7 @@ export function describeReplacement(
   };
 }
 
-const describeOrigin = ({ releasedAt }: VolumeCopy, writer: string, change: DataChange): string =>
+export const describeOrigin = ({ releasedAt }: VolumeCopy, writer: string, change: DataChange): string =>
   releasedAt === undefined
     ? `which ${writer} wrote`
     : `which ${writer} wrote until ${liveUserOf({ name: writer }, change) ? '' : 'it was removed at '}${formatUtcTime(releasedAt)}`;

@@ -64,7 +64,7 @@ const softwareOf = (image = '') =>
   image.startsWith(`${SHIPPED_IMAGE_HOST}/`) ? splitImage(image).name : splitImage(image).name.split('/').at(-1);
 
 /** Whether the stack's files now declare a volume with the copy's name or key as disposable. */
-const isDiscardedNow = ({ source, stack }: VolumeCopy, { desired, declared, observed }: DataChange): boolean =>
+export const isDiscardedNow = ({ source, stack }: VolumeCopy, { desired, declared, observed }: DataChange): boolean =>
   [
     ...desired.services.flatMap(({ storage }) => storage?.discardedData ?? []),
     ...declared.flatMap(({ isDiscarded, writes }) => (isDiscarded ? writes : [])),

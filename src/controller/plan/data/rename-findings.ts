@@ -1,7 +1,8 @@
 import type { DataUser } from '../../../model/data/data-users.ts';
 import { describeCopy, type VolumeCopy } from '../../../model/data/volumes.ts';
 import { type DataChange, type DataFinding, isEmpty, liveUserOf } from './change.ts';
-import { describeReplacement, describeUnrelatedStart } from './rename-advice.ts';
+import { describePossibleRename } from './possible-rename-advice.ts';
+import { describeReplacement } from './rename-advice.ts';
 import { type Candidate, candidatesOf, type Loss, type Start } from './rename-candidates.ts';
 import { isRetained, liveServicesBySource } from './users.ts';
 
@@ -36,10 +37,11 @@ export function findingsForLosses(
       !choice.own.some(({ isLikely }) => isLikely) && isHeldElsewhere(choice.loss.copies[0], change);
     return isReplacement(choice) || isAskedElsewhere ? [] : choice.best;
   });
+  const possible = candidates.filter(({ loss }) => unrelated.some((one) => one.loss === loss));
   return choices.flatMap((choice) => {
     const { match, best } = choice;
     if (isReplacement(choice)) return replacementFinding(best, leavingWith(best, chosen), best === match, change);
-    return unrelated.includes(best) ? unrelatedFinding(best, unrelated, change) : [];
+    return unrelated.includes(best) ? unrelatedFinding(best, possible, [...renames.keys()], change) : [];
   });
 }
 
@@ -100,10 +102,16 @@ function replacementFinding(
 /**
  * The finding for a start in which nothing suggests a rename, although skep cannot rule one out. A confirmation gives
  * nothing up, and only stops the data from holding later deployments.
+ * @param possible the candidates of all losses with such a finding
+ * @param renamed the new volumes that `matchRenames` has paired with other data
  */
-function unrelatedFinding(candidate: Candidate, unrelated: readonly Candidate[], change: DataChange): DataFinding {
-  const alike = unrelated.filter(({ next, volume }) => next === candidate.next && volume === candidate.volume);
-  const description = describeUnrelatedStart(candidate, alike, change);
+function unrelatedFinding(
+  candidate: Candidate,
+  possible: readonly Candidate[],
+  renamed: readonly string[],
+  change: DataChange,
+): DataFinding {
+  const description = describePossibleRename(possible, renamed, change);
   return { subject: subjectOf(candidate), copies: candidate.loss.copies, ...description, dismisses: true };
 }
 

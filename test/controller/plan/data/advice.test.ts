@@ -1,4 +1,5 @@
 import { describe, expect, it } from 'vitest';
+import { parse } from 'yaml';
 import { shippedImageName } from '../../../../src/model/shipped-images.ts';
 import { rollbackRequestOf } from '../../../../src/model/stack.ts';
 import {
@@ -90,10 +91,10 @@ describe('the advice for a rename', () => {
     if (nodes.length === 1) expect(cluster.containers()).toMatchObject([{ node: nodes[0] }]);
   });
 
-  it('of an unused volume is to declare its service again', async () => {
+  it('is not needed if the removed service returns', async () => {
     const cluster = await aDataCluster(shop({ web: { image: 'web:1' }, worker: app('jobs') }));
     await cluster.commit(shop({ web: { image: 'web:1' } }), 8);
-    expect(await cluster.commit(shop({ wiki: app('pages') }), 4)).toMatchObject(held('declare shop_worker again'));
+    expect(await cluster.commit(shop({ wiki: app('pages') }), 4)).toMatchObject(held('may be shop_worker'));
     expect(await cluster.commit(shop({ wiki: app('pages'), worker: app('jobs') }))).toMatchObject(HEALTHY);
   });
 
@@ -102,6 +103,68 @@ describe('the advice for a rename', () => {
     expect(await cluster.commit({ store: { services: { db: postgres() } } }, 4)).toMatchObject(held('name: shop_data'));
     expect(await cluster.confirm('store')).toMatchObject(HEALTHY);
     expect(await cluster.commit({ store: { services: { db: postgres(), web: app('files') } } })).toMatchObject(HEALTHY);
+  });
+});
+
+describe('the advice for a rename over two releases', () => {
+  const front = { image: 'front:1' };
+  const notes = (db: string, uploads: string) => ({
+    image: 'app:1',
+    volumes: [mount(db, '/var/lib/notes'), mount(uploads, '/srv/uploads')],
+  });
+  const volumesIn = (advice: string): object => parse(/"(volumes: .*?)"/.exec(advice)?.[1] ?? '').volumes;
+
+  /** Removes the old services, and adds the new ones two days later. */
+  async function rename(before: object, after: object) {
+    const cluster = await aDataCluster(shop({ front, ...before }));
+    const writers = cluster.containers().filter(({ writes }) => writes.length > 0);
+    await cluster.commit(shop({ front }), 8);
+    await cluster.sim.clock.step(2 * 24 * 3_600_000);
+    const { dataHold } = (await cluster.commit(shop({ front, ...after }), 5)) ?? {};
+    expect(dataHold).toMatchObject({ problems: [expect.any(String)], advice: [expect.not.stringContaining('again')] });
+    /** The new services must write the old volumes, on their nodes. */
+    async function expectData(services: object, volumes: object): Promise<void> {
+      expect(await cluster.commit(shop({ front, ...services }, { volumes }))).toMatchObject(HEALTHY);
+      for (const { node, writes } of writers)
+        expect(cluster.containers()).toContainEqual(expect.objectContaining({ node, writes }));
+    }
+    return { cluster, problem: dataHold?.problems[0], advice: dataHold?.advice[0] ?? '', expectData };
+  }
+
+  it.each<[string, object, object]>([
+    ['one volume', { app: app('db') }, { api: app('apidb') }],
+    ['a database and files', { db: postgres(), app: app('up') }, { api: app('media'), pg: postgres('rows') }],
+  ])('shows the edit for %s', async (_, before, after) => {
+    const { advice, expectData } = await rename(before, after);
+    await expectData(after, volumesIn(advice));
+  });
+
+  it('leads with the empty volumes, and does not guess which old volume belongs at which path', async () => {
+    const after = { api: notes('apidb', 'media') };
+    const { cluster, problem, advice, expectData } = await rename({ app: notes('db', 'uploads') }, after);
+    expect(problem).toMatch(
+      /^shop_api would start with the empty volumes shop_apidb and shop_media, without the data in shop_db on \S+ and shop_uploads on \S+, which shop_app wrote until it was removed at .* UTC, although shop_api may be shop_app under a new name$/,
+    );
+    expect(advice).toBe(
+      'if shop_api should have that data, edit the Compose file: set "volumes: {apidb: {name: OLD}, media: {name: OLD}}", where each OLD is the volume that shop_app mounted at the same path, if any: shop_db or shop_uploads (apidb is at /var/lib/notes, media is at /srv/uploads)',
+    );
+    // Neither the placeholder itself nor half of the edit starts the service.
+    for (const volumes of [volumesIn(advice), { media: { name: 'shop_uploads' } }])
+      expect(await cluster.commit(shop({ front, ...after }, { volumes }), 5)).toMatchObject(held('shop_db'));
+    await expectData(after, volumesIn(advice.replace('OLD', 'shop_db').replace('OLD', 'shop_uploads')));
+  });
+
+  it('names every service that would start empty', async () => {
+    const { problem, advice } = await rename({ app: app('db') }, { api: app('apidb'), wiki: app('pages') });
+    expect(problem).toContain('shop_apidb, and shop_wiki would start with the empty volume shop_pages');
+    expect(volumesIn(advice)).toEqual({ apidb: { name: 'OLD' }, pages: { name: 'OLD' } });
+  });
+
+  it('shows the volume to add if the new service has none', async () => {
+    const { problem, advice, expectData } = await rename({ db: postgres() }, { pg: { image: 'postgres:17' } });
+    expect(problem).toMatch(/^shop_pg would start with no volume/);
+    const [, key = ''] = /mount (\S+) where shop_db did/.exec(advice) ?? [];
+    await expectData({ pg: postgres(key) }, volumesIn(advice));
   });
 });
 
@@ -197,8 +260,12 @@ it("a built service is not taken for another stack's, and gets one question abou
   await cluster.commit({}, 10);
   const stack = await cluster.commit({ notes: { services: { lite: app('sqlite', built('notes')) } } }, 6);
   expect(stack?.dataHold).toEqual({
-    problems: [expect.stringMatching(/^no service would write (?=.*shop_data)(?=.*shop_media)(?=.*shop_static)/)],
-    advice: [expect.stringMatching(/^if notes_lite is unrelated to shop_\w+ or shop_\w+, confirm/)],
+    problems: [
+      expect.stringMatching(
+        /^notes_lite would start with the empty volume notes_sqlite, (?=.*shop_data)(?=.*shop_media)(?=.*shop_static)/,
+      ),
+    ],
+    advice: [expect.stringMatching(/^if notes_lite should have that data/)],
     outcome: expect.stringContaining('deletes nothing'),
   });
   expect(await cluster.confirm('notes')).toMatchObject(HEALTHY);
@@ -214,7 +281,9 @@ describe('a cache that a renamed stack labels skep.data: discard', () => {
   ])('on its %s is asked about once, without advice to mount it', async (_, files) => {
     const cluster = await aDataCluster(shop({ web: web('thumbs') }));
     const stack = await cluster.commit({ store: files }, 6);
-    expect(stack?.dataHold?.advice).toEqual([expect.stringMatching(/^if store_web is unrelated to shop_web, confirm/)]);
+    expect(stack?.dataHold?.advice).toEqual([
+      expect.stringMatching(/^the Compose files now declare that data disposable/),
+    ]);
     expect(await cluster.confirm('store')).toMatchObject(HEALTHY);
   });
 });

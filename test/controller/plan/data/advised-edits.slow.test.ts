@@ -251,12 +251,12 @@ describe.each(FORMS)('the advice for a database in %s', (form) => {
     expect(cluster.containers()).toMatchObject([{ node: other, writes: [source] }]);
   });
 
-  it('is to declare it again once another service gets a new volume', async () => {
+  it('is not needed if it returns after another service has got a new volume', async () => {
     const cluster = await aCluster(form);
     const { node, source } = await cluster.start(aDatabase(cluster));
     await cluster.start({ web: WEB });
     const wiki = { image: 'wiki:1', volumes: [named('pages', '/pages')] };
-    expect(await cluster.deploy({ wiki })).toMatchObject(held('declare shop_db again'));
+    expect(await cluster.deploy({ wiki })).toMatchObject(held('may be shop_db'));
     expect(await cluster.deploy({ wiki, db: cluster.db() })).toMatchObject(HEALTHY);
     expect(cluster.containers()).toContainEqual(expect.objectContaining({ node, writes: [source] }));
   });

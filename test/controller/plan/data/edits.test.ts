@@ -466,21 +466,22 @@ describe('a volume of a service without any label', () => {
     for (const key of ['logs', 'data']) expect(because).toContain(`"name: shop_${key}" on the volume ${key}`);
   });
 
-  it('is asked about once, also days after its service was removed, without advice to mount it', async () => {
+  it('is asked about once, also days after its service was removed, with the edit that would reuse it', async () => {
     const web = { image: 'web:1' };
     const cluster = await aDataCluster(shop({ web, cache: redis('data') }));
     await cluster.commit(shop({ web }), 8);
     const removedOn = new Date(cluster.sim.clock.now()).toISOString().slice(0, 10);
     await cluster.sim.clock.step(3 * 24 * 3_600_000);
     const stack = await cluster.commit(shop({ web, queue: redis('jobs') }), 5);
-    expect(stack).toMatchObject(held('no service would write shop_data'));
+    expect(stack).toMatchObject(held('shop_queue would start with the empty volume shop_jobs'));
     for (const fact of [
       `shop_cache wrote until it was removed at ${removedOn}`,
       'shop_queue may be shop_cache',
+      'if shop_queue should have that data',
+      '"volumes: {jobs: {name: shop_data}}"',
       'deletes nothing',
     ])
       expect(stack?.because).toContain(fact);
-    expect(stack?.because).not.toMatch(/name: shop_data|mount/);
     expect(await cluster.confirm()).toMatchObject(HEALTHY);
     expect(await cluster.commit(shop({ web, queue: redis('jobs'), more: redis('more') }))).toMatchObject(HEALTHY);
     expect(cluster.status().volumes).toContainEqual(expect.objectContaining({ name: 'shop_data', state: 'Released' }));

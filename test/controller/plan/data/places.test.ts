@@ -136,11 +136,11 @@ describe("a stack that names another stack's volume without its options", () => 
 });
 
 describe('a new stack that has nothing in common with one that is being removed', () => {
-  it('is asked once, and is not advised to mount the old volumes', async () => {
+  it('is asked once whether it should have the old data', async () => {
     const cluster = await aDataCluster(shop({ db: postgres(), web: app('media') }), { deletionPolicy: 'Confirm' });
     const services = { saver: { image: 'busybox', volumes: [mount('exports', '/out')] } };
     const stack = await cluster.commit({ tools: { services } }, 4);
-    expect(stack?.dataHold?.advice).toEqual([expect.stringMatching(/^if \S+ is unrelated to \S+ or \S+, confirm/)]);
+    expect(stack?.dataHold?.advice).toEqual([expect.stringMatching(/^if tools_saver should have that data/)]);
     expect(await cluster.confirm('tools', 10)).toMatchObject(HEALTHY);
     expect(await cluster.commit({ tools: { services: { ...services, more: app('more') } } }, 10)).toMatchObject(
       HEALTHY,
@@ -383,7 +383,7 @@ describe('a partial rollback to a volume that an operator has called unrelated',
     const cluster = await aDataCluster(shop({ kv: app('data', { image: 'redis:7' }) }));
     const main = { image: 'valkey/valkey:8', volumes: [mount('other', '/store')] };
     const { hash = '' } = (await cluster.commit(shop({ main }), 4)) ?? {};
-    expect(cluster.stack()).toMatchObject(held('is unrelated to'));
+    expect(cluster.stack()).toMatchObject(held('may be shop_kv under a new name'));
     expect(await cluster.confirm()).toMatchObject(HEALTHY);
     await cluster.ask('rollback', rollbackRequestOf({ name: 'shop', hash }), 6, { services: ['shop_kv'] });
     expect(cluster.stack()).toMatchObject(held('may have newer data'));

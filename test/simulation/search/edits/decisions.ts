@@ -14,14 +14,14 @@ export interface HeldStack {
 
 /** What a problem says would happen. A confirmation accepts no more than that. */
 const EFFECTS: readonly (readonly [RegExp, Decision])[] = [
-  [/instead of|without|no service would write|empty|older than|earlier volume|other data/, 'other data'],
+  [/instead of|without|empty|older than|earlier volume|other data/, 'other data'],
   [/major version|C library|(PostgreSQL|MySQL|MariaDB)[\d. ]* wrote/, 'other format'],
   [/end the backups/, 'no backups'],
   [/next to|several replicas/, 'second writer'],
 ];
 
 /** The question whether a new service is meant to have the data of a removed one. */
-const UNRELATED = /no service would write/;
+const UNRELATED = /under a new name/;
 
 const wordsOf = (text: string): readonly string[] => text.split(/[^\w./-]+/).map((word) => word.replace(/\.$/, ''));
 
