@@ -11,7 +11,7 @@ const DEFAULT_GRACE_PERIOD = '10s';
 /** Matches the labels that tell a proxy a service's port: Traefik and Docker Flow Proxy. */
 const PROXY_PORT_LABEL = /\.port$/;
 
-export const STAYS_DOWN = 'a failed release stays down until skep rollback';
+const STAYS_DOWN = 'a failed release stays down until skep rollback';
 
 /** The relevant fields of `deploy`. */
 interface Deploy {

@@ -58,7 +58,7 @@ export function describePlan(
     ...section('On a swarm:', project.existing ? [] : swarmNotes(plan)),
     ...editionAdvice(plan),
     '',
-    ...describeGaps(plan),
+    ...describeGaps(plan, preview),
     ...section('The controller will hold this deployment:', preview?.holds ?? []),
     '',
   ].map((line) => withImageLabels(line, labels).replaceAll(UNKNOWN_DIGEST, 'NEW_DIGEST'));

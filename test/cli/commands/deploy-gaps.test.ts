@@ -24,6 +24,21 @@ it.each<[string, object]>([
   expect(await run('--yes')).toContain(`stays down until skep rollback, because this release changes ${what}`);
 });
 
+it('a later plan has the line of each service that it restarts, whatever a failure does', async () => {
+  const services = (tag: string) => ({
+    lite: { image: `lite:${tag}`, ports: ['8000:80'], volumes: ['data:/data'] },
+    front: { image: `front:${tag}`, ports: ['8001:80'] },
+    admin: { image: 'admin:1', ports: ['8002:80'] },
+  });
+  const { run, edit } = await aBuiltProject(services('1'));
+  await run('--yes');
+  await edit(services('2'));
+  const output = await run('--yes');
+  expect(output).toMatch(/lite: .*stays down/);
+  expect(output).toMatch(/front: downtime in each release.*the previous version restarts/);
+  expect(output).not.toContain('admin: ');
+});
+
 it('a later plan repeats that a failed release stays down only for a service that it changes', async () => {
   const lite = { image: 'lite:1', ports: ['8000:80'], volumes: ['data:/data'] };
   const { run, edit } = await aBuiltProject({ lite, other: { image: 'other:1' } });
