@@ -73,6 +73,7 @@ it('keeps the answers about plain files after a race', async () => {
   }
   const { code, output } = await ana.deploy({ answers: ['yse', 'y', 'y'], beforePublish: releaseAnotherStack });
   expect([code, spec().spec.stacks?.[0]?.plainFiles], output).toEqual([0, { web_uploads: true }]);
+  expect(output).toContain('web writes to the volume web_uploads at /uploads');
   expect(output.match(/hold only plain files|Answer y or n|Checking this release again/g)).toHaveLength(3);
 });
 

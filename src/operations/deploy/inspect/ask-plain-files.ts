@@ -20,7 +20,8 @@ export async function askPlainFiles(draft: DeployDraft, context: DeployContext):
   const answers = new Map<string, boolean>();
   for (const { key, source, target } of mounts) {
     if (Object.hasOwn(before, source) || answers.has(source)) continue;
-    const reason = `${key} writes to ${source} at ${target}. If two versions may share its files, a failed release can leave the old one serving.`;
+    const kind = source.startsWith('/') ? 'host directory' : 'volume';
+    const reason = `${key} writes to the ${kind} ${source} at ${target}. If two versions may share its files, a failed release can leave the old one serving.`;
     const answer = await askYesOrNo(
       `${reason}\nDoes ${source} hold only plain files, such as uploads, and no SQLite or other database? [y/n] `,
       source,
