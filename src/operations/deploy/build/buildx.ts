@@ -124,6 +124,8 @@ const relay = <T>(output: NodeJS.ReadableStream, activity: string, ended: Promis
     () => [activity],
     (onOutput) => {
       createInterface({ input: output }).on('line', (line) => {
+        // A canceled process reports that as an error, which would distract from the reason for the cancellation.
+        if (builder.signal.aborted) return;
         builder.stderr.write(`${line}\n`);
         onOutput();
       });
