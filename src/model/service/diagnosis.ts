@@ -4,7 +4,7 @@ import { type ConstrainedNode, meetsConstraints } from '../swarm/constraints.ts'
 import type { Member } from '../swarm/swarm-view.ts';
 import { SIGKILL_EXIT_CODE } from './failure.ts';
 import { PULL_DENIED, REGISTRY_UNREACHABLE, SHIPPED_IMAGE_ADVICE } from './image-errors.ts';
-import { isContainerLost, type TaskFailure } from './task-failure.ts';
+import { isContainerLost, REBOOT_EXIT_CODE, type TaskFailure } from './task-failure.ts';
 
 export const CAUSE_REASONS = [
   'OutOfMemory',
@@ -197,5 +197,10 @@ function diagnoseExit(code: number, { memoryLimitBytes }: TaskFailure): Cause {
         : `check whether it needs more than its memory limit of ${formatMemory(memoryLimitBytes)}, or its node restarted`,
     );
   const signal = SIGNALS[code] ? ` (${SIGNALS[code]})` : '';
-  return cause('Crashed', `its process exits with code ${code}${signal}`, 'read the last log lines of the failed task');
+  const reboot = code === REBOOT_EXIT_CODE ? ', or its node was restarted' : '';
+  return cause(
+    'Crashed',
+    `its process exits with code ${code}${signal}${reboot}`,
+    'read the last log lines of the failed task',
+  );
 }

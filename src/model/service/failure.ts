@@ -2,7 +2,7 @@ import { groupedBy } from '../../base/grouped-by.ts';
 import { meetsConstraints } from '../swarm/constraints.ts';
 import type { ServiceView } from '../swarm/swarm-view.ts';
 import { hasExited, isServing, newestFirst, type ServiceInspection, type TaskDetail } from './inspection.ts';
-import { isContainerLost, type TaskFailure } from './task-failure.ts';
+import { isContainerLost, REBOOT_EXIT_CODE, type TaskFailure } from './task-failure.ts';
 
 /** A replica that failed twice within this time is in a crash loop, until it has not failed for this long. */
 export const CRASH_LOOP_MS = 120_000;
@@ -132,6 +132,7 @@ function failureOfReplica(
   const successors = replica.filter((task) => isDesired(task) && task.createdAt >= last.createdAt);
   // After a failed start-first update, the slot's desired task is older than the failed one.
   if (successors.length === 0) return replica.some(isDesired) || isMissing(subject, last, replicas) ? last : null;
+  if (isLikelyReboot(service, last, earlier)) return null;
   const isRepeated =
     now !== undefined &&
     earlier?.isCurrentSpec &&
@@ -139,6 +140,16 @@ function failureOfReplica(
   if (successors.some(isServing))
     return isRepeated && hasCrashed(service, earlier) && hasCrashed(service, last) ? last : null;
   return isRepeated || !isContainerLost(last) ? last : null;
+}
+
+/** PHP, for example, has the same exit code after a fatal error, so the code counts as a crash if it soon follows another. */
+function isLikelyReboot(service: Subject['service'], last: TaskDetail, earlier: TaskDetail | undefined): boolean {
+  if (last.exitCode !== REBOOT_EXIT_CODE || last.unhealthy || last.oomKilled) return false;
+  return !(
+    earlier?.isCurrentSpec &&
+    hasCrashed(service, earlier) &&
+    last.changedAt - earlier.changedAt < CRASH_LOOP_MS
+  );
 }
 
 /** Docker keeps the history of replicas that it no longer wants: after a scale-down, or on a drained node. */

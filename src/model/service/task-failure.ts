@@ -11,6 +11,9 @@ export interface TaskFailure {
   readonly unhealthy?: true;
 }
 
+/** Docker gives this exit code to a container that was running when its node went down. A process may use it too. */
+export const REBOOT_EXIT_CODE = 255;
+
 /** Docker's error for a task whose container is gone after a restart of the engine or the node. */
 export const isContainerLost = ({ error }: Pick<TaskFailure, 'error'>): boolean =>
   error?.startsWith('No such container') ?? false;

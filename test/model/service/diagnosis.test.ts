@@ -28,6 +28,7 @@ describe('the diagnosis', () => {
     [{ ...CRASHED, exitCode: 137, memoryLimitBytes: 2 ** 26 }, 'Killed', 'memory limit of 64 MiB'],
     [{ ...CRASHED, exitCode: 0, unhealthy: true }, 'HealthCheckFailed', 'start_period'],
     [{ ...CRASHED, exitCode: 139 }, 'Crashed', 'code 139 (SIGSEGV)'],
+    [{ ...CRASHED, exitCode: 255 }, 'Crashed', 'code 255, or its node was restarted'],
     [{ state: 'complete', exitCode: 0 }, 'Exited', 'foreground'],
     [notStarted('pull access denied for web, repository does not exist'), 'ImageUnavailable', 'web:1'],
     [
@@ -187,6 +188,15 @@ describe('the failing task', () => {
     const idAfter = (...tasks: TaskDetail[]) => idOf(anInspection([aTask(1, lost), ...tasks]), 10);
     expect([idAfter(), idAfter(aTask(2, lost), aTask(3, WAITING))]).toEqual(['t1', 't2']);
     expect([idAfter(aTask(2, WAITING)), idAfter(aTask(2, lost), aTask(3))]).toEqual([undefined, undefined]);
+  });
+
+  it('is a task with the exit code of a reboot only if it is not replaced, or soon follows a crash of its version', () => {
+    const lost = { ...CRASHED, exitCode: 255 };
+    const idAfter = (...earlier: TaskDetail[]) =>
+      idOf(anInspection([...earlier, aTask(200_000, lost), aTask(200_001, WAITING)]));
+    const ofOtherVersion = aTask(190_000, { ...CRASHED, isCurrentSpec: false });
+    expect([idAfter(), idAfter(ofOtherVersion), idAfter(aTask(1, lost))]).toEqual([undefined, undefined, undefined]);
+    expect([idAfter(aTask(190_000, lost)), idOf(anInspection([aTask(1, lost)]))]).toEqual(['t200000', 't1']);
   });
 
   it('is the failed task of a start-first update while the previous version keeps running', () =>
