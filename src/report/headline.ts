@@ -1,5 +1,6 @@
 import { affectsHealth, catalogRowOf, labelOf, type Severity } from '../model/problems/catalog.ts';
 import { problemsOf } from '../model/problems/collect.ts';
+import { isWithdrawal } from '../model/problems/service-problems.ts';
 import { headlineProblemOf } from '../model/status/health.ts';
 import { indexProblemsOf } from '../model/status/index-problems.ts';
 import type { ClusterStatus, Phase } from '../model/status/status.ts';
@@ -24,17 +25,19 @@ export const SEVERITY_STYLE = {
   advice: { sign: '·', tone: 'dim' },
 } as const satisfies Record<Severity, Pick<Headline, 'sign' | 'tone'>>;
 
-/** @param worst the severity of the cluster's worst problem. The headline is never calmer than that */
-export function headlineFor(phase: Phase, reason?: string, worst: Severity = 'advice'): Headline {
+/**
+ * @param worst the severity of the cluster's worst problem. The headline is never calmer than that
+ * @param label replaces the label of `reason`
+ */
+export function headlineFor(phase: Phase, reason?: string, worst: Severity = 'advice', label?: string): Headline {
   const headline =
-    reason === undefined ? { code: phase, label: phase, ...styleOfPhase(phase) } : withProblem(phase, reason);
+    reason === undefined ? { code: phase, label: phase, ...styleOfPhase(phase) } : withProblem(phase, reason, label);
   const style = SEVERITY_STYLE[worst] ?? SEVERITY_STYLE.warning;
   return bySeverity(style.tone, headline.tone) < 0 ? { ...headline, ...style } : headline;
 }
 
-function withProblem(phase: Phase, reason: string): Headline {
+function withProblem(phase: Phase, reason: string, label = labelOf(reason)): Headline {
   const style = SEVERITY_STYLE[catalogRowOf(reason).severity];
-  const label = labelOf(reason);
   if (phase === 'Ready' && affectsHealth(reason)) return { code: reason, label, ...style };
   const continued = label.replace(/^[A-Z](?![A-Z])/, (letter) => letter.toLowerCase());
   return { code: `${phase},${reason}`, label: `${phase}, ${continued}`, ...style };
@@ -46,5 +49,7 @@ export function headlineOf(status: ClusterStatus): Headline {
   if (isReleased(status)) return RELEASED;
   const problems = problemsOf(status);
   const [worst] = indexProblemsOf(status, problems);
-  return headlineFor(status.phase, headlineProblemOf(status, problems)?.reason, worst?.severity);
+  const problem = headlineProblemOf(status, problems);
+  const label = problem && isWithdrawal(problem, status) ? 'Release failed' : undefined;
+  return headlineFor(status.phase, problem?.reason, worst?.severity, label);
 }

@@ -187,6 +187,12 @@ describe('an outage', () => {
     expect(alert?.lines).toContain('Details: skep explain prod');
   });
 
+  it('of which skep has withdrawn one service is not called rolled back', () => {
+    const rollback = { at: '2027-01-01T00:00:00.000Z', by: null, isComplete: true, services: ['shop_web'] };
+    const [alert] = messagesFor([60, { stacks: [{ ...stack('shop', 'RolledBack'), rollback }] }]);
+    expect(alert?.title).toBe('stack shop in prod failed to deploy');
+  });
+
   it('of a stack is resolved once, when its last problem is', () => {
     const other = withServices(service('web'));
     const inState = (state: Stack['state']) => ({ ...other, stacks: [stack('shop', state)] });

@@ -154,6 +154,15 @@ const STACK_PROBLEMS: Readonly<Record<Exclude<Stack['state'], 'Healthy'>, readon
   Removing: ['StackRemoving', 'is being removed'],
 };
 
+/** Whether the stack is RolledBack only because skep withdrew some services. The others keep their new version. */
+export function isWithdrawal(
+  { reason, subject }: Pick<ClusterProblem, 'reason' | 'subject'>,
+  { stacks }: Pick<ServiceInputs, 'stacks'>,
+): boolean {
+  const { rollback } = stacks?.find(({ name }) => name === subject?.name) ?? {};
+  return reason === 'StackRolledBack' && rollback?.by === null && rollback.services !== undefined;
+}
+
 /** Whether the stack has been unhealthy ever since its deployment failed within the watch period. */
 export function failedInWatch({ deployments = [] }: Pick<ServiceInputs, 'deployments'>, stack: Stack): boolean {
   const failedAt = deployments.find((deployment) => deployment.stack === stack.name)?.endedAt;
@@ -179,7 +188,10 @@ function stackProblem(
   const problem = clusterProblem(reason, {
     source: 'stack',
     subject,
-    ...described(`stack ${name} ${stateText}`, because),
+    ...described(
+      `stack ${name} ${isWithdrawal({ reason, subject }, status) ? 'has a failed release' : stateText}`,
+      because,
+    ),
     explainedBy: explanation?.id,
     isSummary: explanation !== undefined,
     ...((state === 'Failed' || state === 'RolledBack') && { isNews: true }),

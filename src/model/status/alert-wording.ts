@@ -3,7 +3,7 @@ import { shortCommit } from '../image-names.ts';
 import { notificationOf } from '../problems/alert-policy.ts';
 import { catalogRowOf, type ProblemReason } from '../problems/catalog.ts';
 import type { ClusterProblem } from '../problems/cluster-problem.ts';
-import { failedInWatch } from '../problems/service-problems.ts';
+import { failedInWatch, isWithdrawal } from '../problems/service-problems.ts';
 import type { Subject } from '../problems/subject.ts';
 import { PROXY_SERVICE } from '../sites/route.ts';
 import type { AlertWording } from './fleet-status.ts';
@@ -66,6 +66,7 @@ const serviceOf = ({ services }: ClusterStatus, { source, subject }: ClusterProb
 
 function predicateOf(status: ClusterStatus, problem: ClusterProblem): string | undefined {
   if (problem.isNews && problem.reason === 'StackDegraded') return 'failed after its deployment';
+  if (isWithdrawal(problem, status)) return PREDICATES.StackFailed;
   const { cause, isHanging } = serviceOf(status, problem) ?? {};
   if (isHanging) return 'fails its health check';
   return CAUSE_PREDICATES[cause?.reason ?? ''] ?? PREDICATES[problem.reason];

@@ -45,6 +45,18 @@ const CASES: readonly (readonly [code: string, sign: string, label: string, fiel
   ['Drifted', '!', 'Drifted', drift],
 ];
 
+it.each([
+  [null, 'Release failed', 'stack shop has a failed release'],
+  ['ana', 'Stack rolled back', 'stack shop was rolled back'],
+])('a rollback of one service by %s has the headline %s', async (by, label, message) => {
+  const rollback = { at: since, by, isComplete: true, services: ['shop_web'] };
+  const fields = { stacks: stack('RolledBack').stacks?.map((one) => ({ ...one, rollback })) };
+  const tree = await outputOf(fields, 'status');
+  expect(tree).toContain(`✗ prod  ${label}  `);
+  expect(tree).toContain(message);
+  expect(await outputOf(fields, 'ls')).toContain('StackRolledBack');
+});
+
 async function outputOf(fields: Fields, ...argv: string[]): Promise<string> {
   const harness = await createCliHarness();
   await putController(harness.dir);

@@ -2,6 +2,7 @@ import { durationMs } from '../../../../model/cluster-spec/duration.ts';
 import { SKEP } from '../../../../model/commands.ts';
 import type { Withdrawal } from '../../../../model/deployment.ts';
 import type { StackRecord } from '../../../../model/stack-record.ts';
+import { isReleased } from '../../../../model/stack-source.ts';
 import { LABEL } from '../../../../model/swarm/labels.ts';
 import type { ServiceView } from '../../../../model/swarm/swarm-view.ts';
 import { isJob } from '../../drains/placement.ts';
@@ -114,13 +115,18 @@ export function untilTimeout(problem: string, elapsedMs: number, stack: StackSit
  * a service alone while only its old tasks serve.
  */
 function withNextStep(problem: string, stack: StackSituation): Pick<StackPlan, 'because' | 'isRetryable'> {
-  const { name, images } = stack.declared;
   const skipped = stack.liveServices.flatMap((service) => (runsOnlyOldTasks(service, stack) ? service.name : []));
   if (skipped.length > 0 && unhealthyServices(stack).length === 0)
     return {
       because: `${problem}; the old tasks of ${skipped.join(', ')} serve until a new task is healthy: deploy a corrected version`,
     };
-  const newImageHint = images === 'Follow' ? 'a new image for the tag, ' : '';
-  const because = `${problem}; ${newImageHint}a new commit or ${SKEP.retry(stack.situation.record.cluster, `stack/${name}`)} retries the deployment`;
-  return { because, isRetryable: true };
+  return { because: `${problem}; ${retryAdviceOf(stack)}`, isRetryable: true };
+}
+
+/** The clause that says how to retry a failed deployment. A commit does not change a stack with `released: true`. */
+export function retryAdviceOf({ declared, situation }: StackSituation): string {
+  const { cluster } = situation.record;
+  const newImage = declared.images === 'Follow' ? 'a new image for the tag, ' : '';
+  const newFiles = isReleased(declared) ? `a new release with ${SKEP.deploy(cluster)}` : 'a new commit';
+  return `${newImage}${newFiles} or ${SKEP.retry(cluster, `stack/${declared.name}`)} retries the deployment`;
 }

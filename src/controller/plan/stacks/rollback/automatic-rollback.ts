@@ -3,9 +3,12 @@ import { formatUtcTime, fromIsoTime } from '../../../../model/iso-time.ts';
 import { limitedTo, refusalOf, risksOf } from '../../../../model/rollback-risks.ts';
 import type { HealthyRelease, StackRecord } from '../../../../model/stack-record.ts';
 import type { RollbackTarget } from '../../../../model/status/rollback-status.ts';
+import { isJob } from '../../drains/placement.ts';
 import { SLOW_RECHECK_MS } from '../../situation.ts';
+import { taskCountsOf } from '../health/health.ts';
 import { migrationWaitOf } from '../health/slow-starts.ts';
-import { causeOf, STACK_RECHECK_MS, type StackPlan, type StackSituation } from '../stack-plan.ts';
+import { retryAdviceOf } from '../health/stopped-updates.ts';
+import { causeOf, hasDesiredVersion, STACK_RECHECK_MS, type StackPlan, type StackSituation } from '../stack-plan.ts';
 import { currentRelease, describeRelease, targetsOf, withLastCommit } from './releases.ts';
 import { startRollback } from './rollback-requests.ts';
 import { withRoutesRecorded } from './rollback-routes.ts';
@@ -72,10 +75,39 @@ export function withAutomaticRollback(stack: StackSituation, previous: StackReco
     return startRollback(stack, withoutSteps({ ...plan, nextRecord }, previous), release, { by: null, why });
   }
   if (described.state === 'Healthy') return described;
-  return { ...described, because: withClauses(described, ...nextStepsOf(stack, plan, release, target, isDue)) };
+  const nextSteps = nextStepsOf(stack, plan, release, target, isDue);
+  return { ...described, because: withNextSteps(described, nextSteps, stack, target) };
 }
 
 const withClauses = ({ because }: StackPlan, ...clauses: readonly string[]): string => [because, ...clauses].join('; ');
+
+/** If a service that the rollback would change is down, the rollback restores it, so that advice precedes the retry. */
+function withNextSteps(
+  plan: StackPlan,
+  nextSteps: readonly string[],
+  stack: StackSituation,
+  target: RollbackTarget,
+): string {
+  const down = servicesChangedBy(target, stack).filter((service) => {
+    const { running, declared } = taskCountsOf([service], stack.situation.swarm);
+    return running === 0 && declared > 0;
+  });
+  const retry = retryAdviceOf(stack);
+  const clauses = plan.because.split('; ');
+  if (down.length === 0 || !clauses.includes(retry)) return withClauses(plan, ...nextSteps);
+  const outage = `${down.map(({ name }) => name).join(', ')} ${down.length === 1 ? 'is' : 'are'} down`;
+  return [...clauses.filter((clause) => clause !== retry), outage, ...nextSteps, retry].join('; ');
+}
+
+/** The long-running services that run the stack's files, and that a rollback to `target` would change. */
+function servicesChangedBy({ steps }: RollbackTarget, stack: StackSituation) {
+  const names = stack.desired.services.flatMap(({ name, isOneShot, job }) =>
+    !isOneShot && !job && steps.some(({ service }) => service === name) ? name : [],
+  );
+  return stack.liveServices.filter(
+    (service) => names.includes(service.name) && !isJob(service) && hasDesiredVersion(service, stack),
+  );
+}
 
 /**
  * The advice for a failed stack that skep does not roll back itself: the command to run, and the backups that exist.
@@ -88,10 +120,13 @@ function nextStepsOf(
   isDue: boolean,
 ) {
   // Once every failed service is withdrawn, nothing is urgent. The command lists the risks and the backups.
-  if (plan.rollback && plan.state === 'RolledBack' && risksOf(target).length > 0 && !refusalOf(target))
+  if (plan.rollback && plan.state === 'RolledBack' && risksOf(target).length > 0 && !refusalOf(target)) {
+    const updated = servicesChangedBy(target, stack).map(({ name }) => name);
     return [
+      ...(updated.length > 0 ? [`the new version of ${updated.join(', ')} stays deployed`] : []),
       `to roll back the other services too, which has risks, run ${SKEP.rollback(stack.situation.record.cluster, stack.observed.name)}`,
     ];
+  }
   return [...adviceOf(target, describeRelease(release), stack, isDue), ...describeBackups(target)];
 }
 

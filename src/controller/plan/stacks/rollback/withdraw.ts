@@ -361,7 +361,7 @@ function withWithdrawn(stack: StackSituation, plan: RecordedPlan): RecordedPlan 
   if (plan.state !== 'RolledBack' && plan.state !== 'Failed') return { ...plan, rollback, nextRecord };
   if (problem !== null) {
     const isTimedOut = stack.situation.now - at >= durationMs(stack.declared.timeout);
-    const because = `${services.join(', ')} returned to the previous version, but ${problem}`;
+    const because = `the previous version of ${services.join(', ')} is not healthy yet: ${problem}`;
     const progress: Pick<StackPlan, 'state' | 'because'> = isTimedOut
       ? { state: 'Failed', because: `${because}; ${plan.because}` }
       : { state: 'Deploying', because };

@@ -26,7 +26,7 @@ describe('a rollback', () => {
     await cluster.deploy({ web: web('1'), old: web('1'), migrate: migration('1') });
     await cluster.deploy({ web: web('fails'), added: web('2'), migrate: migration('2') });
     expect(cluster.stack()?.because).toMatch(
-      /to return to the last healthy deployment, although job shop_migrate has run[^;]*, run skep rollback demo shop$/,
+      /to return to the last healthy deployment, although job shop_migrate has run[^;]*, run skep rollback demo shop;/,
     );
     const { shop_migrate: jobVersion } = await cluster.versions();
     await rollBack(cluster);

@@ -1,4 +1,5 @@
 import { describe, expect, it } from 'vitest';
+import { retryAdviceOf } from '../../../../../src/controller/plan/stacks/health/stopped-updates.ts';
 import { SKEP } from '../../../../../src/model/commands.ts';
 import { startServiceUpdate } from '../../../../../src/providers/simulated/updates.ts';
 import { runAdvice } from '../../../../support/run-advice.ts';
@@ -32,6 +33,13 @@ async function withRelease(services: object, fields: object = {}) {
   return { ...cluster, tasks, typeIn, passHealthCheck, old: await tasks() };
 }
 
+it('a stack with released: true is retried with skep deploy, because a commit does not change it', () => {
+  const stack = { declared: { name: 'shop', released: true }, situation: { record: { cluster: 'demo' } } };
+  expect(retryAdviceOf(stack as never)).toBe(
+    'a new release with skep deploy demo or skep retry demo --stack shop retries the deployment',
+  );
+});
+
 describe('a version that crashes', () => {
   it('is withdrawn although a job has run, and its old task keeps serving', async () => {
     const app = (tag: string, next: string) => ({
@@ -50,6 +58,7 @@ describe('a version that crashes', () => {
     expect(cluster.stack()?.because.split('; ')).toEqual([
       'skep withdrew the new version of shop_web (task: non-zero exit (1)), and the old tasks kept running',
       'a new commit or skep retry demo --stack shop retries the deployment',
+      'the new version of shop_worker stays deployed',
       'to roll back the other services too, which has risks, run skep rollback demo shop',
     ]);
     await runAdvice(cluster.stack()?.because ?? '', SKEP.rollback('demo', 'shop'), cluster.typeIn);
@@ -293,6 +302,19 @@ describe('a version that crashes after its old task has stopped', () => {
     expect([constraints, await cluster.tasks()]).toEqual([[expect.stringContaining('hostname')], [expect.anything()]]);
   });
 
+  it('is not reported as replaced while the previous version starts', async () => {
+    const cluster = await withRelease(app('1', '1', { ...files, ...afterJob }));
+    await cluster.deploy(app('fails', '2', { ...files, ...afterJob }), 0);
+    const messages = new Set<string | undefined>();
+    for (let second = 0; second < 70; second += 2) {
+      await cluster.reconcileFor(2_000);
+      messages.add(cluster.stack()?.because);
+    }
+    expect([...messages]).toContainEqual(
+      expect.stringMatching(/^the previous version of shop_web is not healthy yet: /),
+    );
+  });
+
   it('is replaced by a version that belongs to no release, by a new controller, if only other variables differ', async () => {
     const project = (tag: string, job: string, workerTag: string) => ({
       ...app(tag, job, { ...afterJob, environment: { TOKEN: 'same', VERSION: tag } }),
@@ -304,6 +326,15 @@ describe('a version that crashes after its old task has stopped', () => {
     cluster.restartController();
     await cluster.reconcileFor(70_000);
     expect([cluster.stack()?.state, (await cluster.service('shop_web')).image]).toEqual(['RolledBack', 'web:2']);
+  });
+
+  it('is reported as down, with the rollback that restores it before the retry', async () => {
+    const cluster = await withRelease(app('1', '1', uploads));
+    await cluster.deploy(app('fails', '1', uploads), 70_000);
+    const because = cluster.stack()?.because ?? '';
+    expect(because).toMatch(/; shop_web is down; not rolled back .*skep rollback demo shop; .*retries the deployment$/);
+    await runAdvice(because, SKEP.rollback('demo', 'shop'), (line) => cluster.typeIn(`${line} --yes-i-know demo`));
+    expect((await cluster.service('shop_web')).image).toBe('web:1');
   });
 
   it.each<[string, object, object, string, object?]>([
