@@ -24,6 +24,8 @@ export interface LiveOptions {
   readonly nodes?: boolean;
   /** The controller runs in this process. */
   readonly isControllerInProcess?: boolean;
+  /** Errors in a spec hide where the controller runs. */
+  readonly isControllerUnknown?: boolean;
 }
 
 /** Shows the fleet until aborted: as a tree redrawn in place on a terminal, otherwise as one line per change. */
@@ -35,14 +37,14 @@ export async function drawLive(options: LiveOptions): Promise<void> {
 }
 
 async function redraw(snapshots: AsyncIterable<Fleet>, options: LiveOptions): Promise<void> {
-  const { stdout, env, clock, all = false, isControllerInProcess = false } = options;
+  const { stdout, env, clock, all = false, isControllerInProcess = false, isControllerUnknown = false } = options;
   const paint = paintFor(stdout, env);
   const screen = createRedraw(stdout);
   try {
     for await (const snapshot of snapshots) {
       const fleet = filterToCluster(snapshot, options.name ?? null);
       const tree = drawTree(
-        fleetTree(fleet, { now: clock.now(), all, isInProcess: isControllerInProcess }),
+        fleetTree(fleet, { now: clock.now(), all, isInProcess: isControllerInProcess, isControllerUnknown }),
         widthOf(stdout, env),
         paint,
       );

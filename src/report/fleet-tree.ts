@@ -22,13 +22,16 @@ export interface TreeOptions {
   readonly all: boolean;
   /** The controller runs in this process, so the check for a running controller is skipped. */
   readonly isInProcess?: boolean;
+  /** Errors in a spec hide where the controller runs, so a missing heartbeat does not mean that it has stopped. */
+  readonly isControllerUnknown?: boolean;
 }
 
 /**
  * The tree of all clusters: pending deletions, problems with the specs directory, then the other clusters by severity.
  * Escapes all text.
  */
-export function fleetTree(raw: Fleet, { now, all, isInProcess = false }: TreeOptions): readonly Branch[] {
+export function fleetTree(raw: Fleet, options: TreeOptions): readonly Branch[] {
+  const { now, all, isInProcess = false, isControllerUnknown = false } = options;
   const fleet = printableDeep(raw);
   const clusters = [...fleet.clusters].sort((a, b) => bySeverity(toneOf(a), toneOf(b)));
   const expanded = clusters.filter(
@@ -37,8 +40,9 @@ export function fleetTree(raw: Fleet, { now, all, isInProcess = false }: TreeOpt
   const collapsed = clusters.filter((file) => !expanded.includes(file));
   const isPendingDeletion = (file: StatusFile): boolean => pendingDeletionMessage(file) !== null;
   const toBranches = (files: readonly StatusFile[]) => files.map((file) => clusterBranch(file, now));
+  const controllerBranches = isControllerUnknown ? unknownControllerBranches : controllerProblemBranches;
   return [
-    ...(isInProcess ? [] : controllerProblemBranches(fleet, now)),
+    ...(isInProcess ? [] : controllerBranches(fleet, now)),
     ...earlierTermBranches(fleet, now),
     ...gitBranches(fleet, now),
     ...toBranches(expanded.filter(isPendingDeletion)),
@@ -78,6 +82,17 @@ export function controllerProblemBranches(
   const lastSeen = controller === null ? 'never seen here' : `last seen ${ago(Date.parse(controller.beatAt), now)}`;
   const hint = clusters.length > 0 ? 'showing the last known state' : `start one: ${SKEP.run()}`;
   return [branch('!', 'no controller is running', `${lastSeen}; ${hint}`, 'warn')];
+}
+
+function unknownControllerBranches({ controller, clusters }: Fleet, now: number): Branch[] {
+  if (isAlive(controller, now)) return [];
+  const times = clusters.flatMap(({ status }) => {
+    const observedAt = (status.observation as { readonly now?: unknown } | null | undefined)?.now;
+    return typeof observedAt === 'number' ? observedAt : [];
+  });
+  const age = times.length > 0 ? `, written ${ago(Math.min(...times), now)}` : '';
+  const hint = clusters.length > 0 ? `showing the last known state${age}` : '';
+  return [branch('?', 'the controller was not contacted', hint, 'warn')];
 }
 
 /** @param alreadyShown validation errors that are already shown with their clusters */

@@ -21,6 +21,8 @@ import { drawTable } from '../render/table.ts';
 
 interface Flags extends PathFlags {
   readonly output: 'table' | 'json';
+  /** Not a flag: `routeCommand` sets it if errors in a spec hide where the controller runs. */
+  readonly isControllerUnknown?: true;
 }
 
 interface Row {
@@ -57,7 +59,9 @@ export const addLs: AddCommand = ({ program, context, action }) => {
       if (fleet.clusters.length > 0 && !isAlive(fleet.controller, context.clock.now()))
         printStderr(
           context,
-          `No controller is running, so this is the last known state. ${startControllerAdvice(fleet.controller)}`,
+          flags.isControllerUnknown
+            ? 'This is the last known state.'
+            : `No controller is running, so this is the last known state. ${startControllerAdvice(fleet.controller)}`,
         );
       assertFleetComplete(fleet, status);
       return EXIT.success;

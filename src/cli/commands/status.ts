@@ -15,6 +15,8 @@ interface Flags extends PathFlags {
   readonly output: 'tree' | 'wide' | 'json' | 'yaml';
   readonly watch?: true;
   readonly all?: true;
+  /** Not a flag: `routeCommand` sets it if errors in a spec hide where the controller runs. */
+  readonly isControllerUnknown?: true;
 }
 
 export const addStatus: AddCommand = ({ program, context, action }) => {
@@ -30,7 +32,8 @@ export const addStatus: AddCommand = ({ program, context, action }) => {
       const { status } = pathsOf(flags, context);
       if (flags.watch) {
         const { watchStatus } = await import('../live/watch-status.ts');
-        return watchStatus({ statusDir: status, name: name ?? null, all: flags.all ?? false }, context);
+        const { all = false, isControllerUnknown = false } = flags;
+        return watchStatus({ statusDir: status, name: name ?? null, all, isControllerUnknown }, context);
       }
       const fleet = await readFleet(status);
       await printFleet(
@@ -64,7 +67,8 @@ async function printFleet(
   const width = widthOf(stdout, env);
   const paint = paintFor(stdout, env);
   if (flags.output === 'tree') {
-    const tree = fleetTree(fleet, { now: clock.now(), all: flags.all ?? false });
+    const { all = false, isControllerUnknown = false } = flags;
+    const tree = fleetTree(fleet, { now: clock.now(), all, isControllerUnknown });
     const isEmpty = fleet.controller === null && fleet.clusters.length === 0 && !fleet.isIncomplete;
     const hint = branch(
       '',

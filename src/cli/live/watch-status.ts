@@ -7,6 +7,7 @@ export interface WatchOptions {
   /** Null for all clusters. */
   readonly name: string | null;
   readonly all: boolean;
+  readonly isControllerUnknown?: boolean;
 }
 
 /** `status --watch`. Runs until interrupted, or until stdout is closed. */

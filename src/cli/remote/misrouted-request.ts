@@ -30,15 +30,16 @@ export async function remoteSpecErrors(cluster: string | undefined, { specs }: P
 /**
  * Call before a command reports a current status. A spec with errors does not lead to its controller, and the local
  * status is then an old copy. Refuses if the command names that cluster, and warns if it covers all.
+ * @returns whether it warned about such a spec
  */
 export async function checkStatusIsCurrent(
   cluster: string | undefined,
   installed: readonly InstalledCluster[],
   paths: Paths,
   context: CliContext,
-): Promise<void> {
+): Promise<boolean> {
   // On a controller's own server, the status directory is the original.
-  if (isAlive(await readController(paths.status), context.clock.now())) return;
+  if (isAlive(await readController(paths.status), context.clock.now())) return false;
   const errors = await remoteSpecErrors(cluster, paths);
   if (errors.length > 0) {
     const message = [
@@ -46,13 +47,15 @@ export async function checkStatusIsCurrent(
       ...errors,
     ].join('\n');
     if (cluster !== undefined) throw badInput(message);
-    return printStderr(context, message);
+    printStderr(context, message);
+    return true;
   }
   const mirrored = cluster === undefined ? await readdir(mirroredFromFile('', paths)).catch(() => []) : [cluster];
   for (const name of mirrored.filter((each) => installed.every(({ name: other }) => other !== each))) {
     const lost = await describeLostRoute(name, paths);
     if (lost !== null) printStderr(context, lost);
   }
+  return false;
 }
 
 /**

@@ -97,8 +97,10 @@ export async function routeCommand(
     installed.every((each) => each.name !== first)
   )
     await assertNotMisrouted(first, paths, context);
-  if (NEEDS_CURRENT_STATUS.includes(name))
-    await checkStatusIsCurrent(typeof first === 'string' ? first : undefined, installed, paths, context);
+  const hasSpecErrors =
+    NEEDS_CURRENT_STATUS.includes(name) &&
+    (await checkStatusIsCurrent(typeof first === 'string' ? first : undefined, installed, paths, context));
+  if (hasSpecErrors && installed.length === 0) command.setOptionValue('isControllerUnknown', true);
   const isCurrent =
     !isLocal || NEEDS_CURRENT_STATUS.includes(name) || flags.sync === true || name === 'deploy' || isFirstBackup;
   const runOn = (directory: string): Promise<number> => {

@@ -197,6 +197,18 @@ describe('the status of a cluster whose skep is installed', () => {
     expect([await run('status', 'prod'), await run('wait', 'prod')]).toEqual([2, 2]);
   });
 
+  it('does not report a stopped controller while the local spec has errors', async () => {
+    const { run, dir, clock, output } = await createInstalledHarness();
+    await putStatus(dir, { ...CURRENT, status: { ...CURRENT.status, observation: { now: clock.now() - 120_000 } } });
+    await put(dir, 'clusters/prod.yaml', specOf('prod', `${RUNS_ON}  unknown: 1\n`));
+    expect([await run('status'), await run('ls')]).toEqual([0, 0]);
+    expect(output().replace(/\s+/g, ' ')).toContain(
+      '? the controller was not contacted showing the last known state, written 2m ago',
+    );
+    expect(output()).toContain('This is the last known state.');
+    expect(output()).not.toMatch(/no controller is running/i);
+  });
+
   it('is listed next to local clusters, and fails the command if it is unknown', async () => {
     const { run, managers, dir, stdout } = await createInstalledHarness();
     await put(dir, 'clusters/staging.yaml', specOf('staging'));
