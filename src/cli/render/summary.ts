@@ -136,9 +136,12 @@ export function describeOutcome(plans: readonly Planned[]): string {
   const { make, change, takeAway } = sumSummaries(plans.map(({ forecast }) => summarize(forecast)));
   const totals = [`${make} to create`, `${change} to change`, `${takeAway} to remove`];
   const known = isAnyPending ? totals.filter((total) => !total.startsWith('0 ')) : [];
-  if (gap !== null) return known.length > 0 ? `at least ${known.join(', ')} (${gap})` : `unknown, because ${gap}`;
-  if (known.length > 0) return totals.join(', ');
-  if (plans.some(({ forecast }) => forecast.holds.length > 0)) return 'nothing until the holds are cleared';
+  const holdCount = plans.flatMap(({ forecast }) => forecast.holds).length;
+  const held = holdCount > 0 ? `, ${holdCount} held` : '';
+  if (gap !== null)
+    return known.length > 0 ? `at least ${known.join(', ')}${held} (${gap})` : `unknown, because ${gap}`;
+  if (known.length > 0) return `${totals.join(', ')}${held}`;
+  if (holdCount > 0) return 'nothing until the holds are cleared';
   return isAnyPending ? 'no steps, although there are differences' : NO_CHANGES;
 }
 
@@ -153,5 +156,6 @@ function gapOf(plans: readonly Planned[]): string | null {
   if (plans.some(({ observationErrors }) => observationErrors.length > 0)) return 'skep could not observe everything';
   if (plans.some(({ forecast }) => forecast.stop)) return 'the forecast stops at a wait';
   if (plans.some(({ forecast }) => forecast.isCut)) return 'the forecast is truncated';
-  return plans.some(({ notCompared }) => notCompared.length > 0) ? 'not everything could be compared' : null;
+  const isIncomplete = plans.some(({ notCompared, hasUnreadStack }) => notCompared.length > 0 || hasUnreadStack);
+  return isIncomplete ? 'not everything could be compared' : null;
 }

@@ -25,7 +25,13 @@ import {
 } from '../../spec-files/spec-files.ts';
 import { declaredAsAbsent } from './absent-spec.ts';
 import type { PreviewDeps } from './deps.ts';
-import { createLiveSource, createSavedSource, type ObservationSource, type PlanSubject } from './observation-source.ts';
+import {
+  createLiveSource,
+  createSavedSource,
+  hasUnreadStack,
+  type ObservationSource,
+  type PlanSubject,
+} from './observation-source.ts';
 import { observationErrors, recordOf } from './observe-cluster.ts';
 import type { Planned } from './planned.ts';
 import { readSavedObservations } from './saved-observations.ts';
@@ -188,6 +194,7 @@ async function planOne(
     location: located === null ? null : [located, ...duplicates].map(describeSpecLocation).join(', '),
     specChanges,
     notCompared: [...notCompared, ...unverifiedStacks(observed, input.reportedStacks ?? status?.status.stacks)],
+    ...(hasUnreadStack(observed) && { hasUnreadStack: true }),
     warnings: [
       ...(adopted ? [notAdoptedWarning(observed)] : []),
       ...(located?.document.warnings ?? deletionWarnings),

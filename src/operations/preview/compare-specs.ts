@@ -11,8 +11,6 @@ import type { Planned } from './planned.ts';
 
 type SpecComparison = Pick<Planned, 'specChanges' | 'notCompared'>;
 
-const INFRASTRUCTURE =
-  "the provider's infrastructure, such as firewall rules, CloudFormation stacks and the engines of existing servers. The status compares it only with the previous spec, so steps may be missing";
 const TEMPLATE = 'the template file and the CloudFormation stack, so steps may be missing';
 
 /**
@@ -25,8 +23,13 @@ export function compareSpecs(spec: ClusterSpec, record: ClusterRecord | null, is
   const { specChanges, notCompared } = isRedacted(record)
     ? compareWithRedacted(spec, record.spec)
     : { specChanges: specDifferences(record.spec, spec), notCompared: [] };
-  if (specChanges.length > 0) return { specChanges, notCompared: [INFRASTRUCTURE, ...notCompared] };
+  if (specChanges.length > 0) return { specChanges, notCompared: [infrastructureGapOf(spec), ...notCompared] };
   return { specChanges, notCompared: spec.spec.aws?.template ? [TEMPLATE] : [] };
+}
+
+function infrastructureGapOf({ spec }: ClusterSpec): string {
+  const resources = spec.provider === 'aws' ? 'firewall rules, CloudFormation stacks and ' : '';
+  return `the provider's infrastructure, such as ${resources}the engines of existing servers. A status file does not show how the edited spec affects it, so steps may be missing`;
 }
 
 /** A redacted record retains the hash of the whole spec. */

@@ -216,3 +216,12 @@ const lacksValues = ({ desired }: ObservedStack): boolean => desired?.isEnvMissi
 const VALUES_MISSING = 'its env file is not available here, so this plan cannot show changes to the stack';
 const RELEASE_MISSING = 'its release is not available here, so this plan cannot show changes to its services';
 const NOT_COMPARED = 'there is no docker client here, so this plan cannot show changes to the stack';
+
+/** Whether a stack may change in ways that the plan cannot show. */
+export const hasUnreadStack = ({ stacks = [] }: Observed): boolean =>
+  stacks.some(
+    ({ desired }) =>
+      desired?.ok === false &&
+      !desired.isWithheld &&
+      [VALUES_MISSING, RELEASE_MISSING, NOT_COMPARED].includes(desired.problem),
+  );

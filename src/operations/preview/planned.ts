@@ -13,6 +13,8 @@ export interface Planned {
   readonly specChanges: readonly Difference[];
   /** What the plan could not compare with the spec, mostly because it uses a saved status. */
   readonly notCompared: readonly string[];
+  /** The files of a stack are not available here. The forecast's differences name the stack. */
+  readonly hasUnreadStack?: true;
   readonly warnings: readonly string[];
   readonly forecast: Forecast;
   /** The provider's own preview of its changes. Undefined if not requested. */

@@ -104,6 +104,20 @@ describe('a plan', () => {
     expect(harness.stdout.text()).toContain(expected);
   });
 
+  it('gives no definite totals if the entry of a released stack has changed', async () => {
+    const { plan } = await cluster({});
+    const stacks = [{ name: 'shop', format: 'Compose', released: true, compose: ['a.yaml'] }];
+    const { code, text } = await plan({ spec: { stacks } });
+    expect([code, text]).toEqual([0, expect.stringContaining('its release is not available here')]);
+    expect(text).toContain('Plan: at least 1 to change (not everything could be compared).');
+  });
+
+  it('from a status does not mention CloudFormation for a cluster that is not on AWS', async () => {
+    const { plan } = await cluster(onVersion('28.5.2'));
+    const { text } = await plan(onVersion('29.7.2'), '--observed', 'status');
+    expect(text).toContain("not compared: the provider's infrastructure, such as the engines of existing servers.");
+  });
+
   describe('from a status that hides several values', () => {
     const withSecrets = (token: string, apiKey: string, spec: object = {}): SpecOptions => ({
       spec: { engine: { config: { token } }, cloud: { program: 'x', machine: { apiKey } }, ...spec },

@@ -53,6 +53,16 @@ function planned(batches: Forecast['batches'], estimate: Partial<ForecastEstimat
 const text = (plan: Planned, width = 80): string[] => [...planText([plan], width, noPaint)];
 const SERVICES = ['shop', 'api', 'search', 'mail', 'cart', 'pay'];
 
+it('the totals of a plan count its holds', () => {
+  const plan = planned([[promote]]);
+  const hold = { reason: 'ReplacementHeld', what: 'upgrade s1', why: 'no such version', release: 'edit it' } as const;
+  const held = { ...plan, forecast: { ...plan.forecast, holds: [hold] } };
+  expect(text(held).at(-1)).toBe('Plan: 0 to create, 1 to change, 0 to remove, 1 held.');
+  expect(planMarkdown([{ ...held, notCompared: ['engines'] }])[0]).toBe(
+    '### skep plan: at least 1 to change, 1 held (not everything could be compared)',
+  );
+});
+
 it('a forecast lists only the first few of many waits', () => {
   const meanwhile = Array.from({ length: 17 }, (_, i) => `waits: node ${i}`);
   const many = { ...planned([]), forecast: { ...planned([]).forecast, meanwhile } };
