@@ -192,7 +192,9 @@ export async function publishFiles(
 
 /** Waits until every server in the manager pool runs a working leader or standby. */
 export async function waitForControllers(managers: Managers, context: CliContext): Promise<void> {
-  await waitForCopies(managers, context, problemOf);
+  await waitForCopies(managers, context, problemOf).catch((error: unknown) => {
+    throw withResumeHint(error);
+  });
 }
 
 /** Why a copy is not yet a working leader or standby. */
@@ -223,7 +225,13 @@ async function waitForCopies(
     ];
     if (best && problems.length === 0) return best;
     if (clock.monotonic() >= deadline)
-      throw new CliError([...problems, `For details, run on the server: ${ON_SERVER.showControllerLog()}`].join('\n'));
+      throw new CliError(
+        [
+          `After ${HEALTH_TIMEOUT_MS / 60_000} minutes, not every manager runs a working controller:`,
+          ...problems,
+          `For details, run on those managers and on the leader: ${ON_SERVER.showControllerLog()}`,
+        ].join('\n'),
+      );
     await clock.sleep(POLL_MS, signal);
   }
 }

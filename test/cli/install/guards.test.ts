@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { publishFiles } from '../../../src/cli/install/install.ts';
+import { publishFiles, waitForControllers } from '../../../src/cli/install/install.ts';
 import type { OpenServers } from '../../../src/cli/install/open-servers.ts';
 import { currentFiles } from '../../../src/cli/install/plan-install.ts';
 import { authorizeKeys } from '../../../src/install/managers/access.ts';
@@ -59,6 +59,21 @@ describe('skep install', () => {
     const keys = ['m1', 'm2'].map((name) => ({ route: aRoute(name), publicKey: 'ssh-ed25519 AAAA' }));
     await authorizeKeys(access, keys, [aRoute('w4')], new Map([['m1', new Map([['w4', '10.1.0.1']])]]));
     expect(scripts.join().match(/skep:prod:m\d/g)).toEqual(['skep:prod:m1']);
+  });
+});
+
+describe('the wait for the controllers of skep init', () => {
+  it('names its timeout, the manager that is missing, and how to continue', async () => {
+    const { managers, access, context } = await openHarness();
+    managers.down = ['m3'];
+    let elapsedMs = 0;
+    const sleep = async () => {
+      elapsedMs += 120_000;
+    };
+    const clock = { now: () => context.clock.now(), monotonic: () => elapsedMs, sleep };
+    await expect(waitForControllers(access, { ...context, clock })).rejects.toThrow(
+      /^After 4 minutes, .*\nm3: .*on the leader: .*run the same command again/s,
+    );
   });
 });
 
