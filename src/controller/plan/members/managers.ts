@@ -154,10 +154,7 @@ function planDemotion(
   // After a leader change, the swarm does not yet know which members are up.
   if (swarm.members.some((m) => m.state === 'unknown' && !isJoining(m))) return { steps: [], holds };
   for (const { machine, member } of due) {
-    // A manually promoted worker is only demoted, not drained, so drain checks do not apply.
-    const safetyHold = () =>
-      machine.pool === MANAGERS ? drainSafetyHold(cluster, { machine, member, swarm, pool, intent: 'replace' }) : null;
-    const hold = operatorHold(cluster, { machine, member }, 'demote') ?? safetyHold();
+    const hold = demotionHoldOf(cluster, { machine, member }, pool, swarm);
     if (hold) holds.push(hold);
     else {
       const why = `managers: ${pool.count} declared, ${raft.n} present`;
@@ -166,6 +163,24 @@ function planDemotion(
     }
   }
   return { steps: [], holds };
+}
+
+function demotionHoldOf(cluster: string, { machine, member }: Node, pool: DesiredPool, swarm: SwarmView): Hold | null {
+  if (member?.role !== 'manager') return null;
+  const hold = operatorHold(cluster, { machine, member }, 'demote');
+  // A manually promoted worker is only demoted, not drained, so drain checks do not apply.
+  if (hold !== null || machine.pool !== MANAGERS) return hold;
+  return drainSafetyHold(cluster, { machine, member, swarm, pool, intent: 'replace' });
+}
+
+/**
+ * The retiring managers to consider for demotion. Two managers lose their quorum if either fails. So when three become
+ * one, and one of the two that leave is held, the other stays too.
+ */
+function withoutStopAtTwo({ record, desired, swarm }: LiveSituation, retiring: readonly Node[]): readonly Node[] {
+  if (raftOf(swarm.members).n !== 3 || retiring.length !== 2) return retiring;
+  const held = retiring.filter((node) => demotionHoldOf(record.cluster, node, desired.pools[0], swarm) !== null);
+  return held.length > 0 ? held : retiring;
 }
 
 /**
@@ -238,7 +253,7 @@ export function planManagerChanges(
   // These corrections are immediate. Demotions caused by the spec may have to wait.
   const demotion = planDemotion(
     situation.record.cluster,
-    retiringHold === null ? [...due, ...retiring] : due,
+    retiringHold === null ? [...due, ...withoutStopAtTwo(situation, retiring)] : due,
     pool,
     swarm,
   );

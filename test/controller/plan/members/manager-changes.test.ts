@@ -148,6 +148,15 @@ describe('a manager with skep.hold', () => {
     expect(kinds(all)).not.toContain('demote');
     expect(all.holds.map(({ what }) => what)).toContain(`demote ${M2}`);
   });
+
+  it.each([M2, M3])('keeps three managers from stopping at two on their way to one, if it is %s', (id) => {
+    const shrinking = aSituation({ managers: 3 }, { managers: 1 });
+    expect(kinds(planned(shrinking))).toContain('demote');
+    const outdated = outdatedIn(shrinking, id);
+    const plan = planned(withMember(outdated, id, { labels: { ...ADMITTED('managers'), 'skep.hold': 'mine' } }));
+    expect(kinds(plan)).not.toContain('demote');
+    expect(plan.holds.map(({ what }) => what)).toContain(`demote ${id}`);
+  });
 });
 
 describe('Raft peers that are missing from the node list', () => {
