@@ -117,8 +117,18 @@ export async function measure(count = 100, looks = 20) {
 
 async function skepsLook(dir, count) {
   mkdirSync(join(dir, 'bin'));
-  // ssh … -L SOCKET:/var/run/docker.sock … -- HOST COMMAND
-  const ssh = `#!/bin/sh\nwhile [ "$1" != -- ]; do [ "$1" = -L ] && to=\${2%%:*}; shift; done\nln -s "${dir}/$2" "$to"\necho "skep yes 127.0.0.1 root"\nexec cat >/dev/null\n`;
+  // A master connection stores its host in its ControlPath, where a later forwarding finds it. Scripts print nothing.
+  const ssh = `#!/bin/sh
+for arg; do
+  case $previous in -L) socket=\${arg%%:*} ;; --) host=$arg ;; esac
+  case $arg in ControlPath=*) control=\${control:-\${arg#*=}} ;; ControlMaster=yes) master=1 ;; esac
+  previous=$arg
+done
+[ -z "$socket" ] || exec ln -s "${dir}/$(cat "$control")" "$socket"
+[ -n "$master" ] || exit 0
+echo "$host" >"$control"
+while echo "skep yes 127.0.0.1 root" && read -r _; do :; done
+`;
   writeFileSync(join(dir, 'bin/ssh'), ssh);
   chmodSync(join(dir, 'bin/ssh'), 0o755);
   process.env.PATH = `${join(dir, 'bin')}:${process.env.PATH}`;

@@ -90,8 +90,9 @@ if (process.send) {
   mkdirSync(directory, { recursive: true });
   writeFleet(directory);
   const draw = async () => {
-    const look = await readFleet(directory);
-    return htmlOf(FleetPage({ look, query: { filter: '', all: false }, viewer: { mayAct: true, now: Date.now() } }));
+    const snapshot = await readFleet(directory);
+    const query = { filter: '', phase: null, all: false };
+    return htmlOf(FleetPage({ snapshot, hits: null, query, viewer: { mayAct: true, now: Date.now() } }));
   };
   for (let i = 0; i < 20; i++) await draw();
   const began = process.cpuUsage();
