@@ -31,7 +31,10 @@ async function docker(...args) {
   });
   const [out, said, code] = await Promise.all([text(child.stdout), text(child.stderr), ended]);
   if (code === 0) return out;
-  throw new PluginError(/(cannot|failed to) connect|error during connect/i.test(said) ? 'busy' : 'refused', said.trim());
+  throw new PluginError(
+    /(cannot|failed to) connect|error during connect/i.test(said) ? 'busy' : 'refused',
+    said.trim(),
+  );
 }
 
 /** Null: there is no such container. */
@@ -115,7 +118,8 @@ const DO = {
   /** Switches a stopped machine on. */
   async start({ owner, machine: { id } }) {
     const there = await inspect(id);
-    if (there === null || !isOf(owner, there)) throw new PluginError('refused', 'no such machine belongs to this owner');
+    if (there === null || !isOf(owner, there))
+      throw new PluginError('refused', 'no such machine belongs to this owner');
     await docker('start', id);
     return {};
   },
