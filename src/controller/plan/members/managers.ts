@@ -165,7 +165,12 @@ function planDemotion(
   return { steps: [], holds };
 }
 
-function demotionHoldOf(cluster: string, { machine, member }: Node, pool: DesiredPool, swarm: SwarmView): Hold | null {
+function demotionHoldOf(
+  cluster: string,
+  { machine, member }: Pick<Node, 'machine' | 'member'>,
+  pool: DesiredPool,
+  swarm: SwarmView,
+): Hold | null {
   if (member?.role !== 'manager') return null;
   const hold = operatorHold(cluster, { machine, member }, 'demote');
   // A manually promoted worker is only demoted, not drained, so drain checks do not apply.
