@@ -75,6 +75,6 @@ function holdsOf({ holds, stacks }: Plan, stack: string): readonly string[] {
 function describeHold({ dataHold, because }: StackState): readonly string[] {
   if (!dataHold) return [because];
   const { problems, advice, outcome } = dataHold;
-  const confirmation = `or deploy the files unchanged, and then run the skep confirm command that the hold prints, which ${outcome}`;
+  const confirmation = `or deploy the files unchanged, and then confirm with the command that the hold prints, which ${outcome}`;
   return [...problems, ...advice, ...(outcome ? [confirmation] : [])];
 }

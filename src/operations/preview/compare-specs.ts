@@ -28,7 +28,7 @@ export function compareSpecs(spec: ClusterSpec, record: ClusterRecord | null, is
 }
 
 function infrastructureGapOf({ spec }: ClusterSpec): string {
-  const resources = spec.provider === 'aws' ? 'firewall rules, CloudFormation stacks and ' : '';
+  const resources = spec.aws ? 'firewall rules, CloudFormation stacks and ' : '';
   return `the provider's infrastructure, such as ${resources}the engines of existing servers. A status file does not show how the edited spec affects it, so steps may be missing`;
 }
 

@@ -83,7 +83,7 @@ describe('the result of skep deploy', () => {
     await put('My.Shop', withService('api', 'new'));
     const held = (await deploy()).output;
     expect(held).toMatch(/will hold this deployment:\n {2}myshop_api would start with the empty volume myshop_new/);
-    expect(held).toContain('or deploy the files unchanged, and then run the skep confirm command');
+    expect(held).toContain('or deploy the files unchanged, and then confirm with the command');
     await put('My.Shop', withService('api', 'new', /"(volumes: .*?)"/.exec(held)?.[1]));
     const { code, output } = await deploy();
     expect(code, output).toBe(0);
