@@ -9,6 +9,7 @@ import { printable } from '../../report/printable.ts';
 import { isAlive, readController, readStatus } from '../../report/status-files.ts';
 import { dayAndTime } from '../../report/time.ts';
 import type { CliContext } from '../context.ts';
+import { remainingSpecOf } from './expect-deletion.ts';
 
 /**
  * Shows what will be lost and how long the deletion can still be cancelled. Rejects unless the operator types the
@@ -32,9 +33,13 @@ export async function confirmDeletion(
     isAlive(controller, context.clock.now()) || !controller
       ? ''
       : `As of ${dayAndTime(Date.parse(controller.beatAt))}: `;
+  // The grace period counts from the removal of the spec, and a confirmation does not restart it.
+  const isSpecMissing = (await remainingSpecOf(name, paths)) === null;
   const effects = [
     `${asOf}${describeDeletionImpact(file)}`,
-    `${startText}, and cannot be stopped once started. To retain ${name}, restore its spec before then or run: ${SKEP.pause(name)}`,
+    isSpecMissing
+      ? `Deletion may start immediately, and cannot be stopped once started. To retain ${name}, restore its spec instead.`
+      : `${startText}, and cannot be stopped once started. To retain ${name}, restore its spec before then or run: ${SKEP.pause(name)}`,
     ...(usesExistingMachines(file.status.provider)
       ? [`To stop managing the swarm without deleting it, run instead: ${SKEP.release(name)}`]
       : []),

@@ -76,6 +76,16 @@ describe('skep confirm without --change', () => {
       Array(prompts).fill(expect.stringMatching(/cannot be undone.*To delete demo, type its name: $/s)),
     );
   });
+
+  it.each(['confirm', 'rm'])('promises no grace period in skep %s if the spec is already missing', async (command) => {
+    const ask = vi.fn(async (_question: string) => '');
+    const { dir, run } = await createCliHarness({ ask });
+    await putStatus(dir, aStatus('demo', { phase: 'Held', holds: [DELETION] }));
+    await putController(dir, { deletionGraceMs: 30_000 });
+    expect(await run(command, 'demo')).toBe(1);
+    expect(ask.mock.calls.join()).toContain('Deletion may start immediately');
+    expect(ask.mock.calls.join()).not.toMatch(/30s|before then/);
+  });
 });
 
 describe('skep confirm --change with a running controller', () => {

@@ -194,7 +194,7 @@ describe('skep rm', () => {
       return answer;
     };
     const harness = await createCliHarness({ ask });
-    await put(harness.dir, 'clusters/demo.yaml', SHOP.replace('shop', 'demo'));
+    await put(harness.dir, 'clusters/demo.yaml', SHOP.replaceAll('shop', 'demo'));
     await putStatus(harness.dir, aStatus());
     await putController(harness.dir, { deletionGraceMs: 30_000 });
     expect(await harness.run('rm', 'demo')).toBe(1);
