@@ -12,7 +12,7 @@ const SECRET_FIELD =
   /^spec\.(engine\.config|aws\.(userData|externalId|parameters|access\.ssh\.proxyCommand)|stacks\.(.+\.)?imageChecks\..+\.test)(\.|$)/;
 /** In maps whose keys the user chooses, only the key can tell. */
 const SECRET_KEY =
-  /^(spec\.cloud\.(machine|pools)|metadata\.annotations)\..*(secret|passw|token|credential|key$|user.?data|cloud.?init|script$)/i;
+  /^(spec\.cloud\.(machine|pools)|metadata\.annotations)\..*(secret|passw|token|credential|user.?data|cloud.?init|(key|script)(\.\d+)?$)/i;
 /** Parts of secret fields that are no secrets: the source of a parameter, and the `CMD` before a command. */
 const PUBLIC_PART = /^spec\.(aws\.parameters\.\w+\.from(Env|File)|stacks\..+\.test\.0)$/;
 

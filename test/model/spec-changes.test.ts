@@ -1,5 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import { changesOf, specDifferences } from '../../src/model/spec-changes.ts';
+import { redactSpec } from '../../src/model/spec-secrets.ts';
 import { anAwsSpec } from '../support/aws/an-aws-spec.ts';
 import { aSpec } from '../support/planner/builders.ts';
 
@@ -70,5 +71,12 @@ describe('the spec changes of a plan', () => {
     expect(text).toContain('https://a.example/up?…');
     expect(text).toContain('~ spec.aws.userData.before changed (not shown)');
     expect(text).not.toContain('hunter2');
+  });
+});
+
+describe('the spec in a status', () => {
+  it.each(['apiKey', 'startupScript'])('hides the machine setting %s if it is a list', (key) => {
+    const spec = aSpec({ spec: { cloud: { program: 'x', machine: { [key]: ['hunter2'] } } } });
+    expect(JSON.stringify(redactSpec(spec))).not.toContain('hunter2');
   });
 });
