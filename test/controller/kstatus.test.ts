@@ -339,3 +339,15 @@ describe('the kstatus reader', () => {
 function conditionOf(file: StatusFile, type: string) {
   return file.status.conditions.find((c) => c.type === type);
 }
+
+describe('the condition SpecValid', () => {
+  it('is False for a refused spec while the cluster is paused', async () => {
+    const sim = createSimulatedController();
+    sim.declare({});
+    await sim.keep();
+    sim.declare({ spec: { paused: true, engine: { version: '29.2.0' } } });
+    await sim.pass();
+    expect(sim.status().status.phase).toBe('Paused');
+    expect(conditionOf(sim.status(), 'SpecValid')).toMatchObject({ status: 'False', reason: 'SpecInvalid' });
+  });
+});

@@ -23,10 +23,12 @@ export function conditionsOf(
   if (verdict.stalled) conditions.push(withTransitionTime({ type: 'Stalled', status: 'True', reason, message }, input));
   if (reason === 'Unhealthy')
     conditions.push(withTransitionTime({ type: 'Remediating', status: 'True', reason, message }, input));
-  const invalid = reason === 'SpecInvalid' || reason === 'NameConflict';
+  // The verdict has only one reason, and a pause or a recovery takes precedence over a refused spec.
+  const holds = input.plan.holds.map((hold) => ({ reason: hold.reason, message: hold.why }));
+  const invalid = [{ reason, message }, ...holds].find((each) => ['SpecInvalid', 'NameConflict'].includes(each.reason));
   const accepted = { status: 'True', reason: 'Accepted', message: 'the cluster spec is valid' } as const;
   conditions.push(
-    withTransitionTime({ type: 'SpecValid', ...(invalid ? { status: 'False', reason, message } : accepted) }, input),
+    withTransitionTime({ type: 'SpecValid', ...(invalid ? { status: 'False', ...invalid } : accepted) }, input),
   );
   const readiness = readinessOf(stacks);
   if (readiness) conditions.push(withTransitionTime(readiness, input));
