@@ -6,6 +6,7 @@ import type { Declared } from '../../model/declared.ts';
 import type { ClusterName } from '../../model/ids.ts';
 import type { Observed } from '../../model/observed.ts';
 import type { Paths } from '../../model/paths.ts';
+import type { Forecast } from '../../model/plan.ts';
 import { describeProblem } from '../../model/problem.ts';
 import { usesExistingMachines } from '../../model/provider-traits.ts';
 import { pendingDeletionMessage } from '../../model/status/pending-deletion.ts';
@@ -187,13 +188,14 @@ async function planOne(
   const knowsEngines = !isSaved || spec.spec.engine.version === record?.spec.spec.engine.version;
   const engineNotices =
     declared.kind === 'document' && knowsEngines ? engineVersionNotices(observed, declared.desired, record) : [];
+  const reportedStacks = input.reportedStacks ?? status?.status.stacks;
   const { specChanges, notCompared } = compareSpecs(spec, located && record, isSaved);
   return {
     name,
     provider: spec.spec.provider,
     location: located === null ? null : [located, ...duplicates].map(describeSpecLocation).join(', '),
     specChanges,
-    notCompared: [...notCompared, ...unverifiedStacks(observed, input.reportedStacks ?? status?.status.stacks)],
+    notCompared: [...notCompared, ...unverifiedStacks(observed, reportedStacks)],
     ...(hasUnreadStack(observed) && { hasUnreadStack: true }),
     warnings: [
       ...(adopted ? [notAdoptedWarning(observed)] : []),
@@ -202,7 +204,11 @@ async function planOne(
     ],
     forecast: {
       ...forecast,
-      meanwhile: [...forecast.meanwhile, ...engineNotices.map(({ what, cure }) => `${what}; ${cure}`)],
+      meanwhile: [
+        ...forecast.meanwhile,
+        ...engineNotices.map(({ what, cure }) => `${what}; ${cure}`),
+        ...failedStacks(observed, forecast, reportedStacks),
+      ],
     },
     ...(cost && { cost }),
     ...(changes?.ok && { changeSets: changes.value }),
@@ -221,6 +227,17 @@ const unverifiedStacks = ({ stacks = [] }: Observed, reported: ClusterStatus['st
     if (!desired?.isWithheld || state === 'Healthy') return [];
     return `stack ${name}, whose release only the controller has. Its state there is ${state ?? 'unknown'}`;
   });
+
+/** The services of a failed stack may match its files, so no difference shows it. Omits stacks that have steps. */
+const failedStacks = (
+  { stacks = [] }: Observed,
+  { batches }: Forecast,
+  reported: ClusterStatus['stacks'] = [],
+): readonly string[] =>
+  stacks
+    .filter(({ name, desired }) => desired?.ok && reported.find((stack) => stack.name === name)?.state === 'Failed')
+    .filter(({ name }) => !batches.flat().some((step) => 'stack' in step && step.stack === name))
+    .map(({ name }) => `stack ${name} has failed, according to the controller's status`);
 
 const isRemoval = ({ kind }: { readonly kind: string }): boolean => kind === 'remove-machine';
 
