@@ -156,6 +156,7 @@ async function planOne(
 ): Promise<Planned | null> {
   const { makeForecast } = await import('../../controller/plan/forecast/forecast.ts');
   const { asAdopted } = await import('../../controller/plan/lifecycle/adoption.ts');
+  const { effectiveSpec } = await import('../../controller/plan/lifecycle/effective-spec.ts');
   const { engineVersionNotices } = await import('../../controller/status/engine-notices.ts');
   const { expand } = await import('../../model/desired.ts');
   const { plannedCost } = await import('../../model/planned-cost.ts');
@@ -175,6 +176,9 @@ async function planOne(
   const facts = factsOf(observed, owner, deps);
   const adopted = unmanaged && declared.kind === 'document' ? asAdopted(declared.desired, unmanaged, facts) : null;
   const forecast = makeForecast(declared, adopted ?? observed, facts);
+  // The planner stops at the record of a newer skep, before it checks the spec.
+  const hasNewerWriter = forecast.holds.some(({ reason }) => reason === 'NewerWriter');
+  const specHolds = record && hasNewerWriter ? effectiveSpec(declared, record).holds : [];
   const deletesSwarm =
     located === null && usesExistingMachines(spec.spec.provider) && forecast.batches.flat().some(isRemoval);
   const deletionWarnings = [
@@ -204,6 +208,7 @@ async function planOne(
     ],
     forecast: {
       ...forecast,
+      holds: [...forecast.holds, ...specHolds],
       meanwhile: [
         ...forecast.meanwhile,
         ...engineNotices.map(({ what, cure }) => `${what}; ${cure}`),

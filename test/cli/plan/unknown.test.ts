@@ -78,6 +78,18 @@ describe('a plan', () => {
     expect(text).not.toMatch(/as declared/i);
   });
 
+  it.each([
+    ['29.2.0', 2],
+    ['29.7.2', 0],
+  ])('by an older skep than the controller exits for Docker %s with %i', async (version, code) => {
+    const { sim } = await cluster(onVersion('28.5.2'));
+    const harness = await createCliHarness({ version: '0.0.1' });
+    await put(harness.dir, 'clusters/demo.yaml', aSpec(onVersion(version)));
+    await put(harness.dir, 'status/demo.json', sim.status());
+    expect(await harness.run('plan', '--observed', 'status')).toBe(code);
+    expect(harness.stdout.text()).toContain('NewerWriter');
+  });
+
   it('finds no change in an engine configuration whose values the status hides', async () => {
     const options = { spec: { engine: { config: { 'log-driver': 'local' } } } };
     const { plan } = await cluster(options);
