@@ -104,7 +104,7 @@ function clusterMarkdown(plan: Planned, withForecast: boolean): string[] {
   }
   const deviations = truncateLines(deviationsOf(forecast));
   if (deviations.length > 0) lines.push('', ...deviations.map((text) => `* ${code(text)}`));
-  else if (describeOutcome([plan]) === NO_CHANGES) lines.push('', 'As declared.');
+  else if (plan.location !== null && describeOutcome([plan]) === NO_CHANGES) lines.push('', 'As declared.');
   return [...lines, '', `Digest ${code(forecast.digest)}, observed ${dayAndTime(plan.observedAt, 0)}.`];
 }
 

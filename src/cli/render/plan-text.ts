@@ -23,7 +23,7 @@ const MAX_SIMILAR_SHOWN = 6;
  */
 export function planText(plans: readonly Planned[], width: number, paint: Paint, isPartial = false): readonly string[] {
   const outcome = describeOutcome(plans);
-  const isDeclared = plans.every(({ forecast }) => forecast.meanwhile.length === 0);
+  const isDeclared = plans.every(({ forecast, location }) => location !== null && forecast.meanwhile.length === 0);
   const noChangesText = isDeclared
     ? 'No changes: everything is as declared.'
     : 'Nothing to do now, but the actual state differs from the spec: see above.';
@@ -58,7 +58,8 @@ function clusterText(plan: Planned, width: number, paint: Paint): string[] {
   if (forecast.holds.length > 0) lines.push('', '  Held:', ...forecast.holds.flatMap((hold) => holdText(hold, fold)));
   const deviations = truncateLines(deviationsOf(forecast));
   lines.push(...deviations.flatMap((text) => fold('  ! ', text, 'warn')));
-  if (deviations.length === 0 && describeOutcome([plan]) === NO_CHANGES) lines.push('  As declared.');
+  if (deviations.length === 0 && plan.location !== null && describeOutcome([plan]) === NO_CHANGES)
+    lines.push('  As declared.');
   lines.push('', ...fold('  ', `digest ${forecast.digest}, observed ${dayAndTime(plan.observedAt)}`));
   return lines.filter((line, i) => line !== '' || lines[i - 1] !== '');
 }

@@ -184,6 +184,7 @@ async function planOne(
   const deletionWarnings = [
     ...(deletesSwarm ? [swarmDeletionWarning(name)] : []),
     pendingDeletionMessage(status),
+    spec.spec.deletionPolicy === 'Retain' ? RETAINED_WARNING : null,
   ].filter((text) => text !== null);
   const changes = changeSets && located !== null ? await source.preview?.(subject, observed, deps.signal) : null;
   const { infrastructure } = observed;
@@ -245,6 +246,8 @@ const failedStacks = (
     .map(({ name }) => `stack ${name} has failed, according to the controller's status`);
 
 const isRemoval = ({ kind }: { readonly kind: string }): boolean => kind === 'remove-machine';
+
+const RETAINED_WARNING = 'deletionPolicy is Retain: without its spec, the cluster keeps running, unmanaged';
 
 /** A warning is needed because the steps name only servers, which are not deleted. */
 const swarmDeletionWarning = (cluster: ClusterName): string =>

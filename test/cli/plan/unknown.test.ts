@@ -130,6 +130,16 @@ describe('a plan', () => {
     expect(text).toContain("not compared: the provider's infrastructure, such as the engines of existing servers.");
   });
 
+  it.each(['text', 'markdown'])('says in %s that a retained cluster is no longer managed', async (output) => {
+    const { sim } = await cluster({ spec: { deletionPolicy: 'Retain' } });
+    const harness = await createCliHarness();
+    await put(harness.dir, 'clusters/README.md', '');
+    await put(harness.dir, 'status/demo.json', sim.status());
+    expect(await harness.run('plan', '--observed', 'status', '--detailed-exitcode', '-o', output)).toBe(0);
+    expect(harness.stdout.text()).not.toMatch(/as declared/i);
+    expect(harness.stdout.text()).toContain('Retain');
+  });
+
   describe('from a status that hides several values', () => {
     const withSecrets = (token: string, apiKey: string, spec: object = {}): SpecOptions => ({
       spec: { engine: { config: { token } }, cloud: { program: 'x', machine: { apiKey } }, ...spec },
