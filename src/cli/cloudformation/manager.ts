@@ -3,13 +3,14 @@ import type { CliContext } from '../context.ts';
 import { captureDocker } from '../swarm/docker-context.ts';
 
 /**
- * Prints `manager` on a swarm manager, and otherwise `runs` while the user data is running. After that, prints `ended`
- * if the user data does not mention a swarm, `swarm` if it does but the engine is not a manager, and `starts` if that
- * is not known yet, e.g. after a restart. An instance that is not running prints nothing.
+ * Prints the line `manager` on a swarm manager, and the line `runs` while the user data is running. If neither applies,
+ * prints `ended` if the user data does not mention a swarm, `swarm` if it does but the engine is not a manager, and
+ * `starts` if that is not known yet, e.g. after a restart. An instance that is not running prints nothing.
  */
 const PROBE_SCRIPT = `
-docker node ls -q >/dev/null 2>&1 && echo manager && exit
+docker node ls -q >/dev/null 2>&1 && echo manager && role=manager || role=
 cd /var/lib/cloud/instance && [ -e boot-finished ] || { echo runs; exit; }
+[ -z "$role" ] || exit 0
 grep -q "docker swarm" user-data.txt || { echo ended; exit; }
 case $(docker info --format "{{.Swarm.LocalNodeState}} {{.Swarm.ControlAvailable}}" 2>/dev/null) in
   inactive*|locked*|error*|"active false") echo swarm;;
@@ -53,7 +54,7 @@ export async function findManager(
     const ids = await instancesOf(resources, region);
     const probes = await Promise.all(ids.map((id) => captureDocker(['exec', id, 'sh', '-c', PROBE_SCRIPT], context)));
     const instanceWithOutput = (output: string): string | null =>
-      ids[probes.findIndex(({ stdout }) => stdout.trim() === output)] ?? null;
+      ids[probes.findIndex(({ stdout }) => stdout.trim().split('\n').includes(output))] ?? null;
     const manager = instanceWithOutput('manager');
     // Once there is a manager, an instance that is stopped or no member is no reason to wait.
     const states = manager === null ? PROBE_STATES : PROBE_STATES.slice(0, 1);

@@ -51,6 +51,20 @@ if [ -e "first/$2" ]; then echo manager; elif [ -e probed ]; then touch finished
     expect(existsSync(join(dir, 'finished'))).toBe(true);
   });
 
+  it('waits for user data that continues after it has created the swarm', async () => {
+    const harness = await createRegionHarness({ 'web.yaml': instanceRunning('docker swarm init; cfn-init') });
+    // Runs the real probe on a manager whose user data never ends.
+    const docker = `#!/bin/sh
+[ "$1" = exec ] || exit 0
+printf %s "$5" | /bin/sed 's|/var/lib/cloud/instance|${harness.dir}|g' | /bin/sh
+`;
+    await writeFile(join(harness.dir, 'docker'), docker);
+    const run = harness.run('cfn', 'up', 'web.yaml');
+    await harness.until('web  CREATE_COMPLETE');
+    expect(await harness.whileTimePasses(run)).toBe(0);
+    expect(harness.stderr.text()).toMatch(/The swarm is up.*may still call cfn-init/s);
+  });
+
   it('says that user data which is still running needs the API', async () => {
     const harness = await createRegionHarness({ 'web.yaml': instanceRunning('sleep 75') });
     await writeFile(join(harness.dir, 'docker'), '#!/bin/sh\necho runs\n');
