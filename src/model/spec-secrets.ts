@@ -20,9 +20,16 @@ const PUBLIC_PART = /^spec\.(aws\.parameters\.\w+\.from(Env|File)|stacks\..+\.te
 export const isSecretField = (path: string): boolean =>
   (SECRET_FIELD.test(path) || SECRET_KEY.test(path)) && !PUBLIC_PART.test(path);
 
+/** A login whose password has an unescaped slash, as AWS's secret keys often do. A host's port has only digits. */
+const LOGIN_WITH_SLASH = /(:\/\/)[^/?\s:@[]*:(?!\d+\/)[^/?\s@]*\/[^?\s]*@/g;
+
 /** A URL's login and its query may be secrets, as in a presigned URL. */
 export const replaceUrlSecrets = (text: string, replacement: string): string =>
-  text.replace(/(:\/\/)[^/?\s]*@/g, `$1${replacement}@`).replace(/(:\/\/[^\s?]*\?)\S+/g, `$1${replacement}`);
+  text
+    // The slash stays, because the schema of a repository rejects a login without one.
+    .replace(LOGIN_WITH_SLASH, `$1${replacement}/${replacement}@`)
+    .replace(/(:\/\/)[^/?\s]*@/g, `$1${replacement}@`)
+    .replace(/(:\/\/[^\s?]*\?)\S+/g, `$1${replacement}`);
 
 /** The replacement satisfies the field's schema, because every release parses the spec that it finds in a status. */
 export function redactText(text: string, path: string): string {

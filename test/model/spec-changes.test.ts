@@ -1,4 +1,5 @@
 import { describe, expect, it } from 'vitest';
+import { backupsSchema } from '../../src/model/cluster-spec/backups-schema.ts';
 import { changesOf, specDifferences } from '../../src/model/spec-changes.ts';
 import { redactSpec } from '../../src/model/spec-secrets.ts';
 import { anAwsSpec } from '../support/aws/an-aws-spec.ts';
@@ -75,6 +76,19 @@ describe('the spec changes of a plan', () => {
 });
 
 describe('the spec in a status', () => {
+  const backedUpTo = (to: string) => aSpec({ spec: { backups: { to, env: 'backup.env' } } });
+
+  it("hides a URL's password that contains a slash, and stays valid", () => {
+    const spec = backedUpTo('s3:https://AKIA:hunter/hunter2@s3.example.com/acme');
+    expect(JSON.stringify([redactSpec(spec), specDifferences(aSpec(), spec)])).not.toContain('hunter');
+    expect(backupsSchema.parse(redactSpec(spec).spec.backups).to).toContain('@s3.example.com/acme');
+  });
+
+  it.each(['example.com', 'example.com:8000', '[2001:db8::a]:8000'])('shows a path with @ on %s', (host) => {
+    const spec = backedUpTo(`rest:https://${host}/ada@acme`);
+    expect(redactSpec(spec)).toEqual(spec);
+  });
+
   it.each(['apiKey', 'startupScript'])('hides the machine setting %s if it is a list', (key) => {
     const spec = aSpec({ spec: { cloud: { program: 'x', machine: { [key]: ['hunter2'] } } } });
     expect(JSON.stringify(redactSpec(spec))).not.toContain('hunter2');
