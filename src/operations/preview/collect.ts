@@ -213,7 +213,7 @@ async function planOne(
       meanwhile: [
         ...forecast.meanwhile,
         ...engineNotices.map(({ what, cure }) => `${what}; ${cure}`),
-        ...failedStacks(observed, forecast, reportedStacks),
+        ...unhealthyStacks(observed, forecast, reportedStacks),
       ],
     },
     ...(cost && { cost }),
@@ -234,16 +234,23 @@ const unverifiedStacks = ({ stacks = [] }: Observed, reported: ClusterStatus['st
     return `stack ${name}, whose release only the controller has. Its state there is ${state ?? 'unknown'}`;
   });
 
-/** The services of a failed stack may match its files, so no difference shows it. Omits stacks that have steps. */
-const failedStacks = (
+/** The states of a stack that no difference between its services and its files needs to show. */
+const UNHEALTHY_STATES: Readonly<Record<string, string>> = {
+  Failed: 'has failed',
+  Degraded: 'is degraded',
+  RolledBack: 'is rolled back',
+};
+
+/** One line for each stack that the controller reports in such a state, unless the forecast has steps for it. */
+const unhealthyStacks = (
   { stacks = [] }: Observed,
   { batches }: Forecast,
   reported: ClusterStatus['stacks'] = [],
 ): readonly string[] =>
-  stacks
-    .filter(({ name, desired }) => desired?.ok && reported.find((stack) => stack.name === name)?.state === 'Failed')
+  reported
+    .filter(({ name, state }) => state in UNHEALTHY_STATES && stacks.find((stack) => stack.name === name)?.desired?.ok)
     .filter(({ name }) => !batches.flat().some((step) => 'stack' in step && step.stack === name))
-    .map(({ name }) => `stack ${name} has failed, according to the controller's status`);
+    .map(({ name, state }) => `stack ${name} ${UNHEALTHY_STATES[state]}, according to the controller's status`);
 
 const isRemoval = ({ kind }: { readonly kind: string }): boolean => kind === 'remove-machine';
 

@@ -26,9 +26,17 @@ it('a plan names a stack whose deployment has failed, until its files change', a
   await sim.pass();
   await put(dir, 'status/demo.json', sim.status());
   expect(await run('plan', '--observed', 'status', '--detailed-exitcode')).toBe(0);
+  expect(stdout.text()).toContain('stack shop has failed');
+  const file = sim.status();
+  for (const state of ['Degraded', 'RolledBack']) {
+    const reported = file.status.stacks?.map((stack) => ({ ...stack, state }));
+    await put(dir, 'status/demo.json', { ...file, status: { ...file.status, stacks: reported } });
+    expect(await run('plan', '--observed', 'status', '--detailed-exitcode')).toBe(0);
+  }
   const failed = stdout.text();
   expect(failed).not.toMatch(/as declared/i);
-  expect(failed).toContain('stack shop has failed');
+  expect(failed).toMatch(/stack shop is degraded.*stack shop is rolled back/s);
+  await put(dir, 'status/demo.json', file);
 
   await put(dir, 'clusters/shop.yaml', { services: { web: { image: 'web:2' } } });
   expect(await run('plan', '--observed', 'status', '--detailed-exitcode')).toBe(3);
