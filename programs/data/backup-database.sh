@@ -2,7 +2,7 @@
 #
 # SKEP_TAGS        the snapshot's tags, separated by commas
 # SKEP_MOUNTS      the task's mounts, longest path first. Per line: "persistent" or "volatile", a space, and the path
-# SKEP_COUNT_ROWS  if set, the server's rows are counted after the dump, and its replication slots are listed
+# SKEP_COUNT_ROWS  if set, the server's rows are counted after the dump, and PostgreSQL's replication slots are listed
 # SKEP_IS_STARTING if set, the server has just been started, and may not accept connections yet
 . "${0%/*}/common.sh"
 . "${0%/*}/repository.sh"
@@ -56,7 +56,7 @@ if [ -n "${SKEP_COUNT_ROWS-}" ]; then
   : >"$TMPDIR/client-errors"
   in_task count_rows <"$SCRIPTS/postgres-count.sql" >"$TMPDIR/rows" || fail "could not count the rows: $(client_error)"
   report_rows <"$TMPDIR/rows"
-  report_replication
+  [ "$SKEP_WAY" != postgres ] || report_replication
 fi
 check_data_directory
 list_snapshots
