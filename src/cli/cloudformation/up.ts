@@ -5,6 +5,7 @@ import { findStack } from '../../local-aws/client/find-stack.ts';
 import { chooseParameters } from '../../local-aws/client/parameters.ts';
 import type { ApiStack, RegionClient } from '../../local-aws/client/region.ts';
 import { imageTag, isImageTag } from '../../local-aws/template/image-tags.ts';
+import { SKEP } from '../../model/commands.ts';
 import { printable } from '../../report/printable.ts';
 import { printStderr } from '../command.ts';
 import type { CliContext } from '../context.ts';
@@ -33,6 +34,9 @@ const MUST_DELETE_FIRST = ['CREATE_FAILED', 'DELETE_FAILED', 'ROLLBACK_COMPLETE'
 
 const YUM_WARNING =
   'Warning: the template uses yum or dnf, but the default instance image is Debian, which has neither. Choose another with --image IMAGE: see docs/guides/cloudformation.md#instance-images';
+
+const existingInstancesWarning = (stack: string): string =>
+  `Warning: existing instances keep their image. To recreate them without their data, delete the stack and repeat this command: ${SKEP.removeStack(stack)}`;
 
 /** A template that also mentions apt is taken to choose between the two. */
 function needsOtherImage(template: string, tags: readonly { readonly Key: string }[]): boolean {
@@ -68,6 +72,10 @@ export async function runStackUp(
   if (needsOtherImage(options.text, [...otherTags, ...imageTags])) printStderr(context, YUM_WARNING);
   const { id: ChangeSetName, stackId, changes } = proposal;
   if (current) {
+    const hasNewImage = imageTags.some(
+      ({ Key, Value }) => current.Tags?.find((tag) => tag.Key === Key)?.Value !== Value,
+    );
+    if (hasNewImage) printStderr(context, existingInstancesWarning(StackName));
     for (const change of changes) printStderr(context, printable(changeLine(change)));
     if (changes.some(losesData))
       await confirmStackChange(options, context).catch(async (refusal) => {

@@ -74,6 +74,19 @@ printf %s "$5" | /bin/sed 's|/var/lib/cloud/instance|${harness.dir}|g' | /bin/sh
     expect(harness.stderr.text()).toMatch(new RegExp(`cfn-init or aws.*${SKEP.serveStacks()}`));
   });
 
+  it('says that a new --image needs new instances, and how to get them', async () => {
+    const harness = await createRegionHarness({ 'web.yaml': instanceRunning('yum install -y httpd') });
+    const withImage = ['cfn', 'up', 'web.yaml', '--image', 'amazonlinux'];
+    expect(await harness.run('cfn', 'up', 'web.yaml')).toBe(0);
+    expect(await harness.run(...withImage)).toBe(0);
+    expect(harness.stderr.text()).toMatch(new RegExp(`keep their image.*${SKEP.removeStack('web')}`));
+    const warned = harness.stderr.text().length;
+    expect(await harness.run(...SKEP.removeStack('web').split(' ').slice(1), '--yes')).toBe(0);
+    expect(await harness.run(...withImage)).toBe(0);
+    expect(harness.stderr.text().slice(warned)).toContain('web  CREATE_COMPLETE');
+    expect(harness.stderr.text().slice(warned)).not.toContain('Warning');
+  });
+
   it.each([
     ['yum install -y httpd', [], true],
     ['yum install -y httpd', ['--image', 'amazonlinux'], false],
