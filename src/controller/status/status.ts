@@ -150,7 +150,8 @@ function statusFileOf(input: StatusInput): StatusFile {
       ...lastFailureOf(input),
       observation: {
         now: observed.now,
-        record: withoutSecrets(observed.record),
+        // A cluster that is as declared is not observed again after its record is written, until the next resync.
+        record: withoutSecrets(input.plan.asDeclared && record ? ok(record) : observed.record),
         infrastructure: observed.infrastructure.ok
           ? ok(toStoredInfrastructure(observed.infrastructure.value))
           : observed.infrastructure,
