@@ -2,6 +2,7 @@ import { isSimulated } from '../../model/provider-traits.ts';
 import type { PlanList } from '../../model/status/plan-list.ts';
 import { describeStepPresent, publishedKindOf } from '../../model/step.ts';
 import { isPending, type Planned } from '../../operations/preview/planned.ts';
+import { deviationsOf } from './forecast-impact.ts';
 import { summarize, sumSummaries } from './summary.ts';
 
 export function planJson(plans: readonly Planned[]): PlanList {
@@ -46,6 +47,7 @@ export function planJson(plans: readonly Planned[]): PlanList {
       warnings: [...plan.warnings],
       couldNotLook: [...plan.observationErrors],
       notCompared: [...plan.notCompared],
+      deviations: [...deviationsOf(plan.forecast)],
       digest: plan.forecast.digest,
       observedAt: new Date(plan.observedAt).toISOString(),
     })),

@@ -11,7 +11,7 @@ import { dayAndTime } from '../../report/time.ts';
 import { plural } from '../../report/words.ts';
 import { describeBatch, describeEstimate, describeLength, describeRemaining, deviationsOf } from './forecast-impact.ts';
 import { foldSteps, truncateLines } from './plan-text.ts';
-import { describeOutcome, describePartialOutcome, NO_CHANGES } from './summary.ts';
+import { describeOutcome, describePartialOutcome, isAsDeclared, NO_CHANGES } from './summary.ts';
 
 const MAX_ERRORS_SHOWN = 20;
 /** GitHub allows 65,536 characters in a comment. The remainder is reserved for text that a pipeline adds. */
@@ -24,8 +24,7 @@ const MAX_COMMENT_CHARS = 60_000;
  *   is complete
  */
 export function planMarkdown(plans: readonly Planned[], errors: readonly string[] = []): readonly string[] {
-  const outcome =
-    errors.length > 0 ? `${describePartialOutcome(plans)}. Some files have errors` : describeOutcome(plans);
+  const outcome = errors.length > 0 ? `${describePartialOutcome(plans)}. Some files have errors` : headlineOf(plans);
   const title = [`### skep plan: ${outcome}`, ...validationErrorsMarkdown(errors)];
   const truncatedHeader = (omission: string): string[] => [
     ...title,
@@ -39,11 +38,18 @@ export function planMarkdown(plans: readonly Planned[], errors: readonly string[
     ...plans.flatMap((plan) => clusterMarkdown(plan, false)),
   ];
   if (fits(withoutSteps)) return withoutSteps;
-  const summaries = plans.map((plan) => `* ${clusterHeading(plan)}: ${describeOutcome([plan])}`);
+  const summaries = plans.map((plan) => `* ${clusterHeading(plan)}: ${headlineOf([plan])}`);
   const brief = [...truncatedHeader('each cluster is shown as one line'), '', ...summaries];
   return fits(brief)
     ? brief
     : [...truncatedHeader('only cluster names are listed'), '', plans.map(({ name }) => code(name)).join(', ')];
+}
+
+function headlineOf(plans: readonly Planned[]): string {
+  const outcome = describeOutcome(plans);
+  return outcome === NO_CHANGES && !isAsDeclared(plans)
+    ? 'nothing to do now, but the actual state differs from the spec'
+    : outcome;
 }
 
 function validationErrorsMarkdown(errors: readonly string[]): string[] {
@@ -104,7 +110,7 @@ function clusterMarkdown(plan: Planned, withForecast: boolean): string[] {
   }
   const deviations = truncateLines(deviationsOf(forecast));
   if (deviations.length > 0) lines.push('', ...deviations.map((text) => `* ${code(text)}`));
-  else if (plan.location !== null && describeOutcome([plan]) === NO_CHANGES) lines.push('', 'As declared.');
+  else if (isAsDeclared([plan]) && describeOutcome([plan]) === NO_CHANGES) lines.push('', 'As declared.');
   return [...lines, '', `Digest ${code(forecast.digest)}, observed ${dayAndTime(plan.observedAt, 0)}.`];
 }
 

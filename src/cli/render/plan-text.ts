@@ -11,7 +11,7 @@ import { visibleForecast } from '../../report/shown-forecast.ts';
 import { dayAndTime } from '../../report/time.ts';
 import { columnsOf, wrap } from '../../report/wrap.ts';
 import { describeBatch, describeEstimate, describeLength, describeRemaining, deviationsOf } from './forecast-impact.ts';
-import { describeOutcome, describePartialOutcome, NO_CHANGES } from './summary.ts';
+import { describeOutcome, describePartialOutcome, isAsDeclared, NO_CHANGES } from './summary.ts';
 
 const SIGN_TONE: Record<Difference['sign'], Tone> = { '+': 'good', '-': 'bad', '~': 'warn', '!': 'bad' };
 /** Maximum number of lines for the steps of a batch that differ only in their subject. */
@@ -23,8 +23,7 @@ const MAX_SIMILAR_SHOWN = 6;
  */
 export function planText(plans: readonly Planned[], width: number, paint: Paint, isPartial = false): readonly string[] {
   const outcome = describeOutcome(plans);
-  const isDeclared = plans.every(({ forecast, location }) => location !== null && forecast.meanwhile.length === 0);
-  const noChangesText = isDeclared
+  const noChangesText = isAsDeclared(plans)
     ? 'No changes: everything is as declared.'
     : 'Nothing to do now, but the actual state differs from the spec: see above.';
   const fullSummary = outcome === NO_CHANGES ? noChangesText : `Plan: ${outcome}.`;
@@ -58,8 +57,7 @@ function clusterText(plan: Planned, width: number, paint: Paint): string[] {
   if (forecast.holds.length > 0) lines.push('', '  Held:', ...forecast.holds.flatMap((hold) => holdText(hold, fold)));
   const deviations = truncateLines(deviationsOf(forecast));
   lines.push(...deviations.flatMap((text) => fold('  ! ', text, 'warn')));
-  if (deviations.length === 0 && plan.location !== null && describeOutcome([plan]) === NO_CHANGES)
-    lines.push('  As declared.');
+  if (isAsDeclared([plan]) && describeOutcome([plan]) === NO_CHANGES) lines.push('  As declared.');
   lines.push('', ...fold('  ', `digest ${forecast.digest}, observed ${dayAndTime(plan.observedAt)}`));
   return lines.filter((line, i) => line !== '' || lines[i - 1] !== '');
 }

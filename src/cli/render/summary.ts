@@ -145,7 +145,11 @@ export function describeOutcome(plans: readonly Planned[]): string {
   return isAnyPending ? 'no steps, although there are differences' : NO_CHANGES;
 }
 
-/** The same if some files have errors, so that the plans may not cover every cluster. */
+/** Whether every cluster has a spec, and none deviates from it in a way that no step corrects. */
+export const isAsDeclared = (plans: readonly Planned[]): boolean =>
+  plans.every(({ forecast, location }) => location !== null && forecast.meanwhile.length === 0);
+
+/** The outcome if some files have errors, so that the plans may not cover every cluster. */
 export function describePartialOutcome(plans: readonly Planned[]): string {
   const outcome = describeOutcome(plans);
   return outcome === NO_CHANGES ? 'unknown' : outcome;

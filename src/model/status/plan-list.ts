@@ -65,6 +65,9 @@ const clusterPlan = z.strictObject({
   warnings: z.array(z.string()).describe('Spec settings that are valid but discouraged'),
   couldNotLook: z.array(z.string()).describe('What could not be observed: if not empty, the plan is unreliable'),
   notCompared: z.array(z.string()).describe('What a plan from a saved status could not compare with the spec'),
+  deviations: z
+    .array(z.string())
+    .describe('Other observed differences from the spec, such as drift, another engine version or a failed stack'),
   digest: z.string().describe('Identical plans have the same digest'),
   observedAt: time('When skep observed the cluster'),
 });

@@ -76,6 +76,19 @@ describe('a plan', () => {
     const { code, text } = await plan(onVersion('28.5.2'), '--detailed-exitcode');
     expect([code, text]).toEqual([0, expect.stringContaining('runs 27.5.1')]);
     expect(text).not.toMatch(/as declared/i);
+    const markdown = await plan(onVersion('28.5.2'), '-o', 'markdown');
+    expect.soft(markdown.text).toMatch(/^### skep plan: nothing to do now, but the actual state differs/);
+    const json = await plan(onVersion('28.5.2'), '-o', 'json');
+    expect(JSON.parse(json.text).plans).toMatchObject([{ deviations: [expect.stringContaining('runs 27.5.1')] }]);
+  });
+
+  it('does not repeat a change that the last reconciliation has recorded', async () => {
+    const { sim, plan } = await cluster({ spec: { deletionPolicy: 'Delete' } });
+    const next = { spec: { deletionPolicy: 'Confirm' } };
+    sim.declare(next);
+    expect((await sim.pass()).nextMs).toBeNull();
+    const { code, text } = await plan(next, '--observed', 'status', '--detailed-exitcode');
+    expect([code, text]).toEqual([0, expect.not.stringContaining('deletionPolicy')]);
   });
 
   it.each([
