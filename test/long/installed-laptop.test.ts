@@ -4,9 +4,10 @@ import { once } from 'node:events';
 import { existsSync, readdirSync, rmSync, statSync } from 'node:fs';
 import { type AddressInfo, createServer } from 'node:net';
 import { join } from 'node:path';
-import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vitest';
+import { afterAll, afterEach, beforeAll, describe, expect, it, onTestFinished } from 'vitest';
 import { SKEP } from '../../src/model/commands.ts';
 import { eventually } from '../support/engine/docker-oracle.ts';
+import { printLogs } from '../support/hosts/failures.ts';
 import {
   footprintOf,
   leaderAmong,
@@ -51,6 +52,7 @@ describe('the laptop, with skep on the managers', () => {
     before = await footprints();
     install = ['install', 'prod', '--archive', await site.archive(), '--yes-i-know', 'prod'];
   });
+  afterEach(({ task }) => (task.result?.state === 'fail' ? printLogs(site, SERVERS) : undefined));
   afterAll(() => site?.down());
 
   it('names each missing prerequisite and its server, and changes nothing', async () => {

@@ -60,6 +60,8 @@ export function planCopies({ config, routes, lost, inUse }: CopiesState, { reach
 }
 
 export interface SyncOptions extends CopiesState {
+  /** The servers in the manager pool. Their promotion may still be pending. */
+  readonly declaredManagers: readonly string[];
   readonly needs: Needs;
   /** The leader's own release, and the kind of server that it is for. */
   readonly release: SkepRelease;
@@ -72,7 +74,7 @@ export interface CopySyncResult {
   /** Servers that no longer accept the managers' keys, and need no further cleanup. */
   readonly retired: readonly string[];
   readonly failures: readonly string[];
-  /** False if a server did not respond or its role is unknown, so that a retry is due soon. */
+  /** False if a server did not respond, or its role is unknown or about to change, so that a retry is due soon. */
   readonly isComplete: boolean;
 }
 
@@ -141,10 +143,14 @@ export async function syncCopies(access: ServerAccess, options: SyncOptions): Pr
     retired: [...retired, ...refusing.map(({ name }) => name).filter((name) => plan.revoke.includes(name))],
     failures,
     isComplete:
-      isFullyConnected &&
-      unreachable.length === 0 &&
-      survey.reached.every(({ role, copy }) => role !== 'unknown' || !copy),
+      isFullyConnected && unreachable.length === 0 && survey.reached.every((server) => hasSettledRole(server, options)),
   };
+}
+
+/** An engine reports a promotion or demotion later than the swarm does, and no event follows when it has caught up. */
+function hasSettledRole({ name, role, copy }: ServerFacts, { declaredManagers, lost }: SyncOptions): boolean {
+  if (role === 'unknown' && copy) return false;
+  return lost.includes(name) || (role === 'manager') === declaredManagers.includes(name);
 }
 
 const otherProcessor = ({ name, target }: ServerFacts, own: string): readonly string[] =>

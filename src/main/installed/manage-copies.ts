@@ -61,7 +61,7 @@ async function syncOnChanges(context: LeaderContext, connections: ReusedServers,
   }
 }
 
-/** Null until the leader has files, a record and a status. `roles` and `absent` only trigger a synchronization when they change. */
+/** Null until the leader has files, a record and a status. `absent` only triggers a synchronization when it changes. */
 async function readWanted(context: LeaderContext, retired: ReadonlySet<string>) {
   const { config, layout } = context;
   const [fileSet, record, status] = await Promise.all([
@@ -77,6 +77,7 @@ async function readWanted(context: LeaderContext, retired: ReadonlySet<string>) 
     routes: routesIn(files).filter(({ name, removedAt }) => !retired.has(`${name} ${removedAt}`)),
     lost: (record.lost ?? []).map(({ machine }) => machine),
     inUse: [...(hosts?.machines ?? []), ...status.status.nodes].map(({ name }) => name),
+    declaredManagers: status.status.nodes.filter(({ role }) => role === 'manager').map(({ name }) => name),
     needs: {
       cluster: config.cluster,
       hasStacks: stacks.length > 0,
@@ -87,7 +88,7 @@ async function readWanted(context: LeaderContext, retired: ReadonlySet<string>) 
   const absent = context.peers().flatMap(({ machine, error }) => (error === null ? [] : machine));
   // The operator may have accepted a new host key in a commit, which does not update the routes.
   const hostKeys = Object.fromEntries((hosts?.machines ?? []).map(({ name, hostKey }) => [name, hostKey]));
-  return { wanted, hostKeys, absent, roles: status.status.nodes.map(({ name, role }) => `${name} ${role}`) };
+  return { wanted, hostKeys, absent };
 }
 
 async function sync(

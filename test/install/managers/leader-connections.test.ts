@@ -45,7 +45,13 @@ describe("the leader's connections", () => {
     }
     const routes = names.map((name, i) => ({ name, ssh: name, address: `10.0.0.${i + 1}`, port: 22, user: 'root' }));
     const access = { cluster: 'prod', servers: { run } as unknown as Servers, signal: new AbortController().signal };
-    const options = { config: { cluster: 'prod', machine: 'm1' }, routes, lost: [], inUse: names };
+    const options = {
+      config: { cluster: 'prod', machine: 'm1' },
+      routes,
+      lost: [],
+      inUse: names,
+      declaredManagers: names,
+    };
     expect(await syncCopies(access, options as unknown as SyncOptions)).toMatchObject({
       failures: [],
       isComplete: true,

@@ -1,0 +1,33 @@
+import { describe, expect, it } from 'vitest';
+import { scriptText } from '../../../src/install/managers/server-scripts.ts';
+import { type SyncOptions, syncCopies } from '../../../src/install/managers/sync-copies.ts';
+import type { Servers } from '../../../src/providers/servers.ts';
+
+const NAMES = ['m1', 's2'];
+const COPY = 'present=yes\ncurrent=0.10.0-a\npublicKey=ssh-ed25519 AAAA';
+
+describe('a synchronization of the copies', () => {
+  it.each([
+    ['manager', 'worker', false],
+    ['manager', 'none', false],
+    ['manager', 'unknown', false],
+    ['worker', 'manager', false],
+    ['manager', 'manager', true],
+    ['worker', 'worker', true],
+  ])('with a declared %s whose engine reports %s is complete: %s', async (declared, observed, isComplete) => {
+    async function run(name: string, { script }: { readonly script: string }): Promise<string> {
+      if (!script.endsWith(scriptText('survey'))) return 'reached=m1 10.0.0.2\nreached=s2 10.0.0.2';
+      const role = name === 'm1' ? 'manager' : observed;
+      return `user=root\nconnection=10.0.0.1 1 10.0.0.${name.slice(1)} 22\nrole=${role}\n${role === 'manager' ? COPY : ''}`;
+    }
+    const access = { cluster: 'prod', servers: { run } as unknown as Servers, signal: new AbortController().signal };
+    const options = {
+      config: { cluster: 'prod', machine: 'm1' },
+      routes: NAMES.map((name, i) => ({ name, ssh: name, address: `10.0.0.${i + 1}`, port: 22, user: 'root' })),
+      lost: [],
+      inUse: NAMES,
+      declaredManagers: declared === 'manager' ? NAMES : ['m1'],
+    };
+    expect(await syncCopies(access, options as unknown as SyncOptions)).toMatchObject({ failures: [], isComplete });
+  });
+});
