@@ -36,7 +36,7 @@ const YUM_WARNING =
   'Warning: the template uses yum or dnf, but the default instance image is Debian, which has neither. Choose another with --image IMAGE: see docs/guides/cloudformation.md#instance-images';
 
 const existingInstancesWarning = (stack: string): string =>
-  `Warning: existing instances keep their image. To recreate them without their data, delete the stack and repeat this command: ${SKEP.removeStack(stack)}`;
+  `Warning: existing instances keep their image. To replace them, first delete the stack with its data: ${SKEP.removeStack(stack)}`;
 
 /** A template that also mentions apt is taken to choose between the two. */
 function needsOtherImage(template: string, tags: readonly { readonly Key: string }[]): boolean {
