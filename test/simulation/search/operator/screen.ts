@@ -15,7 +15,7 @@ import type { Desk } from './desk.ts';
 
 /** What the operator sees of skep: the command line and the web page, as they ship. */
 export interface Screen {
-  /** Types a command of skep, and answers each question with yes. */
+  /** Types a command of skep, and confirms each prompt. */
   type(argv: readonly string[]): Promise<Answer>;
   /** @param form sent from the page; missing: the page is only opened */
   open(path: string, form?: Readonly<Record<string, string>>): Promise<string>;
@@ -51,7 +51,7 @@ export function createScreen(sim: Simulation, desk: Desk, crew: Controllers): Sc
       pid: 1,
       signal: new AbortController().signal,
       spawn,
-      ask: async () => 'yes',
+      ask: async (question) => /To delete (\S+), type its name/.exec(question)?.[1] ?? 'yes',
       defaultOwner: crew.owner,
       provider: async (_kind, owner) =>
         (sim.hasHosts ? createSimulatedHosts : createSimulatedProvider)({
