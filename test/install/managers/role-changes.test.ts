@@ -14,6 +14,7 @@ describe('a synchronization of the copies', () => {
     ['worker', 'manager', false],
     ['manager', 'manager', true],
     ['worker', 'worker', true],
+    ['lost manager', 'none', true],
   ])('with a declared %s whose engine reports %s is complete: %s', async (declared, observed, isComplete) => {
     async function run(name: string, { script }: { readonly script: string }): Promise<string> {
       if (!script.endsWith(scriptText('survey'))) return 'reached=m1 10.0.0.2\nreached=s2 10.0.0.2';
@@ -24,9 +25,9 @@ describe('a synchronization of the copies', () => {
     const options = {
       config: { cluster: 'prod', machine: 'm1' },
       routes: NAMES.map((name, i) => ({ name, ssh: name, address: `10.0.0.${i + 1}`, port: 22, user: 'root' })),
-      lost: [],
+      lost: declared === 'lost manager' ? ['s2'] : [],
       inUse: NAMES,
-      declaredManagers: declared === 'manager' ? NAMES : ['m1'],
+      declaredManagers: declared === 'worker' ? ['m1'] : NAMES,
     };
     expect(await syncCopies(access, options as unknown as SyncOptions)).toMatchObject({ failures: [], isComplete });
   });
