@@ -9,7 +9,11 @@ import { type RealCluster, startRealCluster } from '../support/real-cluster/real
 
 interface Service {
   readonly Version: { readonly Index: number };
-  readonly Spec: { readonly Name: string; readonly Labels: Readonly<Record<string, string>> };
+  readonly Spec: {
+    readonly Name: string;
+    readonly Labels: Readonly<Record<string, string>>;
+    readonly TaskTemplate: { readonly ContainerSpec: { readonly Mounts?: { readonly Target: string }[] } };
+  };
 }
 
 /** One service for each change, all in one stack on one node, and none with a running task. */
@@ -26,6 +30,9 @@ describe('drift of a service on a real engine', () => {
   const shell = (lines: readonly string[]) => c.engine.docker('exec', node, 'sh', '-ec', lines.join('\n'));
   async function services(): Promise<ReadonlyMap<string, Service>> {
     const all = JSON.parse(await shell(['docker service inspect $(docker service ls -q)'])) as readonly Service[];
+    // `docker service update` sorts the mounts, whose order has no meaning.
+    for (const { Spec } of all)
+      Spec.TaskTemplate.ContainerSpec.Mounts?.sort((a, b) => a.Target.localeCompare(b.Target));
     return new Map(all.map((service) => [service.Spec.Name, service]));
   }
   const untilStack = (state: string, since = '') =>
