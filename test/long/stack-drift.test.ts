@@ -94,7 +94,8 @@ describe('drift of a service on a real engine', () => {
     changed = await services();
     planned = await plan();
     const since = new Date().toISOString();
-    c.restart();
+    // On a busy machine, a reconciliation of 100 services outlasts the short lease of the tests.
+    c.restart({ SKEP_TEST_LEASE_TIMES: '8' });
     await untilStack('Healthy', since);
     corrected = await services();
   }, 900_000);
