@@ -48,7 +48,7 @@ describe('a major upgrade of PostgreSQL under a writing client', () => {
     (await site.workspace.until('prod', what, ({ status }) => check(status), 240_000)).status;
   const heldWith = async (text: string) =>
     (await until(text, ({ stacks }) => stacks?.[0]?.state === 'Held' && stacks[0].because.includes(text))).stacks?.[0];
-  /** Confirms without waiting for the result. upgrade-reports.test.ts runs the command that the hold shows. */
+  /** Confirms without waiting for the result. upgrade-paths.test.ts runs the command that the hold shows. */
   const follow = (stack: Awaited<ReturnType<typeof heldWith>>) =>
     skep(0, 'confirm', 'prod', '--change', stack?.change ?? '');
 

@@ -7,16 +7,18 @@ import { pipeline } from 'node:stream';
 import { fileURLToPath } from 'node:url';
 import { afterAll, beforeAll, beforeEach, describe, expect, it, onTestFinished } from 'vitest';
 import { parseDocument, stringify } from 'yaml';
+import { SKEP } from '../../src/model/commands.ts';
 import type { ClusterStatus } from '../../src/model/status/status.ts';
 import { imageOf, isMariadb, type Server, volumeOf } from '../support/databases/servers.ts';
 import { eventually } from '../support/engine/docker-oracle.ts';
 import { SHOP_IMAGES, type ShopSite, startShopSite } from '../support/hosts/shop-site.ts';
+import { runAdvice } from '../support/run-advice.ts';
 
 const SERVER = 'solo';
 const REGISTRY_PROGRAM = fileURLToPath(new URL('../env/registry', import.meta.url));
 const DEPLOY = { update_config: { monitor: '1s' }, restart_policy: { delay: '1s' } };
 
-/** Each case has its own stack. major-upgrades.test.ts has the ordinary upgrades of PostgreSQL. */
+/** Each upgrade has its own stack. major-upgrades.test.ts has the ordinary upgrades of PostgreSQL. */
 let site: ShopSite;
 let stacks: readonly object[] = [];
 
@@ -41,9 +43,10 @@ async function create(name: string, services: object, options: object = {}): Pro
   await declareStacks();
   await untilStack(name, 'Healthy');
 }
-async function skep(...args: readonly string[]): Promise<void> {
-  const command = site.skep(...args, ...(args[0] === 'restore' ? ['--yes-i-know', 'prod'] : []));
-  expect(await command.ended, command.log()).toBe(0);
+async function skep(code: number, ...args: readonly string[]): Promise<string> {
+  const command = site.skep(...args);
+  expect(await command.ended, command.log()).toBe(code);
+  return command.log().replace(/\s+/g, ' ');
 }
 const until = async (what: string, check: (status: ClusterStatus) => unknown, limitMs = 90_000) =>
   (await site.workspace.until('prod', what, ({ status }) => Boolean(check(status)), limitMs)).status;
@@ -53,7 +56,7 @@ async function untilStack(name: string, state: string, text = '', limitMs?: numb
   return find(await until(`${name} ${state} ${text}`, find, limitMs));
 }
 async function confirmUpgrade(stack: string, text: string): Promise<void> {
-  await skep('confirm', 'prod', '--change', (await untilStack(stack, 'Held', text))?.change ?? '');
+  await skep(0, 'confirm', 'prod', '--change', (await untilStack(stack, 'Held', text))?.change ?? '');
 }
 const backupOf = async (service: string) =>
   (await site.workspace.statusOf('prod'))?.status.backups?.find((backup) => backup.service === service);
@@ -73,6 +76,81 @@ beforeAll(async () => {
 });
 beforeEach(({ onTestFailed }) => onTestFailed(() => console.log(site.controller?.log().slice(-12_000))));
 afterAll(() => site?.down());
+
+/** The cases build on each other. */
+describe('what an operator sees of an upgrade from PostgreSQL 15 to 17', () => {
+  let startedAt = '';
+
+  const services = (server: Server) => ({ db: database(server, { command: ['postgres', '-c', 'wal_level=logical'] }) });
+  const sql = (text: string) => psql('shop', text);
+  const serverStart = () => sql('select pg_postmaster_start_time()');
+  async function heldWith(text: string) {
+    const {
+      change = '',
+      alternativeChange = '',
+      because = '',
+    } = (await untilStack('shop', 'Held', text, 180_000)) ?? {};
+    return { change, alternativeChange, because };
+  }
+  async function upgrade(code: number): Promise<string> {
+    const { because, change } = await heldWith('--upgrade');
+    return runAdvice(because, SKEP.confirmUpgrade('prod', change), (line) => skep(code, ...line.split(' ').slice(1)));
+  }
+
+  beforeAll(async () => {
+    await create('shop', services('postgres-15'));
+    // PostgreSQL 17 no longer has adminpack.
+    await sql('create table orders as select 7 as id; create extension adminpack; create extension hstore');
+    await sql("select pg_create_physical_replication_slot('standby')");
+    await sql("create subscription prices connection 'host=/nonexistent' publication prices with (connect = false)");
+    startedAt = await serverStart();
+  });
+
+  it('is a hold that names the missing extension, the slot and the subscription', async () => {
+    await write('shop', services('postgres-17'));
+    const { because } = await heldWith('adminpack');
+    expect(because).toMatch(/slot standby.*subscription postgres\.prices/);
+    expect(because).not.toContain('hstore');
+  });
+
+  it('is a refusal while the extension is missing, and for a slot that the hold did not name', async () => {
+    expect(await upgrade(1)).toMatch(/did not upgrade shop_db.*adminpack.*not stopped/);
+    await sql('drop extension adminpack');
+    await sql("select pg_create_logical_replication_slot('cdc', 'pgoutput')");
+    expect(await upgrade(1)).toMatch(/did not upgrade shop_db.*slot cdc/);
+    expect(await serverStart()).toBe(startedAt);
+  });
+
+  it('is a result that matches the database, in the command and in the events', async () => {
+    const result = /upgraded shop_db: .*1 row in 1 table, downtime \d+ s.*cdc, standby.*old data is in (\S+) on solo/;
+    const [, replaced = ''] = result.exec(await upgrade(0)) ?? [];
+    expect(await site.hosts.docker(SERVER, 'volume', 'ls', '-q')).toContain(replaced || 'no result was printed');
+    const facts = `select left(current_setting('server_version'), 2), id, (select count(*) from pg_replication_slots),
+      (select subenabled from pg_subscription) from orders`;
+    expect(await sql(facts)).toBe('17|7|0|f');
+    const events = await skep(0, 'events', 'prod');
+    expect(events).toMatch(/major upgrade is held.*upgrading shop_db.*did not upgrade shop_db.*adminpack/);
+    expect(events).toMatch(result);
+    expect(events).not.toMatch(/by a restore|been restored/);
+  });
+
+  it('is a warning before and after a restore that ends the undo', async () => {
+    await skep(0, 'backup', 'prod', 'shop_db');
+    const output = await skep(0, 'restore', 'prod', 'shop_db', '--yes-i-know', 'prod');
+    expect(output).toMatch(/no longer return to \S+postgres:15.*no longer returns to \S+postgres:15/);
+  });
+
+  it('is a prompt before a downgrade is deployed as it is', async () => {
+    await write('shop', services('postgres-15'));
+    const { because, alternativeChange } = await heldWith('cannot be downgraded');
+    await runAdvice(because, SKEP.confirmAsIs('prod', alternativeChange), async (line) => {
+      await skep(1, ...line.split(' ').slice(1));
+      await skep(0, ...line.split(' ').slice(1), '--yes-i-know', 'prod');
+    });
+    const image = ['service', 'inspect', '-f', '{{.Spec.TaskTemplate.ContainerSpec.Image}}', 'shop_db'];
+    await expect.poll(() => site.hosts.docker(SERVER, ...image)).toMatch(/postgres:15/);
+  });
+});
 
 describe('a major upgrade', () => {
   it.each<[Server, Server, RegExp, RegExp]>([
@@ -99,10 +177,10 @@ describe('a major upgrade', () => {
 
     await write(stack, { db: database(from) });
     const held = await untilStack(stack, 'Held', 'cannot be downgraded');
-    await skep('confirm', 'prod', '--change', held?.alternativeChange ?? '');
+    await skep(0, 'confirm', 'prod', '--change', held?.alternativeChange ?? '');
     const image = ['service', 'inspect', '-f', '{{.Spec.TaskTemplate.ContainerSpec.Image}}', `${stack}_db`];
     await expect.poll(() => site.hosts.docker(SERVER, ...image)).toBe(localImage(from));
-    await skep('restore', 'prod', `${stack}_db`, '--at', at, '--drop-databases');
+    await skep(0, 'restore', 'prod', `${stack}_db`, '--at', at, '--drop-databases', '--yes-i-know', 'prod');
     expect(await read()).toMatch(before);
   });
 
@@ -152,14 +230,14 @@ it('a restore cancels a running restore test, which starts again afterwards', as
     });
   await create('slow', { db: database('postgres-17'), files });
   await site.exec('slow_files', 'sh', '-c', 'echo old >/data/file');
-  await skep('backup', 'prod', 'slow_files');
+  await skep(0, 'backup', 'prod', 'slow_files');
   await site.exec('slow_files', 'sh', '-c', 'echo new >/data/file');
   // Only the restore test loads the view through a socket.
   const sleeps = 'pg_sleep(case when inet_server_addr() is null then 3000 else 0 end)';
   await psql('slow', `create materialized view slow as select ${sleeps}::text`);
-  await skep('backup', 'prod', 'slow_db');
+  await skep(0, 'backup', 'prod', 'slow_db');
   const first = await twin();
-  await skep('restore', 'prod', 'slow_files', '--timeout', '90s');
+  await skep(0, 'restore', 'prod', 'slow_files', '--timeout', '90s', '--yes-i-know', 'prod');
   expect(await site.exec('slow_files', 'cat', '/data/file')).toBe('old');
   expect(await twin()).not.toBe(first);
   expect((await backupOf('slow_db'))?.restoreTestFailed).toBeUndefined();
