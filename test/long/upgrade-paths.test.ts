@@ -150,6 +150,16 @@ describe('what an operator sees of an upgrade from PostgreSQL 15 to 17', () => {
     const image = ['service', 'inspect', '-f', '{{.Spec.TaskTemplate.ContainerSpec.Image}}', 'shop_db'];
     await expect.poll(() => site.hosts.docker(SERVER, ...image)).toMatch(/postgres:15/);
   });
+
+  it('is a return without a hold to the version that wrote the data, after the other one refused it', async () => {
+    const states = ['service', 'ps', '--format', '{{.Image}} {{.CurrentState}}', 'shop_db'];
+    await expect.poll(() => site.hosts.docker(SERVER, ...states)).toMatch(/(postgres:15 Failed.*){3}/s);
+    const { volumes } = await until('failed', (status) => status.stacks?.[0]?.state === 'Failed');
+    expect(volumes).toContainEqual(expect.objectContaining({ name: 'shop_db', contents: 'PostgreSQL 17' }));
+    await write('shop', services('postgres-17'));
+    await untilStack('shop', 'Healthy');
+    expect(await versionAndOrder('shop')).toBe('17|7');
+  });
 });
 
 describe('a major upgrade', () => {

@@ -1,6 +1,7 @@
 import { backsUp, contentsWrittenBy, type DataUser, isServerOn, userOf } from '../../../model/data/data-users.ts';
+import { majorChangeOf } from '../../../model/data/database-version.ts';
 import { nodesRunning } from '../../../model/data/volume-locations.ts';
-import { copiesOfSources, isCurrent, type VolumeCopy } from '../../../model/data/volumes.ts';
+import { copiesOfSources, type DatabaseContents, isCurrent, type VolumeCopy } from '../../../model/data/volumes.ts';
 import { splitImage } from '../../../model/image-reference.ts';
 import { isAwaitingRestore } from '../../../model/policy/pinned-node.ts';
 import { LABEL } from '../../../model/swarm/labels.ts';
@@ -237,9 +238,10 @@ function writtenBy(
   const user = userOf(server);
   const { operation } = situation.record.backups ?? {};
   const isRestored = operation?.kind === 'restore' && operation.service === server.name;
-  if (copy.database && !hasRunOn(copy, server, situation) && !isRestored)
-    return { database: copy.database, ...(copy.image && { image: copy.image }) };
   const contents = contentsWrittenBy(user, isRestored ? undefined : imageEnvOf(server, situation));
+  const hasWritten = hasRunOn(copy, server, situation) && !mayStillRefuse(copy, contents, server, situation);
+  if (copy.database && !hasWritten && !isRestored)
+    return { database: copy.database, ...(copy.image && { image: copy.image }) };
   if (!contents) return {};
   // skep reverts a data directory that was changed by hand.
   const { path } = copy.database ?? {};
@@ -262,6 +264,26 @@ function hasRunOn({ disk }: VolumeCopy, server: ServiceView, situation: LiveSitu
   return (
     hasSettled(server, situation) && !server.runningImages && (disk ? running.includes(disk.node) : running.length > 0)
   );
+}
+
+/** How long a database server may run before it exits because of data that it cannot open. */
+const REFUSAL_MS = 60_000;
+
+/**
+ * Whether the server has only just started on data that its version normally refuses: that of a newer version, or of
+ * any other major version of PostgreSQL. Until it exits, Docker reports its task as running, which can outlast the
+ * monitoring period on any of its restarts.
+ */
+function mayStillRefuse(
+  { database: from }: VolumeCopy,
+  to: DatabaseContents | null,
+  { deployment }: ServiceView,
+  { now }: LiveSituation,
+): boolean {
+  if (!from?.major || !to?.major) return false;
+  const change = majorChangeOf({ ...from, major: from.major }, { ...to, major: to.major });
+  const isIncompatible = change === 'downgrade' || (change !== null && to.product === 'PostgreSQL');
+  return isIncompatible && now - (deployment?.startedAt ?? 0) < REFUSAL_MS;
 }
 
 /** The environment of the image that the server runs. Undefined unless skep has pulled the images of its stack's files. */

@@ -265,6 +265,42 @@ describe('an edit that would start a service on other data', () => {
   });
 });
 
+describe('a major version that is deployed without a conversion', () => {
+  const files = (image: string) =>
+    shop({
+      db: postgres('data', { image, volumes: [mount('data', /mysql/.test(image) ? '/var/lib/mysql' : PGDATA)] }),
+    });
+
+  /** The new version runs for half a minute, which is longer than Docker monitors an update. */
+  async function deployAsIs(from: string, to: string) {
+    const cluster = await aDataCluster(files(from));
+    await cluster.ask('confirm-change', (await cluster.commit(files(to), 6))?.alternativeChange, 12);
+    expect(cluster.containers()).toMatchObject([{ image: expect.stringContaining(to) }]);
+    return cluster;
+  }
+
+  it.each([
+    ['postgres:17', 'postgres:15', 'PostgreSQL 17'],
+    ['postgres:15', 'postgres:17', 'PostgreSQL 15'],
+    ['mysql:8.4', 'mysql:8.0', 'MySQL 8.4'],
+  ])('can return to %s while %s may still refuse the data', async (from, to, contents) => {
+    const cluster = await deployAsIs(from, to);
+    expect(cluster.status().volumes).toMatchObject([{ contents }]);
+    expect(await cluster.commit(files(from))).toMatchObject(HEALTHY);
+  });
+
+  it('is recorded as the writer once it has kept running', async () => {
+    const cluster = await deployAsIs('postgres:15', 'postgres:17');
+    await cluster.reconcile();
+    expect(await cluster.commit(files('postgres:15'), 6)).toMatchObject(held('cannot be downgraded'));
+  });
+
+  it('is recorded without that wait if it converts the data as it starts', async () => {
+    const cluster = await deployAsIs('mysql:8.0', 'mysql:8.4');
+    expect(cluster.status().volumes).toMatchObject([{ contents: 'MySQL 8.4' }]);
+  });
+});
+
 describe('an edit that would end the backups', () => {
   const VECTOR = postgres('data', { image: 'pgvector/pgvector:pg17' });
 
