@@ -2,6 +2,7 @@
 import { execFileSync } from 'node:child_process';
 import { createHash } from 'node:crypto';
 import { existsSync, mkdirSync, readFileSync, renameSync, rmSync, writeFileSync } from 'node:fs';
+import { relative } from 'node:path';
 
 /** The commit, and a digest of any uncommitted changes. Null outside a git repository. */
 export function revisionOf(root) {
@@ -40,6 +41,21 @@ export function openResults(directory, revision, isResumed) {
       renameSync(`${path}.new`, path);
     },
   };
+}
+
+/**
+ * Names each failure in the files of a vitest report, with the first line of its error and its place in the file. A run repeats these at its
+ * end, because CI services shorten long logs.
+ */
+export function failuresIn(files, root) {
+  return files.flatMap(({ name, status, message, assertionResults }) => {
+    const tests = assertionResults.filter((test) => test.status === 'failed');
+    const outsideTests = status === 'failed' ? [{ fullName: 'outside its tests', failureMessages: [message] }] : [];
+    return (tests.length > 0 ? tests : outsideTests).map(({ fullName, failureMessages: [error = ''] }) => {
+      const line = error.split(name)[1]?.match(/^:\d+/)?.[0] ?? '';
+      return `${relative(root, name)}${line}: ${fullName}: ${error.split('\n')[0].slice(0, 300)}`;
+    });
+  });
 }
 
 /** A table with one line for each promise. A promise has passed only if all of its rows have. */

@@ -4,7 +4,9 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { describe, expect, it, onTestFinished } from 'vitest';
 
-const { openResults, promiseTable, revisionOf } = await import(new URL('results.mjs', import.meta.url).href);
+const { failuresIn, openResults, promiseTable, revisionOf } = await import(
+  new URL('results.mjs', import.meta.url).href
+);
 
 function temporaryDirectory(): string {
   const directory = mkdtempSync(join(tmpdir(), 'skep-'));
@@ -50,6 +52,21 @@ describe('the results of a run', () => {
     git('commit', '--quiet', '--message', 'Add a');
     const revisions = [revisionOf(root), revisionWith('a', '2'), revisionWith('b', '1'), revisionWith('b', '2')];
     expect(new Set(revisions).size).toBe(4);
+  });
+
+  it('name each failed test with its line, and a file that failed outside its tests', () => {
+    const passed = { status: 'passed', fullName: 'starts', failureMessages: [] };
+    const error = 'Error: not Ready\n    at until (/clone/support.ts:3:1)\n    at /clone/a.test.ts:12:5';
+    const failed = { status: 'failed', fullName: 'scales', failureMessages: [error] };
+    const files = [
+      { name: '/clone/a.test.ts', status: 'failed', message: '', assertionResults: [passed, failed] },
+      { name: '/clone/b.test.ts', status: 'failed', message: 'no engine', assertionResults: [] },
+      { name: '/clone/c.test.ts', status: 'passed', message: '', assertionResults: [passed] },
+    ];
+    expect(failuresIn(files, '/clone')).toEqual([
+      'a.test.ts:12: scales: Error: not Ready',
+      'b.test.ts: outside its tests: no engine',
+    ]);
   });
 
   it('show a promise as passed only if all of its rows passed', () => {

@@ -3,6 +3,7 @@ import { execFileSync, spawn } from 'node:child_process';
 import { copyFileSync, existsSync, openSync, readFileSync, rmSync } from 'node:fs';
 import { relative } from 'node:path';
 import { cpuSecondsOf } from './measure.mjs';
+import { failuresIn } from './results.mjs';
 import { shippedNode } from './shipped-node.mjs';
 import { commandOf } from './test-table.mjs';
 
@@ -74,6 +75,7 @@ export function createRowRunner(root, directory, extraArgs) {
           cpuSeconds: cpuSecondsOf(readFileSync(`${at}.cpu`, 'utf8')),
           // A row that failed without a failed test counts as one.
           ...{ passed, failed: code === 0 ? 0 : Math.max(numFailedTests, 1) },
+          failures: failuresIn(testResults, cwd),
           log: `${at}.log`,
           fileSeconds: testResults.map(({ name, startTime, endTime }) => [
             relative(cwd, name),

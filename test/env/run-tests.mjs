@@ -9,7 +9,7 @@
 //   --measure   writes the times of the rows that passed to the table
 //
 // SKEP_TEST_REQUIRE_ALL=1 implies --all, and makes a row that did not run a failure.
-// A run of rows ends with a table of promises, and the line `N passed, N failed`.
+// A run of rows ends with a table of promises, the failed tests, and the line `N passed, N failed`.
 import { spawn } from 'node:child_process';
 import { existsSync, readFileSync } from 'node:fs';
 import { availableParallelism } from 'node:os';
@@ -106,6 +106,7 @@ async function runRows(rows, extraArgs) {
   const skipped = new Set(rows.flatMap((row) => obstacleOf(row) || []));
   if (!isSuite && obstacles.shellcheck) skipped.add(obstacles.shellcheck);
   console.log(`\n${revision ? `On ${revision}:\n` : ''}${promiseTable(rows, results.of)}\n`);
+  for (const line of rows.flatMap((row) => results.of(row)?.failures ?? [])) console.log(`Failed: ${line}`);
   for (const line of skipped) console.log(`Skipped: ${line}.`);
   const notRun = skipped.size + rows.filter((row) => results.of(row)?.outcome === 'not run').length;
   // With arguments such as -t, the files of a suite that have no selected test are meant to be empty.
