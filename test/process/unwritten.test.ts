@@ -1,4 +1,5 @@
 import { type ChildProcess, spawn } from 'node:child_process';
+import { once } from 'node:events';
 import { closeSync, openSync } from 'node:fs';
 import { mkdir, symlink } from 'node:fs/promises';
 import { join } from 'node:path';
@@ -73,6 +74,7 @@ describe('skep with unwritable output', () => {
     child.stderr?.on('data', (chunk) => {
       said += chunk;
     });
+    await once(child, 'close'); // the exit can be reported before the last output
     return { code: await ended, said };
   }
 
