@@ -43,10 +43,13 @@ interface RunOptions extends Partial<Pick<CliContext, 'ask' | 'cwd' | 'clock' | 
 export async function openEmptyAccount(behavior: RegionBehavior = {}) {
   /** Responses that replace the emulator's, by action. */
   const responses = new Map<string, (body: string) => Response | undefined>();
+  const instances = { areBooting: false, round: Promise.resolve() };
   async function intercept(request: Request): Promise<Response | undefined> {
-    if (responses.size === 0 || request.method !== 'POST') return;
+    if (request.method !== 'POST') return;
     const body = await request.clone().text();
     const action = request.headers.get('x-amz-target')?.split('.')[1] ?? new URLSearchParams(body).get('Action');
+    // A terminated instance writes nothing more, so the script must not be in the middle of a round.
+    if (action === 'DeleteStack' || action === 'DeleteAutoScalingGroup') await instances.round;
     return responses.get(action ?? '')?.(body);
   }
   const machines = { ...namesOnly(), ...behavior };
@@ -59,7 +62,6 @@ export async function openEmptyAccount(behavior: RegionBehavior = {}) {
     openAwsAccount(name, { clock: own, random: systemRandom, failpoint, version: '0.7.0', signal: stop.signal });
   const account = await open(null);
   const dynamodb = new DynamoDBClient({ region: env.AWS_REGION });
-  const instances = { areBooting: false };
   await account.stacks(); // resolves the credentials before a test changes them
   const controllers = playControllers(account, dynamodb, instances, stop.signal);
   async function close(): Promise<void> {
@@ -156,7 +158,7 @@ export async function wasKilled(
 async function playControllers(
   account: AwsAccount,
   dynamodb: DynamoDBClient,
-  state: { readonly areBooting: boolean },
+  state: { readonly areBooting: boolean; round: Promise<void> },
   signal: AbortSignal,
 ): Promise<void> {
   const table = account.table('skep');
@@ -190,12 +192,17 @@ async function playControllers(
     await write('status/_controller.json', { id: instance, role: 'leading', beatAt: new Date().toISOString() });
     await write(INSTANCE_FILES.leader, { instance, files: set.sequence });
   }
+  async function playRound(): Promise<void> {
+    for (const stack of (await account.stacks()).values()) {
+      const { Bucket } = stack.status.startsWith('UPDATE') ? await resourcesOf(stack, account) : {};
+      if (Bucket) await play(stack.name, stack.parameters, Bucket, stack.status);
+    }
+  }
   try {
-    for (; ; await sleep(60, null, { signal }))
-      for (const stack of (await account.stacks()).values()) {
-        const { Bucket } = stack.status.startsWith('UPDATE') ? await resourcesOf(stack, account) : {};
-        if (Bucket) await play(stack.name, stack.parameters, Bucket, stack.status);
-      }
+    for (; ; await sleep(60, null, { signal })) {
+      state.round = playRound();
+      await state.round;
+    }
   } catch (error) {
     if (!signal.aborted) throw error;
   }
