@@ -87,24 +87,24 @@ it("the controller on its instance creates the cluster's stacks, survives an upg
   const stacks = 'spec.stacks=[{name: shop, compose: [shop.yaml]}]';
   await skep('create', 'prod', '--provider', 'aws', '--size', '0', '--set', stacks, ...release('0.7.0'));
   const managers = async () => (await account.groups(['skep-prod-Pool-managers']))[0]?.instances;
-  await expect.poll(managers, { timeout: 60_000 }).toHaveLength(1);
+  await expect.poll(managers).toHaveLength(1);
   const before = await managers();
 
   const files = account.bucket(await bucketName());
   const readSet = async () => (await fileSetObject(files).get())?.set;
   const pushed = await readSet();
   await files.remove('files/set.json');
-  await expect.poll(readSet, { timeout: 60_000 }).toEqual(pushed);
+  await expect.poll(readSet).toEqual(pushed);
 
   await skep('install', 'prod', ...release('0.7.1'));
   expect([controllers.size, await managers()]).toEqual([2, before]);
 
   const stack = await account.stack(STACK);
   if (stack) await account.deleteStack(stack);
-  await expect.poll(async () => (await account.stack(STACK))?.status, { timeout: 60_000 }).toBe('DELETE_FAILED');
+  await expect.poll(async () => (await account.stack(STACK))?.status).toBe('DELETE_FAILED');
   await skep('install', 'prod', ...release('0.7.1'));
   expect([controllers.size, await managers(), await readSet()]).toEqual([3, before, pushed]);
 
   await skep('rm', 'prod', '--delete-account-stack');
   expect([await account.stacks(), await account.table('skep').exists()]).toEqual([new Map(), false]);
-}, 600_000);
+});

@@ -62,10 +62,10 @@ describe.each(Object.entries(SHELLS))('completion in %s', (name, { command, load
         () => [],
       );
     shell.stdin.write(`${load}; skep loaded\n`);
-    await expect.poll(recorded, { timeout: 30_000 }).toEqual(['loaded']);
+    await expect.poll(recorded).toEqual(['loaded']);
     for (const [index, [keys, expected]] of [...TYPED, ...(name === 'bash' ? TYPED_IN_BASH : [])].entries()) {
       shell.stdin.write(`${keys}\n`);
-      await expect.poll(recorded, { timeout: 30_000 }).toHaveLength(index + 2);
+      await expect.poll(recorded).toHaveLength(index + 2);
       expect((await recorded()).at(-1)).toBe(expected.replace('HOME', home));
     }
     shell.stdin.write('exit\n');
