@@ -270,9 +270,9 @@ function hasRunOn({ disk }: VolumeCopy, server: ServiceView, situation: LiveSitu
 const REFUSAL_MS = 60_000;
 
 /**
- * Whether the server has only just started on data that its version normally refuses: that of a newer version, or of
- * any other major version of PostgreSQL. Until it exits, Docker reports its task as running, which can outlast the
- * monitoring period on any of its restarts.
+ * Whether the server has only just started on the data of a newer version, which it normally refuses. Until it exits,
+ * Docker reports its task as running, which can outlast the monitoring period on any of its restarts. An upgrade gets
+ * no such time, because its image may convert the data at once.
  */
 function mayStillRefuse(
   { database: from }: VolumeCopy,
@@ -282,8 +282,7 @@ function mayStillRefuse(
 ): boolean {
   if (!from?.major || !to?.major) return false;
   const change = majorChangeOf({ ...from, major: from.major }, { ...to, major: to.major });
-  const isIncompatible = change === 'downgrade' || (change !== null && to.product === 'PostgreSQL');
-  return isIncompatible && now - (deployment?.startedAt ?? 0) < REFUSAL_MS;
+  return change === 'downgrade' && now - (deployment?.startedAt ?? 0) < REFUSAL_MS;
 }
 
 /** The environment of the image that the server runs. Undefined unless skep has pulled the images of its stack's files. */

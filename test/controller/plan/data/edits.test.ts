@@ -281,7 +281,6 @@ describe('a major version that is deployed without a conversion', () => {
 
   it.each([
     ['postgres:17', 'postgres:15', 'PostgreSQL 17'],
-    ['postgres:15', 'postgres:17', 'PostgreSQL 15'],
     ['mysql:8.4', 'mysql:8.0', 'MySQL 8.4'],
   ])('can return to %s while %s may still refuse the data', async (from, to, contents) => {
     const cluster = await deployAsIs(from, to);
@@ -289,15 +288,18 @@ describe('a major version that is deployed without a conversion', () => {
     expect(await cluster.commit(files(from))).toMatchObject(HEALTHY);
   });
 
-  it('is recorded as the writer once it has kept running', async () => {
-    const cluster = await deployAsIs('postgres:15', 'postgres:17');
+  it('is recorded as the writer after a downgrade once it has kept running', async () => {
+    const cluster = await deployAsIs('postgres:17', 'postgres:15');
     await cluster.reconcile();
-    expect(await cluster.commit(files('postgres:15'), 6)).toMatchObject(held('cannot be downgraded'));
+    expect(cluster.status().volumes).toMatchObject([{ contents: 'PostgreSQL 15' }]);
   });
 
-  it('is recorded without that wait if it converts the data as it starts', async () => {
-    const cluster = await deployAsIs('mysql:8.0', 'mysql:8.4');
-    expect(cluster.status().volumes).toMatchObject([{ contents: 'MySQL 8.4' }]);
+  it.each([
+    ['postgres:15', 'postgres:17'],
+    ['mysql:8.0', 'mysql:8.4'],
+  ])('cannot return to %s once %s may have converted the data', async (from, to) => {
+    const cluster = await deployAsIs(from, to);
+    expect(await cluster.commit(files(from), 3)).toMatchObject(held('cannot be downgraded'));
   });
 });
 
