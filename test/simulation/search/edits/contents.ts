@@ -15,6 +15,8 @@ export interface Contents {
   readonly writes: number;
   /** The product, major version and C library that wrote it. Null for files, and for a dump that was just loaded. */
   readonly format: string | null;
+  /** See `newerFormatOf`. */
+  readonly newerFormat?: string;
 }
 
 export interface Place {
@@ -34,6 +36,16 @@ export const describePlace = ({ disk, source, path }: Place): string => `${sourc
 
 export const roleOf = ({ Labels }: StackContainer): RoleLabels | null =>
   Labels?.use === undefined || ['scratch', 'sampler'].includes(Labels.use) ? null : (Labels as unknown as RoleLabels);
+
+/**
+ * The format that the files still have after an older PostgreSQL has opened them. A simulated server keeps running, but
+ * a real one exits without a write (test/long/upgrade-paths.test.ts), so the newer version may return.
+ */
+export function newerFormatOf(found: Contents, format: string | null): string | undefined {
+  const majorOf = (text: string | null) => Number(/^PostgreSQL (\d+)/.exec(text ?? '')?.[1]);
+  const written = found.format && (found.newerFormat ?? found.format);
+  return written && majorOf(format) < majorOf(written) ? written : undefined;
+}
 
 export function formatOf({ Image }: StackContainer): string | null {
   const image = databaseImageOf(Image);

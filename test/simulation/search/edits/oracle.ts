@@ -7,6 +7,7 @@ import {
   createStorage,
   describePlace,
   formatOf,
+  newerFormatOf,
   type Place,
   placeOf,
   refusesToStart,
@@ -176,13 +177,14 @@ export function createOracle(report: Report, isRetained: (service: string) => bo
     givenUp.delete(role.data);
     // A hold about a format names the volume, which may have the data of another role.
     const mayReformat = () => [role.data, found?.data ?? ''].some((data) => consume(data, 'other format'));
-    if (found?.format && format && found.format !== format && !mayReformat())
+    if (found?.format && format && found.format !== format && !mayReformat() && found.newerFormat !== format)
       report('D4', at, `${service} opens ${describePlace(place)} with ${format}, but ${found.format} wrote it`);
     const { dataset = ++datasets, writes = 0 } = found ?? {};
     const last = latest.get(role.data);
     // Backups end with their dataset. Whether that may be replaced was checked above.
     if (last?.contents.dataset !== dataset || role.unsaved === 'true') backups.delete(role.data);
-    const contents = { data: role.data, dataset, writes: writes + 1, format };
+    const newerFormat = found && newerFormatOf(found, format);
+    const contents = { data: role.data, dataset, writes: writes + 1, format, ...(newerFormat && { newerFormat }) };
     storage.write(place, contents);
     latest.set(role.data, { ...opened, contents, isRefused: refusesToStart(spec) });
   }
