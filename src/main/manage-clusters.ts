@@ -219,13 +219,6 @@ export async function withControllerParts<T>(
     ]);
   }
 
-  /** An installed controller prunes its file set instead. */
-  async function pruneReleases(leading: AbortSignal): Promise<void> {
-    if (activeFiles || options.once) return;
-    const { keepPruning, pruneLocalReleases } = await import('../spec-files/delivery/prune-releases.ts');
-    await keepPruning((now) => pruneLocalReleases(paths, now), { clock, sink }, leading);
-  }
-
   const loop: ControllerParts['loop'] = {
     ...options,
     id,
@@ -238,7 +231,7 @@ export async function withControllerParts<T>(
     gitStatus: () => git?.status() ?? null,
     async whileLeading(depth, leading) {
       metrics?.trackLeadership(depth, leading);
-      await Promise.all([deps.whileLeading?.(leading), sendNotifications(leading), pruneReleases(leading)]);
+      await Promise.all([deps.whileLeading?.(leading), sendNotifications(leading)]);
     },
     records: createRecordsReader(providerList, new Set(knownProviders)),
     hints: (onHint, stop) => {

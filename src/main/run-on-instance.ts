@@ -19,7 +19,6 @@ import { planWithoutExecuting } from '../operations/preview/check-installed.ts';
 import { openAwsAccount } from '../providers/aws/launcher/open-account.ts';
 import { fileSetTarget } from '../spec-files/delivery/git/file-set-target.ts';
 import { createGitFollower } from '../spec-files/delivery/git/follow.ts';
-import { keepPruning, pruneFileSet } from '../spec-files/delivery/prune-releases.ts';
 import { formatValidationErrors, readSpecDirectory, specsNamed, validationErrorsIn } from '../spec-files/spec-files.ts';
 import { buildProvider } from './providers.ts';
 import { type RunDeps, runSkep } from './run-skep.ts';
@@ -81,7 +80,6 @@ export async function runOnInstance(options: RunOptions, deps: RunDeps, signal: 
       status: options.paths.status,
       env: process.env,
     });
-    const prune = (now: number) => pruneFileSet(destination, cluster, options.paths, now);
     const extend: NonNullable<RunDeps['extend']> = (state, sink) => {
       const git = createGitFollower({ target, cluster, clock, sink });
       return {
@@ -95,12 +93,7 @@ export async function runOnInstance(options: RunOptions, deps: RunDeps, signal: 
         },
         activeFiles: files.active,
         whileLeading: async (leading) =>
-          void (await Promise.all([
-            git.run(leading),
-            announce(leading),
-            releases.run(leading),
-            keepPruning(prune, { clock, sink }, leading),
-          ])),
+          void (await Promise.all([git.run(leading), announce(leading), releases.run(leading)])),
       };
     };
     return await runSkep(options, { ...deps, lease: SWARM_LEASE_TIMES, extend }, signal);

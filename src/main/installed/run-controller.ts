@@ -21,7 +21,6 @@ import { checkRevokedScript, KEY_REVOKED, revokeKeysScript } from '../../provide
 import type { Tunnels } from '../../providers/remote/ssh/tunnels.ts';
 import { fileSetTarget } from '../../spec-files/delivery/git/file-set-target.ts';
 import { createGitFollower } from '../../spec-files/delivery/git/follow.ts';
-import { keepPruning, pruneFileSet } from '../../spec-files/delivery/prune-releases.ts';
 import type { Metrics } from '../../web/metrics.ts';
 import { withControllerParts } from '../manage-clusters.ts';
 import { buildProvider } from '../providers.ts';
@@ -115,12 +114,7 @@ export async function runController(run: ControllerRun, deps: ControllerRunDeps)
     };
     const crashed = (error: unknown): void =>
       void (signal.aborted || sink.emit('SKP412', { what: describeError(error) }));
-    const prune = (now: number) => pruneFileSet(destination, config.cluster, options.paths, now);
-    await Promise.all([
-      manageCopies(context, signal).catch(crashed),
-      git.run(signal),
-      keepPruning(prune, { clock, sink }, signal),
-    ]);
+    await Promise.all([manageCopies(context, signal).catch(crashed), git.run(signal)]);
   }
 
   const shared = {

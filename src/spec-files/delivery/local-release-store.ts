@@ -2,6 +2,7 @@ import { randomUUID } from 'node:crypto';
 import { readdirSync, readFileSync, renameSync, rmSync } from 'node:fs';
 import { mkdir, rm } from 'node:fs/promises';
 import { basename, join } from 'node:path';
+import { parseJson } from '../../base/parse-json.ts';
 import { writeAtomic } from '../../base/write-atomic.ts';
 import { diskEntries } from '../../compose/project/entries.ts';
 import { syncDirectory } from '../../controller/store/file-sets.ts';
@@ -9,7 +10,7 @@ import { ignoreState } from '../../controller/store/ignore-in-git.ts';
 import { releaseDirectoryOf, releaseFileOf } from '../../controller/store/release-files.ts';
 import type { Files } from '../../model/installed/file-set.ts';
 import type { Paths } from '../../model/paths.ts';
-import type { StackSource } from '../../model/stack-source.ts';
+import { type StackSource, stackSourceSchema } from '../../model/stack-source.ts';
 import { readSpecDirectory, specsNamed } from '../spec-files.ts';
 import { decodeFile, encodeFile } from './cluster-files.ts';
 import type { ControllerFiles, ReleaseStore } from './release-store.ts';
@@ -74,10 +75,13 @@ export const localReleaseFiles = (paths: Paths, cluster: string): Files =>
     [...readLocalReleases(paths, cluster)].map(([stack, text]) => [releasePath(stack), encodeFile(text)]),
   );
 
-/** Gives a local controller the releases among the files of a pushed layer. */
+/** Gives a local controller the releases of a pushed layer, unless it has later ones: a manager may have been unreachable for long. */
 export async function importReleases(files: Files, cluster: string, paths: Paths): Promise<void> {
-  for (const path of Object.keys(files).filter(isReleasePath))
-    await writeLocalRelease(paths, { cluster, stack: basename(path, '.json'), text: decodeFile(files[path]) });
+  const timeOf = (text = ''): number => parseJson(stackSourceSchema, text)?.releasedAt ?? 0;
+  for (const path of Object.keys(files).filter(isReleasePath)) {
+    const release = { cluster, stack: basename(path, '.json'), text: decodeFile(files[path]) };
+    await writeLocalRelease(paths, release, (stored) => stored === undefined || timeOf(stored) < timeOf(release.text));
+  }
 }
 
 /** Deletes the local releases that a pushed layer now has. A later `skep run` would deploy them, however old they are. */

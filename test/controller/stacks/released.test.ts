@@ -1,16 +1,12 @@
-import { existsSync } from 'node:fs';
 import { rm } from 'node:fs/promises';
 import { join } from 'node:path';
 import { describe, expect, it } from 'vitest';
 import { SKEP } from '../../../src/model/commands.ts';
 import type { StackSource } from '../../../src/model/stack-source.ts';
 import { localReleaseStore } from '../../../src/spec-files/delivery/local-release-store.ts';
-import { pruneLocalReleases } from '../../../src/spec-files/delivery/prune-releases.ts';
 import { specOf } from '../../cli/support/compose-project.ts';
 import { aProjectWithController } from '../../cli/support/deploy-controller.ts';
 import { aCommit, aRelease, shopEntry, shopFiles } from '../../support/releases.ts';
-
-const HOUR = 3_600_000;
 
 /** A local controller, whose releases are published without `skep deploy`. */
 async function aCluster() {
@@ -139,26 +135,6 @@ describe('a released stack', () => {
     expect(status().services?.find(({ name }) => name === 'shop_web')?.image).toBe('example.com/web:1');
     await publish(aRelease(3));
     await until('Healthy');
-  });
-
-  it('loses its release only once it has left the spec and the swarm', async () => {
-    const { paths, declare, reconcile, stack, sim, run } = await aReleasedCluster();
-    const prune = async () => {
-      await pruneLocalReleases(paths, sim.clock.now() + 2 * HOUR);
-      return existsSync(join(paths.state, 'releases/demo/shop.json'));
-    };
-    expect(await prune()).toBe(true);
-    await declare('');
-    expect(await prune()).toBe(true);
-    await reconcile();
-    expect([stack()?.name, await prune()]).toEqual(['shop', true]);
-    for (let passes = 0; stack() && passes < 100; passes++) {
-      const change = stack()?.change;
-      if (change) await run('confirm', 'demo', '--change', change);
-      await reconcile();
-    }
-    await reconcile(2);
-    expect(await prune()).toBe(false);
   });
 
   it('is named by skep restore while it waits for its release', async () => {

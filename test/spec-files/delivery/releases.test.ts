@@ -5,21 +5,18 @@ import { systemClock } from '../../../src/base/clock.ts';
 import { runProgram } from '../../../src/base/run-program.ts';
 import { renderRelease } from '../../../src/compose/render-release.ts';
 import { withoutClient } from '../../../src/compose/without-client.ts';
-import { specHashOf } from '../../../src/model/desired.ts';
 import type { FileSet } from '../../../src/model/installed/file-set.ts';
 import type { StackSource } from '../../../src/model/stack-source.ts';
 import { decodeFile, encodeFile } from '../../../src/spec-files/delivery/cluster-files.ts';
 import { type FileDestination, objectDestination } from '../../../src/spec-files/delivery/destination.ts';
 import { importReleases, localReleaseStore } from '../../../src/spec-files/delivery/local-release-store.ts';
 import { planFiles, publishPlannedFiles } from '../../../src/spec-files/delivery/plan-files.ts';
-import { pruneFileSet } from '../../../src/spec-files/delivery/prune-releases.ts';
 import { pushFiles } from '../../../src/spec-files/delivery/push.ts';
 import { fileSetReleaseStore, filesToSend } from '../../../src/spec-files/delivery/release-store.ts';
 import { entryIn } from '../../../src/spec-files/delivery/releases.ts';
 import { specDigestOf } from '../../../src/spec-files/delivery/spec-origin.ts';
 import { findClusterSpec } from '../../../src/spec-files/find-spec.ts';
 import { RUNS_ON, specOf } from '../../cli/support/fake-managers.ts';
-import { aStatus, put } from '../../cli/support/status-builder.ts';
 import { temporaryDirectory } from '../../controller/loop/support/specs.ts';
 import { aRelease, shopEntry, shopFiles } from '../../support/releases.ts';
 import { createOrigin } from './support/git-origin.ts';
@@ -114,21 +111,14 @@ describe('the store of releases', () => {
     expect(await publish(aRelease(2))).toBe('published');
   });
 
-  it('deletes a release once the status shows that its stack is gone', async () => {
-    const { install, publish, origin, push, located, destination, paths, dir, current } = await team();
+  it('does not return to the earlier release of a manager that is uninstalled later', async () => {
+    const { install, publish, paths, controller } = await team();
     await install();
     await publish(aRelease(1));
-    await origin.commit({ 'prod.yaml': specWith('') });
-    await push();
-    const { spec } = (await located()).document;
-    const file = aStatus('prod');
-    async function prune(observedSpecHash: string | null) {
-      await put(dir, 'status/prod.json', { ...file, status: { ...file.status, observedSpecHash } });
-      await pruneFileSet(destination, 'prod', paths, Date.now());
-      return current();
-    }
-    expect(await prune('of an earlier spec')).toEqual(aRelease(1));
-    expect(await prune(spec && specHashOf(spec))).toBeNull();
+    const local = localReleaseStore('prod', paths);
+    await local.publish(await local.read(), { stack: 'shop', source: aRelease(2) });
+    await importReleases(controller.set?.pushed?.files ?? {}, 'prod', paths);
+    expect((await local.read()).releaseOf('shop')).toEqual(aRelease(2));
   });
 });
 
