@@ -31,9 +31,16 @@ class LongestFirst extends BaseSequencer {
   }
 }
 
+/** Node loads the tests itself, so `vi.mock` and spies on a module's exports are not available. Watch mode needs Vite's graph of imports. */
+const NATIVE_MODULES = process.argv.includes('run') && {
+  experimental: { viteModuleRunner: false, nodeLoader: false },
+  // A simulation makes many short-lived objects, and a larger young generation collects them less often.
+  execArgv: [`--import=${new URL('test/env/typescript.mjs', import.meta.url)}`, '--max-semi-space-size=64'],
+};
+
 /** Runs the selected projects sequentially, because vitest refuses to mix projects with different worker counts. */
 const sequentially = (projects: readonly Project[]): Project[] =>
-  projects.map(({ test }, groupOrder) => ({ test: { ...test, sequence: { groupOrder } } }));
+  projects.map(({ test }, groupOrder) => ({ test: { ...NATIVE_MODULES, ...test, sequence: { groupOrder } } }));
 
 /** A test's directory or file name determines its project. `test/env/run-tests.mjs` selects the projects to run. */
 export default defineConfig({

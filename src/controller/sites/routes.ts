@@ -117,7 +117,20 @@ export function proxyFailureOf({ services, members }: SwarmView): string | undef
 
 const settingsOf = ({ spec }: RoutesRef['spec']): string => canonicalJson(spec.https ?? null);
 
-export function createRoutes(options: BackupStoresOptions, clock: Clock): Routes {
+/** The code of a pass is loaded lazily, because most clusters have no routes. */
+export async function loadPassModules() {
+  const [{ managerEngineOf }, { nodeEngineOf }, { createProxyStore }, { syncRoutes }, { selfCheck }] =
+    await Promise.all([
+      import('../stacks/manager-client.ts'),
+      import('../node-engine.ts'),
+      import('./proxy-store.ts'),
+      import('./sync-routes.ts'),
+      import('./self-check.ts'),
+    ]);
+  return { managerEngineOf, nodeEngineOf, createProxyStore, syncRoutes, selfCheck };
+}
+
+export function createRoutes(options: BackupStoresOptions, clock: Clock, load = loadPassModules): Routes {
   const hints = createHints<ClusterName>();
   const clusters = new Map<ClusterName, ClusterRoutes>();
   const passes = new Set<Promise<void>>();
@@ -132,15 +145,7 @@ export function createRoutes(options: BackupStoresOptions, clock: Clock): Routes
 
   async function pass(request: SyncRequest, health: ProxyHealth, signal: AbortSignal) {
     const { ref, provider, machines = [], waitingMachines = [], intents, mayWrite, topology, sink } = request;
-    // Loaded lazily, because most clusters have no routes.
-    const [{ managerEngineOf }, { nodeEngineOf }, { createProxyStore }, { syncRoutes }, { selfCheck }] =
-      await Promise.all([
-        import('../stacks/manager-client.ts'),
-        import('../node-engine.ts'),
-        import('./proxy-store.ts'),
-        import('./sync-routes.ts'),
-        import('./self-check.ts'),
-      ]);
+    const { managerEngineOf, nodeEngineOf, createProxyStore, syncRoutes, selfCheck } = await load();
     const { image, acme, trustedProxies = [] } = ref.spec.spec.https ?? {};
     const engine = managerEngineOf(ref.cluster, provider, ENGINE_TIMEOUT_MS);
     const enginesOf = (ids: readonly MachineId[]) =>

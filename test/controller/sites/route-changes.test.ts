@@ -1,9 +1,8 @@
-import { describe, expect, it, onTestFinished, vi } from 'vitest';
+import { describe, expect, it, onTestFinished } from 'vitest';
 import { ok } from '../../../src/base/result.ts';
 import { failedChecks } from '../../../src/controller/plan/stacks/health/http-checks.ts';
 import { createHttpChecks } from '../../../src/controller/sites/http-checks.ts';
-import { createRoutes, proxyFailureOf } from '../../../src/controller/sites/routes.ts';
-import * as managerClient from '../../../src/controller/stacks/manager-client.ts';
+import { createRoutes, loadPassModules, proxyFailureOf } from '../../../src/controller/sites/routes.ts';
 import { isoTime } from '../../../src/model/iso-time.ts';
 import { type RouteStatus, unreadyRouteOf } from '../../../src/model/sites/route.ts';
 import type { ObservedStack } from '../../../src/model/stack.ts';
@@ -21,10 +20,8 @@ async function aController(...hosts: string[]) {
   const swarm = aSwarm(...hosts);
   const { deps, world, lists } = swarm;
   let statuses: readonly RouteStatus[] = await swarm.run(5 * MINUTE, MINUTE);
-  // Test files share their modules, so `vi.mock` would depend on their order.
-  const spy = vi.spyOn(managerClient, 'managerEngineOf').mockReturnValue({ call: swarm.call, close() {} } as never);
-  onTestFinished(() => spy.mockRestore());
-  const routes = createRoutes({ specs: '' } as never, deps.clock);
+  const modules = { ...(await loadPassModules()), managerEngineOf: () => ({ call: swarm.call, close() {} }) as never };
+  const routes = createRoutes({ specs: '' } as never, deps.clock, async () => modules);
   onTestFinished(routes.close);
   const desired = ok({ services: [{ name: 'shop_web', hash: 'new' }] });
   const stacks = [{ name: 'shop', desired, inProgress: null }] as unknown as ObservedStack[];
@@ -44,7 +41,6 @@ async function aController(...hosts: string[]) {
       { ...request, topology: 'severalNodes', maintenance: aDesired().maintenance, mayWrite: () => true },
       signal,
     );
-    await vi.dynamicImportSettled();
     await new Promise(setImmediate);
     world.now += 10_000;
     return statuses;
