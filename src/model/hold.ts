@@ -1,3 +1,5 @@
+import type { NextStep } from './diagnosis.ts';
+
 export interface HoldKind {
   /**
    * What clears the hold. `operator`: only a file, an intent or the record. `world`: also a change in a machine or the
@@ -63,6 +65,8 @@ export interface Hold {
   readonly why: string;
   /** The command, edit or event that releases it. */
   readonly release: string;
+  /** The parts of `release`. `clearedBy` writes both. */
+  readonly nextSteps?: readonly NextStep[] | undefined;
   /** The digest of the held change, for `skep confirm NAME --change`. Omitted for other holds. */
   readonly change?: string;
   /** True if releasing the hold starts the cluster's deletion grace period. */

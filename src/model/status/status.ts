@@ -11,6 +11,7 @@ import { backupRequestSchema, backupSchema } from './backup-status.ts';
 import { deploymentStatusSchema } from './deployment-status.ts';
 import { doneSchema, MAX_RECENT_ACTIONS, upcomingSchema } from './done-and-upcoming.ts';
 import { jobSchema } from './job-status.ts';
+import { nextStepsSchema } from './next-steps-schema.ts';
 import { managersStatusSchema, nodeStatusSchema, poolStatusSchema } from './node-status.ts';
 import { rollbackRequestSchema, rollbackStatusSchema, rollbackTargetSchema } from './rollback-status.ts';
 import { declaredServiceSchema, serviceStatusSchema } from './service-status.ts';
@@ -56,6 +57,7 @@ export const holdSchema = z.strictObject({
   why: z.string().describe('Human-readable reason'),
   since: time('When the hold started'),
   release: z.string().describe('The command, edit or event that clears the hold'),
+  nextSteps: nextStepsSchema,
   change: z
     .string()
     .optional()
@@ -91,6 +93,7 @@ const notice = z.strictObject({
   condition: z.enum(HOST_CONDITIONS).optional().describe('For HostSick: the host condition'),
   what: z.string().describe('What was observed'),
   cure: z.string().describe('How to prevent the problem'),
+  nextSteps: nextStepsSchema,
   change: z
     .string()
     .optional()
@@ -110,6 +113,13 @@ const stack = z.strictObject({
   name: z.string().describe('As in `docker stack ls`'),
   state: z.enum(STACK_STATES).describe('Stack state: see docs/guides/stacks.md'),
   because: z.string().describe('Reason and suggested action'),
+  cause: z.string().optional().describe('`because` without `details` and `nextSteps`; if absent: see `because`'),
+  details: z
+    .array(z.string())
+    .readonly()
+    .optional()
+    .describe('Further facts, such as what still runs; if absent: none'),
+  nextSteps: nextStepsSchema,
   notices: z
     .array(z.string())
     .optional()
