@@ -1,9 +1,9 @@
-import type { Command } from 'commander';
 import type { CliContext } from './context.ts';
+import type { Register } from './registration.ts';
 
 /** The dependencies that a command module needs to register its command. */
 export interface CommandSetup {
-  readonly program: Command;
+  readonly register: Register;
   readonly context: CliContext;
   /** Wraps an action so that the number it returns becomes the exit code. */
   action<A extends readonly unknown[]>(run: (...args: A) => Promise<number>): (...args: A) => Promise<void>;

@@ -4,14 +4,12 @@ import { CliError } from '../base/exit.ts';
 import { SKEP } from '../model/commands.ts';
 import type { CliContext } from './context.ts';
 import { type PathFlags, pathsOf } from './files/paths.ts';
-
-/** These work without a spec. */
-const INDEPENDENT = ['init', 'adopt', 'create', 'up', 'run', 'doctor'];
+import { registrationOf } from './registration.ts';
 
 /** Adds the first step to the error of a command that found neither a cluster spec nor a status. */
 export async function withFirstStep(error: unknown, command: Command, context: CliContext): Promise<unknown> {
   const needsCluster =
-    !INDEPENDENT.includes(command.name()) &&
+    !registrationOf(command).needsNoSpec &&
     command.options.some(({ long }) => long === '--specs' || long === '--status');
   const advice = SKEP.init('root@SERVER');
   if (!(error instanceof CliError) || !needsCluster || error.message.includes(advice)) return error;

@@ -53,9 +53,11 @@ import { addVolumes } from './commands/volumes.ts';
 import { addWait } from './commands/wait.ts';
 import { addWeb } from './commands/web.ts';
 import type { CliContext } from './context.ts';
+import { withDefaultCluster } from './default-cluster.ts';
 import { withFirstStep } from './first-step.ts';
 import { allCommandsHelp, commonHelp } from './help.ts';
 import { createProgram, exitCodeHelp, exitCodeOf } from './program.ts';
+import { registerIn } from './registration.ts';
 import { guardAccount } from './remote/account-guard.ts';
 import { routeCommand, withFleetStatuses } from './remote/route-command.ts';
 import { refuseRepeatedItems } from './repeated-flags.ts';
@@ -151,7 +153,9 @@ export async function runCli(argv: readonly string[], unguarded: CliContext): Pr
       print(context, await complete(argv.slice(1), program, context));
       return EXIT.success;
     }
-    await program.parseAsync(separateCommand(argv, program), { from: 'user' });
+    await program.parseAsync(separateCommand(await withDefaultCluster(argv, program, context), program), {
+      from: 'user',
+    });
     return exitCode;
   } catch (error) {
     return exitCodeOf(error, context);
@@ -161,7 +165,7 @@ export async function runCli(argv: readonly string[], unguarded: CliContext): Pr
 /** Builds the commander program with all commands registered. */
 export function buildProgram(context: CliContext, action: CommandSetup['action']): Command {
   const program = createProgram(context);
-  for (const add of COMMANDS) add({ program, context, action });
+  for (const add of COMMANDS) add({ register: registerIn(program), context, action });
   for (const command of program.commands.flatMap((parent) => [parent, ...parent.commands])) {
     command.addHelpText('after', `\n${exitCodeHelp(command.name())}`);
     refuseRepeatedItems(command);

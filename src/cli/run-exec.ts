@@ -3,7 +3,9 @@ import { EXIT } from '../base/exit.ts';
 import type { CommandSetup } from './command.ts';
 import { addExec } from './commands/exec.ts';
 import type { CliContext } from './context.ts';
+import { withDefaultCluster } from './default-cluster.ts';
 import { createProgram, exitCodeHelp, exitCodeOf } from './program.ts';
+import { registerIn } from './registration.ts';
 import { guardAccount } from './remote/account-guard.ts';
 import { routeCommand } from './remote/route-command.ts';
 import { separateCommand } from './separate-command.ts';
@@ -20,10 +22,12 @@ export async function runExec(argv: readonly string[], unguarded: CliContext): P
       exitCode = await routeCommand(command, argv, context, () => run(...args));
     };
   const program = createProgram(context);
-  addExec({ program, context, action });
+  addExec({ register: registerIn(program), context, action });
   program.commands[0]?.addHelpText('after', `\n${exitCodeHelp('exec')}`);
   try {
-    await program.parseAsync(separateCommand(argv, program), { from: 'user' });
+    await program.parseAsync(separateCommand(await withDefaultCluster(argv, program, context), program), {
+      from: 'user',
+    });
     return exitCode;
   } catch (error) {
     return exitCodeOf(error, context);

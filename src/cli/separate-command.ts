@@ -1,11 +1,7 @@
 import type { Command } from 'commander';
 import { badInput } from '../base/exit.ts';
-
-/** How many arguments of their own these commands take before the command that they run. */
-const OWN_ARGUMENTS = new Map([
-  ['exec', 2],
-  ['docker', 1],
-]);
+import { registrationOf } from './registration.ts';
+import { scanArguments } from './scan-arguments.ts';
 
 /** These options select the cluster or the task. Passed on by mistake, they would make skep act on another one. */
 const SELECTORS = ['--node', '--specs', '--status', '--state'];
@@ -17,8 +13,7 @@ const SELECTORS = ['--node', '--specs', '--status', '--state'];
 export function separateCommand(argv: readonly string[], program: Command): string[] {
   const [name = ''] = argv;
   const command = program.commands.find((candidate) => candidate.name() === name);
-  const ownArgumentCount = OWN_ARGUMENTS.get(name);
-  const start = command && ownArgumentCount ? startOfCommand(argv, ownArgumentCount, command) : null;
+  const start = command ? startOfCommand(argv, command) : null;
   if (!command || start === null) return [...argv];
   const [firstArgument, ...rest] = argv.slice(start);
   const options = rest.filter((arg) => arg.startsWith('-')).map((arg) => arg.split('=')[0] ?? '');
@@ -35,22 +30,9 @@ export function separateCommand(argv: readonly string[], program: Command): stri
 }
 
 /** The index of the first argument after the command's own. Null if there is none, or if `--` comes first. */
-function startOfCommand(argv: readonly string[], ownArgumentCount: number, command: Command): number | null {
-  let positionalCount = 0;
-  for (let index = 1; index < argv.length; index++) {
-    const arg = argv[index] ?? '';
-    if (arg === '--') return null;
-    if (arg.startsWith('-') && arg !== '-') index += isFollowedByValue(arg, command) ? 1 : 0;
-    else if (positionalCount++ === ownArgumentCount) return index;
-  }
-  return null;
-}
-
-/** True for `--user` and `-itu`, false for `--user=root` and `-uroot`. */
-function isFollowedByValue(arg: string, { options }: Command): boolean {
-  const takesValue = (flag: string): boolean =>
-    options.some(({ short, long, required }) => required && (flag === short || flag === long));
-  if (arg.startsWith('--')) return takesValue(arg);
-  const letters = [...arg.slice(1)];
-  return letters.findIndex((letter) => takesValue(`-${letter}`)) === letters.length - 1;
+function startOfCommand(argv: readonly string[], command: Command): number | null {
+  const { ownArguments } = registrationOf(command);
+  if (ownArguments === undefined) return null;
+  const { positions, dashesAt } = scanArguments(argv, command);
+  return dashesAt === null ? (positions[ownArguments] ?? null) : null;
 }

@@ -11,9 +11,8 @@ interface Flags extends PathFlags, SshFlags {
   readonly yesIKnow?: string;
 }
 
-export const addAdopt: AddCommand = ({ program, context, action }) => {
-  const command = program
-    .command('adopt')
+export const addAdopt: AddCommand = ({ register, context, action }) => {
+  const command = register('adopt', { runs: 'onStatusCopy', editsFiles: true, needsPush: true, needsNoSpec: true })
     .showHelpAfterError(`For example: ${SKEP.adoptShow('deploy@203.0.113.11')}`)
     .description(
       'Start managing an existing swarm on your own servers. skep prints a cluster spec that describes the swarm. After you confirm, skep labels the nodes and writes the spec. Containers are not affected.',

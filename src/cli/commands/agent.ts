@@ -2,9 +2,8 @@ import { Option } from 'commander';
 import type { AddCommand } from '../command.ts';
 import type { AgentRunOptions } from '../context.ts';
 
-export const addAgent: AddCommand = ({ program, context, action }) => {
-  program
-    .command('agent')
+export const addAgent: AddCommand = ({ register, context, action }) => {
+  register('agent', { runs: 'here' })
     .description(
       "Run the agent on a node of an AWS cluster: report node state and execute the controller's requests through the DynamoDB table. Identifies the node from instance metadata.",
     )

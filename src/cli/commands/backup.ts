@@ -15,9 +15,13 @@ interface Flags extends PathFlags, WaitFlags {
   readonly yesIKnow?: string;
 }
 
-export const addBackup: AddCommand = ({ program, context, action }) => {
-  const command = program
-    .command('backup')
+export const addBackup: AddCommand = ({ register, context, action }) => {
+  const command = register('backup', (flags) =>
+    // The first backup adds its repository to the spec.
+    flags.to === undefined
+      ? { runs: 'onLeader' }
+      : { runs: 'onStatusCopy', editsFiles: true, needsCurrentStatus: 'toWait' },
+  )
     .description(
       "Write an encrypted backup of a swarm. skep stops the engine of a manager that is not the leader, reads its swarm state and restarts it. The backup contains the swarm's keys and secrets. With a service: back up the service's data to the repository now, and wait for the result. With --to: set up the repository, and back up every service.",
     )

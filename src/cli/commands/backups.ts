@@ -7,9 +7,8 @@ interface Flags extends PathFlags {
   readonly fromCluster?: string;
 }
 
-export const addBackups: AddCommand = ({ program, context, action }) => {
-  const command = program
-    .command('backups')
+export const addBackups: AddCommand = ({ register, context, action }) => {
+  const command = register('backups', { runs: 'onLeader' })
     .description('List the backups of services, as the restic repository reports them. Needs no controller.')
     .argument('<name>', 'the cluster')
     .argument('[service]', 'only this service, such as shop_db')

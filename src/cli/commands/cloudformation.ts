@@ -25,8 +25,8 @@ interface UpFlags extends Flags {
 }
 
 export const addCloudFormation: AddCommand = (setup) => {
-  const group = setup.program
-    .command('cloudformation')
+  const group = setup
+    .register('cloudformation', { runs: 'here' })
     .alias('cfn')
     .description('Run CloudFormation templates on this machine, with local Docker containers as instances.');
   addUp(group, setup);

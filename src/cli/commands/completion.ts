@@ -5,9 +5,8 @@ import { type AddCommand, print } from '../command.ts';
 
 const SCRIPTS = { bash: 'bash.sh', zsh: 'zsh.zsh', fish: 'fish.fish' } as const;
 
-export const addCompletion: AddCommand = ({ program, context, action }) => {
-  program
-    .command('completion')
+export const addCompletion: AddCommand = ({ register, context, action }) => {
+  register('completion', { runs: 'here' })
     .description(
       'Print the completion script for a shell. It completes commands, options, and the names of clusters, services and nodes. Its first lines say how to load it.',
     )

@@ -5,9 +5,8 @@ import { type AddCommand, print, printStderr } from '../command.ts';
 import type { CliContext } from '../context.ts';
 import { type PathFlags, pathsOf, withPaths } from '../files/paths.ts';
 
-export const addConnect: AddCommand = ({ program, context, action }) => {
-  const command = program
-    .command('connect')
+export const addConnect: AddCommand = ({ register, context, action }) => {
+  const command = register('connect', { runs: 'onStatusCopy' })
     .description(
       'Provide a docker context and a private socket for a cluster, until Ctrl-C or until the cluster is deleted. Both connect to any reachable manager.',
     )

@@ -9,9 +9,8 @@ import { readStatus } from '../../report/status-files.ts';
 import { type AddCommand, print } from '../command.ts';
 import { type PathFlags, pathsOf, withPaths } from '../files/paths.ts';
 
-export const addCrash: AddCommand = ({ program, context, action }) => {
-  const command = program
-    .command('crash')
+export const addCrash: AddCommand = ({ register, context, action }) => {
+  const command = register('crash', { runs: 'onLeader' })
     .description('Destroy a node of a simulated cluster without a drain, to watch the cluster heal.')
     .argument('<name>', 'a cluster with provider simulated')
     .argument('[node]', 'the node to destroy (default: a worker)');

@@ -12,9 +12,8 @@ interface Flags extends PathFlags, SyncFlags, ProviderFlag, LaunchFlags {
   readonly set: readonly Assignment[];
 }
 
-export const addCreate: AddCommand = ({ program, context, action }) => {
-  const command = program
-    .command('create')
+export const addCreate: AddCommand = ({ register, context, action }) => {
+  const command = register('create', { runs: 'here', editsFiles: true, needsNoSpec: true })
     .description(
       'Create a cluster spec in <specs>/<name>.yaml. A running controller creates the cluster. With --provider aws and no spec.aws, also launch that controller on EC2.',
     )

@@ -50,9 +50,8 @@ function buildModeOf({ build, push }: Flags) {
   return push ? ('push' as const) : build === undefined ? undefined : build ? ('build' as const) : ('none' as const);
 }
 
-export const addDeploy: AddCommand = ({ program, context, action }) => {
-  const command = program
-    .command('deploy')
+export const addDeploy: AddCommand = ({ register, context, action }) => {
+  const command = register('deploy', { runs: 'onStatusCopy', editsFiles: true, needsCurrentStatus: 'toWait' })
     .description(
       "Run a Compose project on a cluster. Builds its images and sends them to the nodes, adds it to the cluster's spec, brings its files to the controller, and waits until it is healthy. Run it again to deploy changes. Never commits.",
     )

@@ -2,9 +2,8 @@ import type { AddCommand } from '../command.ts';
 import { type PathFlags, pathsOf, withPaths } from '../files/paths.ts';
 import { outputOption } from '../flags.ts';
 
-export const addDeployments: AddCommand = ({ program, context, action }) => {
-  const command = program
-    .command('deployments')
+export const addDeployments: AddCommand = ({ register, context, action }) => {
+  const command = register('deployments', { runs: 'onLeader' })
     .description("List a cluster's last 20 deployments with their commits and results, latest first.")
     .argument('<name>', 'the cluster')
     .argument('[stack]', 'only this stack')

@@ -2,9 +2,8 @@ import type { ClusterName } from '../../model/ids.ts';
 import type { AddCommand } from '../command.ts';
 import { type PathFlags, pathsOf, withPaths } from '../files/paths.ts';
 
-export const addDocker: AddCommand = ({ program, context, action }) => {
-  const command = program
-    .command('docker')
+export const addDocker: AddCommand = ({ register, context, action }) => {
+  const command = register('docker', { runs: 'onStatusCopy', ownArguments: 1 })
     .description(
       "Run a docker command against a reachable manager, e.g. skep docker demo -- node ls. Exits with docker's exit code, or non-zero if the connection is lost.",
     )

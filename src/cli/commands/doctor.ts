@@ -23,9 +23,8 @@ interface Flags extends PathFlags, SshFlags {
   readonly output: 'text' | 'json';
 }
 
-export const addDoctor: AddCommand = ({ program, context, action }) => {
-  const command = program
-    .command('doctor')
+export const addDoctor: AddCommand = ({ register, context, action }) => {
+  const command = register('doctor', { runs: 'onStatusCopy', needsNoSpec: true })
     .description(
       'Diagnose a swarm, managed by skep or not: report each problem, its impact and the commands to fix it. Without a server, check whether this host can run local clusters. Changes nothing, except that the local check briefly starts a test node and removes it.',
     )

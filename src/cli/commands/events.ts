@@ -13,9 +13,8 @@ interface Flags extends PathFlags {
   readonly level: 'debug' | 'info' | 'warn' | 'error';
 }
 
-export const addEvents: AddCommand = ({ program, context, action }) => {
-  const command = program
-    .command('events')
+export const addEvents: AddCommand = ({ register, context, action }) => {
+  const command = register('events', { runs: 'onLeader', coversAllClusters: true })
     .description(
       'Show events, oldest first. Reads the history in --state or, if there is none, the recent changes in each status file.',
     )

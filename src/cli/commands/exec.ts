@@ -11,13 +11,16 @@ interface Flags extends PathFlags {
   readonly tty?: true;
 }
 
-export const addExec: AddCommand = ({ program, context, action }) => {
-  const command = program
-    .command('exec')
+export const addExec: AddCommand = ({ register, context, action }) => {
+  const command = register('exec', {
+    runs: 'onStatusCopy',
+    ownArguments: 2,
+    mayOmitCluster: (_, dashesAt) => dashesAt !== 2,
+  })
     .description(
-      "Run a command in a task on any node, like docker exec, e.g. skep exec demo shop_db -- psql. Exits with the command's exit code, or non-zero if the connection is lost.",
+      "Run a command in a task on any node, like docker exec, e.g. skep exec db -- psql. Exits with the command's exit code, or non-zero if the connection is lost.",
     )
-    .argument('<name>', 'the cluster')
+    .argument('[name]', 'the cluster (default: the only one that the specs declare)')
     .argument('<task>', 'a service, or one of its tasks: shop_web.2, or web.2 if only one stack has it')
     .argument('[command...]', "the command and its arguments; skep's own options go before it")
     .option('--node <name>', 'only a task on this node')
@@ -32,11 +35,7 @@ export const addExec: AddCommand = ({ program, context, action }) => {
     .option('-w, --workdir <dir>', 'working directory in the container');
   withPaths(command, 'specs', 'status', 'state').action(
     action(async (name: string, given: string, args: readonly string[], flags: Flags) => {
-      if (args.length === 0) {
-        // In `skep exec db -- true`, it is the cluster that is missing.
-        await (await import('../swarm/open-cluster.ts')).expectStatus(name, pathsOf(flags, context));
-        throw badInput(`No command was given. To open a shell: ${SKEP.exec(name, given, 'sh')}`);
-      }
+      if (args.length === 0) throw badInput(`No command was given. To open a shell: ${SKEP.exec(name, given, 'sh')}`);
       const [{ openNodes }, { logInEarly }, { fullTaskName }] = await Promise.all([
         import('../swarm/open-cluster.ts'),
         import('../../operations/containers/log-in-early.ts'),

@@ -9,9 +9,8 @@ import type { CliContext } from '../context.ts';
 import { type PathFlags, pathsOf, withPaths } from '../files/paths.ts';
 import { explainText } from '../render/explain.ts';
 
-export const addExplain: AddCommand = ({ program, context, action }) => {
-  const command = program
-    .command('explain')
+export const addExplain: AddCommand = ({ register, context, action }) => {
+  const command = register('explain', { runs: 'onLeader' })
     .description(
       "Explain a cluster's state, its cause, the next steps and what you can do. For a service: why it fails, with the last log lines of the failed task.",
     )

@@ -15,9 +15,8 @@ interface Flags extends PathFlags, SshFlags {
   readonly timeout: number;
 }
 
-export const addInit: AddCommand = ({ program, context, action }) => {
-  const command = program
-    .command('init')
+export const addInit: AddCommand = ({ register, context, action }) => {
+  const command = register('init', { runs: 'here', editsFiles: true, needsNoSpec: true })
     .showHelpAfterError(`For example: ${SKEP.init('root@203.0.113.11')}`)
     .description(
       'Turn your own servers into a managed cluster. After you confirm its plan, skep installs Docker where it is missing, creates or adopts the swarm, writes the cluster spec and installs the controller. Running containers keep running. Run it again to finish an interrupted setup, or to add servers.',

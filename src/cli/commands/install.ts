@@ -20,9 +20,8 @@ interface Flags extends PathFlags, SettingFlags {
 /** The script that upgrades a manager has a time limit of ten minutes. */
 const MAX_MIN_READY_MS = 300_000;
 
-export const addInstall: AddCommand = ({ program, context, action }) => {
-  const command = program
-    .command('install')
+export const addInstall: AddCommand = ({ register, context, action }) => {
+  const command = register('install', { runs: 'here', editsFiles: true })
     .description(
       'Run the controller on every manager of a swarm on your own servers, as a systemd unit with leader election. Run it again to upgrade to this version of skep, or to finish an interrupted installation. On AWS, upgrade a controller that has its own instance, or change its settings.',
     )

@@ -12,10 +12,10 @@ import { pathsOf } from '../files/paths.ts';
 /** A publication includes a transfer to each manager, and may be repeated. */
 const TIMEOUT_MS = { publish: 180_000, other: 15_000 } as const;
 
-export const addInstalled: AddCommand = ({ program, context, action }) => {
-  const installed = program
-    .command('installed')
-    .description('Query the copy of skep on this manager. Other commands run these over SSH.');
+export const addInstalled: AddCommand = ({ register, context, action }) => {
+  const installed = register('installed', { runs: 'here' }).description(
+    'Query the copy of skep on this manager. Other commands run these over SSH.',
+  );
   installed
     .command('status')
     .description("Print this copy's role, version and files, and the leader, as JSON.")

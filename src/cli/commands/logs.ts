@@ -11,13 +11,12 @@ interface Flags extends PathFlags {
   readonly timestamps?: true;
 }
 
-export const addLogs: AddCommand = ({ program, context, action }) => {
-  const command = program
-    .command('logs')
+export const addLogs: AddCommand = ({ register, context, action }) => {
+  const command = register('logs', { runs: 'onStatusCopy', mayOmitCluster: (args) => args.length === 1 })
     .description(
-      'Show the logs of all replicas of a service, or of one task, like docker logs, e.g. skep logs demo shop_web --follow. If several tasks match, each line starts with its task and node.',
+      'Show the logs of all replicas of a service, or of one task, like docker logs, e.g. skep logs web --follow. If several tasks match, each line starts with its task and node.',
     )
-    .argument('<name>', 'the cluster')
+    .argument('[name]', 'the cluster (default: the only one that the specs declare)')
     .argument('<task>', 'a service, or one of its tasks: shop_web.2, or web.2 if only one stack has it')
     .option('--node <name>', 'only tasks on this node')
     .option('-p, --previous', 'show the last task of each replica that exited, even if a new one is running')

@@ -36,9 +36,8 @@ interface Row {
   readonly declared: string | null;
 }
 
-export const addLs: AddCommand = ({ program, context, action }) => {
-  const command = program
-    .command('ls')
+export const addLs: AddCommand = ({ register, context, action }) => {
+  const command = register('ls', { runs: 'onStatusCopy', needsCurrentStatus: 'toReport', coversAllClusters: true })
     .description('List all clusters that are declared or exist.')
     .addOption(outputOption('table', 'json'));
   withPaths(command, 'specs', 'status').action(

@@ -15,9 +15,8 @@ interface Flags extends PathFlags {
 
 const DEFAULT_MAX_DOWNTIME_MS = 5 * 60_000;
 
-export const addMove: AddCommand = ({ program, context, action }) => {
-  const command = program
-    .command('move')
+export const addMove: AddCommand = ({ register, context, action }) => {
+  const command = register('move', { runs: 'onLeader' })
     .description(
       'Move a service and its volumes to another node, and wait until it runs there. The data is copied through the repository in spec.backups; the service is stopped only for the final incremental copy.',
     )

@@ -15,9 +15,8 @@ interface Flags extends PathFlags {
   readonly changeSets?: true;
 }
 
-export const addPlan: AddCommand = ({ program, context, action }) => {
-  const command = program
-    .command('plan')
+export const addPlan: AddCommand = ({ register, context, action }) => {
+  const command = register('plan', { runs: 'onStatusCopy', coversAllClusters: true })
     .description('Show what the controller would do, step by step, and why. Changes no cluster.')
     .argument('[file...]', 'spec files or directories (default: all of --specs)')
     .addOption(outputOption('text', 'json', 'markdown'))

@@ -1,3 +1,4 @@
+import type { Command } from 'commander';
 import { badInput } from '../../base/exit.ts';
 import { type AddCommand, type CommandSetup, print } from '../command.ts';
 import { confirmSteps } from '../confirm-steps.ts';
@@ -10,13 +11,13 @@ interface Flags {
 }
 
 export const addProvider: AddCommand = (setup) => {
-  const group = setup.program
-    .command('provider')
+  const group = setup
+    .register('provider', { runs: 'here' })
     .description('Tools for authors of plugins that create machines for provider: cloud.');
   addTest(group, setup);
 };
 
-function addTest(group: CommandSetup['program'], { context, action }: CommandSetup): void {
+function addTest(group: Command, { context, action }: CommandSetup): void {
   group
     .command('test')
     .description(
@@ -35,7 +36,7 @@ function addTest(group: CommandSetup['program'], { context, action }: CommandSet
         ]);
         const settings = flags.settings === undefined ? {} : await readSettings(flags.settings, context.cwd);
         const { zone = null, login: logsIn, yesIKnow: confirmation } = flags;
-        const suite = await context.pluginTest({ program, settings, zone, logsIn });
+        const suite = await context.pluginTest({ register, settings, zone, logsIn });
         if (suite === null)
           throw badInput(
             `${program}: the plugin was not found, or is not executable. A path must contain a /, as in ./mine`,

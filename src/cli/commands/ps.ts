@@ -15,9 +15,8 @@ interface Flags extends PathFlags {
   readonly usage: boolean;
 }
 
-export const addPs: AddCommand = ({ program, context, action }) => {
-  const command = program
-    .command('ps')
+export const addPs: AddCommand = ({ register, context, action }) => {
+  const command = register('ps', { runs: 'onLeader' })
     .description("List a cluster's services with their health, or one service's tasks with exit codes, CPU and memory.")
     .argument('<name>', 'the cluster')
     .argument('[service]', 'the service whose tasks to list')

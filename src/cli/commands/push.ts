@@ -11,9 +11,8 @@ interface Flags extends PathFlags, SettingFlags {
   readonly force?: true;
 }
 
-export const addPush: AddCommand = ({ program, context, action }) => {
-  const command = program
-    .command('push')
+export const addPush: AddCommand = ({ register, context, action }) => {
+  const command = register('push', { runs: 'here' })
     .description(
       "Send a cluster's spec, and the files that it refers to, to the controller on its managers or on its own EC2 instance. If the controller follows a git repository, send only the files that git ignores.",
     )

@@ -14,9 +14,8 @@ interface Flags extends PathFlags {
   readonly yesIKnow?: string;
 }
 
-export const addReboot: AddCommand = ({ program, context, action }) => {
-  const command = program
-    .command('reboot')
+export const addReboot: AddCommand = ({ register, context, action }) => {
+  const command = register('reboot', { runs: 'onLeader' })
     .description(
       'Drain and reboot your own servers one at a time, ignoring maintenance windows. Reboots the named servers, or all that need a reboot.',
     )

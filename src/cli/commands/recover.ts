@@ -6,9 +6,8 @@ import { type PathFlags, pathsOf, withPaths } from '../files/paths.ts';
 
 type Flags = PathFlags & RecoverOptions;
 
-export const addRecover: AddCommand = ({ program, context, action }) => {
-  const command = program
-    .command('recover')
+export const addRecover: AddCommand = ({ register, context, action }) => {
+  const command = register('recover', { runs: 'onLeader' })
     .description(
       'Recover a swarm that lost its quorum or all its managers. skep lists every step first, and changes nothing until you confirm.',
     )

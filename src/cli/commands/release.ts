@@ -7,9 +7,8 @@ interface Flags extends PathFlags {
   readonly yesIKnow?: string;
 }
 
-export const addRelease: AddCommand = ({ program, context, action }) => {
-  const command = program
-    .command('release')
+export const addRelease: AddCommand = ({ register, context, action }) => {
+  const command = register('release', { runs: 'here', editsFiles: true })
     .alias('unmanage')
     .description(
       'Stop managing a swarm on your own servers. Removes the cluster spec and what skep added to the swarm. The swarm keeps running.',

@@ -3,9 +3,8 @@ import type { AddCommand } from '../command.ts';
 import { type PathFlags, pathsOf, withPaths } from '../files/paths.ts';
 import { outputOption } from '../flags.ts';
 
-export const addReplaced: AddCommand = ({ program, context, action }) => {
-  const command = program
-    .command('replaced')
+export const addReplaced: AddCommand = ({ register, context, action }) => {
+  const command = register('replaced', { runs: 'onLeader' })
     .description(
       'List the data that restores and moves have left on the nodes, show how to read it, or remove it. Needs no controller.',
     )

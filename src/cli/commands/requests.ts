@@ -141,7 +141,7 @@ async function warnAfterResume(name: string, paths: Paths, context: CliContext):
     );
 }
 
-export const addRequests: AddCommand = ({ program, context, action }) => {
+export const addRequests: AddCommand = ({ register, context, action }) => {
   for (const {
     kind,
     description,
@@ -152,7 +152,7 @@ export const addRequests: AddCommand = ({ program, context, action }) => {
     successMessage,
     printWarnings,
   } of INTENT_COMMANDS) {
-    const command = program.command(kind).description(description).argument('<name>', 'the cluster');
+    const command = register(kind, { runs: 'onLeader' }).description(description).argument('<name>', 'the cluster');
     withPaths(options?.(command) ?? command, 'specs', 'status', 'state').action(
       action(async (name: string, flags: Flags) => {
         const paths = pathsOf(flags, context);

@@ -2,9 +2,8 @@ import type { AddCommand } from '../command.ts';
 import { type PathFlags, pathsOf, withPaths } from '../files/paths.ts';
 import { timeoutFlag } from '../flags.ts';
 
-export const addRestart: AddCommand = ({ program, context, action }) => {
-  const command = program
-    .command('restart')
+export const addRestart: AddCommand = ({ register, context, action }) => {
+  const command = register('restart', { runs: 'onLeader' })
     .description(
       "Restart a service's tasks under its update policy, and wait until the new tasks run. A service with local data stays on its node and stops first. Jobs are refused.",
     )

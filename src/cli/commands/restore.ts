@@ -7,9 +7,8 @@ import type { RestoreFlags } from '../restore/flags.ts';
 /** The options that select a backup or control how it is restored. */
 const BACKUP_OPTIONS = ['at', 'fromCluster', 'fromService', 'dropDatabases', 'ignoreErrors', 'lostNode', 'exclude'];
 
-export const addRestore: AddCommand = ({ program, context, action }) => {
-  const command = program
-    .command('restore')
+export const addRestore: AddCommand = ({ register, context, action }) => {
+  const command = register('restore', { runs: 'onLeader' })
     .description(
       "Restore a service's databases or files from a backup, and wait for the result. The service restarts, and the replaced data is kept. Without a service: restore all services that are waiting for a restore.",
     )

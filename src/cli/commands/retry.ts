@@ -4,14 +4,13 @@ import type { AddCommand } from '../command.ts';
 import { type PathFlags, pathsOf, withPaths } from '../files/paths.ts';
 import { timeoutFlag } from '../flags.ts';
 
-export const addRetry: AddCommand = ({ program, context, action }) => {
+export const addRetry: AddCommand = ({ register, context, action }) => {
   const options = [
     new Option('--stack <stack>', STACK_RETRY),
     new Option('--job <service>', `${JOB_RETRY}, or runs a completed one-shot job again after a confirmation`),
     ...Object.entries(CLUSTER_RETRIES).map(([subject, effect]) => new Option(`--${subject}`, effect)),
   ];
-  const command = program
-    .command('retry')
+  const command = register('retry', { runs: 'onLeader' })
     .description('Retry what has failed. Each option selects one subject; without one, all of them apply.')
     .argument('<name>', 'the cluster');
   for (const option of options)

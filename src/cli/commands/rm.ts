@@ -18,9 +18,8 @@ interface Flags extends PathFlags, SyncFlags {
   readonly deleteAccountStack?: true;
 }
 
-export const addRm: AddCommand = ({ program, context, action }) => {
-  const command = program
-    .command('rm')
+export const addRm: AddCommand = ({ register, context, action }) => {
+  const command = register('rm', { runs: 'onLeader', editsFiles: true, lifecycle: 'deletes' })
     .description(
       'Delete a cluster: remove its spec from the file, and confirm the deletion. If its controller has its own EC2 instance, wait, and then delete that too.',
     )

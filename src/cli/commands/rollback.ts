@@ -11,9 +11,8 @@ interface Flags extends PathFlags {
   readonly timeout: number;
 }
 
-export const addRollback: AddCommand = ({ program, context, action }) => {
-  const command = program
-    .command('rollback')
+export const addRollback: AddCommand = ({ register, context, action }) => {
+  const command = register('rollback', { runs: 'onLeader' })
     .description(
       'Return a stack to its last healthy deployment, and wait until its services run. Shows the changes first, and in a terminal asks if they have a risk. The stack stays there until its files change. Jobs do not run again.',
     )

@@ -36,9 +36,8 @@ interface Flags extends PathFlags {
   readonly demo?: true;
 }
 
-export const addRun: AddCommand = ({ program, context, action }) => {
-  const command = program
-    .command('run')
+export const addRun: AddCommand = ({ register, context, action }) => {
+  const command = register('run', { runs: 'here', needsNoSpec: true })
     .description('Run the controller: continuously reconcile every declared cluster.')
     .option('--once', 'reconcile until every cluster matches its spec, then exit 0, or 1 with the reasons')
     .option(

@@ -15,9 +15,11 @@ type Flags = PathFlags & SyncFlags & { readonly for?: number };
 /** `web=5`, `5`, `web=2..10`. */
 const SIZE_PATTERN = /^(?:([a-z0-9-]+)=)?(\d{1,6})(?:\.\.(\d{1,6}))?$/;
 
-export const addScale: AddCommand = ({ program, context, action }) => {
-  const command = program
-    .command('scale')
+export const addScale: AddCommand = ({ register, context, action }) => {
+  const command = register('scale', (flags) =>
+    // A temporary size is a request to the controller, not an edit.
+    flags.for === undefined ? { runs: 'onStatusCopy', editsFiles: true } : { runs: 'onLeader' },
+  )
     .description('Set the size of a pool in the spec file.')
     .argument('<name>', 'the cluster')
     .argument('<[pool=]n>', 'e.g. 5 (the first worker pool), web=5, managers=3, or web=2..10 to autoscale')

@@ -3,9 +3,8 @@ import { EXIT } from '../../base/exit.ts';
 import type { StatusFileKind } from '../../model/status/status-schema.ts';
 import { type AddCommand, print } from '../command.ts';
 
-export const addSchema: AddCommand = ({ program, context, action }) => {
-  program
-    .command('schema')
+export const addSchema: AddCommand = ({ register, context, action }) => {
+  register('schema', { runs: 'here' })
     .description(
       'Print the JSON Schema of a ClusterSpec, of a status file, or of the JSON that plan, simulate and doctor print.',
     )

@@ -8,9 +8,8 @@ interface Flags extends PathFlags {
   readonly requireTracked?: true;
 }
 
-export const addSetImage: AddCommand = ({ program, context, action }) => {
-  const command = program
-    .command('set-image')
+export const addSetImage: AddCommand = ({ register, context, action }) => {
+  const command = register('set-image', { runs: 'here', editsFiles: true })
     .description(
       "Set a service's image in its compose file, or in the env file if the image uses a variable. Preserves comments and layout, and does not commit.",
     )

@@ -9,9 +9,8 @@ interface Flags {
   readonly output: 'text' | 'json';
 }
 
-export const addSimulate: AddCommand = ({ program, context, action }) => {
-  program
-    .command('simulate')
+export const addSimulate: AddCommand = ({ register, context, action }) => {
+  register('simulate', { runs: 'here' })
     .description(
       "Test a cluster's fault tolerance by simulating machine, API and controller failures. " +
         'Two specs with the same name simulate an upgrade from the first to the second: skep simulate now.yaml next.yaml',

@@ -19,9 +19,8 @@ interface Flags extends PathFlags {
   readonly isControllerUnknown?: true;
 }
 
-export const addStatus: AddCommand = ({ program, context, action }) => {
-  const command = program
-    .command('status')
+export const addStatus: AddCommand = ({ register, context, action }) => {
+  const command = register('status', { runs: 'onStatusCopy', needsCurrentStatus: 'toReport', coversAllClusters: true })
     .description('Show cluster status, problems first. Reads the status files; needs no controller.')
     .argument('[name]', 'one cluster (default: all)')
     .addOption(outputOption('tree', 'wide', 'json', 'yaml'))

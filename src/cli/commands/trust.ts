@@ -5,9 +5,8 @@ interface Flags extends PathFlags {
   readonly yesIKnow?: string;
 }
 
-export const addTrust: AddCommand = ({ program, context, action }) => {
-  const command = program
-    .command('trust')
+export const addTrust: AddCommand = ({ register, context, action }) => {
+  const command = register('trust', { runs: 'onStatusCopy', editsFiles: true, needsPush: true })
     .description(
       'Show the SSH host keys of your own servers, and write them to the spec after you confirm. skep then accepts only these keys. Use this after reinstalling a server.',
     )

@@ -6,9 +6,8 @@ interface Flags extends PathFlags {
   readonly yesIKnow?: string;
 }
 
-export const addUninstall: AddCommand = ({ program, context, action }) => {
-  const command = program
-    .command('uninstall')
+export const addUninstall: AddCommand = ({ register, context, action }) => {
+  const command = register('uninstall', { runs: 'here', editsFiles: true })
     .description(
       "Remove the controller from a swarm's managers, and their SSH keys from all servers. The swarm keeps running, and another controller can manage it.",
     )

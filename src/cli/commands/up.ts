@@ -23,9 +23,8 @@ interface Flags extends PathFlags, SyncFlags, ProviderFlag, LaunchFlags {
 
 const isNumber = (text: string): boolean => /^\d+$/.test(text);
 
-export const addUp: AddCommand = ({ program, context, action }) => {
-  const command = program
-    .command('up')
+export const addUp: AddCommand = ({ register, context, action }) => {
+  const command = register('up', { runs: 'onStatusCopy', editsFiles: true, needsNoSpec: true, lifecycle: 'creates' })
     .description('Create or resize a cluster: write its spec, or set the size of its first worker pool.')
     .argument('[name]', 'name of the cluster (default: the only declared one, else demo)')
     .allowExcessArguments() // so that the error for an extra number can suggest --size

@@ -10,9 +10,8 @@ interface Flags extends PathFlags, SyncFlags {
   readonly set: readonly Assignment[];
 }
 
-export const addUpdate: AddCommand = ({ program, context, action }) => {
-  const command = program
-    .command('update')
+export const addUpdate: AddCommand = ({ register, context, action }) => {
+  const command = register('update', { runs: 'onStatusCopy', editsFiles: true })
     .description('Set fields in a cluster spec, preserving comments. Writes nothing if the result would be invalid.')
     .argument('<name>', 'the cluster')
     .option(

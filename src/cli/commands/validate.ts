@@ -20,9 +20,8 @@ import { print, printStderr } from '../command.ts';
 import type { CliContext } from '../context.ts';
 import { type PathFlags, pathsOf, withPaths } from '../files/paths.ts';
 
-export const addValidate: AddCommand = ({ program, context, action }) => {
-  const command = program
-    .command('validate')
+export const addValidate: AddCommand = ({ register, context, action }) => {
+  const command = register('validate', { runs: 'here' })
     .description('Validate spec files and list all errors. Needs no controller and no provider.')
     .argument('[path...]', 'files or directories (default: all of --specs)');
   withPaths(command, 'specs').action(

@@ -7,9 +7,8 @@ import { type AddCommand, print } from '../command.ts';
 import { type PathFlags, pathsOf, withPaths } from '../files/paths.ts';
 import { outputOption } from '../flags.ts';
 
-export const addVolumes: AddCommand = ({ program, context, action }) => {
-  const command = program
-    .command('volumes')
+export const addVolumes: AddCommand = ({ register, context, action }) => {
+  const command = register('volumes', { runs: 'onLeader' })
     .description("List a cluster's volumes with their node, state, services, contents and last backup.")
     .argument('<name>', 'the cluster')
     .addOption(outputOption('table', 'json'));

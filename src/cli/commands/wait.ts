@@ -25,9 +25,8 @@ interface Flags extends PathFlags {
   readonly wellFor?: number;
 }
 
-export const addWait: AddCommand = ({ program, context, action }) => {
-  const command = program
-    .command('wait')
+export const addWait: AddCommand = ({ register, context, action }) => {
+  const command = register('wait', { runs: 'onStatusCopy', needsCurrentStatus: 'toReport', coversAllClusters: true })
     .description(
       'Wait until a cluster is Ready with its current spec, or is deleted. Fails immediately if the cluster is stalled or held.',
     )

@@ -9,9 +9,8 @@ interface Flags extends PathFlags {
   readonly port?: number;
 }
 
-export const addWeb: AddCommand = ({ program, context, action }) => {
-  const command = program
-    .command('web')
+export const addWeb: AddCommand = ({ register, context, action }) => {
+  const command = register('web', { runs: 'here' })
     .description(
       "Open an SSH tunnel to the web UI of the controller on a swarm's managers or on its own EC2 instance, and print its link. The tunnel follows the leader until Ctrl-C.",
     )

@@ -120,7 +120,7 @@ describe('skep exec', () => {
       const harness = await aCluster({ w1: [{ name: 'shop_web.1.abc' }] });
       expect(await harness.run('exec', 'demo', 'shop_web', 'psql', ...option.split(' '))).toBe(2);
       expect(harness.stderr.text()).toContain('is ambiguous after "psql"');
-      expect(harness.stderr.text()).toContain('skep exec [options] <name> <task> -- [command...]');
+      expect(harness.stderr.text()).toContain('skep exec [options] [name] <task> -- [command...]');
       expect(harness.reached).toEqual([]);
     },
   );

@@ -94,8 +94,8 @@ describe('a released stack', () => {
     await until('Healthy');
     expect((await run('deployments', 'demo')).output).toMatch(/changed: shop_web.*\n.*Version 1/);
     expect(await run('exec', 'web', '--', 'true')).toMatchObject({
-      code: 2,
-      output: expect.stringContaining('no status for web'),
+      code: 1,
+      output: expect.stringContaining('demo is simulated'),
     });
   });
 
