@@ -36,7 +36,7 @@ function addTest(group: Command, { context, action }: CommandSetup): void {
         ]);
         const settings = flags.settings === undefined ? {} : await readSettings(flags.settings, context.cwd);
         const { zone = null, login: logsIn, yesIKnow: confirmation } = flags;
-        const suite = await context.pluginTest({ register, settings, zone, logsIn });
+        const suite = await context.pluginTest({ program, settings, zone, logsIn });
         if (suite === null)
           throw badInput(
             `${program}: the plugin was not found, or is not executable. A path must contain a /, as in ./mine`,
