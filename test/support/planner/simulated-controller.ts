@@ -20,6 +20,8 @@ import { createWorldStore } from '../../../src/providers/simulated/world-store.t
 import { createFakeClock, type FakeClock } from '../fake-clock.ts';
 import { aSpec, SOURCE, type SpecOptions } from './builders.ts';
 
+const RESYNC_MS = 60_000;
+
 interface SimulatedControllerOptions {
   /** Each pass also computes the forecast, which people read. That takes most of the time of a test with a rollout. */
   readonly withForecasts?: boolean;
@@ -100,8 +102,12 @@ export function createSimulatedController(
     return planCluster(...input);
   };
   const planner = { plan, forecast: withForecasts ? foresee : () => null };
-  /** A test may set what happens before each pass. */
-  const hooks = { beforePass: async (): Promise<void> => {} };
+  const hooks = {
+    /** A test may set what happens before each pass. */
+    beforePass: async (): Promise<void> => {},
+    /** True: `whenDue` skips no pass. In production, unrelated events cause such reconciliations. */
+    reconcilesIdly: false,
+  };
   /** Moves virtual time on while the pass waits for something that runs in it. */
   async function pass() {
     await hooks.beforePass();
@@ -112,6 +118,21 @@ export function createSimulatedController(
     passing.catch(() => {}); // told below
     while (!isOver) if (!(await clock.next())) await new Promise((go) => setTimeout(go, 1));
     return passing;
+  }
+  /**
+   * Returns a `pass` for a test that steps the clock. Like the real loop, it reconciles at first, and then only if the world
+   * has changed, an intent waits, or the last outcome asked for it.
+   */
+  function whenDue(): () => Promise<void> {
+    let seen: unknown;
+    let dueAt = 0;
+    return async () => {
+      const machines = worlds.read(cluster)?.machines;
+      if (!hooks.reconcilesIdly && machines === seen && intents.length === 0 && clock.now() < dueAt) return;
+      seen = machines;
+      const { nextMs, failed } = await pass();
+      dueAt = failed ? 0 : clock.now() + Math.min(nextMs ?? RESYNC_MS, RESYNC_MS);
+    };
   }
   return {
     clock,
@@ -124,6 +145,7 @@ export function createSimulatedController(
     events,
     intents,
     pass,
+    whenDue,
     /** What `skep plan` would have shown before the last reconciliation. */
     lastForecast: () => lastInput && makeForecast(...lastInput),
     /** How often a forecast was computed. */

@@ -75,8 +75,9 @@ export function createDataCluster(spec: object = {}, now?: number) {
   }
 
   async function reconcile(passes = 20): Promise<void> {
+    const pass = sim.whenDue();
     for (let i = 0; i < passes; i++) {
-      await sim.pass();
+      await pass();
       await new Promise((done) => setImmediate(done));
       await sim.clock.step(3_000);
       const all = containers();

@@ -290,7 +290,7 @@ describe('a major version that is deployed without a conversion', () => {
 
   it('is recorded as the writer after a downgrade once it has kept running', async () => {
     const cluster = await deployAsIs('postgres:17', 'postgres:15');
-    await cluster.reconcile();
+    await cluster.reconcile(40); // until the resync that follows its first minute
     expect(cluster.status().volumes).toMatchObject([{ contents: 'PostgreSQL 15' }]);
   });
 

@@ -58,8 +58,9 @@ export async function aStackCluster(
   const services = wrap(provider.services as Services);
 
   async function reconcileFor(ms: number, stepMs = 2_000): Promise<void> {
+    const pass = sim.whenDue();
     for (const end = clock.now() + ms; clock.now() < end; await clock.step(stepMs)) {
-      await sim.pass();
+      await pass();
       await clock.settle();
     }
   }
