@@ -9,7 +9,18 @@ import { findPlant, PLANTS } from './plants.mjs';
 
 const ROOT = new URL('../../', import.meta.url).href;
 
-// All in one process: the name of a mistake follows each address of a module, `…/drain.js?intent-lost`, so each has modules of its own.
+/** For each module that the clean runs have loaded, the modules that import it. */
+const importers = new Map();
+/** The planted module and those that import it, directly or not. */
+let affected = new Set();
+
+function withImporters(url) {
+  const found = new Set([url]);
+  for (const each of found) for (const importer of importers.get(each) ?? []) found.add(importer);
+  return found;
+}
+
+// All plants run in one process. An affected module is loaded again under the plant's name, as in `…/drain.js?intent-lost`.
 registerHooks({
   resolve(specifier, context, nextResolve) {
     const { parentURL = ROOT } = context;
@@ -19,8 +30,9 @@ registerHooks({
       isSource ? asked.replace(`${ROOT}src/`, `${ROOT}dist/`).replace(/\.tsx?$/, '.js') : specifier,
       context,
     );
-    const isOurs = found.url.startsWith(ROOT) && !found.url.includes('/node_modules/');
-    return isOurs && !found.url.includes('?') ? { ...found, url: found.url + new URL(parentURL).search } : found;
+    const { search } = new URL(parentURL);
+    if (search === '') importers.set(found.url, (importers.get(found.url) ?? new Set()).add(parentURL));
+    return affected.has(found.url) ? { ...found, url: found.url + search } : found;
   },
   load(url, context, nextLoad) {
     const loaded = nextLoad(url, context);
@@ -40,7 +52,10 @@ async function broken(name, planted) {
 
 const names = process.argv.slice(2);
 const replayed = {};
-for (const name of names.length > 0 ? names : Object.keys(PLANTS))
-  replayed[name] = { planted: await broken(name, `?${name}`), clean: await broken(name, '') };
+for (const name of names.length > 0 ? names : Object.keys(PLANTS)) {
+  const clean = await broken(name, '');
+  affected = withImporters(findPlant(name).url);
+  replayed[name] = { planted: await broken(name, `?${name}`), clean };
+}
 console.log(JSON.stringify(replayed));
 process.exit(0);
