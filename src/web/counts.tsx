@@ -34,8 +34,9 @@ interface CountsQuery {
 export const Counts = ({ rows, query }: { readonly rows: readonly Row[]; readonly query: CountsQuery }) => {
   const nodes = rows.reduce((sum, { declared }) => sum + declared, 0);
   const ready = rows.reduce((sum, row) => sum + row.ready, 0);
-  const phases = [...STATES]
-    .map((phase) => ({ phase, count: rows.filter((row) => stateOf(row) === phase).length }))
+  const counts = new Map<State, number>();
+  for (const state of rows.map(stateOf)) counts.set(state, (counts.get(state) ?? 0) + 1);
+  const phases = STATES.map((phase) => ({ phase, count: counts.get(phase) ?? 0 }))
     .filter(({ count }) => count > 0)
     .sort((a, b) => bySeverity(headlineOfState(a.phase).tone, headlineOfState(b.phase).tone));
   if (rows.length === 0) return null;
