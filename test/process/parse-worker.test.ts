@@ -1,3 +1,4 @@
+import { once } from 'node:events';
 import { Worker } from 'node:worker_threads';
 import { afterEach, describe, expect, it } from 'vitest';
 import { createParser, inProcessParser, type SpecParser } from '../../src/controller/loop/parse-worker.ts';
@@ -33,6 +34,24 @@ describe('the parser thread', () => {
     expect(expected.documents[0]?.spec).not.toBeNull();
     expect(await open().parse('demo.yaml', DEMO)).toEqual(expected);
     expect(await parser?.parse('demo.yaml', Buffer.from(DEMO))).toEqual(expected);
+  });
+
+  it('ends when it is idle, and its successor has the same limits', async () => {
+    const exits: Promise<unknown>[] = [];
+    parser = createParser({
+      timeoutMs: LIMIT_MS,
+      idleMs: 10,
+      startThread(resourceLimits) {
+        const worker = new Worker(THREAD, { resourceLimits });
+        exits.push(once(worker, 'exit'));
+        return worker;
+      },
+    });
+    await parser.parse('demo.yaml', DEMO);
+    await exits[0];
+    const [next, slow] = await Promise.all([parser.parse('demo.yaml', DEMO), parser.parse('slow.yaml', SLOW)]);
+    expect([next.documents[0]?.name, exits.length]).toEqual(['demo', 2]);
+    expect(slow.errors[0]?.message).toContain('takes longer than 1 s');
   });
 
   it('aborts a slow parse on time without blocking the main thread, and parses the next file', async () => {

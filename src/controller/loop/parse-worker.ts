@@ -28,6 +28,8 @@ export type ParseResponse = 'ready' | { readonly parsed: ParsedFile };
 export interface ParserOptions {
   /** Per-file timeout in ms, in both wall time and CPU time. Excludes queueing and thread startup. */
   readonly timeoutMs: number;
+  /** The thread ends after this many ms without a file. */
+  readonly idleMs?: number;
   readonly clock?: Clock;
   /** Returns this process's CPU time in ms. */
   readonly processorMs?: () => number;
@@ -40,6 +42,9 @@ const MAX_TIMEOUT_FACTOR = 10;
 /** Minimum interval between two checks of the CPU time. */
 const MIN_CPU_POLL_MS = 10;
 
+/** An idle thread keeps about 15 MB, and a new one starts in under a second. Edits that follow each other share one. */
+const IDLE_MS = 120_000;
+
 const CLOSED = 'was not parsed: the parser is closed';
 
 /** At its densest, 1 MiB of YAML produces about 200 MiB of tokens and nodes. */
@@ -47,10 +52,15 @@ const RESOURCE_LIMITS: ResourceLimits = { maxOldGenerationSizeMb: 384, maxYoungG
 
 /**
  * Creates a parser with one worker thread, which parses files sequentially. The thread starts with the first file, and
- * is restarted if a file crashes it.
+ * is restarted if a file crashes it, or if it has ended while idle.
  */
-export function createParser({ startThread = startBundledThread, ...options }: ParserOptions): SpecParser {
+export function createParser({
+  startThread = startBundledThread,
+  idleMs = IDLE_MS,
+  ...options
+}: ParserOptions): SpecParser {
   let thread: Worker | null = null;
+  let idleTimer: NodeJS.Timeout | undefined;
   let closed = false;
   let queueTail: Promise<unknown> = Promise.resolve();
 
@@ -66,7 +76,13 @@ export function createParser({ startThread = startBundledThread, ...options }: P
     return typeof first === 'string' && first !== 'ready' ? first : worker;
   }
 
+  function endIdleThread(): void {
+    void thread?.terminate();
+    thread = null;
+  }
+
   async function parseNow(job: ParseJob): Promise<ParseResult> {
+    clearTimeout(idleTimer);
     if (closed) return abortedParse(job.path, CLOSED);
     const worker = thread ?? (await openThread());
     if (typeof worker === 'string') return abortedParse(job.path, closed ? CLOSED : worker);
@@ -77,7 +93,10 @@ export function createParser({ startThread = startBundledThread, ...options }: P
     const outcome = await Promise.race([response, waitForParseTimeout(options, controller.signal)]);
     controller.abort();
     worker.unref();
-    if (typeof outcome !== 'string') return outcome.parsed;
+    if (typeof outcome !== 'string') {
+      idleTimer = setTimeout(endIdleThread, idleMs).unref();
+      return outcome.parsed;
+    }
     thread = null;
     await worker.terminate();
     return abortedParse(job.path, closed ? CLOSED : outcome);
