@@ -11,8 +11,10 @@ set -euo pipefail
 
 version=2.11.9
 root=${SKEP_TEST_CACHE:-${HOME:-/root}/.cache/skep-test}/https-tools-$version
+mkdir -p "${root%/*}"
+exec 9>"$root.lock"
+flock 9 # a concurrent run waits, and then finds the directory
 if [ ! -d "$root" ]; then
-  mkdir -p "${root%/*}"
   work=$(mktemp -d "$root.XXXXXX")
   trap 'rm -rf "$work"' EXIT
   (cd "$work" && apt-get -qq -o APT::Sandbox::User=root download caddy pebble) >&2
@@ -21,7 +23,6 @@ if [ ! -d "$root" ]; then
   install -D "$work/bin/caddy" "$work/image/usr/bin/caddy"
   tar -C "$work/image" --owner=0 --group=0 --mode=a+rX -cf "$work/proxy.tar" .
   rm -rf "$work"/{image,*.deb}
-  # Another test may have finished first.
-  mv -T "$work" "$root" 2>/dev/null || [ -d "$root" ]
+  mv -T "$work" "$root"
 fi
 echo "$root"
