@@ -11,7 +11,18 @@ function sourceOf(compiled: string): string | null {
   return path === undefined ? null : readFileSync(path, 'utf8');
 }
 
-it('the benchmarks, which are not type-checked, import only names that skep exports', () => {
+it('every script in bench and build is type-checked, unless it predates that rule', () => {
+  const older = readFileSync(join(ROOT, 'test/env/unchecked-scripts.txt'), 'utf8').split('\n');
+  const unchecked = ['bench', 'build']
+    .flatMap((directory) =>
+      readdirSync(join(ROOT, directory), { recursive: true }).map((name) => `${directory}/${name}`),
+    )
+    .filter((path) => path.endsWith('.mjs') && !older.includes(path))
+    .filter((path) => !readFileSync(join(ROOT, path), 'utf8').startsWith('// @ts-check\n'));
+  expect(unchecked, 'start these files with // @ts-check').toEqual([]);
+});
+
+it('the benchmarks, of which the older ones are not type-checked, import only names that skep exports', () => {
   const imports = benchmarks.flatMap((name) => {
     const text = readFileSync(join(ROOT, 'bench', name), 'utf8');
     return [...text.matchAll(/import \{([^}]+)\} from '\.\.\/dist\/([^']+)\.js'/g)].flatMap(

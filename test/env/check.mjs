@@ -1,9 +1,13 @@
-// check: `npm run check`. Runs `npm test` and the linters in parallel.
+// check: `npm run check`. Runs `npm test`, the type check and the linters in parallel.
 //
-// Usage: node test/env/check.mjs [--lint]    --lint: run only the linters
+// Usage: node test/env/check.mjs [--lint]    --lint: leave out the tests
 // Prints the duration of each check, and the output of each that failed. Exits 1 if any failed.
-import { linters, runCheck } from './lint.mjs';
+import { linters, runCheck, TYPE_CHECK } from './lint.mjs';
 
-const tests = process.argv.includes('--lint') ? [] : [{ program: 'npm', args: ['test', '--', '--reporter=dot'] }];
-const results = await Promise.all([...tests, ...linters()].map(runCheck));
+const TESTS = { name: 'tests', program: 'npm', args: ['test', '--', '--reporter=dot'] };
+const BUILD = { name: 'build', program: 'node', args: [TYPE_CHECK.args[0], '-p', 'tsconfig.build.json'] };
+
+const tests = process.argv.includes('--lint') || runCheck(TESTS);
+const isBuilt = await runCheck(BUILD);
+const results = await Promise.all([tests, isBuilt, ...[TYPE_CHECK, ...linters()].map(runCheck)]);
 process.exit(results.every(Boolean) ? 0 : 1);

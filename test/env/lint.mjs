@@ -17,16 +17,22 @@ const SHELLCHECK_EXEMPT = [
   'manifests/instances/failed-command.sh',
 ];
 
-/** Each linter as a program and its arguments. */
+const TSC = 'node_modules/typescript-7/bin/tsc';
+
+export const TYPE_CHECK = { name: 'types', program: 'node', args: [TSC, '--noEmit'] };
+
+/** Each linter as a program and its arguments. The benchmarks import dist/, so it must be built first. */
 export const linters = () => [
   { program: 'biome', args: ['ci', '--error-on-warnings', '.'] },
   { program: 'depcruise', args: ['--config', '.dependency-cruiser.cjs', 'src'] },
   { program: 'knip', args: [] },
+  { name: 'types of scripts', program: 'node', args: [TSC, '-p', 'tsconfig.scripts.json'] },
   { program: 'shellcheck', args: shellScripts() },
+  { name: 'embedded shell', program: 'node', args: ['test/env/embedded-shell.mjs'], needs: 'shellcheck' },
 ];
 
 /** Runs a check, prints its duration and, if it fails, its output. Resolves to true if it passed. */
-export function runCheck({ program, args }) {
+export function runCheck({ program, name = program, args }) {
   const started = performance.now();
   const env = { ...process.env, PATH: `${root}node_modules/.bin:${process.env.PATH}` };
   return new Promise((resolve) => {
@@ -38,7 +44,7 @@ export function runCheck({ program, args }) {
     });
     child.on('close', (code) => {
       const seconds = String(Math.round((performance.now() - started) / 1_000)).padStart(5);
-      console.log(code === 0 ? `ok     ${seconds} s  ${program}` : `FAILED ${seconds} s  ${program}\n${output}`);
+      console.log(code === 0 ? `ok     ${seconds} s  ${name}` : `FAILED ${seconds} s  ${name}\n${output}`);
       resolve(code === 0);
     });
   });
