@@ -1,11 +1,14 @@
 // Runs one benchmark. bench/README.md describes each one and its arguments.
 //
 // Usage: npm run bench -- NAME [ARGS]
+// It runs on the Node.js of a release. BENCH_NODE=own selects the one that runs this script.
 import { spawnSync } from 'node:child_process';
 import { fileURLToPath } from 'node:url';
+import { shippedNode } from '../test/env/shipped-node.mjs';
 
 const NAMES = [
   'cloudformation',
+  'commands',
   'create',
   'database-upgrade',
   'deploy',
@@ -49,4 +52,7 @@ const path = (relative) => fileURLToPath(new URL(relative, import.meta.url));
 const command = VITEST_FILES[name]
   ? [path('../node_modules/vitest/vitest.mjs'), 'run', '--project', ...VITEST_FILES[name]]
   : [...(NODE_FLAGS[name] ?? []), path(`${name}.mjs`)];
-process.exit(spawnSync(process.execPath, [...command, ...args], { stdio: 'inherit' }).status ?? 1);
+const { program, env } = process.env.BENCH_NODE === 'own' ? { program: process.execPath } : shippedNode();
+process.exit(
+  spawnSync(program, [...command, ...args], { stdio: 'inherit', env: { ...process.env, ...env } }).status ?? 1,
+);

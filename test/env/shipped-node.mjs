@@ -10,7 +10,7 @@ const CACHE = process.env.SKEP_TEST_CACHE ?? `${homedir()}/.cache/skep-test`;
 /**
  * The Node.js and SQLite that releases bundle: the `program`, and the `env` that makes it and its child processes use them.
  * They are installed once per machine, on Linux x64 only. Other platforms get the current Node.js.
- * @param compiled a directory for the compile cache, which saves a quarter of the CPU time of each start
+ * @param compiled a directory for the compile cache, which saves a quarter of the CPU time of each start. Without it, each program decides
  */
 export function shippedNode(compiled) {
   if (process.platform !== 'linux' || process.arch !== 'x64') return { program: process.execPath, env: {} };
@@ -22,7 +22,7 @@ export function shippedNode(compiled) {
     env: {
       PATH: `${dirname(program)}${delimiter}${process.env.PATH}`,
       NODE_OPTIONS: `${process.env.NODE_OPTIONS ?? ''} ${preload}`,
-      NODE_COMPILE_CACHE: compiled,
+      ...(compiled && { NODE_COMPILE_CACHE: compiled }),
       SKEP_TEST_SQLITE: `${home}/node_modules/better-sqlite3`,
     },
   };
