@@ -62,6 +62,7 @@ function builtTree() {
   run('tar', ['-xf', join(work, 'tree.tar'), '-C', tree]);
   symlinkSync(join(root, 'node_modules'), join(tree, 'node_modules'));
   run(process.execPath, [join(root, 'node_modules/typescript-7/bin/tsc'), '-p', 'tsconfig.build.json'], tree);
+  run(process.execPath, ['build/bundle.mjs'], tree);
   return tree;
 }
 

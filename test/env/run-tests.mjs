@@ -1,6 +1,6 @@
-// run-tests: checks the types and runs the unit tests, or runs rows of tests.tsv.
+// run-tests: runs the unit tests, or runs rows of tests.tsv.
 //
-// Usage: node test/env/run-tests.mjs [ARGS]                  types and unit tests. ARGS go to vitest
+// Usage: node test/env/run-tests.mjs [ARGS]                  the unit tests. ARGS go to vitest
 //        node test/env/run-tests.mjs --all                   the linters and the tier ci, as far as this machine can run it
 //        node test/env/run-tests.mjs --promises              the linters and the tier promises, with no skips
 //        node test/env/run-tests.mjs --suite NAME [ARGS]     a suite, or one test such as long/moves. ARGS go to vitest or the fault search
@@ -37,8 +37,10 @@ else if (isAll || isRequired || isMeasured || isResumed)
   await runRows(rowsOfTier(readTable(), isPromises ? 'promises' : 'ci'), []);
 else {
   const unit = ['node_modules/vitest/vitest.mjs', 'run', '--project', 'unit', ...args];
-  const isGood = (await node(TSC, '--noEmit')) && (await node(...unit));
-  console.log(`${isGood ? 'Types and unit tests are good' : 'Failed'}. Everything else: npm run test:all`);
+  const isGood = await node(...unit);
+  console.log(
+    `${isGood ? 'The unit tests passed' : 'Failed'}. Types and linters: npm run check. Everything else: npm run test:all`,
+  );
   process.exitCode = isGood ? 0 : 1;
 }
 
@@ -68,7 +70,7 @@ async function runRows(rows, extraArgs) {
   const prepared = node('test/env/prepare.mjs', ...parts);
 
   const unit = todo.find(({ test, tier }) => test === 'unit' && tier === 'ci');
-  const isBuilt = await node(TSC, '-p', 'tsconfig.build.json');
+  const isBuilt = (await node(TSC, '-p', 'tsconfig.build.json')) && (await node('build/bundle.mjs'));
   // The README promises that `npm test` needs no root. The user's copy is prepared during the type check.
   const isRoot = process.platform === 'linux' && process.getuid() === 0;
   const [user, isTyped] = isBuilt
@@ -95,7 +97,7 @@ async function runRows(rows, extraArgs) {
   );
   if (unit) await run(unit, { user });
   user?.remove();
-  const checks = isSuite ? [] : linters().filter(({ program }) => !obstacles[program]);
+  const checks = isSuite ? [] : linters().filter(({ program, needs = program }) => !obstacles[needs]);
   const lints = await Promise.all(checks.map(runCheck));
   const isPrepared = await prepared;
   const queued = todo.filter((row) => row !== unit && !simulations.includes(row));

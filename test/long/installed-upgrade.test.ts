@@ -28,7 +28,7 @@ describe('upgrading skep on the managers', () => {
     const archive = await site.archive((release) => {
       const manifest = join(release, 'package.json');
       writeFileSync(manifest, JSON.stringify({ ...JSON.parse(readFileSync(manifest, 'utf8')), version }));
-      appendFileSync(join(release, 'dist/main.js'), `\n${fault}\n`);
+      appendFileSync(join(release, 'dist/bundle/main.js'), `\n${fault}\n`);
     });
     return ['install', 'prod', '--archive', archive, '--min-ready', '5s', '--yes-i-know', 'prod'];
   }

@@ -1,4 +1,4 @@
-import { readFileSync, writeFileSync } from 'node:fs';
+import { readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, afterEach, beforeAll, expect, it } from 'vitest';
 import { parse, parseDocument } from 'yaml';
@@ -28,10 +28,11 @@ const status = async () =>
 
 /** The controller stays compatible with 0.9 for one minute instead of ten. */
 function shortenProbation(directory: string): void {
-  const file = join(directory, 'dist/model/installed/writer-version.js');
+  const chunks = readdirSync(join(directory, 'dist/bundle')).map((name) => join(directory, 'dist/bundle', name));
+  const file = chunks.find((chunk) => readFileSync(chunk, 'utf8').includes('VERSION_PROBATION_MS = ')) ?? '';
   const text = readFileSync(file, 'utf8');
-  expect(text).toContain('VERSION_PROBATION_MS = 10 * ');
-  writeFileSync(file, text.replace('VERSION_PROBATION_MS = 10 * ', 'VERSION_PROBATION_MS = '));
+  expect(text).toContain('VERSION_PROBATION_MS = 6e5');
+  writeFileSync(file, text.replace('VERSION_PROBATION_MS = 6e5', 'VERSION_PROBATION_MS = 6e4'));
 }
 
 beforeAll(async () => {

@@ -1,6 +1,6 @@
 // The program as users run it, with the test times set in its composition root: `node test/support/real-cluster/launch.mjs ARGS…`.
 // SKEP_TEST_FAILPOINTS arms failpoints (`name@n`, see src/base/failpoint.ts): the process kills itself there.
-import { main } from '../../../dist/main.js';
+import { main } from '../../../dist/bundle/main.js';
 
 // SKEP_TEST_LEASE_TIMES=3 makes the times of the lease three times as long, for a store that is slower than a file.
 const times = Number(process.env.SKEP_TEST_LEASE_TIMES ?? 1);

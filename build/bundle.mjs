@@ -1,0 +1,78 @@
+// @ts-check
+// bundle: combines the modules in dist/ into dist/bundle/, which bin/skep.js runs. A command spends most of its time loading modules, and
+// the bundle has a quarter as many. Each lazy import stays lazy, and no function is renamed beyond a suffix such as `$1`.
+//
+// Usage: node build/bundle.mjs      after tsc. `npm run build` runs both
+import { existsSync, mkdirSync, readdirSync, readFileSync, renameSync, rmSync, writeFileSync } from 'node:fs';
+import { basename, isAbsolute, join, relative, sep } from 'node:path';
+import { fileURLToPath } from 'node:url';
+import { rolldown } from 'rolldown';
+
+const DIST = fileURLToPath(new URL('../dist/', import.meta.url));
+const OUT = join(DIST, 'bundle');
+/** The other dependencies stay in node_modules: they have native code, read their own files, or are rarely loaded. */
+const BUNDLED = /^(chokidar|commander|croner|hono|@hono\/node-server|picocolors|readdirp|yaml|zod)(\/|$)/;
+
+/**
+ * A module finds manifests and programs relative to its own place in dist/. Only the parser's thread is beside the chunks.
+ * @type {import('rolldown').Plugin}
+ */
+const keepModuleUrls = {
+  name: 'keep-module-urls',
+  transform: {
+    filter: { code: 'import.meta.url' },
+    handler(code, id) {
+      if (!id.startsWith(DIST) || basename(id) === 'parse-worker.js') return null;
+      const path = JSON.stringify(relative(OUT, id).replaceAll(sep, '/'));
+      return code.replaceAll('import.meta.url', `new URL(${path}, import.meta.url).href`);
+    },
+  },
+};
+
+/**
+ * The license of each package that these modules belong to. Throws if a package has none.
+ * @param {string[]} modules
+ */
+function licensesOf(modules) {
+  const foreign = modules.filter((id) => isAbsolute(id) && !id.startsWith(DIST));
+  const packages = foreign.flatMap((id) => /^.*node_modules[\\/](?:@[^\\/]+[\\/])?[^\\/]+/.exec(id)?.[0] ?? []);
+  const licenses = [...new Set(packages)].sort().map((directory) => {
+    const { name, version } = JSON.parse(readFileSync(join(directory, 'package.json'), 'utf8'));
+    const file = readdirSync(directory).find((each) => /^licen[cs]e/i.test(each));
+    if (!file) throw new Error(`${name} has no license file, so it cannot be bundled`);
+    return `# ${name} ${version}\n\n${readFileSync(join(directory, file), 'utf8').trim()}\n`;
+  });
+  return licenses.join('\n');
+}
+
+/**
+ * Replaces only the files that differ, because a running controller may still import a chunk.
+ * @param {Map<string, string>} files
+ */
+function write(files) {
+  mkdirSync(OUT, { recursive: true });
+  for (const [name, text] of files) {
+    const path = join(OUT, name);
+    if (existsSync(path) && readFileSync(path, 'utf8') === text) continue;
+    writeFileSync(`${path}.new`, text);
+    renameSync(`${path}.new`, path);
+  }
+  for (const name of readdirSync(OUT)) if (!files.has(name)) rmSync(join(OUT, name));
+}
+
+const build = await rolldown({
+  input: [join(DIST, 'main.js'), join(DIST, 'controller/loop/parse-worker-thread.js')],
+  platform: 'node',
+  tsconfig: false,
+  external: (id) => !id.startsWith('.') && !isAbsolute(id) && !BUNDLED.test(id),
+  plugins: [keepModuleUrls],
+  checks: { ineffectiveDynamicImport: false, pluginTimings: false },
+  // Its comments would name the directory of the build, and a release must be reproducible.
+  experimental: { attachDebugInfo: 'none' },
+});
+// Without a hash in its name, a chunk replaces its entry in the compile cache, which therefore does not grow.
+const { output } = await build.generate({ chunkFileNames: '[name].js', comments: false, minifyInternalExports: false });
+await build.close();
+const chunks = output.filter((file) => file.type === 'chunk');
+const files = new Map(chunks.map(({ fileName, code }) => [fileName, code]));
+write(files.set('LICENSES.txt', licensesOf(chunks.flatMap(({ moduleIds }) => moduleIds))));

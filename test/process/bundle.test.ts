@@ -1,0 +1,48 @@
+import { spawnSync } from 'node:child_process';
+import { chmodSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
+import module from 'node:module';
+import { join } from 'node:path';
+import { describe, expect, it } from 'vitest';
+import manifest from '../../package.json' with { type: 'json' };
+import { temporaryDirectory } from '../controller/loop/support/specs.ts';
+
+const ROOT = join(import.meta.dirname, '../..');
+const PRINTS_VERSION = { status: 0, stdout: `${manifest.version}\n`, stderr: '' };
+
+const printVersion = (env: NodeJS.ProcessEnv, ...flags: readonly string[]) =>
+  spawnSync(process.execPath, [...flags, join(ROOT, 'bin/skep.js'), '--version'], { env, encoding: 'utf8' });
+
+describe('the bundle', () => {
+  it('names its functions in a stack trace', () => {
+    const trace = 'process.stdout.write = () => { console.trace(); process.exit(); }; Error.stackTraceLimit = 50';
+    const { stderr } = printVersion({}, `--import=data:text/javascript,${trace}`);
+    expect(stderr).toMatch(/at (async )?runCli \(.*\/dist\/bundle\/run-cli\.js:\d+/);
+  });
+
+  it.each(['commander', 'hono', 'yaml', 'zod'])('ships the license of %s', (name) => {
+    const license = readFileSync(join(ROOT, 'node_modules', name, 'LICENSE'), 'utf8').trim();
+    expect(readFileSync(join(ROOT, 'dist/bundle/LICENSES.txt'), 'utf8')).toContain(license);
+  });
+});
+
+describe('the compile cache', () => {
+  it("is in the user's cache directory, if Node has one", () => {
+    const caches = temporaryDirectory();
+    expect(printVersion({ XDG_CACHE_HOME: caches })).toMatchObject(PRINTS_VERSION);
+    expect(readdirSync(caches)).toEqual('enableCompileCache' in module ? ['skep'] : []);
+  });
+
+  it('is not used in a directory that every user can write to', () => {
+    const caches = temporaryDirectory();
+    chmodSync(caches, 0o777);
+    expect(printVersion({ XDG_CACHE_HOME: caches })).toMatchObject(PRINTS_VERSION);
+    expect(readdirSync(caches)).toEqual([]);
+  });
+
+  it('changes nothing if it cannot be written', () => {
+    const caches = temporaryDirectory();
+    writeFileSync(join(caches, 'skep'), 'not a directory');
+    expect(printVersion({ XDG_CACHE_HOME: caches })).toMatchObject(PRINTS_VERSION);
+    expect(printVersion({ XDG_CACHE_HOME: join(caches, 'missing') })).toMatchObject(PRINTS_VERSION);
+  });
+});
