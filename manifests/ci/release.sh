@@ -9,10 +9,14 @@
 #   TIMEOUT  give up after this long, default 15m
 #   SKEP     the skep command, default skep
 #
+# Any arguments are passed on to skep deploy, as in: release.sh --name shop-staging
 # Exit 0: the commit runs; 1: the release was refused, has failed or is held; 2: bad input.
 set -euf
 
-set -- --yes --timeout "${TIMEOUT:-15m}"
+# The directory that made a release may otherwise undo it, which a late job in a kept workspace must not.
+export SKEP_PIPELINE=true
+
+set -- --yes --timeout "${TIMEOUT:-15m}" "$@"
 for file in ${FILES:-}; do set -- "$@" --file "$file"; done
 for secret in ${SECRETS:-}; do set -- "$@" --secret "$secret"; done
 if [ "${REPLACE:-}" = true ]; then set -- "$@" --replace; fi

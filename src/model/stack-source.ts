@@ -22,6 +22,28 @@ const sourceCommitSchema = z.object({
 });
 export type SourceCommit = Readonly<z.infer<typeof sourceCommitSchema>>;
 
+/** What a commit has changed since it left another branch. The changes are IDs from `git patch-id`. */
+const branchChangesSchema = z.object({
+  /** The last commit that both branches have. */
+  base: z.string(),
+  /** The changed files, relative to the repository. */
+  paths: z.array(z.string()),
+  /** All changes as one patch. */
+  squashed: z.string(),
+  /** One for each commit. */
+  patches: z.array(z.string()),
+});
+export type BranchChanges = Readonly<z.infer<typeof branchChangesSchema>>;
+
+/** What the build contexts had beyond a plain clone. Paths are relative to the project's directory. */
+const buildInputsSchema = z.object({
+  submodules: z.array(z.string()),
+  lfsFiles: z.array(z.string()),
+  /** Those that git does not track. */
+  envFiles: z.array(z.string()),
+});
+export type BuildInputs = Readonly<z.infer<typeof buildInputsSchema>>;
+
 const imagesSchema = z.record(z.string(), z.string());
 
 /** These replace the fields of the stack's entry. Paths are relative to the spec file, as they are there. */
@@ -46,11 +68,16 @@ export const stackSourceSchema = z.object({
   /** The project's identity: see `Origin`. */
   origin: z.object({
     repository: z.string().optional(),
+    aliases: z.string().optional(),
     directory: z.string().optional(),
     name: z.string().optional(),
   }),
   /** Null if the project was not in git, or the release was converted from a copy. */
   commit: sourceCommitSchema.nullable(),
+  /** Set if the remote's default branch did not have `commit`. */
+  branch: branchChangesSchema.optional(),
+  /** Of the last run that built images. skep 0.10 did not record them. */
+  buildInputs: buildInputsSchema.optional(),
   /** By Compose service: the commit from which its image in `entry.built` was built. */
   imageCommits: z.record(z.string(), sourceCommitSchema),
   releasedBy: z.string(),

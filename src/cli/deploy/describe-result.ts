@@ -5,6 +5,7 @@ import { specHashOf } from '../../model/desired.ts';
 import { shortCommit } from '../../model/image-names.ts';
 import { hasDigest } from '../../model/image-reference.ts';
 import { routeUrlOf } from '../../model/sites/route.ts';
+import { missingEnvWarnings } from '../../operations/deploy/build/incomplete-checkout.ts';
 import type { DeployPlan } from '../../operations/deploy/deploy-plan.ts';
 import { overrideWarningOf } from '../../operations/deploy/project-warnings.ts';
 import { readStatus } from '../../report/status-files.ts';
@@ -42,6 +43,7 @@ export async function describeResult(plan: DeployPlan): Promise<readonly string[
     ...(isUnchanged ? describeKeptTags(plan) : []),
     ...describeUnbuilt(plan),
     ...describeOlderImages(plan),
+    ...missingEnvWarnings(plan).map((warning) => `Warning: ${warning}`),
     ...describeUnsentImages(plan),
     ...describeSecretResults(plan),
     ...(override ? [`Warning: ${override}`] : []),

@@ -3,6 +3,7 @@ import { builderOf, buildIn } from '../../compose/built-images.ts';
 import type { Project } from '../../compose/project/load-project.ts';
 import { splitImage, withoutDigest } from '../../model/image-reference.ts';
 import { isShippedImage, shippedImageName } from '../../model/shipped-images.ts';
+import type { CheckoutScan } from './build/scan-checkout.ts';
 import type { LocatedProject } from './locate-project.ts';
 
 /** Which services `skep deploy` builds. Pure. */
@@ -27,6 +28,8 @@ export interface BuildPlan {
   readonly pushTo: readonly string[];
   /** For the plan: the privileges that each build has had. Omitted until the targets are built. */
   readonly privileges?: readonly string[];
+  /** Omitted until the targets are built. */
+  readonly checkout?: CheckoutScan;
 }
 
 /** Stands for the digest of an image until it has been pushed. */

@@ -45,7 +45,12 @@ export function chooseName({ found, named, origin, copies, read }: NameInputs): 
     throw badInput(
       `This project is deployed as ${namesOf(own)}, and its files now give it another name. Choose the stack with --name: a new name creates a second stack, with empty volumes. Nothing was written.`,
     );
-  return onlyNameOf(meant) ?? name;
+  // A second stack, such as one for staging, needs --name. Its files must not reach the first one if that is forgotten.
+  const isDefault = (copy: CopiedStack): boolean =>
+    copy.name === name &&
+    (named.env ?? copy.env) === copy.env &&
+    (named.compose ?? []).every((path) => copy.compose.includes(path));
+  return meant.some(isDefault) ? name : (onlyNameOf(meant) ?? name);
 }
 
 const namesOf = (stacks: readonly { readonly name: string }[]): string => stacks.map(({ name }) => name).join(', ');

@@ -15,6 +15,8 @@ export function changesNothing(plan: DeployPlan, preview: StackPreview | null): 
   if (plan.text !== plan.located.file.text || builds.targets.some(({ pushTo }) => pushTo)) return false;
   // Without a release, a push also sends the files of other stacks.
   if (!release) return controller.set === null && !copy?.write.length && !copy?.remove.length;
+  // A new address of the repository is recorded, so that the next run needs no --name.
+  if (plan.project.origin.aliases !== release.current?.origin.aliases) return false;
   return !sendsSpec(plan, release) && repeatsRelease(plan, release);
 }
 

@@ -5,6 +5,7 @@ import type { Paths } from '../../model/paths.ts';
 import type { StackSource } from '../../model/stack-source.ts';
 import type { ReleaseStore } from '../../spec-files/delivery/release-store.ts';
 import { type BuiltImage, buildImages } from './build/build-images.ts';
+import { assertCompleteCheckout } from './build/incomplete-checkout.ts';
 import { pushImages } from './build/push-images.ts';
 import { sendImages } from './build/send-images.ts';
 import { changesNothing, confirmPlan } from './confirm-plan.ts';
@@ -151,5 +152,8 @@ function withImages(draft: DeployDraft, built: DeployDraft, images: readonly Bui
     buildSectionsOf(draft) === buildSectionsOf(built);
   if (!draft.release || !isSame)
     throw new CliError('What this run has built is no longer what the stack needs. Nothing was released: try again.');
-  return images.length === 0 ? draft : { ...draft, entry: { ...draft.entry, built: { ...built.entry.built } } };
+  if (images.length === 0) return draft;
+  const builds = { ...built.builds, ...draft.builds };
+  assertCompleteCheckout({ ...draft, builds });
+  return { ...draft, builds, entry: { ...draft.entry, built: { ...built.entry.built } } };
 }

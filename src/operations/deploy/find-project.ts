@@ -8,10 +8,11 @@ import { isReleased, releaseFilesIn, type StackSource } from '../../model/stack-
 import { type FileChoice, findFiles } from '../../spec-files/default-files.ts';
 import type { ControllerFiles } from '../../spec-files/delivery/release-store.ts';
 import type { LocatedSpec } from '../../spec-files/spec-files.ts';
-import { type CopiedStack, chooseName, onlyNameOf, projectNameOf } from './choose-name.ts';
+import { onlyNameOf, projectNameOf } from './choose-name.ts';
 import { copyDirectoriesOf, type FoundProject, listedFilesOf, moved, type ProjectRequest } from './locate-project.ts';
 import { MANIFEST, readManifest } from './project-copy.ts';
-import { originOf } from './project-origin.ts';
+import { originOf, remoteOf } from './project-origin.ts';
+import { type DeployedProject, recognizeProject } from './recognize-project.ts';
 
 /** Finds a project's files and name as Compose does, unless an earlier run has chosen them. */
 export async function findProject(
@@ -38,13 +39,13 @@ export async function findProject(
   };
   const found = findFiles(source, named, read);
   const stacks = stacksOf(located, controller);
-  const origin = isInPlace ? {} : await originOf(source, specs, caller);
+  const remote = isInPlace ? null : await remoteOf(source, caller);
   const copies = isInPlace ? [] : await copiedStacksOf(stacks, located, controller, { source, read });
-  const name =
-    request.name ??
-    (isInPlace
-      ? (inPlaceNameOf(stacks, located, source, found) ?? projectNameOf(found, read))
-      : chooseName({ found, named, origin, copies, read }));
+  const inPlaceName = () => request.name ?? inPlaceNameOf(stacks, located, source, found) ?? projectNameOf(found, read);
+  const checkout = { found, named, read, remote, copies, origin: originOf(source, specs, remote) };
+  const { name, origin, isRenamed } = isInPlace
+    ? { name: inPlaceName(), origin: {}, isRenamed: false }
+    : await recognizeProject(checkout, request.name, caller);
   return {
     name,
     source,
@@ -53,6 +54,7 @@ export async function findProject(
     named,
     found,
     origin,
+    isRenamed,
     earlierOrigin: copies.find((copy) => copy.name === name)?.origin,
     entry: stacks.find((stack) => stack.name === name),
   };
@@ -89,8 +91,8 @@ async function copiedStacksOf(
   located: LocatedSpec,
   controller: ControllerFiles,
   { source, read }: { readonly source: string; readonly read: ReadEntry },
-): Promise<readonly CopiedStack[]> {
-  const copies: CopiedStack[] = [];
+): Promise<readonly DeployedProject[]> {
+  const copies: DeployedProject[] = [];
   for (const stack of stacks) {
     const listed = listedFilesOf(located, stack);
     const home = copyDirectoriesOf(stack.name, located).find((path) => isWithin(path, listed.compose[0] ?? ''));
@@ -101,7 +103,7 @@ async function copiedStacksOf(
     // Production's env file may name the project, and this clone may have another one, or none.
     const env = release && listed.env && releaseFilesIn(dirname(located.file.path), release).get(listed.env);
     const withEnv: ReadEntry = (path) => (env && path === files.env ? { kind: 'file', bytes: env } : read(path));
-    copies.push({ name: stack.name, ...files, origin, read: withEnv });
+    copies.push({ name: stack.name, ...files, origin, home, release, read: withEnv });
   }
   return copies;
 }

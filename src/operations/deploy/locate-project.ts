@@ -16,7 +16,7 @@ import {
 import type { LocatedSpec } from '../../spec-files/spec-files.ts';
 import { declaredNameOf } from './choose-name.ts';
 import { entriesAfterCopy, MANIFEST, type Manifest, readManifest } from './project-copy.ts';
-import { isSameProject, type ProjectOrigin } from './project-origin.ts';
+import { isSameProject, type ProjectOrigin, withAlias } from './project-origin.ts';
 import { withResultsOf } from './release/result-fields.ts';
 
 /** A project's place in the specs directory, and its files there. A released stack has these paths without a copy. */
@@ -47,6 +47,8 @@ export interface FoundProject {
   /** The files that Compose would read. */
   readonly found: FileChoice;
   readonly origin: ProjectOrigin;
+  /** The stack does not know the address of this checkout's remote, and was recognized by its name and history. */
+  readonly isRenamed: boolean;
   /** Of the stack's copy or release. */
   readonly earlierOrigin: ProjectOrigin | undefined;
   /** The local entry of this name, or else the controller's released one. */
@@ -58,7 +60,7 @@ export interface ProjectPlace extends Pick<LocatedProject, 'source' | 'home' | '
   readonly listed: FileChoice;
 }
 
-export interface LocatedProject {
+export interface LocatedProject extends Pick<FoundProject, 'isRenamed'> {
   readonly name: string;
   /** The directory that the operator named. */
   readonly source: string;
@@ -156,7 +158,7 @@ const missingFiles = (source: string) =>
 /** Chooses the Compose files and the variables file. */
 export function chooseFiles(
   request: ProjectRequest,
-  { name, named, found, origin, earlierOrigin: earlier }: FoundProject,
+  { name, named, found, origin, isRenamed, earlierOrigin: earlier }: FoundProject,
   { source, home, existing, listed, manifest, read: readFiles }: ProjectPlace,
 ): LocatedProject {
   const takeoverPath = join(home, takeoverFileOf(request.cluster, name));
@@ -184,6 +186,7 @@ export function chooseFiles(
   const isSame = earlier && isSameProject(origin, earlier);
   // Clones in different places must not change the manifest in turn.
   const known = isSame && origin.repository && earlier?.repository ? earlier : origin;
+  const { repository, aliases } = earlier && isSame !== false ? withAlias(origin, earlier) : origin;
   return {
     name,
     source,
@@ -196,10 +199,12 @@ export function chooseFiles(
     read,
     found: foundInHome,
     origin: {
-      repository: origin.repository ?? earlier?.repository,
+      repository,
+      aliases,
       directory: known.directory,
       name: declaredNameOf({ compose, env }, read),
     },
+    isRenamed,
     hasOrigin: earlier?.directory !== undefined,
     isFromElsewhere: isSame === undefined && earlier?.directory !== undefined,
   };

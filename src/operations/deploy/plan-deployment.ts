@@ -6,9 +6,11 @@ import { renderProject } from '../../compose/render-project.ts';
 import type { RenderedStack } from '../../compose/rendered-stack.ts';
 import type { StackDeclaration } from '../../model/cluster-spec/stacks-schema.ts';
 import { checkSpec } from '../../spec-files/save-spec.ts';
+import { checkoutWarnings } from './build/incomplete-checkout.ts';
 import { checkPlan } from './check-plan.ts';
 import type { DeployDraft, DeployPlan, EntryFields, GitPlan } from './deploy-plan.ts';
 import { publishedPortsOf } from './exposure.ts';
+import { checkLineEndings } from './line-endings.ts';
 import { isFromSource, pathsFrom, relativePath, sourcePathOf } from './locate-project.ts';
 import { withOpenPorts } from './open-ports.ts';
 import { planGit } from './private-files.ts';
@@ -49,6 +51,8 @@ export async function planDeployment(draft: DeployDraft, caller: Caller): Promis
       ...(draft.inspection?.warnings ?? []),
       ...data.warnings,
       ...git.warnings,
+      ...checkoutWarnings(draft),
+      ...checkLineEndings(draft, git.files),
       ...projectWarnings(draft, git.files, copy, caller),
     ],
   };

@@ -30,6 +30,8 @@ export function projectWarnings(
     readsBoth && `a service also reads ${show(defaultEnv)}, although the stack's variables file is ${variablesFile}`,
     isEnvUnused &&
       `docker compose would read ${show(found.env)}, but the stack does not. To use it, add --name ${name} --env ${show(found.env)}`,
+    draft.project.isRenamed &&
+      `stack ${name} was deployed from another git address with the same history, so skep treats both as one project. If this is a fork, choose another name with --name`,
     isFromElsewhere &&
       `stack ${name} was last deployed from another directory. If this is another project, choose another name with --name`,
   ].filter((warning) => typeof warning === 'string');

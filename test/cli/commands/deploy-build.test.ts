@@ -293,7 +293,7 @@ it('warns of .git and every untracked private file in a build context, until the
   execFileSync('git', ['-C', project.source, 'add', '.env', 'defaults.env', 'test']);
   async function check() {
     const plan = await planDeployment(await project.draft(), project.harness.context);
-    return checkContexts(plan, resolveBuilds(plan, ['web'], {}), project.harness.context);
+    return (await checkContexts(plan, resolveBuilds(plan, ['web'], {}), project.harness.context)).warning;
   }
   await project.deploy('--yes');
   expect(project.harness.stderr.text()).toMatch(/a build context contains private files.*unless the build reads it/);

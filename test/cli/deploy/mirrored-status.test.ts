@@ -39,6 +39,6 @@ describe("the status directory that skep deploy fills with an installed controll
     const request = { cluster: 'prod', directory, files: [], profiles: [], data: [], open: [] };
     const draft = await draftDeployment({ ...request, isEmptyAccepted: false, isForced: false }, paths, context);
     const plan = await planDeployment(draft, context);
-    expect(await checkContexts(plan, resolveBuilds(plan, ['web'], {}), context)).toContain('/status');
+    expect((await checkContexts(plan, resolveBuilds(plan, ['web'], {}), context)).warning).toContain('/status');
   });
 });

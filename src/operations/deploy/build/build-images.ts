@@ -15,7 +15,9 @@ import { type ResolvedBuild, resolveBuilds } from './build-sections.ts';
 import { assertBuildx, type BakedImage, bake, exportOf, type ImageExport, imageIdOf } from './buildx.ts';
 import { checkContexts } from './check-contexts.ts';
 import { withHeartbeat } from './heartbeat.ts';
+import { assertCompleteCheckout } from './incomplete-checkout.ts';
 import { withRedactedSecrets } from './redact-secrets.ts';
+import { scanCheckout } from './scan-checkout.ts';
 import { archFor, candidateNodes, queryNodes, type TargetNode } from './target-nodes.ts';
 
 /** The build step of `skep deploy`. It changes neither the specs directory, the cluster nor a registry. */
@@ -67,7 +69,9 @@ export async function buildImages(
     );
   const git = await planFiles(draft, context);
   const sections = resolveBuilds(draft, keys, context.env);
-  const privateFilesWarning = await checkContexts({ ...draft, git }, sections, context);
+  const { visible, warning: privateFilesWarning } = await checkContexts({ ...draft, git }, sections, context);
+  const checkout = await scanCheckout(draft.project.source, visible, draft.release?.current?.buildInputs, context);
+  assertCompleteCheckout({ ...draft, builds: { ...builds, checkout } });
   context.warn(describeOmissions(sections));
   // A mistake in the files should not cost a whole build.
   const check = () => planDeployment(draft, context).then(onChecked);
@@ -79,7 +83,7 @@ export async function buildImages(
   const built = images.flatMap(({ name, services }) => services.map((key) => [key, name]));
   const entry = { ...draft.entry, built: Object.fromEntries(built) };
   const privileges = describePrivileges(sections, draft.project.source);
-  return { draft: { ...draft, entry, builds: { ...builds, privileges } }, images };
+  return { draft: { ...draft, entry, builds: { ...builds, privileges, checkout } }, images };
 }
 
 async function simulateBuilds(draft: DeployDraft, context: DeployContext): Promise<readonly BuiltImage[]> {

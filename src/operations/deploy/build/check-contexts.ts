@@ -12,6 +12,7 @@ import { MANIFEST } from '../project-copy.ts';
 import type { ResolvedBuild } from './build-sections.ts';
 import { isExcluded } from './dockerignore.ts';
 import { privateFilesUnder } from './private-paths.ts';
+import type { VisibleFiles } from './scan-checkout.ts';
 
 type DraftWithFiles = DeployDraft & Pick<DeployPlan, 'git'>;
 
@@ -26,13 +27,13 @@ interface BuildContext {
 
 /**
  * Refuses a context that is missing or outside the project, or through which skep's own files would enter an image.
- * Returns the lines of a warning about the project's private files, which a build may need.
+ * Returns what the builds see, and the lines of a warning about the project's private files, which a build may need.
  */
 export async function checkContexts(
   plan: DraftWithFiles,
   builds: ReadonlyMap<string, ResolvedBuild>,
   caller: Caller,
-): Promise<readonly string[]> {
+): Promise<{ readonly visible: VisibleFiles; readonly warning: readonly string[] }> {
   const all = [...builds].flatMap(([key, build]) =>
     [build.context, ...Object.values(build.additional_contexts)]
       .filter(isLocalContext)
@@ -56,13 +57,14 @@ export async function checkContexts(
   // Mirrored statuses have no secrets, but change with every run. Scripts that never excluded them must keep working.
   const { statusCopy } = plan.paths;
   const changing = [history, ...(statusCopy ? [realPathOf(statusCopy)] : [])].filter((path) => existsSync(path));
-  const untracked = [...changing, ...candidates.filter((path) => !tracked.has(path))];
-  const advice = adviceFor(contexts, untracked);
-  if (advice.length === 0) return [];
-  return [
+  const untracked = candidates.filter((path) => !tracked.has(path));
+  const includes = (path: string) => contexts.some((context) => path === context.root || isVisible(context, path));
+  const advice = adviceFor(contexts, [...changing, ...untracked]);
+  const warning = [
     "Warning: a build context contains private files, .git or skep's status. An image that copies them discloses them, and one with .git or the status changes with every release. Exclude each of them, unless the build reads it.",
     ...advice,
   ];
+  return { visible: { includes, untracked }, warning: advice.length === 0 ? [] : warning };
 }
 
 function contextOf(directory: string, key: string, build: ResolvedBuild, plan: DraftWithFiles): BuildContext {

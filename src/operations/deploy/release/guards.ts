@@ -2,18 +2,32 @@ import { confirm } from '../../../base/confirm.ts';
 import { CliError } from '../../../base/exit.ts';
 import { SKEP } from '../../../model/commands.ts';
 import { describeSourceCommit, shortCommit } from '../../../model/image-names.ts';
-import type { SourceCommit, StackSource } from '../../../model/stack-source.ts';
+import type { SourceCommit } from '../../../model/stack-source.ts';
 import { ago } from '../../../report/time.ts';
 import { plural } from '../../../report/words.ts';
 import type { DeployContext } from '../deploy-context.ts';
 import type { DeployDraft } from '../deploy-plan.ts';
-import { gitLines, searchHistory, type WorkTree } from './work-tree.ts';
+import { type Comparison, compareCommits } from './compare-commits.ts';
+import { gitLines } from './work-tree.ts';
 
 /** The checks that keep a release from undoing another one. They run before the build, and again after a lost race. */
 
-type Head = NonNullable<WorkTree['head']>;
-
 const MAX_LISTED_COMMITS = 10;
+
+const DOUBTS = {
+  shallow: {
+    cause: 'this clone is shallow, and git could not fetch more history',
+    advice: 'Check out the whole history (on GitHub, with fetch-depth: 0)',
+  },
+  unavailable: {
+    cause: 'this clone lacks that commit, and git could not fetch it from origin',
+    advice: 'Have that commit pushed, and pull or merge it',
+  },
+  diverged: {
+    cause: 'no commit here has the same changes, and a trial merge was inconclusive',
+    advice: 'Merge that commit first',
+  },
+} as const;
 
 /** Prints what this release replaces. Throws if it would undo something without the operator's consent. */
 export async function guardRelease(draft: DeployDraft, context: DeployContext): Promise<void> {
@@ -26,13 +40,9 @@ export async function guardRelease(draft: DeployDraft, context: DeployContext): 
 
   const deployed = current.commit;
   const { root, head } = tree;
-  const isNext = head.parents.includes(deployed.commit) && head.parents.length === 1;
-  const { found: distance, isIncomplete } =
-    isNext || head.commit === deployed.commit
-      ? { found: isNext ? 1 : 0, isIncomplete: false }
-      : await searchHistory(root, () => distanceFrom(deployed, head, root, context), context);
+  const comparison = await compareCommits({ root, head }, deployed, current.branch, context);
   const origin = `released by ${current.releasedBy}, ${ago(current.releasedAt, context.clock.now())}`;
-  const position = distance === null ? 'instead of' : distance === 0 ? 'after' : `${plural(distance, 'commit')} after`;
+  const position = describePosition(comparison);
   const relation =
     head.commit === deployed.commit ? 'the commit of the current release' : `${position} ${shortCommit(deployed)}`;
   context.print(`${title}, ${relation} (${origin})`);
@@ -43,49 +53,38 @@ export async function guardRelease(draft: DeployDraft, context: DeployContext): 
   const isOwn = current.releasedFrom === sent.id;
   // Only commits are protected: no other clone can have uncommitted changes, so they would block the pipeline.
   if (deployed.isDirty && !isOwn) context.print(`This replaces uncommitted changes by ${current.releasedBy}.`);
-  if (distance !== null) return;
+  if (comparison.kind === 'contains') return;
 
-  const range = [
-    `--max-count=${MAX_LISTED_COMMITS}`,
-    '--abbrev=8',
-    '--format=%h “%s” by %an',
-    `HEAD..${deployed.commit}`,
-  ];
-  const undone = await gitLines(root, ['log', ...range], context);
-  const lines = undone?.length ? undone : [describeSourceCommit(deployed)];
-  context.print(['This undoes:', ...lines.map((line) => `  ${line}`)]);
-  if (!isOwn && !request.isReplacing) await confirmUndo(draft, current, isIncomplete, context);
-}
-
-/** How many commits HEAD is ahead of the deployed commit. Null if its history has neither that commit nor its content. */
-async function distanceFrom(deployed: SourceCommit, head: Head, root: string, context: DeployContext) {
-  const range = ['--left-right', '--count', '--end-of-options', `${deployed.commit}...${head.commit}`];
-  const [counts = ''] = (await gitLines(root, ['rev-list', ...range], context)) ?? [];
-  const [behind, ahead] = counts.split('\t');
-  if (behind === '0') return Number(ahead);
-  if (deployed.committedAt === undefined) return null;
-  // A squash or a rewording keeps the tree. An earlier commit with that tree proves nothing: production's may be a revert.
-  const since = `--since=${new Date(deployed.committedAt + 1_000).toISOString()}`;
-  const index = (await gitLines(root, ['log', '--format=%T', since, head.commit], context))?.indexOf(
-    deployed.tree ?? '',
+  const subject = `the release of ${project.name} by ${current.releasedBy}`;
+  const isUndo = comparison.kind === 'lacks';
+  context.print(
+    isUndo
+      ? await describeUndone(deployed, root, context)
+      : `skep cannot tell whether this checkout has the changes of ${describeSourceCommit(deployed)}, because ${DOUBTS[comparison.reason].cause}.`,
   );
-  return index === undefined || index < 0 ? null : index;
+  // A runner may keep its state directory between jobs, and a late job is nobody's decision to go back.
+  if (request.isReplacing || (isOwn && context.env.SKEP_PIPELINE !== 'true')) return;
+  const question = `Type yes to ${isUndo ? 'undo' : 'replace'} the release by ${current.releasedBy}`;
+  if (request.isPrompted && (await confirm(context, question, 'yes')) === 'confirmed') return;
+  throw new CliError(
+    isUndo
+      ? `This checkout lacks ${subject}. Pull or merge it first. To undo that release, add --replace. Nothing was written.`
+      : `This checkout may lack ${subject}. ${DOUBTS[comparison.reason].advice}. If its changes are already merged, as by a squash, or are unwanted, add --replace. Nothing was written.`,
+  );
 }
 
-async function confirmUndo(
-  { request, project }: DeployDraft,
-  { releasedBy }: StackSource,
-  isIncomplete: boolean,
-  context: DeployContext,
-): Promise<void> {
-  const answer = request.isPrompted
-    ? await confirm(context, `Type yes to undo the release by ${releasedBy}`, 'yes')
-    : null;
-  if (answer === 'confirmed') return;
-  const problem = isIncomplete
-    ? `This shallow clone cannot tell whether it has the release of ${project.name} by ${releasedBy}, and git could not fetch more history. Check out all of it (on GitHub, with fetch-depth: 0).`
-    : `This checkout lacks the release of ${project.name} by ${releasedBy}. Pull or merge it first.`;
-  throw new CliError(`${problem} To undo that release, add --replace. Nothing was written.`);
+function describePosition(comparison: Comparison): string {
+  if (comparison.kind !== 'contains') return 'instead of';
+  const { distance } = comparison;
+  if (distance === null) return 'with the changes of';
+  return distance === 0 ? 'after' : `${plural(distance, 'commit')} after`;
+}
+
+async function describeUndone(deployed: SourceCommit, root: string, context: DeployContext) {
+  const format = [`--max-count=${MAX_LISTED_COMMITS}`, '--abbrev=8', '--format=%h “%s” by %an'];
+  const range = ['--cherry-pick', '--right-only', `HEAD...${deployed.commit}`];
+  const undone = await gitLines(root, ['log', ...format, ...range], context);
+  return ['This undoes:', ...(undone?.length ? undone : [describeSourceCommit(deployed)]).map((line) => `  ${line}`)];
 }
 
 /** A withdrawal does not count: any new files retry that version, and the controller withdraws it again if it fails. */

@@ -14,6 +14,7 @@ import type { DeployContext } from '../deploy-context.ts';
 import type { DeployPlan } from '../deploy-plan.ts';
 import { relativePath, sourcePathOf } from '../locate-project.ts';
 import { assertWritable } from '../write-deployment.ts';
+import { checkoutRecordOf } from './checkout-record.ts';
 import { canReplaceOlder, withText } from './choose-spec.ts';
 import type { ReleaseDraft } from './release-draft.ts';
 import { RESULT_FIELDS } from './result-fields.ts';
@@ -78,7 +79,8 @@ export async function publishRelease(
   const { request, paths, project, controller, text } = plan;
   const { file } = release.spec.local;
   await assertWritable(plan, context);
-  const source = sourceOf(plan, release, context.clock.now());
+  const checkout = await checkoutRecordOf(plan.builds, release, context);
+  const source = { ...sourceOf(plan, release, context.clock.now()), ...checkout };
   const sentText = withOtherResults(plan);
   const sent = sendsSpec(plan, release) ? withText(plan.located, sentText) : null;
   const files = sent ? await filesToSend(sent, controller, paths, context) : undefined;

@@ -3,9 +3,10 @@ import { UnusableCommit } from './failure.ts';
 
 /** Recognizes the form in which git stores a file that a filter turns into something else in a work tree. */
 
+export const LFS_POINTER_PREFIX = 'version https://git-lfs.github.com/spec/';
 const MARKERS = [
   { prefix: '\0GITCRYPT\0', form: 'git-crypt ciphertext' },
-  { prefix: 'version https://git-lfs.github.com/spec/', form: 'a Git LFS pointer' },
+  { prefix: LFS_POINTER_PREFIX, form: 'a Git LFS pointer' },
 ] as const;
 /** The content decides for these, because they leave a file as it is if it was committed before the attribute. */
 const RECOGNIZED_FILTER = /^(lfs|git-crypt(-.+)?)$/;

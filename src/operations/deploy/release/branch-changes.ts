@@ -1,0 +1,78 @@
+import type { Caller } from '../../../base/caller.ts';
+import { runGit } from '../../../base/git.ts';
+import type { BranchChanges } from '../../../model/stack-source.ts';
+import { gitLines } from './work-tree.ts';
+
+/** Recognizes the changes of a branch by their patch IDs, which survive a squash, a rebase and a cherry-pick. */
+
+const DEFAULT_BRANCHES = ['HEAD', 'main', 'master'].map((name) => `refs/remotes/origin/${name}`);
+/** Limits the size of a release and of a command line. A hotfix is much smaller. */
+const MAX_PATHS = 200;
+/** Limits the diffs that are read. */
+const MAX_COMMITS = 500;
+
+/** What a commit adds to the remote's default branch. Undefined if that is nothing, too much, or unknown. */
+export async function unmergedChangesOf(root: string, commit: string, caller: Caller) {
+  const [tip] = (await gitLines(root, ['for-each-ref', '--format=%(objectname)', ...DEFAULT_BRANCHES], caller)) ?? [];
+  return tip === undefined || tip === commit ? undefined : changesOf(root, commit, tip, caller);
+}
+
+/** What `commit` has changed since it diverged from `other`. Undefined if that is nothing, too much, or unknown. */
+export async function changesOf(
+  root: string,
+  commit: string,
+  other: string,
+  caller: Caller,
+): Promise<BranchChanges | undefined> {
+  const [base] = (await gitLines(root, ['merge-base', '--end-of-options', commit, other], caller)) ?? [];
+  if (base === undefined || base === commit) return undefined;
+  const names = await runGit(root, ['diff-tree', '-r', '-z', '--name-only', base, commit], caller);
+  const paths = names.stdout.toString().split('\0').slice(0, -1);
+  if (names.code !== 0 || paths.length === 0 || paths.length > MAX_PATHS) return undefined;
+  const commits = await commitsIn(root, `${base}..${commit}`, paths, caller);
+  if (commits.length > MAX_COMMITS) return undefined;
+  const [[squashed], patches] = await Promise.all([
+    patchIdsOf(root, [`${commit} ${base}`], paths, caller),
+    patchIdsOf(root, commits, paths, caller),
+  ]);
+  return squashed === undefined ? undefined : { base, paths, squashed, patches };
+}
+
+/** Whether the history of `head` has these changes, as one commit or as one for each original commit. */
+export async function hasChanges(root: string, head: string, changes: BranchChanges, caller: Caller): Promise<boolean> {
+  const { base, paths, squashed, patches } = changes;
+  if (!(await isAncestor(root, base, head, caller))) return false;
+  const commits = await commitsIn(root, `${base}..${head}`, paths, caller);
+  const found = await patchIdsOf(root, commits.slice(0, MAX_COMMITS), paths, caller);
+  return found.includes(squashed) || (patches.length > 0 && patches.every((patch) => found.includes(patch)));
+}
+
+/** False too if the clone lacks one of them. */
+export const isAncestor = async (root: string, commit: string, of: string, caller: Caller): Promise<boolean> =>
+  (await gitLines(root, ['merge-base', '--is-ancestor', '--end-of-options', commit, of], caller)) !== null;
+
+async function commitsIn(root: string, range: string, paths: readonly string[], caller: Caller) {
+  const args = ['--literal-pathspecs', 'rev-list', '--no-merges', '--full-history', range, '--', ...paths];
+  return (await gitLines(root, args, caller)) ?? [];
+}
+
+/**
+ * Empty if git fails. The diffs have no context lines, because the other branch may have changed those.
+ * @param commits each a hash, optionally followed by that of the commit to compare it with
+ */
+async function patchIdsOf(root: string, commits: readonly string[], paths: readonly string[], caller: Caller) {
+  const args = [
+    '--literal-pathspecs',
+    'diff-tree',
+    '--stdin',
+    '--patch',
+    '--unified=0',
+    '--full-index',
+    '--',
+    ...paths,
+  ];
+  const diffs = await runGit(root, args, { ...caller, input: commits.map((line) => `${line}\n`).join('') });
+  if (diffs.code !== 0) return [];
+  const lines = await gitLines(root, ['patch-id', '--stable'], { ...caller, input: diffs.stdout.toString() });
+  return (lines ?? []).map((line) => line.replace(/ .*/, ''));
+}
