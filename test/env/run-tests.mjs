@@ -17,6 +17,7 @@ import { fileURLToPath } from 'node:url';
 import { linters, runCheck } from './lint.mjs';
 import { storeTimes } from './measure.mjs';
 import { prepareOrdinaryUser } from './ordinary-user.mjs';
+import { prepareRows } from './prerequisites.mjs';
 import { openResults, promiseTable, revisionOf } from './results.mjs';
 import { createRowRunner } from './run-row.mjs';
 import { runQueue } from './suite-order.mjs';
@@ -65,9 +66,7 @@ async function runRows(rows, extraArgs) {
   const obstacles = findObstacles();
   const obstacleOf = (row) => obstacles[commandOf(row).project];
   const todo = rows.filter((row) => !results.of(row) && !obstacleOf(row));
-  const needs = (...projects) => todo.some((row) => projects.includes(commandOf(row).project));
-  const parts = [needs('stores', 'browser', 'long') ? 'stand-ins' : '', needs('real', 'long') ? 'images' : ''];
-  const prepared = node('test/env/prepare.mjs', ...parts);
+  const prepared = prepareRows(todo);
 
   const unit = todo.find(({ test, tier }) => test === 'unit' && tier === 'ci');
   const isBuilt = (await node(TSC, '-p', 'tsconfig.build.json')) && (await node('build/bundle.mjs'));
@@ -99,9 +98,9 @@ async function runRows(rows, extraArgs) {
   user?.remove();
   const checks = isSuite ? [] : linters().filter(({ program, needs = program }) => !obstacles[needs]);
   const lints = await Promise.all(checks.map(runCheck));
-  const isPrepared = await prepared;
   const queued = todo.filter((row) => row !== unit && !simulations.includes(row));
-  await runQueue(queued.map(withTimes), availableParallelism(), (row) => run(row));
+  const suites = queued.map((row) => ({ ...withTimes(row), prepared: prepared[todo.indexOf(row)] }));
+  await runQueue(suites, availableParallelism(), (row) => run(row));
   await background;
   if (isMeasured) storeTimes(results.of);
 
@@ -115,7 +114,7 @@ async function runRows(rows, extraArgs) {
   const isComplete = notRun === 0 || !isRequired || (extraArgs.length > 0 && skipped.size === 0);
   if (!isComplete) console.log('This run requires every row, and allows no skip.');
   const sum = (what) => rows.reduce((total, row) => total + (results.of(row)?.[what] ?? 0), 0);
-  const failed = sum('failed') + (isComplete ? 0 : notRun) + [isPrepared, ...lints].filter((isOk) => !isOk).length;
+  const failed = sum('failed') + (isComplete ? 0 : notRun) + lints.filter((isOk) => !isOk).length;
   console.log(`${sum('passed')} passed, ${failed} failed`);
   process.exitCode = sum('passed') > 0 && failed === 0 ? 0 : 1;
 }

@@ -36,6 +36,19 @@ describe('the suite queue', () => {
     expect(await sideBySide(2, short, busy, long)).toEqual(['long', 'long short', 'busy']);
   });
 
+  it('starts other suites while the images of one are built', async () => {
+    let finishBuild = () => {};
+    const prepared = new Promise<void>((resolve) => {
+      finishBuild = resolve;
+    });
+    const started: string[] = [];
+    await runQueue([{ ...long, prepared }, short], 2, async ({ name }: Suite) => {
+      started.push(name);
+      finishBuild();
+    });
+    expect(started).toEqual(['short', 'long']);
+  });
+
   it('runs a suite alone if it needs more than the available resources', async () => {
     expect(await sideBySide(1, short, busy, long)).toEqual(['long', 'busy', 'short']);
   });
