@@ -240,6 +240,8 @@ export const ON_SERVER = {
   removeNode: (id: string) => `docker node rm ${id}`,
   /** The swarm picks up the new name within 20 seconds. */
   rename: (name: string) => `hostnamectl set-hostname ${name}`,
+  /** Retains the project's volumes. */
+  stopComposeProject: () => 'docker compose down',
   startContainers: (names: string) => `docker start ${names}`,
   removeNetwork: (network: string) => `docker network rm ${quoteShellWord(network)}`,
   /** Copies a directory of the service's newest task on this node into the working directory. The image needs no tools. */

@@ -46,6 +46,36 @@ export const describeSteps = (steps: readonly NextStep[]): string => steps.map((
 export const sentenceOf = ({ cause, details = [], nextSteps = [] }: Diagnosis): string =>
   [cause, ...details, ...nextSteps.map(({ text }) => text)].join('; ');
 
+/** Has every key, so that it replaces the whole diagnosis of an object into which it is spread. */
+export const diagnosed = (cause: string, ...advice: readonly Advice[]): Diagnosis => ({
+  cause,
+  details: [],
+  nextSteps: safestFirst(...advice),
+});
+
+export const withDetails = <T extends Diagnosis>(diagnosis: T, ...details: readonly string[]): T => ({
+  ...diagnosis,
+  details: [...(diagnosis.details ?? []), ...details],
+});
+
+export const withNextSteps = <T extends Diagnosis>(diagnosis: T, ...advice: readonly Advice[]): T => ({
+  ...diagnosis,
+  nextSteps: safestFirst(...(diagnosis.nextSteps ?? []), ...advice),
+});
+
+/** A diagnosis in a status. Without `cause`, there is only the sentence. */
+export interface StoredDiagnosis extends Omit<Diagnosis, 'cause'> {
+  readonly because: string;
+  readonly cause?: string | undefined;
+}
+
+/** Omits the parts if the sentence is only a cause, so that a healthy status does not grow. */
+export function storedDiagnosis({ cause, details = [], nextSteps = [] }: Diagnosis): StoredDiagnosis {
+  const because = sentenceOf({ cause, details, nextSteps });
+  if (because === cause) return { because };
+  return { because, cause, ...(details.length > 0 && { details }), ...(nextSteps.length > 0 && { nextSteps }) };
+}
+
 /** The advice of a hold. */
 export function clearedBy(...advice: readonly Advice[]): { release: string; nextSteps: NextStep[] } {
   const nextSteps = safestFirst(...advice);

@@ -1,3 +1,4 @@
+import type { NextStep } from './diagnosis.ts';
 import type { MachineId } from './ids.ts';
 
 /** Images that `skep deploy` builds and sends to the nodes' engines. No registry has them. */
@@ -59,6 +60,7 @@ export interface LostImageNotice {
   readonly kind: (typeof LOST_IMAGE_NOTICES)[number];
   readonly what: string;
   readonly cure: string;
+  readonly nextSteps: readonly NextStep[];
 }
 
 export interface ImageCopy {

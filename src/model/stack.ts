@@ -2,6 +2,7 @@ import type { Result } from '../base/result.ts';
 import type { DataHold } from './data/data-hold.ts';
 import type { StorageFacts } from './data/storage.ts';
 import type { DatabaseSetup } from './data/version-change.ts';
+import type { StoredDiagnosis } from './diagnosis.ts';
 import type { MachineId } from './ids.ts';
 import type { Schedule } from './jobs/schedule.ts';
 import type { LostImageNotice } from './shipped-images.ts';
@@ -270,10 +271,9 @@ export const STACK_STATES = [
 ] as const;
 
 /** A stack's state, as evaluated by the planner. */
-export interface StackState {
+export interface StackState extends StoredDiagnosis {
   readonly name: string;
   readonly state: (typeof STACK_STATES)[number];
-  readonly because: string;
   /** Notices about the stack, regardless of its state. */
   readonly notices?: string[];
   /** The built images that it needs, and that no node has. Omitted while the nodes have not been listed. */

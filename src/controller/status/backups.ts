@@ -3,6 +3,7 @@ import { localSourcesOf } from '../../model/data/sources.ts';
 import { volatileDataAdvice, volatileDataOf } from '../../model/data/volatile-data.ts';
 import { nodesRunning } from '../../model/data/volume-locations.ts';
 import type { Desired } from '../../model/desired.ts';
+import { remediedBy } from '../../model/diagnosis.ts';
 import { type KeptDisk, keptDiskAdvice } from '../../model/instance.ts';
 import { isoTime } from '../../model/iso-time.ts';
 import type { Observed } from '../../model/observed.ts';
@@ -92,7 +93,7 @@ export function anonymousVolumeNotices(
         kind: 'AnonymousVolume',
         subject: serviceSubject(service.name),
         what,
-        cure: volatileDataAdvice(cluster, service, directory),
+        ...remediedBy(volatileDataAdvice(cluster, service, directory)),
       },
     ];
   });

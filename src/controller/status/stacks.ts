@@ -70,7 +70,11 @@ const jobRunsOf = (record: StackRecord | undefined): JobRunStatus[] =>
 const withLastKnownState = (previous: Stacks[number], reason: string): Stacks[number] =>
   previous.because.startsWith(reason)
     ? previous
-    : { ...previous, because: `${reason}; last known state: ${previous.because}` };
+    : {
+        ...previous,
+        because: `${reason}; last known state: ${previous.because}`,
+        ...(previous.cause && { cause: `${reason}; last known state: ${previous.cause}` }),
+      };
 
 /** States that need an operator's action. */
 const STUCK_STATES = ['Failed', 'RolledBack', 'Held'];

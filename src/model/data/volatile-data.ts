@@ -1,4 +1,5 @@
 import { SKEP } from '../commands.ts';
+import type { NextStep } from '../diagnosis.ts';
 import { LABEL } from '../swarm/labels.ts';
 import { isDiscarded } from '../swarm/local-data-item.ts';
 import { databaseImageOf } from './database-image.ts';
@@ -16,8 +17,9 @@ export function volatileDataAdvice(
   cluster: string,
   { name, image = '' }: { name: string; image?: string },
   directory: string,
-): string {
+): NextStep {
   const isPostgres = databaseImageOf(image)?.product === 'PostgreSQL';
-  const dump = isPostgres ? `${SKEP.exec(cluster, name, POSTGRES_DUMP)} >dump.sql` : 'with its own dump tool';
-  return `save the database while its task still runs (${dump}), mount a new named volume at exactly ${directory}, confirm that deployment, and load the dump; if the data is disposable, add ${LABEL.data}: discard to its deploy.labels`;
+  const dump = isPostgres ? `${SKEP.exec(cluster, name, POSTGRES_DUMP)} >dump.sql` : undefined;
+  const text = `save the database while its task still runs (${dump ?? 'with its own dump tool'}), mount a new named volume at exactly ${directory}, confirm that deployment, and load the dump; if the data is disposable, add ${LABEL.data}: discard to its deploy.labels`;
+  return { text, ...(dump && { command: dump }) };
 }

@@ -2,6 +2,7 @@ import { SKEP } from '../../../model/commands.ts';
 import type { DataHold } from '../../../model/data/data-hold.ts';
 import { userOf } from '../../../model/data/data-users.ts';
 import { describeCopy } from '../../../model/data/volumes.ts';
+import { commandStep, type Diagnosis, diagnosed, losingData } from '../../../model/diagnosis.ts';
 import { sha256 } from '../../../model/hash.ts';
 import { confirmation, confirmedOf } from '../confirmation.ts';
 import type { DataChange, DataFinding } from './change.ts';
@@ -24,13 +25,14 @@ export interface Admission {
   /** All findings, confirmed or not. */
   readonly findings: readonly DataFinding[];
   /** Null if the deployment may start. `change` is omitted if no confirmation allows it. */
-  readonly hold: {
-    readonly because: string;
-    readonly change?: string;
-    /** The keys of the findings that `change` confirms. */
-    readonly covers?: readonly string[];
-    readonly dataHold: DataHold;
-  } | null;
+  readonly hold:
+    | (Diagnosis & {
+        readonly change?: string;
+        /** The keys of the findings that `change` confirms. */
+        readonly covers?: readonly string[];
+        readonly dataHold: DataHold;
+      })
+    | null;
   /** The caches, logs and temporary files that the deployment leaves behind without a hold. */
   readonly warnings: readonly string[];
 }
@@ -88,7 +90,6 @@ export function admit(
   const isFinal = unconfirmed.some((finding) => finding.isFinal);
   const result = { placements, findings: allFindings, warnings: lostScratch(change) };
   if (unconfirmed.length === 0 || (isConfirmed && !isFinal)) return { ...result, hold: null };
-  const text = [...new Set(unconfirmed.map(({ problem, advice }) => `${problem}; ${advice}`))].join('; ');
   const generalOutcome = unconfirmed.every(({ givesUp, dismisses, outcome }) => !outcome && (givesUp ?? dismisses))
     ? `deploys the stack without the data, ${unconfirmed.some(({ givesUp }) => givesUp) ? 'which stays in place' : 'deletes nothing, and stops skep from asking about that data again'}`
     : 'deploys the files as they are';
@@ -99,10 +100,13 @@ export function admit(
     problems: [...new Set(unconfirmed.map(({ problem }) => problem))],
     advice: [...new Set(unconfirmed.map(({ advice }) => advice))],
   };
+  const cause = details.problems.join('; ');
+  const edits = new Map(unconfirmed.map(({ advice: text, command }) => [text, { text, ...(command && { command }) }]));
+  const confirm = losingData(commandStep('', SKEP.confirm(situation.desired.cluster, digest), ` ${outcome}`));
   const hold = isFinal
-    ? { because: text, dataHold: details }
+    ? { ...diagnosed(cause, ...edits.values()), dataHold: details }
     : {
-        because: `${text}; ${SKEP.confirm(situation.desired.cluster, digest)} ${outcome}`,
+        ...diagnosed(cause, ...edits.values(), confirm),
         change: digest,
         covers,
         dataHold: { ...details, outcome },

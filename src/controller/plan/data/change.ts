@@ -47,6 +47,8 @@ export interface DataFinding {
   readonly problem: string;
   /** The edit that keeps the data. */
   readonly advice: string;
+  /** The command that occurs in `advice`. */
+  readonly command?: string | undefined;
   /** The copies that it is about. */
   readonly copies?: readonly VolumeCopy[];
   /** True: after a confirmation, their users continue without these copies. */

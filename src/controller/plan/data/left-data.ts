@@ -131,7 +131,7 @@ function strandedWhileDisplaced(
 function describeStranding(
   { user, left, nodes, description }: Stranding,
   { situation, copies }: DataChange,
-): Pick<DataFinding, 'problem' | 'advice'> {
+): Pick<DataFinding, 'problem' | 'advice' | 'command'> {
   const targetHostname = pinnedNodeFromConstraints(user);
   const targetNode = nodeNamed(targetHostname ?? undefined, situation);
   const isEmptied = (source: string): boolean =>
@@ -149,13 +149,15 @@ function describeStranding(
         : `to keep the current data, let ${user.name} run on ${nodes.join(' and ')}`,
     };
   // A move requires a backup repository.
-  const moveHint =
+  const command =
     targetHostname && !user.isGlobal && situation.desired.spec.spec.backups
-      ? `, or move the data: ${SKEP.move(situation.desired.cluster, user.name, targetHostname)}`
-      : '';
+      ? SKEP.move(situation.desired.cluster, user.name, targetHostname)
+      : undefined;
+  const moveHint = command ? `, or move the data: ${command}` : '';
   return {
     problem: `its files would start ${description}`,
     advice: `to keep the data, let ${nodes.map((node) => `${user.name} run on ${node}`).join(' and ')}${moveHint}`,
+    command,
   };
 }
 
@@ -223,14 +225,14 @@ export function apart(
   // A move requires a backup repository, and takes no bind mount.
   const canMove =
     serviceToMove && change.situation.desired.spec.spec.backups && !allLocations.some(({ source }) => isBind(source));
-  const moveHint = canMove
-    ? `, or first bring the volumes to one node: ${SKEP.move(change.situation.desired.cluster, serviceToMove, targetNode)}`
-    : '';
+  const command = canMove ? SKEP.move(change.situation.desired.cluster, serviceToMove, targetNode) : undefined;
+  const moveHint = command ? `, or first bring the volumes to one node: ${command}` : '';
   return [
     {
       subject: `apart ${names} ${places}`,
       problem: `${names.join(' and ')} would need volumes on different nodes (${places}), and would get an empty volume in place of one`,
       advice: `to keep the data, leave out ${added.join(', ')}${moveHint}`,
+      command,
     },
   ];
 }

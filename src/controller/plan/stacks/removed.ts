@@ -1,4 +1,5 @@
 import { SKEP } from '../../../model/commands.ts';
+import { commandStep, diagnosed } from '../../../model/diagnosis.ts';
 import { formatUtcTime } from '../../../model/iso-time.ts';
 import type { ObservedStack } from '../../../model/stack.ts';
 import { confirmation } from '../confirmation.ts';
@@ -17,21 +18,22 @@ export function evaluateRemovedStack({ name, inProgress, last }: ObservedStack, 
   const { deletionPolicy } = situation.desired.spec.spec;
   const stackRecord = situation.record.deployments?.[name];
   const isRemoved = last?.kind === 'remove-deployment' && last.problem === null;
-  if (isRemoved || deletionPolicy === 'Retain') return { state: null, because: '', nextRecord: null };
+  if (isRemoved || deletionPolicy === 'Retain') return { state: null, cause: '', nextRecord: null };
   if (inProgress?.kind === 'remove-deployment')
-    return { state: 'Removing', because: 'Docker is removing the stack', recheckMs: STACK_RECHECK_MS };
-  if (!situation.hasSpec) return { state: 'Healthy', because: 'the cluster spec is missing: no changes are made' };
+    return { state: 'Removing', cause: 'Docker is removing the stack', recheckMs: STACK_RECHECK_MS };
+  if (!situation.hasSpec) return { state: 'Healthy', cause: 'the cluster spec is missing: no changes are made' };
   const approval = confirmation(situation, `remove ${name}`);
   if (deletionPolicy === 'Confirm' && !approval.isConfirmed && stackRecord?.hash !== REMOVING_HASH) {
-    const message = `the stack is no longer in the cluster spec, and deletionPolicy is Confirm; ${SKEP.confirm(situation.record.cluster, approval.change)} removes it`;
-    return { state: 'Held', because: message, change: approval.change };
+    const cause = 'the stack is no longer in the cluster spec, and deletionPolicy is Confirm';
+    const removal = commandStep('', SKEP.confirm(situation.record.cluster, approval.change), ' removes it');
+    return { state: 'Held', ...diagnosed(cause, removal), change: approval.change };
   }
   const dueMs = remainingBackoffMs(name, '', situation);
   const problem = last?.kind === 'remove-deployment' ? last.problem : null;
   if (problem !== null && dueMs > 0)
     return {
       state: 'Removing',
-      because: `${problem}; retrying at ${formatUtcTime(situation.now + dueMs)}`,
+      cause: `${problem}; retrying at ${formatUtcTime(situation.now + dueMs)}`,
       recheckMs: dueMs,
     };
   const { deployment: _, ...rest } = stackRecord ?? emptyRecord(situation);
@@ -40,7 +42,7 @@ export function evaluateRemovedStack({ name, inProgress, last }: ObservedStack, 
   const message = `${reason}; its volumes stay on their nodes`;
   return {
     state: 'Removing',
-    because: message,
+    cause: message,
     recheckMs: STACK_RECHECK_MS,
     steps: [step],
     isAgain: problem !== null,

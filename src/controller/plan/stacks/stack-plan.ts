@@ -1,6 +1,7 @@
 import { orderOf, type StackDeclaration } from '../../../model/cluster-spec/stacks-schema.ts';
 import type { DataHold } from '../../../model/data/data-hold.ts';
 import type { DeploymentRecord, FailureReason } from '../../../model/deployment.ts';
+import type { Diagnosis } from '../../../model/diagnosis.ts';
 import type { Drift } from '../../../model/plan.ts';
 import { retriedAt } from '../../../model/retry.ts';
 import type { DeclaredStack, DesiredService, ObservedStack, StackState } from '../../../model/stack.ts';
@@ -15,11 +16,11 @@ import type { LiveSituation, Situation } from '../situation.ts';
 
 /** The plan for one stack. A null `nextRecord` is removed from the record, and an omitted one is left unchanged. */
 export interface StackPlan
-  extends Pick<StackState, 'lastHealthy' | 'rollback' | 'rollbackTargets' | 'lateFailure' | 'isRetryable'> {
+  extends Diagnosis,
+    Pick<StackState, 'lastHealthy' | 'rollback' | 'rollbackTargets' | 'lateFailure' | 'isRetryable'> {
   /** The deployment waits for a listing of the backup repository. */
   readonly needsListing?: true;
   readonly state: StackState['state'] | null;
-  readonly because: string;
   readonly recheckMs?: number;
   readonly change?: string;
   /** The findings about data that `change` confirms. */
@@ -34,15 +35,12 @@ export interface StackPlan
   readonly nextRecord?: StackRecord | null;
   readonly drift?: Drift;
   readonly notices?: readonly string[];
-  /** Set if services failed before the stack was healthy. `summary` is `because` without the advice. */
+  /** Set if services failed before the stack was healthy. */
   readonly failure?: {
     readonly reason: FailureReason;
-    readonly summary: string;
     /** Set if only these services have run out of time. */
     readonly services?: readonly string[];
   };
-  /** Why the stack is Failed or RolledBack, without advice. Omitted if `failure` has it, or `because` has no advice. */
-  readonly cause?: string;
   /** The outage that explains why the stack is failing. */
   readonly outage?: string;
   /** True: skep waits to see whether an outage explains why the stack is failing. */
@@ -50,9 +48,6 @@ export interface StackPlan
   /** True: a failed service is going to be withdrawn, which comes before a rollback of the others. */
   readonly awaitsWithdrawal?: true;
 }
-
-/** The cause of a failure for the history, without the advice, which would soon be out of date. */
-export const causeOf = ({ cause, failure, because }: StackPlan): string => cause ?? failure?.summary ?? because;
 
 /** A plan within one phase of a deployment. */
 export interface DeploymentPlan extends StackPlan {
@@ -106,11 +101,11 @@ export const STACK_RECHECK_MS = 5_000;
 /** Delay for an immediate requeue. */
 export const REQUEUE_MS = 50;
 
-export const deploying = (because: string): StackPlan => ({ state: 'Deploying', because, recheckMs: STACK_RECHECK_MS });
+export const deploying = (cause: string): StackPlan => ({ state: 'Deploying', cause, recheckMs: STACK_RECHECK_MS });
 
 /** A plan that only writes the record, from which the next reconciliation continues at once. */
-export const requeued = (because: string, nextRecord: StackRecord): StackPlan => ({
-  ...deploying(because),
+export const requeued = (cause: string, nextRecord: StackRecord): StackPlan => ({
+  ...deploying(cause),
   recheckMs: REQUEUE_MS,
   nextRecord,
 });

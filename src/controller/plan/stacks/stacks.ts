@@ -1,5 +1,6 @@
 import { servicesInMove } from '../../../model/data/move.ts';
 import { servicesStoppedBy } from '../../../model/data/operation.ts';
+import { storedDiagnosis } from '../../../model/diagnosis.ts';
 import type { Drift } from '../../../model/plan.ts';
 import { filesHashOf, type ObservedStack, type StackState } from '../../../model/stack.ts';
 import type { StackRecord } from '../../../model/stack-record.ts';
@@ -25,7 +26,7 @@ import { withEventsSince } from './rollback/releases.ts';
 import { evaluateRollback } from './rollback/rollback.ts';
 import { afterRollback, applyRollbackRequest } from './rollback/rollback-requests.ts';
 import { withWithdrawals, withWithdrawalsInRollback } from './rollback/withdraw.ts';
-import { backoffKeyOf, causeOf, STACK_RECHECK_MS, type StackPlan, type StackSituation } from './stack-plan.ts';
+import { backoffKeyOf, STACK_RECHECK_MS, type StackPlan, type StackSituation } from './stack-plan.ts';
 
 /** The steps and states of a cluster's stacks. */
 export interface StacksPlan {
@@ -52,7 +53,7 @@ export function planStacks(situation: Situation, hasBeenReady: boolean, dataStep
     const plan = hasBeenReady
       ? withConfirmations(observed, situation, (current) => evaluateStack(observed, current, states, dataSteps))
       : AWAITING_CLUSTER;
-    const { nextRecord, state, because, recheckMs = null, change, waitsFor, lastHealthy, rollback } = plan;
+    const { nextRecord, state, recheckMs = null, change, waitsFor, lastHealthy, rollback } = plan;
     if (nextRecord === null) delete records[observed.name];
     else if (nextRecord) records[observed.name] = nextRecord;
     const taskCounts = isLive(situation)
@@ -90,7 +91,16 @@ export function planStacks(situation: Situation, hasBeenReady: boolean, dataStep
       ...lostImageNoticesOf(observed, plan, situation),
     };
     if (state !== null)
-      states.push({ name: observed.name, state, because, ...taskCounts, hash, commit, recheckMs, ...optionalFields });
+      states.push({
+        name: observed.name,
+        state,
+        ...storedDiagnosis(plan),
+        ...taskCounts,
+        hash,
+        commit,
+        recheckMs,
+        ...optionalFields,
+      });
     return plan;
   });
   const steps = plans.flatMap((plan) => plan.steps ?? []);
@@ -118,7 +128,7 @@ function deploymentIn({ nextRecord, rollback, outage }: StackPlan): StackState['
 /** Adds the cause to the status of a deployment that has failed or was rolled back. */
 const withCause = (deployment: StackState['deployment'], plan: StackPlan): StackState['deployment'] =>
   deployment?.result === 'Failed' || deployment?.result === 'RolledBack'
-    ? { ...deployment, cause: plan.nextRecord?.deployment?.failure ?? causeOf(plan) }
+    ? { ...deployment, cause: plan.nextRecord?.deployment?.failure ?? plan.cause }
     : deployment;
 
 /**
@@ -133,7 +143,7 @@ const rolledBackIn = (services: readonly ServiceView[], stackRecord: StackRecord
 
 const AWAITING_CLUSTER: StackPlan = {
   state: 'Waiting',
-  because: 'waiting for the cluster to be Ready',
+  cause: 'waiting for the cluster to be Ready',
   waitsFor: 'Cluster',
 };
 
@@ -148,7 +158,7 @@ function evaluateStack(
   dataSteps: readonly Step[],
 ): StackPlan {
   const declared = situation.desired.spec.spec.stacks?.find(({ name }) => name === observed.name);
-  if (!isLive(situation)) return { state: 'Waiting', because: 'the swarm is unreachable', isUnseen: true };
+  if (!isLive(situation)) return { state: 'Waiting', cause: 'the swarm is unreachable', isUnseen: true };
   if (!declared || observed.desired === null) return evaluateRemovedStack(observed, situation);
   const liveServices = servicesOf(observed.name, situation.swarm).map((service) =>
     withRecordedResult(service, situation.record.deployments?.[observed.name]),
@@ -161,7 +171,7 @@ function evaluateStack(
   const stoppedService = blocker && liveServices.find(({ name }) => blocker.services.includes(name));
   if (stoppedService) {
     const reason = `${stoppedService.name} ${blocker.what}`;
-    return { state: 'Waiting', because: reason, recheckMs: STACK_RECHECK_MS };
+    return { state: 'Waiting', cause: reason, recheckMs: STACK_RECHECK_MS };
   }
   const advance = (current: StackSituation, record?: StackRecord) => advanceDeployment(current, record, earlierStacks);
   const recorded = situation.record.deployments?.[observed.name];

@@ -268,7 +268,7 @@ describe('the check of an upgrade of PostgreSQL', () => {
     expect(stack()?.because).toContain('not been checked');
     world.repeat(3, { prove: having('standby', 'cdc') }, MINUTE);
     expect(world.kinds()).toEqual(['prove']);
-    expect(stack()?.because).toMatch(/slots standby, cdc .*subscription shop\.prices.*--as-is.*--upgrade \w+$/);
+    expect(stack()?.because).toMatch(/slots standby, cdc .*subscription shop\.prices.*--upgrade.*--as-is \w+$/);
     expect(world.state()).toMatchObject({ state: 'Good' });
     expect(world.state()?.restoreTestFailed).toBeUndefined();
   });

@@ -11,6 +11,7 @@ import { containerOf } from '../../../../src/controller/stacks/stack-container.t
 import { anonymousVolumeNotices } from '../../../../src/controller/status/backups.ts';
 import { sharedVolumeNotices } from '../../../../src/controller/status/shared-volumes.ts';
 import { packCopies } from '../../../../src/model/data/volumes.ts';
+import { sentenceOf } from '../../../../src/model/diagnosis.ts';
 import { sha256 } from '../../../../src/model/hash.ts';
 import type { MachineId, NodeId } from '../../../../src/model/ids.ts';
 import { pinToNode } from '../../../../src/model/policy/pinned-node.ts';
@@ -218,10 +219,10 @@ export function createGateModel(spec: { readonly deletionPolicy: string; readonl
     const names = changed.map((service) => service.name);
     const stack = { observed, desired, liveServices, situation };
     const upgrade = versionHold(stack as unknown as StackSituation, names);
-    if (upgrade) return { name, because: upgrade.because };
+    if (upgrade) return { name, because: sentenceOf(upgrade) };
     const change = changeOf(stack);
     const { hold, placements } = admit(change, names);
-    if (hold) return { name, ...hold };
+    if (hold) return { name, ...hold, because: sentenceOf(hold) };
     const { wait, waitsFor, stopFirst } = handOverOf(change, names, (service) => placements.get(service)?.nodes ?? []);
     if (wait !== null) return waitsFor ? { name, because: wait } : true;
     remove(stopFirst.length > 0 ? stopFirst : undeclared);

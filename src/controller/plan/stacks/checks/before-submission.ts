@@ -70,7 +70,7 @@ function awaitingEarlierStacks({ stack: { declared, situation }, earlierStacks }
   const settled = earlierStacks.filter((other) => unblocksLaterStacks(other, situation));
   const pending = declared.after.filter((name) => !settled.some((other) => other.name === name));
   if (pending.length === 0) return null;
-  return { state: 'Waiting', because: `waiting for ${pending.join(', ')} to be healthy`, waitsFor: 'Stacks' };
+  return { state: 'Waiting', cause: `waiting for ${pending.join(', ')} to be healthy`, waitsFor: 'Stacks' };
 }
 
 /**
@@ -101,8 +101,8 @@ const EXIT_RECHECK_MS = 300;
  */
 function awaitingHandOver({ handOver }: Wave): StackPlan | null {
   if (handOver.wait === null) return null;
-  const { wait: because, waitsFor } = handOver;
+  const { wait: cause, waitsFor } = handOver;
   return waitsFor
-    ? { state: 'Waiting', because, waitsFor, recheckMs: STACK_RECHECK_MS }
-    : { state: 'Deploying', because, recheckMs: EXIT_RECHECK_MS };
+    ? { state: 'Waiting', cause, waitsFor, recheckMs: STACK_RECHECK_MS }
+    : { state: 'Deploying', cause, recheckMs: EXIT_RECHECK_MS };
 }

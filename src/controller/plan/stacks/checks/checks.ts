@@ -1,4 +1,5 @@
 import { SKEP } from '../../../../model/commands.ts';
+import { commandStep } from '../../../../model/diagnosis.ts';
 import { normalizeImage } from '../../../../model/image-reference.ts';
 import type { Difference } from '../../../../model/plan.ts';
 import { isShippedImage } from '../../../../model/shipped-images.ts';
@@ -73,8 +74,11 @@ export function checkDeployment(
   if (isConfirmed) return { record: withCheck({ isOverridden: true }), warnings: [] };
   const refused = (problem: string): StackPlan => ({
     state: 'Failed',
-    because: `${problem}; no service was changed; correct the files, or run ${SKEP.confirm(situation.record.cluster, change)} to deploy anyway`,
     cause: problem,
+    details: ['no service was changed'],
+    nextSteps: [
+      commandStep('correct the files, or run ', SKEP.confirm(situation.record.cluster, change), ' to deploy anyway'),
+    ],
     change,
   });
   const services = pulls.map(({ service }) => service);
@@ -97,7 +101,7 @@ export function checkDeployment(
   const pulling: StackPlan = {
     ...(lastRefusal
       ? refused(lastRefusal)
-      : { state: 'Deploying', because: `nodes are ${verb} the images of ${services.join(', ')}` }),
+      : { state: 'Deploying', cause: `nodes are ${verb} the images of ${services.join(', ')}` }),
     recheckMs: STACK_RECHECK_MS,
   };
   if (observed.inProgress?.kind === 'check-deployment' && observed.inProgress.hash === hash) return { plan: pulling };

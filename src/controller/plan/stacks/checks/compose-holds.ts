@@ -1,10 +1,18 @@
 import { posix } from 'node:path';
-import { SKEP } from '../../../../model/commands.ts';
+import { ON_SERVER, SKEP } from '../../../../model/commands.ts';
 import { composeKeyOf } from '../../../../model/compose-key.ts';
 import { composeProjectsOf, hasNamedProject } from '../../../../model/compose-project.ts';
 import { declaredUserOf } from '../../../../model/data/data-users.ts';
 import { masksSource } from '../../../../model/data/source-mask.ts';
 import { volumeKeyOfPath } from '../../../../model/data/storage.ts';
+import {
+  commandStep,
+  type Diagnosis,
+  diagnosed,
+  losingData,
+  type NextStep,
+  withNextSteps,
+} from '../../../../model/diagnosis.ts';
 import { type DesiredService, FORMAT_FIELD, requiredPortsOf } from '../../../../model/stack.ts';
 import type { StackRecord } from '../../../../model/stack-record.ts';
 import { isLegacyEmptyStart } from '../../../../model/status/legacy-text.ts';
@@ -43,13 +51,23 @@ export function composeHold(stack: StackSituation, previous: StackRecord | undef
  * @param outcome tells the operator what confirming does
  * @param subject identifies what an operator confirms, together with the stack's files
  */
-function holdUntilConfirmed(stack: StackSituation, subject: string, reason: string, outcome: string): StackPlan | null {
+function holdUntilConfirmed(
+  stack: StackSituation,
+  subject: string,
+  diagnosis: Diagnosis,
+  outcome: Omit<NextStep, 'command'>,
+): StackPlan | null {
   const { change, isConfirmed } = confirmation(
     stack.situation,
     `${subject} ${stack.observed.name} ${stack.desired.hash}`,
   );
-  const because = `${reason}; ${SKEP.confirm(stack.situation.desired.cluster, change)} ${outcome}`;
-  return isConfirmed ? null : { state: 'Held', because, change, recheckMs: STACK_RECHECK_MS };
+  const confirm = {
+    ...outcome,
+    ...commandStep('', SKEP.confirm(stack.situation.desired.cluster, change), ` ${outcome.text}`),
+  };
+  return isConfirmed
+    ? null
+    : { state: 'Held', ...withNextSteps(diagnosis, confirm), change, recheckMs: STACK_RECHECK_MS };
 }
 
 /** Whether the live service was deployed with `format: Compose`, according to the label that lists its fields. */
@@ -69,11 +87,9 @@ function formatHold(stack: StackSituation): StackPlan | null {
     return live && isSwitched ? { service, live } : [];
   });
   if (switched.length === 0) return null;
-  const effects = [
-    `format: ${format} restarts ${switched.map(({ service }) => service.name).join(', ')}`,
-    ...switched.flatMap(({ service, live }) => describeSwitch(service, live)),
-  ];
-  return holdUntilConfirmed(stack, 'switch format of', effects.join('; '), 'deploys it');
+  const cause = `format: ${format} restarts ${switched.map(({ service }) => service.name).join(', ')}`;
+  const details = switched.flatMap(({ service, live }) => describeSwitch(service, live));
+  return holdUntilConfirmed(stack, 'switch format of', { cause, details }, { text: 'deploys it' });
 }
 
 /**
@@ -198,7 +214,9 @@ function emptyStartHold(stack: StackSituation, previous: StackRecord | undefined
     (abandonedData[0] &&
       `${EMPTY_START}the Compose project ${abandonedData[0].project} (${places}): to keep it, follow ${GUIDE}`) ??
     emptyDirectoriesReason(stack, sources);
-  const plan = refusal ? holdUntilConfirmed(stack, 'start empty', refusal, 'starts it without that data') : null;
+  const plan = refusal
+    ? holdUntilConfirmed(stack, 'start empty', { cause: refusal }, losingData('starts it without that data'))
+    : null;
   if (!refusal || !plan) return null;
   const { hash } = desired;
   return {
@@ -253,21 +271,25 @@ function runningProjectHold(stack: StackSituation): StackPlan | null {
     droppedBinds.length === 0
       ? ''
       : `the stack gets only the project's files in place of ${[...new Set(droppedBinds)].sort().join(', ')}, so mount any that holds data; then `;
-  const advice = `${caution}run docker compose down, without -v, in the project's directory on that node (${GUIDE})`;
+  const advice = commandStep(
+    `${caution}run `,
+    ON_SERVER.stopComposeProject(),
+    `, without -v, in the project's directory on that node (${GUIDE})`,
+  );
   for (const { name, node, compose } of localDataItemsOf(stack)) {
     const shared = compose?.isRunning && compose.mounts?.find(({ source }) => sources.includes(source));
     // Two servers on one data directory corrupt it, so no confirmation ends this hold.
     if (shared)
       return {
         state: 'Held',
-        because: `container ${name} on ${node} is using ${shared.source}: ${advice}`,
+        ...diagnosed(`container ${name} on ${node} is using ${shared.source}`, advice),
         recheckMs: STACK_RECHECK_MS,
       };
   }
   const [container] = projectContainersOf(stack);
   if (!container) return null;
-  const reason = `${container.node} has containers of the Compose project ${container.project}: ${advice}`;
-  return holdUntilConfirmed(stack, 'run beside', reason, 'deploys the stack beside them');
+  const reason = `${container.node} has containers of the Compose project ${container.project}`;
+  return holdUntilConfirmed(stack, 'run beside', diagnosed(reason, advice), { text: 'deploys the stack beside them' });
 }
 
 /** Nodes do not report these. */
@@ -298,8 +320,11 @@ function externalVolumeHold(stack: StackSituation): StackPlan | null {
   // Restore before start applies only while the volume is missing.
   if (isRestorable && stack.situation.desired.spec.spec.backups?.restoreBeforeStart) {
     const outcome = 'lets its service wait for a restore if it has a backup, and otherwise start empty';
-    return holdUntilConfirmed(stack, 'create volumes of', `${problem}: create it only together with its data`, outcome);
+    return holdUntilConfirmed(stack, 'create volumes of', diagnosed(problem, 'create it only together with its data'), {
+      text: outcome,
+    });
   }
-  const reason = `${problem}: create it on one node`;
-  return holdUntilConfirmed(stack, 'create volumes of', reason, 'starts with an empty one');
+  return holdUntilConfirmed(stack, 'create volumes of', diagnosed(problem, 'create it on one node'), {
+    text: 'starts with an empty one',
+  });
 }

@@ -1,3 +1,4 @@
+import { withDetails } from '../../../../model/diagnosis.ts';
 import type { ObservedStack } from '../../../../model/stack.ts';
 import type { StackRecord } from '../../../../model/stack-record.ts';
 import { confirmedOf } from '../../confirmation.ts';
@@ -58,5 +59,5 @@ function withEndOfRollback(plan: StackPlan, { desired }: ObservedStack, { swarm 
   });
   const effect = `also ends the rollback${images.length > 0 ? `, and deploys ${images.join(', ')}` : ''}`;
   const dataHold = plan.dataHold && { ...plan.dataHold, outcome: `${plan.dataHold.outcome}; that ${effect}` };
-  return { ...plan, because: `${plan.because}; confirming ${effect}`, ...(dataHold && { dataHold }) };
+  return { ...withDetails(plan, `confirming ${effect}`), ...(dataHold && { dataHold }) };
 }

@@ -1,4 +1,5 @@
 import { SKEP } from '../../../../model/commands.ts';
+import { commandStep, diagnosed, type NextStep, remediedBy } from '../../../../model/diagnosis.ts';
 import { isShippedImage, type LostImageNotice } from '../../../../model/shipped-images.ts';
 import type { ObservedStack, StackState } from '../../../../model/stack.ts';
 import type { RollbackTarget } from '../../../../model/status/rollback-status.ts';
@@ -44,8 +45,11 @@ export function lostImagesOf(stack: StackSituation, names: readonly string[]): s
   return lost.length > 0 ? lostImageCause(lost.map(({ service }) => service.name)) : undefined;
 }
 
-const rebuildAdvice = (situation: Situation): string =>
-  `to return to that version, check out its source code and run ${SKEP.deploy(situation.desired.cluster)}`;
+const rebuildAdvice = (situation: Situation): NextStep =>
+  commandStep('to return to that version, check out its source code and run ', SKEP.deploy(situation.desired.cluster));
+
+const resendAdvice = (situation: Situation): NextStep =>
+  commandStep('to build and send it, run ', SKEP.deploy(situation.desired.cluster), " in the project's directory");
 
 /**
  * Marks each rollback step that needs a lost image as refused, so that the status offers no rollback that cannot start.
@@ -55,7 +59,7 @@ export function withLostImages(targets: readonly RollbackTarget[], situation: Si
     ...target,
     steps: target.steps.map((step) =>
       step.refusal === undefined && isImageLost(step.to, situation)
-        ? { ...step, refusal: `${lostImageCause([step.service])}; ${rebuildAdvice(situation)}` }
+        ? { ...step, refusal: `${lostImageCause([step.service])}; ${rebuildAdvice(situation).text}` }
         : step,
     ),
   }));
@@ -69,10 +73,8 @@ export function imageGate(stack: StackSituation, names: readonly string[]): Stac
   const { observed, desired, situation } = stack;
   if (!situation.images) return null; // a forecast assumes that the nodes have them
   const lost = lostImagesOf(stack, names);
-  if (lost !== undefined) {
-    const because = `${lost}; to build and send it, run ${SKEP.deploy(situation.desired.cluster)} in the project's directory`;
-    return { state: 'Held', because, recheckMs: STACK_RECHECK_MS };
-  }
+  if (lost !== undefined)
+    return { state: 'Held', ...diagnosed(lost, resendAdvice(situation)), recheckMs: STACK_RECHECK_MS };
   const lacking = builtServicesOf(stack, names).flatMap(({ service, image }) =>
     eligibleNodesOf(service, stack).flatMap(({ machine, hostname }) => {
       const listing = imagesOn(situation, machine);
@@ -83,22 +85,26 @@ export function imageGate(stack: StackSituation, names: readonly string[]): Stac
   );
   const { change, isConfirmed } = confirmation(situation, `deploy ${observed.name} ${desired.hash} unchecked`);
   if (isConfirmed) return null;
+  const override = (before: string) =>
+    commandStep(before, SKEP.confirm(situation.desired.cluster, change), ' to deploy anyway');
   const [unmanaged] = builtServicesOf(stack, names).flatMap(({ service }) =>
     eligibleUnmanagedOf(service, stack).map((hostname) => ({ service: service.name, hostname })),
   );
   if (unmanaged) {
     const drain = SKEP.docker(situation.desired.cluster, `node update --availability drain ${unmanaged.hostname}`);
-    const because = `${unmanaged.hostname} may get tasks of ${unmanaged.service}, but cannot get its built image, because skep does not manage that node; exclude it with a placement constraint, run ${drain}, or run ${SKEP.confirm(situation.desired.cluster, change)} to deploy anyway`;
-    return { state: 'Held', because, change, recheckMs: STACK_RECHECK_MS };
+    const cause = `${unmanaged.hostname} may get tasks of ${unmanaged.service}, but cannot get its built image, because skep does not manage that node`;
+    const nextSteps = [commandStep('exclude it with a placement constraint, or run ', drain), override('or run ')];
+    return { state: 'Held', cause, nextSteps, change, recheckMs: STACK_RECHECK_MS };
   }
   if (lacking.length === 0) return null;
   const stuck = lacking.find(({ problem }) => problem !== undefined);
   if (!stuck) {
     const hostnames = [...new Set(lacking.map(({ hostname }) => hostname))].join(', ');
-    return { state: 'Deploying', because: `waiting for the built images on ${hostnames}`, recheckMs: SLOW_RECHECK_MS };
+    return { state: 'Deploying', cause: `waiting for the built images on ${hostnames}`, recheckMs: SLOW_RECHECK_MS };
   }
-  const because = `cannot bring the built image of ${stuck.service} to ${stuck.hostname}: ${stuck.problem}; repair or drain that node, or run ${SKEP.confirm(situation.desired.cluster, change)} to deploy anyway`;
-  return { state: 'Held', because, change, recheckMs: STACK_RECHECK_MS };
+  const cause = `cannot bring the built image of ${stuck.service} to ${stuck.hostname}: ${stuck.problem}`;
+  const nextSteps = [override('repair or drain that node, or run ')];
+  return { state: 'Held', cause, nextSteps, change, recheckMs: STACK_RECHECK_MS };
 }
 
 /** The stack's live services that use a shipped image, sorted by name. */
@@ -125,13 +131,13 @@ export function lostImageNoticesOf(
     lostImages.push({
       kind: 'BuiltImageLost',
       what: `${causeOf(lostRunning)}, so no new task can start`,
-      cure: `to build and send it, run ${SKEP.deploy(situation.desired.cluster)} in the project's directory`,
+      ...remediedBy(resendAdvice(situation)),
     });
   if (lostInTarget.length > 0)
     lostImages.push({
       kind: 'RollbackImageLost',
       what: `stack ${name} cannot be rolled back, because ${causeOf(lostInTarget)} in the last healthy deployment`,
-      cure: `${rebuildAdvice(situation)}; after the next release, the running version is the rollback target`,
+      ...remediedBy(rebuildAdvice(situation), 'after the next release, the running version is the rollback target'),
     });
   return { lostImages };
 }

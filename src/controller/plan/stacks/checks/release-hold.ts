@@ -1,4 +1,5 @@
 import { SKEP } from '../../../../model/commands.ts';
+import { commandStep, diagnosed } from '../../../../model/diagnosis.ts';
 import type { ObservedStack } from '../../../../model/stack.ts';
 import type { StackRecord } from '../../../../model/stack-record.ts';
 import { confirmation } from '../../confirmation.ts';
@@ -20,12 +21,18 @@ export function unusableFilesPlan(
 ): StackPlan {
   const { problem } = desired;
   const suffix = hasServices ? '; until then its services run unchanged' : '';
-  if (desired.isWithheld) return { state: 'Waiting', because: `${problem}${suffix}` };
+  if (desired.isWithheld) return { state: 'Waiting', cause: `${problem}${suffix}` };
   if (desired.isReleaseMissing)
-    return { state: 'Held', because: `${problem}: run ${SKEP.deploy(cluster)} in the project's directory${suffix}` };
+    return {
+      state: 'Held',
+      ...diagnosed(problem, commandStep('run ', SKEP.deploy(cluster), ` in the project's directory${suffix}`)),
+    };
   return desired.isEnvMissing
-    ? { state: 'Held', because: `${problem}; the file may be ignored by git: copy it to the controller host${suffix}` }
-    : { state: 'Failed', because: `invalid stack files: ${problem}; correct them to continue${suffix}` };
+    ? {
+        state: 'Held',
+        ...diagnosed(problem, `the file may be ignored by git: copy it to the controller host${suffix}`),
+      }
+    : { state: 'Failed', ...diagnosed(`invalid stack files: ${problem}`, `correct them to continue${suffix}`) };
 }
 
 /**
@@ -48,6 +55,15 @@ export function undoneReleaseHold(stack: StackSituation, { rollback }: StackReco
   if (rollback?.source === undefined || rollback.source !== observed.release?.id) return null;
   const { cluster } = situation.record;
   const { change, isConfirmed } = confirmation(situation, `deploy ${observed.name} ${desired.hash} after its rollback`);
-  const because = `the change of its entry would also deploy the release that was rolled back; no service was changed; undo that change, release a correction with ${SKEP.deploy(cluster)}, or run ${SKEP.confirm(cluster, change)} to deploy it anyway`;
-  return isConfirmed ? null : { state: 'Held', because, change };
+  if (isConfirmed) return null;
+  return {
+    state: 'Held',
+    cause: 'the change of its entry would also deploy the release that was rolled back',
+    details: ['no service was changed'],
+    nextSteps: [
+      commandStep('undo that change, or release a correction with ', SKEP.deploy(cluster)),
+      commandStep('or run ', SKEP.confirm(cluster, change), ' to deploy it anyway'),
+    ],
+    change,
+  };
 }

@@ -1,4 +1,5 @@
 import { SKEP } from '../../../../model/commands.ts';
+import { type Advice, commandStep, diagnosed } from '../../../../model/diagnosis.ts';
 import { proxyPortConflictOf } from '../../../../model/sites/proxy-ports.ts';
 import { PROXY_SERVICE } from '../../../../model/sites/route.ts';
 import { requiredPortsOf } from '../../../../model/stack.ts';
@@ -9,7 +10,11 @@ import { STACK_RECHECK_MS, type StackPlan, type StackSituation } from '../stack-
 /** Holds a deployment that would take a site down, because the proxy and a service cannot both have a port. */
 
 const portsOf = ({ ports = [], hostPorts }: ServiceView): readonly string[] => [...ports, ...hostPorts];
-const held = (because: string): StackPlan => ({ state: 'Held', because, recheckMs: STACK_RECHECK_MS });
+const held = (cause: string, advice: Advice): StackPlan => ({
+  state: 'Held',
+  ...diagnosed(cause, advice),
+  recheckMs: STACK_RECHECK_MS,
+});
 
 /**
  * Holds a rollback to a release that needs a port of the running proxy. If there is no proxy yet, holds a stack with
@@ -23,7 +28,7 @@ export function routeHold({ observed, declared, desired, liveServices, situation
     const conflict = observed.rollback && proxyPortConflictOf([{ name: 'the saved release', ports: desiredPorts }]);
     if (!conflict) return null;
     const cancel = SKEP.rollback(situation.record.cluster, observed.name, { cancel: true });
-    return held(`${conflict.because}: remove the routes, or run ${cancel}`);
+    return held(conflict.because, commandStep('remove the routes, or run ', cancel));
   }
   const closesPort = liveServices.flatMap(portsOf).some((port) => !desiredPorts.includes(port));
   if (!declared.routes?.length || !closesPort) return null;
@@ -35,5 +40,5 @@ export function routeHold({ observed, declared, desired, liveServices, situation
     (service) => ![...liveServices, ...releasingPorts].some(({ id }) => id === service.id),
   );
   const conflict = proxyPortConflictOf(others.map((service) => ({ name: service.name, ports: portsOf(service) })));
-  return conflict && held(`service ${conflict.because}: change it, or remove the routes`);
+  return conflict && held(`service ${conflict.because}`, 'change it, or remove the routes');
 }

@@ -1,4 +1,5 @@
 import { SKEP } from '../../../../model/commands.ts';
+import { commandStep, diagnosed } from '../../../../model/diagnosis.ts';
 import { takeoverDigest } from '../../../../model/policy/takeover.ts';
 import type { StackRecord } from '../../../../model/stack-record.ts';
 import { LABEL } from '../../../../model/swarm/labels.ts';
@@ -30,6 +31,11 @@ export function takeoverHold(stack: StackSituation, record: StackRecord | undefi
   const restartSuffix =
     restarts.length > 0 ? `${undeclared.length > 0 ? ',' : ''} and restarts ${restarts.join(', ')}` : '';
   const approval = confirmation(stack.situation, [`take over ${name}`, ...undeclared].join(' '));
-  const reason = `stack ${name} has existing services that skep did not deploy; ${SKEP.confirm(stack.situation.record.cluster, approval.change)} lets skep deploy over them${removalSuffix}${restartSuffix}`;
-  return approval.isConfirmed ? null : { state: 'Held', because: reason, change: approval.change };
+  const reason = `stack ${name} has existing services that skep did not deploy`;
+  const confirm = commandStep(
+    '',
+    SKEP.confirm(stack.situation.record.cluster, approval.change),
+    ` lets skep deploy over them${removalSuffix}${restartSuffix}`,
+  );
+  return approval.isConfirmed ? null : { state: 'Held', ...diagnosed(reason, confirm), change: approval.change };
 }

@@ -1,6 +1,7 @@
 import { SKEP } from '../../../../model/commands.ts';
 import type { ServiceBackupRecord } from '../../../../model/data/backups.ts';
 import { pendingRequests } from '../../../../model/data/requests.ts';
+import { commandStep, losingData, safestFirst } from '../../../../model/diagnosis.ts';
 import { describePhase } from '../../backups/outcome.ts';
 import { describeReplication } from '../../backups/upgrade-check.ts';
 import { type PendingChange, pendingChangesIn } from '../../backups/version-changes.ts';
@@ -47,8 +48,8 @@ function describeCheck({ change }: PendingChange, entry: ServiceBackupRecord | u
 }
 
 /**
- * Builds the hold for a major version change, with the commands that upgrade the data or deploy without an upgrade. The
- * recommended command comes last, where people copy from. If skep cannot convert the data, it offers no upgrade.
+ * Builds the hold for a major version change, with the commands that upgrade the data or deploy without an upgrade.
+ * If skep cannot convert the data, it offers no upgrade.
  */
 function majorVersionHold(cluster: string, pending: PendingChange, entry: ServiceBackupRecord | undefined): StackPlan {
   const { service, change, setup, obstacle, digests } = pending;
@@ -61,24 +62,35 @@ function majorVersionHold(cluster: string, pending: PendingChange, entry: Servic
     to.startsWith('PostgreSQL') || isDowngrade
       ? `${to} cannot read the existing data`
       : 'it converts its files irreversibly';
-  const asItIs = `to deploy the files as they are, although ${effect}, run ${SKEP.confirmAsIs(cluster, digests.deploy)}`;
+  const asItIs = losingData(
+    commandStep(`to deploy the files as they are, although ${effect}, run `, SKEP.confirmAsIs(cluster, digests.deploy)),
+  );
   const revert = `to retain the data as it is, return the image to ${from}`;
   if (obstacle !== null) {
     // Without `change`, no command or page recommends the deployment that takes the database down.
     const undo =
       isDowngrade && entry?.aside?.setup
-        ? `; to undo the upgrade, and lose the writes since then, run ${SKEP.undoRestore(cluster, name)}`
-        : '';
+        ? losingData(
+            commandStep('to undo the upgrade, and lose the writes since then, run ', SKEP.undoRestore(cluster, name)),
+          )
+        : null;
     return {
       state: 'Held',
-      because: `${cause}; skep cannot convert the data: ${obstacle}; ${revert}; ${asItIs}${undo}`,
+      cause,
+      details: [`skep cannot convert the data: ${obstacle}`],
+      nextSteps: safestFirst(revert, undo, asItIs),
       alternativeChange: digests.deploy,
     };
   }
   const steps = setup ? `stop the database, and load a dump of its data into ${to}` : 'back it up, and then deploy';
+  const upgrade = commandStep(
+    `to ${failure ? 'try again once the cause is corrected' : steps}, run `,
+    SKEP.confirmUpgrade(cluster, digests.upgrade),
+  );
   return {
     state: 'Held',
-    because: `${cause}${setup ? describeCheck(pending, entry) : ''}; ${failure ? `${revert}; ` : ''}${asItIs}; to ${failure ? 'try again once the cause is corrected' : steps}, run ${SKEP.confirmUpgrade(cluster, digests.upgrade)}`,
+    cause: `${cause}${setup ? describeCheck(pending, entry) : ''}`,
+    nextSteps: safestFirst(revert, upgrade, asItIs),
     change: digests.upgrade,
     alternativeChange: digests.deploy,
   };

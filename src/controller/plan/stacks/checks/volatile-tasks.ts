@@ -28,10 +28,12 @@ export function volatileTaskFindings(
     // A new registry login replaces tasks.
     const isKnown = isComparable(service, stack) && !stack.declared.registryAuth;
     if (isKnown && fields.every((field) => SERVICE_FIELDS.includes(field))) return [];
+    const { text: advice, command } = volatileDataAdvice(stack.situation.record.cluster, service, directory);
     return {
       subject: `replace the task of ${name} with ${declared.hash}`,
       problem: `the deployment replaces the task of ${name}, which deletes its database, because ${directory} is on an anonymous volume`,
-      advice: volatileDataAdvice(stack.situation.record.cluster, service, directory),
+      advice,
+      command,
     };
   });
 }

@@ -1,6 +1,7 @@
 import { SKEP } from '../../../../model/commands.ts';
 import { dataDiskOf, describeMissingDisk } from '../../../../model/data/data-disks.ts';
 import { pendingRequests } from '../../../../model/data/requests.ts';
+import { commandStep, diagnosed } from '../../../../model/diagnosis.ts';
 import { AWAITING_RESTORE, isAwaitingRestore, withPinnedNode } from '../../../../model/policy/pinned-node.ts';
 import type { LiveSettings } from '../../../../model/stack.ts';
 import { servicesToHoldBack } from '../../backups/awaiting.ts';
@@ -24,7 +25,7 @@ export function withRestoreGate(stack: StackSituation, plan: StackPlan): StackPl
   const heldServices = servicesToHoldBack(stack.observed.name, stack.desired, stack.situation);
   if (heldServices === null) {
     const reason = 'skep is checking the backup repository for the data of its new services';
-    return { state: 'Waiting', because: reason, recheckMs: STACK_RECHECK_MS, needsListing: true };
+    return { state: 'Waiting', cause: reason, recheckMs: STACK_RECHECK_MS, needsListing: true };
   }
   return {
     ...plan,
@@ -59,7 +60,7 @@ function waitingState(
     ...pendingRequests(situation.record).flatMap(({ ref, service }) => (ref.kind === 'Backup' ? [] : [service])),
   ].filter((name) => liveServices.some((service) => service.name === name));
   if (beingRestored.length > 0 && state !== 'Healthy')
-    return { state: 'Waiting', because: `${beingRestored[0]} is being restored`, recheckMs: STACK_RECHECK_MS };
+    return { state: 'Waiting', ...diagnosed(`${beingRestored[0]} is being restored`), recheckMs: STACK_RECHECK_MS };
   const awaitingRestore = liveServices.filter(isAwaitingRestore).map(({ name }) => name);
   if (awaitingRestore.length === 0) return {};
   const { backups } = situation.record;
@@ -73,13 +74,16 @@ function waitingState(
   if (disk)
     return {
       state: 'Held',
-      because: `${withoutBackup} will not start, because ${describeMissingDisk(disk)}: see the hold DataMissing in ${SKEP.status(situation.record.cluster)}`,
+      ...diagnosed(
+        `${withoutBackup} will not start, because ${describeMissingDisk(disk)}`,
+        commandStep('see the hold DataMissing in ', SKEP.status(situation.record.cluster)),
+      ),
     };
   const remedy = situation.desired.spec.spec.backups
-    ? `run ${SKEP.restore(situation.record.cluster)}`
+    ? commandStep('run ', SKEP.restore(situation.record.cluster))
     : 'add spec.backups to the cluster spec again';
   const restorable = awaitingRestore.filter((name) => !lacksBackup(name));
-  return { state: 'Held', because: `${restorable.join(', ')} will not start without a restore: ${remedy}` };
+  return { state: 'Held', ...diagnosed(`${restorable.join(', ')} will not start without a restore`, remedy) };
 }
 
 /**

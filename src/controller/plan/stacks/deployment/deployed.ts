@@ -1,4 +1,5 @@
 import { SKEP } from '../../../../model/commands.ts';
+import { commandStep, withNextSteps } from '../../../../model/diagnosis.ts';
 import { isScheduled } from '../../../../model/jobs/schedule.ts';
 import type { StackRecord } from '../../../../model/stack-record.ts';
 import type { ServiceView } from '../../../../model/swarm/swarm-view.ts';
@@ -49,7 +50,7 @@ export function renewLogin(stack: StackSituation, stackRecord: StackRecord): Sta
   const reason = `nodes have no image for ${services.join(', ')}; sending them the registry credentials from skep's host`;
   return {
     state: stackRecord.isClean ? 'Degraded' : 'Deploying',
-    because: reason,
+    cause: reason,
     recheckMs: STACK_RECHECK_MS,
     steps: [{ kind: 'renew-login', stack: observed.name, hash: stackRecord.hash, services, why: reason }],
     nextRecord: { ...stackRecord, at: situation.now, loginAt: situation.now },
@@ -94,9 +95,9 @@ function evaluateServices(stack: StackSituation, stackRecord: StackRecord): Stac
     const recheckMs = longRunning.some(({ updating }) => updating) ? SLOW_RECHECK_MS : recheckAfter(elapsedMs);
     if (!stackRecord.isClean) return { ...untilTimeout(healthProblem, elapsedMs, stack), recheckMs };
     if (!longRunning.some(({ deployment }) => deployment?.givenUp))
-      return { state: 'Degraded', because: healthProblem, recheckMs };
-    const because = `${healthProblem}; ${SKEP.retry(situation.record.cluster, `stack/${observed.name}`)} starts them`;
-    return { state: 'Degraded', because, recheckMs, isRetryable: true };
+      return { state: 'Degraded', ...healthProblem, recheckMs };
+    const retry = commandStep('', SKEP.retry(situation.record.cluster, `stack/${observed.name}`), ' starts them');
+    return { state: 'Degraded', ...withNextSteps(healthProblem, retry), recheckMs, isRetryable: true };
   }
   const unfinished = replaceStaleTasks(stack, longRunning, stackRecord) ?? routePlan;
   if (unfinished !== null) return unfinished;
@@ -106,8 +107,8 @@ function evaluateServices(stack: StackSituation, stackRecord: StackRecord): Stac
   const jobProblem = firstJobProblem(scheduledJobs, stack);
   const healthy =
     jobProblem === null
-      ? ({ state: 'Healthy', because: summary } as const)
-      : ({ state: 'Degraded', because: jobProblem } as const);
+      ? ({ state: 'Healthy', cause: summary } as const)
+      : ({ state: 'Degraded', ...jobProblem } as const);
   if (stackRecord.isClean) return { ...healthy, ...saveInheritedDeployment(stack, stackRecord) };
   const { last, inProgress } = observed;
   const services = undeclaredServicesOf(stack).map(({ name }) => name);
@@ -169,8 +170,8 @@ function saveInheritedDeployment(stack: StackSituation, stackRecord: StackRecord
  */
 const awaitingRemoval = (services: readonly string[], problem?: string): StackPlan =>
   problem === undefined
-    ? { state: 'Deploying', because: `removing ${services.join(', ')}, which the compose files no longer declare` }
-    : { state: 'Degraded', because: `could not remove ${services.join(', ')}: ${problem}` };
+    ? { state: 'Deploying', cause: `removing ${services.join(', ')}, which the compose files no longer declare` }
+    : { state: 'Degraded', cause: `could not remove ${services.join(', ')}: ${problem}` };
 
 /**
  * Forces an update of the services whose tasks still have their old ports. The submission does that itself, unless the
@@ -180,10 +181,10 @@ function replaceStaleTasks(stack: StackSituation, services: readonly ServiceView
   const { observed, desired, situation } = stack;
   const names = services.flatMap(({ name, deployment }) => (deployment?.hasStalePorts && !deployment.job ? name : []));
   if (record.isClean || names.length === 0) return null;
-  const because = `the tasks of ${names.join(', ')} still have their old ports`;
+  const cause = `the tasks of ${names.join(', ')} still have their old ports`;
   return observed.inProgress !== null || remainingBackoffMs(observed.name, desired.hash, situation) > 0
-    ? deploying(because)
-    : { ...deployAtOnce(stack, names, because, record), isAgain: true };
+    ? deploying(cause)
+    : { ...deployAtOnce(stack, names, cause, record), isAgain: true };
 }
 
 /** Pins services with `skep.data: home` to the node where they first started. Null if there is nothing to pin now. */

@@ -1,3 +1,4 @@
+import { withDetails } from '../../../../model/diagnosis.ts';
 import { isScheduled } from '../../../../model/jobs/schedule.ts';
 import { type DesiredService, requiredPortsOf } from '../../../../model/stack.ts';
 import type { DeploymentAttempt, StackRecord } from '../../../../model/stack-record.ts';
@@ -118,8 +119,8 @@ function nextWave(
   if (wave.length === 0) {
     const blockers = queued.flatMap(blockersOf).map(({ name }) => name);
     const services = liveServices.filter(({ name }) => blockers.includes(name) && !queued.includes(name));
-    const obstacle = obstacleOf(services, stack, record) ?? { state: 'Failed', because: `${blockers[0]} is missing` };
-    return { ...obstacle, because: `${obstacle.because}; not deployed yet: ${queued.join(', ')}` };
+    const obstacle = obstacleOf(services, stack, record) ?? { state: 'Failed', cause: `${blockers[0]} is missing` };
+    return withDetails(obstacle, `not deployed yet: ${queued.join(', ')}`);
   }
   const waveWithExtras = startedAttempt ? wave : [...wave, ...extras.filter((name) => !queued.includes(name))];
   // Holds apply to all queued services, so that none stops the deployment after a migration has run.

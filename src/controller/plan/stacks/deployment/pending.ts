@@ -86,9 +86,9 @@ function evaluateOutstanding(
   // A check of files that have since been reverted changes nothing, so it need not finish.
   const isReverted = names.length === 0 && observed.inProgress?.kind === 'check-deployment';
   if (isReverted || (observed.inProgress === null && isDeployed)) {
-    const because = isReverted ? 'its files were reverted' : 'its services were updated';
+    const cause = isReverted ? 'its files were reverted' : 'its services were updated';
     const busy = changed.map(({ name }) => name).filter(isRunningJob);
-    return awaitingJobs(busy) ?? requeued(because, deployedRecordOf(stack, stackRecord));
+    return awaitingJobs(busy) ?? requeued(cause, deployedRecordOf(stack, stackRecord));
   }
   if (isAwaitingDocker(stack, stackRecord, names.filter(wasInLastSubmission)))
     return deploying('Docker is updating the services');
@@ -140,11 +140,11 @@ function withBackoff(
 ): StackPlan {
   const failure = last?.kind === 'deploy' && last.hash === hash ? last.problem : null;
   const dueMs = failure === null ? 0 : remainingBackoffMs(name, hash, situation);
-  if (dueMs <= 0) return { ...plan, isAgain: failure !== null };
+  if (failure === null || dueMs <= 0) return { ...plan, isAgain: failure !== null };
   const { count = 0 } = situation.record.corrections[backoffKeyOf({ stack: name, hash })] ?? {};
-  const because = `${failure}; retrying at ${formatUtcTime(situation.now + dueMs)}`;
+  const details = [`retrying at ${formatUtcTime(situation.now + dueMs)}`];
   const state = count < ATTEMPTS_BEFORE_FAILED ? 'Deploying' : 'Failed';
-  return { state, because, ...(failure && { cause: failure }), recheckMs: dueMs };
+  return { state, cause: failure, details, recheckMs: dueMs };
 }
 
 /** Carries a passed check over into the plan: its warnings, or its record if the plan writes none. */

@@ -1,4 +1,5 @@
 import { nodesRunning } from '../../../../model/data/volume-locations.ts';
+import { withDetails } from '../../../../model/diagnosis.ts';
 import { pinOf } from '../../../../model/policy/pin.ts';
 import type { StackRecord } from '../../../../model/stack-record.ts';
 import { meetsConstraints } from '../../../../model/swarm/constraints.ts';
@@ -45,8 +46,8 @@ export function withUnpinning(stack: StackSituation, plan: StackPlan): StackPlan
   const recheckMs = Math.min(plan.recheckMs ?? Number.POSITIVE_INFINITY, dueMs > 0 ? dueMs : STACK_RECHECK_MS);
   const services = pinned.map(({ name }) => name);
   const problem = isRetry && observed.last?.problem;
-  const message = problem ? `${plan.because}; could not unpin ${services.join(', ')}: ${problem}` : plan.because;
-  if (dueMs > 0) return { ...plan, because: message, recheckMs };
+  const described = problem ? withDetails(plan, `could not unpin ${services.join(', ')}: ${problem}`) : plan;
+  if (dueMs > 0) return { ...described, recheckMs };
   const versions = Object.fromEntries(pinned.map(({ name, version }) => [name, version]));
   const reason = 'the deployment has finished';
   const step = {
@@ -57,7 +58,7 @@ export function withUnpinning(stack: StackSituation, plan: StackPlan): StackPlan
     versions,
     why: reason,
   } as const;
-  return { ...plan, because: message, recheckMs, steps: [step], isAgain: isRetry };
+  return { ...described, recheckMs, steps: [step], isAgain: isRetry };
 }
 
 /**

@@ -1,4 +1,5 @@
 import { SKEP } from '../../../../model/commands.ts';
+import { commandStep } from '../../../../model/diagnosis.ts';
 import {
   hasDigest,
   normalizeImage,
@@ -229,6 +230,10 @@ export function inheritedDrift(stack: StackSituation, stackRecord: StackRecord |
  */
 export const inheritedDriftHold = (cluster: string, { description, change }: InheritedDrift): StackPlan => ({
   state: 'Held',
-  because: `changed before skep verified images: ${description}; reverting could be a downgrade; set the running image in the compose file, or run ${SKEP.confirm(cluster, change)} to revert it`,
+  cause: `changed before skep verified images: ${description}`,
+  details: ['reverting could be a downgrade'],
+  nextSteps: [
+    commandStep('set the running image in the compose file, or run ', SKEP.confirm(cluster, change), ' to revert it'),
+  ],
   change,
 });

@@ -1,4 +1,5 @@
 import { SKEP } from '../../../../model/commands.ts';
+import { commandStep, diagnosed } from '../../../../model/diagnosis.ts';
 import { withoutDigest } from '../../../../model/image-reference.ts';
 import { formatUtcTime } from '../../../../model/iso-time.ts';
 import type { Difference } from '../../../../model/plan.ts';
@@ -117,7 +118,7 @@ export function evaluateDrift(stack: StackSituation, stackRecord: StackRecord): 
   });
   if (declared.drift === 'Report' && inherited) {
     const description = describeDrift([...drifted, { name: inherited.description, fields: [], mismatches: 0 }]);
-    return { state: 'Drifted', because: description, drift: report(description, ONLY_REPORTED) };
+    return { state: 'Drifted', cause: description, drift: report(description, ONLY_REPORTED) };
   }
   if (drifted.length === 0 || (isUpdating && !stackRecord.isClean))
     return (
@@ -129,21 +130,27 @@ export function evaluateDrift(stack: StackSituation, stackRecord: StackRecord): 
   const description = describeDrift(drifted);
   const hint = drifted.some((service) => mayBeScaled(service, stack)) ? AUTOSCALER_HINT : '';
   if (declared.drift === 'Report')
-    return { state: 'Drifted', because: description, drift: report(description, ONLY_REPORTED + hint) };
-  const driftedPlan = (response: string, recheckMs?: number): StackPlan => ({
+    return { state: 'Drifted', cause: description, drift: report(description, ONLY_REPORTED + hint) };
+  const driftedPlan = (response: string, recheckMs: number): StackPlan => ({
     state: 'Drifted',
-    because: `${description}; ${response}`,
+    cause: description,
+    details: [response],
     drift: report(description, response),
-    ...(recheckMs !== undefined && { recheckMs }),
+    recheckMs,
   });
   const correctable = drifted.flatMap(({ name, mismatches }) => (mismatches < MAX_MISMATCHES ? name : []));
-  if (correctable.length === 0)
+  if (correctable.length === 0) {
+    const retry = commandStep(
+      'the engine may not support the setting: correct the file, or run ',
+      SKEP.retry(situation.record.cluster, `stack/${observed.name}`),
+    );
     return {
-      ...driftedPlan(
-        `the engine may not support the setting: correct the file, or run ${SKEP.retry(situation.record.cluster, `stack/${observed.name}`)}`,
-      ),
+      state: 'Drifted',
+      ...diagnosed(description, retry),
+      drift: report(description, retry.text),
       isRetryable: true,
     };
+  }
   if (isUpdating || correctable.some((name) => isScheduledJobRunning(name, stack)))
     return driftedPlan(`skep redeploys the stack after the current ${isUpdating ? 'update' : 'run'}`, STACK_RECHECK_MS);
   const dueMs = remainingBackoffMs(observed.name, desired.hash, situation);

@@ -43,7 +43,7 @@ export function withEarlyFailure(stack: StackSituation, plan: DeploymentPlan): D
   );
   if (recordedFailure === undefined && hasUnreachableNode && mayBeOutage(stack, markedDeployment))
     return { ...plan, deployment: markedDeployment, isUndecided: true, recheckMs: STACK_RECHECK_MS };
-  return { ...plan, deployment: { ...markedDeployment, failure: plan.failure.summary } };
+  return { ...plan, deployment: { ...markedDeployment, failure: plan.cause } };
 }
 
 /**
@@ -74,7 +74,7 @@ export function withLateFailure(stack: StackSituation, plan: DeploymentPlan): De
       deployment: { ...markedDeployment, failure },
     };
   // Between two crashes all tasks run.
-  const state = plan.state === 'Healthy' ? ({ state: 'Degraded', because: failure } as const) : {};
+  const state = plan.state === 'Healthy' ? ({ state: 'Degraded', cause: failure } as const) : {};
   return { ...plan, ...state, deployment: markedDeployment, isUndecided: true, recheckMs: STACK_RECHECK_MS };
 }
 
@@ -128,7 +128,7 @@ const mayBeOutage = (stack: StackSituation, { services }: DeploymentRecord): boo
  * deployment. Returns the plan unchanged if the stack is not failing, or there is no outage.
  */
 function withOutageNamed(stack: StackSituation, plan: DeploymentPlan, evidence: readonly Evidence[]): DeploymentPlan {
-  const { deployment, state, because } = plan;
+  const { deployment, state, cause } = plan;
   if (state !== 'Degraded' && state !== 'Failed' && state !== 'RolledBack') return plan;
   const [outage] = [
     ...Object.values(deployment.services).flatMap(({ outage: one }) =>
@@ -137,5 +137,5 @@ function withOutageNamed(stack: StackSituation, plan: DeploymentPlan, evidence: 
     ...evidence.flatMap((one) => outageExplaining(one, deployment, stack.situation.swarm) ?? []),
   ];
   if (outage === undefined) return plan;
-  return { ...plan, outage, because: `${outage}, so failures do not count against the deployment; ${because}` };
+  return { ...plan, outage, cause: `${outage}, so failures do not count against the deployment; ${cause}` };
 }

@@ -1,5 +1,6 @@
 import type { StackDeclaration } from '../../../../model/cluster-spec/stacks-schema.ts';
 import { SKEP } from '../../../../model/commands.ts';
+import { commandStep, type Diagnosis, diagnosed, losingData } from '../../../../model/diagnosis.ts';
 import { keptDiskAdvice } from '../../../../model/instance.ts';
 import { pinOf } from '../../../../model/policy/pin.ts';
 import { pinnedNodeFromLabels } from '../../../../model/policy/pinned-node.ts';
@@ -57,35 +58,39 @@ export function firstHealthProblem(
   services: readonly ServiceView[],
   since: number,
   stack: HealthContext,
-): string | null {
+): Diagnosis | null {
   const { situation } = stack;
   const { swarm, now } = situation;
-  if (now >= since && now - since < UPDATE_START_DELAY_MS) return 'its services were updated';
+  if (now >= since && now - since < UPDATE_START_DELAY_MS) return { cause: 'its services were updated' };
   // See `one-shot.ts` for the jobs whose result is known.
   for (const service of services.filter(({ deployment }) => !deployment?.job)) {
     const { startedAt = null, monitorMs = 0, error } = service.deployment ?? {};
     // Ignore errors of tasks that were created from a different spec.
     const failure = error && (error.at > since || error.isOfThis) ? explainTaskError(error.why, stack) : null;
-    if (isJob(service) && failure !== null) return `job ${service.name} failed (${failure})`;
+    if (isJob(service) && failure !== null) return { cause: `job ${service.name} failed (${failure})` };
     if (isUnderReplicated(service, swarm)) {
       const { running, declared } = taskCountsOf([service], swarm);
       const pendingTask = swarm.tasks.find(
         (task) => task.serviceId === service.id && task.desired === 'running' && task.state !== 'running',
       );
-      const detail = describePinnedWait(service, situation) ?? failure ?? withPinNamed(pendingTask, service);
+      const pinnedWait = describePinnedWait(service, situation);
+      const detail = pinnedWait?.cause ?? failure ?? withPinNamed(pendingTask, service);
       const suffix = service.deployment?.givenUp ? ', and Docker does not restart them' : '';
-      return `${service.name} has ${running} of ${declared} tasks running${detail ? ` (${detail})` : ''}${suffix}`;
+      return {
+        ...pinnedWait,
+        cause: `${service.name} has ${running} of ${declared} tasks running${detail ? ` (${detail})` : ''}${suffix}`,
+      };
     }
-    if (service.updating) return `${service.name} is being updated`;
+    if (service.updating) return { cause: `${service.name} is being updated` };
     // Ignore a future timestamp from a node whose clock is ahead.
     const ageMs = now - (startedAt ?? 0);
-    if (ageMs >= 0 && ageMs < monitorMs) return `${service.name} has only just started`;
+    if (ageMs >= 0 && ageMs < monitorMs) return { cause: `${service.name} has only just started` };
   }
   return null;
 }
 
 /** Describes the first scheduled job whose last run failed or is stuck, or returns null. */
-export function firstJobProblem(jobs: readonly ServiceView[], stack: HealthContext): string | null {
+export function firstJobProblem(jobs: readonly ServiceView[], stack: HealthContext): Diagnosis | null {
   const { swarm, now, record } = stack.situation;
   for (const { id, name, deployment } of jobs) {
     const { run, error } = deployment ?? {};
@@ -95,14 +100,14 @@ export function firstJobProblem(jobs: readonly ServiceView[], stack: HealthConte
       const jobRecord = record.jobs?.[name];
       const isScheduledBySkep = jobRecord !== undefined && !jobRecord.byOthers;
       const remediation =
-        isScheduledBySkep && !run?.open ? `; ${SKEP.retry(record.cluster, `job/${name}`)} runs it now` : '';
-      return `job ${name} failed (${explainTaskError(failure, stack)})${remediation}`;
+        isScheduledBySkep && !run?.open && commandStep('', SKEP.retry(record.cluster, `job/${name}`), ' runs it now');
+      return diagnosed(`job ${name} failed (${explainTaskError(failure, stack)})`, remediation);
     }
     const pendingTask = swarm.tasks.find(
       (task) => task.serviceId === id && occupiesNode(task) && task.state !== 'running',
     );
     if (run && pendingTask && now - run.madeAt > JOB_START_TIMEOUT_MS)
-      return `${name} is waiting to run${pendingTask.detail ? ` (${pendingTask.detail})` : ''}`;
+      return { cause: `${name} is waiting to run${pendingTask.detail ? ` (${pendingTask.detail})` : ''}` };
   }
   return null;
 }
@@ -114,24 +119,38 @@ export function firstJobProblem(jobs: readonly ServiceView[], stack: HealthConte
 function describePinnedWait(
   { name, labels }: ServiceView,
   { swarm: { members }, record, infrastructure }: LiveSituation,
-): string | null {
+): Diagnosis | null {
   const pinnedNode = pinnedNodeFromLabels(labels);
   const namesakes = members.filter(({ hostname }) => hostname === pinnedNode);
   if (pinnedNode === null || namesakes.some(acceptsTasks)) return null;
   const waiting = `it waits for ${pinnedNode}, where its data is`;
-  if (namesakes.some(({ state }) => state === 'ready')) return `${waiting}, to accept tasks again`;
+  if (namesakes.some(({ state }) => state === 'ready')) return { cause: `${waiting}, to accept tasks again` };
   const state = infrastructure.machines.find(({ id }) => id === pinnedNode)?.instance?.state;
-  if (state === 'stopping' || state === 'stopped') return `${waiting}; that instance is only stopped`;
-  const check = state === 'unknown' ? '; first check in EC2 whether that instance is only stopped' : '';
+  if (state === 'stopping' || state === 'stopped') return { cause: `${waiting}; that instance is only stopped` };
+  const check =
+    state === 'unknown'
+      ? 'first check in EC2 whether that instance is only stopped'
+      : `to lose no data, bring ${pinnedNode} back`;
   const entry = record.backups?.services[name];
   const keptDisk = keptDiskAdvice(infrastructure.keptDisks, pinnedNode);
-  const ifLost = keptDisk
-    ? `${waiting}; ${keptDisk}; only if you give that disk up`
-    : `${waiting}${check}; if that node is permanently lost`;
-  if (entry?.good) return `${ifLost}, restore its backup: ${SKEP.restoreLostNode(record.cluster, pinnedNode)}`;
-  // The repository may have backups of an earlier swarm.
-  const search = entry ? `, look for a backup with ${SKEP.listBackups(record.cluster, name)}; without one` : '';
-  return `${ifLost}${search}, start with an empty volume on another: set node.hostname==NODE under deploy.placement.constraints in the compose file; for a cache, add ${LABEL.data}: discard under deploy.labels instead`;
+  const ifLost = keptDisk ? 'only if you give that disk up' : 'if that node is permanently lost';
+  if (entry?.good) {
+    const restore = commandStep(
+      `${ifLost}, restore its backup: `,
+      SKEP.restoreLostNode(record.cluster, pinnedNode),
+      ' (the writes since that backup are lost)',
+    );
+    return diagnosed(waiting, keptDisk ?? check, losingData(restore));
+  }
+  return diagnosed(
+    waiting,
+    keptDisk ?? check,
+    // The repository may have backups of an earlier swarm.
+    entry && commandStep(`${ifLost}, look for a backup with `, SKEP.listBackups(record.cluster, name)),
+    losingData(
+      `${entry ? 'without one' : ifLost}, start with an empty volume on another: set node.hostname==NODE under deploy.placement.constraints in the compose file; for a cache, add ${LABEL.data}: discard under deploy.labels instead`,
+    ),
+  );
 }
 
 /**

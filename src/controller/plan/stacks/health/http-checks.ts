@@ -85,6 +85,6 @@ export function withCheckVerdict(stack: StackSituation, plan: DeploymentPlan): D
     ?.at;
   const check = regressions.find(({ passedAt }) => failedAt && (!passedAt || fromIsoTime(passedAt) < failedAt));
   if (check && deployment.failure !== undefined)
-    return { ...plan, state: 'Degraded', because: `${deployment.failure} (${check.url})` };
+    return { ...plan, state: 'Degraded', cause: `${deployment.failure} (${check.url})` };
   return deployment.phase === 'watch' ? { recheckMs: STACK_RECHECK_MS, ...plan } : plan;
 }

@@ -110,7 +110,8 @@ export function oldTaskHold(
   if (!service) return null;
   return {
     state: service.deployment?.stopped ? 'Failed' : 'Deploying',
-    because: `${service.name} is not updated until its new task is healthy, because Docker would stop the old one; a version with another image or other settings replaces that task at once`,
+    cause: `${service.name} is not updated until its new task is healthy, because Docker would stop the old one`,
+    nextSteps: [{ text: 'a version with another image or other settings replaces that task at once' }],
     recheckMs: STACK_RECHECK_MS,
   };
 }

@@ -1,4 +1,5 @@
 import { durationMs } from '../../../../model/cluster-spec/duration.ts';
+import { diagnosed } from '../../../../model/diagnosis.ts';
 import { fromIsoTime } from '../../../../model/iso-time.ts';
 import { type HttpCheck, withoutCertificateFaults } from '../../../../model/sites/http-check.ts';
 import { routeUrlOf } from '../../../../model/sites/route.ts';
@@ -48,18 +49,24 @@ export function awaitRoutes(stack: StackSituation, record: StackRecord): StackPl
     const starts = starting.map(({ deployment }) => deployment?.startedAt ?? 0).filter((at) => at <= situation.now);
     const checkedAt = check.checkedAt ? fromIsoTime(check.checkedAt) : 0;
     const waiting = { state: 'Deploying', recheckMs: STACK_RECHECK_MS } as const;
-    if (checkedAt < Math.max(record.at, ...starts)) return { ...waiting, because: `waiting for the check of ${url}` };
+    if (checkedAt < Math.max(record.at, ...starts)) return { ...waiting, cause: `waiting for the check of ${url}` };
     // Only a response with status 502 has an upstream, apart from a service that expects TLS.
     if (check.state !== 'Failing' || !check.upstream) continue;
     const services = starting.map(({ name }) => name);
     const problem = `the check of ${url} fails: ${check.because}`;
     if (checkedAt - record.at < durationMs(declared.timeout)) {
-      const because = `${problem}; skep waits up to ${declared.timeout}, because ${services.join(', ')} has no healthcheck and may still be starting`;
-      return { ...waiting, because };
+      const cause = `${problem}; skep waits up to ${declared.timeout}, because ${services.join(', ')} has no healthcheck and may still be starting`;
+      return { ...waiting, cause };
     }
-    const summary = `not healthy after ${declared.timeout}: ${problem}`;
-    const because = `${summary}; check that ${declared.name}_${route.service} listens on port ${route.port}`;
-    return { ...waiting, state: 'Failed', because, failure: { reason: 'CheckFailed', summary, services } };
+    return {
+      ...waiting,
+      state: 'Failed',
+      ...diagnosed(
+        `not healthy after ${declared.timeout}: ${problem}`,
+        `check that ${declared.name}_${route.service} listens on port ${route.port}`,
+      ),
+      failure: { reason: 'CheckFailed', services },
+    };
   }
   return null;
 }
@@ -79,8 +86,8 @@ function crashLoopOf(starting: readonly ServiceView[], { url, passedAt }: HttpCh
   const summary = `tasks of ${services.join(', ')} crashed before the check of ${url} passed${error ? `: ${error}` : ''}`;
   return {
     state: 'Failed',
-    because: summary,
+    cause: summary,
     recheckMs: STACK_RECHECK_MS,
-    failure: { reason: 'Crashed', summary, services },
+    failure: { reason: 'Crashed', services },
   };
 }

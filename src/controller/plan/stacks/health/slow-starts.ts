@@ -1,5 +1,6 @@
 import { describeDuration, durationMs } from '../../../../model/cluster-spec/duration.ts';
 import { SKEP } from '../../../../model/commands.ts';
+import { commandStep, diagnosed, withDetails, withNextSteps } from '../../../../model/diagnosis.ts';
 import type { DesiredService } from '../../../../model/stack.ts';
 import type { StackRecord } from '../../../../model/stack-record.ts';
 import { LABEL } from '../../../../model/swarm/labels.ts';
@@ -45,11 +46,14 @@ export function withSlowStarts<Plan extends StackPlan>(stack: StackSituation, pl
         `the new task of ${name} has not passed its health check within ${describeDuration(patienceMs)} (if it needs longer to start, raise healthcheck.start_period)`,
     )
     .join(', and ');
-  const because = `${summary}; for the check's last output, run ${SKEP.explain(stack.situation.record.cluster, overdue[0]?.name)}`;
-  if (plan.failure) return { ...plan, because: `${plan.because}; ${because}` };
-  if (!hasSafeDefaults(stack)) return { ...plan, because };
-  const failure = { reason: 'Timeout', summary, services: overdue.map(({ name }) => name) } as const;
-  return { ...plan, state: 'Failed', because, failure };
+  const explain = commandStep(
+    "for the check's last output, run ",
+    SKEP.explain(stack.situation.record.cluster, overdue[0]?.name),
+  );
+  if (plan.failure) return withNextSteps(withDetails(plan, summary), explain);
+  const described = { ...plan, ...diagnosed(summary, explain) };
+  if (!hasSafeDefaults(stack)) return described;
+  return { ...described, state: 'Failed', failure: { reason: 'Timeout', services: overdue.map(({ name }) => name) } };
 }
 
 /**

@@ -1,6 +1,7 @@
 import { durationMs } from '../../../../model/cluster-spec/duration.ts';
 import { SKEP } from '../../../../model/commands.ts';
 import type { Withdrawal } from '../../../../model/deployment.ts';
+import { commandStep, type Diagnosis, type NextStep, withNextSteps } from '../../../../model/diagnosis.ts';
 import type { StackRecord } from '../../../../model/stack-record.ts';
 import { isReleased } from '../../../../model/stack-source.ts';
 import { LABEL } from '../../../../model/swarm/labels.ts';
@@ -92,8 +93,8 @@ export function evaluateStoppedUpdates(
   const clauses = [...texts.slice(0, MAX_NAMED_SERVICES), ...more];
   return {
     state: paused.length > 0 ? 'Failed' : 'RolledBack',
-    ...withNextStep(clauses.join('; '), stack),
-    failure: { reason: 'UpdateStopped', summary: clauses.join(', ') },
+    ...withRetry({ cause: clauses.join('; ') }, stack),
+    failure: { reason: 'UpdateStopped' },
   };
 }
 
@@ -104,29 +105,36 @@ function describeWithdrawal({ name, deployment }: ServiceView, { at, why }: With
 }
 
 /** The plan for a deployment that has had this problem for `elapsedMs`. It fails after the stack's timeout. */
-export function untilTimeout(problem: string, elapsedMs: number, stack: StackSituation): StackPlan {
-  if (elapsedMs < durationMs(stack.declared.timeout)) return { state: 'Deploying', because: problem };
-  const summary = `not healthy after ${stack.declared.timeout}: ${problem}`;
-  return { state: 'Failed', ...withNextStep(summary, stack), failure: { reason: 'Timeout', summary } };
+export function untilTimeout(problem: Diagnosis, elapsedMs: number, stack: StackSituation): StackPlan {
+  if (elapsedMs < durationMs(stack.declared.timeout)) return { state: 'Deploying', ...problem };
+  const cause = `not healthy after ${stack.declared.timeout}: ${problem.cause}`;
+  return { state: 'Failed', ...withRetry({ ...problem, cause }, stack), failure: { reason: 'Timeout' } };
 }
 
 /**
  * Appends to the problem what the operator can do next. Suggests no retry if it would redeploy nothing: a retry leaves
  * a service alone while only its old tasks serve.
  */
-function withNextStep(problem: string, stack: StackSituation): Pick<StackPlan, 'because' | 'isRetryable'> {
+function withRetry(problem: Diagnosis, stack: StackSituation): Diagnosis & Pick<StackPlan, 'isRetryable'> {
   const skipped = stack.liveServices.flatMap((service) => (runsOnlyOldTasks(service, stack) ? service.name : []));
   if (skipped.length > 0 && unhealthyServices(stack).length === 0)
-    return {
-      because: `${problem}; the old tasks of ${skipped.join(', ')} serve until a new task is healthy: deploy a corrected version`,
-    };
-  return { because: `${problem}; ${retryAdviceOf(stack)}`, isRetryable: true };
+    return withNextSteps(
+      problem,
+      `the old tasks of ${skipped.join(', ')} serve until a new task is healthy: deploy a corrected version`,
+    );
+  return { ...withNextSteps(problem, ...retryStepsOf(stack)), isRetryable: true };
 }
 
-/** The clause that says how to retry a failed deployment. A commit does not change a stack with `released: true`. */
-export function retryAdviceOf({ declared, situation }: StackSituation): string {
+/** How to retry a failed deployment. Only `skep deploy` changes the files of a stack with `released: true`. */
+function retryStepsOf({ declared, situation }: StackSituation): readonly NextStep[] {
   const { cluster } = situation.record;
-  const newImage = declared.images === 'Follow' ? 'a new image for the tag, ' : '';
-  const newFiles = isReleased(declared) ? `a new release with ${SKEP.deploy(cluster)}` : 'a new commit';
-  return `${newImage}${newFiles} or ${SKEP.retry(cluster, `stack/${declared.name}`)} retries the deployment`;
+  const isFollowing = declared.images === 'Follow';
+  const retry = (before: string) =>
+    commandStep(`${before}or `, SKEP.retry(cluster, `stack/${declared.name}`), ' retries the deployment');
+  return isReleased(declared)
+    ? [
+        commandStep('release a correction with ', SKEP.deploy(cluster)),
+        retry(isFollowing ? 'a new image for the tag ' : ''),
+      ]
+    : [retry(`${isFollowing ? 'a new image for the tag, ' : ''}a change to its files `)];
 }

@@ -1,5 +1,6 @@
 import { SKEP } from '../../../../model/commands.ts';
 import { lastGoodOf } from '../../../../model/data/backups.ts';
+import { commandStep, diagnosed } from '../../../../model/diagnosis.ts';
 import { isAwaitingRestore } from '../../../../model/policy/pinned-node.ts';
 import type { JobBackup, StackRecord } from '../../../../model/stack-record.ts';
 import { emptyRecord, REQUEUE_MS, retryRequestedAt, type StackPlan, type StackSituation } from '../stack-plan.ts';
@@ -45,16 +46,15 @@ export function withBackupFirst(stack: StackSituation, previous: StackRecord | u
     if (backup.endedAt === undefined)
       return {
         state: 'Deploying',
-        because: `backing up ${service} before job ${name}`,
+        cause: `backing up ${service} before job ${name}`,
         recheckMs: isRequestCurrent ? RECHECK_MS : REQUEUE_MS,
         nextRecord,
       };
     const cause = `job ${name} has not run, because it needs a backup of ${service} first: ${backup.problem}`;
-    const because = `${cause}; skep repeats the backup in ten minutes, or after ${SKEP.retry(situation.record.cluster, `stack/${observed.name}`)}`;
+    const retry = SKEP.retry(situation.record.cluster, `stack/${observed.name}`);
     return {
       state: 'Failed',
-      because,
-      cause,
+      ...diagnosed(cause, commandStep('skep repeats the backup in ten minutes, or after ', retry)),
       isRetryable: true,
       recheckMs: backup.endedAt + MAX_AGE_MS - situation.now,
       nextRecord,

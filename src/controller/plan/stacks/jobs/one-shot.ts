@@ -1,5 +1,6 @@
 import { durationMs } from '../../../../model/cluster-spec/duration.ts';
 import { SKEP } from '../../../../model/commands.ts';
+import { commandStep, type Diagnosis, diagnosed } from '../../../../model/diagnosis.ts';
 import type { StackRecord } from '../../../../model/stack-record.ts';
 import { meetsConstraints } from '../../../../model/swarm/constraints.ts';
 import { LABEL } from '../../../../model/swarm/labels.ts';
@@ -69,19 +70,19 @@ export function firstFailedJob(services: readonly ServiceView[], stack: HealthCo
   const { declared, situation } = stack;
   const failed = services.find(hasJobFailed);
   if (!failed) return null;
-  const cause = explainTaskError(failed.deployment?.job?.why ?? '', stack);
-  const summary = `job ${failed.name} failed (${cause})`;
-  const because = `${summary}; a change to the job or ${SKEP.retry(situation.record.cluster, `stack/${declared.name}`)} runs it again`;
-  return { state: 'Failed', because, isRetryable: true, failure: { reason: 'JobFailed', summary } };
+  const cause = `job ${failed.name} failed (${explainTaskError(failed.deployment?.job?.why ?? '', stack)})`;
+  const retry = SKEP.retry(situation.record.cluster, `stack/${declared.name}`);
+  const diagnosis = diagnosed(cause, commandStep('a change to the job or ', retry, ' runs it again'));
+  return { state: 'Failed', ...diagnosis, isRetryable: true, failure: { reason: 'JobFailed' } };
 }
 
 /** Describes the first job that has yet to complete, or returns null. */
-export function firstRunningJob(services: readonly ServiceView[], stack: HealthContext): string | null {
+export function firstRunningJob(services: readonly ServiceView[], stack: HealthContext): Diagnosis | null {
   const { swarm } = stack.situation;
   const job = services.find((service) => isJobRunning(service, swarm));
   if (!job) return null;
   const why = job.deployment?.job?.why;
-  if (why) return `job ${job.name} failed (${explainTaskError(why, stack)}), and Docker is retrying it`;
+  if (why) return { cause: `job ${job.name} failed (${explainTaskError(why, stack)}), and Docker is retrying it` };
   const pending = swarm.tasks.find((task) => task.serviceId === job.id && occupiesNode(task) && task.nodeId === null);
-  return `waiting for job ${job.name} to complete${pending?.detail ? ` (${pending.detail})` : ''}`;
+  return { cause: `waiting for job ${job.name} to complete${pending?.detail ? ` (${pending.detail})` : ''}` };
 }

@@ -1,4 +1,5 @@
 import { SKEP } from '../../../../model/commands.ts';
+import { commandStep, type NextStep, safestFirst, withDetails, withNextSteps } from '../../../../model/diagnosis.ts';
 import { formatUtcTime, fromIsoTime } from '../../../../model/iso-time.ts';
 import { limitedTo, refusalOf, risksOf } from '../../../../model/rollback-risks.ts';
 import type { HealthyRelease, StackRecord } from '../../../../model/stack-record.ts';
@@ -7,8 +8,7 @@ import { isJob } from '../../drains/placement.ts';
 import { SLOW_RECHECK_MS } from '../../situation.ts';
 import { taskCountsOf } from '../health/health.ts';
 import { migrationWaitOf } from '../health/slow-starts.ts';
-import { retryAdviceOf } from '../health/stopped-updates.ts';
-import { causeOf, hasDesiredVersion, STACK_RECHECK_MS, type StackPlan, type StackSituation } from '../stack-plan.ts';
+import { hasDesiredVersion, STACK_RECHECK_MS, type StackPlan, type StackSituation } from '../stack-plan.ts';
 import { currentRelease, describeRelease, targetsOf, withLastCommit } from './releases.ts';
 import { startRollback } from './rollback-requests.ts';
 import { withRoutesRecorded } from './rollback-routes.ts';
@@ -34,7 +34,6 @@ export function withAutomaticRollback(stack: StackSituation, previous: StackReco
   const status = rollbackStatusOf(stack, nextRecord);
   const described = {
     ...withRecentCrashes(stack, nextRecord, plan),
-    cause: causeOf(plan),
     nextRecord,
     ...(deployedRelease?.failure && { lateFailure: deployedRelease.failure }),
     ...status,
@@ -53,8 +52,10 @@ export function withAutomaticRollback(stack: StackSituation, previous: StackReco
     const jobs = target.jobs.map(({ name }) => name).join(', ');
     const since = jobs && `, but job ${jobs} has run since, and may have changed the data`;
     const unchanged = release.commit || jobs ? [`the stack still has ${describeRelease(release)}${since}`] : [];
-    const because = withClauses(described, ...unchanged, ...describeBackups(target));
-    return { ...described, lastHealthy: { ...lastHealthy, isRunning: true }, because };
+    return {
+      ...withDetails(described, ...unchanged, ...describeBackups(target)),
+      lastHealthy: { ...lastHealthy, isRunning: true },
+    };
   }
   const why = deployedRelease?.failure ?? deployment?.failure;
   const isDue = isAutomatic && why !== undefined && !plan.awaitsWithdrawal;
@@ -65,38 +66,40 @@ export function withAutomaticRollback(stack: StackSituation, previous: StackReco
       nextRecord,
     );
     if (wait) {
-      const advice = adviceOf(target, describeRelease(release), stack, false);
+      const { details, step } = adviceOf(target, describeRelease(release), stack, false);
       return {
-        ...described,
-        because: withClauses(described, `skep rolls back ${wait}`, ...advice),
+        ...withNextSteps(withDetails(described, `skep rolls back ${wait}`, ...details), step),
         recheckMs: SLOW_RECHECK_MS,
       };
     }
     return startRollback(stack, withoutSteps({ ...plan, nextRecord }, previous), release, { by: null, why });
   }
   if (described.state === 'Healthy') return described;
-  const nextSteps = nextStepsOf(stack, plan, release, target, isDue);
-  return { ...described, because: withNextSteps(described, nextSteps, stack, target) };
+  return withRollbackAdvice(described, manualRollbackOf(stack, plan, release, target, isDue), stack, target);
 }
 
-const withClauses = ({ because }: StackPlan, ...clauses: readonly string[]): string => [because, ...clauses].join('; ');
+interface RollbackAdvice {
+  readonly details: readonly string[];
+  /** Omitted if no service can be rolled back. */
+  readonly step?: NextStep;
+}
 
 /** If a service that the rollback would change is down, the rollback restores it, so that advice precedes the retry. */
-function withNextSteps(
+function withRollbackAdvice(
   plan: StackPlan,
-  nextSteps: readonly string[],
+  { details, step }: RollbackAdvice,
   stack: StackSituation,
   target: RollbackTarget,
-): string {
+): StackPlan {
   const down = servicesChangedBy(target, stack).filter((service) => {
     const { running, declared } = taskCountsOf([service], stack.situation.swarm);
     return running === 0 && declared > 0;
   });
-  const retry = retryAdviceOf(stack);
-  const clauses = plan.because.split('; ');
-  if (down.length === 0 || !clauses.includes(retry)) return withClauses(plan, ...nextSteps);
+  const isRetryNext =
+    plan.isRetryable && (plan.failure?.reason === 'UpdateStopped' || plan.failure?.reason === 'Timeout');
+  if (down.length === 0 || !isRetryNext) return withNextSteps(withDetails(plan, ...details), step);
   const outage = `${down.map(({ name }) => name).join(', ')} ${down.length === 1 ? 'is' : 'are'} down`;
-  return [...clauses.filter((clause) => clause !== retry), outage, ...nextSteps, retry].join('; ');
+  return { ...withDetails(plan, outage, ...details), nextSteps: safestFirst(step, ...(plan.nextSteps ?? [])) };
 }
 
 /** The long-running services that run the stack's files, and that a rollback to `target` would change. */
@@ -112,39 +115,45 @@ function servicesChangedBy({ steps }: RollbackTarget, stack: StackSituation) {
 /**
  * The advice for a failed stack that skep does not roll back itself: the command to run, and the backups that exist.
  */
-function nextStepsOf(
+function manualRollbackOf(
   stack: StackSituation,
   plan: StackPlan,
   release: HealthyRelease,
   target: RollbackTarget,
   isDue: boolean,
-) {
+): RollbackAdvice {
   // Once every failed service is withdrawn, nothing is urgent. The command lists the risks and the backups.
   if (plan.rollback && plan.state === 'RolledBack' && risksOf(target).length > 0 && !refusalOf(target)) {
     const updated = servicesChangedBy(target, stack).map(({ name }) => name);
-    return [
-      ...(updated.length > 0 ? [`the new version of ${updated.join(', ')} stays deployed`] : []),
-      `to roll back the other services too, which has risks, run ${SKEP.rollback(stack.situation.record.cluster, stack.observed.name)}`,
-    ];
+    return {
+      details: updated.length > 0 ? [`the new version of ${updated.join(', ')} stays deployed`] : [],
+      step: commandStep(
+        'to roll back the other services too, which has risks, run ',
+        SKEP.rollback(stack.situation.record.cluster, stack.observed.name),
+      ),
+    };
   }
-  return [...adviceOf(target, describeRelease(release), stack, isDue), ...describeBackups(target)];
+  const advice = adviceOf(target, describeRelease(release), stack, isDue);
+  return { ...advice, details: [...advice.details, ...describeBackups(target)] };
 }
 
 /**
- * The clauses that tell the operator how to roll back to `release`, with the risks and any service that cannot return.
+ * Tells the operator how to roll back to `release`, with the risks and any service that cannot return.
  * @param isDue skep would have rolled back by itself, if there were no risk
  */
-function adviceOf(target: RollbackTarget, release: string, stack: StackSituation, isDue: boolean): readonly string[] {
+function adviceOf(target: RollbackTarget, release: string, stack: StackSituation, isDue: boolean): RollbackAdvice {
   const refusal = refusalOf(target);
-  const refused = refusal ? [`the whole stack cannot be rolled back, because ${refusal.why}`] : [];
-  if (refusal?.others.length === 0) return refused;
+  const details = refusal ? [`the whole stack cannot be rolled back, because ${refusal.why}`] : [];
+  if (refusal?.others.length === 0) return { details };
   const risks = risksOf(limitedTo(target, refusal?.others)).join(', and ');
   const command = SKEP.rollback(stack.situation.record.cluster, stack.observed.name, { services: refusal?.others });
   const goal = `to return ${refusal ? 'the other services ' : ''}to ${release}`;
-  if (risks === '') return [...refused, `${goal}, run ${command}`];
-  return isDue && !refusal
-    ? [`not rolled back automatically, because ${risks}: ${goal} despite that, run ${command}`]
-    : [...refused, `${goal}, although ${risks}, run ${command}`];
+  if (risks === '') return { details, step: commandStep(`${goal}, run `, command) };
+  const warning =
+    isDue && !refusal
+      ? `not rolled back automatically, because ${risks}: ${goal} despite that`
+      : `${goal}, although ${risks}`;
+  return { details, step: commandStep(`${warning}, run `, command) };
 }
 
 const describeBackups = ({ backups }: RollbackTarget): readonly string[] =>
@@ -161,5 +170,5 @@ function withRecentCrashes(stack: StackSituation, record: StackRecord, plan: Sta
   const { failure, at: healthyAt = 0 } = currentRelease(stack, record) ?? {};
   if (failure === undefined || plan.state !== 'Healthy') return plan;
   const isCrashing = stack.liveServices.some(({ deployment }) => deployment?.crashedAt?.some((at) => at > healthyAt));
-  return isCrashing ? { ...plan, state: 'Degraded', because: failure, recheckMs: STACK_RECHECK_MS } : plan;
+  return isCrashing ? { ...plan, state: 'Degraded', cause: failure, recheckMs: STACK_RECHECK_MS } : plan;
 }

@@ -1,4 +1,5 @@
 import { SKEP } from '../../../../model/commands.ts';
+import { commandStep } from '../../../../model/diagnosis.ts';
 import { canonicalJson, sha256 } from '../../../../model/hash.ts';
 import type { DesiredService } from '../../../../model/stack.ts';
 import type { StackRecord } from '../../../../model/stack-record.ts';
@@ -84,8 +85,15 @@ export function failedVersionHold(stack: StackSituation, record: StackRecord): S
   );
   if (names.length === 0) return null;
   const { change, isConfirmed } = approvalOf(stack);
-  const because = `the files still have the version of ${names.join(', ')} that failed and was rolled back; no service was changed; correct or revert that version, or run ${SKEP.confirm(stack.situation.record.cluster, change)} to deploy it anyway`;
-  return isConfirmed ? null : { state: 'Held', because, change };
+  const cause = `the files still have the version of ${names.join(', ')} that failed and was rolled back`;
+  const nextSteps = [
+    commandStep(
+      'correct or revert that version, or run ',
+      SKEP.confirm(stack.situation.record.cluster, change),
+      ' to deploy it anyway',
+    ),
+  ];
+  return isConfirmed ? null : { state: 'Held', cause, details: ['no service was changed'], nextSteps, change };
 }
 
 /**

@@ -71,12 +71,12 @@ export function withRouteChecks(
 ): { readonly plan: StackPlan; readonly isComplete: boolean } {
   if (deployed.state !== 'Healthy') return { plan: deployed, isComplete: false };
   const unserved = unservedHostsOf(routeChangesOf(release, stack), rollback.services);
-  const because = [deployed.because, ...unserved.map((host) => `route ${host} has no service`)].join(', and ');
-  const plan = { ...deployed, because };
+  const cause = [deployed.cause, ...unserved.map((host) => `route ${host} has no service`)].join(', and ');
+  const plan = { ...deployed, cause };
   if (rollback.isChecked) return { plan, isComplete: true };
   const { routes } = stack.situation;
   const waiting = (reason: string) => ({
-    plan: { ...plan, because: `${plan.because}, but ${reason}`, recheckMs: STACK_RECHECK_MS },
+    plan: { ...plan, cause: `${plan.cause}, but ${reason}`, recheckMs: STACK_RECHECK_MS },
     isComplete: false,
   });
   // Until the proxy has a restored route, that route has no check, or one that still reaches the newer service.

@@ -1,5 +1,13 @@
 import { SKEP } from '../../../../model/commands.ts';
 import { userOf } from '../../../../model/data/data-users.ts';
+import {
+  commandStep,
+  type Diagnosis,
+  diagnosed,
+  losingData,
+  type NextStep,
+  safestFirst,
+} from '../../../../model/diagnosis.ts';
 import { versionedMountsOf } from '../../../../model/restart-risks.ts';
 import type { HealthyRelease, Rollback, StackRecord } from '../../../../model/stack-record.ts';
 import { confirmation } from '../../confirmation.ts';
@@ -46,14 +54,14 @@ export function evaluateRollback(
   const release = releases.find(({ hash }) => hash === rollback.to);
   if (!release || isGone) {
     const others = releases.filter((other) => other !== release);
-    const because = `could not return to the last healthy deployment: ${problem}`;
-    return abandon(withReleases(record, others), rollback, because);
+    const cause = `could not return to the last healthy deployment: ${problem}`;
+    return abandon(withReleases(record, others), rollback, cause);
   }
   const target = describeTarget(record, rollback, release);
   if (problem !== undefined) {
-    const because = `cannot read ${target}, to which the stack is rolled back: ${problem}`;
+    const cause = `cannot read ${target}, to which the stack is rolled back: ${problem}`;
     const status = rollbackStatusOf(stack, record, rollback);
-    return { state: 'RolledBack', because, recheckMs: STACK_RECHECK_MS, nextRecord: record, ...status };
+    return { state: 'RolledBack', cause, recheckMs: STACK_RECHECK_MS, nextRecord: record, ...status };
   }
   const saved = withinRollback(stack, rollback, release);
   if (!rollback.isStarted) {
@@ -119,11 +127,11 @@ function withinRollback(stack: StackSituation, { services }: Rollback, release: 
 }
 
 /** Drops a rollback that cannot be carried out, and reports the stack as Failed. An operator's request is refused. */
-function abandon(record: StackRecord, rollback: Rollback, because: string): StackPlan {
+function abandon(record: StackRecord, rollback: Rollback, cause: string): StackPlan {
   const { rollbackRequest: request } = record;
-  const refused = request && rollback.by !== null && { rollbackRequest: { id: request.id, refusal: because } };
-  const nextRecord = { ...withoutRollback(record, rollback), ...refused, notices: [because] };
-  return { state: 'Failed', because, recheckMs: REQUEUE_MS, nextRecord };
+  const refused = request && rollback.by !== null && { rollbackRequest: { id: request.id, refusal: cause } };
+  const nextRecord = { ...withoutRollback(record, rollback), ...refused, notices: [cause] };
+  return { state: 'Failed', cause, recheckMs: REQUEUE_MS, nextRecord };
 }
 
 /**
@@ -166,8 +174,13 @@ function checkAndStart(
     const askedAt = retryRequestedAt(stack);
     if (askedAt > rollback.at)
       return requeued('the rollback was cancelled', { ...withoutRollback(record, rollback), askedAt });
-    const because = `the rollback would change the image of ${downgraded.join(', ')}, whose data a newer version may have converted; to roll back anyway, run ${SKEP.confirm(situation.record.cluster, change)}; ${cancelHint(stack)}`;
-    return { state: 'Held', because, change, nextRecord: record };
+    const cause = `the rollback would change the image of ${downgraded.join(', ')}, whose data a newer version may have converted`;
+    const anyway = commandStep(
+      'to roll back anyway, run ',
+      SKEP.confirm(situation.record.cluster, change),
+      ', which can damage that data',
+    );
+    return { state: 'Held', ...diagnosed(cause, cancelStepOf(stack), losingData(anyway)), change, nextRecord: record };
   }
   // The tags of the release may have moved, so its services return to the digests that they had.
   const digests = changedSince(release, liveServices).flatMap(({ name }) => {
@@ -190,26 +203,32 @@ function checkAndStart(
   return requeued(`rolling back to ${target}`, nextRecord);
 }
 
-const cancelHint = ({ observed, situation }: StackSituation): string =>
-  `to return to the files instead, run ${SKEP.rollback(situation.record.cluster, observed.name, { cancel: true })}`;
+const cancelStepOf = ({ observed, situation }: StackSituation): NextStep =>
+  commandStep(
+    'to return to the files instead, run ',
+    SKEP.rollback(situation.record.cluster, observed.name, { cancel: true }),
+  );
 
 /**
  * Rewrites the state and message of a deployment's plan as those of a rollback. A stack that is rolled back is never
  * Healthy, so that no pipeline and no other stack assumes that its files are deployed.
  */
 function describeRollback(
-  { state, because }: StackPlan,
+  { state, cause, details = [], nextSteps = [] }: StackPlan,
   { by, why, services }: Rollback,
   target: string,
   stack: StackSituation,
-): Pick<StackPlan, 'state' | 'because' | 'cause'> {
+): Pick<StackPlan, 'state' | keyof Diagnosis> {
   const subject = services ? `${services.join(', ')} ` : '';
   if (state !== 'Healthy' && state !== 'Degraded' && state !== 'Drifted') {
-    const exit = state === 'Held' || state === 'Failed' ? `; ${cancelHint(stack)}` : '';
-    return { state, because: `rolling ${subject}back to ${target}: ${because}${exit}` };
+    const exit = (state === 'Held' || state === 'Failed') && cancelStepOf(stack);
+    return { state, ...diagnosed(`rolling ${subject}back to ${target}: ${cause}`, ...nextSteps, exit), details };
   }
   const origin = by === null ? `automatically, because ${why}` : `at the request of ${by}`;
-  const cause = `returned ${subject}to ${target} ${origin}`;
-  const message = `${cause}; ${because}; the stack stays there until its files change${by === null ? `; ${cancelHint(stack)}` : ''}`;
-  return { state: 'RolledBack', because: message, cause };
+  return {
+    state: 'RolledBack',
+    cause: `returned ${subject}to ${target} ${origin}`,
+    details: [cause, ...details, 'the stack stays there until its files change'],
+    nextSteps: safestFirst(...nextSteps, by === null && cancelStepOf(stack)),
+  };
 }

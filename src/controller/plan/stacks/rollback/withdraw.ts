@@ -1,6 +1,7 @@
 import { durationMs } from '../../../../model/cluster-spec/duration.ts';
 import { userOf } from '../../../../model/data/data-users.ts';
 import { type DeploymentRecord, mapChanges, type ServiceChangeRecord } from '../../../../model/deployment.ts';
+import { diagnosed, withDetails, withNextSteps } from '../../../../model/diagnosis.ts';
 import { hasDigest, withDigest } from '../../../../model/image-reference.ts';
 import { isoTime } from '../../../../model/iso-time.ts';
 import { isScheduled } from '../../../../model/jobs/schedule.ts';
@@ -81,7 +82,7 @@ export function withWithdrawalsInRollback(stack: StackSituation, previous: Stack
   if (!isRecorded(plan)) return plan;
   const withdrawn = stack.liveServices.filter((service) => withdrawalOf(service, stack, plan.nextRecord.deployment));
   const clauses = withdrawn.map(({ name }) => `skep withdrew the new version of ${name}`).sort();
-  return withNextWithdrawal(stack, previous, { ...plan, because: [plan.because, ...clauses].join('; ') });
+  return withNextWithdrawal(stack, previous, withDetails(plan, ...clauses));
 }
 
 /**
@@ -105,8 +106,8 @@ function runningWithdrawalOf(stack: StackSituation, { deployment }: StackRecord)
 function withdrawing(name: string, { observed, situation }: StackSituation, { deployment }: StackRecord): StackPlan {
   const change = deployment?.services[name] ?? {};
   const isRepeated = remainingBackoffMs(observed.name, stepHashOf(change), situation) > 0;
-  const because = `withdrawing the new version of ${name}: ${change.withdrawal?.why}`;
-  return { state: isRepeated ? 'Failed' : 'Deploying', because, recheckMs: STACK_RECHECK_MS };
+  const cause = `withdrawing the new version of ${name}: ${change.withdrawal?.why}`;
+  return { state: isRepeated ? 'Failed' : 'Deploying', cause, recheckMs: STACK_RECHECK_MS };
 }
 
 /**
@@ -200,11 +201,14 @@ function withNextWithdrawal(stack: StackSituation, previous: StackRecord, evalua
     // An earlier deployment's version must not make the current files Failed.
     if (why === undefined || (migrationWait && !isFromCurrentDeployment)) continue;
     if (migrationWait) {
-      const because = `${waiting.because}; skep withdraws it ${migrationWait}`;
-      waiting = { ...waiting, state: 'Failed', because, awaitsWithdrawal: true };
+      waiting = {
+        ...withDetails(waiting, `skep withdraws it ${migrationWait}`),
+        state: 'Failed',
+        awaitsWithdrawal: true,
+      };
     } else if (remainingBackoffMs(observed.name, stepHashOf(change), situation) > 0) {
       const problem = observed.last?.hash === stepHashOf(change) && observed.last.problem;
-      waiting.because += `; skep could not withdraw ${service.name}${problem ? `: ${problem}` : ''}`;
+      waiting = withDetails(waiting, `skep could not withdraw ${service.name}${problem ? `: ${problem}` : ''}`);
     } else {
       return startWithdrawal(stack, previous, waiting, candidate, why);
     }
@@ -231,7 +235,7 @@ function startWithdrawal(
   const nextRecord = { ...withoutSteps(plan, previous), deployment: { ...deployment, services } };
   if (isFromCurrentDeployment) {
     const isAgain = change.withdrawal !== undefined;
-    return { ...withdrawing(service.name, stack, nextRecord), cause: why, steps, isAgain, nextRecord };
+    return { ...withdrawing(service.name, stack, nextRecord), steps, isAgain, nextRecord };
   }
   // During a rollback the withdrawal is recorded, because the proxy then restores the service's previous routes.
   if (previous.rollback) return { ...plan, steps, isAgain: true, nextRecord };
@@ -289,10 +293,10 @@ function failureOf(service: ServiceView, stack: StackSituation, record: Recorded
   if (service.deployment?.stopped === 'paused')
     return explainTaskError(service.deployment.error?.why ?? 'its tasks failed', stack);
   const obstacle = obstacleOf([service], stack, record);
-  const own =
-    obstacle && withSlowStarts({ ...stack, liveServices: [service] }, { ...obstacle, nextRecord: record }).failure;
-  const routed = awaitRoutes(stack, record)?.failure;
-  return own?.summary ?? (routed?.services?.includes(name) ? routed.summary : undefined);
+  const own = obstacle && withSlowStarts({ ...stack, liveServices: [service] }, { ...obstacle, nextRecord: record });
+  if (own?.failure) return own.cause;
+  const routed = awaitRoutes(stack, record);
+  return routed?.failure?.services?.includes(name) ? routed.cause : undefined;
 }
 
 /**
@@ -361,14 +365,24 @@ function withWithdrawn(stack: StackSituation, plan: RecordedPlan): RecordedPlan 
   if (plan.state !== 'RolledBack' && plan.state !== 'Failed') return { ...plan, rollback, nextRecord };
   if (problem !== null) {
     const isTimedOut = stack.situation.now - at >= durationMs(stack.declared.timeout);
-    const because = `the previous version of ${services.join(', ')} is not healthy yet: ${problem}`;
-    const progress: Pick<StackPlan, 'state' | 'because'> = isTimedOut
-      ? { state: 'Failed', because: `${because}; ${plan.because}` }
-      : { state: 'Deploying', because };
-    return { ...plan, ...progress, recheckMs: STACK_RECHECK_MS, rollback, nextRecord };
+    const cause = `the previous version of ${services.join(', ')} is not healthy yet: ${problem.cause}`;
+    const progress: StackPlan = isTimedOut
+      ? { state: 'Failed', cause: `${cause}; ${plan.cause}` }
+      : { state: 'Deploying', ...diagnosed(cause) };
+    return {
+      ...withNextSteps({ ...plan, ...progress }, ...(problem.nextSteps ?? [])),
+      recheckMs: STACK_RECHECK_MS,
+      rollback,
+      nextRecord,
+    };
   }
   const undeclared = undeclaredServicesOf(stack).map(({ name }) => name);
-  const because = `${plan.because}${undeclared.length > 0 ? `; ${undeclared.join(', ')} still runs, although the files no longer declare it` : ''}`;
+  const details =
+    undeclared.length > 0 ? [`${undeclared.join(', ')} still runs, although the files no longer declare it`] : [];
   const result = plan.state === 'RolledBack' ? 'RolledBack' : 'Failed';
-  return { ...plan, because, rollback, nextRecord: { ...nextRecord, deployment: { ...deployment, result } } };
+  return {
+    ...withDetails(plan, ...details),
+    rollback,
+    nextRecord: { ...nextRecord, deployment: { ...deployment, result } },
+  };
 }

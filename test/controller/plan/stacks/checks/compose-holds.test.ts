@@ -3,6 +3,7 @@ import { ok } from '../../../../../src/base/result.ts';
 import { desiredFrom } from '../../../../../src/compose/stack-file.ts';
 import { composeHold } from '../../../../../src/controller/plan/stacks/checks/compose-holds.ts';
 import type { StackSituation } from '../../../../../src/controller/plan/stacks/stack-plan.ts';
+import { sentenceOf } from '../../../../../src/model/diagnosis.ts';
 import type { StackRecord } from '../../../../../src/model/stack-record.ts';
 import { localDataOf } from '../../../../../src/providers/swarm/list-local-data.ts';
 import { translated } from '../../../../simulation/search/edits/application.ts';
@@ -58,7 +59,8 @@ function planFirst(
     liveServices: [],
     situation,
   };
-  return composeHold(stack as unknown as StackSituation, previous);
+  const hold = composeHold(stack as unknown as StackSituation, previous);
+  return hold && { ...hold, because: sentenceOf(hold) };
 }
 
 describe('the first deployment of a Compose project', () => {

@@ -25,7 +25,8 @@ describe('a stack with a route', () => {
   it('keeps its port while another service prevents the proxy from starting', () => {
     expect(plan([blog])).toMatchObject({
       state: 'Held',
-      because: 'service blog_web publishes port 80/tcp, which routes need: change it, or remove the routes',
+      cause: 'service blog_web publishes port 80/tcp, which routes need',
+      nextSteps: [{ text: 'change it, or remove the routes' }],
     });
     expect(plan([])).toBeNull();
   });
@@ -37,7 +38,7 @@ describe('a stack with a route', () => {
 
   it('is not rolled back to a release that publishes a port of the running proxy', () => {
     const rollback = { ports: ['80/tcp'], observed: { rollback: {} } };
-    expect(plan([aService('skep-edge')], rollback)?.because).toContain('--cancel');
+    expect(plan([aService('skep-edge')], rollback)?.nextSteps?.[0]?.text).toContain('--cancel');
     expect(plan([], rollback)).toBeNull();
   });
 });

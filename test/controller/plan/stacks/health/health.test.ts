@@ -2,6 +2,7 @@ import { describe, expect, it } from 'vitest';
 import type { LiveSituation } from '../../../../../src/controller/plan/situation.ts';
 import { firstHealthProblem } from '../../../../../src/controller/plan/stacks/health/health.ts';
 import type { StackDeclaration } from '../../../../../src/model/cluster-spec/stacks-schema.ts';
+import { sentenceOf } from '../../../../../src/model/diagnosis.ts';
 import type { Machine } from '../../../../../src/model/observed.ts';
 import type { Member } from '../../../../../src/model/swarm/swarm-view.ts';
 import {
@@ -25,7 +26,8 @@ function problemOf(member: Partial<Member>, services = {}, machines: readonly Ma
     infrastructure: anInfrastructure(machines),
     record: aRecord({ backups: { services } }),
   } as LiveSituation;
-  return firstHealthProblem([db], 0, { declared: {} as StackDeclaration, situation });
+  const problem = firstHealthProblem([db], 0, { declared: {} as StackDeclaration, situation });
+  return problem && sentenceOf(problem);
 }
 
 describe('a service that waits for the node with its data', () => {
@@ -36,13 +38,17 @@ describe('a service that waits for the node with its data', () => {
 
   it.each([
     ['stopped', /its data is; that instance is only stopped\)$/],
-    ['unknown', /its data is; first check in EC2 whether that instance is only stopped; if that node is permanently/],
+    ['unknown', /its data is\); first check in EC2 whether that instance is only stopped; if that node is permanently/],
   ] as const)('is not given up while its EC2 instance is %s', (state, advice) =>
     expect(problemOf({ state: 'down' }, {}, [aMachine('w1', { instance: { state } })])).toMatch(advice),
   );
 
   it.each([
-    ['has a backup', { db: GOOD }, /lost, restore its backup: skep restore demo --lost-node w1\)$/],
+    [
+      'has a backup',
+      { db: GOOD },
+      /lost, restore its backup: skep restore demo --lost-node w1 \(the writes since that backup are lost\)$/,
+    ],
     [
       'may have one of an earlier swarm',
       { db: { since: 0 } },

@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { retryAdviceOf } from '../../../../../src/controller/plan/stacks/health/stopped-updates.ts';
+import { untilTimeout } from '../../../../../src/controller/plan/stacks/health/stopped-updates.ts';
 import { SKEP } from '../../../../../src/model/commands.ts';
 import { startServiceUpdate } from '../../../../../src/providers/simulated/updates.ts';
 import { runAdvice } from '../../../../support/run-advice.ts';
@@ -34,10 +34,13 @@ async function withRelease(services: object, fields: object = {}) {
 }
 
 it('a stack with released: true is retried with skep deploy, because a commit does not change it', () => {
-  const stack = { declared: { name: 'shop', released: true }, situation: { record: { cluster: 'demo' } } };
-  expect(retryAdviceOf(stack as never)).toBe(
-    'a new release with skep deploy demo or skep retry demo --stack shop retries the deployment',
-  );
+  const stack = {
+    declared: { name: 'shop', released: true, timeout: '1s' },
+    liveServices: [],
+    situation: { record: { cluster: 'demo' } },
+  };
+  const { nextSteps } = untilTimeout({ cause: 'no task runs' }, 1_000, stack as never);
+  expect(nextSteps?.map(({ command }) => command)).toEqual(['skep deploy demo', 'skep retry demo --stack shop']);
 });
 
 describe('a version that crashes', () => {
@@ -57,8 +60,8 @@ describe('a version that crashes', () => {
 
     expect(cluster.stack()?.because.split('; ')).toEqual([
       'skep withdrew the new version of shop_web (task: non-zero exit (1)), and the old tasks kept running',
-      'a new commit or skep retry demo --stack shop retries the deployment',
       'the new version of shop_worker stays deployed',
+      'a change to its files or skep retry demo --stack shop retries the deployment',
       'to roll back the other services too, which has risks, run skep rollback demo shop',
     ]);
     await runAdvice(cluster.stack()?.because ?? '', SKEP.rollback('demo', 'shop'), cluster.typeIn);
