@@ -36,6 +36,7 @@ export const EVENTS = {
   SKP211: { level: 'info', text: 'stack changed' },
   SKP212: { level: 'info', text: 'request finished' },
   SKP213: { level: 'warn', text: 'service rolled back' },
+  SKP214: { level: 'warn', text: 'cluster record rebuilt' },
   SKP220: { level: 'warn', text: 'major upgrade is held' },
   SKP221: { level: 'info', text: 'major upgrade started' },
 

@@ -24,7 +24,16 @@ export async function observe(
   const swarm: Result<SwarmView | null, Problem> = infrastructure.ok
     ? await provider.swarm.observe(ref, machines, signal)
     : infrastructure;
-  return { cluster: ref.cluster, now: clock.now(), record, infrastructure, swarm, host };
+  const recordTable = record.ok && record.value === null && provider.records.table;
+  return {
+    cluster: ref.cluster,
+    now: clock.now(),
+    record,
+    ...(recordTable && { recordTable }),
+    infrastructure,
+    swarm,
+    host,
+  };
 }
 
 /**

@@ -12,6 +12,7 @@ import { phaseLabelOf, untimedMessageOf } from '../model/status/summary.ts';
 import { describeStep } from '../model/step.ts';
 import type { StepResult } from './execute.ts';
 import { isRepeatedFailure } from './next-reconcile.ts';
+import { REBUILT } from './plan/record.ts';
 import { emitUpgradeEvents } from './upgrade-events.ts';
 
 /** Drift that recurs this many times is unlikely to be accidental. */
@@ -47,6 +48,8 @@ export function emitReconcileEvents(
         problem: result.problem.kind,
       });
     if (!result.ok || step.kind !== 'write-record') continue;
+    if (step.why === REBUILT)
+      sink.emit('SKP214', { what: `${REBUILT}; any pause, pending request or confirmation was lost with it` });
     if (step.next.deletion && !before?.metadata.deletionTimestamp)
       sink.emit('SKP206', { what: step.next.deletion.because });
     else if (step.next.specHash !== before?.status.observedSpecHash)

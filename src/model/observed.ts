@@ -25,6 +25,8 @@ export interface Observed {
   /** Wall time of the observation, in ms since the epoch. The planner's only clock. */
   readonly now: number;
   readonly record: Result<ClusterRecord | null, Problem>;
+  /** The DynamoDB table that has no record of the cluster. Omitted if there is a record, or it belongs elsewhere. */
+  readonly recordTable?: string;
   readonly infrastructure: Result<InfrastructureView, Problem>;
   /** Null if every running machine was queried and none is in a swarm. */
   readonly swarm: Result<SwarmView | null, Problem>;

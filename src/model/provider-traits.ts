@@ -32,6 +32,8 @@ export interface ProviderTraits {
   readonly isBilled: boolean;
   /** Null if the store has no limit that a cluster record can reach. */
   readonly recordStore: RecordStore | null;
+  /** Where the cluster record is stored, for messages. */
+  readonly recordLocation: string;
   /** The default zones for pools. Empty lets the provider choose. */
   zones(clusterSpec: ClusterSpec): readonly string[];
   /** The image that determines a node's engine. Null if skep installs the declared version. */
@@ -109,6 +111,7 @@ const aws: ProviderTraits = {
   detectsMachineLoss: false,
   isBilled: true,
   recordStore: TABLE_ITEM,
+  recordLocation: 'the DynamoDB table',
   zones: () => [],
   engineOf: () => null,
   preloadImages: () => [],
@@ -175,6 +178,7 @@ const hosts: ProviderTraits = {
   detectsMachineLoss: false,
   isBilled: false,
   recordStore: SWARM_CONFIG,
+  recordLocation: "the managers and skep's state directory",
   zones: () => [],
   engineOf: () => null,
   preloadImages: () => [],
@@ -206,6 +210,7 @@ const cloud: ProviderTraits = {
   detectsMachineLoss: false,
   isBilled: true,
   recordStore: SWARM_CONFIG,
+  recordLocation: hosts.recordLocation,
   zones: ({ spec }) => spec.cloud?.zones ?? [],
   engineOf: () => null,
   preloadImages: () => [],
@@ -233,6 +238,7 @@ const local: ProviderTraits = {
   detectsMachineLoss: true,
   isBilled: false,
   recordStore: null,
+  recordLocation: "the volumes of this host's Docker engine",
   zones: ({ spec }) => spec.local.zones,
   engineOf: ({ spec }) => spec.local.image,
   preloadImages: ({ spec }) => spec.local.preloadImages,
@@ -270,6 +276,7 @@ const simulated: ProviderTraits = {
   detectsMachineLoss: true,
   isBilled: false,
   recordStore: null,
+  recordLocation: 'the simulation',
   zones: ({ spec }) => spec.simulated.zones,
   engineOf: () => null,
   preloadImages: () => [],

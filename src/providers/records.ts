@@ -14,6 +14,8 @@ export interface FoundRecord {
 
 /** The persistent state that the provider stores with each cluster. */
 export interface Records {
+  /** The name of the DynamoDB table, if the records are in one. */
+  readonly table?: string;
   /** All of this owner's records, including those of clusters whose spec is gone. */
   list(signal: AbortSignal): AsyncResult<readonly FoundRecord[]>;
   /** Null if the cluster has no record. */

@@ -18,9 +18,19 @@ import {
   specPause,
 } from './lifecycle/effective-spec.ts';
 import { evaluateDeletion } from './lifecycle/may-be-deleted.ts';
+import { machinesOfLostRecord, missingRecordHold } from './lifecycle/missing-record.ts';
 import { assignedToManagers, otherWriter, unreadableRecord } from './lifecycle/other-writer.ts';
 import { planActiveCluster } from './plan-active-cluster.ts';
-import { ACCEPTED, firstRecord, nextRecord, pruneIntents, recordStep, recordWriteReason, stamp } from './record.ts';
+import {
+  ACCEPTED,
+  firstRecord,
+  nextRecord,
+  pruneIntents,
+  REBUILT,
+  recordStep,
+  recordWriteReason,
+  stamp,
+} from './record.ts';
 import { planBackupStop } from './recovery/backup-stop.ts';
 import { holdOldManagersStopped, withoutRemovedManagers } from './recovery/old-managers.ts';
 import { planRecovery } from './recovery/recovery.ts';
@@ -33,7 +43,7 @@ import { type PlanFacts, type Situation, situationOf, sortObserved } from './sit
  * The stages run in order. The first one that produces a result ends planning.
  *
  * 1. **Record**: check that it exists, is readable, was not written by a newer skep or a later term, and is not marked
- * for deletion. `record.ts`, `lifecycle/other-writer.ts`
+ * for deletion. `record.ts`, `lifecycle/other-writer.ts`, `lifecycle/missing-record.ts`
  * 2. **Spec**: use the spec file, or the last valid spec if the file is invalid, lagging or duplicated.
  * `lifecycle/effective-spec.ts`
  * 3. **Situation**: classify nodes by stage and correct the swarm's view, so that a member whose machine is gone counts
@@ -259,7 +269,7 @@ const waitingPlan = (description: string): Plan => ({
   waits: [{ what: description, recheckMs: RETRY_MS }] satisfies Wait[],
 });
 
-/** Plans a cluster that has no record yet. If its spec is valid and nothing holds it, writes the first record. */
+/** Plans a cluster that has no record. If its spec is valid and nothing holds it, writes the first record, or rebuilds a lost one. */
 function planCreation(declared: Declared, observed: Observed, facts: PlanFacts): Plan {
   if (declared.kind === 'conflict')
     return { ...EMPTY, holds: [conflictHold(declared.places.map((location) => `${location.path}:${location.line}`))] };
@@ -274,5 +284,12 @@ function planCreation(declared: Declared, observed: Observed, facts: PlanFacts):
   if (!observed.infrastructure.ok) {
     return waitingPlan(`cannot observe the machines: ${describeProblem(observed.infrastructure.problem)}`);
   }
-  return { ...EMPTY, differences, batch: [recordStep(firstRecord(desired, facts), ACCEPTED)] };
+  const recordHold = missingRecordHold(desired, observed);
+  if (recordHold) return { ...EMPTY, holds: [recordHold] };
+  const record = firstRecord(desired, facts);
+  if (machinesOfLostRecord(desired, observed).length === 0)
+    return { ...EMPTY, differences, batch: [recordStep(record, ACCEPTED)] };
+  // The swarm may not respond to the next observation, and only its ID in the record protects the machines then.
+  const swarmId = (observed.swarm.ok && observed.swarm.value?.id) || null;
+  return { ...EMPTY, differences, batch: [recordStep({ ...record, swarmId }, REBUILT)] };
 }

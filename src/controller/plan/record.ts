@@ -136,6 +136,7 @@ const confirmableDigestsOf = ({ shared, keptDisks = [] }: InfrastructureView): R
     : new Set([...(shared.held ?? []).map(({ digest }) => digest), ...keptDisks.map(deletionDigestOf)]);
 
 export const ACCEPTED = 'the cluster spec was accepted';
+export const REBUILT = 'the cluster has machines, but its record was missing';
 
 /** The initial record, with the owner and the accepted spec. It is the first resource created for a cluster. */
 export function firstRecord(desired: Desired, facts: PlanFacts): ClusterRecord {

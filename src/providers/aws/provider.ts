@@ -54,7 +54,7 @@ export function createAwsProvider(options: AccountOptions & { readonly failpoint
     controllerInstance: (document) => controllerInstanceOf({ account: defaultAccount, access, tunnels }, document),
     swarm: { ...accounts.routed(({ swarm }) => swarm), place: overSsh.place },
     data: overSsh.data,
-    records,
+    records: { ...records, table: options.table },
     async listUnmanaged(signal) {
       const list = await records.list(signal);
       if (!list.ok) return list;
