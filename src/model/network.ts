@@ -23,6 +23,8 @@ export interface NetworkServer {
   readonly address: string | null;
   /** The server's VXLAN endpoint. Only the server itself knows it: see `withDataAddresses`. Omitted if unknown. */
   readonly dataAddress?: string;
+  /** Omitted if unknown. */
+  readonly engineVersion?: string;
   /** False if Docker reports the node as down. No probes are sent from or to it. */
   readonly isReady: boolean;
   /** True while skep has the server drained, such as for an upgrade or a reboot. */
@@ -132,7 +134,7 @@ export interface NetworkFindings {
   readonly dataPlane?: DataPlane;
   /** The entries of the connection tracking table, and its size. Omitted if the kernel tracks no connections. */
   readonly conntrack?: { readonly count: number; readonly max: number };
-  /** The TCP ports on which a process other than dockerd accepts connections from other hosts, if any. */
+  /** The TCP ports on which a process other than Docker's own accepts connections from other hosts, if any. */
   readonly hostListeners?: readonly number[];
   /** Neighbor entries that a repair wrote, and whose addresses do not respond. */
   readonly repairedEntries?: readonly {
@@ -297,6 +299,8 @@ export interface NetworkFault {
   readonly fixes?: readonly NetworkRemediation[];
   /** Commands that repair the fault on its server. They restart nothing, and open nothing that an operator closed. */
   readonly repair?: readonly string[];
+  /** True if the fault is only a notice, whatever its kind: see `markIfUnverified`. */
+  readonly isUnverified?: true;
   /** A stable description of the fault. A time may be appended. */
   readonly saw: string;
   /** The user-visible symptom, as a sentence. */

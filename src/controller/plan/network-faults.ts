@@ -21,7 +21,7 @@ const isSecurityFault = ({ kind }: TrackedFault): boolean => kind === 'TrafficUn
  * Whether the fault counts as an outage. False for faults that are only notices, such as an MTU mismatch or a port that
  * a firewall closes.
  */
-export const isOutage = ({ kind }: TrackedFault): boolean => !isNetworkNotice(kind);
+export const isOutage = ({ kind, isUnverified }: TrackedFault): boolean => !isNetworkNotice(kind) && !isUnverified;
 
 /**
  * How soon to reconcile again for the network's sake: a short interval while a fault is too new to be confirmed, or an

@@ -2,7 +2,7 @@ import { isNetworkNotice } from '../../model/network.ts';
 import type { Observed } from '../../model/observed.ts';
 import { nodeSubject, serviceSubject } from '../../model/problems/subject.ts';
 import type { Notice } from '../../model/status/status.ts';
-import { confirmedFaults, remedyForFault } from '../plan/network-faults.ts';
+import { confirmedFaults, isOutage, remedyForFault } from '../plan/network-faults.ts';
 
 /** Early warnings for the swarm's networks: address exhaustion, and faults that are not outages. */
 export function networkNotices({ cluster, infrastructure, swarm, now }: Observed): readonly Notice[] {
@@ -19,9 +19,9 @@ export function networkNotices({ cluster, infrastructure, swarm, now }: Observed
       cure: 'run fewer tasks on it, or move services to a network with a larger subnet',
     })),
     ...confirmedFaults(infrastructure.value, now).flatMap((fault) =>
-      isNetworkNotice(fault.kind)
+      !isOutage(fault)
         ? {
-            kind: fault.kind,
+            kind: isNetworkNotice(fault.kind) ? fault.kind : ('NetworkFaultUnverified' as const),
             ...(fault.servers.length === 1 && { subject: nodeSubject(nameOf(fault.servers[0] ?? '')) }),
             ...(fault.service && { subject: serviceSubject(fault.service.name) }),
             what: fault.saw,

@@ -13,6 +13,8 @@ export interface DataPlane {
   readonly firewall?: HostFirewall;
   /** Omitted unless a restart or reload of nftables would remove Docker's rules. */
   readonly flush?: NftablesFlush;
+  /** The ports, such as `2377/tcp`, that skep's firewall command has closed to all but `sources`. Omitted without its rules. */
+  readonly swarmPortLimit?: { readonly ports: readonly string[]; readonly sources: readonly string[] };
   /** The host's IPv4 routes, except the default route. */
   readonly routes?: readonly IpRoute[];
   /** The packets that reverse path filtering has dropped since the boot. Omitted unless it is strict on an interface. */
@@ -32,7 +34,7 @@ export interface IpRoute {
 export interface HostFirewall {
   /** TCP ports that are translated (DNAT) to the routing mesh. */
   readonly translatedPorts: readonly number[];
-  /** TCP ports of the routing mesh that the FORWARD chain accepts. */
+  /** The translated ports that the FORWARD chain accepts. */
   readonly acceptedPorts: readonly number[];
   /** Whether the FORWARD chain drops packets that no rule accepts. */
   readonly dropsByDefault: boolean;

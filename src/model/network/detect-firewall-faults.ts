@@ -1,6 +1,7 @@
 import { ON_SERVER } from '../commands.ts';
 import type { NetworkFault, NetworkRemediation } from '../network.ts';
 import { formatList } from './detect-faults.ts';
+import { portOutcomesIn } from './ports.ts';
 import {
   type InspectedServer,
   ingressOf,
@@ -53,19 +54,26 @@ function unencryptedTraffic(server: InspectedServer, { swarm, findings }: ProbeR
 }
 
 /** Checks each port's own rules: after a flush, publishing another port recreates the chains with only that port. */
-function missingPortRules(server: InspectedServer, { swarm, now }: ProbeRound): readonly NetworkFault[] {
+function missingPortRules(server: InspectedServer, round: ProbeRound): readonly NetworkFault[] {
+  const { swarm, now } = round;
   const firewall = trustedFirewall(server.dataPlane);
   const ingress = ingressOf(swarm);
   if (!firewall || ingress === undefined) return [];
   const hasRules = (port: number): boolean =>
     firewall.translatedPorts.includes(port) && (!firewall.dropsByDefault || firewall.acceptedPorts.includes(port));
-  const broken = swarm.services
+  const withoutRules = swarm.services
     // Docker adds a port's rules together with the IPVS service.
     .filter((service) => settledTasks(service, now).length > 0 && virtualServiceOf(server.dataPlane, ingress, service))
     .flatMap(({ name, ports = [] }) =>
       ports.flatMap(({ port, mode }) => (mode === 'ingress' && !hasRules(port) ? [{ port, name }] : [])),
     )
     .sort((a, b) => a.port - b.port);
+  if (withoutRules.length === 0) return [];
+  // A reply from a task proves that the port has rules, even if they have a form that skep does not recognize.
+  const outcomesOf = portOutcomesIn(round);
+  const broken = withoutRules.filter(({ port }) =>
+    outcomesOf(server.id, { port, mode: 'ingress' }).every((outcome) => outcome === 'blocked' || outcome === 'unknown'),
+  );
   if (broken.length === 0) return [];
   return [
     {

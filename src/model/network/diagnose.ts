@@ -8,6 +8,7 @@ import { detectConntrackFaults, detectReversePathDrops, detectSilentServers } fr
 import { detectSubnetOverlaps } from './detect-subnet-overlaps.ts';
 import { detectShadowedPorts, evaluatePorts } from './ports.ts';
 import { ingressOf, isConntrackFull, type ProbeRound } from './server-state.ts';
+import { markIfUnverified } from './unverified-faults.ts';
 
 /** The result of one round of probes. No fault in it is confirmed yet. */
 export interface Diagnosis {
@@ -20,9 +21,12 @@ export function diagnoseNetwork(probed: ProbeRound): Diagnosis {
   const conntrack = detectConntrackFaults(probed);
   const round = withoutDroppedProbes(probed);
   const overlaps = detectSubnetOverlaps(round);
-  const firewall = detectFirewallFaults(round);
-  const unencrypted = firewall.flatMap(({ kind, servers }) => (kind === 'TrafficUnencrypted' ? servers : []));
-  const overlay = detectNetworkFaults(withoutExplainedPaths(round, unencrypted), round.swarm);
+  const verify = (fault: NetworkFault): NetworkFault => markIfUnverified(fault, round);
+  const firewall = detectFirewallFaults(round).map(verify);
+  const unencrypted = firewall.flatMap(({ kind, servers, isUnverified }) =>
+    kind === 'TrafficUnencrypted' && !isUnverified ? servers : [],
+  );
+  const overlay = detectNetworkFaults(withoutExplainedPaths(round, unencrypted), round.swarm).map(verify);
   const dropsPackets = ({ kind }: NetworkFault): boolean => kind === 'PacketsLost' || kind === 'ConnectionsLost';
   const balancers = detectBalancerFaults(round, (server, service, taskServer) =>
     overlay.some((fault) =>
@@ -30,7 +34,7 @@ export function diagnoseNetwork(probed: ProbeRound): Diagnosis {
         ? fault.servers.includes(server) || fault.servers.includes(taskServer)
         : fault.kind === 'NameLost' && fault.service?.id === service && fault.servers.includes(server),
     ),
-  );
+  ).map(verify);
   const ingress = ingressOf(round.swarm);
   const cutsMesh = (fault: NetworkFault, server: NodeId): boolean =>
     dropsPackets(fault) || (fault.entries ?? []).some(({ on, network }) => on === server && network === ingress);
@@ -38,10 +42,11 @@ export function diagnoseNetwork(probed: ProbeRound): Diagnosis {
     round,
     (server, { port, mode }) =>
       [...conntrack, ...firewall, ...balancers].find(
-        ({ servers, ports = [] }) => servers.includes(server) && ports.includes(port),
+        ({ servers, ports = [], isUnverified }) => !isUnverified && servers.includes(server) && ports.includes(port),
       ) ??
       (mode === 'ingress'
-        ? (overlay.find((fault) => cutsMesh(fault, server)) ?? overlaps.find(({ ports = [] }) => ports.includes(port)))
+        ? (overlay.find((fault) => !fault.isUnverified && cutsMesh(fault, server)) ??
+          overlaps.find(({ ports = [] }) => ports.includes(port)))
         : undefined),
   );
   const faults = [...conntrack, ...firewall, ...overlay, ...balancers, ...detectSilentServers(round, overlay)];

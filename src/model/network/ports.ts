@@ -40,8 +40,22 @@ function outcomeOf({ reply, hops }: PortProbeResult, { mode }: PublishedPort, ha
   if (hops >= HOPS_TO_TASK[mode]) return reply === 'accepted' ? 'answered' : 'refused';
   if (reply === 'reset') return 'blocked';
   // The host itself accepted. In host mode that is a task on the host's network, unless Docker's rules are missing. In
-  // the routing mesh it is the socket with which dockerd reserves the port, or a router has rewritten the TTL.
+  // the routing mesh it is the socket with which Docker reserves the port, or a router has rewritten the TTL.
   return mode === 'host' && hasHostRules ? 'answered' : 'unknown';
+}
+
+/** Returns a lookup of what the probes from other servers found on a server's port. */
+export function portOutcomesIn({ findings }: ProbeRound): (server: NodeId, port: PublishedPort) => readonly Outcome[] {
+  const resultsByTarget = groupBy(
+    [...findings.values()].flatMap(({ ports = [] }) => ports),
+    resultKey,
+  );
+  return (server, published) => {
+    const dataPlane = findings.get(server)?.dataPlane;
+    const hasHostRules = (dataPlane && trustedFirewall(dataPlane))?.translatesHostPorts !== false;
+    const probes = resultsByTarget.get(resultKey({ to: server, port: published.port })) ?? [];
+    return probes.map((result) => outcomeOf(result, published, hasHostRules));
+  };
 }
 
 /**
@@ -55,16 +69,11 @@ export function evaluatePorts(
   explanationFor: (server: NodeId, port: PublishedPort) => NetworkFault | undefined,
 ): { readonly ports: readonly PortStatus[]; readonly notices: readonly NetworkFault[] } {
   const { swarm, findings, now, answeredPorts } = round;
-  const resultsByTarget = groupBy(
-    [...findings.values()].flatMap(({ ports = [] }) => ports),
-    resultKey,
-  );
+  const outcomesOf = portOutcomesIn(round);
   const ports = swarm.servers.flatMap(({ id: server }) =>
     portsToProbe(server, swarm).flatMap(({ service, ...published }): readonly PortStatus[] => {
       const dataPlane = findings.get(server)?.dataPlane;
-      const hasHostRules = (dataPlane && trustedFirewall(dataPlane))?.translatesHostPorts !== false;
-      const probes = resultsByTarget.get(resultKey({ to: server, port: published.port })) ?? [];
-      const outcomes = probes.map((result) => outcomeOf(result, published, hasHostRules));
+      const outcomes = outcomesOf(server, published);
       const status = { ...published, service: { id: service.id, name: service.name }, server };
       if (outcomes.includes('answered')) return [{ ...status, isAnswering: true }];
       const explanation = outcomes.length > 0 ? explanationFor(server, published) : undefined;

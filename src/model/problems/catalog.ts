@@ -167,6 +167,7 @@ const NOTICE_ROWS = {
   PortLost: { ...ERROR, title: 'A published port no longer answers on any server' },
   PortShadowed: { ...WARNING, title: 'A published port takes the clients of a process on a server' },
   ReversePathDrops: { ...WARNING, title: 'rp_filter drops packets' },
+  NetworkFaultUnverified: { ...WARNING, title: 'A possible network fault on a newer Docker' },
   CheckSkipped: { ...ADVICE, title: 'Checks that cannot run' },
   NoLeader: { ...ERROR, title: 'No leading controller' },
   StandbyUnavailable: { ...WARNING, title: 'Standby controller unavailable' },

@@ -2,10 +2,10 @@ import { compareVersions, engineBugOf } from './engine-bugs.ts';
 
 /** Which Docker a new cluster gets. These defaults are written into a new spec, so changing them changes no existing cluster. */
 
-/** `skep init` installs the newest release of this series. Moby maintains no older one (project/BRANCHES-AND-TAGS.md). */
+/** `skep init` installs a release of this series. Moby maintains no older one (project/BRANCHES-AND-TAGS.md). */
 export const DEFAULT_DOCKER_SERIES = '29';
-/** For a spec that is written before any server can report what it offers. skep's tests run this version. */
-export const DEFAULT_DOCKER_VERSION = '29.8';
+/** skep's tests run this version: see test/env/docker-29.sh. Earlier ones lack several fixes of overlay networks. */
+export const DEFAULT_DOCKER_VERSION = '29.9';
 
 /** `28` for `28.5.2+dfsg4`. */
 export const seriesOf = (version: string): string => /^\d+/.exec(version)?.[0] ?? '';
@@ -16,9 +16,18 @@ export const unmaintainedSeries = (versions: readonly string[]): readonly string
     .filter((series) => series !== '' && Number(series) < Number(DEFAULT_DOCKER_SERIES))
     .sort((a, b) => Number(a) - Number(b));
 
-/** The newest of these releases that is of the default series and has no known Swarm bug. */
-export const defaultReleaseAmong = (offered: readonly string[]): string | undefined =>
-  offered
+/** Whether this is a patch release of the version that the tests run. */
+export const isDefaultVersion = (version: string): boolean => `${version}.`.startsWith(`${DEFAULT_DOCKER_VERSION}.`);
+
+/** The newest offered patch of the default version, or else the newest release of its series. Skips known Swarm bugs. */
+export function defaultReleaseAmong(offered: readonly string[]): string | undefined {
+  const usable = offered
     .filter((version) => seriesOf(version) === DEFAULT_DOCKER_SERIES && engineBugOf(version) === null)
-    .sort(compareVersions)
-    .at(-1);
+    .sort(compareVersions);
+  return usable.findLast(isDefaultVersion) ?? usable.at(-1);
+}
+
+/** The newest Docker in test/support/vm-lab/recorded, which has its rules and tables on a real kernel. */
+const NEWEST_RECORDED_VERSION = '29.8.1';
+
+export const hasUnknownInternals = (version: string): boolean => compareVersions(version, NEWEST_RECORDED_VERSION) > 0;

@@ -30,9 +30,16 @@ export function viewNetworks(
   networks: readonly ApiNetwork[],
 ): SwarmNetworks {
   return {
-    servers: nodes.map(parseMember).map(({ id, hostname, address, state, availability, labels }) => {
+    servers: nodes.map(parseMember).map(({ id, hostname, address, state, availability, labels, engineVersion }) => {
       const isDrainedBySkep = availability === 'drain' && LABEL.intent in labels;
-      return { id, name: hostname, address, isReady: state === 'ready', ...(isDrainedBySkep && { isDrainedBySkep }) };
+      return {
+        id,
+        name: hostname,
+        address,
+        isReady: state === 'ready',
+        ...(engineVersion && { engineVersion }),
+        ...(isDrainedBySkep && { isDrainedBySkep }),
+      };
     }),
     networks: networks.map((network): OverlayNetwork => {
       const { size, used } = addressUsageOf(network, tasks, services);

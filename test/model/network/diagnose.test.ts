@@ -271,9 +271,18 @@ describe('a flushed firewall', () => {
     ['its DNAT rule', /.*DOCKER-INGRESS.*--dport 8080 -j DNAT.*/],
     ['the jump to the nat chain', /.*-A PREROUTING .* -j DOCKER-INGRESS/],
     ['the jump to the filter chain', /.*-A (DOCKER-)?FORWARD -j DOCKER-INGRESS/],
-  ])('is detected if a port has lost only %s', (_, rule) => {
-    const { faults } = summarize(recorded('healthy', replacing(/vm[23]/, rule, '')));
-    expect(faults).toEqual(['FirewallRulesMissing vm2', 'FirewallRulesMissing vm3']);
+  ])('is detected if a port has lost only %s, unless a task answers', (_, rule) => {
+    const withoutRule = replacing(/vm[23]/, rule, '');
+    const faultsWith = (reply: string) =>
+      summarize(
+        recorded('healthy', (output, guest) =>
+          withoutRule(output, guest).replace(/(reply 10.77.0.1[23] 8080) .*/g, reply && `$1 ${reply}`),
+        ),
+      ).faults;
+    // No reply, one from a process of the host, and one from a standalone container.
+    for (const reply of ['', 'accepted 64', 'accepted 63'])
+      expect(faultsWith(reply)).toEqual(['FirewallRulesMissing vm2', 'FirewallRulesMissing vm3']);
+    expect(faultsWith('accepted 62')).toEqual([]);
   });
 
   it("is detected if only another network's packets are marked for IPsec", () => {

@@ -166,6 +166,37 @@ describe('the network check script', () => {
     expect(ask(files).hostListeners).toBeUndefined();
   });
 
+  it("counts the sockets of docker-proxy as Docker's", () => {
+    const files = {
+      '../var/run/docker.pid': '7',
+      '../proc/7/task/7/children': '',
+      '../proc/7/task/8/children': '20 21 ',
+      '../proc/net/tcp': ['sl', ...[7, 20, 21, 22].map((n) => `0: 00000000:00${n} 0:0 0A 0:0 0:0 0 0 0 ${n} 1`)].join(
+        '\n',
+      ),
+    };
+    const ls = 'shift; for each; do echo "9 -> socket:[$(basename "$(dirname "$each")")]"; done';
+    expect(ask(files, QUESTION, { ...SERVER, ls }).hostListeners).toEqual([0x22]);
+  });
+
+  it("reads the rules that limit the swarm's ports, which must cover IPv6 if the server has it", () => {
+    const rules = (...more: string[]) =>
+      `printf '%s\\n' '*filter' '-A INPUT -p tcp -m tcp --dport 2377 -j SWARM' ${more.join(' ')} '-A SWARM -j DROP'`;
+    const limitWith = (ipv6Rules: string | null, source = '192.0.2.11/32') =>
+      ask(
+        {
+          '../proc/sys/net/ipv4/ip_forward': '1',
+          '../etc/swarm6.rules': '',
+          ...(ipv6Rules !== null && { '../proc/net/if_inet6': '' }),
+        },
+        { networks: [], ways: [], names: [], entries: [], loadBalancers: [] },
+        { ...SERVER, 'iptables-save': rules(`'-A SWARM -s ${source} -j ACCEPT'`), 'ip6tables-save': ipv6Rules ?? '' },
+      ).dataPlane?.swarmPortLimit;
+    const limit = { ports: ['2377/tcp'], sources: ['192.0.2.11'] };
+    expect([limitWith(rules()), limitWith(null)]).toEqual([limit, limit]);
+    expect([limitWith(''), limitWith(null, '192.0.0.0/8')]).toEqual([undefined, undefined]);
+  });
+
   it('reads the routes of the host', () => {
     const routes = [
       'default via 192.0.2.1 dev eth0',

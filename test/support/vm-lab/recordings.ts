@@ -52,7 +52,7 @@ export async function record(name: string): Promise<void> {
       swarm.servers.map(async ({ id, name: guest }) => {
         const request = probeRequestFor(id, swarm, { findings, suspects: new Set(), now });
         const output = (await on(guest as Guest)(networkScript(request))).split('\n');
-        const versions = await on(guest as Guest)(`echo $(dpkg-query -Wf '$\{Version}' docker.io) $(uname -r)`);
+        const versions = await on(guest as Guest)(`echo $(docker version --format '{{.Server.Version}}') $(uname -r)`);
         return { id, name: guest, versions, request, output };
       }),
     );

@@ -2,6 +2,7 @@ import type { NodeId } from '../../../model/ids.ts';
 import { causeOf, type NetworkView, type TrackedFault } from '../../../model/network/watch.ts';
 import type { PortStatus } from '../../../model/network.ts';
 import type { ExpectedPort, Rollout } from '../../../model/record.ts';
+import { hasUnknownInternals } from '../../../model/swarm/engine-releases.ts';
 import { LABEL } from '../../../model/swarm/labels.ts';
 import type { ServiceView, SwarmView } from '../../../model/swarm/swarm-view.ts';
 import { intentOf, isJoining, type Node } from '../nodes.ts';
@@ -88,6 +89,8 @@ export function missingPorts(ports: readonly ExpectedPort[], situation: LiveSitu
       if (!member || pool?.name !== expected.pool || expected.except.includes(member.id)) return [];
       const result = results.get(member.id);
       if (result?.isAnswering || !hasTaskFor(expected, service, member.id, swarm)) return [];
+      // A reply counts only if its TTL fits Docker's namespaces, so on such an engine only a failure is conclusive.
+      if (!result && hasUnknownInternals(member.engineVersion)) return [];
       const cause = result && causeOf(result, network.faults, now);
       // A forecast runs no probes.
       if (facts.isForecast && !cause) return [];

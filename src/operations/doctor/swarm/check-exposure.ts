@@ -6,16 +6,22 @@ import type { SwarmFinding } from './finding.ts';
 
 /**
  * Docker listens on all addresses, so a swarm on a private network is exposed too. A provider's firewall is invisible
- * from the servers, so this cannot tell whether the ports are open.
+ * from the servers, so this recognizes only the rules of its own command.
  */
 export function checkExposure({ swarm: { members, init }, servers }: SwarmInspection): readonly SwarmFinding[] {
   const addresses = members.flatMap(({ address }) => address ?? []);
+  const port = init.dataPathPort || 4789;
+  const swarmPorts = ['2377/tcp', '7946/tcp', '7946/udp', `${port}/udp`];
   const exposed = members.flatMap(({ id, hostname, address }) => {
-    const own = servers.find(({ node }) => node === id)?.addresses ?? [];
-    return [...own, ...(address ? [address] : [])].some(isPublic) ? hostname : [];
+    const { addresses: own = [], network } = servers.find(({ node }) => node === id) ?? {};
+    const limit = network?.dataPlane?.swarmPortLimit;
+    // The address of a removed server may belong to somebody else by now.
+    const isLimited =
+      limit?.sources.every((source) => addresses.includes(source)) &&
+      swarmPorts.every((each) => limit.ports.includes(each));
+    return !isLimited && [...own, ...(address ? [address] : [])].some(isPublic) ? hostname : [];
   });
   if (exposed.length === 0) return [];
-  const port = init.dataPathPort || 4789;
   return [
     {
       check: 'network',

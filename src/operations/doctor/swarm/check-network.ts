@@ -18,7 +18,7 @@ export function checkSwarmNetwork(inspection: SwarmInspection): readonly SwarmFi
     // These are only notices in the status, but some clients fail until they are fixed.
     const failsClients =
       fault.kind === 'PacketsTooLarge' || (fault.kind === 'SubnetOverlap' && fault.ports !== undefined);
-    const level = isNetworkNotice(fault.kind) && !failsClients ? 'warning' : 'trouble';
+    const level = fault.isUnverified || (isNetworkNotice(fault.kind) && !failsClients) ? 'warning' : 'trouble';
     return { check: 'network', level, saw: fault.saw, effect: fault.effect, remediations };
   });
   const probes = checked.flatMap(({ network: probe }) => probe ?? []);

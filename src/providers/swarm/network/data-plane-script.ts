@@ -4,8 +4,13 @@
  */
 export const DATA_PLANE_PROBE = String.raw`
 # NAMESPACE. Drops the rules that the parser ignores: fail2ban alone may have thousands.
-label() { awk -v ns="$1" '!/^(#|COMMIT|:.* (ACCEPT|-) )/ && (!/^-A / || /DOCKER|MARK/) { print "state", ns, $0 }'; }
+label() { awk -v ns="$1" '!/^(#|COMMIT|:.* (ACCEPT|-) )/ && (!/^-A / || /DOCKER|MARK|SWARM/) { print "state", ns, $0 }'; }
 host_rules() { if has iptables-save && rules=$(iptables-save 2>/dev/null); then echo "$rules"; echo rules-read; fi; }
+# The IPv6 part of the rules that limit the swarm's ports.
+swarm_rules_ipv6() {
+  [ -e /etc/swarm6.rules ] || return 0
+  if [ -e /proc/net/if_inet6 ]; then ip6tables-save | sed -n '/SWARM/s/^/ipv6 /p'; else echo no-ipv6; fi
+}
 nftables_flush() {
   for link in /etc/systemd/system/*.wants/nftables.service /run/systemd/units/invocation:nftables.service ''; do [ ! -L "$link" ] || break; done
   [ -n "$link" ] || return 0
@@ -32,6 +37,7 @@ host_state() {
     ! has ipvsadm || echo ipvsadm
     reverse_path_drops
     host_rules
+    swarm_rules_ipv6
     nftables_flush
   } 2>/dev/null | label host
 }

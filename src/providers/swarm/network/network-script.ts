@@ -73,13 +73,16 @@ conntrack_or_exit() {
  * VXLAN packets go to a node's `--data-path-addr`, which no API reports. Docker stores it in `docker-state.json`, next to
  * a file that it keeps open. Prints `data` alone if the node has no separate address, and nothing if the file cannot be read.
  *
- * Also prints the port, in hexadecimal, of each listening socket that is neither dockerd's nor bound to loopback. The
+ * Also prints the port, in hexadecimal, of each listening socket that is neither Docker's nor bound to loopback. Since
+ * Docker 29.8, dockerd hands the sockets of the routing mesh to its children, the docker-proxy processes. The
  * kernel lists listening sockets first, so the connections are not read.
  */
 const ENGINE_FILES = String.raw`
 engine_files() {
   read -r pid 2>/dev/null </var/run/docker.pid
-  files=$(ls -l "/proc/$pid/fd" 2>/dev/null)
+  set --
+  for each in $pid $(cat /proc/$pid/task/*/children 2>/dev/null); do set -- "$@" "/proc/$each/fd"; done
+  files=$([ $# = 0 ] || ls -l "$@" 2>/dev/null)
   swarm=$(echo "$files" | sed -n 's|.* -> \(.*\)/worker/tasks.db$|\1|p' | head -n 1)
   [ -n "$swarm" ] || swarm=/var/lib/docker/swarm
   awk -F '"DataPathAddr":"' 'NF > 1 { sub(/".*/, "", $2); print "data", $2 }' "$swarm/docker-state.json" 2>/dev/null

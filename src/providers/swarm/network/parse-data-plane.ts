@@ -32,6 +32,7 @@ export function parseDataPlane(
   const [forward] = captures(host, /^forward (\d+)$/);
   if (forward === undefined) return undefined;
   const flush = parseFlush(host);
+  const swarmPortLimit = parseSwarmPortLimit(host);
   const routes = captures(host, /^route (\d.*)$/).map(parseRoute);
   const [reversePathDrops] = captures(host, /^reverse-path-drops (\d+)$/).map(Number);
   return {
@@ -42,6 +43,7 @@ export function parseDataPlane(
     hasIpvsadm: host.includes('ipvsadm'),
     ...(host.includes('rules-read') && { firewall: parseFirewall(host) }),
     ...(flush && { flush }),
+    ...(swarmPortLimit && { swarmPortLimit }),
     ...(routes.length > 0 && { routes }),
     ...(reversePathDrops !== undefined && { reversePathDrops }),
     loadBalancers: networks.flatMap((network): readonly LoadBalancer[] => {
@@ -91,14 +93,53 @@ function reachableRules(table: Lines, entryChain: string): Lines {
   return rules;
 }
 
+/**
+ * Docker 29.8 moved the routing mesh from the chain DOCKER-INGRESS to DOCKER, which also has the ports of containers. Its
+ * DNAT rules there keep the port number, and name the bridge unless `userland-proxy` is off.
+ */
+const MESH_DNAT =
+  /^-A DOCKER(?:-INGRESS| ! -i docker_gwbridge)? -p tcp .*--dport (\d+) -j DNAT --to-destination ([\d.]+):\1$/;
+
+function parseMeshPorts(
+  translating: Lines,
+  forwarding: Lines,
+): Pick<HostFirewall, 'translatedPorts' | 'acceptedPorts'> {
+  const rules = new Set(forwarding);
+  const translated = translating.flatMap((rule) => {
+    const [, port, address] = MESH_DNAT.exec(rule) ?? [];
+    return port ? { port: Number(port), address } : [];
+  });
+  const accepted = translated.filter(({ port, address }) =>
+    ['DOCKER-INGRESS', `DOCKER -d ${address}/32 ! -i docker_gwbridge -o docker_gwbridge`].some((match) =>
+      rules.has(`-A ${match} -p tcp -m tcp --dport ${port} -j ACCEPT`),
+    ),
+  );
+  return { translatedPorts: translated.map(({ port }) => port), acceptedPorts: accepted.map(({ port }) => port) };
+}
+
+/** What the rules of `ON_SERVER.limitSwarmPorts` close on both IPv4 and IPv6. */
+function parseSwarmPortLimit(host: Lines): DataPlane['swarmPortLimit'] {
+  const families = host.includes('no-ipv6') ? [host] : [host, captures(host, /^ipv6 (.*)$/)];
+  const chains = families.map((rules) => captures(rules, /^-A SWARM (.*)$/));
+  const exceptions = chains.flatMap((chain) => chain.slice(0, -1));
+  const sources = captures(exceptions, /^-s ([\d.]+(?=\/32)|[\da-f:]+(?=\/128))\/\d+ -j ACCEPT$/);
+  if (chains.some((chain) => chain.at(-1) !== '-j DROP') || sources.length < exceptions.length) return undefined;
+  const [ports = [], ipv6Ports = ports] = families.map((rules) =>
+    rules.flatMap((rule) => {
+      const [, protocol, port] = /^-A INPUT -p (\w+) -m \w+ --dport (\d+) -j SWARM$/.exec(rule) ?? [];
+      return port ? `${port}/${protocol}` : [];
+    }),
+  );
+  return { ports: ports.filter((port) => ipv6Ports.includes(port)), sources };
+}
+
 function parseFirewall(host: Lines): HostFirewall {
   const filter = tableOf(host, 'filter');
   const forwarding = reachableRules(filter, 'FORWARD');
   const translating = reachableRules(tableOf(host, 'nat'), 'PREROUTING');
   const marking = reachableRules(tableOf(host, 'mangle'), 'OUTPUT').filter((rule) => IPSEC_MARK.test(rule));
   return {
-    translatedPorts: captures(translating, /^-A DOCKER-INGRESS -p tcp .*--dport (\d+) -j DNAT/).map(Number),
-    acceptedPorts: captures(forwarding, /^-A DOCKER-INGRESS -p tcp .*--dport (\d+) -j ACCEPT/).map(Number),
+    ...parseMeshPorts(translating, forwarding),
     dropsByDefault: filter.some((line) => line.startsWith(':FORWARD DROP')),
     translatesHostPorts: translating.some((rule) => rule.endsWith(' -j DOCKER')),
     encryptedVxlanIds: [
