@@ -108,6 +108,7 @@ export async function main(argv: readonly string[], overrides: Overrides = {}): 
         masters,
       );
     },
+    resolveHost: async (...args) => (await import('./base/resolve-host.ts')).resolveHost(...args),
     async shareLogins() {
       const { createSharedLogins } = await import('./providers/remote/ssh/shared-logins.ts');
       const shared = createSharedLogins(systemClock);

@@ -94,7 +94,7 @@ it('the docs have every page and heading that skep, its templates and released a
   );
   const named = files
     .filter((name) => /\.(tsx?|js|ya?ml|json|tf|service)$/.test(name))
-    .flatMap((name) => textOf(name).match(/\bdocs\/[\w/-]+\.md(#[a-z][a-z-]*)?/g) ?? []);
+    .flatMap((name) => textOf(name).match(/\bdocs\/[\w/-]+\.md(#[a-z][a-z\d-]*)?/g) ?? []);
   const isMissing = (address: string): boolean => {
     const [page = '', anchor] = address.split('#');
     return !existsSync(join(ROOT, page)) || (anchor !== undefined && !anchorsOf(page).includes(anchor));

@@ -18,7 +18,7 @@ ip -o -4 route show 2>/dev/null | awk '$1 != "default" { print "route=" $1 }'
 # The marker remains until an installation by skep has started a container.
 [ ! -e /run/skep-engine/new ] || echo installing=yes
 config=$(tr -d ' \t\n' 2>/dev/null </etc/docker/daemon.json) || true
-[ -z "$config" ] || echo daemonConfig=yes
+[ ! -e /etc/docker/daemon.json ] || echo daemonConfig=yes
 echo "overlayMtu=$(echo "$config" | sed -n 's/.*"overlay":{[^}]*"com.docker.network.driver.mtu":"\([0-9]*\)".*/\1/p')"
 if command -v dockerd >/dev/null; then
   echo dockerd=yes

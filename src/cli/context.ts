@@ -1,4 +1,5 @@
 import type { Random } from '../base/random.ts';
+import type { ResolveHost } from '../base/resolve-host.ts';
 import type { DiskAccess } from '../controller/store/disk.ts';
 import type { OpenRegionOptions, RegionClient } from '../local-aws/client/region.ts';
 import type { ProviderKind } from '../model/ids.ts';
@@ -31,6 +32,8 @@ export interface CliContext extends DoctorDeps {
   connector?(kind: ProviderKind, owner: string, paths: Paths): Promise<NodeConnector | null>;
   /** Shell access to the servers in a spec's `hosts` block. The caller closes it. */
   servers(document: ClusterDocument): Promise<Servers>;
+  /** If omitted, no name is looked up. */
+  readonly resolveHost?: ResolveHost;
   /** Applies to the providers and servers that are opened afterwards. The caller closes it last. */
   shareLogins?(): Promise<LoginSharing>;
   /**

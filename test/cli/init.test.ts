@@ -165,6 +165,17 @@ describe('skep init', () => {
     expect(site.changes).toEqual(['29.5.2, held, on s1', '29.5.2, held, on s2']);
   });
 
+  it.each([
+    [['29.8.2', '29.8.1', '29.7.2'], '29.8.2', false],
+    [['29.10.2', '29.8.1'], '29.10.2', true],
+  ])('chooses among %j Docker %s, and says whether it is untested', async (versions, chosen, isUntested) => {
+    const site = await aSite({ s1: at(1, { offers: { versions } }) }, ['no']);
+    await site.init('s1');
+    expect(site.stdout.text()).toContain(`install Docker ${chosen} on s1`);
+    expect(site.stdout.text().includes('is untested')).toBe(isUntested);
+    expect(site.stdout.text()).toContain("daemon.json on s1 limits each container's log");
+  });
+
   it('still manages the version if an interrupted run has installed Docker on some servers', async () => {
     const site = await aSite({ s1: at(1, { lines: [...engine('29.8.1'), 'ownEngine=yes'] }), s2: at(2) }, ['yes']);
     await site.init('s1', 's2');

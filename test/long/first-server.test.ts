@@ -109,11 +109,13 @@ describe('a bare server', () => {
     expect(await site.type('git status --porcelain')).toBe('?? .dockerignore\n?? .gitignore\n?? clusters/\n');
   });
 
-  it("closes the swarm's ports with the printed command, which skep doctor repeats", async () => {
+  it("closes the swarm's ports with the printed command, which skep doctor repeats until then", async () => {
+    const { text } = await site.attempt('skep doctor prod');
     await limitPorts(summary, 's1');
     const request = fetch(`http://${site.hosts.addressOf('s1')}:2377/`, { signal: AbortSignal.timeout(2_000) });
     await expect(request).rejects.toMatchObject({ name: 'TimeoutError' });
-    await limitPorts((await site.attempt('skep doctor prod')).text, 's1');
+    await limitPorts(text, 's1');
+    expect((await site.attempt('skep doctor prod')).text).not.toContain('/etc/swarm.rules');
   });
 
   it('serves the project over HTTPS', async () => {

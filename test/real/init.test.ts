@@ -55,6 +55,10 @@ describe('skep init on a server without Docker, whose apt offers only Docker 29'
     expect(await (await fetch(`http://${address}:8080/`)).text()).toBe('hello\n');
     // The MTU of the server's network, less the VXLAN overhead.
     expect(await onServer('docker exec $(docker ps -qf name=shop) cat /sys/class/net/eth0/mtu')).toBe('1400');
+    const logOptions = await onServer(
+      "docker inspect -f '{{json .HostConfig.LogConfig.Config}}' $(docker ps -qf name=shop)",
+    );
+    expect(JSON.parse(logOptions)).toEqual({ 'max-size': '20m', 'max-file': '5' });
   });
 
   it('asks nothing and changes nothing when it runs again', async () => {

@@ -7,6 +7,7 @@ import type { DeployRequest } from '../../operations/deploy/deploy-plan.ts';
 import { findValidSpec } from '../../operations/deploy/draft-deployment.ts';
 import type { Operator } from '../../operations/deploy/operator.ts';
 import { createRedactor, type Redactor } from '../../operations/deploy/redaction.ts';
+import { assertRealAddress, describeStrayDomains } from '../../operations/deploy/route-mistakes.ts';
 import type { CliContext } from '../context.ts';
 import { withReleaseStore } from '../install/open-release-store.ts';
 import { withDeployContext } from './deploy-context.ts';
@@ -26,7 +27,9 @@ export async function deploy(
   const operator = operatorAt(cli, request, redactor);
   const show = (path: string): string => relative(cli.cwd, path) || '.';
   try {
-    return await withStore(await findValidSpec(request.cluster, paths), paths, cli, (store) =>
+    const located = await findValidSpec(request.cluster, paths);
+    assertRealAddress(request.acmeEmail, located.document.spec);
+    return await withStore(located, paths, cli, (store) =>
       withDeployContext(request.cluster, paths, cli, async (context) => {
         const session: DeploySession = {
           store,
@@ -35,7 +38,8 @@ export async function deploy(
           onBuilding: () => void loadReports().catch(() => {}), // reported by the next call
           async showPlan(plan, preview) {
             const [{ describePlan }] = await loadReports();
-            context.print(describePlan(plan, preview, show));
+            const domains = cli.resolveHost ? await describeStrayDomains(plan, cli.resolveHost) : [];
+            context.print([...describePlan(plan, preview, show), ...domains]);
           },
         };
         const deployment = await runDeployment(request, paths, session, context);

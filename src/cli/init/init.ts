@@ -9,8 +9,10 @@ import { FILE_SET_PATHS } from '../../model/installed/layout.ts';
 import type { Paths } from '../../model/paths.ts';
 import { routesOf } from '../../model/sites/route.ts';
 import { describeEngineBug } from '../../model/swarm/engine-bugs.ts';
+import { DEFAULT_DOCKER_VERSION, isDefaultVersion } from '../../model/swarm/engine-releases.ts';
+import { LOG_LIMIT } from '../../model/swarm/log-rotation.ts';
 import { assertMayPush, keepsOtherSpec } from '../../operations/init/controller-files.ts';
-import type { PlacedServer } from '../../operations/init/facts.ts';
+import { getsDaemonConfig, type PlacedServer } from '../../operations/init/facts.ts';
 import { type InitRequest, inspect } from '../../operations/init/inspect.ts';
 import { planInit } from '../../operations/init/plan.ts';
 import * as steps from '../../operations/init/steps.ts';
@@ -103,7 +105,10 @@ function describeServers({ facts, plan }: steps.InitRun): readonly string[] {
     hostKey && declared.every((entry) => entry.hostKey !== hostKey) ? `  ${name}  ${fingerprint(hostKey)}` : [],
   );
   const bug = describeEngineBug(plan.engine.version);
+  // An existing cluster leaves no choice.
+  const isUntested = plan.servers.every(({ needsEngine }) => needsEngine) && !isDefaultVersion(plan.engine.version);
   const { bytes, unconfigured } = plan.mtu;
+  const withoutConfig = plan.servers.filter(getsDaemonConfig);
   const spec = facts.located?.document.spec;
   const restartsProxy =
     spec && routesOf(spec).length > 0 && facts.manager.members.length === 1 && plan.added.length > 0;
@@ -120,10 +125,16 @@ function describeServers({ facts, plan }: steps.InitRun): readonly string[] {
         : [],
     ),
     ...(bug ? [`Warning: ${bug}.`] : []),
+    ...(isUntested
+      ? [`Docker ${plan.engine.version} is untested: this setup was tested with Docker ${DEFAULT_DOCKER_VERSION}.`]
+      : []),
     ...(unconfigured.length > 0
       ? [
           `Warning: the network between the servers has an MTU of ${bytes}, so overlay networks will drop large packets. First set that MTU in Docker's configuration on ${namesOf(unconfigured)}, which Docker reads only when it starts: see docs/guides/networks.md#fix-an-mtu-mismatch.`,
         ]
+      : []),
+    ...(withoutConfig.length > 0
+      ? [`A new /etc/docker/daemon.json on ${namesOf(withoutConfig)} limits each container's log to ${LOG_LIMIT}.`]
       : []),
     ...(facts.located || plan.engine.isManaged
       ? []

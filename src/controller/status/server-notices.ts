@@ -160,7 +160,7 @@ const GB = 1_000_000_000;
 /** Rounds to one significant digit, so that small changes do not produce a new notice each time. */
 const roughGigabytes = (bytes: number): number => Number((bytes / GB).toPrecision(1));
 
-const FREE_DISK_SPACE_ADVICE = `free up disk space: ${ON_SERVER.showDiskUse()} on the server shows Docker's share, and du finds the rest`;
+const FREE_DISK_SPACE_ADVICE = `free up disk space: ${ON_SERVER.showDiskUse()} on the server shows images and volumes, but not container logs, which are in containers/ below Docker's data directory`;
 const volumesOn = ({ localData }: Machine): string =>
   (localData ?? [])
     .flatMap(({ kind, name }) => (kind === 'volume' ? [name] : []))

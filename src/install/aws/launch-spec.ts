@@ -5,13 +5,12 @@ import { METADATA_KEY, TAG_KEY, TAG_VALUE, VALUE_ALLOWED } from '../../model/clu
 import type { ClusterSpec } from '../../model/cluster-spec/schema.ts';
 import { isArm } from '../../model/cluster-spec/warnings.ts';
 import { DEFAULT_DOCKER_VERSION } from '../../model/swarm/engine-releases.ts';
+import { LOG_ROTATION } from '../../model/swarm/log-rotation.ts';
 import { changeText } from '../../spec-files/change-spec.ts';
 import type { SpecDraft } from '../../spec-files/new-spec.ts';
 import { checkSpec } from '../../spec-files/save-spec.ts';
 import { nodesOf } from './estimate.ts';
 
-/** Docker's default log driver never rotates, and a node has one disk for its logs and its data. */
-const LOG_ROTATION = { 'max-size': '20m', 'max-file': '5' };
 export const DEFAULT_TABLE = 'skep';
 
 /** What the processor of a cluster's nodes selects. The controller has the same one, so that both use one release. */

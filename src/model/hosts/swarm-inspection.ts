@@ -35,6 +35,8 @@ export interface CheckedServer {
   readonly skippedChecks?: readonly SkippedCheck[];
   /** The IPv4 addresses of its interfaces. Omitted if unknown. */
   readonly addresses?: readonly string[];
+  /** True if Docker is known not to rotate the logs of containers by default. */
+  readonly hasUnlimitedLogs?: boolean;
   /** Null if the server did not respond. */
   readonly network: NetworkFindings | null;
 }

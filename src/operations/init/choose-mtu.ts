@@ -1,5 +1,5 @@
 import { seriesOf } from '../../model/swarm/engine-releases.ts';
-import type { PlacedServer } from './facts.ts';
+import { getsDaemonConfig, type PlacedServer } from './facts.ts';
 
 /** Docker assumes this MTU between the servers, whatever their interfaces have. */
 const DOCKER_MTU = 1500;
@@ -24,8 +24,8 @@ export function chooseMtu(servers: readonly PlacedServer[], version: string): Mt
   const affected = servers.filter(
     ({ engine, overlayMtu }) => (engine?.swarm ?? 'inactive') === 'inactive' && (overlayMtu ?? DOCKER_MTU) > bytes,
   );
-  const canConfigure = ({ needsEngine, engine, hasDaemonConfig }: PlacedServer): boolean =>
-    needsEngine && engine === null && !hasDaemonConfig && Number(seriesOf(version)) >= MIN_SERIES;
+  const canConfigure = (server: PlacedServer): boolean =>
+    getsDaemonConfig(server) && Number(seriesOf(version)) >= MIN_SERIES;
   return {
     bytes,
     configured: affected.filter(canConfigure),

@@ -36,6 +36,10 @@ export interface PlacedServer extends CandidateServer {
   readonly address: string;
 }
 
+/** skep writes daemon.json only where it installs Docker and finds none. */
+export const getsDaemonConfig = ({ needsEngine, engine, hasDaemonConfig }: CandidateServer): boolean =>
+  needsEngine && engine === null && !hasDaemonConfig;
+
 export const refusal = (problems: readonly string[]): CliError =>
   new CliError(
     ['Cannot set up the cluster:', ...problems.map((line) => printable(`  ${line}`)), 'Nothing was changed.'].join(

@@ -2,6 +2,7 @@ import { onEach, runOnServer, type ScriptName } from '../../install/managers/ser
 import { expand } from '../../model/desired.ts';
 import { type ClusterName, MANAGERS, type MachineId } from '../../model/ids.ts';
 import type { Paths } from '../../model/paths.ts';
+import { LOG_ROTATION } from '../../model/swarm/log-rotation.ts';
 import type { Provider } from '../../providers/provider.ts';
 import type { ClusterRef } from '../../providers/refs.ts';
 import { appendTo, changeText, type SpecEdit } from '../../spec-files/change-spec.ts';
@@ -57,7 +58,10 @@ export const allowDocker = (run: InitRun, targets: readonly PlacedServer[]): Pro
   runOnEach(run, targets, 'allow-docker', ({ route }) => ({ LOGIN: route.user }));
 
 export const setOverlayMtu = (run: InitRun): Promise<void> =>
-  runOnEach(run, run.plan.mtu.configured, 'set-mtu', () => ({ MTU: String(run.plan.mtu.bytes) }));
+  runOnEach(run, run.plan.mtu.configured, 'set-mtu', () => ({
+    MTU: String(run.plan.mtu.bytes),
+    LOG_OPTIONS: JSON.stringify(LOG_ROTATION),
+  }));
 
 export const installEngines = (run: InitRun, targets: readonly PlacedServer[]): Promise<void> =>
   withProvider(run, ({ bareServers }, { cluster }) =>

@@ -11,6 +11,7 @@ import { describeProblem } from '../../model/problem.ts';
 import { usesExistingMachines } from '../../model/provider-traits.ts';
 import { pendingDeletionMessage } from '../../model/status/pending-deletion.ts';
 import type { ClusterStatus } from '../../model/status/status.ts';
+import { describeEngineChanges } from '../../model/swarm/engine-changes.ts';
 import type { SpecValidationError } from '../../model/validation-error.ts';
 import { assertFleetComplete } from '../../report/complete-fleet.ts';
 import { readFleet } from '../../report/status-files.ts';
@@ -193,6 +194,7 @@ async function planOne(
   const knowsEngines = !isSaved || spec.spec.engine.version === record?.spec.spec.engine.version;
   const engineNotices =
     declared.kind === 'document' && knowsEngines ? engineVersionNotices(observed, declared.desired, record) : [];
+  const engines = (observed.swarm.ok && observed.swarm.value?.members.map(({ engineVersion }) => engineVersion)) || [];
   const reportedStacks = input.reportedStacks ?? status?.status.stacks;
   const { specChanges, notCompared } = compareSpecs(spec, located && record, isSaved);
   return {
@@ -206,6 +208,7 @@ async function planOne(
       ...(adopted ? [notAdoptedWarning(observed)] : []),
       ...(located?.document.warnings ?? deletionWarnings),
       ...stackNoticesOf(observed),
+      ...(located && spec.spec.engine.version ? describeEngineChanges(engines, spec.spec.engine.version) : []),
     ],
     forecast: {
       ...forecast,

@@ -165,11 +165,16 @@ function evaluateVersion({ status }: StatusFile, { commit, push }: WaitTarget): 
 /** Does not require all nodes to be ready. */
 function evaluateStacks(
   file: StatusFile | null,
-  { specHash, release, stacks: expectedHashes = {} }: WaitTarget,
+  { specHash, release, only, stacks: expectedHashes = {} }: WaitTarget,
 ): WaitResult {
   if (file === null) return waiting('there is no status yet');
   const { status } = file;
-  if (status.observedSpecHash !== (specHash ?? status.specHash)) return evaluateReady(file, specHash);
+  if (status.observedSpecHash !== (specHash ?? status.specHash)) {
+    const result = evaluateReady(file, specHash);
+    // The controller deploys stacks although a network fault stalls the cluster.
+    const hasNetworkFault = status.conditions.some(({ type, reason }) => type === 'Stalled' && reason === 'Unreached');
+    return only && hasNetworkFault && result.kind === 'failed' ? waiting('this version is not applied yet') : result;
+  }
   const { lastPush } = status;
   if (release && lastPush && lastPush.digest !== release.digest && Date.parse(lastPush.at) < release.at)
     return unseen('your last release');

@@ -21,6 +21,7 @@ import type { Tunnels } from '../remote/ssh/tunnels.ts';
 import { probeNetworks } from '../swarm/network/examine-networks.ts';
 import { readNetworks } from '../swarm/networks-view.ts';
 import { readServerLocalData, storedRecordOf } from './check-volumes.ts';
+import { LOG_LIMIT_SCRIPT } from './log-limit-script.ts';
 import { surveySwarm } from './survey.ts';
 
 /** Each probe is a local ssh process. */
@@ -66,10 +67,12 @@ export async function inspectSwarm(
     if (!result.ok) return { signs: [], skippedChecks: skipAll(HOST_CHECKS, 'no-result', detailOf(result.problem)) };
     const listed = await tunnels.runAsUser(target, LIST_ADDRESSES, HOST_CHECK_TIMEOUT_MS, signal).catch(() => '');
     const addresses = listed.match(/(?<= inet )[\d.]+/g);
+    const logs = await tunnels.runAsUser(target, LOG_LIMIT_SCRIPT, HOST_CHECK_TIMEOUT_MS, signal).catch(() => '');
     return {
       signs: parseHostConditions(result.value, clock.now()),
       skippedChecks: parseSkippedChecks(result.value),
       ...(addresses && { addresses }),
+      ...(logs === 'unlimited' && { hasUnlimitedLogs: true }),
     };
   }
 

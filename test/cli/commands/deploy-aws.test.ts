@@ -11,7 +11,7 @@ const FILES = {
   'compose.yaml':
     'services:\n  web: {image: web:1}\n  db: {image: postgres:17, volumes: [db:/var/lib/postgresql/data]}\nvolumes: {db: {}}\n',
 };
-const ROUTE = ['--route', 'shop.example.com=web:8080', '--acme-email', 'ops@example.com'];
+const ROUTE = ['--route', 'shop.example.com=web:8080', '--acme-email', 'ops@shop.test'];
 const onAws = (more = '') =>
   aProject(
     FILES,

@@ -31,6 +31,7 @@ describe('skep deploy --route', () => {
 
   it.each([
     [['shop.test=web:80', '--yes'], '--acme-email'],
+    [['shop.test=web:80', '--acme-email', 'you@example.com', '--yes'], 'an example address'],
     [['shop.test', ...ACCOUNT], 'HOST=SERVICE:PORT'],
     [['shop.test=wbe:80', ...ACCOUNT], 'not a service'],
     [['shop.test=web:8080', ...ACCOUNT], 'publishes port 80'],

@@ -8,7 +8,15 @@ import type { ClusterStatus } from '../../../src/model/status/status.ts';
 import { toStoredInfrastructure } from '../../../src/model/status/stored-infrastructure.ts';
 import type { Provider } from '../../../src/providers/provider.ts';
 import { aHostsSpec } from '../../support/hosts/hosts-world.ts';
-import { aMachine, anInfrastructure, anObserved, aRecord, aSpec } from '../../support/planner/builders.ts';
+import {
+  aMachine,
+  aMember,
+  anInfrastructure,
+  anObserved,
+  aRecord,
+  aSpec,
+  aSwarm,
+} from '../../support/planner/builders.ts';
 import { createCliHarness } from '../support/cli-context.ts';
 import { aStatus, put, putController, putStatus } from '../support/status-builder.ts';
 
@@ -62,6 +70,14 @@ const steady = (text: string) =>
     .replace(/\d{4}-\d\d-\d\d \d\d:\d\d:\d\d UTC(\S\d\d:\d\d)?/g, 'DAY TIME');
 
 describe('skep plan', () => {
+  it('names what an upgrade from Docker 28 to 29 changes', async () => {
+    const swarm = ok(aSwarm({ members: [aMember('m1', { engineVersion: '28.5.2' })] }));
+    const harness = await createCliHarness({ provider: async () => showing({ ...anObserved(), swarm }) });
+    await put(harness.dir, 'clusters/demo.yaml', `${DEMO}  engine: {version: 29.9.0}\n`);
+    await harness.run('plan', '-o', 'json');
+    expect(JSON.parse(harness.stdout.text()).plans[0].warnings.join()).toMatch(/1,024 open files.*IPv6/);
+  });
+
   it('shows the diff, forecast, digest and summary for a new cluster', async () => {
     const closed = { count: 0 };
     const harness = await createCliHarness({ provider: async () => showing(anObserved(), closed) });

@@ -28,6 +28,14 @@ describe('a port of the routing mesh on one server', () => {
   it('is healthy without the userland proxy', () =>
     expect(kindsWith([/-A DOCKER ! -i docker_gwbridge -p/g, '-A DOCKER -p'])).toEqual([]));
 
+  // As integration/network/bridge/iptablesdoc in moby shows it.
+  it('is healthy with the rule that Docker 29.9 adds for local containers', () => {
+    const rule =
+      '-A DOCKER -d 172.18.0.2/32 -i docker_gwbridge -o docker_gwbridge -p tcp -m tcp --dport 8080 -m conntrack ! --ctorigdst 172.18.0.2 -j ACCEPT';
+    expect(kindsWith([/.*--dport 8080 -j ACCEPT/, `state host ${rule}\n$&`])).toEqual([]);
+    expect(kindsWith([/.*--dport 8080 -j ACCEPT/, `state host ${rule}`])).toEqual(['FirewallRulesMissing']);
+  });
+
   // As `programIngress` in libnetwork's service_linux.go writes them.
   it('is healthy with the rules of Docker 20.10', () =>
     expect(
@@ -83,7 +91,7 @@ describe('an engine that is newer than every recording', () => {
 
   it('has TrafficUnencrypted only if an encrypted path fails', () => {
     expect(diagnose('healthy', NEWER, [/0xd0c4e3/g, '0xabc']).kinds).toEqual(['TrafficUnencrypted?']);
-    expect(diagnose('flushed', NEWER).kinds).toContain('TrafficUnencrypted');
+    expect(diagnose('flushed', NEWER, [/^busy$/gm, '']).kinds).toContain('TrafficUnencrypted');
   });
 
   it('still has the faults of its kernel', () => {

@@ -7,6 +7,7 @@ import { noFindings } from '../../../src/model/network.ts';
 import type { Member, TaskView } from '../../../src/model/swarm/swarm-view.ts';
 import { checkSwarm } from '../../../src/operations/doctor/swarm/check-swarm.ts';
 import type { SwarmFinding } from '../../../src/operations/doctor/swarm/finding.ts';
+import { aFault } from '../../support/network/faults.ts';
 import { idOf } from '../../support/network/networks.ts';
 import { aSwarmInspection } from '../../support/network/swarm-inspections.ts';
 import { aService, aSpec, aTask, START } from '../../support/planner/builders.ts';
@@ -53,6 +54,34 @@ describe('the swarm checks of skep doctor', () => {
     const [finding] = wrongIn(withAddresses('10.0.0.1', '203.0.113.12'));
     expect(finding?.remediations?.[0]?.command).toContain('--dport 4789');
     expect(finding?.remediations?.[0]?.command).not.toContain('203.0.113.12');
+  });
+
+  it('omit it once its rules close every port to all but the members', () => {
+    const warningsWith = (ports: string[], sources: string[]) => {
+      const kernel = { isForwarding: true, hasIpvs: true, ipvsBlockedBy: [], hasIpvsadm: false, loadBalancers: [] };
+      const dataPlane = { ...kernel, swarmPortLimit: { ports, sources } };
+      const network = { addresses: {}, ways: [], names: [], entries: [], dataPlane };
+      return wrongIn(withServers({ addresses: ['203.0.113.12'], network }));
+    };
+    const ports = ['2377/tcp', '7946/tcp', '7946/udp', '4789/udp'];
+    expect(warningsWith(ports, ['10.88.0.1'])).toEqual([]);
+    expect(warningsWith(ports.slice(0, -1), ['10.88.0.1'])).toHaveLength(1);
+    expect(warningsWith(ports, ['10.88.0.1', '203.0.113.99'])).toHaveLength(1);
+  });
+
+  it('only warn about unlimited logs, and about an unverified network fault', () => {
+    expect(wrongIn(withServers({ hasUnlimitedLogs: true }))).toMatchObject([{ check: 'servers', level: 'warning' }]);
+    const faults = [aFault('FirewallRulesMissing', [], { isUnverified: true })];
+    expect(wrongIn({ ...well, faults })).toMatchObject([{ check: 'network', level: 'warning' }]);
+  });
+
+  it("advise a managed cluster with skep 0.9's Docker to upgrade, the controller first", () => {
+    const findings = checkSwarm(
+      withMembers(() => ({ engineVersion: '28.5.2' })),
+      START,
+      aSpec(),
+    );
+    expect(findings.map(({ effect }) => effect).join()).toMatch(/controller first.*single server.*outage/);
   });
 
   it('count only services whose DNS name a server resolved', () => {
@@ -233,6 +262,7 @@ describe('the swarm checks of skep doctor', () => {
     expect(together?.saw).toContain('would lose quorum if the managers among them rebooted together');
     const [full] = wrongIn(withServers({ signs: [{ sign: 'DiskFull', what: '' }] }));
     expect(full?.saw).toBe("w1: the disk with Docker's data is nearly full");
+    expect(full?.remediations?.[0]?.description).toContain('container logs');
   });
 
   it('report mismatched engine versions, and a release with known bugs', () => {
@@ -240,6 +270,7 @@ describe('the swarm checks of skep doctor', () => {
     expect(wrongIn(seen).map(({ saw }) => saw)).toEqual([
       'Docker 28.2.2 on w2 loses DNS records and routes on overlay networks',
       'Docker 28 on w2 is no longer maintained by the Docker project',
+      'Docker on w2 probably has a race that can leave a restarted task without its network',
       'Docker versions differ: 29.8.1 on m1, m2, m3 and w1, 28.2.2 on w2',
     ]);
   });

@@ -154,3 +154,14 @@ describe("the wait of skep deploy, after a colleague's version has replaced its 
     expect([kindOf(false), kindOf(true)]).toEqual(['waiting', 'done']);
   });
 });
+
+it.each([
+  ['Unreached', 'waiting'],
+  ['SpecInvalid', 'failed'],
+])('the wait for one stack, whose spec is not applied yet to a cluster stalled by %s, is %s', (reason, kind) => {
+  const stalled = { type: 'Stalled', status: 'True', reason, message: '', lastTransitionTime: '' } as const;
+  const file = aStatus('demo', { phase: 'Degraded', specHash: 'new', observedSpecHash: 'old', conditions: [stalled] });
+  const target = { for: 'Deployed', specHash: 'new' } as const;
+  expect(evaluateWait(file, { ...target, only: { stack: 'shop', after: [], needsCluster: false } }).kind).toBe(kind);
+  expect(evaluateWait(file, target).kind).toBe('failed');
+});

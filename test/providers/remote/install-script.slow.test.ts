@@ -1,4 +1,4 @@
-import { rmSync } from 'node:fs';
+import { readFileSync, rmSync } from 'node:fs';
 import { describe, expect, it } from 'vitest';
 import { checkScript } from '../../../src/providers/remote/engine/check-script.ts';
 import { installScript } from '../../../src/providers/remote/engine/install-script.ts';
@@ -21,7 +21,8 @@ const SERVER = {
 esac`,
   'systemd-run': 'while [ "$1" != sh ]; do shift; done; at=/run/skep-engine "$@"; true',
   docker: '[ -e /run/on ] || exit 1\ncase $1 in ps) echo own1 ;; import) cat >/dev/null ;; esac',
-  df: "echo; echo '- - - 99999'",
+  // The df of uutils has no -m.
+  df: "[ $1 = -Pk ] || exit 1; echo; echo '- - - 99999999'",
   dpkg: `case "$*" in
   '-l docker-ce') echo 'ii  docker-ce' ;;
   --audit) echo 'some other package is half installed' ;;
@@ -214,6 +215,20 @@ it('a new engine that fails to start is started by the next attempt', () => {
   rmSync(`${host.root}/run/stuck`);
   expect(host.run(installScript('28.5.2', true)).out).toBe('done');
   expect(host.has(INSTALL_MARKER)).toBe(false);
+});
+
+it.each([
+  ['the first Docker of a host gets log rotation', false, {}, '{"log-opts":{"max-size":"20m","max-file":"5"}}\n'],
+  ['an existing daemon.json is not edited', false, { 'etc/docker/daemon.json': '{}' }, '{}'],
+  ['log flags prevent a daemon.json', false, { 'etc/systemd/system/docker.service.d/a.conf': '--log-opt tag=a' }, null],
+  ['an existing Docker gets no daemon.json', true, {}, null],
+])('%s', (_, hasDocker, files: Record<string, string>, expected) => {
+  const host = serverWith(OLD);
+  if (!hasDocker) host.command('dpkg', '[ "$1" = -S ]');
+  for (const [path, text] of Object.entries(files)) host.write(path, text);
+  expect(host.run(installScript('28.5.2', true)).out).toBe('done');
+  const path = 'etc/docker/daemon.json';
+  expect(host.has(path) ? readFileSync(`${host.root}/${path}`, 'utf8') : null).toBe(expected);
 });
 
 describe("Docker's apt repository", () => {

@@ -3,6 +3,7 @@ import { EventEmitter } from 'node:events';
 import { PassThrough } from 'node:stream';
 import { describe, expect, it } from 'vitest';
 import { systemClock } from '../../../src/base/clock.ts';
+import { createVirtualClock } from '../../../src/base/virtual-clock.ts';
 import { openTunnel } from '../../../src/providers/remote/ssh/open-tunnel.ts';
 import {
   greetingArgs,
@@ -41,7 +42,7 @@ function saying({ out = '', err = '', code }: { out?: string; err?: string; code
     }
     return child as unknown as ChildProcess;
   };
-  const open = () => openTunnel({ target, socket: '/tmp/s', session }, systemClock, signal, spawn);
+  const open = (clock = systemClock) => openTunnel({ target, socket: '/tmp/s', session }, clock, signal, spawn);
   return { open, killed };
 }
 
@@ -126,7 +127,14 @@ describe('a tunnel', () => {
     [{ out: 'skep none 10.0.0.21 ops\n' }, 'its Docker is not running: systemctl start docker on the host'],
     [
       { err: 'ops@w1: Permission denied (publickey).\n', code: 255 },
-      'ops@w1: Permission denied (publickey). skep never enters a password, so this command must work without a prompt: ssh ops@w1',
+      'ops@w1: Permission denied (publickey). skep never enters a password or passphrase, so load an encrypted key with ssh-add. This command must work without a prompt: ssh ops@w1',
+    ],
+    [
+      {
+        err: 'sign_and_send_pubkey: signing failed: agent refused operation\nops@w1: Permission denied (publickey).\n',
+        code: 255,
+      },
+      'Your SSH agent refused to use the key',
     ],
     [
       { out: 'This account is not available.\n', code: 1 },
@@ -150,4 +158,13 @@ describe('a tunnel', () => {
     await expect(open()).rejects.toThrow(why);
     expect(killed).toEqual(['killed']);
   });
+});
+
+it('a first login that hangs names an agent that waits for approval', async () => {
+  const clock = createVirtualClock(0);
+  const { open } = saying({ err: "Warning: Permanently added 'w1' (ED25519) to the list of known hosts.\n" });
+  const failure = open(clock).catch(String);
+  await new Promise(setImmediate);
+  await clock.step(15_000);
+  expect(await failure).toMatch(/no response within 15 s.* SSH agent/);
 });

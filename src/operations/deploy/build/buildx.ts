@@ -30,7 +30,7 @@ export async function assertBuildx({ env, signal }: Caller): Promise<void> {
   signal.throwIfAborted();
   if (code !== 0)
     throw new CliError(
-      'Building needs the docker client with buildx: install docker-buildx-plugin, which Debian and Ubuntu call docker-buildx. To keep the images of the last deployment, add --no-build. Nothing was written.',
+      'Building needs the docker client with buildx: install docker-buildx-plugin, which Debian, Ubuntu and Homebrew call docker-buildx (for a Mac, see docs/guides/install.md#install-on-a-mac). To keep the images of the last deployment, add --no-build. Nothing was written.',
     );
 }
 

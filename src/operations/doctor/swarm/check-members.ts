@@ -1,7 +1,8 @@
 import { REMEDIATION_COMMANDS, UNNAMED_CLUSTER } from '../../../model/commands.ts';
 import { formatList } from '../../../model/network/detect-faults.ts';
 import type { NetworkRemediation } from '../../../model/network.ts';
-import { engineBugOf } from '../../../model/swarm/engine-bugs.ts';
+import { engineBugOf, isInReleaseRange } from '../../../model/swarm/engine-bugs.ts';
+import { DEFAULT_DOCKER_VERSION } from '../../../model/swarm/engine-releases.ts';
 import { raftOf } from '../../../model/swarm/quorum.ts';
 import type { Member, SwarmView } from '../../../model/swarm/swarm-view.ts';
 import { plural } from '../../../report/words.ts';
@@ -151,6 +152,7 @@ function checkEngineVersions({ members }: SwarmView): readonly SwarmFinding[] {
         remediations: [{ description: UPGRADE_UNMAINTAINED_ENGINE }],
       }),
     ),
+    ...networkRaceFindings(engines),
     hostsByVersion.size > 1
       ? {
           check: 'engine',
@@ -159,5 +161,25 @@ function checkEngineVersions({ members }: SwarmView): readonly SwarmFinding[] {
           remediations: [{ description: 'upgrade the older engines one server at a time, draining each first' }],
         }
       : { check: 'engine', level: 'ok', saw: `Docker ${[...hostsByVersion.keys()].join()} on all servers` },
+  ];
+}
+
+/**
+ * moby/moby#51925. skep 0.9 installed 28.5.2, and servers that are added to its clusters must still get that, so this is not
+ * among the bugs that refuse an installation.
+ */
+const NETWORK_RACE = { from: '28.0.0', until: '29.2.1' };
+
+/** The advice is in `effect`, because a managed cluster gets no remediations for its nodes. */
+function networkRaceFindings(engines: readonly { hostname: string; version: string }[]): readonly SwarmFinding[] {
+  const names = engines.flatMap(({ hostname, version }) => (isInReleaseRange(NETWORK_RACE, version) ? hostname : []));
+  if (names.length === 0) return [];
+  return [
+    {
+      check: 'engine',
+      level: 'warning',
+      saw: `Docker on ${formatList(names)} probably has a race that can leave a restarted task without its network`,
+      effect: `Docker ${DEFAULT_DOCKER_VERSION} and later have the fix. Upgrade skep's controller first, and then Docker. On a single server, that is an outage: see docs/guides/hosts.md#upgrade-to-docker-29.`,
+    },
   ];
 }

@@ -8,6 +8,7 @@ import { type ClusterName, MANAGERS, type MachineId, type NodeId } from '../../.
 import { formatList } from '../../../model/network/detect-faults.ts';
 import type { Machine, Observed } from '../../../model/observed.ts';
 import type { Notice } from '../../../model/status/status.ts';
+import { LOG_ROTATION } from '../../../model/swarm/log-rotation.ts';
 import type { SwarmFinding } from './finding.ts';
 
 /** `skep doctor` reports these separately. */
@@ -39,6 +40,7 @@ export function checkServers(inspection: SwarmInspection, now: number): readonly
     skippedNotices(asObserved(inspection, now, select));
   return [
     ...(notices.length === 0 ? passedFindings(inspection) : notices.map((notice) => warn('servers', notice))),
+    ...unlimitedLogs(inspection),
     ...uncheckedServers(inspection),
     ...skipped(({ skippedChecks }) => skippedChecks).map((notice) => warn('servers', notice)),
     ...skipped(({ network }) => network?.unknown).map((notice) => warn('network', notice)),
@@ -61,6 +63,26 @@ function passedFindings(inspection: SwarmInspection): readonly SwarmFinding[] {
 
 const nameOf = (node: NodeId, { swarm }: SwarmInspection): string =>
   swarm.members.find(({ id }) => id === node)?.hostname ?? node;
+
+function unlimitedLogs(inspection: SwarmInspection): readonly SwarmFinding[] {
+  const names = inspection.servers.flatMap(({ node, hasUnlimitedLogs }) =>
+    hasUnlimitedLogs ? nameOf(node, inspection) : [],
+  );
+  if (names.length === 0) return [];
+  return [
+    {
+      check: 'servers',
+      level: 'warning',
+      saw: `Docker does not limit the size of container logs on ${formatList(names)}`,
+      effect: 'The log of a service without its own logging options grows until the disk is full.',
+      remediations: [
+        {
+          description: `add "log-opts": ${JSON.stringify(LOG_ROTATION)} to /etc/docker/daemon.json there. That needs a restart of Docker, which stops the server's containers, and it affects only new containers`,
+        },
+      ],
+    },
+  ];
+}
 
 /** Reports the servers that could not be checked. */
 function uncheckedServers(inspection: SwarmInspection): readonly SwarmFinding[] {

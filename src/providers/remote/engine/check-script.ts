@@ -30,7 +30,7 @@ apt() {
 # The last error of apt or dpkg. The cause is in the line after "error processing".
 said() { echo "$words" | awk '/^dpkg: error/ { getline; s = $0 } /^(E: |W: Failed to fetch)/ && !/Sub-process|Unable to (acquire|lock)/ { s = $0 } END { sub(/^([EW]:)? */, "", s); print s }'; }
 room() {
-  free=$(df -Pm "$1" | awk 'NR == 2 { print $4 }')
+  free=$(df -Pk "$1" | awk 'NR == 2 { printf "%d", $4 / 1024 }')
   [ "$free" -ge "$2" ] || no "only $free MB are free in $1, and the new Docker packages need up to $2 MB; run on the host: apt-get clean, or docker system prune"
 }
 room /var/lib 2048

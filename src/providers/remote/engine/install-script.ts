@@ -1,4 +1,5 @@
 import { LABEL } from '../../../model/swarm/labels.ts';
+import { LOG_ROTATION } from '../../../model/swarm/log-rotation.ts';
 import { INSTALL_MARKER } from '../ssh/ssh-args.ts';
 import { FIND_PACKAGE, UNVERIFIED_ENGINE_VOLUME } from './check-script.ts';
 import { RECORD_STANDALONE, START_STANDALONE } from './standalone-containers.ts';
@@ -164,6 +165,16 @@ fi
 touch ${INSTALL_MARKER}
 `;
 
+/** For the first Docker of a host. An engine does not start if both the file and a flag in its unit configure logs. */
+const ROTATE_LOGS = `
+config=/etc/docker/daemon.json
+if ! has $package && [ ! -e $config ] && [ ! -L $config ] &&
+  ! grep -Eqrs -e '--log-(driver|opt)' /etc/systemd/system/docker.service* /etc/default/docker; then
+  mkdir -p /etc/docker && echo '${JSON.stringify({ 'log-opts': LOG_ROTATION })}' >$config.new && mv $config.new $config ||
+    no "cannot write $config"
+fi
+`;
+
 /** How the last line starts if the unit has recorded no result. It may still be running if systemd did not respond. */
 export const NO_INSTALL_RESULT = 'the installation exited without a message';
 
@@ -183,7 +194,7 @@ if ! runs; then
 want=${desiredVersion} patience=300 hold=${isHeld ? 'yes' : ''}
 exec >$at/log 2>&1
 no() { echo "$1" >$at/end; exit 1; }
-${FIND_PACKAGE}${isNew ? NEW_HOST_CHECKS : ''}${REPOSITORY}${INSTALL_PACKAGES}
+${FIND_PACKAGE}${isNew ? NEW_HOST_CHECKS : ''}${REPOSITORY}${ROTATE_LOGS}${INSTALL_PACKAGES}
 echo done >$at/end
 SKEP
   systemd-run --quiet --collect --no-block --unit=skep-engine --property=Type=oneshot --setenv=at=$at sh $at/run || exit 1

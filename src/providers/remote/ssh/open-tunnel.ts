@@ -18,7 +18,7 @@ import {
   type SshSession,
   type SshTarget,
 } from './ssh-args.ts';
-import { parseSshError } from './ssh-errors.ts';
+import { loginTimeoutError, parseSshError } from './ssh-errors.ts';
 
 /** Timeout for connecting, logging in and receiving the greeting. ssh's own 5 s timeout ends at the server's banner. */
 const LOGIN_TIMEOUT_MS = 15_000;
@@ -65,6 +65,8 @@ export interface TunnelOptions {
   readonly master?: string;
 }
 
+const withoutNewKeyWarning = (stderr: string): string => stderr.replace(/^Warning: Permanently added .*/gm, '');
+
 /** A forced command often explains itself, as cloud-init's does with `Please login as the user "ubuntu"`. */
 function noShellError(output: string): NotReached {
   const said = lastLine(output)
@@ -108,7 +110,7 @@ export async function openTunnel(
       reject(
         isSshError
           ? parseSshError(stderrTail(), target)
-          : noShellError(stdoutTail().trim() || stderrTail().replace(/^Warning: Permanently added .*/m, '')),
+          : noShellError(stdoutTail().trim() || withoutNewKeyWarning(stderrTail())),
       );
     });
   });
@@ -147,9 +149,8 @@ export async function openTunnel(
     child.kill();
     signal.throwIfAborted();
     if (!(error instanceof RequestTimeoutError)) throw error;
-    throw stderrTail().trim() === ''
-      ? new NotReached(error.message, { kind: 'unclear' })
-      : parseSshError(stderrTail(), target);
+    const errors = withoutNewKeyWarning(stderrTail());
+    throw errors.trim() === '' ? loginTimeoutError(error.message) : parseSshError(errors, target);
   }
 }
 

@@ -34,6 +34,13 @@ const BASTION_ERROR = /open failed: connect failed: (.*)/;
 /** An AWS CLI that lacks the tunnel prints its commands after this line. */
 const AWS_USAGE_ERROR = /^aws: error: .*Invalid choice/m;
 
+/** ssh prints nothing while its agent waits for an approval, so that looks like a server that is too slow to log in. */
+export const loginTimeoutError = (timeout: string): NotReached =>
+  new NotReached(
+    `the login got ${timeout}: the server may be overloaded, or an SSH agent may be waiting for you to approve the key`,
+    { kind: 'unclear' },
+  );
+
 /** Classifies and describes a failed connection from ssh's error output. */
 export function parseSshError(stderr: string, target: SshTarget): NotReached {
   return new NotReached(describeSshError(stderr, target), classifySshError(stderr, target));
@@ -71,8 +78,10 @@ function describeSshError(stderr: string, target: SshTarget): string {
   const isProxied = VIA_PROXY.test(stderr);
   const lines = stderr.split('\n').map((line) => line.trim());
   const last = lines.filter((line) => line !== '' && !(isProxied && GENERIC_PROXY_ERROR.test(line))).at(-1);
+  if (last?.includes('Permission denied (') && stderr.includes('agent refused operation'))
+    return `${last} Your SSH agent refused to use the key: unlock the agent, and approve its request`;
   if (last?.includes('Permission denied ('))
-    return `${last} skep never enters a password, so this command must work without a prompt: ${sshCommandLine(target)}`;
+    return `${last} skep never enters a password or passphrase, so load an encrypted key with ssh-add. This command must work without a prompt: ${sshCommandLine(target)}`;
   return last || 'ssh exited without an error message';
 }
 

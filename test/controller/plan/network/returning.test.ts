@@ -135,7 +135,9 @@ describe('a rollout that skep 0.10 stopped because it misread the rules of Docke
   });
 
   it.each(['abort', 'pause'])('does not continue after skep %s', async (kind) => {
-    const stopped = withRecord(halfway(), { intents: [{ id: kind, kind, at: START, by: 'me' } as Intent] });
+    const stopped = withRecord(halfway(), {
+      intents: [{ id: kind, kind, at: START, until: null, by: 'me' } as Intent],
+    });
     expect(changes(stopped, await probeAgain())).toEqual([]);
   });
 });

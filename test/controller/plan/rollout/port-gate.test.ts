@@ -32,6 +32,7 @@ interface Scenario {
   readonly service?: Partial<ServiceView>;
   readonly tasks?: readonly TaskView[];
   readonly specHash?: string;
+  readonly engineVersion?: string;
   readonly isForecast?: true;
 }
 
@@ -49,8 +50,12 @@ function situationOf(scenario: Scenario) {
   );
   const network = { asked: asked as readonly MachineId[], faults: scenario.faults ?? [FILTERED], ports };
   const services = [aService('shop', { mode: 'global', replicas: null, ports: ['80/tcp'], ...scenario.service })];
+  const members = world.swarm.members.map((member) => ({
+    ...member,
+    engineVersion: scenario.engineVersion ?? member.engineVersion,
+  }));
   return plannersView(
-    { ...world, swarm: { ...world.swarm, services, tasks: scenario.tasks ?? [aTask('shop', nodeOf(OLD))] } },
+    { ...world, swarm: { ...world.swarm, members, services, tasks: scenario.tasks ?? [aTask('shop', nodeOf(OLD))] } },
     {
       infrastructure: anInfrastructure(world.machines, { network }),
       facts: { ...FACTS, ...(scenario.isForecast && { isForecast: true }) },
@@ -96,6 +101,12 @@ describe('the next replacement', () => {
     const results = { [OLD]: 'answers', ...result } as const;
     expect(planOf({ results, rollout: missingFor(4) })).toMatchObject(WAITS);
     expect(planOf({ results, rollout: missingFor(5) }).holds).toMatchObject([{ why: expect.stringContaining(state) }]);
+  });
+
+  it('waits only for a port that fails, if the engine is newer than the recordings', () => {
+    const engineVersion = '99.0.0';
+    expect(planOf({ engineVersion, results: { [OLD]: 'answers' } })).toMatchObject(CONTINUES);
+    expect(planOf({ engineVersion, results: { [OLD]: 'answers', [NEW]: 'fails' } })).toMatchObject(WAITS);
   });
 
   it('waits for a port in host mode whose task fails to start', () => {

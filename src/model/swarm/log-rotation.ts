@@ -1,0 +1,4 @@
+/** The `log-opts` of the engines that skep sets up. Docker's default never rotates, and logs share a disk with the volumes. */
+export const LOG_ROTATION = { 'max-size': '20m', 'max-file': '5' };
+
+export const LOG_LIMIT = 'five files of 20 MB';
