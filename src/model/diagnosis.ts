@@ -41,6 +41,10 @@ export function safestFirst(...advice: readonly Advice[]): NextStep[] {
   return [...steps.filter(({ losesData }) => !losesData), ...steps.filter(({ losesData }) => losesData)];
 }
 
+/** Puts words before the first step, to connect the steps to earlier ones. */
+export const prefixed = (prefix: string, steps: readonly NextStep[]): NextStep[] =>
+  steps.map((step, i) => (i === 0 ? { ...step, text: prefix + step.text } : step));
+
 export const describeSteps = (steps: readonly NextStep[]): string => steps.map(({ text }) => text).join('; ');
 
 export const sentenceOf = ({ cause, details = [], nextSteps = [] }: Diagnosis): string =>
@@ -75,6 +79,12 @@ export function storedDiagnosis({ cause, details = [], nextSteps = [] }: Diagnos
   if (because === cause) return { because };
   return { because, cause, ...(details.length > 0 && { details }), ...(nextSteps.length > 0 && { nextSteps }) };
 }
+
+/** The steps of advice that may be only a sentence, as in a status that an earlier version wrote. */
+export const stepsOrText = (
+  nextSteps: readonly NextStep[] | undefined,
+  text: string | undefined,
+): readonly NextStep[] => nextSteps ?? safestFirst(text);
 
 /** The advice of a hold. */
 export function clearedBy(...advice: readonly Advice[]): { release: string; nextSteps: NextStep[] } {

@@ -66,7 +66,7 @@ export interface Hold {
   /** The command, edit or event that releases it. */
   readonly release: string;
   /** The parts of `release`. `clearedBy` writes both. */
-  readonly nextSteps?: readonly NextStep[] | undefined;
+  readonly nextSteps: readonly NextStep[];
   /** The digest of the held change, for `skep confirm NAME --change`. Omitted for other holds. */
   readonly change?: string;
   /** True if releasing the hold starts the cluster's deletion grace period. */

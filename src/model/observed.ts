@@ -1,5 +1,6 @@
 import type { Result } from '../base/result.ts';
 import type { ObservedData } from './data/data-work.ts';
+import type { NextStep } from './diagnosis.ts';
 import type { DiskUse } from './hosts/disk-use.ts';
 import type { HostCondition } from './hosts/host-conditions.ts';
 import type { HostCapacity } from './hosts/host-facts.ts';
@@ -246,7 +247,7 @@ export interface SharedInfrastructure {
   /** Describes the change in progress, if any. It must finish before the next one starts. */
   readonly underWay?: string;
   /** A problem that only an operator can fix, and how to fix it. */
-  readonly stuck?: { readonly why: string; readonly release: string };
+  readonly stuck?: { readonly why: string; readonly release: string; readonly nextSteps?: readonly NextStep[] };
   /** The pools that can grow while the shared infrastructure is not ready. Default: all. */
   readonly growable?: readonly string[];
   /** Changes that await an operator's confirmation. Other differences are corrected in the meantime. */

@@ -1,4 +1,5 @@
 import type { BackupState } from './data/backups.ts';
+import type { NextStep } from './diagnosis.ts';
 import type { Hold } from './hold.ts';
 import type { JobState } from './jobs/job.ts';
 import type { NetworkFault } from './network.ts';
@@ -44,6 +45,8 @@ export interface ConnectivityFailure {
   readonly what: string;
   /** What skep does about it, or what the operator can do. */
   readonly answer: string;
+  /** The parts of `answer`. */
+  readonly nextSteps?: readonly NextStep[];
   /** True if only manual action resolves the fault, or resolves it quickly. */
   readonly isByHand?: boolean;
   /** In ms since the epoch. */
@@ -57,6 +60,8 @@ export interface Drift {
   readonly difference: string;
   /** What skep does about it, or what the operator can do. */
   readonly answer: string;
+  /** The parts of `answer`. */
+  readonly nextSteps?: readonly NextStep[];
   /** The number of consecutive earlier corrections. */
   readonly count: number;
 }

@@ -163,7 +163,7 @@ export function awsInfrastructureConformance(name: string, start: () => Promise<
         );
       await launch('1');
       const { shared } = await see(subject, ref({ type: 't3.large' }));
-      expect(shared.stuck).toEqual({
+      expect(shared.stuck).toMatchObject({
         why: `${AutoScalingGroupName}: its Auto Scaling group launches machines that differ from the spec`,
         release: expect.stringContaining(`LaunchTemplateName=${AutoScalingGroupName},Version=2`),
       });

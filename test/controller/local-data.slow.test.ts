@@ -1,5 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import { REMEDIATION_COMMANDS } from '../../src/model/commands.ts';
+import { commandStep, losingData, remediedBy } from '../../src/model/diagnosis.ts';
 import type { MachineId } from '../../src/model/ids.ts';
 import { noFaults } from '../../src/providers/simulated/faults.ts';
 import { createSimulatedController } from '../support/planner/simulated-controller.ts';
@@ -208,7 +209,7 @@ describe('a manually removed machine whose disk remains', () => {
       {
         kind: 'LeftDisk',
         what: `${id} was removed manually, and its disk is retained: it has data that no other node has: container mydb`,
-        cure: 'copy what you need from it, then docker volume rm v1',
+        ...remediedBy(losingData(commandStep('copy what you need from it, then ', 'docker volume rm v1'))),
       },
     ]);
     await runAdvice(notices?.[0]?.cure ?? '', REMEDIATION_COMMANDS.removeDisk('v1'), async () => disks.clear());

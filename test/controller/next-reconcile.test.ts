@@ -1,6 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import { scheduleNextReconcile } from '../../src/controller/next-reconcile.ts';
 import { recordStep } from '../../src/controller/plan/record.ts';
+import { clearedBy } from '../../src/model/diagnosis.ts';
 import type { Hold, HoldReason } from '../../src/model/hold.ts';
 import type { Observed } from '../../src/model/observed.ts';
 import type { StackState } from '../../src/model/stack.ts';
@@ -19,7 +20,7 @@ describe('the next reconciliation of a held cluster', () => {
 
   it('is due within seconds if a finishing task or a manual fix may clear the hold', () => {
     const nextMs = (...reasons: HoldReason[]) => {
-      const holds = reasons.map((reason) => ({ reason, what: 'it', why: 'because', release: 'it ends' }));
+      const holds = reasons.map((reason) => ({ reason, what: 'it', why: 'because', ...clearedBy('it ends') }));
       const plan = { batch: [], holds, waits: [], asDeclared: false, differences: [], drift: [] };
       return scheduleNextReconcile(plan, seen(aSituation({ managers: 1 }, { managers: 1 })), [], null, 0).nextMs;
     };
@@ -35,7 +36,7 @@ describe('the next reconciliation of a held cluster', () => {
     [599_980, 59_998],
     [600_000, null],
   ])('backs off up to the resync period: held for %i ms', (heldMs, nextMs) => {
-    const hold = { reason: 'DrainTimedOut', what: 'it', why: 'because', release: 'it ends' } as const;
+    const hold = { reason: 'DrainTimedOut', what: 'it', why: 'because', ...clearedBy('it ends') } as const;
     const newer = { ...hold, what: 'another' };
     const at = aSituation({ managers: 1 }, { managers: 1 });
     const said = (...holds: object[]) => ({ status: { holds, plan: null } }) as unknown as StatusFile;

@@ -96,7 +96,7 @@ describe('services whose data is missing', () => {
 
   it('start without backups after a confirmation', async () => {
     const { holds } = await until('held', (status) => status.holds.some(({ reason }) => reason === 'DataMissing'));
-    await skep(0, ...(holds[0]?.release.split(' ').slice(1) ?? []));
+    await skep(0, ...(holds[0]?.nextSteps?.at(-1)?.command?.split(' ').slice(1) ?? []));
     await eventually('the service runs', 60_000, async () => (await site.serversWith('shop_cache')).includes('w1'));
   });
 

@@ -1,6 +1,7 @@
 import { describeDuration } from '../../model/cluster-spec/duration.ts';
 import { REMEDIATION_COMMANDS } from '../../model/commands.ts';
 import type { Desired, DesiredPool } from '../../model/desired.ts';
+import { commandStep } from '../../model/diagnosis.ts';
 import { formatUtcTime } from '../../model/iso-time.ts';
 import type { Machine } from '../../model/observed.ts';
 import type { Drift } from '../../model/plan.ts';
@@ -246,7 +247,14 @@ function manualAvailabilityDrift(
 ): DriftCorrectionPlan {
   if (pool.availability === 'drain' || desiredAvailability === 'active') return NO_CORRECTIONS;
   const { hostname, availability } = member;
-  const response = `skep leaves this unchanged; to undo it: ${REMEDIATION_COMMANDS.activate(cluster, hostname)}, or health.undoManualDrain: true`;
+  const undo = commandStep(
+    'skep leaves this unchanged; to undo it: ',
+    REMEDIATION_COMMANDS.activate(cluster, hostname),
+    ', or health.undoManualDrain: true',
+  );
   const difference = `availability was manually set to ${availability}`;
-  return { ...NO_CORRECTIONS, drift: [{ what: `node ${hostname}`, difference, answer: response, count: 0 }] };
+  return {
+    ...NO_CORRECTIONS,
+    drift: [{ what: `node ${hostname}`, difference, answer: undo.text, nextSteps: [undo], count: 0 }],
+  };
 }

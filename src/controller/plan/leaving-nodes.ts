@@ -1,4 +1,5 @@
 import { REMEDIATION_COMMANDS } from '../../model/commands.ts';
+import { clearedBy, commandStep } from '../../model/diagnosis.ts';
 import type { Hold } from '../../model/hold.ts';
 import type { Machine } from '../../model/observed.ts';
 import type { Restart } from '../../model/restart-record.ts';
@@ -68,7 +69,9 @@ export function manualAvailabilityHold(cluster: string, { member, stage, pool }:
       reason: 'Paused',
       what,
       why: `availability of ${hostname} was manually set to ${availability}, and no other node can be taken out of service until it is active`,
-      release: `${REMEDIATION_COMMANDS.activate(cluster, hostname)}, or health.undoManualDrain: true`,
+      ...clearedBy(
+        commandStep('', REMEDIATION_COMMANDS.activate(cluster, hostname), ', or health.undoManualDrain: true'),
+      ),
     },
   ];
 }

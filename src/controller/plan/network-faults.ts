@@ -1,4 +1,5 @@
 import { REMEDIATION_COMMANDS, withName } from '../../model/commands.ts';
+import { type Advice, commandStep, type NextStep, safestFirst } from '../../model/diagnosis.ts';
 import { DATA_PORT } from '../../model/network/detect-faults.ts';
 import { FAST_PROBE_INTERVAL_MS, isFaultConfirmed, type TrackedFault } from '../../model/network/watch.ts';
 import { isNetworkNotice } from '../../model/network.ts';
@@ -41,17 +42,17 @@ export function faultRecheckMs(
  */
 export function remedyForFault(
   cluster: string,
-  { kind, service, fixes, dataPort = DATA_PORT }: TrackedFault,
+  { fixes, ...fault }: TrackedFault,
   nameOf = (_node: string) => 'that server',
-): string {
-  if (fixes)
-    return fixes
-      .map(({ description, command, on }) =>
-        [description && on ? `${description}, on ${nameOf(on)}` : description, command && withName(command, cluster)]
-          .filter(Boolean)
-          .join(': '),
-      )
-      .join('; ');
+): readonly NextStep[] {
+  if (!fixes) return safestFirst(generalRemedyOf(cluster, fault));
+  return fixes.map(({ description, command, on }) => {
+    const text = description && on ? `${description}, on ${nameOf(on)}` : description;
+    return command ? commandStep(text && `${text}: `, withName(command, cluster)) : { text };
+  });
+}
+
+function generalRemedyOf(cluster: string, { kind, service, dataPort = DATA_PORT }: TrackedFault): Advice {
   switch (kind) {
     case 'PacketsLost':
       return `allow UDP ${dataPort}, TCP 7946 and UDP 7946 between these servers`;
@@ -63,7 +64,13 @@ export function remedyForFault(
       return 'recreate the overlay networks, including ingress, with a smaller com.docker.network.driver.mtu';
     default:
       return service
-        ? `restart the service's tasks one at a time: ${REMEDIATION_COMMANDS.forceUpdate(cluster, service.name)}`
-        : `restart the tasks of each service one at a time: ${REMEDIATION_COMMANDS.forceUpdate(cluster, 'SERVICE')}`;
+        ? commandStep(
+            "restart the service's tasks one at a time: ",
+            REMEDIATION_COMMANDS.forceUpdate(cluster, service.name),
+          )
+        : commandStep(
+            'restart the tasks of each service one at a time: ',
+            REMEDIATION_COMMANDS.forceUpdate(cluster, 'SERVICE'),
+          );
   }
 }

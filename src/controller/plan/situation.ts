@@ -4,6 +4,7 @@ import { recordedCopies } from '../../model/data/legacy-volumes.ts';
 import { withDisplacements } from '../../model/data/volume-locations.ts';
 import type { VolumeCopy } from '../../model/data/volumes.ts';
 import type { Desired } from '../../model/desired.ts';
+import { clearedBy, commandStep } from '../../model/diagnosis.ts';
 import type { Hold } from '../../model/hold.ts';
 import type { InfrastructureView, Observed } from '../../model/observed.ts';
 import type { Wait } from '../../model/plan.ts';
@@ -225,7 +226,7 @@ export const labelHold = (cluster: string, action: string, hostname: string, lab
   reason: 'Paused',
   what: action,
   why: `the node has the label skep.hold=${labelValue}`,
-  release: REMEDIATION_COMMANDS.removeHoldLabel(cluster, hostname),
+  ...clearedBy(commandStep('', REMEDIATION_COMMANDS.removeHoldLabel(cluster, hostname))),
 });
 
 /**
@@ -240,7 +241,14 @@ export function operatorHold(
   const what = `${action} ${machine.id}`;
   const label = holdLabelOf(member);
   if (label !== null) return labelHold(cluster, what, machine.id, label);
-  return machine.standby ? { reason: 'Paused', what, why: 'its instance is in Standby', ...machine.standby } : null;
+  return machine.standby
+    ? {
+        reason: 'Paused',
+        what,
+        why: 'its instance is in Standby',
+        ...clearedBy(commandStep('', machine.standby.release)),
+      }
+    : null;
 }
 
 /** Polling interval for fast-changing state. Hints provide low latency, and polling provides reliability. */

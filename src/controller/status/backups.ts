@@ -3,7 +3,7 @@ import { localSourcesOf } from '../../model/data/sources.ts';
 import { volatileDataAdvice, volatileDataOf } from '../../model/data/volatile-data.ts';
 import { nodesRunning } from '../../model/data/volume-locations.ts';
 import type { Desired } from '../../model/desired.ts';
-import { remediedBy } from '../../model/diagnosis.ts';
+import { type Advice, commandStep, losingData, remediedBy } from '../../model/diagnosis.ts';
 import { type KeptDisk, keptDiskAdvice } from '../../model/instance.ts';
 import { isoTime } from '../../model/iso-time.ts';
 import type { Observed } from '../../model/observed.ts';
@@ -70,7 +70,13 @@ export function missingRepositoryNotices({ swarm }: Pick<Observed, 'swarm'>, des
     {
       kind: 'NotBackedUp',
       what: `skep does not back up the volumes of ${names.slice(0, MAX_NAMES_LISTED).join(', ')}${suffix}`,
-      cure: `run ${SKEP.firstBackup(desired.cluster, 'REPOSITORY')}, which sets spec.backups (docs/guides/backups.md), or label services that need no backup with skep.backup: none`,
+      ...remediedBy(
+        commandStep(
+          'run ',
+          SKEP.firstBackup(desired.cluster, 'REPOSITORY'),
+          ', which sets spec.backups (docs/guides/backups.md), or label services that need no backup with skep.backup: none',
+        ),
+      ),
     },
   ];
 }
@@ -113,7 +119,9 @@ function fullRepositoryNotice(backups: Backups): Notice[] {
     {
       kind: 'BackupRepositoryFull',
       what: 'backups fail because the repository rejects uploads: its disk is probably full',
-      cure: 'free up space there, or enlarge it. A lower spec.backups.keep takes effect only after the next good backup',
+      ...remediedBy(
+        'free up space there, or enlarge it. A lower spec.backups.keep takes effect only after the next good backup',
+      ),
     },
   ];
 }
@@ -135,7 +143,7 @@ const serviceNotices = (
           ...(reason === 'AnonymousVolume' && { kind: reason }),
           subject: serviceSubject(backup.service),
           what: message,
-          cure: `see ${reason} in docs/guides/backups.md#warnings`,
+          ...remediedBy(`see ${reason} in docs/guides/backups.md#warnings`),
         }),
       ),
   ]);
@@ -161,8 +169,8 @@ function isCoveredByOthers({ service: name, state }: Backups[number], backups: B
 }
 
 function stateNotice(cluster: string, { service, state, because }: Backups[number]): Notice[] {
-  const notice = (kind: Notice['kind'], summary: string, remediation: string): Notice[] => [
-    { kind, subject: serviceSubject(service), what: `${summary}: ${because}`, cure: remediation },
+  const notice = (kind: Notice['kind'], summary: string, ...advice: readonly Advice[]): Notice[] => [
+    { kind, subject: serviceSubject(service), what: `${summary}: ${because}`, ...remediedBy(...advice) },
   ];
   const backupCommand = SKEP.backUp(cluster, service);
   switch (state) {
@@ -173,18 +181,25 @@ function stateNotice(cluster: string, { service, state, because }: Backups[numbe
         'set the label skep.backup to postgres or mysql for a dump, freeze for other databases (SQLite, Redis, MongoDB), files for plain files, or none',
       );
     case 'Old':
-      return notice('BackupOld', `the backup of ${service} is overdue`, `fix the cause, then run ${backupCommand}`);
+      return notice(
+        'BackupOld',
+        `the backup of ${service} is overdue`,
+        commandStep('fix the cause, then run ', backupCommand),
+      );
     case 'Unproved':
       return notice(
         'RestoreOld',
         `restore tests of ${service} keep failing`,
-        `fix the cause, then run ${backupCommand}: skep tests the new backup`,
+        commandStep('fix the cause, then run ', backupCommand, ': skep tests the new backup'),
       );
     case 'Shrank':
       return notice(
         'BackupShrank',
         `${service} may have lost data`,
-        `if a migration or a cleanup explains the new size, accept it with ${backupCommand}. If data was lost, run ${SKEP.restore(cluster, service)}, which discards later writes`,
+        commandStep('if a migration or a cleanup explains the new size, accept it with ', backupCommand),
+        losingData(
+          commandStep('if data was lost, run ', SKEP.restore(cluster, service), ', which discards later writes'),
+        ),
       );
     default:
       return [];
@@ -210,7 +225,16 @@ function lostNodeNotice(
       kind: 'DataNodeLost',
       subject: serviceSubject(service),
       what: `the data of ${service} is on ${node}, which is down or has left the swarm`,
-      cure: `${keptDiskAdvice(keptDisks, node) ?? `bring ${node} back`}. If it is lost permanently, run ${SKEP.restoreLostNode(cluster, node)}`,
+      ...remediedBy(
+        keptDiskAdvice(keptDisks, node) ?? `bring ${node} back`,
+        losingData(
+          commandStep(
+            'if it is lost permanently, run ',
+            SKEP.restoreLostNode(cluster, node),
+            ' (the writes since the last backup are lost)',
+          ),
+        ),
+      ),
     },
   ];
 }

@@ -1,5 +1,6 @@
 import { SKEP } from '../../model/commands.ts';
 import type { Desired } from '../../model/desired.ts';
+import { commandStep, remediedBy } from '../../model/diagnosis.ts';
 import type { Observed } from '../../model/observed.ts';
 import type { Notice } from '../../model/status/status.ts';
 
@@ -24,12 +25,20 @@ export function balancerNotices(
   const noTarget: Notice = {
     kind: 'NoHealthyTarget',
     what: `the load balancer ${at} has no healthy target for port ${withoutTarget.join(', ')}, so connections to it fail`,
-    cure: `${hostMode}check that ${pools}a running service publishes the port: ${SKEP.ps(cluster)}`,
+    ...remediedBy(
+      commandStep(`${hostMode}check that ${pools}a running service publishes the port: `, SKEP.ps(cluster)),
+    ),
   };
   const crossZone: Notice = {
     kind: 'CrossZoneOff',
     what: "the load balancer does not forward across zones, so clients lose their connections when a zone's last node is replaced",
-    cure: `${SKEP.update(cluster, 'spec.aws.balancer.crossZone', true)}; traffic between zones costs about $0.02 per GB. To accept the risk, set it to false`,
+    ...remediedBy(
+      commandStep(
+        '',
+        SKEP.update(cluster, 'spec.aws.balancer.crossZone', true),
+        '; traffic between zones costs about $0.02 per GB. To accept the risk, set it to false',
+      ),
+    ),
   };
   return [...(withoutTarget.length > 0 ? [noTarget] : []), ...(balancer.crossZone === undefined ? [crossZone] : [])];
 }

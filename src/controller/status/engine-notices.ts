@@ -1,5 +1,6 @@
 import { SKEP } from '../../model/commands.ts';
 import type { Desired } from '../../model/desired.ts';
+import { type Advice, commandStep, remediedBy } from '../../model/diagnosis.ts';
 import { engineVersionMismatch } from '../../model/hosts/stale-engine.ts';
 import { isOutdated } from '../../model/machine-hash.ts';
 import type { Observed } from '../../model/observed.ts';
@@ -44,13 +45,13 @@ export function engineVersionNotices(
     {
       kind: 'OtherEngine',
       what: `the spec declares Docker ${declared}, but ${running}`,
-      cure: remediationOf(desired, newest),
+      ...remediedBy(remediationOf(desired, newest)),
     },
   ];
 }
 
 /** @param newest the newest of the versions that differ from the declared one */
-function remediationOf({ cluster, spec }: Desired, newest: string): string {
+function remediationOf({ cluster, spec }: Desired, newest: string): Advice {
   const declared = spec.spec.engine.version;
   const image = traitsOf(spec).engineOf(spec);
   if (image !== null)
@@ -62,8 +63,15 @@ function remediationOf({ cluster, spec }: Desired, newest: string): string {
   const edit = SKEP.update(cluster, 'engine.version', bug ? (bug.better ?? bug.until) : newest);
   const target = bug ? `a version without the known bug of ${newest}` : 'the running version';
   if (usesExistingMachines(spec.spec.provider))
-    return `declare ${target}, which also upgrades servers with an older one: ${edit}; or remove spec.engine.version to manage Docker yourself`;
-  return `Docker came with the machine image, or was changed on the node. Use an image with Docker ${declared} or without Docker; or declare ${target}, which replaces the machines: ${edit}`;
+    return commandStep(
+      `declare ${target}, which also upgrades servers with an older one: `,
+      edit,
+      '; or remove spec.engine.version to manage Docker yourself',
+    );
+  return commandStep(
+    `Docker came with the machine image, or was changed on the node. Use an image with Docker ${declared} or without Docker; or declare ${target}, which replaces the machines: `,
+    edit,
+  );
 }
 
 export function engineBugNotices(observed: Observed, desired: Desired | null): Notice[] {
@@ -80,6 +88,6 @@ export function engineBugNotices(observed: Observed, desired: Desired | null): N
     const remediation = isLocal
       ? `spec.local.image: docker:${recommendedVersion}-dind`
       : `spec.engine.version: ${recommendedVersion}`;
-    return [{ kind: 'HarmfulEngine', what: message, cure: `set ${remediation}, or a newer version` }];
+    return [{ kind: 'HarmfulEngine', what: message, ...remediedBy(`set ${remediation}, or a newer version`) }];
   });
 }

@@ -1,5 +1,6 @@
 import { AWS_CLI, SKEP } from '../../model/commands.ts';
 import type { Desired } from '../../model/desired.ts';
+import { type Advice, commandStep, losingData, remediedBy } from '../../model/diagnosis.ts';
 import { COPY_KEPT_DISK, deletionDigestOf, describeKeptDisk, type KeptDisk } from '../../model/instance.ts';
 import { formatUtcTime } from '../../model/iso-time.ts';
 import type { Machine, Observed } from '../../model/observed.ts';
@@ -28,7 +29,15 @@ const keptDiskNotice = (disk: KeptDisk, cluster: string): Notice => ({
   kind: 'DiskKept',
   subject: nodeSubject(disk.machine),
   what: `${disk.machine} was terminated, and its data is on the EBS volume ${describeKeptDisk(disk)}`,
-  cure: `to copy the data, ${COPY_KEPT_DISK}. To delete it permanently: ${disk.attachedTo ? `detach it from ${disk.attachedTo}, then ` : ''}${SKEP.confirm(cluster, deletionDigestOf(disk))}`,
+  ...remediedBy(
+    `to copy the data, ${COPY_KEPT_DISK}`,
+    losingData(
+      commandStep(
+        `to delete it permanently: ${disk.attachedTo ? `detach it from ${disk.attachedTo}, then ` : ''}`,
+        SKEP.confirm(cluster, deletionDigestOf(disk)),
+      ),
+    ),
+  ),
   change: deletionDigestOf(disk),
 });
 
@@ -40,15 +49,20 @@ function eventNotices({ id, instance }: Machine): readonly Notice[] {
       kind: 'InstanceEvent',
       subject: nodeSubject(id),
       what: `AWS has scheduled the event ${code} for ${id}, from ${formatUtcTime(notBefore)}. The instance keeps its disk, but its tasks are interrupted`,
-      cure: `to choose the time yourself, stop the instance, and skep starts it on other hardware: ${AWS_CLI.stopInstance(id)}`,
+      ...remediedBy(
+        commandStep(
+          'to choose the time yourself, stop the instance, and skep starts it on other hardware: ',
+          AWS_CLI.stopInstance(id),
+        ),
+      ),
     },
   ];
 }
 
 function protectionNotices({ id, pool, instance }: Machine, cluster: string): readonly Notice[] {
   const { state, isSpot, error } = instance?.protection ?? {};
-  const notice = (what: string, cure: string) => [
-    { kind: 'InstanceUnprotected', subject: nodeSubject(id), what, cure } as const,
+  const notice = (what: string, ...advice: readonly Advice[]) => [
+    { kind: 'InstanceUnprotected', subject: nodeSubject(id), what, ...remediedBy(...advice) } as const,
   ];
   if (error)
     return notice(
@@ -58,7 +72,8 @@ function protectionNotices({ id, pool, instance }: Machine, cluster: string): re
   if (!isSpot || state !== 'on') return [];
   return notice(
     `${id} has local data, but is a Spot Instance, which has no termination protection. Its disk outlives it`,
-    `move the data to an On-Demand pool with ${SKEP.move(cluster, 'SERVICE', 'NODE')}, or set localData: Discard on pool ${pool}`,
+    commandStep('move the data to an On-Demand pool with ', SKEP.move(cluster, 'SERVICE', 'NODE')),
+    losingData(`or set localData: Discard on pool ${pool}, if its data may be lost`),
   );
 }
 
@@ -74,7 +89,9 @@ function customTemplateNotices(machine: Machine, { cluster, swarm }: Observed, {
       kind: 'InstanceUnprotected',
       subject: nodeSubject(id),
       what: `${id} has local data, but skep does not protect the instances of a custom template, so a termination may delete its disk`,
-      cure: 'set DeleteOnTermination to false for its root volume in EC2, and in the template. skep sees that setting if it may call ec2:DescribeInstances, DescribeInstanceStatus and DescribeVolumes',
+      ...remediedBy(
+        'set DeleteOnTermination to false for its root volume in EC2, and in the template. skep sees that setting if it may call ec2:DescribeInstances, DescribeInstanceStatus and DescribeVolumes',
+      ),
     },
   ];
 }

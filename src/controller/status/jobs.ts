@@ -1,4 +1,5 @@
 import { SKEP } from '../../model/commands.ts';
+import { commandStep, remediedBy } from '../../model/diagnosis.ts';
 import { isoTime } from '../../model/iso-time.ts';
 import { serviceSubject } from '../../model/problems/subject.ts';
 import { legacySkippedRuns } from '../../model/status/legacy-text.ts';
@@ -26,7 +27,7 @@ export const jobNotices = (cluster: string, jobs: Jobs): Notice[] =>
             kind: 'JobMissed',
             subject: serviceSubject(service),
             what: `job ${service}: ${skipped ?? legacySkippedRuns(because)}`,
-            cure: `${SKEP.retry(cluster, `job/${service}`)} runs it now`,
+            ...remediedBy(commandStep('', SKEP.retry(cluster, `job/${service}`), ' runs it now')),
           },
         ]
       : [],

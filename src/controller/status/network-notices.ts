@@ -1,3 +1,4 @@
+import { remediedBy } from '../../model/diagnosis.ts';
 import { isNetworkNotice } from '../../model/network.ts';
 import type { Observed } from '../../model/observed.ts';
 import { nodeSubject, serviceSubject } from '../../model/problems/subject.ts';
@@ -16,7 +17,7 @@ export function networkNotices({ cluster, infrastructure, swarm, now }: Observed
       what: isFull
         ? `the network ${name} has no free IP addresses: new tasks wait or are rejected`
         : `the network ${name} is nearly full: few of its ${size} IP addresses are free, and updates need spare addresses`,
-      cure: 'run fewer tasks on it, or move services to a network with a larger subnet',
+      ...remediedBy('run fewer tasks on it, or move services to a network with a larger subnet'),
     })),
     ...confirmedFaults(infrastructure.value, now).flatMap((fault) =>
       !isOutage(fault)
@@ -25,7 +26,7 @@ export function networkNotices({ cluster, infrastructure, swarm, now }: Observed
             ...(fault.servers.length === 1 && { subject: nodeSubject(nameOf(fault.servers[0] ?? '')) }),
             ...(fault.service && { subject: serviceSubject(fault.service.name) }),
             what: fault.saw,
-            cure: remedyForFault(cluster, fault, nameOf),
+            ...remediedBy(...remedyForFault(cluster, fault, nameOf)),
           }
         : [],
     ),

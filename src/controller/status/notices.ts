@@ -2,6 +2,7 @@ import { ON_SERVER, REMEDIATION_COMMANDS, SKEP } from '../../model/commands.ts';
 import { recordedCopies } from '../../model/data/legacy-volumes.ts';
 import { withDisplacements } from '../../model/data/volume-locations.ts';
 import type { Desired } from '../../model/desired.ts';
+import { commandStep, losingData, remediedBy } from '../../model/diagnosis.ts';
 import { isDiskLow, isInotifyLow } from '../../model/hosts/host-limits.ts';
 import { MANAGERS } from '../../model/ids.ts';
 import { formatUtcTime } from '../../model/iso-time.ts';
@@ -90,7 +91,9 @@ function faultToleranceNotices(observed: Observed, desired: Desired | null, reco
     {
       kind: 'NoMargin',
       what: message,
-      cure: `to see what is missing and what skep is doing about it: ${SKEP.explain(observed.cluster)}`,
+      ...remediedBy(
+        commandStep('to see what is missing and what skep is doing about it: ', SKEP.explain(observed.cluster)),
+      ),
     },
   ];
 }
@@ -99,13 +102,19 @@ function rootCertificateNotices(observed: Observed): Notice[] {
   const expiresAt = swarmOf(observed)?.security?.rootExpiresAt ?? null;
   if (expiresAt === null || expiresAt - observed.now > ROOT_NOTICE_MS) return [];
   const message = `the swarm's root certificate ${expiresAt < observed.now ? 'expired' : 'expires'} on ${formatUtcTime(expiresAt).slice(0, 10)}, and the node certificates expire with it`;
-  return [{ kind: 'RootCertificate', what: message, cure: REMEDIATION_COMMANDS.rotateRoot(observed.cluster) }];
+  return [
+    {
+      kind: 'RootCertificate',
+      what: message,
+      ...remediedBy(commandStep('', REMEDIATION_COMMANDS.rotateRoot(observed.cluster))),
+    },
+  ];
 }
 
 function standbyNotices({ infrastructure }: Observed): Notice[] {
   return (infrastructure.ok ? infrastructure.value.machines : []).flatMap(({ id, standby }): Notice[] => {
     const what = `${id} is in Standby: it is billed and counts toward its pool, but gets no traffic from the load balancer, and skep neither heals nor replaces it`;
-    return standby ? [{ kind: 'InstanceInStandby', what, cure: standby.release }] : [];
+    return standby ? [{ kind: 'InstanceInStandby', what, ...remediedBy(commandStep('', standby.release)) }] : [];
   });
 }
 
@@ -113,8 +122,11 @@ function autolockNotices(observed: Observed): Notice[] {
   if (!swarmOf(observed)?.security?.autolock) return [];
   const message =
     'autolock is enabled: a manager that restarts waits for the unlock key, and a lost quorum cannot be recovered without it; skep does not store the key';
-  const remediation = `save the unlock key: ${REMEDIATION_COMMANDS.showUnlockKey(observed.cluster)}; or ${REMEDIATION_COMMANDS.disableAutolock(observed.cluster)}`;
-  return [{ kind: 'Autolock', what: message, cure: remediation }];
+  const advice = remediedBy(
+    commandStep('save the unlock key: ', REMEDIATION_COMMANDS.showUnlockKey(observed.cluster)),
+    commandStep('or ', REMEDIATION_COMMANDS.disableAutolock(observed.cluster)),
+  );
+  return [{ kind: 'Autolock', what: message, ...advice }];
 }
 
 function newerImageNotices({ infrastructure }: Observed, record: ClusterRecord | null): Notice[] {
@@ -137,7 +149,7 @@ function recurringCrashNotices(observed: Observed): Notice[] {
     if (!recurringCrash) return [];
     const { message, nextStep } = diagnose(recurringCrash, members);
     const what = `Docker keeps restarting service ${name}: ${message}`;
-    return [{ kind: 'RecurringCrashes', subject: serviceSubject(name), what, cure: nextStep }];
+    return [{ kind: 'RecurringCrashes', subject: serviceSubject(name), what, ...remediedBy(nextStep) }];
   });
 }
 
@@ -150,7 +162,11 @@ function disconnectedNodeNotices(observed: Observed, desired: Desired | null): N
     kind: 'NetworksLost',
     subject: nodeSubject(hostname),
     what: `Docker on ${hostname} is disconnected from the swarm's overlay networks and cannot start tasks that use them`,
-    cure: isContainer ? REMEDIATION_COMMANDS.restartNode(hostname) : `on ${hostname}: ${ON_SERVER.restartEngine()}`,
+    ...remediedBy(
+      isContainer
+        ? commandStep('', REMEDIATION_COMMANDS.restartNode(hostname))
+        : commandStep(`on ${hostname}: `, ON_SERVER.restartEngine()),
+    ),
   }));
 }
 
@@ -173,7 +189,7 @@ function unknownHashNotices(
     ? 'declare three managers first, because the only manager holds the swarm state; then '
     : '';
   const remediation = `${prerequisite}remove these machines one at a time: skep replaces them`;
-  return [{ kind: 'MachineHashUnknown', what: message, cure: remediation }];
+  return [{ kind: 'MachineHashUnknown', what: message, ...remediedBy(remediation) }];
 }
 
 function outdatedAgentNotices({ infrastructure }: Observed): Notice[] {
@@ -183,8 +199,12 @@ function outdatedAgentNotices({ infrastructure }: Observed): Notice[] {
     .map(({ id }) => id);
   if (outdated.length === 0) return [];
   const message = `the agents on ${outdated.join(', ')} are older than this skep and do not report local data: skep may remove a node that still has the volume of a rescheduled task`;
-  const remediation = `before nodes are replaced, check that there is no such volume (${ON_SERVER.listVolumes()} on the node), or upgrade the agent there`;
-  return [{ kind: 'OlderAgent', what: message, cure: remediation }];
+  const remediation = commandStep(
+    'before nodes are replaced, check that there is no such volume (',
+    ON_SERVER.listVolumes(),
+    ' on the node), or upgrade the agent there',
+  );
+  return [{ kind: 'OlderAgent', what: message, ...remediedBy(remediation) }];
 }
 
 /** Leftover disks that skep does not remove automatically. They cannot be determined while the swarm is unreachable. */
@@ -200,7 +220,9 @@ function leftoverDiskNotices(observed: Observed, desired: Desired | null): Notic
       {
         kind: 'LeftDisk',
         what: message,
-        cure: `copy what you need from it, then ${REMEDIATION_COMMANDS.removeDisk(disk.volume)}`,
+        ...remediedBy(
+          losingData(commandStep('copy what you need from it, then ', REMEDIATION_COMMANDS.removeDisk(disk.volume))),
+        ),
       },
     ];
   });
@@ -212,7 +234,7 @@ function excludedHostNotices({ infrastructure, cluster }: Observed): Notice[] {
   return excluded.map((id) => ({
     kind: 'HostAside',
     what: `skep excluded ${id} because it appeared unhealthy, and will not reuse it automatically`,
-    cure: `once the host is healthy: ${SKEP.retry(cluster, 'nodes')}`,
+    ...remediedBy(commandStep('once the host is healthy: ', SKEP.retry(cluster, 'nodes'))),
   }));
 }
 
@@ -224,15 +246,15 @@ function closedPortNotices({ infrastructure, swarm }: Observed, desired: Desired
   const failedPorts = followed.open.flatMap((publication) => {
     const closed = ports.closed.find(({ port }) => port === publication.port);
     return closed
-      ? [{ ...publication, why: closed.why, cure: 'free the port, and skep opens it within two minutes' }]
+      ? [{ ...publication, why: closed.why, remediation: 'free the port, and skep opens it within two minutes' }]
       : [];
   });
-  const refused = followed.refused.map((publication) => ({ ...publication, cure: 'publish another port' }));
-  return [...failedPorts, ...refused].map(({ port, services, why: reason, cure: remediation }) => ({
+  const refused = followed.refused.map((publication) => ({ ...publication, remediation: 'publish another port' }));
+  return [...failedPorts, ...refused].map(({ port, services, why: reason, remediation }) => ({
     kind: 'PortClosed',
     subject: serviceSubject(services.join(', ')),
     what: `${services.join(', ')} cannot be reached on port ${port} of ${ports.at ?? 'the load balancer'}: ${reason}`,
-    cure: remediation,
+    ...remediedBy(remediation),
   }));
 }
 
@@ -244,12 +266,16 @@ function hostLimitNotices({ host: limits, infrastructure }: Observed): Notice[] 
     notices.push({
       kind: 'DiskLow',
       what: message,
-      cure: `free up disk space: ${ON_SERVER.showDiskUse()} shows the usage`,
+      ...remediedBy(commandStep('free up disk space: ', ON_SERVER.showDiskUse(), ' shows the usage')),
     });
   }
   if (limits?.inotify && isInotifyLow(limits.inotify, nodes)) {
     const message = `the inotify limits of this host are low for ${nodes} nodes`;
-    notices.push({ kind: 'InotifyLow', what: message, cure: `${SKEP.doctor()} shows the values to set` });
+    notices.push({
+      kind: 'InotifyLow',
+      what: message,
+      ...remediedBy(commandStep('', SKEP.doctor(), ' shows the values to set')),
+    });
   }
   return notices;
 }

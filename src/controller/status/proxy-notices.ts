@@ -1,6 +1,7 @@
 import { DEFAULT_PROXY_IMAGE } from '../../model/cluster-spec/routes-schema.ts';
 import { SKEP } from '../../model/commands.ts';
 import type { Desired } from '../../model/desired.ts';
+import { commandStep, remediedBy } from '../../model/diagnosis.ts';
 import type { Observed } from '../../model/observed.ts';
 import { serviceSubject } from '../../model/problems/subject.ts';
 import { isFormerProxyImage, isProxyImage, runningProxyImage } from '../../model/sites/proxy-image.ts';
@@ -18,7 +19,12 @@ export function proxyNotices({ cluster, swarm }: Observed, desired: Desired | nu
       kind: 'ProxyOutdated',
       subject: serviceSubject(PROXY_SERVICE),
       what: `the proxy ${PROXY_SERVICE} runs ${image}, and this version of skep is tested with ${DEFAULT_PROXY_IMAGE}, which drops request headers whose names contain _ or a dot`,
-      cure: `to restart the proxy with that image: ${SKEP.update(cluster, 'spec.https.image', DEFAULT_PROXY_IMAGE)}`,
+      ...remediedBy(
+        commandStep(
+          'to restart the proxy with that image: ',
+          SKEP.update(cluster, 'spec.https.image', DEFAULT_PROXY_IMAGE),
+        ),
+      ),
     },
   ];
 }

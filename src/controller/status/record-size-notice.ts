@@ -1,3 +1,4 @@
+import { remediedBy } from '../../model/diagnosis.ts';
 import { traitsOf } from '../../model/provider-traits.ts';
 import type { ClusterRecord } from '../../model/record.ts';
 import { usageOf } from '../../model/record-size.ts';
@@ -20,7 +21,7 @@ export function recordSizeNotices(record: ClusterRecord | null): NonNullable<Clu
     {
       kind: 'RecordNearlyFull',
       what: `the cluster record needs more than ${NOTICE_PERCENT}% of its ${store.name}: when that is full, skep can no longer deploy or back up`,
-      cure: 'label services that need no backup with skep.backup: none, or move stacks to another cluster',
+      ...remediedBy('label services that need no backup with skep.backup: none, or move stacks to another cluster'),
     },
   ];
 }

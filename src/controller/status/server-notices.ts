@@ -1,4 +1,5 @@
 import { ON_SERVER, REMEDIATION_COMMANDS, SKEP } from '../../model/commands.ts';
+import { type Advice, commandStep, type NextStep, prefixed, remediedBy, safestFirst } from '../../model/diagnosis.ts';
 import { type HostCondition, type HostConditionName, hostConditionsOf } from '../../model/hosts/host-conditions.ts';
 import { MANAGERS, type MachineId } from '../../model/ids.ts';
 import { formatUtcTime } from '../../model/iso-time.ts';
@@ -64,7 +65,11 @@ function automaticRebootNotices(conditions: readonly MachineCondition[], manager
   const names = listServers(conditions, ({ what }) => what && `at ${what}`);
   const message = `these servers reboot automatically after updates, and ${risk}: ${names}`;
   return [
-    { kind: 'RebootsByItself', what: message, cure: commandForEachServer(conditions, ON_SERVER.disableAutoReboot) },
+    {
+      kind: 'RebootsByItself',
+      what: message,
+      ...remediedBy(...commandForEachServer(conditions, ON_SERVER.disableAutoReboot)),
+    },
   ];
 }
 
@@ -72,8 +77,11 @@ function engineRestartNotices(conditions: readonly MachineCondition[]): readonly
   if (conditions.length === 0) return [];
   const packages = [...new Set(conditions.flatMap(({ condition }) => condition.what.split(' ')))].join(' ');
   const message = `unattended-upgrades may upgrade and restart Docker on all these servers on the same night: ${listServers(conditions)}`;
-  const remediation = `run on each: ${ON_SERVER.holdPackages(packages)}; or set spec.engine.version so that skep upgrades them one at a time`;
-  return [{ kind: 'EngineMayRestart', what: message, cure: remediation }];
+  const advice = remediedBy(
+    commandStep('run on each: ', ON_SERVER.holdPackages(packages)),
+    'or set spec.engine.version so that skep upgrades them one at a time',
+  );
+  return [{ kind: 'EngineMayRestart', what: message, ...advice }];
 }
 
 /** @param blockers the reasons why servers might not boot again. They precede the advice to reboot */
@@ -101,31 +109,52 @@ function rebootNeededNotices(
     {
       kind: 'RebootNeeded',
       what: `these servers need a reboot: ${names}${suffix}${risk}`,
-      cure: `${precaution}${rebootAdviceFor(first, cluster, record)}`,
+      ...remediedBy(...prefixed(precaution, safestFirst(...rebootAdviceFor(first, cluster, record)))),
     },
   ];
 }
 
 /** skep reboots only servers that it did not create. */
-function rebootAdviceFor({ machine: { id } }: MachineCondition, cluster: string, record: ClusterRecord | null): string {
+function rebootAdviceFor(
+  { machine: { id } }: MachineCondition,
+  cluster: string,
+  record: ClusterRecord | null,
+): readonly Advice[] {
   const spec = record?.spec.spec;
   if (!spec || !usesExistingMachines(spec.provider))
-    return `services with data on a server are down during its reboot. One at a time: ${drainCommand(cluster, id)}; reboot it; ${REMEDIATION_COMMANDS.activate(cluster, id)}`;
+    return [
+      commandStep(
+        'services with data on a server are down during its reboot. One at a time: ',
+        drainCommand(cluster, id),
+      ),
+      'reboot it',
+      commandStep('', REMEDIATION_COMMANDS.activate(cluster, id)),
+    ];
   if (spec.care?.reboot === 'WhenNeeded')
-    return `skep reboots them one at a time; to start now: ${SKEP.reboot(cluster)}`;
-  return `${SKEP.reboot(cluster)}; to enable automatic reboots: ${SKEP.update(cluster, 'spec.care.reboot', 'WhenNeeded')}`;
+    return [commandStep('skep reboots them one at a time; to start now: ', SKEP.reboot(cluster))];
+  return [
+    commandStep('', SKEP.reboot(cluster)),
+    commandStep('to enable automatic reboots: ', SKEP.update(cluster, 'spec.care.reboot', 'WhenNeeded')),
+  ];
 }
 
 function pendingUpdateNotices(conditions: readonly MachineCondition[]): readonly Notice[] {
   if (conditions.length === 0) return [];
   const message = `security updates are not installed automatically on these servers: ${listServers(conditions, ({ what: count }) => `${count} pending`)}`;
-  return [{ kind: 'UpdatesWait', what: message, cure: commandForEachServer(conditions, ON_SERVER.installUpdates) }];
+  return [
+    {
+      kind: 'UpdatesWait',
+      what: message,
+      ...remediedBy(...commandForEachServer(conditions, ON_SERVER.installUpdates)),
+    },
+  ];
 }
 
 function unhealthyHostNotices(cluster: string, { machine, condition }: MachineCondition): readonly Notice[] {
   const messages = HOST_CONDITION_MESSAGES[condition.sign]?.(condition, machine, cluster);
   if (!messages) return [];
-  return [{ ...unhealthyHost(machine.id, condition.sign), what: `${machine.id}: ${messages[0]}`, cure: messages[1] }];
+  const [what, ...advice] = messages;
+  return [{ ...unhealthyHost(machine.id, condition.sign), what: `${machine.id}: ${what}`, ...remediedBy(...advice) }];
 }
 
 const unhealthyHost = (machine: MachineId, condition: HostConditionName) =>
@@ -150,7 +179,7 @@ function fullDiskNotices({ infrastructure, swarm, record, stacks = [] }: Observe
       const message = `${machine}: ${diskName} is more than ${spec.spec.care?.images?.above} full, and skep has no image to remove there${suffix}`;
       return [
         diskKeyOf(machine, imagesAt),
-        { ...unhealthyHost(machine, 'DiskFull'), what: message, cure: FREE_DISK_SPACE_ADVICE },
+        { ...unhealthyHost(machine, 'DiskFull'), what: message, ...remediedBy(FREE_DISK_SPACE_ADVICE) },
       ];
     }),
   );
@@ -160,7 +189,11 @@ const GB = 1_000_000_000;
 /** Rounds to one significant digit, so that small changes do not produce a new notice each time. */
 const roughGigabytes = (bytes: number): number => Number((bytes / GB).toPrecision(1));
 
-const FREE_DISK_SPACE_ADVICE = `free up disk space: ${ON_SERVER.showDiskUse()} on the server shows images and volumes, but not container logs, which are in containers/ below Docker's data directory`;
+const FREE_DISK_SPACE_ADVICE = commandStep(
+  'free up disk space: ',
+  ON_SERVER.showDiskUse(),
+  " on the server shows images and volumes, but not container logs, which are in containers/ below Docker's data directory",
+);
 const volumesOn = ({ localData }: Machine): string =>
   (localData ?? [])
     .flatMap(({ kind, name }) => (kind === 'volume' ? [name] : []))
@@ -169,7 +202,10 @@ const volumesOn = ({ localData }: Machine): string =>
 
 /** The problem description and the remediation for each host condition. */
 const HOST_CONDITION_MESSAGES: Partial<
-  Record<HostConditionName, (condition: HostCondition, machine: Machine, cluster: string) => readonly [string, string]>
+  Record<
+    HostConditionName,
+    (condition: HostCondition, machine: Machine, cluster: string) => readonly [what: string, ...advice: Advice[]]
+  >
 > = {
   DiskFull: ({ what }) => [`the disk with ${what || "Docker's data"} is nearly full`, FREE_DISK_SPACE_ADVICE],
   InodesFull: ({ what }) => [
@@ -178,20 +214,23 @@ const HOST_CONDITION_MESSAGES: Partial<
   ],
   DiskReadOnly: ({ what }, { id }, cluster) => [
     `the file system at ${what} is read-only, as happens after a disk or file system error`,
-    `${drainCommand(cluster, id)}; then check the server's disk, and reboot the server so that fsck repairs the file system`,
+    commandStep('', drainCommand(cluster, id)),
+    "then check the server's disk, and reboot the server so that fsck repairs the file system",
   ],
   FileSystemErrors: ({ what }, { id }, cluster) => [
     `the kernel has found errors in the ext4 file system at ${what}`,
-    `${drainCommand(cluster, id)}; then check the server's disk, and reboot the server so that fsck repairs the file system`,
+    commandStep('', drainCommand(cluster, id)),
+    "then check the server's disk, and reboot the server so that fsck repairs the file system",
   ],
   HostChecksFail: (_, { id }, cluster) => [
     'Docker responds, but no command runs there over SSH, so the state of the server and its tasks is unknown',
-    `check the server's console for a failed root file system, or exhausted memory or processes; to move its tasks meanwhile: ${drainCommand(cluster, id)}`,
+    "check the server's console for a failed root file system, or exhausted memory or processes",
+    commandStep('to move its tasks meanwhile: ', drainCommand(cluster, id)),
   ],
   DiskFails({ what }, machine, cluster) {
     const volumes = volumesOn(machine);
     const copy = volumes ? `copy the data that exists only on this server (${volumes}), then ` : '';
-    return [`disk ${what} is failing`, `${copy}${drainCommand(cluster, machine.id)}, and replace the disk`];
+    return [`disk ${what} is failing`, commandStep(copy, drainCommand(cluster, machine.id), ', and replace the disk')];
   },
   MemoryLow: ({ what }) => [
     what ? `out of memory: the OOM killer terminated ${what}` : 'nearly out of memory',
@@ -199,19 +238,21 @@ const HOST_CONDITION_MESSAGES: Partial<
   ],
   ClockOff: () => [
     'clock skew against the other nodes; at one hour of skew, its certificate is rejected',
-    ON_SERVER.enableNtp(),
+    commandStep('', ON_SERVER.enableNtp()),
   ],
   UnitFailed: ({ what }) => [
     `systemd unit ${what} failed`,
-    `${ON_SERVER.showUnit(what)} on the server shows the cause`,
+    commandStep('', ON_SERVER.showUnit(what), ' on the server shows the cause'),
   ],
   ContainersOff: ({ what }) => [
     `${what.split(' ').join(', ')} ran before skep stopped Docker and cannot be restarted`,
-    `${ON_SERVER.startContainers(what)} on the server shows the cause`,
+    commandStep('', ON_SERVER.startContainers(what), ' on the server shows the cause'),
   ],
   CertificateEnds: ({ what }, { id }, cluster) => [
     `Docker has not renewed the node certificate, which expires on ${what.slice(0, 10)}`,
-    `${drainCommand(cluster, id)}; then on the server: ${ON_SERVER.restartEngine()}; ${REMEDIATION_COMMANDS.activate(cluster, id)}`,
+    commandStep('', drainCommand(cluster, id)),
+    commandStep('then on the server: ', ON_SERVER.restartEngine()),
+    commandStep('', REMEDIATION_COMMANDS.activate(cluster, id)),
   ],
 };
 
@@ -235,7 +276,9 @@ function listServers(
 function commandForEachServer(
   conditions: readonly MachineCondition[],
   command: (system: 'apt' | 'dnf') => string,
-): string {
+): readonly NextStep[] {
   const systems = new Set(conditions.map(({ condition }) => condition.system ?? 'apt'));
-  return `run on each: ${[...systems].sort().map(command).join('; on servers with dnf: ')}`;
+  return [...systems]
+    .sort()
+    .map((system, i) => commandStep(i === 0 ? 'run on each: ' : 'on servers with dnf: ', command(system)));
 }

@@ -1,6 +1,7 @@
 import { type DataUser, isServerOn, nameOfPlace, placeOf, userOf } from '../../model/data/data-users.ts';
 import { needsOwnDisk, nodesRunning } from '../../model/data/volume-locations.ts';
 import { isBind, isTemplate } from '../../model/data/volumes.ts';
+import { remediedBy } from '../../model/diagnosis.ts';
 import { formatUtcTime } from '../../model/iso-time.ts';
 import type { Machine } from '../../model/observed.ts';
 import { serviceSubject } from '../../model/problems/subject.ts';
@@ -72,17 +73,18 @@ function twoWriters(source: string, services: readonly ServiceView[], isShared: 
       {
         ...common,
         what: `Docker has replaced the task of ${old.name} on ${node}, whose container may still write the data directory in ${source}, and two servers corrupt it`,
-        cure: `make sure that the old container on ${node} has stopped, and check the database`,
+        ...remediedBy(`make sure that the old container on ${node} has stopped, and check the database`),
       },
     ];
   return [
     {
       ...common,
       what: `${names.length > 1 ? names.join(' and ') : `several tasks of ${first}`} run on one data directory in ${source}${isShared ? '' : ` on ${node}`}, which corrupts it`,
-      cure:
+      ...remediedBy(
         names.length > 1
           ? `remove all but one of these services, and check the database; if one is no server, add ${LABEL.database}: client to its deploy.labels`
           : `set the replicas of ${first} to 1, and check the database`,
+      ),
     },
   ];
 }
@@ -103,7 +105,10 @@ function earlierWriters(
           kind: 'TwoWriters',
           subject: serviceSubject(server.name),
           what: `two containers of ${server.name} ran on one data directory in ${source} on ${hostnameOf(node)} until ${formatUtcTime(overlap.endedAt)}, which can corrupt it or lose writes`,
-          cure: `check the database, and restore a backup if it is damaged; the report ends after a day, or when you remove the stopped containers of ${server.name} on ${hostnameOf(node)}`,
+          ...remediedBy(
+            'check the database, and restore a backup if it is damaged',
+            `the report ends after a day, or when you remove the stopped containers of ${server.name} on ${hostnameOf(node)}`,
+          ),
         },
       ];
     }),
@@ -147,7 +152,10 @@ function split(source: string, services: readonly ServiceView[], swarm: SwarmVie
       what: isBind(source)
         ? `the directory ${source} has separate data on ${copies.join(' and ')}, unless it is shared storage`
         : `the volume ${source} has separate data on ${copies.join(' and ')}, because a local volume is not shared between nodes`,
-      cure: `to share it, merge the copies on one node, and constrain its services to that node with node.hostname==NODE; for a copy on each node, set deploy.placement.max_replicas_per_node to 1, or ${LABEL.data}: discard for a cache`,
+      ...remediedBy(
+        'to share it, merge the copies on one node, and constrain its services to that node with node.hostname==NODE',
+        `for a copy on each node, set deploy.placement.max_replicas_per_node to 1, or ${LABEL.data}: discard for a cache`,
+      ),
     },
   ];
 }

@@ -1,3 +1,4 @@
+import { remediedBy } from '../../model/diagnosis.ts';
 import { CHECK_NAMES, type SkippedCheck } from '../../model/hosts/skipped-check.ts';
 import { formatList } from '../../model/network/detect-faults.ts';
 import type { Observed } from '../../model/observed.ts';
@@ -44,7 +45,7 @@ export function skippedNotices({ infrastructure, record }: Observed): readonly N
     return {
       kind: 'CheckSkipped',
       what: `not checked on ${formatList(servers.sort())} (${explanation}): ${checks}${effect}`,
-      cure: remediation,
+      ...remediedBy(remediation),
     };
   });
 }

@@ -3,6 +3,7 @@ import { isSystemPath } from '../../model/data/admission.ts';
 import { needsOwnDisk, nodesWithOtherCopies } from '../../model/data/volume-locations.ts';
 import { isBind } from '../../model/data/volumes.ts';
 import type { Desired } from '../../model/desired.ts';
+import { type Advice, commandStep, losingData, remediedBy } from '../../model/diagnosis.ts';
 import type { Observed } from '../../model/observed.ts';
 import type { Notice } from '../../model/status/status.ts';
 import { LABEL } from '../../model/swarm/labels.ts';
@@ -55,7 +56,7 @@ export function unpinnedServiceNotices(
     {
       kind: 'NoHome',
       what: `these services may start on another node with an empty volume, for example after a node failure: ${descriptions.join('; ')}${suffix}`,
-      cure: listed.map((service) => pinningAdviceFor(cluster, service)).join('; '),
+      ...remediedBy(...listed.flatMap((service) => pinningAdviceFor(cluster, service))),
     },
   ];
 }
@@ -66,14 +67,22 @@ export function unpinnedServiceNotices(
 function pinningAdviceFor(
   cluster: string,
   { service: { name, deployment, labels }, member: { hostname }, copies }: UnpinnedService,
-): string {
+): readonly Advice[] {
   if (copies.length > 0)
-    return `${name} may also have a volume on ${copies.join(', ')}: check which copy has the data, then constrain ${name} to that node`;
+    return [
+      `${name} may also have a volume on ${copies.join(', ')}: check which copy has the data, then constrain ${name} to that node`,
+    ];
   if (deployment === undefined)
-    return `${REMEDIATION_COMMANDS.pinToNode(cluster, name, hostname)}, or if its data may be lost, ${REMEDIATION_COMMANDS.discardServiceData(cluster, name)}`;
+    return [
+      commandStep('', REMEDIATION_COMMANDS.pinToNode(cluster, name, hostname)),
+      losingData(commandStep('or if its data may be lost, ', REMEDIATION_COMMANDS.discardServiceData(cluster, name))),
+    ];
   const isDeployedBySkep = labels[LABEL.deployed] !== undefined;
   const pinAdvice = isDeployedBySkep
     ? `${LABEL.data}: home to its deploy.labels`
     : `node.hostname==${hostname} to its deploy.placement.constraints`;
-  return `in the compose file of ${name}, add ${pinAdvice}, or ${LABEL.data}: discard to its deploy.labels if its data may be lost`;
+  return [
+    `in the compose file of ${name}, add ${pinAdvice}`,
+    losingData(`or add ${LABEL.data}: discard to the deploy.labels of ${name} if its data may be lost`),
+  ];
 }

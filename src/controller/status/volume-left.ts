@@ -1,6 +1,7 @@
 import { REMEDIATION_COMMANDS } from '../../model/commands.ts';
 import { describeDisplacement } from '../../model/data/volume-locations.ts';
 import { isBind } from '../../model/data/volumes.ts';
+import { type Advice, commandStep, losingData, remediedBy } from '../../model/diagnosis.ts';
 import { serviceSubject } from '../../model/problems/subject.ts';
 import type { Notice } from '../../model/status/status.ts';
 import { LABEL } from '../../model/swarm/labels.ts';
@@ -17,7 +18,7 @@ export const displacedVolumeNotices = (swarm: SwarmView, cluster: string): Notic
         kind: 'VolumeLeft',
         subject: serviceSubject(name),
         what: describeDisplacement(name, displaced),
-        cure: displaced.volumes.some(isBind) ? `${sharedBindAdviceFor(service)}; ${remediation}` : remediation,
+        ...remediedBy(displaced.volumes.some(isBind) && sharedBindAdviceFor(service), ...remediation),
       },
     ];
   });
@@ -30,17 +31,22 @@ function remedyOf(
   { name, deployment, replicas }: ServiceView,
   { volumes, from: dataNodes, to }: NonNullable<ServiceView['displaced']>,
   { members }: SwarmView,
-): string {
+): readonly Advice[] {
   const [node = ''] = dataNodes;
   if (!members.some(({ hostname }) => hostname === node))
-    return `${node} is no longer in the swarm: restore a backup of ${name}, or label the service ${LABEL.data}=discard`;
+    return [
+      `${node} is no longer in the swarm: restore a backup of ${name}, or label the service ${LABEL.data}=discard`,
+    ];
   // Engines do not report whether an unused host directory exists.
   const accept = volumes.some(isBind)
     ? `to continue on ${to[0]}, constrain ${name} with node.hostname==${to[0]}`
-    : `to continue without that data, remove the earlier volume on ${dataNodes.join(', ')}`;
-  if ((replicas ?? 1) > 1) return `to return to that data, constrain ${name} to the nodes that have it; ${accept}`;
+    : losingData(`to continue without that data, remove the earlier volume on ${dataNodes.join(', ')}`);
+  if ((replicas ?? 1) > 1) return [`to return to that data, constrain ${name} to the nodes that have it`, accept];
   // The stack's next deployment would remove a constraint that is not in its files.
   return deployment === undefined
-    ? `${accept}; to return to it, run ${REMEDIATION_COMMANDS.pinToNode(cluster, name, node)}`
-    : `to return to that data, add node.hostname==${node} to deploy.placement.constraints of ${name} in its stack's file; ${accept}`;
+    ? [commandStep('to return to that data, run ', REMEDIATION_COMMANDS.pinToNode(cluster, name, node)), accept]
+    : [
+        `to return to that data, add node.hostname==${node} to deploy.placement.constraints of ${name} in its stack's file`,
+        accept,
+      ];
 }

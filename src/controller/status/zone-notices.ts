@@ -1,5 +1,6 @@
 import { AWS_CLI } from '../../model/commands.ts';
 import type { Desired } from '../../model/desired.ts';
+import { type Advice, commandStep, remediedBy } from '../../model/diagnosis.ts';
 import { MANAGERS } from '../../model/ids.ts';
 import type { Machine, Observed } from '../../model/observed.ts';
 import type { ClusterRecord } from '../../model/record.ts';
@@ -29,17 +30,17 @@ export function zoneNotices(
     {
       kind: 'ZoneMajority',
       what: `${names.length} of ${count} managers are in zone ${crowded} (${names.join(', ')}): if that zone fails, the swarm loses quorum`,
-      cure: remediationFor(desired, managersIn(crowded), emptiest),
+      ...remediedBy(remediationFor(desired, managersIn(crowded), emptiest)),
     },
   ];
 }
 
-function remediationFor({ namedBy, pools: [{ zones }] }: Desired, crowded: readonly Machine[], zone: string): string {
+function remediationFor({ namedBy, pools: [{ zones }] }: Desired, crowded: readonly Machine[], zone: string): Advice {
   if (namedBy === 'document')
     return `in spec.hosts.machines, replace one of these managers with a server in zone ${zone}`;
   const allow = zones.length > 0 && !zones.includes(zone) ? `add ${zone} to spec.managers.zones, then ` : '';
   const spare = crowded.find(({ localData }) => localData?.every(({ kind }) => kind === 'free'));
   if (!spare) return `${allow}move the local data off one of these managers, and replace it`;
-  const how = namedBy === 'provider' ? AWS_CLI.replaceInstance(spare.id) : 'remove its machine';
-  return `${allow}replace ${spare.id}, which has no local data, and its replacement goes to zone ${zone}: ${how}`;
+  const goal = `${allow}replace ${spare.id}, which has no local data, and its replacement goes to zone ${zone}: `;
+  return namedBy === 'provider' ? commandStep(goal, AWS_CLI.replaceInstance(spare.id)) : `${goal}remove its machine`;
 }

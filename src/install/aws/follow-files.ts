@@ -6,6 +6,7 @@ import { CliError } from '../../base/exit.ts';
 import { replaceFile } from '../../base/replace-file.ts';
 import { openFileSets } from '../../controller/store/file-sets.ts';
 import { FILE_SET_KEY } from '../../model/aws-controller.ts';
+import { remediedBy } from '../../model/diagnosis.ts';
 import { type FileSet, type FileSetHead, fileSetId, filesOf } from '../../model/installed/file-set.ts';
 import { FILE_SET_PATHS } from '../../model/installed/layout.ts';
 import type { ClusterStatus } from '../../model/status/status.ts';
@@ -91,13 +92,13 @@ export async function followFiles({
             kind: 'BucketObjectMissing',
             subject: { kind: 'Controller', name: 'files' },
             what,
-            cure: 'resolve that before the controller stops',
+            ...remediedBy('resolve that before the controller stops'),
           },
         ];
       }
       const what = `the controller cannot update its files from the bucket: ${describeError(problem)}`;
       const cure = 'resolve that error. Meanwhile, the previous files stay in effect';
-      return [{ kind: 'ControllerTask', what, cure }];
+      return [{ kind: 'ControllerTask', what, ...remediedBy(cure) }];
     },
     async run(signal) {
       while (!signal.aborted) await clock.sleep(POLL_MS, signal).then(poll, () => {});

@@ -1,6 +1,7 @@
 import type { Clock } from '../../base/clock.ts';
 import { controllerStack } from '../../model/aws-controller.ts';
 import { SKEP } from '../../model/commands.ts';
+import { commandStep, type NextStep, remediedBy } from '../../model/diagnosis.ts';
 import type { ClusterStatus } from '../../model/status/status.ts';
 import type { AwsAccount } from '../../providers/aws-account.ts';
 import { deployedSpecOf } from './identity.ts';
@@ -35,11 +36,11 @@ export function watchReleases({ account, cluster, bucket, table, clock }: WatchO
     // An installation uploads only the controller's release. If that is intact, the nodes must change to it.
     const source = agent && own && !ownFault && spec?.spec.aws?.agent?.source.replace(agent.key, own.key);
     const agentRemediation = source
-      ? `replace the nodes, one at a time: ${SKEP.updateAgent(cluster, { source, sha256 })}`
-      : SKEP.install(cluster);
+      ? commandStep('replace the nodes, one at a time: ', SKEP.updateAgent(cluster, { source, sha256 }))
+      : commandStep('', SKEP.install(cluster));
     return [
       ...noticesOf('node', agentFault, agentRemediation),
-      ...noticesOf('controller', ownFault, SKEP.install(cluster)),
+      ...noticesOf('controller', ownFault, commandStep('', SKEP.install(cluster))),
     ];
   }
 
@@ -53,8 +54,8 @@ export function watchReleases({ account, cluster, bucket, table, clock }: WatchO
   };
 }
 
-function noticesOf(instance: string, fault: string | null, cure: string): Notices {
+function noticesOf(instance: string, fault: string | null, step: NextStep): Notices {
   const subject = { kind: 'Controller', name: `${instance} release` } as const;
   const what = `${fault}, so a lost ${instance} cannot be replaced`;
-  return fault ? [{ kind: 'BucketObjectMissing', subject, what, cure }] : [];
+  return fault ? [{ kind: 'BucketObjectMissing', subject, what, ...remediedBy(step) }] : [];
 }

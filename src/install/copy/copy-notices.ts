@@ -1,4 +1,5 @@
 import { ON_SERVER, withName } from '../../model/commands.ts';
+import { commandStep, type NextStep, remediedBy } from '../../model/diagnosis.ts';
 import type { InstalledConfig } from '../../model/installed/layout.ts';
 import { nodeSubject } from '../../model/problems/subject.ts';
 import type { Notice } from '../../model/status/status.ts';
@@ -10,11 +11,11 @@ export function copyNotices(
   { cluster, machine }: Pick<InstalledConfig, 'cluster' | 'machine'>,
   hasHeartbeat: boolean,
 ): readonly Notice[] {
-  const showLog = (name: string): string => `on ${name}: ${ON_SERVER.showControllerLog()}`;
+  const showLog = (name: string): NextStep => commandStep(`otherwise see on ${name}: `, ON_SERVER.showControllerLog());
   if (run.mode() === 'observe') {
     const why = run.problem() ?? 'no copy holds the lease';
     const what = `no copy of skep is leading, so the copy on ${machine} observes but changes nothing (${why})`;
-    return [{ kind: 'NoLeader', what, cure: `resolve the holds above, if any; otherwise see ${showLog(machine)}` }];
+    return [{ kind: 'NoLeader', what, ...remediedBy('resolve the holds above, if any', showLog(machine)) }];
   }
   const unavailable = run.peers().flatMap(({ machine: peer, error, report }): readonly Notice[] => {
     const why = error ?? (report?.role === 'excluded' ? report.problem : null);
@@ -25,7 +26,7 @@ export function copyNotices(
         kind: 'StandbyUnavailable',
         subject: nodeSubject(peer),
         what,
-        cure: `start the server if it is off; otherwise see ${showLog(peer)}`,
+        ...remediedBy('start the server if it is off', showLog(peer)),
       },
     ];
   });
@@ -38,7 +39,7 @@ export function copyNotices(
     if (!problem) return [];
     const what = `the copy of skep on ${name} ${effect}, because ${problem}`;
     const cure = `free space on that file system of ${name}, or make it writable. The copy then recovers by itself`;
-    return [{ kind: 'ControllerDisk', subject: nodeSubject(name), what, cure }];
+    return [{ kind: 'ControllerDisk', subject: nodeSubject(name), what, ...remediedBy(cure) }];
   });
   return [...disks, ...unavailable, ...(hasHeartbeat ? [] : [NO_HEARTBEAT])];
 }
@@ -46,5 +47,7 @@ export function copyNotices(
 const NO_HEARTBEAT: Notice = {
   kind: 'NoHeartbeat',
   what: 'skep runs on the managers, so nobody is notified if all of them fail',
-  cure: 'write "heartbeat URL" in a file, with the URL of a monitor such as Healthchecks, and send it with --notify-file: see docs/guides/monitoring.md#heartbeat',
+  ...remediedBy(
+    'write "heartbeat URL" in a file, with the URL of a monitor such as Healthchecks, and send it with --notify-file: see docs/guides/monitoring.md#heartbeat',
+  ),
 };

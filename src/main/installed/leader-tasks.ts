@@ -4,6 +4,7 @@ import type { EventSink } from '../../base/events.ts';
 import type { Peer } from '../../install/copy/peer-watch.ts';
 import type { FileSet } from '../../model/installed/file-set.ts';
 import type { ClusterRecord } from '../../model/record.ts';
+import type { Notice } from '../../model/status/status.ts';
 import type { Provider } from '../../providers/provider.ts';
 import type { Installation } from './environment.ts';
 
@@ -20,7 +21,7 @@ export interface LeaderContext extends Installation {
   /** Runs a script as root on a server of the spec, and returns its last line. */
   runScript(machine: string, script: string, limitMs: number, input?: Readable): Promise<string>;
   /** Shows a problem in the cluster's status until the same key is set to null. */
-  notice(key: string, notice: { readonly what: string; readonly cure: string } | null): void;
+  notice(key: string, notice: Pick<Notice, 'what' | 'cure' | 'nextSteps'> | null): void;
   readonly clock: Clock;
   readonly sink: EventSink;
 }

@@ -7,6 +7,7 @@ import { routesIn } from '../../install/managers/routes.ts';
 import { type CopySyncResult, type SyncOptions, syncCopies } from '../../install/managers/sync-copies.ts';
 import { destinationText } from '../../model/cluster-spec/ssh-destination.ts';
 import { SKEP } from '../../model/commands.ts';
+import { commandStep, remediedBy } from '../../model/diagnosis.ts';
 import { filesOf } from '../../model/installed/file-set.ts';
 import { createServers } from '../../providers/hosts/servers.ts';
 import { readStatus } from '../../report/status-files.ts';
@@ -55,7 +56,7 @@ async function syncOnChanges(context: LeaderContext, connections: ReusedServers,
     const what = `skep cannot update its copies on the managers: ${problem}`;
     context.notice(
       'copies',
-      problem === '' ? null : { what, cure: `fix the cause, then run ${SKEP.install(cluster)}` },
+      problem === '' ? null : { what, ...remediedBy(commandStep('fix the cause, then run ', SKEP.install(cluster))) },
     );
     last = { key, problem, dueAt: clock.monotonic() + (problem === '' && result.isComplete ? RESYNC_MS : RETRY_MS) };
   }

@@ -1,4 +1,5 @@
 import { ON_SERVER, SKEP } from '../commands.ts';
+import { type Advice, commandStep, type NextStep, remediedBy } from '../diagnosis.ts';
 
 /** Why a server is unreachable, according to SSH. Only `no-answer` is consistent with a server that is off. */
 export interface UnreachableCause {
@@ -49,7 +50,7 @@ interface CauseMessages {
   readonly evidence: OutageEvidence;
   readonly describe: (group: Group) => string;
   /** The remediation. */
-  readonly remediate: (group: Group) => string;
+  readonly remediate: (group: Group) => Advice;
 }
 
 /** Remediation for a changed host key when the server is no longer in the spec. */
@@ -76,7 +77,7 @@ const MESSAGES_BY_CAUSE: Readonly<Record<UnreachableCause['kind'], CauseMessages
   'host-key-changed': {
     evidence: 'another',
     describe: ({ names }) => `skep refuses to log in to ${names} because of a host key mismatch`,
-    remediate: ({ args, cluster }) => `if the new host key is expected: ${SKEP.trust(cluster, args)}`,
+    remediate: ({ args, cluster }) => commandStep('if the new host key is expected: ', SKEP.trust(cluster, args)),
   },
   'former-host-key-changed': {
     evidence: 'another',
@@ -118,7 +119,10 @@ const TIMEOUT_MESSAGES: CauseMessages = {
   evidence: 'nothing',
   describe: ({ names }) => describeDockerTimeout(names),
   remediate: ({ names }) =>
-    `wait for skep to retry; if this persists, check the CPU, memory and disk load on ${names}, and run there: ${ON_SERVER.showEngineLog()}`,
+    commandStep(
+      `wait for skep to retry; if this persists, check the CPU, memory and disk load on ${names}, and run there: `,
+      ON_SERVER.showEngineLog(),
+    ),
 };
 
 const messagesOf = ({ kind, isTimeout }: UnreachableCause): CauseMessages =>
@@ -144,7 +148,7 @@ export const outageEvidenceOf = ({ silence = UNCLEAR }: Pick<UnreachableServer, 
 export function describeUnreachableServers(
   servers: readonly UnreachableServer[],
   cluster: string,
-): { readonly why: string; readonly cure: string } {
+): { readonly why: string; readonly cure: string; readonly nextSteps: readonly NextStep[] } {
   const groups = new Map<string, UnreachableServer[]>();
   for (const server of servers) {
     const { kind, through = '', isTimeout = false } = server.silence ?? UNCLEAR;
@@ -163,5 +167,5 @@ export function describeUnreachableServers(
     ...descriptions.filter(({ proof }) => proof !== 'off'),
     ...descriptions.filter(({ proof }) => proof === 'off'),
   ];
-  return { why: ordered.map(({ why }) => why).join('; '), cure: ordered.map(({ cure }) => cure).join('; ') };
+  return { why: ordered.map(({ why }) => why).join('; '), ...remediedBy(...ordered.map(({ cure }) => cure)) };
 }

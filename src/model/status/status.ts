@@ -83,6 +83,7 @@ const drift = z.strictObject({
   what: z.string().describe('What drifted, e.g. a node'),
   difference: z.string().describe('How it differs from the spec'),
   answer: z.string().describe('What skep does about it, or what the operator can do'),
+  nextSteps: nextStepsSchema,
   count: z.int().describe('Consecutive earlier corrections by skep'),
   since: time('When the drift was first observed'),
 });
@@ -106,6 +107,7 @@ const unreached = z.strictObject({
   service: z.string().nullable().describe('The affected service; if null: not specific to one'),
   what: z.string().describe('What was observed'),
   answer: z.string().describe('What skep does about it, or what the operator can do'),
+  nextSteps: nextStepsSchema,
   since: time('When the fault started'),
 });
 

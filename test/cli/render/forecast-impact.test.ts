@@ -2,6 +2,7 @@ import { describe, expect, it, onTestFinished, vi } from 'vitest';
 import { explainText } from '../../../src/cli/render/explain.ts';
 import { planMarkdown } from '../../../src/cli/render/plan-markdown.ts';
 import { planText } from '../../../src/cli/render/plan-text.ts';
+import { clearedBy } from '../../../src/model/diagnosis.ts';
 import type { NodeId } from '../../../src/model/ids.ts';
 import type { Forecast, ForecastEstimate, ForecastStep, StepImpact } from '../../../src/model/plan.ts';
 import { OBSERVATION_ONLY_REASON } from '../../../src/model/step.ts';
@@ -55,7 +56,12 @@ const SERVICES = ['shop', 'api', 'search', 'mail', 'cart', 'pay'];
 
 it('the totals of a plan count its holds', () => {
   const plan = planned([[promote]]);
-  const hold = { reason: 'ReplacementHeld', what: 'upgrade s1', why: 'no such version', release: 'edit it' } as const;
+  const hold = {
+    reason: 'ReplacementHeld',
+    what: 'upgrade s1',
+    why: 'no such version',
+    ...clearedBy('edit it'),
+  } as const;
   const held = { ...plan, forecast: { ...plan.forecast, holds: [hold] } };
   expect(text(held).at(-1)).toBe('Plan: 0 to create, 1 to change, 0 to remove, 1 held.');
   expect(planMarkdown([{ ...held, notCompared: ['engines'] }])[0]).toBe(

@@ -33,6 +33,7 @@ describe('the notice OtherEngine', () => {
         kind: 'OtherEngine',
         what: 'the spec declares Docker 28.5.2, but demo-managers-0001 runs 29.7.2',
         cure: expect.stringContaining(remediation),
+        nextSteps: [expect.objectContaining({ text: expect.stringContaining(remediation) })],
       },
     ]);
   });

@@ -3,6 +3,7 @@ import { leftBehind } from '../../../src/controller/plan/drains/left-behind.ts';
 import { noticesOf } from '../../../src/controller/status/notices.ts';
 import { sharedVolumeNotices } from '../../../src/controller/status/shared-volumes.ts';
 import { unpinnedServiceNotices } from '../../../src/controller/status/unpinned-notices.ts';
+import { commandStep, losingData, remediedBy } from '../../../src/model/diagnosis.ts';
 import { STACK_LABEL } from '../../../src/model/stack.ts';
 import type { LocalDataItem } from '../../../src/model/swarm/local-data-item.ts';
 import type { Member, ServiceView } from '../../../src/model/swarm/swarm-view.ts';
@@ -41,7 +42,13 @@ describe('the notices about a service that runs on w1, while w2 has a volume of 
         kind: 'VolumeLeft',
         subject: { kind: 'Service', name: 'db' },
         what: `db runs on ${W1}, but its earlier volume db-data is on ${W2}`,
-        cure: `to continue without that data, remove the earlier volume on ${W2}; to return to it, run skep docker demo -- service update --constraint-add node.hostname==${W2} db`,
+        ...remediedBy(
+          commandStep(
+            'to return to that data, run ',
+            `skep docker demo -- service update --constraint-add node.hostname==${W2} db`,
+          ),
+          losingData(`to continue without that data, remove the earlier volume on ${W2}`),
+        ),
       },
     ]);
     const deployment = { specHash: '', monitorMs: 0, startedAt: null };
@@ -103,7 +110,15 @@ describe('the NoHome notice', () => {
       {
         kind: 'NoHome',
         what: `these services may start on another node with an empty volume, for example after a node failure: db without db-data of ${W1}`,
-        cure: `skep docker demo -- service update --constraint-add node.hostname==${W1} db, or if its data may be lost, skep docker demo -- service update --label-add skep.data=discard db`,
+        ...remediedBy(
+          commandStep('', `skep docker demo -- service update --constraint-add node.hostname==${W1} db`),
+          losingData(
+            commandStep(
+              'or if its data may be lost, ',
+              'skep docker demo -- service update --label-add skep.data=discard db',
+            ),
+          ),
+        ),
       },
     ]);
   });
@@ -113,7 +128,7 @@ describe('the NoHome notice', () => {
     const cureFor = (labels: ServiceView['labels']) => noticed({ deployment, labels })[0]?.cure;
     expect(cureFor({})).toContain(`in the compose file of db, add node.hostname==${W1} to its`);
     expect(cureFor({ 'skep.deployed': 'd1' }), 'skep deploys it').toContain(
-      'add skep.data: home to its deploy.labels,',
+      'add skep.data: home to its deploy.labels;',
     );
   });
 

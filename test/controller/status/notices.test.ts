@@ -158,6 +158,7 @@ describe('notices', () => {
         subject: { kind: 'Node', name: 'm1' },
         what: expect.stringContaining('Docker on m1'),
         cure,
+        nextSteps: [{ text: cure, command: expect.any(String) }],
       },
     ]);
     expect(told(aSwarm({ members }))).toEqual([]);

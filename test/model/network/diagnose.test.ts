@@ -1,6 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import { remedyForFault } from '../../../src/controller/plan/network-faults.ts';
 import { ON_SERVER } from '../../../src/model/commands.ts';
+import { describeSteps } from '../../../src/model/diagnosis.ts';
 import { skipAll } from '../../../src/model/hosts/skipped-check.ts';
 import { canDetect } from '../../../src/model/network/can-detect.ts';
 import { diagnoseNetwork } from '../../../src/model/network/diagnose.ts';
@@ -369,7 +370,7 @@ describe('a kernel without IPVS', () => {
 it("the advice for a cut network names the swarm's own data path port", () => {
   const { swarm, ...round } = recorded('healthy', replacing(/vm3/, /way (\d+) open/g, 'way $1 closed'));
   const { faults } = diagnoseNetwork({ ...round, swarm: { ...swarm, dataPort: 7789 } });
-  expect(faults.map((fault) => remedyForFault('demo', { ...fault, since: 0, looks: 3 }))).toEqual([
+  expect(faults.map((fault) => describeSteps(remedyForFault('demo', { ...fault, since: 0, looks: 3 })))).toEqual([
     'allow UDP 7789, TCP 7946 and UDP 7946 between these servers',
   ]);
 });

@@ -9,6 +9,7 @@ import {
   StackStatus,
 } from '@aws-sdk/client-cloudformation';
 import { describe, expect, it } from 'vitest';
+import { describeSteps } from '../../../src/model/diagnosis.ts';
 import { changeStack } from '../../../src/providers/aws/cloudformation/change.ts';
 import { changeName, type DesiredStack } from '../../../src/providers/aws/cloudformation/desired-stack.ts';
 import { heldChangeOf } from '../../../src/providers/aws/cloudformation/held.ts';
@@ -223,14 +224,16 @@ describe('actionForStatus', () => {
       'CREATE_FAILED',
     ]);
     expect(actionForStatus('CREATE_FAILED', true)).toBe('person');
-    expect(stackRemediation('CREATE_FAILED', 'skep-one-Base')).toContain('delete-stack --stack-name skep-one-Base');
+    expect(describeSteps(stackRemediation('CREATE_FAILED', 'skep-one-Base'))).toContain(
+      'delete-stack --stack-name skep-one-Base',
+    );
   });
 
   it('has a remediation for each status that needs an operator, and leaves an unknown status to the operator', () => {
     for (const status of Object.values(StackStatus))
       if (actionForStatus(status) === 'person')
-        expect(stackRemediation(status, 'skep-one-Base')).toContain('skep-one-Base');
+        expect(describeSteps(stackRemediation(status, 'skep-one-Base'))).toContain('skep-one-Base');
     expect(actionForStatus('NEW_STATE' as StackStatus)).toBe('person');
-    expect(stackRemediation('DELETE_FAILED', 'skep-one-Pool-web')).toContain('--force-delete');
+    expect(describeSteps(stackRemediation('DELETE_FAILED', 'skep-one-Pool-web'))).toContain('--force-delete');
   });
 });

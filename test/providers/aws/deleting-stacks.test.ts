@@ -31,7 +31,7 @@ describe('a stack of a cluster that is being deleted', () => {
 
   it('reports the first failure of its deletion, and how to leave the stack behind', async () => {
     const release = expect.stringContaining(`delete-stack --stack-name ${NAME} --retain-resources Vpc`);
-    expect(await stuckIn('DELETE_FAILED', ...FAILED)).toEqual({ why, release });
+    expect(await stuckIn('DELETE_FAILED', ...FAILED)).toMatchObject({ why, release });
   });
 
   it('keeps reporting that failure during a retry, until a new one occurs', async () => {

@@ -45,7 +45,7 @@ describe('the CloudFormation stack role', () => {
     const denial = `Balancer: User: ${ROLE}/skep-stacks-eu-west-3 is not authorized to perform:`;
     expect(
       [action, 'ec2:GetPasswordData'].map((denied) => oldAccountRemediation('prod', `${denial} ${denied}`)),
-    ).toEqual([expect.stringContaining('skep install prod'), null]);
+    ).toEqual([expect.objectContaining({ command: 'skep install prod' }), null]);
   });
 
   it('cannot remove or change a permissions boundary', async () => {

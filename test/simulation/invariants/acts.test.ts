@@ -1,5 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import { expand } from '../../../src/model/desired.ts';
+import { clearedBy } from '../../../src/model/diagnosis.ts';
 import type { ClusterName } from '../../../src/model/ids.ts';
 import type { Intent } from '../../../src/model/record.ts';
 import type { World } from '../../../src/providers/simulated/world.ts';
@@ -176,7 +177,7 @@ describe('S12: backoff', () => {
   });
 
   it('detects a hold without a remediation, a wait without a reason, and a status without a next reconciliation', () => {
-    const hold = { reason: 'Braked', what: 'it', why: 'because', release: '' } as const;
+    const hold = { reason: 'Braked', what: 'it', why: 'because', ...clearedBy() } as const;
     expect(judged('S12', aLook(aWorld(WEB), { plan: { ...PLAN, holds: [hold] } }))).toHaveLength(1);
     expect(judged('S12', aLook(aWorld(WEB), { plan: { ...PLAN, waits: [{ what: '', recheckMs: 1 }] } }))).toHaveLength(
       1,

@@ -5,6 +5,7 @@ import { servicesStoppedBy } from '../../../model/data/operation.ts';
 import { pendingRequests } from '../../../model/data/requests.ts';
 import { localSourcesOf } from '../../../model/data/sources.ts';
 import { nodesRunning } from '../../../model/data/volume-locations.ts';
+import { clearedBy, commandStep, losingData } from '../../../model/diagnosis.ts';
 import type { Hold } from '../../../model/hold.ts';
 import { AWAITING_RESTORE, isAwaitingRestore, pinnedNodeFromConstraints } from '../../../model/policy/pinned-node.ts';
 import { STACK_LABEL } from '../../../model/stack.ts';
@@ -221,7 +222,10 @@ function missingDataHold(service: ServiceView, disk: DataDisk, situation: LiveSi
     reason: 'DataMissing',
     what: `start ${service.name}`,
     why: `${describeMissingDisk(disk)}, and skep does not back the service up. It starts when that disk is back, or when you confirm a start on what the new disk has`,
-    release: SKEP.confirm(situation.record.cluster, change),
+    ...clearedBy(
+      'to keep the data, bring that disk back',
+      losingData(commandStep('or continue without its data: ', SKEP.confirm(situation.record.cluster, change))),
+    ),
     change,
     ask: 'confirm-change',
   };

@@ -1,6 +1,7 @@
 import { describeDuration } from '../../../model/cluster-spec/duration.ts';
 import { REMEDIATION_COMMANDS } from '../../../model/commands.ts';
 import type { DesiredPool } from '../../../model/desired.ts';
+import { clearedBy, commandStep } from '../../../model/diagnosis.ts';
 import type { Hold } from '../../../model/hold.ts';
 import { formatUtcTime } from '../../../model/iso-time.ts';
 import type { Machine } from '../../../model/observed.ts';
@@ -175,8 +176,9 @@ function waitUntilTimeout(
       reason: 'DrainTimedOut',
       what: `remove ${member.hostname}`,
       why: `the drain has taken longer than ${describeDuration(pool.rollout.drainTimeoutMs)}, since ${formatUtcTime(since)}: ${describeAll(blocking)}`,
-      release:
+      ...clearedBy(
         'the tasks exit or move; or set onDrainTimeout: Force, a longer drainTimeout, or the previous count in the spec, or label the service skep.drain=force',
+      ),
     },
   };
 }
@@ -232,7 +234,12 @@ export function drainSafetyHold(
     why: unschedulable
       .map(({ service, why }) => `service ${service.name} could not run on any node: ${why}`)
       .join('; '),
-    release: `${[...new Set(unschedulable.map((u) => u.release(cluster)))].join('; ')}; or let skep stop it: ${unschedulable.map(({ service }) => REMEDIATION_COMMANDS.stopInDrain(cluster, service.name)).join('; ')}`,
+    ...clearedBy(
+      ...new Map(unschedulable.map(({ remedy }) => remedy(cluster)).map((step) => [step.text, step])).values(),
+      ...unschedulable.map(({ service }, i) =>
+        commandStep(i === 0 ? 'or let skep stop it: ' : '', REMEDIATION_COMMANDS.stopInDrain(cluster, service.name)),
+      ),
+    ),
   };
 }
 

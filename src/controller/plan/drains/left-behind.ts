@@ -1,4 +1,5 @@
 import { REMEDIATION_COMMANDS } from '../../../model/commands.ts';
+import { type Advice, clearedBy, commandStep, losingData } from '../../../model/diagnosis.ts';
 import type { Hold } from '../../../model/hold.ts';
 import type { Machine } from '../../../model/observed.ts';
 import { withoutPin } from '../../../model/policy/pin.ts';
@@ -102,7 +103,7 @@ export function leftBehindHold(
           `service ${service.name} would start on another node without ${data.join(', ')} on ${hostname}`,
       )
       .join('; '),
-    release: abandoned.map(({ service }) => remediationFor(cluster, service, node.member, swarm)).join('; '),
+    ...clearedBy(...abandoned.flatMap(({ service }) => remediationFor(cluster, service, node.member, swarm))),
   };
 }
 
@@ -110,7 +111,12 @@ export function leftBehindHold(
  * Tells the operator how to clear the hold: pin the service to its data, or discard the data. For a stack's service,
  * suggests editing the compose file, because the next deployment would revert a change to the live service.
  */
-function remediationFor(cluster: string, service: ServiceView, { id, hostname }: Member, swarm: SwarmView): string {
+function remediationFor(
+  cluster: string,
+  service: ServiceView,
+  { id, hostname }: Member,
+  swarm: SwarmView,
+): readonly Advice[] {
   const { name, deployment, displaced } = service;
   const isOnlyOnThisNode = swarm.tasks.every(
     (task) => task.serviceId !== service.id || !occupiesNode(task) || task.nodeId === id,
@@ -119,12 +125,21 @@ function remediationFor(cluster: string, service: ServiceView, { id, hostname }:
   const target = displaced?.from[0] ?? hostname;
   const constraint = `node.hostname==${target}`;
   if (deployment) {
-    const pinAdvice = `add ${constraint} to its deploy.placement.constraints`;
-    return `in the compose file of ${name}: ${isOnlyOnThisNode ? `${pinAdvice}, or ` : ''}add skep.data: discard to its deploy.labels to let it start without its data`;
+    return [
+      isOnlyOnThisNode && `in the compose file of ${name}: add ${constraint} to its deploy.placement.constraints`,
+      losingData(
+        `${isOnlyOnThisNode ? 'or ' : ''}in the compose file of ${name}: add skep.data: discard to its deploy.labels to let it start without its data`,
+      ),
+    ];
   }
-  const discard = `let it start without its data: ${REMEDIATION_COMMANDS.discardServiceData(cluster, name)}`;
-  if (isJob(service)) return `${name} finishes; or ${discard}`;
-  return isOnlyOnThisNode
-    ? `pin ${name} to its data: ${REMEDIATION_COMMANDS.pinToNode(cluster, name, target)}; or ${discard}`
-    : discard;
+  const discard = (prefix: string) =>
+    losingData(
+      commandStep(`${prefix}let it start without its data: `, REMEDIATION_COMMANDS.discardServiceData(cluster, name)),
+    );
+  if (isJob(service)) return [`${name} finishes`, discard('or ')];
+  if (!isOnlyOnThisNode) return [discard('')];
+  return [
+    commandStep(`pin ${name} to its data: `, REMEDIATION_COMMANDS.pinToNode(cluster, name, target)),
+    discard('or '),
+  ];
 }

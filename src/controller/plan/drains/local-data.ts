@@ -2,6 +2,7 @@ import { AWS_CLI, REMEDIATION_COMMANDS, SKEP } from '../../../model/commands.ts'
 import { userOf } from '../../../model/data/data-users.ts';
 import { normalizeSource } from '../../../model/data/volumes.ts';
 import type { Desired } from '../../../model/desired.ts';
+import { type Advice, clearedBy, commandStep, losingData } from '../../../model/diagnosis.ts';
 import type { Hold } from '../../../model/hold.ts';
 import { MANAGERS } from '../../../model/ids.ts';
 import type { InfrastructureView, LeftDisk, Machine } from '../../../model/observed.ts';
@@ -20,6 +21,8 @@ import { tasksOn } from './placement.ts';
 
 /** Maximum number of items listed in a message. */
 const MAX_LISTED_ITEMS = 5;
+/** Every step that deletes data has the warning, because each can be shown alone. */
+const DELETION = 'or delete the data permanently: ';
 
 /**
  * The hold that prevents removing or replacing a node whose disk has, or may have, data that no other node has. Null if
@@ -44,20 +47,18 @@ export function localDataHold(
   const services = [...new Set(protectedData.flatMap(({ service }) => service ?? []))].filter(
     (name) => !runsOnlyElsewhere(name, member, swarm),
   );
+  const listed = services.slice(0, MAX_LISTED_ITEMS);
   const discards = [
-    ...(member ? [REMEDIATION_COMMANDS.discardNodeData(cluster, member.hostname)] : []),
-    ...services.slice(0, MAX_LISTED_ITEMS).map((service) => REMEDIATION_COMMANDS.discardServiceData(cluster, service)),
-    ...(machine.pool === MANAGERS ? [] : [`set localData: Discard on pool ${machine.pool}`]),
+    ...(member ? [commandStep(DELETION, REMEDIATION_COMMANDS.discardNodeData(cluster, member.hostname))] : []),
+    ...listed.map((service) => commandStep(DELETION, REMEDIATION_COMMANDS.discardServiceData(cluster, service))),
+    ...(machine.pool === MANAGERS ? [] : [`${DELETION}set localData: Discard on pool ${machine.pool}`]),
   ];
-  const movable = member?.state === 'ready' ? services.slice(0, MAX_LISTED_ITEMS) : [];
-  const moves = movable.map((service) => SKEP.move(cluster, service, 'NODE')).join(' and ');
-  const move = moves ? `move the data: ${moves}` : 'copy the data to another node';
-  const options = [
-    ...instanceRemedies(machine),
-    protectedData.length > 0 ? move : 'the node responds again',
-    ...(intent === 'remove' ? ['restore the previous node count'] : []),
-    `delete the data permanently: ${discards.join('; or ') || 'remove its machine manually'}`,
-  ];
+  const ofInstance = instanceRemedy(machine);
+  const or = ofInstance ? 'or ' : '';
+  const moves = (member?.state === 'ready' ? listed : []).map((service, i) =>
+    commandStep(i === 0 ? `${or}move the data: ` : 'and ', SKEP.move(cluster, service, 'NODE')),
+  );
+  const withoutMove = protectedData.length > 0 ? 'copy the data to another node' : 'the node responds again';
   return {
     reason: 'LocalDataHeld',
     what: `${intent} ${machine.id}`,
@@ -66,7 +67,12 @@ export function localDataHold(
       protectedData.length > 0
         ? `its disk has data that no other node has: ${describeProtectedData(protectedData)}`
         : 'its engine is unreachable, so skep cannot tell what data is on it',
-    release: options.join('; or '),
+    ...clearedBy(
+      ofInstance,
+      ...(moves.length > 0 ? moves : [or + withoutMove]),
+      intent === 'remove' && 'or restore the previous node count',
+      ...(discards.length > 0 ? discards : [`${DELETION}remove its machine manually`]).map(losingData),
+    ),
   };
 }
 
@@ -82,21 +88,22 @@ export const hasGuardedData = (node: Node, { swarm, record }: Situation): boolea
  * Advice for the operator on how to save the disk of an EC2 instance that is unreachable or being terminated. Empty for
  * any other machine, or if nothing would help.
  */
-function instanceRemedies({ id, engine, instance, leaving }: Machine): readonly string[] {
+function instanceRemedy({ id, engine, instance, leaving }: Machine): Advice {
   if (leaving)
     return instance?.protection?.state === 'on'
-      ? ['let AWS terminate the instance: its disk is kept, but its services are down until you copy the data']
-      : [];
-  if (engine !== null || !instance) return [];
+      ? 'let AWS terminate the instance: its disk is kept, but its services are down until you copy the data'
+      : null;
+  if (engine !== null || !instance) return null;
   const start = AWS_CLI.startInstance(id);
   if (instance.state === 'unknown')
-    return [
-      `first check in EC2 whether the instance is only stopped, because skep could not ask, and if so start it: ${start}`,
-    ];
-  if (instance.state === 'stopped') return [`the instance is only stopped, so start it: ${start}`];
+    return commandStep(
+      'first check in EC2 whether the instance is only stopped, because skep could not ask, and if so start it: ',
+      start,
+    );
+  if (instance.state === 'stopped') return commandStep('the instance is only stopped, so start it: ', start);
   return instance.state === 'running'
-    ? [`stop the instance, and skep starts it on other hardware with its disk: ${AWS_CLI.stopInstance(id)}`]
-    : [];
+    ? commandStep('stop the instance, and skep starts it on other hardware with its disk: ', AWS_CLI.stopInstance(id))
+    : null;
 }
 
 /** Whether the named service has running tasks, and none of them is on this member. */

@@ -1,4 +1,5 @@
 import { REMEDIATION_COMMANDS } from '../../../model/commands.ts';
+import { commandStep, type NextStep } from '../../../model/diagnosis.ts';
 import type { NodeId } from '../../../model/ids.ts';
 import { meetsConstraints } from '../../../model/swarm/constraints.ts';
 import { DRAIN_MODES } from '../../../model/swarm/label-table.ts';
@@ -42,8 +43,8 @@ export const isUpdatePaused = ({ id }: ServiceView, { tasks }: SwarmView): boole
   tasks.some((task) => task.serviceId === id && task.spared);
 
 /** Tells the operator how to clear a hold that a service's paused update causes. */
-export const pausedUpdateRemedy = (cluster: string, { name }: ServiceView): string =>
-  `${REMEDIATION_COMMANDS.rollBack(cluster, name)}, or update the service to a working spec`;
+export const pausedUpdateRemedy = (cluster: string, { name }: ServiceView): NextStep =>
+  commandStep('', REMEDIATION_COMMANDS.rollBack(cluster, name), ', or update the service to a working spec');
 
 /**
  * The service's drain mode, from the label `skep.drain`, or null. `wait`: never forced. `skip`: neither awaited nor

@@ -1,4 +1,5 @@
 import { SKEP } from '../../../model/commands.ts';
+import { clearedBy, commandStep } from '../../../model/diagnosis.ts';
 import type { Hold } from '../../../model/hold.ts';
 import { lacksPinConstraint } from '../../../model/policy/pinned-node.ts';
 import type { Step } from '../../../model/step.ts';
@@ -95,8 +96,9 @@ function stepsLosingLastNode(swarm: SwarmView, applyChange: ApplyChange, changes
     reason: 'Unplaceable',
     what: `change the labels of ${blockedChanges.map(({ step }) => step.hostname).join(', ')}`,
     why: reasons.join('; '),
-    release:
+    ...clearedBy(
       'first update the service to require another label, or none (--constraint-rm); or label it skep.drain=force (skep stops it anyway)',
+    ),
   };
   return { held: new Set(blockedChanges.map(({ step }) => step)), holds: [hold] };
 }
@@ -123,7 +125,10 @@ function stepsStoppingPinned(
       reason: 'Unplaceable',
       what: `drain ${step.hostname}`,
       why: `${names.join(', ')} would stop, because skep has pinned ${names.length > 1 ? 'them' : 'it'} to the data on ${step.hostname}`,
-      release: `move the data first: ${SKEP.move(cluster, names[0] ?? '', 'NODE')}; or accept the downtime with the label skep.drain=force`,
+      ...clearedBy(
+        commandStep('move the data first: ', SKEP.move(cluster, names[0] ?? '', 'NODE')),
+        'or accept the downtime with the label skep.drain=force',
+      ),
     };
     return [{ step, hold }];
   });

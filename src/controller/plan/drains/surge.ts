@@ -1,3 +1,4 @@
+import { clearedBy } from '../../../model/diagnosis.ts';
 import type { Hold } from '../../../model/hold.ts';
 import type { Wait } from '../../../model/plan.ts';
 import { excludedNodesOf, isExcludedFrom } from '../../../model/policy/surge.ts';
@@ -120,5 +121,5 @@ const pausedHold = (cluster: string, hostname: string, service: ServiceView): Ho
   reason: 'Unplaceable',
   what: `let ${hostname} accept tasks again`,
   why: `a placement constraint of skep excludes service ${service.name} from the node, and removing it would resume the service's paused update`,
-  release: pausedUpdateRemedy(cluster, service),
+  ...clearedBy(pausedUpdateRemedy(cluster, service)),
 });

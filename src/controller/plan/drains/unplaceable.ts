@@ -1,4 +1,5 @@
 import { REMEDIATION_COMMANDS } from '../../../model/commands.ts';
+import { commandStep, type NextStep } from '../../../model/diagnosis.ts';
 import type { NodeId } from '../../../model/ids.ts';
 import type { Member, ServiceView, SwarmView, TaskView } from '../../../model/swarm/swarm-view.ts';
 import {
@@ -23,7 +24,7 @@ export interface Unplaceable extends UnplaceableReason {
 interface UnplaceableReason {
   readonly why: string;
   /** What the operator can do to get a replacement task. */
-  readonly release: (cluster: string) => string;
+  readonly remedy: (cluster: string) => NextStep;
   /** True if the task restarts as soon as a node has capacity. */
   readonly lacksOnlyCapacity?: true;
 }
@@ -62,7 +63,7 @@ export function unplaceable(member: Member, swarm: SwarmView, leaving: readonly 
 
 const noCapacity = (service: ServiceView, capacities: readonly NodeCapacity[]): UnplaceableReason => ({
   why: unschedulableReason(service, capacities) ?? 'the other nodes lack capacity for all tasks that move together',
-  release: () => FREE_CAPACITY_ADVICE,
+  remedy: () => ({ text: FREE_CAPACITY_ADVICE }),
   lacksOnlyCapacity: true,
 });
 
@@ -105,20 +106,23 @@ function reasonCannotRestart(
   const { name, restart, restartMaxAttempts } = service;
   if (spared) {
     const why = 'its update is paused, and a rescheduled task would get the spec that failed';
-    return { why, release: (cluster) => pausedUpdateRemedy(cluster, service) };
+    return { why, remedy: (cluster) => pausedUpdateRemedy(cluster, service) };
   }
   if (drainModeOf(service) === 'surge' && isUpdatePaused(service, swarm)) {
     const why = 'its update is paused, and moving the service start-first would restart that update';
-    return { why, release: (cluster) => pausedUpdateRemedy(cluster, service) };
+    return { why, remedy: (cluster) => pausedUpdateRemedy(cluster, service) };
   }
   if (restart === 'none')
     return {
       why: 'its restart condition is none: a task that is stopped is not replaced',
-      release: () => FREE_CAPACITY_ADVICE,
+      remedy: () => ({ text: FREE_CAPACITY_ADVICE }),
     };
   if (restartMaxAttempts > 0 && restarts >= restartMaxAttempts) {
     const why = `its ${restartMaxAttempts} restart attempts are exhausted, and each rescheduling uses one`;
-    return { why, release: (cluster) => `${REMEDIATION_COMMANDS.forceUpdate(cluster, name)} resets the count` };
+    return {
+      why,
+      remedy: (cluster) => commandStep('', REMEDIATION_COMMANDS.forceUpdate(cluster, name), ' resets the count'),
+    };
   }
   return null;
 }

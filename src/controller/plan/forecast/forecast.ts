@@ -1,6 +1,7 @@
 import { SKEP } from '../../../model/commands.ts';
 import type { Declared } from '../../../model/declared.ts';
 import type { Desired } from '../../../model/desired.ts';
+import { clearedBy, commandStep } from '../../../model/diagnosis.ts';
 import type { Hold } from '../../../model/hold.ts';
 import type { NodeId } from '../../../model/ids.ts';
 import { isOutdated } from '../../../model/machine-hash.ts';
@@ -248,13 +249,13 @@ function majorUpgradeHolds({ stacks = [] }: Plan, { record, cluster }: Observed)
     )
       return [];
     const release = change
-      ? `commit the files, then run ${SKEP.confirmUpgrade(cluster, change)}`
+      ? commandStep('commit the files, then run ', SKEP.confirmUpgrade(cluster, change))
       : 'remove the cause above';
     return {
       reason: MAJOR_UPGRADE_HOLD,
       what: `deploy stack ${name}`,
       why: because,
-      release,
+      ...clearedBy(release),
       ...(change && { change }),
     };
   });
@@ -271,7 +272,7 @@ const dataHolds = ({ stacks = [] }: Plan): readonly ForecastHold[] =>
           reason: DATA_HOLD,
           what: `deploy stack ${name}`,
           why: dataHold.problems.join('; '),
-          release: dataHold.advice.join('; '),
+          ...clearedBy(...dataHold.advice),
         }
       : [],
   );

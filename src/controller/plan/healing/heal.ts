@@ -1,5 +1,6 @@
 import { SKEP } from '../../../model/commands.ts';
 import type { DesiredPool } from '../../../model/desired.ts';
+import { type Advice, clearedBy, commandStep, prefixed } from '../../../model/diagnosis.ts';
 import type { HealthMarker } from '../../../model/health-marker.ts';
 import type { Hold } from '../../../model/hold.ts';
 import { MANAGERS } from '../../../model/ids.ts';
@@ -54,11 +55,11 @@ function replacementHold(
 ): Hold | null {
   const { node, pool, symptom } = unhealthy;
   const { machine } = node;
-  const held = (reason: Hold['reason'], why: string, release: string): Hold => ({
+  const held = (reason: Hold['reason'], why: string, advice: Advice): Hold => ({
     reason,
     what: `replace ${machine.id}`,
     why,
-    release,
+    ...clearedBy(advice),
   });
   // The operator removes a user-provided server from the spec instead of deleting the machine.
   const removeFromSpec = usesExistingMachines(desired.spec.spec.provider)
@@ -74,7 +75,7 @@ function replacementHold(
     if (failed >= pool.health.startupRetries) {
       const why = `${symptom.what}, and the previous ${failed} machines also failed to join`;
       return {
-        ...held('StartupFailed', why, `${SKEP.retry(record.cluster, 'nodes')}, or change the spec`),
+        ...held('StartupFailed', why, commandStep('', SKEP.retry(record.cluster, 'nodes'), ', or change the spec')),
         ask: 'retry',
       };
     }
@@ -88,7 +89,7 @@ function replacementHold(
   // removal of its machine is held (removal.ts).
   if (pool.localData !== 'Protect' || pool.name === MANAGERS) return null;
   const hold = localDataHold(record.cluster, node, swarm, 'replace', record.recoveredAt);
-  return hold && { ...hold, release: `the node recovers; or ${hold.release}` };
+  return hold && { ...hold, ...clearedBy('the node recovers', ...prefixed('or ', hold.nextSteps)) };
 }
 
 /** The unhealthy nodes and the action for each: start, replace, hold or wait (safety.md 4). */

@@ -1,4 +1,5 @@
 import type { DesiredPool } from '../../../model/desired.ts';
+import { clearedBy } from '../../../model/diagnosis.ts';
 import type { Hold } from '../../../model/hold.ts';
 import type { MachineId } from '../../../model/ids.ts';
 import { usesExistingMachines } from '../../../model/provider-traits.ts';
@@ -27,8 +28,11 @@ export function holdWithoutStandby<J extends ReplacementDecision>(
     const { engine } = node.machine;
     const engineDetail = engine === null ? ` and ${describeUnreachableEngine(node.machine)}` : '';
     const why = `${symptom.what}${engineDetail}, and no standby host is available for ${pool.name}`;
-    const release = `${recoveryRemedy(node, situation.swarm)}; or add an entry with pool: ${pool.name} to spec.hosts.machines`;
-    return { ...decision, hold: { reason: 'ReplacementHeld', what: `replace ${node.machine.id}`, why, release } };
+    const advice = clearedBy(
+      recoveryRemedy(node, situation.swarm),
+      `or add an entry with pool: ${pool.name} to spec.hosts.machines`,
+    );
+    return { ...decision, hold: { reason: 'ReplacementHeld', what: `replace ${node.machine.id}`, why, ...advice } };
   });
 }
 

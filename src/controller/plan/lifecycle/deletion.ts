@@ -1,3 +1,4 @@
+import { stepsOrText } from '../../../model/diagnosis.ts';
 import type { InfrastructureView } from '../../../model/observed.ts';
 import type { Plan } from '../../../model/plan.ts';
 import type { ClusterRecord } from '../../../model/record.ts';
@@ -20,7 +21,16 @@ export function planDeletion(
   const { machines, shared, keptDisks = [] } = infrastructure;
   const { stuck } = shared;
   const destroy: Step = { kind: 'destroy-infrastructure', why };
-  const holds = stuck ? [{ reason: 'StackNeedsHuman', what: describeStep(destroy), ...stuck } as const] : [];
+  const holds = stuck
+    ? [
+        {
+          reason: 'StackNeedsHuman',
+          what: describeStep(destroy),
+          ...stuck,
+          nextSteps: stepsOrText(stuck.nextSteps, stuck.release),
+        } as const,
+      ]
+    : [];
   if (machines.length > 0) {
     // Only the operator can tell whether machines in an unknown state are gone.
     const known = stuck ? machines.filter(({ state }) => state !== 'unknown') : machines;

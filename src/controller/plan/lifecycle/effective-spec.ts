@@ -2,6 +2,7 @@ import { describeDuration } from '../../../model/cluster-spec/duration.ts';
 import { ON_CONTROLLER_HOST, SKEP, UNMANAGE_AUTHOR } from '../../../model/commands.ts';
 import type { Declared } from '../../../model/declared.ts';
 import { type Desired, expand, withSizes } from '../../../model/desired.ts';
+import { clearedBy, commandStep, prefixed } from '../../../model/diagnosis.ts';
 import type { Hold } from '../../../model/hold.ts';
 import { MANAGERS } from '../../../model/ids.ts';
 import { formatUtcTime } from '../../../model/iso-time.ts';
@@ -60,7 +61,7 @@ const invalidSpecHold = (why: string, release: string): Hold => ({
   reason: 'SpecInvalid',
   what: 'apply the spec',
   why,
-  release,
+  ...clearedBy(release),
 });
 
 /**
@@ -84,7 +85,11 @@ const sourceBehindHold = (why: string, accepted: string): Hold => ({
   reason: 'SourceBehind',
   what: 'apply the spec',
   why,
-  release: `update the checkout: ${ON_CONTROLLER_HOST.pullCommits()}, or ${ON_CONTROLLER_HOST.checkOut(accepted)}; or roll back deliberately with a commit: ${ON_CONTROLLER_HOST.commitRevert(accepted)}`,
+  ...clearedBy(
+    commandStep('update the checkout: ', ON_CONTROLLER_HOST.pullCommits()),
+    commandStep('or ', ON_CONTROLLER_HOST.checkOut(accepted)),
+    commandStep('or roll back deliberately with a commit: ', ON_CONTROLLER_HOST.commitRevert(accepted)),
+  ),
 });
 
 export function specErrorsHold(errors: readonly SpecValidationError[]): Hold {
@@ -97,7 +102,7 @@ export function conflictHold(locations: readonly string[]): Hold {
     reason: 'NameConflict',
     what: 'apply either spec',
     why: `${locations.length} cluster specs have this name: ${locations.join(', ')}`,
-    release: 'remove or rename all but one',
+    ...clearedBy('remove or rename all but one'),
   };
 }
 
@@ -113,7 +118,7 @@ export function pauseHold(
 ): Hold | null {
   const hold = pauseOf(declared, effective, record, now);
   if (hold === null || declared.kind !== 'absent' || record.spec.spec.deletionPolicy === 'Retain') return hold;
-  const missing = { ...hold, release: `restore the cluster spec, then ${hold.release}` };
+  const missing = { ...hold, ...clearedBy(...prefixed('restore the cluster spec, then ', hold.nextSteps)) };
   const deletion = evaluateDeletion(record, declared.absence, facts, now);
   const wouldBeDeleted =
     deletion.kind === 'allowed' || (deletion.kind === 'wait' && deletion.wait.deletesAt !== undefined);
@@ -141,7 +146,7 @@ function pauseOf(declared: Declared, effective: Desired, record: ClusterRecord, 
     reason: 'Paused',
     what: ALL_CHANGES,
     why,
-    release: SKEP.resume(record.cluster),
+    ...clearedBy(commandStep('', SKEP.resume(record.cluster))),
     ask: 'resume',
     ...(pause.by === UNMANAGE_AUTHOR && { isReleasing: true }),
   };
@@ -151,7 +156,7 @@ export const specPause = (desired: Desired): Hold => ({
   reason: 'Paused',
   what: ALL_CHANGES,
   why: `spec.paused is true in ${desired.source.path}`,
-  release: 'set spec.paused to false in that file',
+  ...clearedBy('set spec.paused to false in that file'),
 });
 
 /**

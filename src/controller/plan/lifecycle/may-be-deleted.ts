@@ -1,5 +1,6 @@
 import { SKEP } from '../../../model/commands.ts';
 import type { Absence } from '../../../model/declared.ts';
+import { clearedBy, commandStep, losingData, type NextStep } from '../../../model/diagnosis.ts';
 import type { Hold } from '../../../model/hold.ts';
 import { formatUtcTime } from '../../../model/iso-time.ts';
 import type { Wait } from '../../../model/plan.ts';
@@ -19,10 +20,13 @@ export type DeletionDecision =
  * The end of a deletion hold's advice, which offers the alternatives to restoring the spec. The effect precedes each
  * command, because operators tend to paste the command.
  */
-const deleteAlternativeText = (cluster: string, provider: string | null): string =>
+const deletionStepsOf = (cluster: string, provider: string | null): readonly NextStep[] =>
   usesExistingMachines(provider)
-    ? `; or stop managing the swarm and leave it running: ${SKEP.release(cluster)}; or delete it with its services, secrets and configs: ${SKEP.confirm(cluster)}`
-    : `; or delete the cluster: ${SKEP.confirm(cluster)}`;
+    ? [
+        commandStep('or stop managing the swarm and leave it running: ', SKEP.release(cluster)),
+        losingData(commandStep('or delete it with its services, secrets and configs: ', SKEP.confirm(cluster))),
+      ]
+    : [losingData(commandStep('or delete the cluster: ', SKEP.confirm(cluster)))];
 
 /** Maximum delay after `settlesAt` of the listing that confirms an absence. */
 const MAX_LISTING_DELAY_MS = 2_000;
@@ -111,13 +115,13 @@ function heldDeletion(
   remediation: string,
   mayConfirm = true,
 ): DeletionDecision {
-  const hold: Hold = { reason: 'DeletionHeld', what: `delete ${cluster}`, why, release: remediation };
+  const hold: Hold = { reason: 'DeletionHeld', what: `delete ${cluster}`, why, ...clearedBy(remediation) };
   if (!mayConfirm) return { kind: 'held', hold };
   return {
     kind: 'held',
     hold: {
       ...hold,
-      release: `${remediation}${deleteAlternativeText(cluster, spec.spec.provider)}`,
+      ...clearedBy(remediation, ...deletionStepsOf(cluster, spec.spec.provider)),
       toKeep: remediation,
       ask: 'confirm',
     },

@@ -1,6 +1,7 @@
 import { INSTANCE_LEASE_PLACE, runsOnInstance } from '../../../model/aws-controller.ts';
 import { SKEP } from '../../../model/commands.ts';
 import type { Declared } from '../../../model/declared.ts';
+import { clearedBy, commandStep } from '../../../model/diagnosis.ts';
 import type { Hold } from '../../../model/hold.ts';
 import { isSwarmLeasePlace, runsOnManagers } from '../../../model/installed/layout.ts';
 import { describeProblem, type Problem } from '../../../model/problem.ts';
@@ -16,7 +17,7 @@ const MANAGED_BY_INSTANCE: Hold = {
   reason: 'ManagedElsewhere',
   what: 'all changes',
   why: 'its controller runs on its own EC2 instance (spec.controller.runsOn: Instance)',
-  release: 'stop this controller, or run it with a specs directory and an owner ID of its own',
+  ...clearedBy('stop this controller, or run it with a specs directory and an owner ID of its own'),
 };
 
 /**
@@ -35,18 +36,24 @@ export function otherWriter(
   const what = 'all changes';
   if (versionRank(record.writer) > versionRank(facts.writer)) {
     const why = `the cluster record was last written by skep ${record.writer}, and this is ${facts.writer}`;
-    return { reason: 'NewerWriter', what, why, release: 'run the newer version of skep' };
+    return { reason: 'NewerWriter', what, why, ...clearedBy('run the newer version of skep') };
   }
   if (isElsewhere(record, facts.keeper) && isSwarmLeasePlace(record.keeper?.place) && !facts.isResumed) {
     const why = 'skep is installed on its managers, and manages it from there';
-    const release = `stop this controller; only if those managers are permanently lost, run here: ${SKEP.resume(record.cluster)}`;
-    return { reason: 'ManagedElsewhere', what, why, release, ask: 'resume' };
+    const advice = clearedBy(
+      'stop this controller',
+      commandStep('only if those managers are permanently lost, run here: ', SKEP.resume(record.cluster)),
+    );
+    return { reason: 'ManagedElsewhere', what, why, ...advice, ask: 'resume' };
   }
   if (isElsewhere(record, facts.keeper) && record.keeper?.place === INSTANCE_LEASE_PLACE) return MANAGED_BY_INSTANCE;
   if (record.term > facts.term || (isElsewhere(record, facts.keeper) && !facts.takesOver)) {
     const why = `another skep controller manages it${record.keeper ? `: ${describeController(record.keeper)}` : ''}`;
-    const release = `stop this controller; or stop the other one, then run here: ${SKEP.resume(record.cluster)}`;
-    return { reason: 'NewerWriter', what, why, release, ask: 'resume' };
+    const advice = clearedBy(
+      'stop this controller',
+      commandStep('or stop the other one, then run here: ', SKEP.resume(record.cluster)),
+    );
+    return { reason: 'NewerWriter', what, why, ...advice, ask: 'resume' };
   }
   return null;
 }
@@ -64,7 +71,13 @@ export function assignedToManagers(declared: Declared, { keeper }: Pick<PlanFact
     reason: 'ManagedElsewhere',
     what: 'all changes',
     why: 'the spec sets spec.controller.runsOn: Managers, and this controller does not run there',
-    release: `stop this controller, and finish an interrupted installation with ${SKEP.install(spec.metadata.name)}; only if all managers are permanently lost, remove spec.controller from the spec`,
+    ...clearedBy(
+      commandStep(
+        'stop this controller, and finish an interrupted installation with ',
+        SKEP.install(spec.metadata.name),
+      ),
+      'only if all managers are permanently lost, remove spec.controller from the spec',
+    ),
   };
 }
 
@@ -84,6 +97,6 @@ export function unreadableRecord(problem: Problem): Hold {
     reason: 'NewerWriter',
     what: 'all changes',
     why: describeProblem(problem),
-    release: 'run the skep version that wrote the record',
+    ...clearedBy('run the skep version that wrote the record'),
   };
 }

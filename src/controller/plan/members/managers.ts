@@ -1,5 +1,6 @@
 import { REMEDIATION_COMMANDS } from '../../../model/commands.ts';
 import type { DesiredPool } from '../../../model/desired.ts';
+import { clearedBy, commandStep } from '../../../model/diagnosis.ts';
 import type { Hold } from '../../../model/hold.ts';
 import { MANAGERS } from '../../../model/ids.ts';
 import type { Step } from '../../../model/step.ts';
@@ -123,16 +124,21 @@ const cannotLeaveRaftHold = (cluster: string, { hostname }: Member): Hold => ({
   reason: 'MembershipUnsettled',
   what: 'every change to the managers',
   why: `${hostname} is demoted but cannot leave Raft: the other reachable managers would not form a quorum`,
-  release: `other managers are reachable again, or ${REMEDIATION_COMMANDS.promote(cluster, hostname)}`,
+  ...clearedBy(commandStep('other managers are reachable again, or ', REMEDIATION_COMMANDS.promote(cluster, hostname))),
 });
 
 const unmanagedManagerHold = (cluster: string, member: Member): Hold => ({
   reason: 'MembershipUnsettled',
   what: 'every change to the managers',
   why: `${member.hostname} is a manager that skep did not create, so skep does not rely on it`,
-  release: (isRoleOnlyManager(member) ? REMEDIATION_COMMANDS.removeMember : REMEDIATION_COMMANDS.demote)(
-    cluster,
-    member.hostname,
+  ...clearedBy(
+    commandStep(
+      '',
+      (isRoleOnlyManager(member) ? REMEDIATION_COMMANDS.removeMember : REMEDIATION_COMMANDS.demote)(
+        cluster,
+        member.hostname,
+      ),
+    ),
   ),
 });
 
@@ -289,7 +295,7 @@ function largeStateHold({ stateBytes = 0, members }: SwarmView): Hold | null {
     reason: 'MembershipUnsettled',
     what: 'promote another node',
     why: `configs, secrets and services total about ${(stateBytes / 1e6).toFixed(0)} MB, and with Docker ${first.engineVersion} on ${affected.map(({ hostname }) => hostname).join(', ')}, adding a manager can destroy a swarm with more than 4 MB of state`,
-    release: 'upgrade Docker on those nodes to 29.7.0 or newer, one node at a time',
+    ...clearedBy('upgrade Docker on those nodes to 29.7.0 or newer, one node at a time'),
   };
 }
 
@@ -310,5 +316,5 @@ const unlistedPeersHold = (unlistedPeers: readonly string[]): Hold => ({
   reason: 'MembershipUnsettled',
   what: 'every change to the managers',
   why: `Raft has members that are missing from the node list: ${unlistedPeers.join(', ')}`,
-  release: 'the leader removes them automatically once enough managers are reachable',
+  ...clearedBy('the leader removes them automatically once enough managers are reachable'),
 });

@@ -1,5 +1,6 @@
 import { REMEDIATION_COMMANDS } from '../../../model/commands.ts';
 import type { Desired } from '../../../model/desired.ts';
+import { clearedBy, commandStep } from '../../../model/diagnosis.ts';
 import type { Hold } from '../../../model/hold.ts';
 import { MANAGERS } from '../../../model/ids.ts';
 import type { Wait } from '../../../model/plan.ts';
@@ -257,6 +258,9 @@ function managerHold(machine: string, { spec }: Desired): Hold {
     reason: 'MembershipUnsettled',
     what: `remove ${machine}`,
     why: 'the node reports that it is a manager, and the swarm does not list it as a worker',
-    release: `the node learns of its demotion; or ${REMEDIATION_COMMANDS.leave(machine, spec.spec.provider)}`,
+    ...clearedBy(
+      'the node learns of its demotion',
+      commandStep('or ', REMEDIATION_COMMANDS.leave(machine, spec.spec.provider)),
+    ),
   };
 }

@@ -1,4 +1,5 @@
 import { REMEDIATION_COMMANDS } from '../../../model/commands.ts';
+import { type Advice, commandStep, describeSteps, prefixed, safestFirst } from '../../../model/diagnosis.ts';
 import { formatList } from '../../../model/network/detect-faults.ts';
 import { restartsEngine } from '../../../model/network/remediations.ts';
 import type { TrackedFault } from '../../../model/network/watch.ts';
@@ -19,14 +20,18 @@ export function networkOutagesOf(situation: Situation): readonly ConnectivityFai
     .filter(isOutage)
     .map((fault) => {
       const repair = automaticRepairOf(fault, situation);
+      const remedy = remedyForFault(situation.record.cluster, fault, nameOf);
+      const pins = repair ? [] : safestFirst(...pinAdviceFor(fault, situation));
+      const nextSteps = repair
+        ? safestFirst(repair.answer)
+        : [...pins, ...prefixed(pins.length > 0 ? 'then ' : '', remedy)];
       return {
         kind: fault.kind,
         nodes: fault.servers.map(nameOf).sort(),
         service: fault.service?.name ?? null,
         what: fault.saw,
-        answer:
-          repair?.answer ??
-          `${pinAdviceFor(fault, situation)}${remedyForFault(situation.record.cluster, fault, nameOf)}`,
+        answer: describeSteps(nextSteps),
+        nextSteps,
         ...(repair?.waits !== false && { isByHand: true }),
         since: fault.since,
       };
@@ -34,27 +39,26 @@ export function networkOutagesOf(situation: Situation): readonly ConnectivityFai
 }
 
 /**
- * The text that precedes a fault's manual remediation: advice to pin each service whose tasks that remediation
+ * What precedes a fault's manual remediation: advice to pin each service whose tasks that remediation
  * restarts, so that they stay with their data. Empty if no service needs it.
  */
-function pinAdviceFor(fault: TrackedFault, situation: Situation): string {
+function pinAdviceFor(fault: TrackedFault, situation: Situation): readonly Advice[] {
   const { swarm, nodes } = situation;
-  if (!fault.fixes) return pinAdvicePrefix(fault, situation);
-  if (!restartsEngine(fault) || swarm === null) return '';
+  if (!fault.fixes) return [pinStepOf(fault, situation)];
+  if (!restartsEngine(fault) || swarm === null) return [];
   return nodes
     .flatMap(({ machine, member }) =>
       member && fault.servers.includes(member.id) ? leftBehind({ machine, member }, swarm) : [],
     )
-    .map(({ service }) => pinAdvicePrefix({ service }, situation))
-    .join('');
+    .map(({ service }) => pinStepOf({ service }, situation));
 }
 
 /**
- * Advice to pin the service first, because manually restarted tasks may start on another node without their data. Empty
+ * Advice to pin the service first, because manually restarted tasks may start on another node without their data. Null
  * if they have no data or cannot move.
  */
-function pinAdvicePrefix({ service }: Pick<TrackedFault, 'service'>, { record, swarm, nodes }: Situation): string {
-  if (!service || swarm === null) return '';
+function pinStepOf({ service }: Pick<TrackedFault, 'service'>, { record, swarm, nodes }: Situation): Advice {
+  if (!service || swarm === null) return null;
   const dataNodes = nodes.flatMap(({ machine, member }) =>
     member && leftBehind({ machine, member }, swarm).some((stranded) => stranded.service.id === service.id)
       ? [member.hostname]
@@ -62,8 +66,11 @@ function pinAdvicePrefix({ service }: Pick<TrackedFault, 'service'>, { record, s
   );
   const { displaced } = swarm.services.find(({ id }) => id === service.id) ?? {};
   const [dataNode, ...otherNodes] = dataNodes.length === 1 && displaced ? displaced.from : dataNodes;
-  if (dataNode === undefined) return '';
+  if (dataNode === undefined) return null;
   return otherNodes.length > 0
-    ? `ensure that the service's tasks stay with their data on ${formatList(dataNodes)}; then `
-    : `pin the service to its data: ${REMEDIATION_COMMANDS.pinToNode(record.cluster, service.name, dataNode)}; then `;
+    ? `ensure that the service's tasks stay with their data on ${formatList(dataNodes)}`
+    : commandStep(
+        'pin the service to its data: ',
+        REMEDIATION_COMMANDS.pinToNode(record.cluster, service.name, dataNode),
+      );
 }

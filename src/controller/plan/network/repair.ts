@@ -1,4 +1,5 @@
 import { SKEP } from '../../../model/commands.ts';
+import { type Advice, commandStep } from '../../../model/diagnosis.ts';
 import { FAST_PROBE_INTERVAL_MS, type TrackedFault } from '../../../model/network/watch.ts';
 import { isPathFault } from '../../../model/network.ts';
 import type { ServiceRestart } from '../../../model/record.ts';
@@ -177,7 +178,7 @@ function reasonCannotRestartTasks(service: ServiceView, swarm: SwarmView): strin
 export function automaticRepairOf(
   fault: TrackedFault,
   situation: Situation,
-): { readonly answer: string; readonly waits: boolean } | null {
+): { readonly answer: Advice; readonly waits: boolean } | null {
   if (!isRepairEnabled(situation) || !isLive(situation)) return null;
   if (isRepairable(fault, situation)) return { answer: 'skep is repairing it', waits: false };
   if (fault.kind === 'WayLost') {
@@ -197,7 +198,10 @@ export function automaticRepairOf(
   if (!serviceRestart && isWidespreadFault(situation, recentRestarts)) return null;
   if (serviceRestart || mayRestartNow(fault, situation))
     return { answer: "skep restarts the service's tasks one at a time", waits: false };
-  const answer = `skep restarts the service's tasks in the next maintenance window; to restart now: ${SKEP.rolloutNow(situation.record.cluster)}`;
+  const answer = commandStep(
+    "skep restarts the service's tasks in the next maintenance window; to restart now: ",
+    SKEP.rolloutNow(situation.record.cluster),
+  );
   return { answer, waits: true };
 }
 

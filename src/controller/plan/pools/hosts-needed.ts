@@ -1,5 +1,6 @@
 import { SKEP } from '../../../model/commands.ts';
 import type { DesiredPool } from '../../../model/desired.ts';
+import { clearedBy, commandStep, prefixed, safestFirst } from '../../../model/diagnosis.ts';
 import type { Hold } from '../../../model/hold.ts';
 import { usesExistingMachines } from '../../../model/provider-traits.ts';
 import type { Step } from '../../../model/step.ts';
@@ -56,17 +57,18 @@ function hostNeededHold(pool: DesiredPool, presentCount: number, { desired, infr
       ? [`${quarantinedHosts.join(', ')}: previously taken out of service as unhealthy`]
       : []),
   ];
-  const remediations = [
-    ...(rejectedHosts.length > 0 ? ['fix the problem'] : []),
-    ...(quarantinedHosts.length > 0 ? [`${SKEP.retry(desired.cluster, 'nodes')} makes the host eligible again`] : []),
+  const remediations = safestFirst(
+    rejectedHosts.length > 0 && 'fix the problem',
+    quarantinedHosts.length > 0 &&
+      commandStep('', SKEP.retry(desired.cluster, 'nodes'), ' makes the host eligible again'),
     `add an entry with pool: ${pool.name} to spec.hosts.machines`,
-  ];
+  );
   const action = `add a host to ${pool.name}`;
   return {
     reason: 'HostNeeded',
     what: action,
     why: details.join('; '),
-    release: remediations.join('; or '),
+    ...clearedBy(...remediations.flatMap((step, i) => prefixed(i > 0 ? 'or ' : '', [step]))),
     ...(quarantinedHosts.length > 0 && { ask: 'retry' }),
   };
 }

@@ -1,4 +1,5 @@
 import { SKEP } from '../../../model/commands.ts';
+import { clearedBy, commandStep, losingData } from '../../../model/diagnosis.ts';
 import type { Hold } from '../../../model/hold.ts';
 import { deletionDigestOf, describeKeptDisk, type InstanceChange, type KeptDisk } from '../../../model/instance.ts';
 import type { Machine } from '../../../model/observed.ts';
@@ -96,7 +97,9 @@ export const keptDiskHold = (disk: KeptDisk, { cluster }: ClusterRecord): Hold =
   reason: 'DeletionHeld',
   what: `delete the EBS volume ${disk.volume}`,
   why: `${describeKeptDisk(disk)} has the data of the terminated instance ${disk.machine}, and no operator has confirmed its deletion`,
-  release: SKEP.confirm(cluster, deletionDigestOf(disk)),
+  ...clearedBy(
+    losingData(commandStep('to delete its data permanently: ', SKEP.confirm(cluster, deletionDigestOf(disk)))),
+  ),
   change: deletionDigestOf(disk),
   ask: 'confirm-change',
 });

@@ -1,5 +1,6 @@
 import { SKEP } from '../../../model/commands.ts';
 import type { Desired, DesiredPool } from '../../../model/desired.ts';
+import { clearedBy, commandStep, losingData, stepsOrText } from '../../../model/diagnosis.ts';
 import { sha256 } from '../../../model/hash.ts';
 import type { Hold } from '../../../model/hold.ts';
 import { type ClusterName, MANAGERS, type MachineId } from '../../../model/ids.ts';
@@ -169,7 +170,10 @@ const holdForChange = ({ digest, what, why: reason }: HeldChange, { cluster }: C
   reason: 'ReplacementHeld',
   what,
   why: reason,
-  release: `${SKEP.confirm(cluster, digest)}, or revert the change`,
+  ...clearedBy(
+    'revert the change',
+    losingData(commandStep('or accept the loss of what it replaces or deletes: ', SKEP.confirm(cluster, digest))),
+  ),
   change: digest,
   ask: 'confirm-change',
 });
@@ -202,7 +206,16 @@ export function planMachines(situation: Situation, counts: MachineCounts): Parti
     steps: [...(underWay || isBlocked ? [] : planInfrastructure(situation)), ...growSteps],
     holds: [
       ...hostsNeeded(situation, counts.counted, growSteps),
-      ...(stuck ? [{ reason: 'StackNeedsHuman', what: 'change the shared infrastructure', ...stuck } as const] : []),
+      ...(stuck
+        ? [
+            {
+              reason: 'StackNeedsHuman',
+              what: 'change the shared infrastructure',
+              ...stuck,
+              nextSteps: stepsOrText(stuck.nextSteps, stuck.release),
+            } as const,
+          ]
+        : []),
       ...pendingChanges.map((change) => holdForChange(change, situation.record)),
     ],
     waits: [

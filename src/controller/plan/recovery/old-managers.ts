@@ -1,5 +1,6 @@
 import type { ClusterSpec } from '../../../model/cluster-spec/schema.ts';
 import { SKEP } from '../../../model/commands.ts';
+import { clearedBy, commandStep, losingData } from '../../../model/diagnosis.ts';
 import { type Hold, isSwarmWideHold } from '../../../model/hold.ts';
 import { MANAGERS, type MachineId } from '../../../model/ids.ts';
 import type { InfrastructureView } from '../../../model/observed.ts';
@@ -104,11 +105,16 @@ export function holdOldManagersStopped(plan: OverridePlan, { record, swarm, node
     reason: 'QuorumLost',
     what: RECOVERY_ACTION,
     why: `${survivor} was chosen to continue as the only manager, and its swarm is unreachable; ${approvedRemovals.join(', ')} would form a second swarm (split brain), and stay stopped`,
-    release: machine?.engine
-      ? SKEP.recover(record.cluster)
-      : usesExistingMachines(record.spec.spec.provider)
-        ? unreachableServersAdvice(record, [machine ?? { id: survivor, detail: null }]).release
-        : `${survivor} responds: restart its machine; only if it is permanently lost, remove its machine: skep then starts the old managers`,
+    ...clearedBy(
+      ...(machine?.engine
+        ? [commandStep('', SKEP.recover(record.cluster))]
+        : usesExistingMachines(record.spec.spec.provider)
+          ? unreachableServersAdvice(record, [machine ?? { id: survivor, detail: null }]).nextSteps
+          : [
+              `${survivor} responds: restart its machine`,
+              losingData('only if it is permanently lost, remove its machine: skep then starts the old managers'),
+            ]),
+    ),
   };
   // Drop holds that would advise waiting for the old managers.
   const otherHolds = plan.holds.filter((candidate) => !isSwarmWideHold(candidate));

@@ -1,4 +1,5 @@
 import { SKEP } from '../../../model/commands.ts';
+import { type Advice, clearedBy, commandStep } from '../../../model/diagnosis.ts';
 import type { Hold } from '../../../model/hold.ts';
 import { lostManagersIn, withLost } from '../../../model/hosts/lost.ts';
 import { describeUnreachableServers } from '../../../model/hosts/unreachable-cause.ts';
@@ -85,7 +86,7 @@ export function planRecovery(situation: Situation): OverridePlan | null {
   }
   const isUnlocked = recovery.how === 'survivor' && recovery.isUnlocked === true;
   const lockHold = isUnlocked ? null : lockedHold(nodes, desired.spec);
-  if (lockHold) return heldBy([{ ...lockHold, release: recoverWithKeyCommand(record) }]);
+  if (lockHold) return heldBy([{ ...lockHold, ...clearedBy(commandStep('', recoverWithKeyCommand(record))) }]);
   const electionWait = electionWaitMessage(situation);
   if (electionWait !== null) return waitingFor(electionWait);
   const continuingManager =
@@ -105,8 +106,8 @@ export function planRecovery(situation: Situation): OverridePlan | null {
       machine.engine || recovery.removes.includes(machine.id) ? [] : [machine],
     );
     const remediation = isUserProvided
-      ? describeUnreachableServers(unreachable, record.cluster).cure
-      : `the old managers respond: ${unreachableManagerAdvice(isManager(nodes, continuingManager))}`;
+      ? describeUnreachableServers(unreachable, record.cluster).nextSteps
+      : [`the old managers respond: ${unreachableManagerAdvice(isManager(nodes, continuingManager))}`];
     return heldBy([splitBrainHold(record, risks, remediation)]);
   }
   // skep cannot stop an unreachable server: see returned.ts.
@@ -225,11 +226,15 @@ const isManager = (nodes: readonly Node[], id: MachineId | null): boolean =>
 const canContinue = (nodes: readonly Node[], id: MachineId): boolean =>
   nodes.some(({ machine }) => machine.id === id && (machine.engine?.isManager || machine.engine?.holdsSwarm));
 
-const splitBrainHold = ({ cluster }: ClusterRecord, risks: readonly string[], remediation: string): Hold => ({
+const splitBrainHold = (
+  { cluster }: ClusterRecord,
+  risks: readonly string[],
+  remediation: readonly Advice[],
+): Hold => ({
   reason: 'QuorumLost',
   what: RECOVERY_ACTION,
   why: `an old manager may return: ${risks.join('; ')}`,
-  release: `${remediation}; then ${SKEP.recover(cluster)}`,
+  ...clearedBy(...remediation, commandStep('then ', SKEP.recover(cluster))),
 });
 
 const recoverWithKeyCommand = ({ cluster }: ClusterRecord): string => SKEP.recover(cluster, { unlockKeyFile: 'FILE' });
@@ -238,12 +243,12 @@ const autolockHold = (record: ClusterRecord): Hold => ({
   reason: 'QuorumLost',
   what: RECOVERY_ACTION,
   why: 'autolock is on, and Docker cannot force a new cluster from locked keys',
-  release: recoverWithKeyCommand(record),
+  ...clearedBy(commandStep('', recoverWithKeyCommand(record))),
 });
 
 const survivorHold = ({ cluster }: ClusterRecord, survivor: MachineId, reason: string): Hold => ({
   reason: 'QuorumLost',
   what: RECOVERY_ACTION,
   why: `${survivor} should have become the only manager, but ${reason}`,
-  release: `${SKEP.recover(cluster)} with another survivor`,
+  ...clearedBy(commandStep('', SKEP.recover(cluster), ' with another survivor')),
 });

@@ -1,5 +1,6 @@
 import type { ClusterSpec } from '../../../model/cluster-spec/schema.ts';
 import { REMEDIATION_COMMANDS, type RecoverArguments, SKEP } from '../../../model/commands.ts';
+import { type Advice, clearedBy, commandStep, losingData, type NextStep } from '../../../model/diagnosis.ts';
 import type { Hold } from '../../../model/hold.ts';
 import {
   describeDockerTimeout,
@@ -30,14 +31,16 @@ export function identityHold({ record, nodes, swarm }: LiveSituation): Hold | nu
     const reason = `the cluster record names swarm ${record.swarmId} but ${swarm.through} is in swarm ${swarm.id}${serviceCount > 0 ? `, with ${serviceCount} service(s)` : ''}`;
     // Never advise leaving a swarm that runs services.
     const leaveAdvice =
-      serviceCount > 0
-        ? ''
-        : `; or, because nothing runs in ${swarm.id}, on each of its machines: ${REMEDIATION_COMMANDS.leave(swarm.through, record.spec.spec.provider)}`;
+      serviceCount === 0 &&
+      commandStep(
+        `or, because nothing runs in ${swarm.id}, on each of its machines: `,
+        REMEDIATION_COMMANDS.leave(swarm.through, record.spec.spec.provider),
+      );
     return {
       reason: 'IdentityConflict',
       what: action,
       why: reason,
-      release: `swarm ${record.swarmId} responds again${leaveAdvice}`,
+      ...clearedBy(`swarm ${record.swarmId} responds again`, leaveAdvice),
     };
   }
   const machineByNodeId = new Map<string, string>();
@@ -47,7 +50,7 @@ export function identityHold({ record, nodes, swarm }: LiveSituation): Hold | nu
     const duplicate = machineByNodeId.get(id);
     if (duplicate) {
       const reason = `${duplicate} and ${machine.id} both report node ID ${id}`;
-      return { reason: 'IdentityConflict', what: action, why: reason, release: 'remove the duplicate' };
+      return { reason: 'IdentityConflict', what: action, why: reason, ...clearedBy('remove the duplicate') };
     }
     machineByNodeId.set(id, machine.id);
   }
@@ -58,7 +61,15 @@ export function identityHold({ record, nodes, swarm }: LiveSituation): Hold | nu
       reason: 'IdentityConflict',
       what: action,
       why: reason,
-      release: `if the swarm of ${machine.id} runs nothing that the other swarm lacks: ${REMEDIATION_COMMANDS.leave(machine.id, record.spec.spec.provider)}, or remove its machine`,
+      ...clearedBy(
+        losingData(
+          commandStep(
+            `if the swarm of ${machine.id} runs nothing that the other swarm lacks: `,
+            REMEDIATION_COMMANDS.leave(machine.id, record.spec.spec.provider),
+            ', or remove its machine',
+          ),
+        ),
+      ),
     };
   }
   const lockHold = lockedHold(nodes, record.spec);
@@ -68,13 +79,15 @@ export function identityHold({ record, nodes, swarm }: LiveSituation): Hold | nu
     reason: 'MembershipUnsettled',
     what: action,
     why: 'the certificate authority is being rotated',
-    release: [
+    ...clearedBy(
       'the rotation completes',
-      ...downMembers.map(
-        (member) =>
-          `if ${member.hostname} never returns: ${REMEDIATION_COMMANDS.removeMember(record.cluster, member.hostname)}`,
+      ...downMembers.map((member) =>
+        commandStep(
+          `if ${member.hostname} never returns: `,
+          REMEDIATION_COMMANDS.removeMember(record.cluster, member.hostname),
+        ),
       ),
-    ].join('; '),
+    ),
   };
 }
 
@@ -87,7 +100,7 @@ export function lockedHold(nodes: readonly Node[], { spec }: ClusterSpec): Hold 
     reason: 'Locked',
     what: 'every change to the swarm',
     why: reason,
-    release: REMEDIATION_COMMANDS.unlock(id, spec.provider),
+    ...clearedBy(commandStep('', REMEDIATION_COMMANDS.unlock(id, spec.provider))),
   };
 }
 
@@ -120,10 +133,19 @@ export function planUnreachableSwarm(
   const lockHold = lockedHold(nodes, desired.spec);
   if (lockHold) {
     if (desired.pools[0].count === 1) return heldPlan(lockHold);
-    const recoveryAdvice = `if the other managers are permanently lost: ${SKEP.recover(record.cluster, { unlockKeyFile: 'FILE' })}`;
+    const recoveryAdvice = commandStep(
+      'if the other managers are permanently lost: ',
+      SKEP.recover(record.cluster, { unlockKeyFile: 'FILE' }),
+    );
     return heldPlan({
       ...lockHold,
-      release: `${lockHold.release}, and repeat on a majority of the managers, because the swarm needs a quorum; ${recoveryAdvice}`,
+      ...clearedBy(
+        ...lockHold.nextSteps.map((step) => ({
+          ...step,
+          text: `${step.text}, and repeat on a majority of the managers, because the swarm needs a quorum`,
+        })),
+        recoveryAdvice,
+      ),
     });
   }
   const managers = nodes.filter((node) => node.machine.pool === MANAGERS);
@@ -155,26 +177,31 @@ export function planUnreachableSwarm(
     const machines = unreachable.map(({ machine }) => machine);
     const count = `${unreachable.length} of ${total} managers`;
     if (usesExistingMachines(record.spec.spec.provider)) {
-      const { why: reason, release } = unreachableServersAdvice(record, machines);
+      const { why: reason, ...advice } = unreachableServersAdvice(record, machines);
       return heldPlan({
         reason: 'SwarmUnreachable',
         what: BLOCKED_ACTION,
         why: `${reason}; ${count} are unreachable`,
-        release,
+        ...advice,
       });
     }
     const lostHold = lostInstancesHold(situation, machines);
     if (lostHold) return heldPlan(lostHold);
     const reason = `${count} are running but unreachable: ${machines.map(describeUnreachableEngine).join('; ')}`;
     const release = machines.every(({ isPaused }) => isPaused)
-      ? REMEDIATION_COMMANDS.unpause(machines.map(({ id }) => id).join(' '))
+      ? commandStep('', REMEDIATION_COMMANDS.unpause(machines.map(({ id }) => id).join(' ')))
       : `their engines respond: ${unreachableManagerAdvice(false)}`;
-    return heldPlan({ reason: 'SwarmUnreachable', what: BLOCKED_ACTION, why: reason, release });
+    return heldPlan({ reason: 'SwarmUnreachable', what: BLOCKED_ACTION, why: reason, ...clearedBy(release) });
   }
   const expired = managers.filter(({ machine }) => isExpired(machine)).map(({ machine }) => machine.id);
   if (expired.length > 0 && reachable.length + expired.length > total / 2) {
     const reason = `${expired.join(', ')}: the certificate expired while the node was offline, and cannot be renewed without a quorum`;
-    return heldPlan({ reason: 'QuorumLost', what: BLOCKED_ACTION, why: reason, release: recoverCommand(record) });
+    return heldPlan({
+      reason: 'QuorumLost',
+      what: BLOCKED_ACTION,
+      why: reason,
+      ...clearedBy(commandStep('', recoverCommand(record))),
+    });
   }
   const condition =
     leaderlessSince === null
@@ -187,7 +214,7 @@ export function planUnreachableSwarm(
     reason: 'QuorumLost',
     what: BLOCKED_ACTION,
     why: reason,
-    release: quorumLossRemedy(record, reachable, managers),
+    ...clearedBy(...quorumLossRemedy(record, reachable, managers)),
   });
 }
 
@@ -221,13 +248,13 @@ export const unreachableManagerAdvice = (hasOtherCopy: boolean): string =>
 export function unreachableServersAdvice(
   record: ClusterRecord,
   unreachable: readonly UnreachableServer[],
-): Pick<Hold, 'why' | 'release'> {
-  const { why: reason, cure } = describeUnreachableServers(unreachable, record.cluster);
+): Pick<Hold, 'why' | 'release' | 'nextSteps'> {
+  const { why: reason, nextSteps } = describeUnreachableServers(unreachable, record.cluster);
   const mayBeLost = unreachable.every((machine) => outageEvidenceOf(machine) === 'off');
   const declareLostCommand = recoverCommand(record, { lost: unreachable.map(({ id }) => id) });
   return {
     why: reason,
-    release: mayBeLost ? `${cure}; only if they are permanently off: ${declareLostCommand}` : cure,
+    ...clearedBy(...nextSteps, mayBeLost && commandStep('only if they are permanently off: ', declareLostCommand)),
   };
 }
 
@@ -286,14 +313,17 @@ export function planUnreachableManagers(situation: Situation): UnreachablePlan {
   const detail = 'no other machine reports being in the swarm';
   if (usesExistingMachines(record.spec.spec.provider)) {
     // Include recently started managers, because an operator who declares managers lost must name all unreachable ones.
-    const { why: reason, release } = unreachableServersAdvice(record, unreachable);
-    return heldPlan({ reason: 'SwarmUnreachable', what: BLOCKED_ACTION, why: `${reason}; ${detail}`, release });
+    const { why: reason, ...advice } = unreachableServersAdvice(record, unreachable);
+    return heldPlan({ reason: 'SwarmUnreachable', what: BLOCKED_ACTION, why: `${reason}; ${detail}`, ...advice });
   }
   const lostHold = lostInstancesHold(situation, unreachable);
   if (lostHold) return heldPlan(lostHold);
   const reason = `the engine of ${machines.map(({ id }) => id).join(', ')} is unreachable, and ${detail}`;
-  const release = `their engines respond: ${unreachableManagerAdvice(false)}; if they are permanently lost: ${recoverCommand(record)}`;
-  return heldPlan({ reason: 'SwarmUnreachable', what: BLOCKED_ACTION, why: reason, release });
+  const advice = clearedBy(
+    `their engines respond: ${unreachableManagerAdvice(false)}`,
+    commandStep('if they are permanently lost: ', recoverCommand(record)),
+  );
+  return heldPlan({ reason: 'SwarmUnreachable', what: BLOCKED_ACTION, why: reason, ...advice });
 }
 
 /**
@@ -310,12 +340,13 @@ export const canOnlyBeTerminated = ({ state, engine, unhealthy, leaving }: Machi
 function lostInstancesHold({ record, nodes }: Situation, unreachable: readonly Machine[]): Hold | null {
   if (!unreachable.every((machine) => canOnlyBeTerminated(machine, record.spec))) return null;
   const hasSurvivor = nodes.some(({ machine }) => machine.engine?.isManager);
-  const command = hasSurvivor ? recoverCommand(record) : SKEP.recover(record.cluster, { startOver: true });
+  const ifLost = 'if the managers are permanently lost: ';
+  const recovery = hasSurvivor ? commandStep(ifLost, recoverCommand(record)) : startOverStep(ifLost, record.cluster);
   return {
     reason: 'SwarmUnreachable',
     what: BLOCKED_ACTION,
     why: `no report from the manager ${unreachable.map(({ id }) => id).join(', ')}, which Auto Scaling lists as unhealthy or terminating`,
-    release: `start any instance that is only stopped, in the EC2 console; if the managers are permanently lost: ${command}`,
+    ...clearedBy('start any instance that is only stopped, in the EC2 console', recovery),
   };
 }
 
@@ -323,9 +354,16 @@ function lostInstancesHold({ record, nodes }: Situation, unreachable: readonly M
  * Tells the operator how to regain a lost quorum. Suggests the first reachable manager as the survivor, or a restore or
  * a new swarm if no manager machine exists.
  */
-function quorumLossRemedy(record: ClusterRecord, [survivor]: readonly MachineId[], managers: readonly Node[]): string {
+function quorumLossRemedy(
+  record: ClusterRecord,
+  [survivor]: readonly MachineId[],
+  managers: readonly Node[],
+): readonly Advice[] {
   if (managers.length === 0) return noSurvivorRemedy(record.cluster);
-  return `enough managers return (skep starts stopped ones); if they are permanently lost: ${recoverCommand(record, { survivor })}`;
+  return [
+    'enough managers return (skep starts stopped ones)',
+    commandStep('if they are permanently lost: ', recoverCommand(record, { survivor })),
+  ];
 }
 
 /** The `skep recover` command to suggest, with the unlock key option if autolock is on. */
@@ -333,16 +371,34 @@ const recoverCommand = ({ cluster, security }: ClusterRecord, options: RecoverAr
   SKEP.recover(cluster, { ...options, ...(security?.autolock && { unlockKeyFile: 'FILE' }) });
 
 /** Tells the operator what to do when no manager survives: restore a backup or start over. */
-const noSurvivorRemedy = (cluster: string): string =>
-  `the managers return with their disks; if they are permanently lost: ${SKEP.recover(cluster, { from: 'BACKUP', keyFile: 'FILE' })}, or without a backup: ${SKEP.recover(cluster, { startOver: true })}`;
+const noSurvivorRemedy = (cluster: string): readonly Advice[] => [
+  'the managers return with their disks',
+  losingData(
+    commandStep(
+      'if they are permanently lost: ',
+      SKEP.recover(cluster, { from: 'BACKUP', keyFile: 'FILE' }),
+      ' (later changes to the swarm are lost)',
+    ),
+  ),
+  startOverStep('or without a backup: ', cluster),
+];
+
+const startOverStep = (condition: string, cluster: string): NextStep =>
+  losingData(
+    commandStep(
+      condition,
+      SKEP.recover(cluster, { startOver: true }),
+      " (the swarm's services, secrets and configs are lost)",
+    ),
+  );
 
 /** The hold for a cluster whose record names a swarm although no machine is in one. */
 export function swarmGoneHold(record: ClusterRecord, machines: readonly Machine[]): Hold {
   const holders = machines.filter(({ engine }) => engine?.holdsSwarm).map(({ id }) => id);
-  const [detail, release] =
+  const [detail, advice] =
     holders.length > 0
-      ? [`the disk of ${holders.join(', ')} holds that swarm's state`, recoverCommand(record)]
+      ? [`the disk of ${holders.join(', ')} holds that swarm's state`, [commandStep('', recoverCommand(record))]]
       : ['skep never creates a second swarm automatically', noSurvivorRemedy(record.cluster)];
   const reason = `the cluster record names swarm ${record.swarmId} but no machine is in a swarm; ${detail}`;
-  return { reason: 'SwarmUnreachable', what: BLOCKED_ACTION, why: reason, release };
+  return { reason: 'SwarmUnreachable', what: BLOCKED_ACTION, why: reason, ...clearedBy(...advice) };
 }

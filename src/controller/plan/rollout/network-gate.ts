@@ -1,4 +1,5 @@
 import { SKEP } from '../../../model/commands.ts';
+import { clearedBy, commandStep } from '../../../model/diagnosis.ts';
 import type { Hold } from '../../../model/hold.ts';
 import { formatList } from '../../../model/network/detect-faults.ts';
 import { isFaultConfirmed, type TrackedFault } from '../../../model/network/watch.ts';
@@ -91,7 +92,10 @@ function forcedRolloutBlocker(situation: LiveSituation, rollout: Rollout): Wait 
     reason: 'CanaryFailed',
     what: 'continue the rollout',
     why: fault.saw,
-    release: `${remedyForFault(record.cluster, fault, nameOf)}; or, to continue anyway: ${SKEP.rolloutNow(record.cluster)}`,
+    ...clearedBy(
+      ...remedyForFault(record.cluster, fault, nameOf),
+      commandStep('or, to continue anyway: ', SKEP.rolloutNow(record.cluster)),
+    ),
     ask: 'rollout',
   };
 }

@@ -1,5 +1,6 @@
 import { SKEP } from '../../../model/commands.ts';
 import type { DesiredPool } from '../../../model/desired.ts';
+import { clearedBy, commandStep } from '../../../model/diagnosis.ts';
 import type { Hold } from '../../../model/hold.ts';
 import { formatUtcTime } from '../../../model/iso-time.ts';
 import type { Wait } from '../../../model/plan.ts';
@@ -222,14 +223,14 @@ export function gateOf(situation: Situation, input: GateInput): RolloutGate {
   const abortIntent = isAborted(record);
   if (abortIntent) {
     const reason = `the rollout was aborted by ${abortIntent.by}${abortIntent.reason ? `: ${abortIntent.reason}` : ''}`;
-    const remediation = `${SKEP.rolloutNow(record.cluster)}, or change the spec`;
+    const remediation = commandStep('', SKEP.rolloutNow(record.cluster), ', or change the spec');
     return {
       open: false,
       hold: {
         reason: 'ReplacementHeld',
         what: 'replace outdated nodes',
         why: reason,
-        release: remediation,
+        ...clearedBy(remediation),
         ask: 'rollout',
         isWished: true,
       },
@@ -269,7 +270,7 @@ export function maintenanceWindowHold({ desired, record, now }: Situation, actio
     reason: 'OutsideWindow',
     what: action,
     why: `no maintenance window is open; ${nextWindow}`,
-    release: `a window opens, or ${SKEP.rolloutNow(record.cluster)}`,
+    ...clearedBy(commandStep('a window opens, or ', SKEP.rolloutNow(record.cluster))),
     ask: 'rollout',
   };
 }
@@ -299,7 +300,9 @@ function regressionGate(
       reason: isCanary ? 'CanaryFailed' : 'ReplacementHeld',
       what: `replace outdated nodes of ${pool.name}`,
       why: `${regression}, since ${formatUtcTime(since)}`,
-      release: `the cluster is healthy again, or change the spec, or ${SKEP.rolloutNow(record.cluster)}`,
+      ...clearedBy(
+        commandStep('the cluster is healthy again, or change the spec, or ', SKEP.rolloutNow(record.cluster)),
+      ),
       ask: 'rollout',
     },
   };

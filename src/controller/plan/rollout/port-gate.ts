@@ -1,4 +1,5 @@
 import { REMEDIATION_COMMANDS, SKEP } from '../../../model/commands.ts';
+import { clearedBy, commandStep } from '../../../model/diagnosis.ts';
 import type { Hold } from '../../../model/hold.ts';
 import { formatList } from '../../../model/network/detect-faults.ts';
 import type { Wait } from '../../../model/plan.ts';
@@ -77,12 +78,15 @@ function waitOrHold(
   const nameOf = (node: string): string => swarm.members.find(({ id }) => id === node)?.hostname ?? node;
   const remedy = cause
     ? remedyForFault(record.cluster, cause, nameOf)
-    : `the port answers again; or stop probing the service: ${REMEDIATION_COMMANDS.stopProbing(record.cluster, service.name)}`;
+    : [
+        'the port answers again',
+        commandStep('or stop probing the service: ', REMEDIATION_COMMANDS.stopProbing(record.cluster, service.name)),
+      ];
   return {
     reason: 'CanaryFailed',
     what: action,
     why: problem,
-    release: `${remedy}; or, to continue anyway: ${SKEP.rolloutNow(record.cluster)}`,
+    ...clearedBy(...remedy, commandStep('or, to continue anyway: ', SKEP.rolloutNow(record.cluster))),
     ask: 'rollout',
   };
 }

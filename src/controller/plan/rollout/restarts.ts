@@ -1,4 +1,5 @@
 import { REMEDIATION_COMMANDS, SKEP } from '../../../model/commands.ts';
+import { clearedBy, commandStep } from '../../../model/diagnosis.ts';
 import type { Hold } from '../../../model/hold.ts';
 import { MANAGERS } from '../../../model/ids.ts';
 import { formatUtcTime } from '../../../model/iso-time.ts';
@@ -210,13 +211,16 @@ function restartHold({ node, isRequested }: PendingRestart, situation: LiveSitua
   );
   if (blockingCondition) {
     const remediation = blockingCondition.atConsole
-      ? `with an operator at the server's console, run: ${SKEP.reboot(situation.record.cluster, machine.id)}`
+      ? commandStep(
+          "with an operator at the server's console, run: ",
+          SKEP.reboot(situation.record.cluster, machine.id),
+        )
       : 'fix the problem on the server; skep checks again within 15 minutes';
     return {
       reason: 'ReplacementHeld',
       what: action,
       why: `the server might not come back up: ${blockingCondition.what}`,
-      release: remediation,
+      ...clearedBy(remediation),
     };
   }
   if (member?.manager && situation.swarm.security?.autolock) {
@@ -225,7 +229,7 @@ function restartHold({ node, isRequested }: PendingRestart, situation: LiveSitua
       reason: 'ReplacementHeld',
       what: action,
       why: reason,
-      release: REMEDIATION_COMMANDS.disableAutolock(situation.record.cluster),
+      ...clearedBy(commandStep('', REMEDIATION_COMMANDS.disableAutolock(situation.record.cluster))),
     };
   }
   return (
@@ -362,12 +366,18 @@ const failedHold = ({ record }: Situation, { machine }: Restart, reason: string,
   reason: 'CanaryFailed',
   what: `restart ${machine}`,
   why: reason,
-  release: `fix the problem on ${machine}: skep retries every 30 seconds${hasStarted ? '' : `; or cancel the reboot: ${SKEP.abort(record.cluster)}`}`,
+  ...clearedBy(
+    `fix the problem on ${machine}: skep retries every 30 seconds`,
+    !hasStarted && commandStep('or cancel the reboot: ', SKEP.abort(record.cluster)),
+  ),
 });
 
 const unreachableAfterRebootHold = ({ record }: Situation, { machine, at: requestedAt }: Restart): Hold => ({
   reason: 'CanaryFailed',
   what: 'restart other servers',
   why: `${machine} was rebooted at ${formatUtcTime(requestedAt)} and is unreachable`,
-  release: `check the server's console; wait until it is back, or continue without it: ${SKEP.retry(record.cluster, 'reboot')}`,
+  ...clearedBy(
+    "check the server's console",
+    commandStep('wait until it is back, or continue without it: ', SKEP.retry(record.cluster, 'reboot')),
+  ),
 });

@@ -1,4 +1,5 @@
 import { SKEP } from '../../../model/commands.ts';
+import { clearedBy, commandStep } from '../../../model/diagnosis.ts';
 import type { Hold } from '../../../model/hold.ts';
 import { isFaultConfirmed } from '../../../model/network/watch.ts';
 import type { Wait } from '../../../model/plan.ts';
@@ -61,7 +62,10 @@ function reactivationBlocker(node: Node, situation: LiveSituation): Wait | Hold 
     reason: 'CanaryFailed',
     what: `let ${machine.id} accept tasks`,
     why: `it is up to date, but ${fault.saw}`,
-    release: `${remedyForFault(record.cluster, fault, () => machine.id)}; or, to continue anyway: ${SKEP.rolloutNow(record.cluster)}`,
+    ...clearedBy(
+      ...remedyForFault(record.cluster, fault, () => machine.id),
+      commandStep('or, to continue anyway: ', SKEP.rolloutNow(record.cluster)),
+    ),
     ask: 'rollout',
   };
 }

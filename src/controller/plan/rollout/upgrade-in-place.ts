@@ -1,4 +1,5 @@
 import { SKEP } from '../../../model/commands.ts';
+import { type Advice, clearedBy, commandStep } from '../../../model/diagnosis.ts';
 import type { Hold } from '../../../model/hold.ts';
 import { MANAGERS } from '../../../model/ids.ts';
 import { formatUtcTime } from '../../../model/iso-time.ts';
@@ -127,7 +128,10 @@ export function budgetExhausted(
     };
   const reason = `${shortage}, and rollout.maxUnavailable allows ${maxUnavailableOf(pool)}`;
   const remediation = 'restore these nodes, raise rollout.maxUnavailable, or lower count';
-  return { ...NO_UPGRADES, holds: [{ reason: 'ReplacementHeld', what: action, why: reason, release: remediation }] };
+  return {
+    ...NO_UPGRADES,
+    holds: [{ reason: 'ReplacementHeld', what: action, why: reason, ...clearedBy(remediation) }],
+  };
 }
 
 /**
@@ -136,12 +140,14 @@ export function budgetExhausted(
  */
 function preflightHold(situation: LiveSituation, blockedNodes: readonly Node[]): Hold {
   const retryTimes = blockedNodes.flatMap(({ machine }) => machine.stale?.triesAgainAt ?? []);
-  const nextAttempt = describeNextAttempt(situation, retryTimes.length > 0 ? Math.max(...retryTimes) : undefined);
+  const retryAt = retryTimes.length > 0 ? Math.max(...retryTimes) : undefined;
   return {
     reason: 'ReplacementHeld',
     what: 'upgrade the engines',
     why: blockedNodes.map(({ machine }) => `${machine.id}: ${machine.stale?.hindrance}`).join('; '),
-    release: `fix the problem (skep checks again ${nextAttempt}), or revert spec.engine.version`,
+    ...clearedBy(
+      nextAttemptStep('fix the problem (skep checks again ', situation, retryAt, '), or revert spec.engine.version'),
+    ),
   };
 }
 
@@ -195,14 +201,24 @@ export function maintenanceHold(
 
 /** The hold for a failed upgrade. The machine stays drained, and no other upgrade starts. */
 function failedHold(situation: LiveSituation, machine: string, reason: string, retryAt?: number): Hold {
-  const remediation = `fix the problem on ${machine}: skep retries ${describeNextAttempt(situation, retryAt)}`;
-  return { reason: 'CanaryFailed', what: `upgrade ${machine}`, why: reason, release: remediation };
+  const remediation = nextAttemptStep(`fix the problem on ${machine}: skep retries `, situation, retryAt);
+  return { reason: 'CanaryFailed', what: `upgrade ${machine}`, why: reason, ...clearedBy(remediation) };
 }
 
-const describeNextAttempt = ({ desired: { cluster } }: LiveSituation, retryAt?: number): string =>
+/** A step that says, between `before` and `after`, when skep tries again. */
+const nextAttemptStep = (
+  before: string,
+  { desired: { cluster } }: LiveSituation,
+  retryAt?: number,
+  after = '',
+): Advice =>
   retryAt === undefined
-    ? 'every 30 seconds'
-    : `at ${formatUtcTime(retryAt)}, or immediately after: ${SKEP.retry(cluster, 'rollout')}`;
+    ? `${before}every 30 seconds${after}`
+    : commandStep(
+        `${before}at ${formatUtcTime(retryAt)}, or immediately after: `,
+        SKEP.retry(cluster, 'rollout'),
+        after,
+      );
 
 /** The next steps, holds and waits for a machine being upgraded. */
 export function planInPlaceUpgrade(situation: LiveSituation, removal: LeavingNode): readonly (Step | Hold | Wait)[] {

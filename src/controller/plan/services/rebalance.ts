@@ -1,4 +1,5 @@
 import { durationMs } from '../../../model/cluster-spec/duration.ts';
+import { clearedBy } from '../../../model/diagnosis.ts';
 import type { Hold } from '../../../model/hold.ts';
 import type { Rebalance, Rollout } from '../../../model/record.ts';
 import type { Step } from '../../../model/step.ts';
@@ -73,7 +74,7 @@ export function planRebalance(
       reason: 'Unplaceable',
       what: `rebalance service ${service.name}`,
       why: 'its update is paused, and rebalancing the service would restart that update',
-      release: pausedUpdateRemedy(cluster, service),
+      ...clearedBy(pausedUpdateRemedy(cluster, service)),
     }),
   );
   return { steps: [], holds, waits: [], next: deferred.length > 0 ? { services: deferred, begunAt: null } : null };

@@ -4,6 +4,7 @@ import type { Clock } from '../../../base/clock.ts';
 import { fail, ok, type Result } from '../../../base/result.ts';
 import { BALANCER_REMEDY, BALANCERS_UNSUPPORTED } from '../../../model/aws-controller.ts';
 import { AWS_CLI } from '../../../model/commands.ts';
+import { describeSteps } from '../../../model/diagnosis.ts';
 import type { AsyncResult, Problem } from '../../../model/problem.ts';
 import type { ClusterRef } from '../../refs.ts';
 import { setTargets } from '../autoscaling/targets.ts';
@@ -122,13 +123,13 @@ export function createBalancer({ owner, cloudformation, autoscaling, clock }: Ba
       const action = stack ? actionForStatus(stack.status) : 'make';
       if (awaitedStackOf(ref, sweep)) return ok(undefined);
       if (stack && action === 'person')
-        return refused(`the stack is ${stack.status}: ${stackRemediation(stack.status, name)}`);
+        return refused(`the stack is ${stack.status}: ${describeSteps(stackRemediation(stack.status, name))}`);
       const failed = stack ? await callAws(name, signal, () => failureOf(desired, stack, signal)) : ok(null);
       if (!failed.ok) return failed;
       if (failed.value) {
         const parts = [
           failed.value,
-          oldAccountRemediation(ref.cluster, failed.value) ?? [],
+          oldAccountRemediation(ref.cluster, failed.value)?.text ?? [],
           BALANCERS_UNSUPPORTED.test(failed.value) ? BALANCER_REMEDY : [],
           'skep retries this change after ten minutes',
         ];

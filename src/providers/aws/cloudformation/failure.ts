@@ -1,5 +1,6 @@
 import { type CloudFormationClient, DescribeStackEventsCommand, type StackEvent } from '@aws-sdk/client-cloudformation';
 import { SKEP } from '../../../model/commands.ts';
+import { commandStep, type NextStep } from '../../../model/diagnosis.ts';
 import { ACCOUNT_STACK } from '../names.ts';
 import type { DescribedStack } from './stacks.ts';
 
@@ -75,9 +76,13 @@ export const describeFailed = ({ status }: DescribedStack, failure: Failure | nu
   failure ? `the stack is ${status}: ${failure.cause}` : `the stack is ${status}`;
 
 /** Null unless the stack role was denied a read that the current account template allows. */
-export const oldAccountRemediation = (cluster: string, cause: string): string | null =>
+export const oldAccountRemediation = (cluster: string, cause: string): NextStep | null =>
   /iam:Get(Role|InstanceProfile)\b|ec2:(GetSecurityGroupsForVpc|ValidateSecurityGroupQuotasForInterface)/.test(cause)
-    ? `the stack ${ACCOUNT_STACK} is outdated: ${SKEP.install(cluster)} updates it, or, for a controller that you run yourself, deploy it again as in docs/guides/aws-manual.md`
+    ? commandStep(
+        `the stack ${ACCOUNT_STACK} is outdated: `,
+        SKEP.install(cluster),
+        ' updates it, or, for a controller that you run yourself, deploy it again as in docs/guides/aws-manual.md',
+      )
     : null;
 
 const failureOf = (

@@ -1,5 +1,6 @@
 import type { StackStatus } from '@aws-sdk/client-cloudformation';
 import { AWS_CLI } from '../../../model/commands.ts';
+import { commandStep, losingData, type NextStep } from '../../../model/diagnosis.ts';
 import { isPoolStack } from '../names.ts';
 import type { DescribedStack, Outputs } from './stacks.ts';
 
@@ -71,22 +72,37 @@ export const isCreateFailed = (status: StackStatus): boolean => STACK_ACTIONS[st
  * Returns the remediation for a stack that needs manual intervention.
  * @param resource logical ID of the blocking resource
  */
-export function stackRemediation(status: StackStatus, stack: string, resource?: string | null): string {
+export function stackRemediation(status: StackStatus, stack: string, resource?: string | null): readonly NextStep[] {
   switch (status) {
     case 'UPDATE_ROLLBACK_FAILED':
       return resource
-        ? `fix the cause, then run ${AWS_CLI.continueRollback(stack)}; or skip ${resource}: ${AWS_CLI.continueRollback(stack, resource)}`
-        : AWS_CLI.continueRollback(stack);
+        ? [
+            commandStep('fix the cause, then run ', AWS_CLI.continueRollback(stack)),
+            commandStep(`or skip ${resource}: `, AWS_CLI.continueRollback(stack, resource)),
+          ]
+        : [commandStep('', AWS_CLI.continueRollback(stack))];
     case 'UPDATE_FAILED':
-      return AWS_CLI.rollBackStack(stack);
+      return [commandStep('', AWS_CLI.rollBackStack(stack))];
     case 'CREATE_FAILED':
-      return `${AWS_CLI.deleteStack(stack)}, then skep recreates the stack; or set onStackFailure: Rollback`;
+      return [
+        commandStep('', AWS_CLI.deleteStack(stack), ', then skep recreates the stack'),
+        { text: 'or set onStackFailure: Rollback' },
+      ];
     case 'DELETE_FAILED':
       // CloudFormation times out waiting for instances with scale-in protection.
       return isPoolStack(stack)
-        ? `${AWS_CLI.deleteGroup(stack)}, which terminates its machines and deletes their local volumes${stack.endsWith('-Pool-managers') ? ", and with them the swarm's state" : ''}, then ${AWS_CLI.deleteStack(stack)}`
-        : `${AWS_CLI.deleteStack(stack)}, which terminates its machines`;
+        ? [
+            losingData(
+              commandStep(
+                '',
+                AWS_CLI.deleteGroup(stack),
+                `, which terminates its machines and deletes their local volumes${stack.endsWith('-Pool-managers') ? ", and with them the swarm's state" : ''}`,
+              ),
+            ),
+            losingData(commandStep('then ', AWS_CLI.deleteStack(stack))),
+          ]
+        : [losingData(commandStep('', AWS_CLI.deleteStack(stack), ', which terminates its machines'))];
     default:
-      return `see the stack ${stack} in the CloudFormation console`;
+      return [{ text: `see the stack ${stack} in the CloudFormation console` }];
   }
 }

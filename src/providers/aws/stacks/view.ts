@@ -1,5 +1,6 @@
 import type { CloudFormationClient } from '@aws-sdk/client-cloudformation';
 import { AWS_CLI, SKEP } from '../../../model/commands.ts';
+import { type Advice, clearedBy, commandStep, type NextStep } from '../../../model/diagnosis.ts';
 import type { SharedInfrastructure } from '../../../model/observed.ts';
 import { isPaused, PAUSED, resumeLaunchesCommand } from '../autoscaling/processes.ts';
 import { hasLaunchTemplateDrift } from '../autoscaling/restore.ts';
@@ -20,8 +21,8 @@ import type { CloudFormationPlan } from './stack-plan.ts';
 
 /** Delay before retrying a failed or rejected change. A different change is attempted immediately. */
 const RETRY_DELAY_MS = 600_000;
-const retryAdvice = (cluster: string): string =>
-  `skep retries this change after ten minutes, or at once after ${SKEP.retry(cluster, 'rollout')}`;
+const retryAdvice = (cluster: string): NextStep =>
+  commandStep('skep retries this change after ten minutes, or at once after ', SKEP.retry(cluster, 'rollout'));
 
 /** A change that AWS rejected. */
 export interface Refusal {
@@ -80,9 +81,9 @@ export async function viewStacks(
   };
 }
 
-const stuckOf = ({ name }: CloudFormationPlan, reason: string, release: string): Stuck => ({
+const stuckOf = ({ name }: CloudFormationPlan, reason: string, ...advice: readonly Advice[]): Stuck => ({
   why: `${name}: ${reason}`,
-  release,
+  ...clearedBy(...advice),
 });
 
 /** Finds a stack that needs manual repair or cannot match the cluster spec. */
@@ -98,7 +99,7 @@ async function faultIn(
     const message = describeFailed(stack, failure);
     const reason = redactStackMessage(message, desired, stack);
     const release = stackRemediation(stack.status, name, failure?.resource);
-    return stuckOf(blocked, reason === message ? reason : `the stack is ${stack.status}. ${reason}`, release);
+    return stuckOf(blocked, reason === message ? reason : `the stack is ${stack.status}. ${reason}`, ...release);
   }
   const faulty = plans.find(({ desired }) => desired?.fault);
   const release = faulty?.desired?.customTemplate
@@ -121,8 +122,8 @@ function refusalIn(plans: readonly CloudFormationPlan[], options: ViewOptions): 
     const { desired, differences } = plan;
     const refusal = desired && differences.length > 0 ? refusals.get(nameOfChange(desired, plan)) : undefined;
     if (!desired || !refusal || isRetryDue(refusal.at, options)) continue;
-    const release = `revert the change in the spec, or apply it manually; ${retryAdvice(options.cluster)}`;
-    return stuckOf(plan, redactSecrets(refusal.reason, secretsOf(desired)), release);
+    const release = 'revert the change in the spec, or apply it manually';
+    return stuckOf(plan, redactSecrets(refusal.reason, secretsOf(desired)), release, retryAdvice(options.cluster));
   }
   return null;
 }
@@ -144,7 +145,7 @@ async function failureIn(
       oldAccountRemediation(options.cluster, failure.cause) ??
       'if the spec is the cause, correct it';
     const reason = redactSecrets(failure.cause, secretsOf(desired));
-    return stuckOf(plan, reason, `${release}; ${retryAdvice(options.cluster)}`);
+    return stuckOf(plan, reason, release, retryAdvice(options.cluster));
   }
   return null;
 }
@@ -156,10 +157,14 @@ async function failureIn(
 function missingBoundaryRemediation(
   cause: string,
   { parameters: { NodeBoundary: boundary } }: DesiredStack,
-): string | null {
+): NextStep | null {
   const role = /iam:PutRolePolicy on resource: role (\S+)/.exec(cause)?.[1];
   return role && boundary
-    ? `the role was created without a permissions boundary: run ${AWS_CLI.setBoundary(role, boundary)}, and repeat for the cluster's other role`
+    ? commandStep(
+        'the role was created without a permissions boundary: run ',
+        AWS_CLI.setBoundary(role, boundary),
+        ", and repeat for the cluster's other role",
+      )
     : null;
 }
 
@@ -170,9 +175,13 @@ function launchBlockerOf(plan: CloudFormationPlan, { group, bound }: PoolGroup):
   const isStable = action === 'change' && desired !== null && changes.length === 0;
   if (bound === null && stack && isStable && hasLaunchTemplateDrift(group, stack)) {
     const release = AWS_CLI.setLaunchTemplate(group.name, `${stack.outputs?.LaunchTemplateVersion}`);
-    return stuckOf(plan, 'its Auto Scaling group launches machines that differ from the spec', release);
+    return stuckOf(
+      plan,
+      'its Auto Scaling group launches machines that differ from the spec',
+      commandStep('', release),
+    );
   }
-  return isPaused(group) ? stuckOf(plan, PAUSED, resumeLaunchesCommand(group)) : null;
+  return isPaused(group) ? stuckOf(plan, PAUSED, commandStep('', resumeLaunchesCommand(group))) : null;
 }
 
 const growable = (plans: readonly CloudFormationPlan[]): readonly string[] =>
@@ -195,12 +204,15 @@ export async function viewDeletingStacks(
     const failure = await lastFailure(client, id, signal);
     if (failure === null && status === 'DELETE_IN_PROGRESS') continue;
     const reason = `${name} could not be deleted: ${failure ? redactStackMessage(failure.cause, desired, stack) : 'CloudFormation gave no reason'}`;
-    return { ...view, stuck: { why: reason, release: deletionRemediation(name, failure) } };
+    return { ...view, stuck: { why: reason, ...clearedBy(...deletionRemediation(name, failure)) } };
   }
   return view;
 }
 
-function deletionRemediation(stack: string, failure: Failure | null): string {
+function deletionRemediation(stack: string, failure: Failure | null): readonly Advice[] {
   const hint = 'fix the cause, and skep retries automatically';
-  return failure?.resource ? `${hint}; or retain that resource: ${AWS_CLI.deleteStack(stack, failure.resource)}` : hint;
+  return [
+    hint,
+    failure?.resource && commandStep('or retain that resource: ', AWS_CLI.deleteStack(stack, failure.resource)),
+  ];
 }

@@ -1,5 +1,6 @@
 import type { Clock } from '../../../base/clock.ts';
 import { describeError, type EventSink } from '../../../base/events.ts';
+import { remediedBy } from '../../../model/diagnosis.ts';
 import type { ClusterName } from '../../../model/ids.ts';
 import type { GitStatus } from '../../../model/status/fleet-status.ts';
 import type { Notice } from '../../../model/status/status.ts';
@@ -64,7 +65,11 @@ export function createGitFollower({ target, cluster, clock, sink }: GitFollowerO
     const noticeOf = (failed: string, error: unknown, consequence: string): Notice => {
       const problem =
         error instanceof GitProblem ? error : diagnose(describeError(error), clone.source, clone.remedies);
-      return { kind: 'ControllerTask', what: `${failed}: ${problem.message}${consequence}`, cure: problem.remedy };
+      return {
+        kind: 'ControllerTask',
+        what: `${failed}: ${problem.message}${consequence}`,
+        ...remediedBy(problem.remedy),
+      };
     };
     let failed = `skep cannot fetch the branch ${branch}`;
     let fetched = '';
@@ -96,7 +101,11 @@ export function createGitFollower({ target, cluster, clock, sink }: GitFollowerO
       else status = null;
     } catch (error) {
       const cure = error instanceof GitProblem ? error.remedy : 'resolve that error';
-      found = { kind: 'ControllerTask', what: `skep cannot follow the git repository: ${describeError(error)}`, cure };
+      found = {
+        kind: 'ControllerTask',
+        what: `skep cannot follow the git repository: ${describeError(error)}`,
+        ...remediedBy(cure),
+      };
     }
     signal.throwIfAborted();
     const isChanged = found?.what !== notice?.what;

@@ -211,7 +211,13 @@ describe('a reinstalled server', () => {
     world.settle();
     join(NEW_DISK, {});
     const [hold] = world.reconcile().holds;
-    expect(hold).toMatchObject({ reason: 'DataMissing', release: `skep confirm demo --change ${hold?.change}` });
+    expect(hold).toMatchObject({
+      reason: 'DataMissing',
+      nextSteps: [
+        { text: 'to keep the data, bring that disk back' },
+        { command: `skep confirm demo --change ${hold?.change}`, losesData: true },
+      ],
+    });
     world.request('confirm-change', { change: hold?.change ?? '' });
     // The confirmation is consumed by this write, so the record must remember it.
     world.reconcile(null, ({ kind }) => kind === 'write-record');

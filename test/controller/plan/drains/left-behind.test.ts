@@ -3,6 +3,7 @@ import { planDrain } from '../../../../src/controller/plan/drains/drain.ts';
 import { leftBehindHold } from '../../../../src/controller/plan/drains/left-behind.ts';
 import { findStrandingSteps } from '../../../../src/controller/plan/drains/stranded.ts';
 import { isUneven } from '../../../../src/controller/plan/services/rebalance.ts';
+import { clearedBy, commandStep, losingData } from '../../../../src/model/diagnosis.ts';
 import type { Machine } from '../../../../src/model/observed.ts';
 import { rolloutPolicy } from '../../../../src/model/policy/rollout-policy.ts';
 import type { Step } from '../../../../src/model/step.ts';
@@ -43,14 +44,17 @@ describe('local data that a rescheduled service would leave behind', () => {
       what: 'drain a',
       machine: 'a',
       why: 'service db would start on another node without rows on a',
-      release: `pin db to its data: ${BIND}; or let it start without its data: ${DISCARD}`,
+      ...clearedBy(
+        commandStep('pin db to its data: ', BIND),
+        losingData(commandStep('or let it start without its data: ', DISCARD)),
+      ),
     });
   });
 
   it('is reported with compose file lines for a stack service, so that the fix survives the next deployment', () => {
     const deployment = { specHash: '', monitorMs: 0, startedAt: null };
     expect(hold({ service: { deployment } })?.release).toBe(
-      'in the compose file of db: add node.hostname==a to its deploy.placement.constraints, or add skep.data: discard to its deploy.labels to let it start without its data',
+      'in the compose file of db: add node.hostname==a to its deploy.placement.constraints; or in the compose file of db: add skep.data: discard to its deploy.labels to let it start without its data',
     );
   });
 

@@ -125,22 +125,22 @@ describe('the remediation for a local data hold', () => {
     [
       'names the service, and the node count when the pool is scaled down',
       { on: 'a' },
-      `${move}; or restore the previous node count; ${discard}: ${node}; or ${service}; or ${pool}`,
+      `${move}; or restore the previous node count; ${discard}: ${node}; ${discard}: ${service}; ${discard}: ${pool}`,
     ],
     [
       'names no service when none uses the data',
       { localData: [volume('old')], intent: 'replace' },
-      `${copy}; ${discard}: ${node}; or ${pool}`,
+      `${copy}; ${discard}: ${node}; ${discard}: ${pool}`,
     ],
     [
       'names no service that now runs on another node, where the label would expose its live data',
       { localData: [volume('pg')], on: 'b', intent: 'replace' },
-      `${copy}; ${discard}: ${node}; or ${pool}`,
+      `${copy}; ${discard}: ${node}; ${discard}: ${pool}`,
     ],
     [
       'is for the node to respond when its data is unknown',
       { localData: null, intent: 'replace' },
-      `the node responds again; ${discard}: ${node}; or ${pool}`,
+      `the node responds again; ${discard}: ${node}; ${discard}: ${pool}`,
     ],
     [
       'names no member when there is none',
@@ -155,7 +155,7 @@ describe('the remediation for a local data hold', () => {
     [
       'names no pool for a manager',
       { on: 'a', pool: 'managers', intent: 'replace' },
-      `${move}; ${discard}: ${node}; or ${service}`,
+      `${move}; ${discard}: ${node}; ${discard}: ${service}`,
     ],
   ])('%s', (_, at, release) => expect(hold(at)?.release).toBe(release));
 });

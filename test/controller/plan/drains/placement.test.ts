@@ -136,7 +136,7 @@ describe('unplaceable', () => {
   it('reports a task that a failed update did not reach, with the remediation', () => {
     const swarm = { ...aSwarmOf({}, [B]), tasks: [aTask('web', 'a', { spared: true })] };
     const found = unplaceable(swarm.members[0] as Member, swarm);
-    expect(found.map(({ why, release }) => ({ why, release: release('demo') }))).toEqual([
+    expect(found.map(({ why, remedy }) => ({ why, release: remedy('demo').text }))).toEqual([
       {
         why: 'its update is paused, and a rescheduled task would get the spec that failed',
         release: 'skep docker demo -- service rollback web, or update the service to a working spec',

@@ -3,6 +3,7 @@ import { planDeletion } from '../../../../src/controller/plan/lifecycle/deletion
 import { activePauses } from '../../../../src/controller/plan/lifecycle/deletion-due.ts';
 import { evaluateDeletion } from '../../../../src/controller/plan/lifecycle/may-be-deleted.ts';
 import type { Absence } from '../../../../src/model/declared.ts';
+import { clearedBy } from '../../../../src/model/diagnosis.ts';
 import type { ClusterRecord, Intent } from '../../../../src/model/record.ts';
 import { aMachine, anInfrastructure, aRecord, aSpec, START } from '../../../support/planner/builders.ts';
 import { FACTS } from '../../../support/planner/worlds.ts';
@@ -81,7 +82,7 @@ describe('a cluster whose spec was removed', () => {
 
   it('is held despite any confirmation, and requests none, while skep cannot read the spec source', () => {
     const suspicion = { why: 'clusters: permission denied', cure: 'put that right', isBlind: true } as const;
-    const hold = { what: 'delete demo', why: suspicion.why, release: suspicion.cure, reason: 'DeletionHeld' };
+    const hold = { what: 'delete demo', why: suspicion.why, ...clearedBy(suspicion.cure), reason: 'DeletionHeld' };
     for (const intents of [[], [ann]])
       expect(judged(recordOf(CONFIRM, ...intents), { suspicion })).toEqual({ kind: 'held', hold });
   });

@@ -67,7 +67,10 @@ describe('a node', () => {
 
 describe('a manually drained node', () => {
   const difference = 'availability was manually set to drain';
-  const shown = [{ what: `node ${W1}`, difference, answer: expect.stringContaining(W1), count: 0 }];
+  const nextSteps = [
+    expect.objectContaining({ command: `skep docker demo -- node update --availability active ${W1}` }),
+  ];
+  const shown = [{ what: `node ${W1}`, difference, answer: expect.stringContaining(W1), nextSteps, count: 0 }];
 
   it('stays drained, and the drift is reported', () => {
     expect(upkeep({ availability: 'drain' })).toEqual({ ...NOTHING, drift: shown });

@@ -69,7 +69,11 @@ it('a destructive change is held, and no infrastructure update is requested', as
         reason: 'ReplacementHeld',
         what: 'change the stack skep-demo-Base',
         why: 'it would replace Vpc (AWS::EC2::VPC), by its CidrBlock: this loses the machines in it',
-        release: 'skep confirm demo --change a1, or revert the change',
+        release: 'revert the change; or accept the loss of what it replaces or deletes: skep confirm demo --change a1',
+        nextSteps: [
+          { text: 'revert the change' },
+          expect.objectContaining({ command: 'skep confirm demo --change a1', losesData: true }),
+        ],
         change: 'a1',
       },
     ],

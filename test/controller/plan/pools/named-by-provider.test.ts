@@ -2,6 +2,7 @@ import { describe, expect, it } from 'vitest';
 import { makeForecast } from '../../../../src/controller/plan/forecast/forecast.ts';
 import { planCluster } from '../../../../src/controller/plan/plan-cluster.ts';
 import { planGrowth } from '../../../../src/controller/plan/pools/machines.ts';
+import { clearedBy } from '../../../../src/model/diagnosis.ts';
 import type { MachineId, SwarmId } from '../../../../src/model/ids.ts';
 import type { Machine, Observed, SharedInfrastructure } from '../../../../src/model/observed.ts';
 import type { ClusterRecord } from '../../../../src/model/record.ts';
@@ -78,7 +79,7 @@ describe('a cluster whose provider names the machines', () => {
       reason: 'StackNeedsHuman',
       what: 'change the shared infrastructure',
       why: 'it says so',
-      release: 'do this',
+      ...clearedBy('do this'),
     });
   });
 

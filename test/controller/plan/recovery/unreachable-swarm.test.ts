@@ -168,7 +168,7 @@ describe('managers that cannot serve the swarm API', () => {
       'no manager is left to recover from',
       [[]],
       '0 of 3 managers respond and the swarm has no quorum',
-      'the managers return with their disks; if they are permanently lost: skep recover demo --from BACKUP --key-file FILE, or without a backup: skep recover demo --start-over',
+      "the managers return with their disks; if they are permanently lost: skep recover demo --from BACKUP --key-file FILE (later changes to the swarm are lost); or without a backup: skep recover demo --start-over (the swarm's services, secrets and configs are lost)",
     ],
     [
       'they elect no leader',
@@ -177,7 +177,7 @@ describe('managers that cannot serve the swarm API', () => {
       'enough managers return (skep starts stopped ones); if they are permanently lost: skep recover demo --survivor demo-managers-0001',
     ],
   ])('are held with a remedy: %s', (_, given, why, release) => {
-    expect(held(...given)).toEqual({ reason: 'QuorumLost', what: 'every change to the swarm', why, release });
+    expect(held(...given)).toMatchObject({ reason: 'QuorumLost', what: 'every change to the swarm', why, release });
   });
 });
 
