@@ -5,23 +5,18 @@
 // Usage: npm run bench -- deploy-build [PAIRS [SECONDS]] [health] [installed]     default 5 pairs, and a build of 20 s; needs root and micromamba
 //   health: the service has a health check, and a relay has its port, so skep starts the new task first. installed: the controller runs on the node.
 import { execFile, execFileSync } from 'node:child_process';
-import { mkdirSync, mkdtempSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
+import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
-import { delimiter, join } from 'node:path';
+import { join } from 'node:path';
 import { promisify } from 'node:util';
-import { comparePairs, image, printTimeline, program, root, timeOfUptime } from './place.mjs';
+import { startBuilder } from './builder.mjs';
+import { comparePairs, printTimeline, program, root, timeOfUptime } from './place.mjs';
 import { CLUSTER, openInstalledNode, openSingleNode, SERVICE_IMAGE } from './single-node.mjs';
 
 const words = process.argv.slice(2);
 const [PAIRS = 5, BUILD_SECONDS = 20] = words.map(Number).filter((number) => !Number.isNaN(number));
 const HEALTH_CHECK = { test: ['CMD', 'wget', '-qO', '/dev/null', 'http://127.0.0.1:8080/'], interval: '1s' };
 const PORTS = { skep: 18_001, compose: 18_002 };
-/** The flags of a test node, and the capability with which BuildKit runs a step. */
-const BUILDER_FLAGS = [
-  ...['--cgroupns=host', '--volume=/var/lib/docker', '--tmpfs=/run', '--volume=/sys/fs/cgroup:/sys/fs/cgroup:rw'],
-  ...['--cap-add=SYS_ADMIN', '--cap-add=NET_ADMIN', '--cap-add=SYS_PTRACE'],
-  ...['--security-opt=seccomp=unconfined', '--security-opt=systempaths=unconfined'],
-];
 
 const run = promisify(execFile);
 const [compose, buildx] = ['compose-5', 'buildx'].map((name) =>
@@ -29,8 +24,7 @@ const [compose, buildx] = ['compose-5', 'buildx'].map((name) =>
 );
 const place = await (words.includes('installed') ? openInstalledNode : openSingleNode)('bench-db');
 const base = mkdtempSync(join(tmpdir(), 'skep-bench-build-'));
-const [project, bin, config] = ['shop', 'bin', 'config'].map((name) => join(base, name));
-const env = { ...place.env, PATH: `${bin}${delimiter}${process.env.PATH}`, DOCKER_CONFIG: config };
+const project = join(base, 'shop');
 
 /** The test engines' kernel has no IPVS, which virtual IPs need. So ports are in host mode, and two tasks cannot share one. */
 function servicesOf(port) {
@@ -55,29 +49,9 @@ const filesOf = (port, version) => ({
   version,
 });
 
-async function startBuilder() {
-  for (const directory of [project, bin, config]) mkdirSync(directory);
-  symlinkSync(join(buildx, 'cli-plugins'), join(config, 'cli-plugins'));
-  const client = execFileSync('sh', ['-c', 'command -v docker'], { encoding: 'utf8' }).trim();
-  const socket = `unix://${base}/docker.sock`;
-  writeFileSync(join(bin, 'docker'), `#!/bin/sh\nDOCKER_HOST=${socket} exec ${client} "$@"\n`, { mode: 0o755 });
-  place.docker(
-    'run',
-    '-d',
-    ...BUILDER_FLAGS,
-    `--volume=${base}:${base}`,
-    '--entrypoint=dockerd',
-    place.image ?? image,
-    '-H',
-    socket,
-  );
-  const load = `until docker -H "$0" version; do sleep 1; done; docker save "$1" | docker -H "$0" load`;
-  await run('sh', ['-c', load, socket, SERVICE_IMAGE], { env: place.env, timeout: 120_000 });
-}
-
 let versions = 0;
 
-async function withSkep() {
+async function withSkep(env) {
   const version = `v${++versions}`;
   for (const [name, text] of Object.entries(filesOf(PORTS.skep, version))) writeFileSync(join(project, name), text);
   const began = Date.now();
@@ -116,9 +90,10 @@ async function withCompose() {
 try {
   await place.installPlugin('compose', compose);
   await place.installPlugin('buildx', join(buildx, 'cli-plugins/docker-buildx'));
-  await startBuilder();
+  mkdirSync(project);
+  const env = await startBuilder(place, base);
   // The warm-up pair deploys the first version, which the measured ones replace.
-  await comparePairs(PAIRS, withSkep, withCompose);
+  await comparePairs(PAIRS, () => withSkep(env), withCompose);
 } finally {
   await place.close();
   rmSync(base, { recursive: true });

@@ -21,6 +21,7 @@ const NAMES = [
   'hosts',
   'idle',
   'idle-stacks',
+  'large-image',
   'many-stacks',
   'move',
   'plan',

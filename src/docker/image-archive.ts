@@ -10,6 +10,10 @@ export interface ImageArchive {
   readonly ids: readonly string[];
   /** The digests of the uncompressed layers, as `RootFS.Layers` of an image lists them. */
   readonly layers: readonly string[];
+  /** The archive's file for each of `layers`. */
+  readonly layerFiles: readonly { readonly name: string; readonly size: number }[];
+  /** Set if the archive lacks its first layers, so that `read` must omit at least that many. */
+  readonly partial?: { readonly absentLayers: number; whole(): Promise<ImageArchive> };
   /** A tar file without the first `omitted` layers, which the target must have. */
   read(omitted: number): { readonly bytes: number; readonly chunks: AsyncIterable<Buffer> };
   /** Frees the disk space. */
@@ -75,6 +79,7 @@ async function indexArchive(file: FileHandle): Promise<ImageArchive> {
     configDigest,
     ids: [configDigest, ...(manifests ?? []).map(({ digest }) => digest)],
     layers: (JSON.parse(String(config)) as { rootfs?: { diff_ids?: readonly string[] } }).rootfs?.diff_ids ?? [],
+    layerFiles,
     read(omitted) {
       const included = entries.filter(
         (entry) => layerFiles.lastIndexOf(entry) >= omitted || !layerFiles.includes(entry),

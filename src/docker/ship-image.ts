@@ -116,8 +116,11 @@ export async function shipImage(engine: Engine, shipment: Shipment, caller: Time
     if (isNamed(existing) && layersOf(existing).length > 0) return setName(reference).then(() => 0);
   }
 
-  const archive = await shipment.archive();
+  let archive = await shipment.archive();
+  const ids = new Set<string>();
   async function send(omitted: number): Promise<number> {
+    if (archive.partial && omitted < archive.partial.absentLayers) archive = await archive.partial.whole();
+    for (const image of archive.ids) ids.add(image);
     await setName(await withReconnects(caller, () => load(engine, archive, omitted, shipment, caller)));
     return archive.read(omitted).bytes;
   }
@@ -132,7 +135,7 @@ export async function shipImage(engine: Engine, shipment: Shipment, caller: Time
     // The engine stores an image before it unpacks it, and reports its ID only afterwards.
     const cleanup = shipment.isCleanedAfterAbort ? new AbortController().signal : signal;
     await withTimeout(caller.clock, CLEANUP_TIMEOUT_MS, cleanup, (limited) =>
-      Promise.all(archive.ids.map((image) => removeUnnamed(engine, image, limited))),
+      Promise.all([...ids].map((image) => removeUnnamed(engine, image, limited))),
     ).catch(() => {}); // the next transfer of this image names or removes it
     throw error;
   }
@@ -154,14 +157,16 @@ async function countSharedLayers(
     return [...archive.layers, null].findIndex((layer, i) => layer !== layers[i]);
   }
   let shared = previous === undefined ? 0 : await sharedWith(previous);
-  if (shared > 0 && archive.read(shared).bytes <= NEGLIGIBLE_BYTES) return shared;
+  const isEnough = () =>
+    shared >= (archive.partial?.absentLayers ?? 0) && archive.read(shared).bytes <= NEGLIGIBLE_BYTES;
+  if (shared > 0 && isEnough()) return shared;
   const isRelated = (name: string): number => Number(name.startsWith(`${repository}:`));
   const names = await listImages(engine, parseImageName(repository).host, signal);
   const candidates = names.toSorted((a, b) => isRelated(b) - isRelated(a));
   for (let start = 0; start < candidates.length; start += COMPARISON_BATCH) {
     const batch = candidates.slice(start, start + COMPARISON_BATCH);
     shared = Math.max(shared, ...(await Promise.all(batch.map(sharedWith))));
-    if (archive.read(shared).bytes <= NEGLIGIBLE_BYTES) break;
+    if (isEnough()) break;
   }
   return shared;
 }

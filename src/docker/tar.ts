@@ -33,6 +33,17 @@ export function tarEntry(path: string, content: Buffer | null, mode: number): re
   ];
 }
 
+/** The blocks of a file that may be too large for memory. Its path has at most 100 bytes. */
+export async function* streamedEntry(
+  path: string,
+  size: number,
+  content: AsyncIterable<Buffer>,
+): AsyncGenerator<Buffer> {
+  yield header(path, TYPE.file, size, 0o644);
+  yield* content;
+  yield Buffer.alloc((BLOCK - (size % BLOCK)) % BLOCK);
+}
+
 /** The entry of a symbolic link, to be put in front of an archive. */
 export const symlinkEntry = (path: string, target: string): Buffer => header(path, TYPE.symlink, 0, 0o777, target);
 

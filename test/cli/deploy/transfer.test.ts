@@ -8,7 +8,7 @@ import { tarOf } from '../../../src/docker/tar.ts';
 import { sha256 } from '../../../src/model/hash.ts';
 import type { MachineId } from '../../../src/model/ids.ts';
 import { shippedImageName } from '../../../src/model/shipped-images.ts';
-import { exportOf } from '../../../src/operations/deploy/build/buildx.ts';
+import { exportOf } from '../../../src/operations/deploy/build/export-image.ts';
 import { sendImages } from '../../../src/operations/deploy/build/send-images.ts';
 import { aProject, specOf, WRITTEN } from '../support/compose-project.ts';
 import { aNode, aStatus, putStatus } from '../support/status-builder.ts';
@@ -26,7 +26,7 @@ case "$1 $2" in
     for each; do case $each in --file=*) cat "\${each#*=}" >>"$here/calls" ;; esac; done
     while [ -e "$here/paused" ]; do sleep 0.1; done
     while [ "$1" != --metadata-file ]; do shift; done; echo '{}' >"$2" ;;
-  'image inspect') case $3 in *json*) echo '{}' ;; *) echo built ;; esac ;;
+  'image inspect') echo '{"Id": "built"}' ;;
   save*) cat "$here/image.tar" ;;
   push*) [ ! -e "$here/denied" ] || { echo denied >&2; exit 1; }; echo 'live: digest: ${DIGEST} size: 1' ;;
 esac
@@ -98,6 +98,15 @@ it.each([
   await put('bin', { failure: `ERROR: ${error}\n` });
   await deploy('--yes', '--build');
   expect([calls().match(/^buildx bake /gm)?.length, output().includes('Sent ')]).toEqual([builds, builds === 2]);
+});
+
+it('builds identical sections once', async () => {
+  const { deploy, put, calls, spec } = await aProjectWithNodes();
+  const services = { web: { build: '.' }, worker: { build: { context: '.' } }, api: { build: { target: 'api' } } };
+  await put('My.Shop', { 'compose.yaml': JSON.stringify({ services }) });
+  await deploy('--yes');
+  expect(/^buildx bake .* -- (.*)/m.exec(calls())?.[1]?.split(' ').sort()).toEqual(['api', 'web']);
+  expect(Object.keys(spec().stacks[0].built).sort()).toEqual(['api', 'web', 'worker']);
 });
 
 it('repeats a transfer whose connection has dropped', async () => {

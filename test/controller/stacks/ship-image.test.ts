@@ -66,6 +66,7 @@ async function ship(
   outcomeOf: Outcome = () => null,
   others: Readonly<Record<string, readonly string[]>> = {},
   previous?: string,
+  absentLayers = 0,
 ) {
   const images = new Map([...Object.entries(others), [OLD, has]]);
   const loads: string[][] = [];
@@ -101,14 +102,22 @@ async function ship(
   const sleep = (ms: number, signal?: AbortSignal) =>
     [1_000, 3_000, 10_000].includes(ms) ? Promise.resolve() : fake.sleep(ms, signal);
   const caller = { clock: { ...fake, sleep }, signal: interrupt.signal };
-  const archive = await store(tarOf(layers));
+  const whole = await store(tarOf(layers));
+  let wholeExports = 0;
+  async function exportWhole() {
+    wholeExports += 1;
+    return whole;
+  }
+  const partial = { absentLayers, whole: exportWhole };
+  const read = (omitted: number) => whole.read(Math.max(omitted, absentLayers));
+  const archive = absentLayers > 0 ? { ...whole, read, partial } : whole;
   const run = () =>
     shipImage(
       engine,
       { name: NAME, id: LOADED, previous, archive: async () => archive, isCleanedAfterAbort: true },
       caller,
     );
-  return { loads, listings, images, run, result: await run().catch((error: Error) => error.message) };
+  return { wholeExports, loads, listings, images, run, result: await run().catch((error: Error) => error.message) };
 }
 
 describe('shipping an image', () => {
@@ -182,3 +191,15 @@ describe('an exported image', () => {
     await expect(store(tarOf([...'ab']).subarray(0, 2_000))).rejects.toThrow('truncated');
   });
 });
+
+it.each([
+  [['a', 'b'], {}, ['c'], 0],
+  [['a'], { '127.0.0.1:0/shop/amd64:other': ['a', 'b'] }, ['c'], 0],
+  [['a'], {}, ['b', 'c'], 1],
+])(
+  'an archive without its first layers is exported whole only if the engine lacks one: %j, %j',
+  async (has, others, sent, count) => {
+    const { loads, wholeExports } = await ship(['a', 'b', 'c'], has, undefined, others, OLD, 2);
+    expect([loads, wholeExports]).toEqual([[sent], count]);
+  },
+);

@@ -15,6 +15,8 @@ export interface BakeTarget {
   readonly tag: string;
   /** In registry notation, e.g. `amd64`. */
   readonly arch: string;
+  /** The directory of an OCI layout, to which the image is written instead of being loaded. */
+  readonly layout?: string;
 }
 
 export interface BakeFile {
@@ -39,15 +41,22 @@ export function bakeFileOf(builds: ReadonlyMap<string, ResolvedBuild>, targets: 
   const archs = new Map(targets.map(({ key, arch }) => [key, arch]));
   for (const [key, arch] of archs)
     for (const other of servicesUsedBy(builds.get(key) as ResolvedBuild)) if (!archs.has(other)) archs.set(other, arch);
-  const definitions = [...builds].map(([key, build]) => {
+  const needed = new Map([...builds].filter(([key]) => archs.has(key)));
+  const definitions = [...needed].map(([key, build]) => {
     const tags = targets.flatMap((target) => (target.key === key ? target.tag : []));
-    return [targetNameOf(key), { ...definitionOf(build, carry), tags, platforms: [`linux/${archs.get(key)}`] }];
+    const layout = targets.find((target) => target.key === key)?.layout;
+    // The first build has exported the cache.
+    const output = layout && { output: [`type=oci,tar=false,${csvField(`dest=${layout}`)}`], 'cache-to': [] };
+    return [
+      targetNameOf(key),
+      { ...definitionOf(build, carry), ...output, tags, platforms: [`linux/${archs.get(key)}`] },
+    ];
   });
   // bake evaluates each string as a template. JSON's own braces never follow these signs.
   const target = JSON.stringify(Object.fromEntries(definitions)).replace(/([$%])\{/g, '$1$1{');
   // bake first tries to read its stdin as a Compose file, and would print the part of a value after a $, as the name of an
   // unset variable. A repeated key ends that attempt, because it is invalid YAML. In bake's format, this one is a comment.
-  return { text: `{"//":"","//":"","target":${target}}`, env, networks: networksFileOf(builds) };
+  return { text: `{"//":"","//":"","target":${target}}`, env, networks: networksFileOf(needed) };
 }
 
 function networksFileOf(builds: ReadonlyMap<string, ResolvedBuild>): string | null {

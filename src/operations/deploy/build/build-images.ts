@@ -1,3 +1,4 @@
+import { join } from 'node:path';
 import { isDeepStrictEqual } from 'node:util';
 import { CliError } from '../../../base/exit.ts';
 import { buildIn } from '../../../compose/built-images.ts';
@@ -10,10 +11,11 @@ import { type BuildTarget, UNKNOWN_DIGEST } from '../choose-builds.ts';
 import type { DeployContext } from '../deploy-context.ts';
 import type { DeployDraft } from '../deploy-plan.ts';
 import { planDeployment, planFiles } from '../plan-deployment.ts';
-import { bakeFileOf, omittedKeysOf, privilegesOf } from './bake-file.ts';
-import { type ResolvedBuild, resolveBuilds } from './build-sections.ts';
-import { assertBuildx, type BakedImage, bake, exportOf, type ImageExport, imageIdOf } from './buildx.ts';
+import { type BakeTarget, bakeFileOf, omittedKeysOf, privilegesOf } from './bake-file.ts';
+import { type ResolvedBuild, resolveBuilds, servicesUsedBy } from './build-sections.ts';
+import { assertBuildx, type Bake, type BakedImage, bake, bakeLayout, inspectImage } from './buildx.ts';
 import { checkContexts } from './check-contexts.ts';
+import { exportOf, type ImageExport } from './export-image.ts';
 import { withHeartbeat } from './heartbeat.ts';
 import { assertCompleteCheckout } from './incomplete-checkout.ts';
 import { withRedactedSecrets } from './redact-secrets.ts';
@@ -130,14 +132,14 @@ async function runBuilds(
       await cancelGuess();
       throw error;
     });
-  const { targets, results } = await (guess && isDeepStrictEqual(archs, lastArchs)
+  const baked = await (guess && isDeepStrictEqual(archs, lastArchs)
     ? guess
     : cancelGuess().then(() => bakeFor(archs, draft, sections, context)));
   const nodesOf = (arch: string) => nodes.filter((node) => node.arch === arch).slice(0, limit);
   return withHeartbeat(
     context,
     () => ['Reading the built images'],
-    () => identifyImages(targets, results, nodesOf, draft, context),
+    () => identifyImages(baked, sections, nodesOf, draft, context),
   );
 }
 
@@ -156,32 +158,49 @@ async function bakeFor(
     arch: archs[index] ?? '',
   }));
   context.print([...describeBuild(targets), ...describePrivileges(sections, project.source)]);
-  const all = [...sections.values()];
+  const shared = withSharedBuilds(targets, sections);
   const results = await bake(
-    {
-      file: bakeFileOf(sections, targets),
-      targets: targets.map(({ key }) => key),
-      directory: project.source,
-      privileges: [...new Set(all.flatMap((build) => privilegesOf(build, project.source)))],
-      hasEntitlements: all.some(({ privileged, entitlements = [] }) => privileged || entitlements.length > 0),
-    },
-    withRedactedSecrets(all, context),
+    requestOf(sections, shared, project.source),
+    withRedactedSecrets([...sections.values()], context),
   );
-  return { targets, results };
+  return targets.map((target, index) => ({ ...target, result: results[shared[index]?.key ?? ''] }));
+}
+
+/** Gives targets with identical sections the key of the first, which is then built once, with all their tags. */
+function withSharedBuilds(targets: readonly Target[], sections: Sections): readonly Target[] {
+  const bases = [...sections.values()].flatMap(servicesUsedBy);
+  return targets.map((target) => {
+    const first = targets.find(
+      ({ key, arch }) => arch === target.arch && isDeepStrictEqual(sections.get(key), sections.get(target.key)),
+    );
+    return first && !bases.includes(target.key) ? { ...target, key: first.key } : target;
+  });
+}
+
+function requestOf(sections: Sections, targets: readonly BakeTarget[], directory: string): Bake {
+  const all = [...sections.values()];
+  return {
+    file: bakeFileOf(sections, targets),
+    targets: [...new Set(targets.map(({ key }) => key))],
+    directory,
+    privileges: [...new Set(all.flatMap((build) => privilegesOf(build, directory)))],
+    hasEntitlements: all.some(({ privileged, entitlements = [] }) => privileged || entitlements.length > 0),
+  };
 }
 
 /** Names the images by their content. Services whose builds had the same result share one. */
 async function identifyImages(
-  targets: readonly Target[],
-  results: Readonly<Record<string, BakedImage>>,
+  targets: readonly (Target & { readonly result: BakedImage | undefined })[],
+  sections: Sections,
   nodesOf: (arch: string) => readonly TargetNode[],
   { project, paths }: DeployDraft,
   context: DeployContext,
 ): Promise<readonly BuiltImage[]> {
   const images = new Map<string, BuiltImage>();
   const archives = new Map<string, ImageExport>();
-  for (const { key, services, pushTo, arch, tag } of targets) {
-    const id = await imageIdOf(tag, context);
+  const isCached = [...sections.values()].every((build) => !build.no_cache && !build.no_cache_filter?.length);
+  for (const { key, services, pushTo, arch, tag, result } of targets) {
+    const { Id: id, RootFS, Descriptor } = (await inspectImage(tag, context).catch(() => null)) ?? {};
     if (id === undefined)
       throw new CliError(
         `Docker lacks the image that buildx built for ${key}. Nothing was written: select a builder that can load images with BUILDX_BUILDER, and try again.`,
@@ -190,19 +209,26 @@ async function identifyImages(
       images.set(key, unpushed(pushTo, services, id));
       continue;
     }
-    const archive = archives.get(id) ?? exportOf(id, paths.state, context);
+    // With the containerd image store, some versions of buildx do not report the digest.
+    const configDigest = result?.['containerimage.config.digest'] ?? Descriptor?.annotations?.['config.digest'];
+    const exportLayout = (layout: string, signal: AbortSignal) =>
+      bakeLayout(requestOf(sections, [{ key, tag, arch, layout }], project.source), layout, { ...context, signal });
+    const record = join(paths.state, 'layers', `${sha256(tag).slice(0, 16)}.json`);
+    const source =
+      configDigest && isCached ? { record, configDigest, layers: RootFS?.Layers ?? [], exportLayout } : undefined;
+    const archive = archives.get(id) ?? exportOf(id, paths.state, context, source);
     archives.set(id, archive);
     context.defer(archive.close);
-    // With the containerd image store, some versions of buildx do not report the digest.
-    const digest = results[key]?.['containerimage.config.digest'] ?? (await archive.open()).configDigest;
+    const digest = configDigest ?? (await archive.open()).configDigest;
     const name = shippedImageName(project.name, arch, digest);
-    // The nodes will need a new image, so it is exported during the plan. Only one archive is on the disk at a time.
-    if (archives.size === 1 && !Object.values(project.existing?.built ?? {}).includes(name))
-      archive.open().catch(() => {}); // reported by the transfer
     const previous = project.existing?.built?.[key];
     const same = images.get(name) ?? { name, id, previous, archive, nodes: nodesOf(arch), services: [] };
     images.set(name, { ...same, services: [...same.services, ...services] });
   }
+  // The nodes will need a new image, so it is exported during the plan. Only one archive is on the disk at a time.
+  const deployed = Object.values(project.existing?.built ?? {});
+  const firstNew = [...images.values()].find(({ name, archive }) => archive && !deployed.includes(name));
+  firstNew?.archive?.open().catch(() => {}); // reported by the transfer
   return [...images.values()];
 }
 
@@ -223,7 +249,7 @@ async function findNodes(draft: DeployDraft, limit: number, context: DeployConte
 function describeBuild(targets: readonly Target[]): readonly string[] {
   const ownArch = process.arch === 'x64' ? 'amd64' : process.arch;
   const describe = ({ key, arch }: Target): string => `Building ${key} for linux/${arch}.`;
-  const emulated = `This computer is ${ownArch}, so RUN steps need emulation, which is slow. BUILDX_BUILDER selects another builder.`;
+  const emulated = `This computer is ${ownArch}, so RUN steps need an emulator, which is slow, and which a hosted runner may lack. BUILDX_BUILDER selects another builder.`;
   return [...targets.map(describe), ...(targets.some(({ arch }) => arch !== ownArch) ? [emulated] : [])];
 }
 

@@ -8,11 +8,11 @@ import { promisify } from 'node:util';
 import type { Caller } from '../../../base/caller.ts';
 import { CliError } from '../../../base/exit.ts';
 import { lastLine, tailOf } from '../../../base/tail.ts';
-import { type ImageArchive, IncompleteArchive, storeArchive } from '../../../docker/image-archive.ts';
 import { lendTerminal } from '../../../report/output.ts';
 import type { DeployContext } from '../deploy-context.ts';
 import type { BakeFile } from './bake-file.ts';
 import { withHeartbeat } from './heartbeat.ts';
+import { latestBuildErrors, SNAPSHOT_RACE } from './snapshot-race.ts';
 
 /** Runs the operator's own docker client, with their context, builder and registry logins. */
 
@@ -91,13 +91,21 @@ export async function bake(request: Bake, builder: Builder): Promise<Readonly<Re
   }
 }
 
-/**
- * With the containerd image store, garbage collection can delete a snapshot while BuildKit unpacks a finished image on it
- * (moby/buildkit#6521). A second build takes its steps from the cache.
- */
-const SNAPSHOT_RACE = /failed to prepare extraction snapshot .*parent snapshot .*does not exist/;
+/** Repeats a build without any output, and writes the image of its only target into an OCI layout. */
+export async function bakeLayout(request: Bake, layout: string, builder: Builder): Promise<void> {
+  const quiet = { ...builder, warn() {}, stderr: { write: () => true, isTTY: false } };
+  const privileges = [...request.privileges, `fs.write=${layout}`];
+  const flags = [
+    '--file',
+    '-',
+    '--provenance=false',
+    ...(await privilegeFlags({ ...request, privileges }, layout, quiet)),
+  ];
+  const args = ['buildx', 'bake', ...flags, '--progress=quiet', '--', ...request.targets];
+  if ((await runBake(args, request, quiet)) !== 'built') throw new Error('buildx cannot write an OCI layout');
+}
 
-/** On a terminal, buildx draws its own timers, so skep cannot read why it failed. */
+/** On a terminal, buildx draws its own timers, so skep does not read its output. */
 async function runBake(args: readonly string[], { file, targets, directory }: Bake, builder: Builder) {
   const { env, signal, stderr } = builder;
   const child = spawn('docker', args, {
@@ -114,7 +122,7 @@ async function runBake(args: readonly string[], { file, targets, directory }: Ba
     ? relay(output, `Building ${targets.join(', ')}`, closed, builder)
     : lendTerminal(stderr, () => closed));
   if (code === 0) return 'built';
-  return SNAPSHOT_RACE.test(ending?.() ?? '') ? 'race' : 'failed';
+  return SNAPSHOT_RACE.test(ending?.() ?? (await latestBuildErrors(targets.length, builder))) ? 'race' : 'failed';
 }
 
 /** Prints a process's output until it has `ended`. Only whole lines, so that no secret value escapes redaction in two parts. */
@@ -133,16 +141,16 @@ const relay = <T>(output: NodeJS.ReadableStream, activity: string, ended: Promis
     },
   );
 
-/** The ID depends on the engine's image store, and bake does not report it for every builder. */
-export async function imageIdOf(tag: string, { env, signal }: Caller): Promise<string | undefined> {
-  const { stdout } = await promisify(execFile)('docker', ['image', 'inspect', '--format={{.Id}}', tag], {
-    env,
-    signal,
-  }).catch(() => ({ stdout: '' }));
-  return stdout.trim() || undefined;
+/** The fields of `docker image inspect` that identify an image. */
+interface ImageIdentity {
+  /** It depends on the engine's image store, and bake does not report it for every builder. */
+  readonly Id?: string;
+  readonly RootFS?: { readonly Layers?: readonly string[] | null };
+  /** Only the containerd image store has it. */
+  readonly Descriptor?: { readonly annotations?: { readonly 'config.digest'?: string } } | null;
 }
 
-export async function inspectImage(id: string, { env, signal }: Caller): Promise<object> {
+export async function inspectImage(id: string, { env, signal }: Caller): Promise<ImageIdentity> {
   const { stdout } = await promisify(execFile)('docker', ['image', 'inspect', '--format={{json .}}', id], {
     env,
     signal,
@@ -169,48 +177,4 @@ export async function pushImage(id: string, name: string, builder: Builder): Pro
   if (digest === undefined)
     throw new CliError(`docker push reported no digest for ${name}. Nothing was written: try again.`);
   return digest;
-}
-
-/** The archive of a built image. It is exported on the first call of `open`, and only then. */
-export interface ImageExport {
-  open(): Promise<ImageArchive>;
-  /** Cancels the export, and frees the disk space. It may be called again. */
-  close(): Promise<void>;
-}
-
-/** Exports by ID, because another run may move the tag. @param scratch the directory for the archive */
-export function exportOf(id: string, scratch: string, caller: Caller): ImageExport {
-  let saved: Promise<ImageArchive> | undefined;
-  const closed = new AbortController();
-  const signal = AbortSignal.any([caller.signal, closed.signal]);
-  return {
-    open: () => (saved ??= saveImage(id, scratch, { env: caller.env, signal })),
-    async close() {
-      closed.abort();
-      await (await saved?.catch(() => undefined))?.close();
-    },
-  };
-}
-
-async function saveImage(id: string, scratch: string, { env, signal }: Caller): Promise<ImageArchive> {
-  // The process starts with the first read, because Node.js discards the unread output of one that has exited.
-  async function* content(): AsyncGenerator<Buffer> {
-    const child = spawn('docker', ['save', id], { env, signal, stdio: ['ignore', 'pipe', 'pipe'] });
-    const errors = tailOf(child.stderr, 600);
-    const closed = once(child, 'close').catch(() => [null]);
-    try {
-      yield* child.stdout;
-      if ((await closed)[0] !== 0) throw new Error(errors().trim() || 'docker save was interrupted');
-    } finally {
-      child.kill();
-    }
-  }
-  return storeArchive(content(), scratch).catch((error: Error) => {
-    signal.throwIfAborted();
-    const bug =
-      "Docker's containerd image store can lack a layer that two base images share: see the workarounds in https://github.com/moby/moby/issues/49473.";
-    const advice =
-      error instanceof IncompleteArchive ? bug : `Check that Docker runs, and that ${scratch} has room for the image.`;
-    throw new CliError(`Cannot export the built image: ${error.message}. ${advice} Nothing was written.`);
-  });
 }

@@ -39,3 +39,29 @@ it('a canceled build does not print the error with which buildx exits', async ()
   await expect.poll(() => existsSync(join(dir, 'exited')), { timeout: 20_000 }).toBe(true);
   expect(lines).toEqual(['started\n']);
 });
+
+/** Its first build fails, and only its history has the error. The record is in the format of buildx 0.34. */
+const DOCKER_WITH_HISTORY = `#!/bin/sh
+case "$2 $3 $5" in
+  'history ls ') echo '{"name":"shop","ref":"default/default/s8f7","status":"Error"}' ;;
+  'history inspect s8f7') echo "$ERROR" ;;
+  bake*) [ -e failed ] || { touch failed; exit 1; }
+    while [ "$1" != --metadata-file ]; do shift; done; echo '{}' >"$2" ;;
+esac
+`;
+
+it.each([
+  ['failed to prepare extraction snapshot "extract-1": parent snapshot sha256:b does not exist', 'fulfilled'],
+  ['failed to compute cache key', 'rejected'],
+])('on a terminal, a build whose first attempt ends in %j is %s', async (ERROR, status) => {
+  const { dir, context } = await createCliHarness();
+  await put(dir, 'bin/docker', DOCKER_WITH_HISTORY);
+  await chmod(join(dir, 'bin/docker'), 0o755);
+  const file = { text: '{}', env: {}, networks: null };
+  const env = { PATH: join(dir, 'bin') + delimiter + process.env.PATH, ERROR };
+  const building = bake(
+    { file, targets: ['web'], directory: dir, privileges: [], hasEntitlements: false },
+    { ...context, env, stderr: { ...context.stderr, isTTY: true }, warn() {}, isTerminal: true },
+  );
+  expect(await Promise.allSettled([building])).toMatchObject([{ status }]);
+});
