@@ -117,7 +117,8 @@ async function ship(
       { name: NAME, id: LOADED, previous, archive: async () => archive, isCleanedAfterAbort: true },
       caller,
     );
-  return { wholeExports, loads, listings, images, run, result: await run().catch((error: Error) => error.message) };
+  const result = await run().catch((error: Error) => error.message);
+  return { loads, listings, images, run, result, wholeExports };
 }
 
 describe('shipping an image', () => {
