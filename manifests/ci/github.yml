@@ -12,7 +12,7 @@ permissions:
   contents: read
 
 env:
-  SKEP_PACKAGE: ${{ vars.SKEP_PACKAGE }} # the argument for npm install: a tarball URL, or name@version
+  SKEP_PACKAGE: ${{ vars.SKEP_PACKAGE }} # the path or URL of a tarball from npm pack. skep is not in the npm registry
 
 jobs:
   plan:

@@ -1,5 +1,5 @@
-# skep in GitLab CI. Copy to .gitlab-ci.yml or include it, set the variable SKEP_PACKAGE (the argument for npm install: a
-# tarball URL, or name@version), and see docs/guides/ci.md for the status branch.
+# skep in GitLab CI. Copy to .gitlab-ci.yml or include it, set the variable SKEP_PACKAGE (the path or URL of a tarball from
+# npm pack: skep is not in the npm registry), and see docs/guides/ci.md for the status branch.
 stages: [check, wait]
 
 .skep:

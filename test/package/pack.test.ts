@@ -7,6 +7,7 @@ import { fileURLToPath } from 'node:url';
 import { promisify } from 'node:util';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { NEWEST_NODE } from '../support/newest-node.ts';
+import { releaseJobSteps } from '../support/release-job.ts';
 import { removeFolder } from '../support/remove-folder.ts';
 import { runAdvice } from '../support/run-advice.ts';
 
@@ -71,6 +72,13 @@ describe('skep, installed from its package outside the checkout', { timeout: 1_8
   it.runIf(LONG)('runs after npm install --global from a git URL', async () => {
     await run('git', ['clone', '--quiet', root, join(place, 'repository')]);
     expect(await installGloballyAndRun('from-git', `git+file://${place}/repository`)).toBe('Ready');
+  });
+
+  it.runIf(LONG)('runs after the release job has built it from a git URL', async () => {
+    const [build, , release] = releaseJobSteps();
+    const env = { RUNNER_TEMP: join(place, 'runner'), SKEP_REPOSITORY: `file://${root}` };
+    await typing()(`set -e; ${build}`, env);
+    expect((await typing()(`${release} --help`, env)).stdout).toContain('--replace');
   });
 
   it.runIf(LONG && existsSync(join(HEADERS, 'include')))(

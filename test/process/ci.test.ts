@@ -1,5 +1,6 @@
-import { execFile } from 'node:child_process';
-import { readFileSync } from 'node:fs';
+import { execFile, spawn } from 'node:child_process';
+import { once } from 'node:events';
+import { existsSync, readFileSync } from 'node:fs';
 import { chmod, mkdir, mkdtemp, readFile, rename, symlink, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -7,6 +8,7 @@ import { fileURLToPath } from 'node:url';
 import { afterAll, beforeAll, beforeEach, describe, expect, it } from 'vitest';
 import { parse } from 'yaml';
 import type { StatusFile } from '../../src/model/status/status.ts';
+import { releaseJobSteps } from '../support/release-job.ts';
 import { removeFolder } from '../support/remove-folder.ts';
 
 /**
@@ -137,6 +139,48 @@ it('wait.sh waits for the commit when the runner lacks the secrets to render a s
   expect(await onRunner({ TIMEOUT: '1s' })).toMatchObject({ code: 1, stderr: expect.stringContaining('has not seen') });
   await converge();
   expect(await onRunner()).toMatchObject({ code: 1, stderr: expect.stringContaining('will not be Deployed') });
+});
+
+it('the release job releases production and staging, and fails if it is late in a kept workspace', async () => {
+  const [build = '', installKey = '', release = ''] = releaseJobSteps();
+  const runner = await mkdtemp(join(workspace, 'runner-'));
+  const env = { HOME: runner, RUNNER_TEMP: runner, TIMEOUT: '2m' };
+  async function succeed(script: string, more = {}): Promise<string> {
+    const commit =
+      'commit() { git add .; git -c user.name=a -c user.email=a@example.com commit --allow-empty -qm "$1"; }';
+    const { code, stdout, stderr } = await run(`set -e; ${commit}; ${script}`, { ...env, ...more });
+    expect(code, stdout + stderr).toBe(0);
+    return stdout;
+  }
+  expect((await run(build, env)).stderr).toContain('SKEP_REPOSITORY: set this');
+  expect((await run(installKey, env)).stderr).toContain('SKEP_SSH_KEY: set this');
+  // This source is built already. test/package/pack.test.ts runs the step with npm.
+  await succeed(`git init -q ~/source; cd ~/source; ln -s "${ROOT}bin" "${ROOT}manifests" .; commit skep`);
+  await succeed(`npm() { :; }; ${build}`, { SKEP_REPOSITORY: `file://${runner}/source` });
+  expect(await succeed(`${installKey} ls -l ~/.ssh/id_ed25519`, { SKEP_SSH_KEY: 'key' })).toMatch(/^-rw-------/);
+
+  const entries = ['shop', 'shop-staging'].map(
+    (name) => `    - {name: ${name}, format: Compose, released: true, compose: [stacks/${name}/compose.yaml]}\n`,
+  );
+  await edit((text) => `${text}  stacks:\n${entries.join('')}`);
+  await writeFile(path('compose.yaml'), 'name: shop\nservices: {web: {image: "web:1"}}\n');
+  await writeFile(path('.gitignore'), '/status\n');
+  await succeed('git init -q; commit first; commit second');
+  const options = { cwd: repository, env: { ...process.env, DOCKER_HOST: NO_DOCKER }, stdio: 'ignore' } as const;
+  const controller = spawn(process.execPath, [join(ROOT, 'bin/skep.js'), 'run', '--web', 'off'], options);
+  const exited = once(controller, 'exit');
+  try {
+    const status = path(`status/${await nameOf()}.json`);
+    await expect.poll(() => existsSync(status), { timeout: 120_000 }).toBe(true);
+    expect(await succeed(`${release} --name shop-staging`)).toContain('shop-staging → ');
+    expect(await succeed(release)).toContain('shop → ');
+    const late = await run(`git checkout -q HEAD~ && ${release}`, env);
+    expect(late).toMatchObject({ code: 1, stdout: expect.stringMatching(/This undoes:\n.*second/) });
+    expect(await succeed('skep deploy --yes', { CI: 'true' })).toContain('This undoes');
+  } finally {
+    controller.kill();
+    await exited;
+  }
 });
 
 describe('deploy.sh', () => {

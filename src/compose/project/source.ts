@@ -25,6 +25,9 @@ const UNFINISHED_VALUE = /^Missing closing|sufficiently indented/;
 
 class SourceError extends Error {}
 
+/** What copying from a web page leaves behind. The parser reports only its consequence, on that line or a neighboring one. */
+const PASTED_TEXT = /^```|\u00a0(?<=(?:^ *-?|:).)/m;
+
 /** Returns the file's documents, each of which overrides those before it, or its errors. */
 export function parseSource(text: string, shown: string): { documents: SourceNode[]; errors: string[] } {
   const { documents, lines, tooDeepAt } = parseYaml(text);
@@ -36,6 +39,12 @@ export function parseSource(text: string, shown: string): { documents: SourceNod
     .flatMap(({ errors }) => errors)
     .find(({ message }) => !message.startsWith('Comments must be separated'));
   if (syntaxError) {
+    const pasted = PASTED_TEXT.exec(text);
+    if (pasted && Math.abs(lines.linePos(pasted.index).line - lines.linePos(syntaxError.pos[0]).line) <= 1) {
+      const problem =
+        pasted[0] === '```' ? 'a Markdown code fence: remove this line' : 'a no-break space: replace it with a space';
+      return { documents: [], errors: [`${locate(pasted.index)}: invalid YAML: this is ${problem}`] };
+    }
     const advice = UNFINISHED_VALUE.test(syntaxError.message)
       ? ': if the value continues on other lines, indent them more than its key'
       : '';

@@ -47,7 +47,12 @@ export function gapOf(key: string, file: StackFile, stack: Routes): string | nul
   if (order) return `its file sets order: ${order}`;
   const veto = vetoOf(service, file);
   if (veto !== null) return veto;
-  if (!answersRequests(key, file, stack)) return 'no route or HTTP health check shows that it answers requests';
+  if (!answersRequests(key, file, stack)) {
+    // Accepting such a check would change the hash of existing services.
+    const lacksScheme = /\b(curl|wget)\b(?!.*https?:\/\/)/s.test(String(service.healthcheck?.test));
+    const advice = lacksScheme ? ': start the address in its healthcheck with http://' : '';
+    return `no route or HTTP health check shows that it answers requests${advice}`;
+  }
   return [check, describeWrites(key, file)].filter(Boolean).join('; and ') || null;
 }
 

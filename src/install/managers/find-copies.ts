@@ -4,6 +4,7 @@ import { CliError } from '../../base/exit.ts';
 import { parseJson } from '../../base/parse-json.ts';
 import { DESTINATION } from '../../model/cluster-spec/ssh-destination.ts';
 import { ON_SERVER, SKEP, withName } from '../../model/commands.ts';
+import { preferredHostKey } from '../../model/hosts/host-key.ts';
 import { MANAGERS } from '../../model/ids.ts';
 import { type CopyReport, copyReportSchema } from '../../model/installed/copy-report.ts';
 import { decodeFile } from '../../spec-files/delivery/cluster-files.ts';
@@ -81,7 +82,7 @@ async function addUnlistedLeader(managers: Managers, standby: string, leader: st
   const fileSet = await readFileSet(managers, standby);
   const route = routesIn(fileSet?.pushed?.files ?? {}).find(({ name }) => name === leader);
   if (!route || !DESTINATION.test(route.ssh)) return;
-  const hostKey = route.hostKeys.find((key) => key.startsWith('ssh-ed25519 ')) ?? route.hostKeys[0] ?? null;
+  const hostKey = preferredHostKey(route.hostKeys);
   managers.servers.add({ name: leader, ssh: route.ssh, hostKey });
 }
 

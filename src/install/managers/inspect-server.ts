@@ -6,7 +6,7 @@ import { type ServerFacts, surveyServers } from './survey.ts';
 
 /** A server that may have neither Docker nor a swarm. `name` is its host name. */
 export interface CandidateServer extends ServerFacts {
-  /** The key to write into the spec. Null if known_hosts has it. */
+  /** The key from its spec entry, or from the first contact. Null if known_hosts has it. */
   readonly hostKey: string | null;
   /** Its own IPv4 addresses, the most suitable for a swarm first. */
   readonly addresses: readonly string[];

@@ -26,3 +26,7 @@ const withoutComment = (key: string): string => key.split(' ').slice(0, 2).join(
 /** Tells the operator how to verify a host key on the server. */
 export const VERIFY_HOST_KEY_HINT =
   'To compare, run on the server itself: ssh-keygen -lf /etc/ssh/ssh_host_ed25519_key.pub';
+
+/** The one of a server's keys that ssh would choose. Current versions reject the other types. */
+export const preferredHostKey = (keys: readonly string[]): string | null =>
+  ['ssh-ed25519 ', 'ecdsa-', 'ssh-rsa '].flatMap((type) => keys.filter((key) => key.startsWith(type)))[0] ?? null;

@@ -18,6 +18,7 @@ import { planCopy } from './project-copy.ts';
 import { projectWarnings } from './project-warnings.ts';
 import { releaseAdvice } from './release/advice.ts';
 import { withResultsOf } from './release/result-fields.ts';
+import { setupWarnings } from './setup-warnings.ts';
 import { specTextWith } from './stack-entry.ts';
 
 /** Renders and checks a draft, and works out what to write. Writes nothing, so it can run again with another `entry`. */
@@ -52,6 +53,7 @@ export async function planDeployment(draft: DeployDraft, caller: Caller): Promis
       ...data.warnings,
       ...git.warnings,
       ...checkoutWarnings(draft),
+      ...setupWarnings(draft),
       ...checkLineEndings(draft, git.files),
       ...projectWarnings(draft, git.files, copy, caller),
     ],

@@ -1,5 +1,6 @@
 import { onEach, runOnServer, type ScriptName } from '../../install/managers/server-scripts.ts';
 import { expand } from '../../model/desired.ts';
+import { preferredHostKey } from '../../model/hosts/host-key.ts';
 import { type ClusterName, MANAGERS, type MachineId } from '../../model/ids.ts';
 import type { Paths } from '../../model/paths.ts';
 import { LOG_ROTATION } from '../../model/swarm/log-rotation.ts';
@@ -114,7 +115,8 @@ const entryOf = ({ name, route, address, hostKey }: PlacedServer) => ({
   name,
   ssh: route.ssh,
   address,
-  ...(hostKey && { hostKey }),
+  // A runner lacks this computer's known_hosts. The server has reported its keys over a connection which that verified.
+  hostKey: hostKey ?? preferredHostKey(route.hostKeys),
 });
 
 /** Adds the new servers to the spec, and raises the counts of their pools. */

@@ -7,6 +7,7 @@ import { declareServers, type InitRun } from '../../../src/operations/init/steps
 import { createCliHarness } from '../../cli/support/cli-context.ts';
 import { put } from '../../cli/support/status-builder.ts';
 
+const HOST_KEY = `ssh-ed25519 AAAAC3NzaC1lZDI1NTE5AAAAI${'A'.repeat(43)}`;
 const SPEC = `apiVersion: skep/v1alpha1
 kind: ClusterSpec
 metadata: {name: prod}
@@ -20,12 +21,20 @@ spec:
 `;
 
 describe('adding servers to a spec', () => {
-  it("raises the pools' counts, declares no Docker version and keeps comments", async () => {
+  it("raises the pools' counts, writes a key that known_hosts has, declares no Docker version and keeps comments", async () => {
     const { dir, context } = await createCliHarness();
     await put(dir, 'clusters/prod.yaml', SPEC);
     async function add(pools: Readonly<Record<string, string>>): Promise<string> {
       const added = Object.entries(pools).map(([name, pool]) => {
-        return { pool, server: { name, route: { ssh: `root@${name}` }, address: `10.0.0.${name[1]}`, hostKey: null } };
+        return {
+          pool,
+          server: {
+            name,
+            route: { ssh: `root@${name}`, hostKeys: ['ssh-rsa AAAA', HOST_KEY] },
+            address: `10.0.0.${name[1]}`,
+            hostKey: null,
+          },
+        };
       });
       const run = {
         facts: { name: 'prod' },
@@ -40,6 +49,12 @@ describe('adding servers to a spec', () => {
     expect(text).toContain('count: 3 # mine');
     const { engine, workers, hosts } = parse(text).spec;
     expect([engine, workers]).toEqual([undefined, [{ name: 'workers', count: 2 }]]);
-    expect(hosts.machines.at(-1)).toEqual({ name: 's5', ssh: 'root@s5', address: '10.0.0.5', pool: 'workers' });
+    expect(hosts.machines.at(-1)).toEqual({
+      name: 's5',
+      ssh: 'root@s5',
+      address: '10.0.0.5',
+      hostKey: HOST_KEY,
+      pool: 'workers',
+    });
   });
 });

@@ -1,10 +1,11 @@
-import type { ChildProcess } from 'node:child_process';
+import { type ChildProcess, execFileSync } from 'node:child_process';
 import { EventEmitter } from 'node:events';
 import { PassThrough } from 'node:stream';
 import { describe, expect, it } from 'vitest';
 import { systemClock } from '../../../src/base/clock.ts';
 import { createVirtualClock } from '../../../src/base/virtual-clock.ts';
 import { openTunnel } from '../../../src/providers/remote/ssh/open-tunnel.ts';
+import { createSharedLogins } from '../../../src/providers/remote/ssh/shared-logins.ts';
 import {
   greetingArgs,
   type SshSession,
@@ -43,13 +44,21 @@ function saying({ out = '', err = '', code }: { out?: string; err?: string; code
     return child as unknown as ChildProcess;
   };
   const open = (clock = systemClock) => openTunnel({ target, socket: '/tmp/s', session }, clock, signal, spawn);
-  return { open, killed };
+  return { open, killed, spawn };
 }
 
 describe('the ssh arguments', () => {
   it('prefer the user name of the host entry to the default', () => {
     expect(greetingArgs(target, session)).toContain('ops');
     expect(greetingArgs({ ...target, ssh: 'me@w1:2222' }, session).join(' ')).toContain('-l me -p 2222 -- w1');
+  });
+  it("leave ssh its default keys if the spec's key is on another computer", () => {
+    function keysWith(identityFile: string) {
+      const args = greetingArgs({ ...target, options: { ...options, identityFile, config: 'none' } }, session);
+      return execFileSync('ssh', ['-G', ...args], { encoding: 'utf8' }).match(/(?<=^identityfile ).*/gm);
+    }
+    expect(keysWith('/nonexistent/server')).toContain('~/.ssh/id_ed25519');
+    expect(keysWith('/dev/null')).toEqual(['/dev/null']);
   });
   it("let no ssh process outlive skep, regardless of the operator's configuration", () =>
     expect(greetingArgs(target, session)).toContain('ControlPersist=no'));
@@ -64,6 +73,15 @@ describe('the ssh arguments', () => {
     const { name: _, ...nameless } = target;
     expect(greetingArgs(nameless, session)).toContain('StrictHostKeyChecking=yes');
   });
+});
+
+it('a command logs in only once more to verify the key that its spec has gained', async () => {
+  const logins = createSharedLogins(systemClock, saying({ out: 'skep yes 10.0.0.21 ops\n' }).spawn);
+  const pinned = { ...target, hostKey: 'ssh-ed25519 AAAA' };
+  const masters = [];
+  for (const each of [target, pinned, pinned]) masters.push(await logins.masterOf(each, false));
+  await logins.close();
+  expect([...new Set(masters)].map(({ hostKey }) => hostKey)).toEqual([null, pinned.hostKey]);
 });
 
 it('the ssh command that is shown to the operator matches the one that skep uses', () => {

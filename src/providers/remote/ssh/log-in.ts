@@ -26,10 +26,10 @@ export interface Master {
 /** Connections that belong to the whole command: see `createSharedLogins`. */
 export interface Masters {
   /**
-   * Logs in on first use. Null if the target demands another host key than the connection was verified against.
+   * Logs in on first use, and once more if the target demands another host key than the connection was verified against.
    * @param isFirstContact accept and record an unknown host key
    */
-  masterOf(target: SshTarget, isFirstContact: boolean): Promise<Master | null>;
+  masterOf(target: SshTarget, isFirstContact: boolean): Promise<Master>;
 }
 
 /** Logs in to hosts through their bastions. Only the bastion connections are cached here. */

@@ -10,18 +10,17 @@ const keyOf = ({ ssh, options: { user, identityFile, config, jump } }: SshTarget
  * One SSH connection per server for a command whose steps would each log in. `ufw limit ssh` rejects an address at its
  * sixth connection within 30 seconds.
  */
-export function createSharedLogins(clock: Clock): Masters & LoginSharing {
+export function createSharedLogins(clock: Clock, spawn?: Parameters<typeof createLogins>[2]): Masters & LoginSharing {
   const closing = new AbortController();
-  const logins = createLogins(clock, closing.signal);
+  const logins = createLogins(clock, closing.signal, spawn);
   const masters = new Map<string, Promise<Master>>();
 
-  function logIn(requested: SshTarget, isFirstContact: boolean): Promise<Master> {
+  function logIn(key: string, requested: SshTarget, isFirstContact: boolean): Promise<Master> {
     // The connection outlives the installation of Docker.
     const target = { ...requested, mayUseClient: true } as const;
     const opening = isFirstContact
       ? logins.openRecordingKey(target)
       : logins.open(target).then((tunnel) => ({ tunnel, hostKey: target.hostKey }));
-    const key = keyOf(target);
     const forget = (): void => void (masters.get(key) === opening && masters.delete(key));
     opening.then(({ tunnel }) => tunnel.ended).then(forget, forget);
     masters.set(key, opening);
@@ -36,8 +35,11 @@ export function createSharedLogins(clock: Clock): Masters & LoginSharing {
 
   return {
     async masterOf(target, isFirstContact) {
-      const master = await (masters.get(keyOf(target)) ?? logIn(target, isFirstContact));
-      return target.hostKey === null || target.hostKey === master.hostKey ? master : null;
+      const master = await (masters.get(keyOf(target)) ?? logIn(keyOf(target), target, isFirstContact));
+      if (target.hostKey === null || target.hostKey === master.hostKey) return master;
+      // As when known_hosts has verified the first login, and the spec has gained the key since.
+      const pinned = `${keyOf(target)} ${target.hostKey}`;
+      return masters.get(pinned) ?? logIn(pinned, target, false);
     },
     logOut,
     async close() {

@@ -1,3 +1,4 @@
+import { existsSync } from 'node:fs';
 import { shellQuote } from '../../../base/shell-quote.ts';
 import { parseDestination } from '../../../model/cluster-spec/ssh-destination.ts';
 import type { SshSettings } from '../../../model/cluster-spec/ssh-schema.ts';
@@ -155,7 +156,9 @@ export function connectionArgs(target: SshTarget, { knownHostsFile, via }: SshSe
     ...(knownHostsFile === null
       ? [`StrictHostKeyChecking=${acceptsNewKey ? 'accept-new' : 'yes'}`]
       : ['StrictHostKeyChecking=yes', `UserKnownHostsFile=${knownHostsFile}`, 'GlobalKnownHostsFile=/dev/null']),
-    ...(identityFile === null ? [] : [`IdentityFile="${identityFile}"`]),
+    ...(identityFile === null || (isMissing(identityFile) && !target.isOnlyIdentity)
+      ? []
+      : [`IdentityFile="${identityFile}"`]),
     ...(target.isOnlyIdentity ? ['IdentitiesOnly=yes'] : []),
     ...aliasOptions(target),
     ...(proxy === null ? [] : [`ProxyCommand=${proxy}`]),
@@ -169,6 +172,12 @@ export function connectionArgs(target: SshTarget, { knownHostsFile, via }: SshSe
     host,
   ];
 }
+
+/**
+ * A spec may name a key on another computer, and `IdentityFile` turns off ssh's default keys even if its file is missing.
+ * Only ssh can expand a path with `~`, `%` or `$`.
+ */
+const isMissing = (path: string): boolean => /^\/[^%$]*$/.test(path) && !existsSync(path);
 
 const aliasOptions = ({ alias, proxyCommand }: SshTarget): readonly string[] =>
   alias === undefined ? [] : [`HostKeyAlias=${alias}`, ...(proxyCommand === undefined ? [] : [`HostName=${alias}`])];
