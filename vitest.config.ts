@@ -31,12 +31,15 @@ class LongestFirst extends BaseSequencer {
   }
 }
 
+const TYPESCRIPT = new URL('test/env/typescript.mjs', import.meta.url).href;
 /** Node loads the tests itself, so `vi.mock` and spies on a module's exports are not available. Watch mode needs Vite's graph of imports. */
 const NATIVE_MODULES = process.argv.includes('run') && {
   experimental: { viteModuleRunner: false, nodeLoader: false },
   // A simulation makes many short-lived objects, and a larger young generation collects them less often.
-  execArgv: [`--import=${new URL('test/env/typescript.mjs', import.meta.url)}`, '--max-semi-space-size=64'],
+  execArgv: [`--import=${TYPESCRIPT}`, '--max-semi-space-size=64'],
 };
+// A `globalSetup` runs in this process.
+if (NATIVE_MODULES) await import(TYPESCRIPT);
 
 /** Runs the selected projects sequentially, because vitest refuses to mix projects with different worker counts. */
 const sequentially = (projects: readonly Project[]): Project[] =>
