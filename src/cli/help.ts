@@ -34,6 +34,7 @@ export const GROUPS: Readonly<Record<string, Readonly<Record<string, string>>>> 
     explain: 'explain the state of a cluster, or why a service fails',
     deployments: 'list recent deployments and their results',
     volumes: 'list volumes with their nodes, services and backups',
+    secrets: 'list or save the secrets of released stacks',
     events: 'list events',
     logs: "print the logs of a service's tasks",
     exec: 'run a command in a task on any node',

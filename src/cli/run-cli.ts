@@ -41,6 +41,7 @@ import { addRollback } from './commands/rollback.ts';
 import { addRun } from './commands/run.ts';
 import { addScale } from './commands/scale.ts';
 import { addSchema } from './commands/schema.ts';
+import { addSecrets } from './commands/secrets.ts';
 import { addSetImage } from './commands/set-image.ts';
 import { addSimulate } from './commands/simulate.ts';
 import { addStatus } from './commands/status.ts';
@@ -107,6 +108,7 @@ const COMMANDS: readonly AddCommand[] = [
   addBackup,
   addBackups,
   addReplaced,
+  addSecrets,
   addRestore,
   addMove,
   addRecover,

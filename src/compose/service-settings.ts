@@ -10,13 +10,17 @@ const isCompared = (field: string): boolean => !/^(image|build|env_file|depends_
 
 /** Compose projects often have their secrets in variables. */
 const SECRET_SETTING =
-  /^secret |^variable (.*_)?(\w*SECRET|\w*PASSW(OR)?D|PASS|TOKEN|(API)?KEY|CREDENTIALS?|DSN|DATABASE_URL)(_|$)/i;
+  /^secret |^variable (.*_)?(\w*SECRET|\w*PASSW(OR)?D|PASS(PHRASE)?|PWD|TOKEN|(API)?KEYS?|CREDENTIALS?|DSN|(DATABASE|WEBHOOK)_URL)(_|$)/i;
 /** A login in a URL, or a password in a connection string, a query or an option. */
 const SECRET_VALUE = /:\/\/[^\s"/]*@|(pass(wd|word)?|pwd|secret|token|api[-_]?key)(=|\s|",")/i;
 
 const isSecret = (setting: string, value: unknown): boolean =>
   SECRET_SETTING.test(setting) ||
   (setting.startsWith('file ') ? isEnvFileName(setting.slice(5)) : SECRET_VALUE.test(JSON.stringify(value ?? null)));
+
+/** Whether a variable has a password, a key or the like, judging by its name and its value. */
+export const isCredential = (name: string, value: string | undefined): boolean =>
+  Boolean(value) && isSecret(`variable ${name}`, value);
 
 export function settingsOf(stack: string, key: string, file: StackFile): ServiceSettings {
   const { environment, deploy, configs, secrets, ...others } = file.services[key] ?? {};

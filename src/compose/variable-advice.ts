@@ -9,3 +9,7 @@ export function variableAdviceOf(env: string | null, isTracked = false): string 
   const place = env ?? ".env, or in another file that the stack's env names";
   return `set it in ${place} (a secret only if that file is ignored by git, or encrypted)`;
 }
+
+/** A released stack reads production's env file, so an edit of the local one may not reach it. */
+export const RELEASED_VARIABLE_ADVICE =
+  'send it with --secret VARIABLE, which takes its value from the shell or a prompt';

@@ -71,6 +71,9 @@ export const SKEP = {
   listBackups: (cluster: string, service?: string) => line('skep backups', cluster, service),
   listReplaced: (cluster: string, id?: string) => line('skep replaced', cluster, id),
   removeReplaced: (cluster: string, id: string) => `skep replaced ${cluster} ${id} --remove`,
+  listSecrets: (cluster: string) => `skep secrets ${cluster}`,
+  saveSecrets: (cluster: string, stack?: string) => line('skep secrets', cluster, stack, '--save DIRECTORY'),
+  purgeSecrets: (cluster: string, stack: string) => `skep secrets ${cluster} ${stack} --purge`,
   undoRestore: (cluster: string, service: string) => `skep restore ${cluster} ${service} --undo`,
   /** @param change the digest of a held change. If omitted, confirms the cluster's deletion. */
   confirm: (cluster: string, change?: string) => line('skep confirm', cluster, option('--change', change)),

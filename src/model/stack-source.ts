@@ -59,6 +59,18 @@ const releasedFieldsSchema = z.object({
 });
 type ReleasedFields = z.infer<typeof releasedFieldsSchema>;
 
+/** An earlier version of a secret file. */
+const replacedSecretSchema = z.object({
+  path: z.string(),
+  content: z.base64(),
+  /** When a release replaced or removed it, in ms since the epoch, and who published that release. */
+  at: z.number(),
+  by: z.string(),
+  /** The hashes of the stack's deployments until then. A deployment has the oldest version that lists it. */
+  deployments: z.array(z.string()),
+});
+export type ReplacedSecret = Readonly<z.infer<typeof replacedSecretSchema>>;
+
 /** `releases/STACK.json`. Unknown keys are ignored, so that a downgraded controller can read it. */
 export const stackSourceSchema = z.object({
   format: z.literal(1),
@@ -87,6 +99,10 @@ export const stackSourceSchema = z.object({
   releasedFrom: z.string().optional(),
   /** The entry's own `built` when this was published. The store sets it: see `withEntryImages`. */
   supersedes: imagesSchema.optional(),
+  /** The paths among `files` that are secrets, whether or not the stack reads them. If omitted, see `secretPathsOf`. */
+  secrets: z.array(z.string()).optional(),
+  /** Oldest first. The store sets it: see `releaseText`. */
+  replaced: z.array(replacedSecretSchema).optional(),
 });
 export type StackSource = Readonly<z.infer<typeof stackSourceSchema>>;
 

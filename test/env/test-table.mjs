@@ -39,7 +39,7 @@ export function commandOf({ test, options }) {
   const words = options?.split(' ') ?? [];
   const [first, ...rest] = test.split('/');
   return {
-    project: test.endsWith('.slow') ? 'slow' : first,
+    project: /\.(slow|property)$/.test(test) ? 'slow' : first,
     file: rest.length === 0 || first === 'search' ? null : `test/${test}.test.ts`,
     search: first === 'search' ? rest[0] : null,
     env: Object.fromEntries(words.filter((word) => word.includes('=')).map((word) => word.split('='))),

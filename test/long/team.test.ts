@@ -6,7 +6,7 @@ import { DEFAULT_RESTIC_IMAGE } from '../../src/model/cluster-spec/backups-schem
 import { buildOnce } from '../support/engine/build-once.ts';
 import { makeKey } from '../support/hosts/sshd.ts';
 import { startTeamSite, type TeamSite } from '../support/hosts/team-site.ts';
-import { type Actor, PRODUCTION_ENV } from '../support/team.ts';
+import type { Actor } from '../support/team.ts';
 
 /** A team and its pipeline on one server with an installed controller, under a writing client. Each test continues the one before. */
 
@@ -46,7 +46,7 @@ it('lets a colleague without .env release, and rotate a secret', async () => {
   await ben.type('skep deploy --yes');
   expect(await site.page()).toBe('4 swordfish1');
   const rotation = await ben.type('skep deploy --yes --no-build --secret KEY', { KEY: 'swordfish3' });
-  expect([await site.page(), rotation]).toEqual(['4 swordfish3', expect.stringContaining('keeps no backup')]);
+  expect([await site.page(), rotation]).toEqual(['4 swordfish3', expect.stringContaining('--save DIRECTORY')]);
 });
 
 it('refuses a stale clone before it builds, and keeps the rotated secret once it has pulled', async () => {
@@ -92,6 +92,7 @@ it('is rebuilt by the guide, from git and the two saved files alone', async () =
   await ben.type(`skep backup prod --to rest:http://${store}:8000/ --backup-password-saved`);
   await ben.type('git add . && git commit -qm "Back up" && git push -q');
   const backupEnv = readFileSync(join(ben.directory, 'clusters/prod-backup.env'), 'utf8');
+  await ben.type('skep secrets prod --save ../saved');
   await site.powerOff('s1');
 
   cyd = await site.clone('cyd');
@@ -102,12 +103,12 @@ it('is rebuilt by the guide, from git and the two saved files alone', async () =
   for (const field of ['stacks', 'backups']) spec.setIn(['spec', field], lost[field]);
   cyd.write('clusters/prod.yaml', spec.toString());
   cyd.write('clusters/prod-backup.env', backupEnv);
-  cyd.write('.env', PRODUCTION_ENV);
+  await cyd.type('cp ../saved/shop/.env .');
   const waiting = await cyd.attempt('skep deploy --secret .env --yes');
   expect(waiting, waiting.text).toMatchObject({ code: 1, text: expect.stringContaining('skep restore prod') });
   await cyd.type('skep restore prod --yes-i-know prod && skep wait prod --for Deployed');
   await cyd.type('git commit -qam "Rebuild the server" && git push -q');
-  expect(await site.page('s2')).toBe('7 swordfish1');
+  expect(await site.page('s2')).toBe('7 swordfish3');
   expect(await site.rowsOn('s2')).toEqual(expect.arrayContaining([...rows]));
 });
 
@@ -133,11 +134,11 @@ it('keeps its release at skep install --git, and then releases from two more job
   for (const version of ['8', '9']) {
     await cyd.pushVersion(version);
     const { code, text, changes } = await site.job();
-    expect([code, changes, await site.page('s2')], text).toEqual([0, '', `${version} swordfish1`]);
+    expect([code, changes, await site.page('s2')], text).toEqual([0, '', `${version} swordfish3`]);
   }
   const head = (await cyd.type('git rev-parse HEAD')).trim();
   const status = () => hosts.on('s2', 'cat', '/var/lib/skep-controller/status/prod.json');
   await expect.poll(async () => JSON.parse(await status()).status.source.commit, { interval: 2_000 }).toBe(head);
   expect(await cyd.type('skep wait prod --for Deployed && skep deployments prod')).toContain(head.slice(0, 7));
-  expect(await site.page('s2')).toBe('9 swordfish1');
+  expect(await site.page('s2')).toBe('9 swordfish3');
 });

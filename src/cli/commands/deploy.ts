@@ -37,7 +37,7 @@ function refuseEnvFile(file: string): never {
 
 /** The error must not repeat the value. */
 function secretsOf({ secret = [] }: Flags): readonly string[] {
-  const name = secret.map((text) => /^(\w+)=/.exec(text)?.[1]).find(Boolean);
+  const name = secret.map((text) => /^(?:[^=]*:)?(\w+)=/.exec(text)?.[1]).find(Boolean);
   if (name)
     throw badInput(
       `--secret takes no value, which other processes could read. Export ${name}, and pass --secret ${name}.`,
@@ -64,7 +64,7 @@ export const addDeploy: AddCommand = ({ register, context, action }) => {
     .addOption(new Option('--env-file <file>').hideHelp().argParser(refuseEnvFile))
     .option(
       '--secret <name>',
-      "with released: true, replace production's version of this file, or set this variable from the shell or a prompt; may be repeated",
+      "with released: true, replace production's version of this file, or set this variable from the shell or a prompt; FILE:VARIABLE chooses its env file; may be repeated",
       collect,
     )
     .option('--profile <profile>', 'enable a profile; may be repeated', collect)

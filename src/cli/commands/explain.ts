@@ -38,16 +38,19 @@ export const addExplain: AddCommand = ({ register, context, action }) => {
 };
 
 async function diagnoseService(cluster: string, service: string, paths: Paths, context: CliContext): Promise<number> {
-  const [{ withService }, { explainService }, { readFailureOutput, readStartingOutput }] = await Promise.all([
-    import('../services/with-service.ts'),
-    import('../services/explain-service.ts'),
-    import('../../operations/services/logs.ts'),
-  ]);
+  const [{ withService }, { explainService }, { readFailureOutput, readStartingOutput }, { redactOutput }] =
+    await Promise.all([
+      import('../services/with-service.ts'),
+      import('../services/explain-service.ts'),
+      import('../../operations/services/logs.ts'),
+      import('../services/redact-output.ts'),
+    ]);
   const { stdout, env, clock, signal } = context;
   return withService({ cluster, service, paths }, context, async (details, access) => {
-    const output = details.failingTask
+    const raw = details.failingTask
       ? await readFailureOutput(access, details.failingTask, signal)
       : { lines: [], hint: null, healthCheckOutput: await readStartingOutput(access, details, signal) };
+    const output = await redactOutput(raw, { cluster, service: details, paths }, context);
     const layout = { now: clock.now(), width: widthOf(stdout, env), paint: paintFor(stdout, env) };
     print(context, explainService(cluster, details, output, layout, access.file.status.imageLabels));
     return details.unavailable === null ? EXIT.success : EXIT.failure;

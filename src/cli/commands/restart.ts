@@ -16,8 +16,9 @@ export const addRestart: AddCommand = ({ register, context, action }) => {
         import('../services/with-service.ts'),
         import('../services/run-restart.ts'),
       ]);
-      return withService({ cluster, service, paths: pathsOf(flags, context) }, context, (_, access) =>
-        runRestart(access, service, flags.timeout, context),
+      const paths = pathsOf(flags, context);
+      return withService({ cluster, service, paths }, context, (details, access) =>
+        runRestart(access, details, flags.timeout, paths, context),
       );
     }),
   );

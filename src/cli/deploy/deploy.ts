@@ -39,7 +39,7 @@ export async function deploy(
           async showPlan(plan, preview) {
             const [{ describePlan }] = await loadReports();
             const domains = cli.resolveHost ? await describeStrayDomains(plan, cli.resolveHost) : [];
-            context.print([...describePlan(plan, preview, show), ...domains]);
+            context.print([...describePlan(plan, preview, show), ...domains].map(redactor.redactCredentials));
           },
         };
         const deployment = await runDeployment(request, paths, session, context);

@@ -5,7 +5,13 @@ import { describeImage, type ImageLabels, imageLabelsOf, shortCommit } from '../
 import type { DeployPlan } from '../../operations/deploy/deploy-plan.ts';
 import { MANIFEST } from '../../operations/deploy/project-copy.ts';
 import { unsentImagesOf } from '../../operations/deploy/release/entry-images.ts';
-import { editsLocalSpec, imageCommitsOf, sendsSpec } from '../../operations/deploy/release/publish.ts';
+import {
+  changedSecretsOf,
+  editsLocalSpec,
+  imageCommitsOf,
+  sendsSpec,
+} from '../../operations/deploy/release/publish.ts';
+import { describeUsers } from '../../operations/deploy/release/variable-users.ts';
 
 /** What `skep deploy` says about a stack whose controller keeps its release. It never shows a secret's value. */
 
@@ -30,8 +36,15 @@ export function describeRelease(plan: DeployPlan, show: (path: string) => string
     ...release.sentFiles.map(({ path, variables }) =>
       variables.length > 0 ? `${variables.join(', ')} in ${nameOf(path)}` : nameOf(path),
     ),
-    ...release.setVariables.map(({ name, path }) => `${name} in ${nameOf(path)}`),
+    ...release.setVariables.flatMap(({ name, paths, users }) =>
+      users.length > 0 ? `${name} in ${paths.map(nameOf).join(', ')} (to ${describeUsers(users)})` : [],
+    ),
   ];
+  const removed = release.chosen.flatMap(({ path }) =>
+    plan.running?.files.has(path) && !plan.git.files.some((file) => file.path === path) ? path : [],
+  );
+  const listed = (title: string, paths: readonly string[]) =>
+    paths.length > 0 ? [`${title}: ${paths.map(nameOf).join(', ')}`] : [];
   const changesOlder = release.spec.kind === 'older' && text !== located.file.text;
   const local = show(release.spec.local.file.path);
   const outcome = editsLocalSpec(plan, release)
@@ -45,23 +58,14 @@ export function describeRelease(plan: DeployPlan, show: (path: string) => string
     ...(changesOlder ? [outcome] : []),
     ...(secrets.length > 0 ? [`Secrets to send: ${secrets.join('; ')}`] : []),
     ...(request.isPrompted ? describeKeptSecrets(plan) : []),
-    ...describeDroppedSecrets(plan),
+    ...listed('Secrets to remove', removed),
+    ...listed('Stored secrets that the stack reads again', release.restoredFiles),
     ...(hasCopy && isConverted
       ? [
           `The release replaces the copy in ${show(project.home)}. Move any file that you added there into the project, and then delete that directory, including the files that git ignores.`,
         ]
       : []),
   ];
-}
-
-/** The controller may have the only copy, and neither `git revert` nor a later release brings it back. */
-function describeDroppedSecrets({ running, git, project }: DeployPlan): readonly string[] {
-  const dropped = (running?.privateFiles ?? []).filter((path) => {
-    const role = running?.files.get(path)?.role;
-    return (role === 'env' || role === 'secret') && !git.files.some((file) => file.path === path);
-  });
-  const names = dropped.map((path) => relative(project.home, path)).join(', ');
-  return names ? [`Secrets to delete, because the stack no longer reads them: ${names}. skep keeps no backup.`] : [];
 }
 
 function describeKeptSecrets({ release, project }: DeployPlan): readonly string[] {
@@ -100,9 +104,17 @@ export function describeUnsentImages(plan: DeployPlan): readonly string[] {
   ];
 }
 
-/** For the result. */
+/** For the result, also of a release that has failed: its secrets are stored all the same. */
 export function describeSecretResults(plan: DeployPlan): readonly string[] {
-  const unsaved = new Set((plan.release?.setVariables ?? []).flatMap(({ name, isSaved }) => (isSaved ? [] : name)));
-  const warning = `No local file has ${[...unsaved].join(', ')}, and skep keeps no backup of secrets. Save each value in a password manager.`;
-  return [...describeKeptSecrets(plan), ...(unsaved.size > 0 ? [warning] : [])];
+  const { release, request, project, defaultEnvWarning } = plan;
+  const changed = release ? changedSecretsOf(plan, release) : [];
+  const previous = changed.some((path) => release?.current?.files[path] !== undefined)
+    ? ', with their previous values'
+    : '';
+  const advice = `The secrets of ${project.name} are in no backup. To save a copy${previous}: ${SKEP.saveSecrets(request.cluster, project.name)}`;
+  return [
+    ...describeKeptSecrets(plan),
+    ...(changed.length > 0 ? [advice] : []),
+    ...(defaultEnvWarning ? [`Warning: ${defaultEnvWarning}.`] : []),
+  ];
 }

@@ -6,6 +6,7 @@ import { reportPorts } from '../../operations/deploy/report-ports.ts';
 import type { CliContext } from '../context.ts';
 import { awaitStack } from './await-stack.ts';
 import { deliverFiles } from './deliver-files.ts';
+import { describeSecretResults } from './describe-release.ts';
 import { describeResult } from './describe-result.ts';
 import { reportFailure } from './report-failure.ts';
 
@@ -24,6 +25,9 @@ export async function reportOutcome(
   const isDeployed = await awaitStack(plan, { timeoutMs, findReplacement }, cli);
   await reportPorts(plan, isDeployed, context);
   if (isDeployed) context.print(await describeResult(plan));
-  else await reportFailure(plan, redactor, cli);
+  else {
+    context.warn(describeSecretResults(plan));
+    await reportFailure(plan, redactor, cli);
+  }
   return isDeployed;
 }

@@ -1,7 +1,9 @@
 import { CliError, EXIT } from '../../base/exit.ts';
 import { describeDuration } from '../../model/cluster-spec/duration.ts';
 import { SKEP } from '../../model/commands.ts';
+import type { Paths } from '../../model/paths.ts';
 import { clusterOf, type ServiceAccess } from '../../operations/services/access.ts';
+import type { ServiceDetails } from '../../operations/services/details.ts';
 import { readFailureOutput } from '../../operations/services/logs.ts';
 import {
   awaitRestart,
@@ -19,11 +21,13 @@ import { explainFailure } from './explain-service.ts';
 /** Restarts a service, and succeeds only after it has observed all new tasks running. */
 export async function runRestart(
   access: ServiceAccess,
-  service: string,
+  details: ServiceDetails,
   timeoutMs: number,
+  paths: Paths,
   context: CliContext,
 ): Promise<number> {
   const { signal, stdout, env, clock } = context;
+  const service = details.name;
   const started = await startRestart(access, service, signal);
   if (!started.ok) throw new CliError(`Cannot restart ${service}: ${started.problem}.`);
   const { dataNodes, hasTemporarySettings } = started.value;
@@ -51,7 +55,10 @@ export async function runRestart(
   printStderr(context, printable(`The restart of ${service} failed: ${message}.${remainder}`));
   if (cause && task) {
     const layout = { now: clock.now(), width: widthOf(stdout, env), paint: paintFor(stdout, env) };
-    print(context, explainFailure(cause, task, await readFailureOutput(access, task, signal), layout));
+    const { redactOutput } = await import('./redact-output.ts');
+    const raw = await readFailureOutput(access, task, signal);
+    const output = await redactOutput(raw, { cluster: clusterOf(access), service: details, paths }, context);
+    print(context, explainFailure(cause, task, output, layout));
   }
   return EXIT.failure;
 }

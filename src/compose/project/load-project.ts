@@ -23,8 +23,8 @@ export type ProjectDeclaration = Pick<
   | 'imageChecks'
   | 'plainFiles'
 > & {
-  /** The project's repository tracks the plain text of `env`. Only `skep deploy` knows that. */
-  readonly isEnvTracked?: boolean;
+  /** Where to set a variable. Only `skep deploy` knows whether git or the controller has `env`. */
+  readonly variableAdvice?: string;
 };
 
 /** The translation compares each service and mount with all others. */
@@ -70,7 +70,7 @@ export function loadProject(declaration: ProjectDeclaration, directory: string, 
   const fromEnv = env === null ? {} : reader.env(resolve(directory, env), '', { inherited, earlier: {} });
   const scope = { directory: dirname(paths[0] ?? directory), values: { ...fromEnv, ...builtIn } };
   const variables: VariableUse = {
-    advice: variableAdviceOf(env, declaration.isEnvTracked),
+    advice: declaration.variableAdvice ?? variableAdviceOf(env),
     unset: new Map(),
     used: new Set(),
   };

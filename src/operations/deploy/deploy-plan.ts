@@ -78,6 +78,8 @@ export interface DeployDraft {
   readonly data: DataPlan;
   /** The fields of the stack's entry that this command sets. */
   readonly entry: EntryFields;
+  /** From `checkDefaultEnv`, for the plan and the result. */
+  readonly defaultEnvWarning?: string | undefined;
   /** What `inspectProject` has found, as lines for the plan. */
   readonly inspection?: { readonly warnings: readonly string[]; readonly healthChecks: readonly string[] };
   decrypt(path: string): Promise<Buffer>;

@@ -1,11 +1,10 @@
 import { dirname, relative, resolve } from 'node:path';
 import type { Caller } from '../../base/caller.ts';
 import { badInput } from '../../base/exit.ts';
-import { runProgram } from '../../base/run-program.ts';
 import { withBuiltImages } from '../../compose/built-images.ts';
-import { loadDecryptedProject } from '../../compose/read-project.ts';
-import { describeStackError } from '../../compose/render.ts';
-import { createSopsDecryptor } from '../../compose/sops.ts';
+import { isSopsEncrypted } from '../../compose/sops.ts';
+import { RELEASED_VARIABLE_ADVICE, variableAdviceOf } from '../../compose/variable-advice.ts';
+import { stacksSchema } from '../../model/cluster-spec/stacks-schema.ts';
 import { SKEP } from '../../model/commands.ts';
 import type { Paths } from '../../model/paths.ts';
 import { isReleased } from '../../model/stack-source.ts';
@@ -16,30 +15,26 @@ import type { ControllerFiles } from '../../spec-files/delivery/release-store.ts
 import { DamagedRelease, entryIn } from '../../spec-files/delivery/releases.ts';
 import { findClusterSpec } from '../../spec-files/find-spec.ts';
 import { allLocatedSpecs, type LocatedSpec, readSpecDirectory } from '../../spec-files/spec-files.ts';
+import { assertNoSecretInNames, checkDefaultEnv } from './check-variables.ts';
 import { chooseBuilds, withSetImages } from './choose-builds.ts';
 import { planData } from './data-directories.ts';
 import type { DeployDraft, DeployRequest } from './deploy-plan.ts';
 import { findProject } from './find-project.ts';
-import {
-  chooseFiles,
-  isFromSource,
-  type LocatedProject,
-  pathsFrom,
-  placeProject,
-  sourcePathOf,
-} from './locate-project.ts';
+import { chooseFiles, type LocatedProject, pathsFrom, placeProject } from './locate-project.ts';
 import { ABSENT_OPERATOR, type Operator } from './operator.ts';
 import { loadPreviousStack } from './previous-stack.ts';
 import { isEnvTracked } from './private-files.ts';
+import { createProjectLoader, type ProjectLoader } from './project-loader.ts';
 import { withoutPublicValues } from './redaction.ts';
 import { releaseAdvice } from './release/advice.ts';
 import { chooseSpec, type SpecChoice } from './release/choose-spec.ts';
 import { draftRelease, type ReleaseInputs } from './release/draft-release.ts';
 import { withUnsentImages } from './release/entry-images.ts';
-import { readSecrets } from './release/secrets.ts';
+import { bytesIn } from './release/env-files.ts';
+import { type ProjectSecrets, readSecrets, type SecretInputs } from './release/secrets.ts';
 import { readSentSecrets } from './release/sent-secrets.ts';
 import { withVariables } from './release/set-variables.ts';
-import { readWorkTree, type WorkTree } from './release/work-tree.ts';
+import { readWorkTree } from './release/work-tree.ts';
 import { entryOf } from './stack-entry.ts';
 
 export interface DraftStart {
@@ -88,39 +83,43 @@ export async function draftDeployment(
     const choice = await chooseSpec(local, name, controller, paths, caller);
     return keepsImages ? withUnsentImages(choice, name, controller, paths, caller) : choice;
   }
-  const earlyChoice = isReleased(found.entry) ? await choose() : null;
+  // The secrets of a stack outlive its entry, so a run that adds the entry again is no first run.
+  const isLeftover = !found.entry && !deployed && controller.releases.has(name) && whyNoReleases === null;
+  const earlyChoice = isReleased(found.entry) || isLeftover ? await choose() : null;
   const located = earlyChoice?.base ?? local;
   // A local controller reads a project in the specs directory itself, so it has no earlier version of it.
-  const hasSource = found.entry && (earlyChoice || controller.set || !found.isInPlace);
+  const hasSource = earlyChoice || (found.entry && (controller.set || !found.isInPlace));
   const source = hasSource ? releaseToReplace(controller, name, request) : null;
   const release = earlyChoice || isReleased(deployed) ? source : null;
   const place = await placeProject(request, found, { located, others, specs: paths.specs, release });
-  const entry = deployed ?? found.entry;
+  const entry =
+    deployed ??
+    found.entry ??
+    (source && stacksSchema.element.parse({ name, format: 'Compose', compose: source.entry.compose }));
   const running = source && entry ? await loadPreviousStack({ located, entry, source }, place.home, caller) : null;
 
   // Whether a new entry gets the field depends on what the project builds, which only loading it shows.
   const isEligible = !found.entry && !deployed && controller.specOrigin !== null && whyNoReleases === null;
-  let inputs: ReleaseInputs | null = null;
-  let project: LocatedProject;
+  let stored: StoredSecrets | null = null;
   if (earlyChoice || isEligible) {
     const tree = await readWorkTree(place.source, caller);
     const sent = await readSentSecrets(paths, cluster, name);
     const conceal: Operator['conceal'] = (values) => operator.conceal(withoutPublicValues(values, [cluster, name]));
     const known = { request, place, tree, previous: running, sent, operator: { ...operator, conceal } };
-    const secrets = await readSecrets(known, caller);
-    const chosen = await withOverrideChoice(
-      chooseFiles(request, found, { ...place, read: secrets.read }),
-      request,
-      operator,
-    );
-    const edited = await withVariables(chosen, secrets, known, caller);
-    project = edited.project;
-    inputs = { ...known, secrets, set: edited.set, isNew: !deployed };
-  } else project = await withOverrideChoice(chooseFiles(request, found, place), request, operator);
+    stored = { ...known, secrets: await readSecrets(known, caller) };
+  }
+  const read = stored?.secrets.read ?? place.read;
+  const chosen = await withOverrideChoice(chooseFiles(request, found, { ...place, read }), request, operator);
+  const profiles = request.profiles.length > 0 ? [...request.profiles] : chosen.existing?.profiles;
+  const variableAdvice = await variableAdviceFor(chosen, stored, caller);
+  const loader = createProjectLoader(chosen, { ...(profiles && { profiles }), variableAdvice }, caller);
+  const inputs =
+    stored && (await releaseInputsOf(chosen, { ...stored, isNew: !deployed && !isLeftover }, loader, caller));
+  const project = inputs?.variables.project ?? chosen;
 
   const absent = earlyChoice ? [] : absentPrivateFiles(project, located, request, controller);
   const isRebuilt = earlyChoice !== null && !source;
-  const loaded = await loadProject(request, project, { absent, isRebuilt, tree: inputs?.tree }, caller);
+  const loaded = await loadProject(request, project, { absent, isRebuilt, loader }, caller);
   const spec = earlyChoice ?? (isEligible && loaded.builds.targets.length > 0 ? await choose() : null);
   if (!spec) assertNoVariables(request, project, located, controller);
   const { declaration, ...parts } = loaded;
@@ -148,8 +147,10 @@ export async function draftDeployment(
         : parts.builds,
   };
   const used = () => parts.translate({ ...declaration, built: parts.builds.built, data: [...parts.data.paths] });
+  assertNoSecretInNames(parts.loaded);
+  const defaultEnvWarning = await checkDefaultEnv(base, used, caller);
   const released = spec && inputs && (await draftRelease(base, used(), spec, inputs, caller));
-  const draft = { ...base, release: null, ...released };
+  const draft = { ...base, defaultEnvWarning, release: null, ...released };
   return { ...draft, entry: entryOf(draft) };
 }
 
@@ -177,36 +178,49 @@ async function withOverrideChoice(project: LocatedProject, request: DeployReques
   return { ...project, compose: project.compose.filter((path) => path !== override) };
 }
 
+type StoredSecrets = SecretInputs & { readonly secrets: ProjectSecrets };
+
+async function variableAdviceFor(project: LocatedProject, stored: StoredSecrets | null, caller: Caller) {
+  const { home, env } = project;
+  const isSettable = env === null || !(stored?.secrets.followsGit(env) || isSopsEncrypted(bytesIn(project, env)));
+  if (stored?.previous && isSettable) return RELEASED_VARIABLE_ADVICE;
+  return variableAdviceOf(pathsFrom(home, project).env, await isEnvTracked(project, stored?.tree, caller));
+}
+
+/** Sets the variables of `--secret`. */
+async function releaseInputsOf(
+  project: LocatedProject,
+  inputs: Omit<ReleaseInputs, 'variables' | 'load'>,
+  loader: ProjectLoader,
+  caller: Caller,
+): Promise<ReleaseInputs> {
+  const { secrets, isNew, operator } = inputs;
+  const load = async (variant: LocatedProject) => (await loader.load(variant)).project;
+  if (secrets.variables.length === 0) return { ...inputs, load, variables: { project, set: [], warnings: [] } };
+  const { translate, declaration } = await loader.load(project);
+  const before = translate(declaration);
+  return {
+    ...inputs,
+    load,
+    variables: await withVariables({ project, before, secrets, load, isNew }, operator, caller),
+  };
+}
+
 interface LoadInputs {
   readonly absent: readonly string[];
   /** The controller has lost the release, and with it the list of the services that were built. */
   readonly isRebuilt: boolean;
-  readonly tree: WorkTree | undefined;
+  readonly loader: ProjectLoader;
 }
 
 async function loadProject(
   request: DeployRequest,
   project: LocatedProject,
-  { absent, isRebuilt, tree }: LoadInputs,
+  { absent, isRebuilt, loader: { load, decrypt } }: LoadInputs,
   caller: Caller,
 ) {
-  const { name, home, existing, read } = project;
-  const decryptFile = createSopsDecryptor(runProgram, caller.env);
-  function decrypt(path: string): Promise<Buffer> {
-    const entry = read(path);
-    const file = isFromSource(project, path) ? sourcePathOf(project, path) : path;
-    return decryptFile(file, caller.signal, entry.kind === 'file' ? entry.bytes : undefined).catch((error) => {
-      throw badInput(describeStackError(error));
-    });
-  }
-  const profiles = request.profiles.length > 0 ? [...request.profiles] : existing?.profiles;
-  const declaration = {
-    name,
-    ...pathsFrom(home, project),
-    ...(profiles && { profiles }),
-    isEnvTracked: await isEnvTracked(project, tree, caller),
-  };
-  const { project: loaded, translate } = await loadDecryptedProject(declaration, home, read, decrypt);
+  const { name, existing } = project;
+  const { project: loaded, translate, declaration } = await load(project);
   const builds = chooseBuilds(loaded, isRebuilt ? { name, existing: undefined } : project, request.buildMode);
   // The bind of a build context is source code, however much it looks like data.
   const deployed = withBuiltImages(loaded, {

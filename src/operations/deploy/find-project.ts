@@ -46,6 +46,7 @@ export async function findProject(
   const { name, origin, isRenamed } = isInPlace
     ? { name: inPlaceName(), origin: {}, isRenamed: false }
     : await recognizeProject(checkout, request.name, caller);
+  const leftover = stacks.some((stack) => stack.name === name) ? null : readableRelease(controller, name);
   return {
     name,
     source,
@@ -55,7 +56,7 @@ export async function findProject(
     found,
     origin,
     isRenamed,
-    earlierOrigin: copies.find((copy) => copy.name === name)?.origin,
+    earlierOrigin: copies.find((copy) => copy.name === name)?.origin ?? leftover?.origin,
     entry: stacks.find((stack) => stack.name === name),
   };
 }

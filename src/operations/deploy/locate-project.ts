@@ -3,6 +3,7 @@ import { basename, dirname, join, relative, resolve, sep } from 'node:path';
 import { badInput } from '../../base/exit.ts';
 import { diskEntries, isWithin, type ReadEntry } from '../../compose/project/entries.ts';
 import { type StackDeclaration, stacksSchema } from '../../model/cluster-spec/stacks-schema.ts';
+import { SKEP } from '../../model/commands.ts';
 import type { StackSource } from '../../model/stack-source.ts';
 import {
   defaultEnvOf,
@@ -125,7 +126,9 @@ export async function placeProject(
   const [problem] = stacksSchema.element.shape.name.safeParse(name).error?.issues ?? [];
   if (problem) throw badInput(`"${name}" cannot be a stack's name (${problem.message}). Choose one with --name.`);
 
-  const listed = existing ? listedFilesOf(located, existing) : { compose: [], env: null };
+  // The release of a removed entry still says which files production uses.
+  const earlier = existing ?? release?.entry;
+  const listed = earlier ? listedFilesOf(located, earlier) : { compose: [], env: null };
   const home = isInPlace ? source : copyDirectoryOf(name, listed.compose[0], located, others);
   const hasCopy = !isInPlace && existsSync(join(home, MANIFEST));
   const isOwn = isWithin(home, listed.compose[0] ?? '') && (isInPlace || hasCopy || known?.released !== undefined);
@@ -134,6 +137,10 @@ export async function placeProject(
       isOwn
         ? `Stack ${name} has format Stack. To switch it, set format: Compose in its entry in ${located.file.shown}.`
         : `${located.file.shown} already has a stack ${name}, with other files (${existing.compose.join(', ')}). Choose another name with --name.`,
+    );
+  if (!existing && release && !isWithin(home, listed.compose[0] ?? ''))
+    throw badInput(
+      `The controller still has the secrets of a removed stack ${name}, with other files (${release.entry.compose.join(', ')}). Choose another name with --name, or delete them: ${SKEP.purgeSecrets(request.cluster, name)}`,
     );
   if (earlierOrigin && isSameProject(origin, earlierOrigin) === false && !request.isForced)
     throw badInput(
@@ -167,7 +174,8 @@ export function chooseFiles(
       ? { kind: 'file', bytes: Buffer.from(request.takeover.text) }
       : readFiles(path);
   const foundInHome = moved(found, source, home);
-  const isKept = existing !== undefined && !named.compose;
+  const isFirst = listed.compose.length === 0;
+  const isKept = !isFirst && !named.compose;
   const chosen = isKept ? keptFilesOf(listed.compose, { source, home, read }, request.isForced) : foundInHome.compose;
   if (chosen[0] === undefined) throw missingFiles(source);
   const overrides = [join(dirname(chosen[0]), SWARM_OVERRIDE_FILE), takeoverPath];
@@ -178,11 +186,11 @@ export function chooseFiles(
     ]),
   ];
   const nextToFiles = defaultEnvOf(compose, read);
-  if (!existing && !named.env && foundInHome.env && nextToFiles && nextToFiles !== foundInHome.env)
+  if (isFirst && !named.env && foundInHome.env && nextToFiles && nextToFiles !== foundInHome.env)
     throw badInput(
       `The project has two variables files: .env, which sets COMPOSE_FILE, and ${relative(home, nextToFiles)}. Choose one with --env. Nothing was written.`,
     );
-  const env = named.env || !existing ? (foundInHome.env ?? nextToFiles) : (listed.env ?? nextToFiles);
+  const env = named.env || isFirst ? (foundInHome.env ?? nextToFiles) : (listed.env ?? nextToFiles);
   const isSame = earlier && isSameProject(origin, earlier);
   // Clones in different places must not change the manifest in turn.
   const known = isSame && origin.repository && earlier?.repository ? earlier : origin;
@@ -210,7 +218,10 @@ export function chooseFiles(
   };
 }
 
-export const listedFilesOf = ({ file }: LocatedSpec, { compose, env }: StackDeclaration): FileChoice => ({
+export const listedFilesOf = (
+  { file }: LocatedSpec,
+  { compose, env }: Pick<StackDeclaration, 'compose' | 'env'>,
+): FileChoice => ({
   compose: compose.map((path) => resolve(dirname(file.path), path)),
   env: env === null ? null : resolve(dirname(file.path), env),
 });

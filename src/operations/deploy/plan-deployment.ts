@@ -16,7 +16,7 @@ import { withOpenPorts } from './open-ports.ts';
 import { planGit } from './private-files.ts';
 import { planCopy } from './project-copy.ts';
 import { projectWarnings } from './project-warnings.ts';
-import { releaseAdvice } from './release/advice.ts';
+import { leftoverAdvice, releaseAdvice } from './release/advice.ts';
 import { withResultsOf } from './release/result-fields.ts';
 import { setupWarnings } from './setup-warnings.ts';
 import { specTextWith } from './stack-entry.ts';
@@ -97,7 +97,9 @@ async function render(draft: DeployDraft, stack: StackDeclaration, { signal }: C
       ? `${sourcePathOf(project, project.env)} does not exist: create it, or name another file with --env`
       : !result.ok && result.problem;
   const errors = [...(result.errors ?? (problem ? [problem] : [])), ...data.errors];
-  const advice = result.isEnvMissing && !release ? releaseAdvice(project.name, located, controller) : '';
+  const copyAdvice = result.isEnvMissing ? releaseAdvice(project.name, located, controller) : '';
+  const isFileMissing = result.isEnvMissing || result.missingFiles?.length;
+  const advice = release && isFileMissing ? leftoverAdvice(draft) : copyAdvice;
   throw badInput(`${errors.join('\n')}\nNothing was written.${advice}`);
 }
 
@@ -105,5 +107,7 @@ function parse({ request, located, project, release }: DeployDraft, entry: Entry
   const spec = checkSpec(located.file.shown, text, request.cluster);
   const stack = spec.spec.stacks?.find(({ name }) => name === project.name);
   if (!stack) throw new Error(`the entry of stack ${project.name} was not written`);
-  return { text, spec, stack: release ? withResultsOf(stack, { ...project.existing, ...entry }) : stack };
+  if (!release) return { text, spec, stack };
+  const { env } = pathsFrom(dirname(located.file.path), project);
+  return { text, spec, stack: withResultsOf({ ...stack, env }, { ...project.existing, ...entry }) };
 }

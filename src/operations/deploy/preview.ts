@@ -1,5 +1,4 @@
 import { join } from 'node:path';
-import type { Caller } from '../../base/caller.ts';
 import { ok } from '../../base/result.ts';
 import { runProgram } from '../../base/run-program.ts';
 import type { Renderer } from '../../compose/render.ts';
@@ -9,7 +8,9 @@ import { expand } from '../../model/desired.ts';
 import type { Plan } from '../../model/plan.ts';
 import type { StackState } from '../../model/stack.ts';
 import { readObserved, recordOf } from '../preview/observe-cluster.ts';
+import type { DeployContext } from './deploy-context.ts';
 import type { DeployPlan } from './deploy-plan.ts';
+import { readRunningVersions } from './running-versions.ts';
 import { type PlannedServiceChange, serviceChangesOf } from './service-changes.ts';
 
 /** What the controller's planner would do with a stack, on the controller's latest observation of the cluster. */
@@ -20,7 +21,8 @@ export interface StackPreview {
 }
 
 /** Null if no controller has observed the cluster. */
-export async function previewStack(plan: DeployPlan, { env, signal }: Caller): Promise<StackPreview | null> {
+export async function previewStack(plan: DeployPlan, context: DeployContext): Promise<StackPreview | null> {
+  const { env, signal } = context;
   const { request, paths, located, spec, stack, rendered } = plan;
   const saved = await readObserved(join(paths.status, `${request.cluster}.json`)).catch(() => null);
   const record = saved && recordOf(saved.observed);
@@ -61,7 +63,8 @@ export async function previewStack(plan: DeployPlan, { env, signal }: Caller): P
     return { changes: [], holds: isRetried ? [] : [hold] };
   }
   const live = saved.observed.swarm.value?.services ?? [];
-  return { changes: serviceChangesOf(plan, result.differences, live), holds: holdsOf(result, stack.name) };
+  const versions = await readRunningVersions(plan, live, context);
+  return { changes: serviceChangesOf(plan, result.differences, live, versions), holds: holdsOf(result, stack.name) };
 }
 
 function holdsOf({ holds, stacks }: Plan, stack: string): readonly string[] {

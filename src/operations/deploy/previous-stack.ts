@@ -12,6 +12,7 @@ import type { StackDeclaration } from '../../model/cluster-spec/stacks-schema.ts
 import { entryWithRelease, releaseFilesIn, type StackSource } from '../../model/stack-source.ts';
 import type { LocatedSpec } from '../../spec-files/spec-files.ts';
 import { listedFilesOf, pathsFrom } from './locate-project.ts';
+import { apparentValuesIn } from './release/env-edit.ts';
 
 /** The stack as its controller has it before this run: its release, or its copy. Paths are absolute. */
 export interface PreviousStack {
@@ -19,6 +20,10 @@ export interface PreviousStack {
   readonly project: Project;
   readonly files: ReadonlyMap<string, UsedFile>;
   readonly privateFiles: readonly string[];
+  /** The secrets that the release only carries. */
+  readonly unread: readonly string[];
+  /** Of the spec, to which the paths in `source` are relative. */
+  readonly directory: string;
   /** Null if it cannot be rendered here, as without its sops key. */
   render(): Promise<RenderedStack | null>;
 }
@@ -53,12 +58,16 @@ export async function loadPreviousStack(
     const result = await renderProject(stack, access, caller.signal).catch(() => null);
     return result?.ok ? result.value : null;
   }
+  const roleOf = (path: string, bytes: Buffer): UsedFile['role'] =>
+    used.get(path)?.role ?? (apparentValuesIn(path, bytes) ? 'env' : 'content');
   let rendering: Promise<RenderedStack | null> | undefined;
   return {
     source,
     project,
-    files: new Map([...contents].map(([path, bytes]) => [path, { role: used.get(path)?.role ?? 'content', bytes }])),
+    files: new Map([...contents].map(([path, bytes]) => [path, { role: roleOf(path, bytes), bytes }])),
     privateFiles: (source.entry.privateFiles ?? []).map((path) => resolve(directory, path)),
+    unread: [...contents.keys()].filter((path) => !used.has(path)),
+    directory,
     render: () => (rendering ??= render()),
   };
 }

@@ -27,7 +27,9 @@ export function projectWarnings(
     shell.length > 0 &&
       `your shell sets ${nameList(shell)} differently, and skep uses no shell variables: ${draft.loaded.variableAdvice}`,
     overrideWarningOf(draft),
-    readsBoth && `a service also reads ${show(defaultEnv)}, although the stack's variables file is ${variablesFile}`,
+    draft.defaultEnvWarning ??
+      (readsBoth &&
+        `a service also reads ${show(defaultEnv)}, although the stack's variables file is ${variablesFile}`),
     isEnvUnused &&
       `docker compose would read ${show(found.env)}, but the stack does not. To use it, add --name ${name} --env ${show(found.env)}`,
     draft.project.isRenamed &&

@@ -1,9 +1,11 @@
 import { basename } from 'node:path';
 import { isText } from '../../base/text-file.ts';
 import type { UsedFile } from '../../compose/project/reader.ts';
+import { isCredential } from '../../compose/service-settings.ts';
 import { isEnvFileName } from '../../compose/translate/content.ts';
 import { redactVariableValues } from '../../docker/redact-values.ts';
-import { type EnvValues, valuesIn } from './release/env-edit.ts';
+import type { StackSource } from '../../model/stack-source.ts';
+import { apparentValuesIn, type EnvValues, valuesIn } from './release/env-edit.ts';
 
 /** Replaces secret values in text that skep does not write itself. A pipeline masks only the values that it knows. */
 
@@ -16,16 +18,23 @@ const passwordsIn = (value: string): readonly string[] => /:\/\/[^\s:/@]*:([^\s/
 export function createRedactor() {
   /** Each with the name that replaces it. Output arrives in lines, so each line of a value counts by itself. */
   const names = new Map<string, string>();
+  const credentials = new Map<string, string>();
+  const redactorOf = (known: ReadonlyMap<string, string>) => (text: string) =>
+    [...known]
+      .sort(([a], [b]) => b.length - a.length)
+      .reduce((rest, [value, name]) => redactVariableValues(rest, { [name]: value }), text);
   return {
     conceal(values: EnvValues): void {
       for (const [name, value] of Object.entries(values))
-        for (const line of [...value.split(/\r?\n/), ...passwordsIn(value)])
-          if (!isWord(line.trim())) names.set(line.trim(), name);
+        for (const line of [...value.split(/\r?\n/), ...passwordsIn(value)].map((text) => text.trim())) {
+          if (isWord(line)) continue;
+          names.set(line, name);
+          if (isCredential(name, value)) credentials.set(line, name);
+        }
     },
-    redact: (text: string): string =>
-      [...names]
-        .sort(([a], [b]) => b.length - a.length)
-        .reduce((rest, [value, name]) => redactVariableValues(rest, { [name]: value }), text),
+    redact: redactorOf(names),
+    /** For the plan, whose ports, hosts and tags may also be values of an env file. */
+    redactCredentials: redactorOf(credentials),
   };
 }
 
@@ -51,4 +60,17 @@ export function secretValuesOf(path: string, { role, bytes }: UsedFile): EnvValu
   if (!bytes || !isText(bytes)) return {};
   const variables = role === 'env' || isEnvFileName(path) ? valuesIn(bytes) : null;
   return variables ?? { [basename(path)]: bytes.toString() };
+}
+
+/** The values of these files of a release, and of its replaced ones. An unread file has no role, so both are tried. */
+export function storedValuesOf({ files, replaced = [] }: StackSource, paths: readonly string[]): readonly EnvValues[] {
+  return [...replaced, ...paths.map((path) => ({ path, content: files[path] ?? '' }))].flatMap(({ path, content }) =>
+    (['secret', 'env'] as const).map((role) => {
+      const bytes = Buffer.from(content, 'base64');
+      const values = Object.entries(secretValuesOf(path, { role, bytes }));
+      // In any other file, what looks like a name may be half of the secret.
+      const hasNames = apparentValuesIn(path, bytes) !== null;
+      return hasNames ? Object.fromEntries(values) : { [basename(path)]: values.map(([, value]) => value).join('\n') };
+    }),
+  );
 }

@@ -1,10 +1,10 @@
-import { isDeepStrictEqual } from 'node:util';
 import type { RenderedStack } from '../../compose/rendered-stack.ts';
 import { desiredFrom } from '../../compose/stack-file.ts';
 import { ONLY_VALUES_CHANGED } from '../../controller/plan/stacks/diff/changed-fields.ts';
 import { composeKeyOf } from '../../model/compose-key.ts';
 import { userOf } from '../../model/data/data-users.ts';
 import type { Difference } from '../../model/plan.ts';
+import { isSameJson } from '../../model/same-json.ts';
 import { STACK_LABEL } from '../../model/stack.ts';
 import { LABEL } from '../../model/swarm/labels.ts';
 import type { ServiceView } from '../../model/swarm/swarm-view.ts';
@@ -12,7 +12,7 @@ import type { DeployPlan } from './deploy-plan.ts';
 
 /**
  * The planner's differences for one stack. The planner never compares the values of variables, so the names of those
- * that change are added from the stack's previous files. Pure.
+ * that change are added from the version that each service runs. Pure.
  */
 
 export interface PlannedServiceChange {
@@ -24,10 +24,12 @@ export interface PlannedServiceChange {
   readonly reason: string;
 }
 
+/** @param versions from `readRunningVersions` */
 export function serviceChangesOf(
   plan: DeployPlan,
   differences: readonly Difference[],
   live: readonly ServiceView[],
+  versions: ReadonlyMap<string, RenderedStack>,
 ): readonly PlannedServiceChange[] {
   const { stack, rendered, previous } = plan;
   return differences.flatMap(({ sign, subject, change }): PlannedServiceChange | [] => {
@@ -45,7 +47,11 @@ export function serviceChangesOf(
     const keepsTasks =
       desired.job || (previous && isPreviousLive && taskHashOf(previous, service) === taskHashOf(rendered, service));
     const action = desired.isOneShot ? 'run' : keepsTasks ? 'update' : 'restart';
-    return { service, action, reason: withValueChanges(change.split('; ')[0] ?? '', service, plan) };
+    return {
+      service,
+      action,
+      reason: withValueChanges(change.split('; ')[0] ?? '', service, versions.get(desired.name), plan),
+    };
   });
 }
 
@@ -64,20 +70,31 @@ function taskHashOf({ file }: RenderedStack, key: string): string {
 }
 
 const changedKeys = (a: object = {}, b: object = {}): readonly string[] =>
-  Object.keys({ ...a, ...b }).filter((key) => !isDeepStrictEqual(Reflect.get(a, key), Reflect.get(b, key)));
+  Object.keys({ ...a, ...b }).filter((key) => !isSameJson(Reflect.get(a, key), Reflect.get(b, key)));
+
+/** Besides `environment`, these often interpolate a password. */
+const FIELDS_WITH_SECRETS = ['command', 'entrypoint'];
 
 /** @param written the planner's description of what has changed in the text of the Compose files */
-function withValueChanges(written: string, service: string, { previous, rendered }: DeployPlan): string {
-  const from = previous?.file.services[service];
+function withValueChanges(
+  written: string,
+  service: string,
+  running: RenderedStack | undefined,
+  { previous, rendered }: DeployPlan,
+): string {
+  const from = running?.file.services[service];
   const to = rendered.file.services[service];
-  if (!from || !to) return written;
+  if (!from || !to) return `${written} (its values may change too: skep cannot read the version that runs)`;
+  // A saved deployment lacks the fields that Docker ignores, and may have resolved the tag.
+  const isComparable = (key: string): boolean => running === previous || !/^(build|image|x-.*)$/.test(key);
+  const keys = [...changedKeys(from, to), ...changedKeys(from.deploy, to.deploy)].filter(
+    (key) => key !== 'environment' && key !== 'deploy' && isComparable(key),
+  );
   // If the text is the same, a variable, a route or the edition has changed the translation.
   const fields =
     written === ONLY_VALUES_CHANGED
-      ? [...changedKeys(from, to), ...changedKeys(from.deploy, to.deploy)].filter(
-          (key) => key !== 'environment' && key !== 'deploy',
-        )
-      : [written];
+      ? keys
+      : [...keys.filter((key) => FIELDS_WITH_SECRETS.includes(key) && !written.includes(key)), written];
   const named = fields.flatMap((text) => /variables? (.*)/.exec(text)?.[1]?.split(/,? /) ?? []);
   const variables = changedKeys(from.environment, to.environment).filter((name) => !named.includes(name));
   const noun = named.length > 0 ? '' : variables.length > 1 ? 'variables ' : 'variable ';

@@ -31,13 +31,15 @@ export function entryOf({
   // An existing entry keeps its defaults, because new ones restart services.
   const hasNewDefaults = !existing && olderController === null;
   const edition = request.edition ?? (hasNewDefaults ? CURRENT_EDITION : existing?.edition);
+  // The release records a `.env` that appears later. Nobody would commit a pipeline's change of the entry.
+  const isEnvImplied = release && existing?.env === null && request.envFile === undefined;
   return {
     name,
     format: 'Compose',
     ...(edition !== undefined && { edition }),
     ...(release && { released: true }),
     compose,
-    ...(env !== null && { env }),
+    ...(env !== null && !isEnvImplied && { env }),
     ...(profiles && { profiles }),
     ...(data.paths.length > 0 && { data: [...data.paths] }),
     ...((Object.keys(builds.built).length > 0 || existing?.built) && { built: builds.built }),

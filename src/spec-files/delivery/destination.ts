@@ -82,7 +82,9 @@ export async function publishLayer(
   request: PublishRequest,
 ): Promise<FileSetHead> {
   if (JSON.stringify(request).length > MAX_FILE_SET_BYTES)
-    throw badInput(`The cluster's files are too large: ${TOO_LARGE}.`);
+    throw badInput(
+      `The cluster's files are too large: ${TOO_LARGE}. Replaced secrets and the releases of removed stacks count too. To delete those: ${SKEP.purgeSecrets(cluster, 'STACK')}`,
+    );
   const result = await destination.publish(request);
   if (result.kind === 'failed') throw new CliError(`The files were not published: ${result.reason}`);
   if (result.kind !== 'conflict') return result.head;

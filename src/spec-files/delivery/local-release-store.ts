@@ -13,14 +13,22 @@ import type { Paths } from '../../model/paths.ts';
 import { type StackSource, stackSourceSchema } from '../../model/stack-source.ts';
 import { readSpecDirectory, specsNamed } from '../spec-files.ts';
 import { decodeFile, encodeFile } from './cluster-files.ts';
-import type { ControllerFiles, ReleaseStore } from './release-store.ts';
-import { entryIn, isReleasePath, parseRelease, releaseFromCopy, releasePath, releaseText } from './releases.ts';
+import type { ReleaseStore } from './release-store.ts';
+import {
+  entryIn,
+  isReleasePath,
+  parseRelease,
+  purgedText,
+  releaseFromCopy,
+  releasePath,
+  releaseText,
+} from './releases.ts';
 
 /** A holder needs the lock for one comparison and one rename. */
 const LOCK_TIMEOUT_MS = 5_000;
 
 /** The text of each release of a local controller, by stack. */
-export function readLocalReleases(paths: Paths, cluster: string): ReadonlyMap<string, string> {
+function readLocalReleases(paths: Paths, cluster: string): ReadonlyMap<string, string> {
   const directory = releaseDirectoryOf(paths, cluster);
   const orNone = <T>(read: () => readonly T[]): readonly T[] => {
     try {
@@ -40,7 +48,7 @@ export function readLocalReleases(paths: Paths, cluster: string): ReadonlyMap<st
  * Replaces a release, or deletes it with a null text, if `isExpected` accepts the stored one. The lock is SQLite's, because the kernel releases it when
  * its holder is killed.
  */
-export async function writeLocalRelease(
+async function writeLocalRelease(
   paths: Paths,
   { cluster, stack, text }: { readonly cluster: string; readonly stack: string; readonly text: string | null },
   isExpected: (stored: string | undefined) => boolean = () => true,
@@ -92,7 +100,6 @@ export async function removeMovedReleases(files: Files, cluster: string, paths: 
 
 /** The store of `skep run` on this computer. Its spec is the specs directory, so a publication never has one. */
 export function localReleaseStore(cluster: string, paths: Paths): ReleaseStore {
-  const versions = new WeakMap<ControllerFiles, ReadonlyMap<string, string>>();
   const findSpec = async () => specsNamed(await readSpecDirectory(paths.specs), cluster)[0] ?? null;
   return {
     name: releaseDirectoryOf(paths, cluster),
@@ -107,15 +114,19 @@ export function localReleaseStore(cluster: string, paths: Paths): ReleaseStore {
         // An operator adds the field in this very directory, so the entry may have it while only the copy exists.
         return located && entry ? releaseFromCopy(located, entry, read, { by: 'an earlier run', at: 0 }) : null;
       }
-      const files = { located, read, git: null, specOrigin: null, set: null, releaseOf };
-      versions.set(files, texts);
-      return files;
+      return { located, read, git: null, specOrigin: null, set: null, releases: texts, releaseOf };
     },
-    async publish(base, { stack, source }) {
-      const expected = versions.get(base)?.get(stack);
-      const text = releaseText(source, entryIn(base.located, stack));
+    async publish(base, { stack, source, deployments }) {
+      const expected = base.releases.get(stack);
+      const text = releaseText(source, entryIn(base.located, stack), expected, deployments);
       const isStored = await writeLocalRelease(paths, { cluster, stack, text }, (stored) => stored === expected);
       return isStored ? 'published' : 'conflict';
+    },
+    async purge(base, { stack, scope }) {
+      const expected = base.releases.get(stack);
+      const text = purgedText(expected, scope);
+      const isStored = await writeLocalRelease(paths, { cluster, stack, text }, (stored) => stored === expected);
+      return isStored ? 'purged' : 'conflict';
     },
   };
 }

@@ -5,7 +5,7 @@ import { describeError } from '../../base/events.ts';
 import { badInput, CliError } from '../../base/exit.ts';
 import { decodeText } from '../../base/text-file.ts';
 import { parseSource } from '../../compose/project/source.ts';
-import { SKEP } from '../../model/commands.ts';
+import { SKEP, UNNAMED_CLUSTER } from '../../model/commands.ts';
 import { type FileSet, type Files, filesOf } from '../../model/installed/file-set.ts';
 import { FILE_SET_PATHS } from '../../model/installed/layout.ts';
 import type { GitSource } from '../../model/installed/routes.ts';
@@ -170,9 +170,11 @@ function pushedFilesOfBranch(current: FileSet, cluster: string): Files {
 }
 
 export function assertSopsKey(files: Files): void {
-  if (
-    (usesSops(files) || releasesIn(files).some((release) => usesSops(release.files))) &&
-    !(FILE_SET_PATHS.sopsKey in files)
-  )
-    throw badInput('The cluster has files that are encrypted with sops. Pass their age key with --sops-key-file.');
+  if (FILE_SET_PATHS.sopsKey in files) return;
+  const problem = 'The cluster has files that are encrypted with sops. Pass their age key with --sops-key-file.';
+  if (usesSops(files)) throw badInput(problem);
+  if (releasesIn(files).some((release) => usesSops(release.files)))
+    throw badInput(
+      `${problem} If they belong to a removed stack, delete its release: ${SKEP.purgeSecrets(UNNAMED_CLUSTER, 'STACK')}`,
+    );
 }

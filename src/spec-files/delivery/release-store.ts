@@ -2,12 +2,13 @@ import { existsSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import type { Caller } from '../../base/caller.ts';
 import { CliError } from '../../base/exit.ts';
+import { parseJson } from '../../base/parse-json.ts';
 import type { ReadEntry } from '../../compose/project/entries.ts';
 import { SKEP } from '../../model/commands.ts';
 import { type FileSet, type Files, filesOf } from '../../model/installed/file-set.ts';
 import type { GitSource } from '../../model/installed/routes.ts';
 import type { Paths } from '../../model/paths.ts';
-import { isReleased, type StackSource } from '../../model/stack-source.ts';
+import { isReleased, type StackSource, stackSourceSchema } from '../../model/stack-source.ts';
 import type { LocatedSpec } from '../spec-files.ts';
 import {
   decodeFile,
@@ -26,8 +27,19 @@ import { cleanCommitOf, ignoredPaths } from './git/work-tree.ts';
 import { rememberPush, rememberRelease } from './last-push.ts';
 import { unseenPaths } from './overwrite-check.ts';
 import { assertSopsKey, projectFilesToPush } from './push.ts';
-import { convertedReleases, entryIn, parseRelease, releaseFromCopy, releasePath, releaseText } from './releases.ts';
+import {
+  convertedReleases,
+  entryIn,
+  type PurgeScope,
+  parseRelease,
+  purgedText,
+  releaseFromCopy,
+  releasePath,
+  releaseText,
+  releaseTextsIn,
+} from './releases.ts';
 import { type SpecOrigin, specOriginFile, specOriginOf } from './spec-origin.ts';
+import { withStoredSecrets } from './stored-secrets.ts';
 
 /** One version of what a controller renders. Paths are those that the files would have in the local specs directory. */
 export interface ControllerFiles {
@@ -41,6 +53,8 @@ export interface ControllerFiles {
   readonly specOrigin: SpecOrigin | null;
   /** Null for a local controller. */
   readonly set: FileSet | null;
+  /** The text of each stored release, by stack. It stays after the stack's entry is removed. */
+  readonly releases: ReadonlyMap<string, string>;
   /**
    * The files and images that a stack runs with: its release or, while its entry lacks `released: true`, its copy in the
    * form of a release. Null if it has neither.
@@ -51,6 +65,8 @@ export interface ControllerFiles {
 interface ReleasePublication {
   readonly stack: string;
   readonly source: StackSource;
+  /** The hashes of the stack's deployments until now: see `ReplacedSecret`. */
+  readonly deployments?: readonly string[];
   /** From `filesToSend`. If omitted, the controller keeps its spec. */
   readonly project?: Files | undefined;
   /**
@@ -58,6 +74,13 @@ interface ReleasePublication {
    * is the file as the run leaves it. Both default to true.
    */
   readonly spec?: { readonly isCommitted: boolean; readonly isOwn: boolean };
+}
+
+interface Purge {
+  readonly stack: string;
+  readonly scope: PurgeScope;
+  /** The operator. */
+  readonly by: string;
 }
 
 /** Where a controller keeps the releases of one cluster. */
@@ -70,6 +93,8 @@ export interface ReleaseStore {
    * replaced `base`, which must be the result of `read`.
    */
   publish(base: ControllerFiles, publication: ReleasePublication): Promise<'published' | 'conflict'>;
+  /** Permanently deletes secrets. It detects a conflict as `publish` does. */
+  purge(base: ControllerFiles, purge: Purge): Promise<'purged' | 'conflict'>;
 }
 
 interface FileSetStoreOptions {
@@ -96,28 +121,32 @@ export function fileSetReleaseStore(options: FileSetStoreOptions, caller: Caller
     const entries = entriesIn(files, paths.specs);
     const git = gitSourceIn(pushed.files);
     const origin = specOriginOf(pushed);
+    const releases = releaseTextsIn(files);
     function releaseOf(stack: string): StackSource | null {
       const entry = entryIn(located, stack);
-      if (located && entry && !isReleased(entry)) return releaseFromCopy(located, entry, entries, origin);
-      const stored = files[releasePath(stack)];
-      return stored === undefined ? null : parseRelease(stack, decodeFile(stored), entry);
+      const text = releases.get(stack);
+      if (!located || !entry || isReleased(entry)) return text === undefined ? null : parseRelease(stack, text, entry);
+      const copy = releaseFromCopy(located, entry, entries, origin);
+      return copy && withStoredSecrets(copy, parseJson(stackSourceSchema, text ?? ''));
     }
-    return { located, read: entries, git, specOrigin: git ? null : origin, set, releaseOf };
+    return { located, read: entries, git, specOrigin: git ? null : origin, set, releases, releaseOf };
   }
 
-  async function publish(base: ControllerFiles, { stack, source, project, spec }: ReleasePublication) {
+  async function publish(base: ControllerFiles, { stack, source, deployments, project, spec }: ReleasePublication) {
     const { set } = base;
     if (!set?.pushed) throw new Error('the base was not read from this store');
     if (project && base.git) throw new Error('the spec of a controller that follows git is never sent');
     const before = set.pushed.files;
     const next = project ? specIn(project, cluster, paths.specs) : base.located;
     const others = filterFiles(before, (path) => !project || !isProjectPath(path));
+    const converted = project && next ? convertedReleases(set, next) : {};
+    const stored = decodeFile(converted[releasePath(stack)] ?? before[releasePath(stack)]);
     const layer = {
       ...others,
       ...(project && (await extra?.(before, next))),
       ...project,
-      ...(project && next && convertedReleases(set, next)),
-      [releasePath(stack)]: encodeFile(releaseText(source, entryIn(next, stack))),
+      ...converted,
+      [releasePath(stack)]: encodeFile(releaseText(source, entryIn(next, stack), stored, deployments)),
     };
     assertSopsKey(layer);
     const by = source.releasedBy;
@@ -146,7 +175,25 @@ export function fileSetReleaseStore(options: FileSetStoreOptions, caller: Caller
     }
   }
 
-  return { name: destination.name, read, publish };
+  async function purge({ set, releases }: ControllerFiles, { stack, scope, by }: Purge) {
+    if (!set?.pushed) throw new Error('the base was not read from this store');
+    const { files: before, commit, digest } = set.pushed;
+    const text = purgedText(releases.get(stack), scope);
+    const layer = {
+      ...filterFiles(before, (path) => path !== releasePath(stack)),
+      ...(text !== null && { [releasePath(stack)]: encodeFile(text) }),
+    };
+    const files = { ...layer, ...specOriginFile(set.pushed, layer, null) };
+    try {
+      await publishLayer(destination, cluster, { layer: 'pushed', files, commit, by, base: digest });
+      return 'purged';
+    } catch (error) {
+      if (error instanceof ConcurrentPush) return 'conflict';
+      throw error;
+    }
+  }
+
+  return { name: destination.name, read, publish, purge };
 }
 
 /** Those of the sent files that came from this directory. */

@@ -1,4 +1,4 @@
-import { dirname, join, relative, sep } from 'node:path';
+import { basename, dirname, join, relative, sep } from 'node:path';
 import { z } from 'zod';
 import { CliError } from '../../base/exit.ts';
 import { parseJson } from '../../base/parse-json.ts';
@@ -16,6 +16,7 @@ import {
 } from '../../model/stack-source.ts';
 import type { LocatedSpec } from '../spec-files.ts';
 import { decodeFile, encodeFile, entriesIn, projectPath, specIn } from './cluster-files.ts';
+import { replacedSecretsOf, withStoredSecrets } from './stored-secrets.ts';
 
 /** The releases in a file set. They are outside of `project/`, so every push keeps them. */
 
@@ -39,9 +40,41 @@ export const filesOfReleases = (files: Files, { file }: LocatedSpec, specs: stri
 export const entryIn = (located: LocatedSpec | null, stack: string): StackDeclaration | undefined =>
   located?.document.spec?.spec.stacks?.find(({ name }) => name === stack);
 
-/** @param entry the stack's entry in the spec that the controller has once the release is published */
-export const releaseText = (source: StackSource, entry: StackDeclaration | undefined): string =>
-  `${JSON.stringify({ ...source, supersedes: entry?.built } satisfies StackSource)}\n`;
+/** The text of each release among `files`, by stack. */
+export const releaseTextsIn = (files: Files): ReadonlyMap<string, string> =>
+  new Map(
+    Object.keys(files)
+      .filter(isReleasePath)
+      .map((path) => [basename(path, '.json'), decodeFile(files[path])]),
+  );
+
+/**
+ * Every release is written through this function, which retains the secrets that it replaces. A mistake elsewhere can
+ * then deploy a wrong value, but cannot destroy the right one.
+ * @param entry the stack's entry in the spec that the controller has once the release is published
+ * @param storedText the release that this one replaces
+ * @param deployments see `ReplacedSecret`
+ */
+export function releaseText(
+  source: StackSource,
+  entry: StackDeclaration | undefined,
+  storedText: string | undefined,
+  deployments: readonly string[] = [],
+): string {
+  const stored = parseJson(stackSourceSchema, storedText ?? '');
+  const versions = stored ? replacedSecretsOf(stored, source, deployments) : [];
+  const replaced = versions.length > 0 ? versions : undefined;
+  return `${JSON.stringify({ ...source, supersedes: entry?.built, replaced } satisfies StackSource)}\n`;
+}
+
+/** `replaced`: the earlier versions of a stack's secrets. `release`: all that is stored for the stack. */
+export type PurgeScope = 'replaced' | 'release';
+
+/** Null if nothing remains. Retains the keys of later versions of skep. */
+export const purgedText = (text: string | undefined, scope: PurgeScope): string | null =>
+  text === undefined || scope === 'release'
+    ? null
+    : `${JSON.stringify({ ...JSON.parse(text), replaced: undefined })}\n`;
 
 /** No version of skep can read the release, so only a new one repairs the stack. */
 export class DamagedRelease extends CliError {}
@@ -96,10 +129,12 @@ export function convertedReleases(current: FileSet, next: LocatedSpec | null): F
     const old = entryIn(before, entry.name);
     if (!before || !old || isReleased(old)) continue;
     // With git, a job may have published the first release before the controller fetched the field.
-    const stored = parseJson(stackSourceSchema, decodeFile(files[releasePath(entry.name)]));
+    const text = decodeFile(files[releasePath(entry.name)]);
+    const stored = parseJson(stackSourceSchema, text);
     if (current.git && stored && stored.releasedAt >= current.git.at) continue;
     const source = releaseFromCopy(before, old, entriesIn(files, root), origin);
-    if (source) converted[releasePath(entry.name)] = encodeFile(releaseText(source, entry));
+    if (source)
+      converted[releasePath(entry.name)] = encodeFile(releaseText(withStoredSecrets(source, stored), entry, text));
   }
   return converted;
 }

@@ -40,11 +40,14 @@ it('replaces a damaged release as its error advises, but never one of a later fo
   expect([code, releasedEnv()], output).toEqual([0, 'KEY=swordfish1\n']);
 });
 
-it('names a secret that the release deletes', async () => {
-  const { put, deploy } = await aReleasedProject();
+it('carries a secret that the release does not read, and names it when a later one does', async () => {
+  const { put, deploy, release } = await aReleasedProject();
   const withToken = 'services: {web: {build: ., secrets: [token]}}\nsecrets: {token: {file: token.txt}}';
   await put('My.Shop', { 'compose.yaml': withToken });
-  expect((await deploy('--secret', 'token.txt', '--timeout', '0s')).output).not.toContain('Secrets to delete');
+  await deploy('--secret', 'token.txt', '--timeout', '0s');
   await put('My.Shop', { 'compose.yaml': 'services: {web: {build: .}}' });
-  expect((await deploy('--timeout', '0s')).output).toMatch(/Secrets to delete.*: token\.txt\. /);
+  await deploy('--timeout', '0s');
+  expect(release().entry.privateFiles).toEqual(['stacks/myshop/.env', 'stacks/myshop/token.txt']);
+  await put('My.Shop', { 'compose.yaml': withToken });
+  expect((await deploy('--timeout', '0s')).output).toContain('reads again: token.txt');
 });

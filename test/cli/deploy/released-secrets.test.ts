@@ -32,3 +32,11 @@ it('leaves the words of its own messages alone', async () => {
   expect((await redactorOf(project, []))(message)).toBe(message);
   expect(withoutPublicValues({ DB: 'web-shop', KEY: 'web-shop-key' }, ['web-shop'])).toEqual({ KEY: 'web-shop-key' });
 });
+
+it('redacts only credentials in the plan', () => {
+  const { conceal, redactCredentials } = createRedactor();
+  const names = ['APP_KEYS', 'DB_PWD', 'GPG_PASSPHRASE', 'SLACK_WEBHOOK_URL'];
+  conceal({ PORT: '8080', ...Object.fromEntries(names.map((name, i) => [name, `swordfish${i}`])) });
+  const expected = ['8080', ...names.map((name) => `\${${name}}`)].join(' ');
+  expect(redactCredentials('8080 swordfish0 swordfish1 swordfish2 swordfish3')).toBe(expected);
+});

@@ -76,6 +76,8 @@ interface World {
   readonly team: Team;
   /** The clone that last changed the release. */
   maker: Clone;
+  /** The hash of the Compose file in the release's commit. */
+  code: string;
   /** Every image that a release has had. */
   readonly images: Set<string | undefined>;
 }
@@ -143,7 +145,9 @@ async function checkRun(world: World, clone: Clone, flag: string, n: number, mea
     expect([productionOf(team), runningImageOf(team)], output).toEqual([production, running]);
     if (code === null) return false;
     const hasOlderSpec = /Both .* have changed/.test(output) && timeoutIn(clone.read('clusters/demo.yaml')) < timeout;
-    expect(!isDescendant || hasOlderSpec || (stack?.rollback && options.buildMode), output).toBeTruthy();
+    const hasUndoneKey = stack?.rollback?.cancelSteps?.some(({ changes }) => changes?.includes('variable STRIPE_KEY'));
+    const isRolledBack = stack?.rollback && (options.buildMode || hasUndoneKey);
+    expect(!isDescendant || hasOlderSpec || isRolledBack, output).toBeTruthy();
     if (first.production.sequence === sequence) expect(output).not.toContain('Not built');
     return false;
   }
@@ -153,9 +157,12 @@ async function checkRun(world: World, clone: Clone, flag: string, n: number, mea
   expect(timeout).toBeGreaterThanOrEqual(production.timeout);
   if (options.buildMode) expect([after.image, after.imageCommit]).toEqual([before.image, before.imageCommit]);
   else if (after.image !== before.image) expect(after.imageCommit).toEqual(after.commit);
-  const hasContent = clone.git('log', '--format=%T').includes(before.commit?.tree ?? '');
+  // A squash onto a branch that has moved has another tree, but the same code.
+  const hasContent = clone.git('log', '--raw', '--no-abbrev').includes(world.code);
+  world.code = clone.git('rev-parse', 'HEAD:compose.yaml');
   expect(isDescendant || hasContent || world.maker === clone || flag === 'replace', output).toBe(true);
-  if (JSON.stringify(after) !== JSON.stringify(before)) world.maker = clone;
+  const isRotation = flag === 'rotate' && after.compose === before.compose;
+  if (!isRotation && JSON.stringify(after) !== JSON.stringify(before)) world.maker = clone;
   world.images.add(after.image);
 
   // Only the files from which the stack is rolled back are held, and the plan says so.
@@ -175,7 +182,12 @@ it('changes images, secrets, the commit and the spec only as each command was to
   await fc.assert(
     fc.asyncProperty(fc.array(round, { minLength: 4, maxLength: 5 }), async (rounds) => {
       const team = await aReleasedTeam();
-      const world: World = { team, maker: team.ana, images: new Set([runningImageOf(team)]) };
+      const world: World = {
+        team,
+        maker: team.ana,
+        code: team.ana.git('rev-parse', 'HEAD:compose.yaml'),
+        images: new Set([runningImageOf(team)]),
+      };
       const laptops = { ana: team.ana, ben: team.clone('ben') };
       laptops.ben.write({ '.env': DEVELOPMENT_ENV });
       let n = 0;

@@ -62,7 +62,7 @@ describe('a stack whose controller keeps its release', () => {
     const value = 'sword "fish" $3';
     const rotated = await ben.deploy({ secrets: ['STRIPE_KEY'], buildMode: 'none', env: { STRIPE_KEY: value } });
     expect(released('.env')).toBe(PRODUCTION_ENV.replace('swordfish2', '"sword \\"fish\\" \\$3"'));
-    expect(rotated.output).toMatch(/restart web: variable STRIPE_KEY\n.*differs in DATABASE_URL;.*keeps no backup/s);
+    expect(rotated.output).toMatch(/restart web: variable STRIPE_KEY\n.*differs in DATABASE_URL;.*--save/s);
     expect(rotated.output).not.toMatch(/fish|minnow/);
     await ben.deploy({ secrets: ['.env'] });
     expect(released('.env')).toBe(DEVELOPMENT_ENV);

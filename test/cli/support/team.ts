@@ -7,6 +7,7 @@ import { runProgram } from '../../../src/base/run-program.ts';
 import type { CliContext } from '../../../src/cli/context.ts';
 import { deploy } from '../../../src/cli/deploy/deploy.ts';
 import { pathsOf } from '../../../src/cli/files/paths.ts';
+import { runSecrets, type SecretsRequest } from '../../../src/cli/secrets/run-secrets.ts';
 import { createStacks } from '../../../src/controller/stacks/stacks.ts';
 import { expand } from '../../../src/model/desired.ts';
 import { type FileSet, filesOf } from '../../../src/model/installed/file-set.ts';
@@ -44,6 +45,8 @@ export interface RunOptions extends Partial<DeployRequest> {
   readonly isInterrupted?: boolean;
   /** Default: 15 minutes. */
   readonly timeoutMs?: number;
+  /** Runs while a question is open. */
+  readonly beforeAnswer?: () => Promise<unknown>;
   /** Runs once, just before the publication. */
   readonly beforePublish?: () => Promise<unknown>;
 }
@@ -114,6 +117,8 @@ export async function aTeam(files: Readonly<Record<string, string>> = {}) {
         inClone('commit', '--allow-empty', '--message', subject);
       },
       deploy: (options: RunOptions = {}) => runDeploy(directory, user, options),
+      /** As `skep secrets` does. */
+      secrets: (request: Partial<SecretsRequest> = {}) => runSecretsIn(directory, request),
       /** As `skep push` does. */
       async push(force = false): Promise<void> {
         const caller = { ...harness.context, cwd: directory, env: { PATH: process.env.PATH } };
@@ -124,8 +129,28 @@ export async function aTeam(files: Readonly<Record<string, string>> = {}) {
     };
   }
 
+  async function runSecretsIn(cwd: string, request: Partial<SecretsRequest>) {
+    const output = createOutput();
+    const context = { ...harness.context, cwd, stdout: output, stderr: output };
+    const paths = pathsOf({ status: join(root, 'status') }, context);
+    const store = fileSetReleaseStore({ cluster: 'demo', destination, paths }, context);
+    const code = await runSecrets({ cluster: 'demo', ...request }, paths, context, (_located, _paths, _context, use) =>
+      use(store),
+    ).catch((error) => exitCodeOf(error, output));
+    return { code, output: output.text() };
+  }
+
   async function runDeploy(directory: string, user: string, options: RunOptions) {
-    const { answers, env, beforePublish, isTerminal, isInterrupted, timeoutMs = 900_000, ...fields } = options;
+    const {
+      answers,
+      env,
+      beforeAnswer,
+      beforePublish,
+      isTerminal,
+      isInterrupted,
+      timeoutMs = 900_000,
+      ...fields
+    } = options;
     const output = createOutput(isTerminal ? { columns: 200, rows: 50 } : null);
     const remaining = [...(answers ?? [])];
     const stop = new AbortController();
@@ -140,6 +165,7 @@ export async function aTeam(files: Readonly<Record<string, string>> = {}) {
       isStdinTTY: answers !== undefined,
       async ask(question) {
         output.write(`${question}\n`);
+        await beforeAnswer?.();
         return remaining.shift() ?? null;
       },
       provider: async () => ({ ...sim.provider, close: async () => {} }),
@@ -160,11 +186,7 @@ export async function aTeam(files: Readonly<Record<string, string>> = {}) {
     const request = { cluster: 'demo', directory, ...defaults, isPrompted: !!answers, releasedBy: user, ...fields };
     const code = await deploy(request, timeoutMs, paths, context, (_located, _paths, _context, use) =>
       use(store),
-    ).catch((error) => {
-      if (!(error instanceof CliError)) throw error;
-      output.write(`${error.message}\n`);
-      return error.exitCode;
-    });
+    ).catch((error) => exitCodeOf(error, output));
     return { code, output: output.text() };
   }
 
@@ -209,6 +231,12 @@ export async function aTeam(files: Readonly<Record<string, string>> = {}) {
 }
 
 export type Team = Awaited<ReturnType<typeof aTeam>>;
+
+function exitCodeOf(error: unknown, output: ReturnType<typeof createOutput>): number {
+  if (!(error instanceof CliError)) throw error;
+  output.write(`${error.message}\n`);
+  return error.exitCode;
+}
 
 function writeTo(directory: string, path: string, content: string | Buffer): void {
   mkdirSync(dirname(join(directory, path)), { recursive: true });

@@ -1,74 +1,203 @@
-import { basename, relative } from 'node:path';
+import { basename, relative, resolve } from 'node:path';
 import type { Caller } from '../../../base/caller.ts';
 import { badInput } from '../../../base/exit.ts';
 import { diskEntries, isWithin } from '../../../compose/project/entries.ts';
+import type { UsedFile } from '../../../compose/project/reader.ts';
 import type { ReadProject } from '../../../compose/read-project.ts';
 import { isSopsEncrypted } from '../../../compose/sops.ts';
 import type { SourceCommit } from '../../../model/stack-source.ts';
 import { realPathOf } from '../../../spec-files/ask-git.ts';
+import { isSecretFile } from '../../../spec-files/delivery/stored-secrets.ts';
 import type { DeployDraft, GitPlan } from '../deploy-plan.ts';
 import { sourcePathOf } from '../locate-project.ts';
 import { secretReasonOf } from '../private-files.ts';
 import { secretValuesOf } from '../redaction.ts';
+import { leftoverAdvice } from './advice.ts';
+import { assertNoExampleValues, assertNotEmptied } from './check-credentials.ts';
 import type { SpecChoice } from './choose-spec.ts';
-import type { ReleaseDraft, SetVariable } from './release-draft.ts';
-import { ignoredIn, isSecret, isTrackedIn, type ProjectSecrets, type SecretInputs } from './secrets.ts';
+import { bytesIn, findUse, type LoadProject, valueIn } from './env-files.ts';
+import { ignoredIn } from './production-files.ts';
+import type { ReleaseDraft, SecretDifference, VariableUser } from './release-draft.ts';
+import type { ProjectSecrets, SecretInputs } from './secrets.ts';
 import { sentFileOf, withoutKept } from './sent-secrets.ts';
+import type { SetVariables } from './set-variables.ts';
 
 /** Classifies the files that a loaded project reads, for a stack whose controller keeps its release. */
 
 export interface ReleaseInputs extends SecretInputs {
   readonly secrets: ProjectSecrets;
-  readonly set: readonly SetVariable[];
-  /** The controller has no entry for the stack, so no secret needs to be named. */
+  readonly variables: SetVariables;
+  readonly load: LoadProject;
+  /** The controller has neither an entry nor a release for the stack, so no secret needs to be named. */
   readonly isNew: boolean;
 }
 
+type Draft = Omit<DeployDraft, 'entry' | 'release'>;
+
 /** Throws if the stack needs a secret that production lacks, and that the operator has not named. */
 export async function draftRelease(
-  draft: Omit<DeployDraft, 'entry' | 'release'>,
-  { files: used, project: loaded }: ReadProject,
+  draft: Draft,
+  read: ReadProject,
   spec: SpecChoice,
   inputs: ReleaseInputs,
   caller: Caller,
 ): Promise<{ readonly release: ReleaseDraft; readonly releaseFiles: GitPlan }> {
-  const { place, tree, secrets, set, previous, sent, isNew, operator } = inputs;
+  const { files: used, project: loaded } = read;
+  const { project } = draft;
+  const { place, tree, secrets, variables, previous, sent, operator } = inputs;
   const show = (path: string): string => relative(place.home, path);
-  const inMemory = (path: string): boolean => secrets.fromProduction.has(path) || set.some((one) => one.path === path);
-  const untracked = [...used.keys()].filter((path) => !inMemory(path) && !isTrackedIn(tree, place, path));
+  const withVariables = variables.set.flatMap(({ paths }) => paths);
+  const inMemory = (path: string): boolean => secrets.fromProduction.has(path) || withVariables.includes(path);
+  const untracked = [...used.keys()].filter((path) => !inMemory(path) && !secrets.followsGit(path));
   const ignored = await ignoredIn(place, untracked, caller);
-  const isSecretFile = (path: string): boolean => {
-    const file = used.get(path);
-    return file !== undefined && isSecret(path, file, ignored.has(path) || inMemory(path), loaded);
-  };
-  const local = untracked.filter(isSecretFile);
-  const unnamed = local.filter((path) => !secrets.named.includes(path));
-  // Setting one variable of a file that production lacks would send all the others.
-  const partial = set.flatMap(({ path }) => {
-    const isLocal = !secrets.fromProduction.has(path) && secrets.read(path).kind === 'file';
-    return isLocal && !isNew && !secrets.named.includes(path) ? path : [];
+  const local = [...used].flatMap(([path, file]) =>
+    untracked.includes(path) && (secrets.named.includes(path) || isSecretFile(path, file, ignored.has(path), loaded))
+      ? path
+      : [],
+  );
+  assertNamed(local, draft, read, inputs);
+
+  const stored = new Map<string, UsedFile>();
+  for (const path of [...secrets.production.secrets.keys(), ...withVariables, ...local, ...secrets.named]) {
+    const entry = project.read(path);
+    if (entry.kind !== 'file' || secrets.followsGit(path)) continue;
+    const { role = 'secret' } = used.get(path) ?? secrets.production.secrets.get(path) ?? {};
+    stored.set(path, { role, bytes: used.get(path)?.bytes ?? entry.bytes });
+  }
+  // Production's values are concealed already. These include the ones that this run sends, or has decrypted.
+  for (const [path, file] of stored) operator.conceal(secretValuesOf(path, file));
+  if (isSopsEncrypted(used.get(project.env ?? '')?.bytes ?? Buffer.alloc(0))) operator.conceal(loaded.values);
+  assertNotEmptied(project, read, inputs);
+  assertNoExampleValues(project, inputs);
+
+  const isPrivate = (path: string): boolean =>
+    stored.has(path) ||
+    inMemory(path) ||
+    ignored.has(path) ||
+    (path === project.takeoverPath && untracked.includes(path));
+  const files = [...new Map([...used, ...stored])].flatMap(([path, { bytes }]) =>
+    bytes ? { path, bytes, isPrivate: isPrivate(path) } : [],
+  );
+  // A variable that `--secret` sets is no part of the local file, whose later edits are compared with this record.
+  const whole = [...stored].flatMap(([path, { role }]) => {
+    const entry = secrets.fromProduction.has(path) ? null : secrets.read(path);
+    return entry?.kind === 'file'
+      ? { path, variables: [], sent: sentFileOf(sent.id, entry.bytes, role === 'env') }
+      : [];
   });
-  const lacking = [...new Set([...unnamed, ...partial])].map(show);
+  const written = [...whole, ...secrets.edited];
+  const records = Object.fromEntries(written.map((file) => [show(file.path), file.sent]));
+  const changed = written.filter(
+    ({ path }) => !previous?.files.get(path)?.bytes?.equals(stored.get(path)?.bytes ?? Buffer.alloc(0)),
+  );
+  const { sentFiles, setVariables, unread } = await splitByUse(changed, draft, read, inputs);
+  const isSet = (path: string, name: string) =>
+    setVariables.some((one) => one.name === name && one.paths.includes(path));
+  const kept = secrets.kept.flatMap(({ path, variables: all }) => {
+    const names = all.filter((name) => !isSet(path, name));
+    return names.length > 0 || all.length === 0 ? { path, variables: names } : [];
+  });
+  const warnings = [
+    ...unread.map((name) => `${name} is only stored, because nothing in this release reads it`),
+    ...variables.warnings,
+    ...fileWarningsOf(local, read, inputs),
+  ];
+  return {
+    releaseFiles: {
+      files,
+      ignored: new Map([...stored.keys()].map((path) => [path, 'secret'])),
+      unversioned: files.flatMap((file) => (file.isPrivate ? file.path : [])),
+      untracked: [],
+      warnings,
+    },
+    release: {
+      current: previous?.source ?? null,
+      spec,
+      tree,
+      commit: commitOf(draft, inputs, [...stored.keys()]),
+      secrets: [...stored.keys()],
+      restoredFiles: previous?.unread.filter((path) => used.has(path) && stored.has(path)) ?? [],
+      chosen: [
+        ...secrets.named.map((path) => ({ path, variables: [] })),
+        // An edit of a comment chooses no value.
+        ...secrets.edited.filter((edit) => edit.variables.length > 0 || !edit.sent.variables),
+        ...setVariables.flatMap(({ name, paths }) => paths.map((path) => ({ path, variables: [name] }))),
+      ],
+      sentFiles,
+      setVariables,
+      keptFiles: kept.filter(({ path }) => used.has(path)),
+      sent: withoutKept({ id: sent.id, files: { ...sent.files, ...records } }, kept, show),
+    },
+  };
+}
+
+/** @param local the secrets that the stack would take from this checkout */
+function assertNamed(
+  local: readonly string[],
+  draft: Draft,
+  { files: used }: ReadProject,
+  inputs: ReleaseInputs,
+): void {
+  const { place, secrets, variables, previous, isNew } = inputs;
+  const show = (path: string): string => relative(place.home, path);
+  // Setting one variable of a file that production lacks would send all the others.
+  const partial = variables.set
+    .flatMap(({ paths }) => paths)
+    .filter((path) => !secrets.fromProduction.has(path) && secrets.read(path).kind === 'file');
+  const lacking = [...new Set([...local, ...partial])].filter((path) => !secrets.named.includes(path)).map(show);
   if (lacking.length > 0 && !isNew)
     throw badInput(
-      `The stack needs ${lacking.join(', ')}, which the controller ${previous ? 'does not have' : 'lacks, because it has no release'}. To send production's version from this directory, add ${lacking.map((name) => `--secret ${name}`).join(' ')}. Nothing was written.`,
+      `The stack needs ${lacking.join(', ')}, which the controller ${previous ? 'does not have' : 'lacks, because it has no release'}. To send production's version from this directory, add ${lacking.map((name) => `--secret ${name}`).join(' ')}. Nothing was written.${leftoverAdvice(draft)}`,
     );
-  const unused = secrets.named.filter((path) => !used.has(path) && !previous?.files.has(path));
+  const replaced = previous?.source.replaced?.map(({ path }) => resolve(previous.directory, path)) ?? [];
+  const unused = secrets.named.filter(
+    (path) => !used.has(path) && !previous?.files.has(path) && !replaced.includes(path),
+  );
   if (unused.length > 0)
     throw badInput(
       `--secret: the stack does not read ${unused.map(show).join(', ')}. Name a file that it reads, or omit the option. Nothing was written.`,
     );
+}
 
-  const { takeoverPath } = draft.project;
-  const isPrivate = (path: string): boolean =>
-    inMemory(path) || ignored.has(path) || local.includes(path) || (path === takeoverPath && untracked.includes(path));
-  const files = [...used].flatMap(([path, { bytes }]) => (bytes ? { path, bytes, isPrivate: isPrivate(path) } : []));
-  const unversioned = files.flatMap(({ path }) => (isPrivate(path) ? path : []));
-  // Production's values are concealed already. These include the ones that this run sends, or has decrypted.
-  for (const [path, file] of used)
-    if (path === draft.project.env && file.bytes && isSopsEncrypted(file.bytes)) operator.conceal(loaded.values);
-    else if (isPrivate(path) && isSecretFile(path)) operator.conceal(secretValuesOf(path, file));
-  const reasons = unversioned.filter(isSecretFile).map((path) => [path, 'secret'] as const);
+/** Separates what reaches a service or a build of this run from what is only stored. */
+async function splitByUse(
+  changed: readonly SecretDifference[],
+  { project, builds, loaded }: Draft,
+  { files: used }: ReadProject,
+  { variables: { set }, load }: ReleaseInputs,
+) {
+  const show = (path: string): string => relative(project.home, path);
+  // A service whose profile is not enabled is built only as the base of another.
+  const isReached = ({ kind, name }: VariableUser): boolean =>
+    kind !== 'build' || builds.targets.some(({ services }) => services.includes(name) || !loaded.services.has(name));
+  const setVariables = set.map((one) => ({ ...one, users: one.users.filter(isReached) }));
+  const unread = setVariables.flatMap(({ name, paths, users, isAltered }) =>
+    users.length > 0 || isAltered ? [] : `${name} in ${paths.map(show).join(', ')}`,
+  );
+  const sentFiles: SecretDifference[] = [];
+  for (const { path, variables } of changed) {
+    if (!used.has(path)) {
+      unread.push(show(path));
+      continue;
+    }
+    const reached: string[] = [];
+    for (const name of variables) {
+      const value = isSopsEncrypted(bytesIn(project, path)) ? undefined : valueIn(project, path, name);
+      const use = value === undefined ? null : await findUse(project, { name, value, paths: [path] }, load);
+      if (!use || [...use.users, ...use.altered].some(isReached)) reached.push(name);
+      else unread.push(`${name} in ${show(path)}`);
+    }
+    if (variables.length === 0 || reached.length > 0) sentFiles.push({ path, variables: reached });
+  }
+  return { sentFiles, setVariables, unread };
+}
+
+function fileWarningsOf(
+  local: readonly string[],
+  { files: used, project: loaded }: ReadProject,
+  { place, tree, secrets }: ReleaseInputs,
+): readonly string[] {
+  const show = (path: string): string => relative(place.home, path);
   const exposed = local.filter(
     (path) =>
       tree.changed.includes(realPathOf(sourcePathOf(place, path))) &&
@@ -81,44 +210,15 @@ export async function draftRelease(
     [...loaded.services.values()].some(({ value }) =>
       value.volumes?.some(({ source, isRelative }) => isRelative && source && isWithin(source, path)),
     );
-  const warnings = [
+  return [
     ...exposed.map((path) => `git does not ignore ${show(path)}, which has secrets: add it to .gitignore`),
+    ...secrets.production.adopted.map(
+      (path) => `${show(path)} has left git, which now ignores it, so it becomes a secret of the stack`,
+    ),
     ...[...secrets.withheld]
       .filter(isWanted)
       .map((path) => `${show(path)} is not sent, because production does not have it: --secret ${show(path)} sends it`),
   ];
-  // A variable that `--secret` sets is no part of the local file, whose later edits are compared with this record.
-  const whole = [...used].flatMap(([path, { role }]) => {
-    const isSent = !secrets.fromProduction.has(path) && !isTrackedIn(tree, place, path) && isSecretFile(path);
-    const entry = isSent ? secrets.read(path) : null;
-    return entry?.kind === 'file'
-      ? { path, variables: [], sent: sentFileOf(sent.id, entry.bytes, role === 'env') }
-      : [];
-  });
-  const sentFiles = [...whole, ...secrets.edited];
-  const records = Object.fromEntries(sentFiles.map((file) => [show(file.path), file.sent]));
-  const isUnchanged = (path: string): boolean => {
-    const bytes = used.get(path)?.bytes;
-    return Boolean(bytes && previous?.files.get(path)?.bytes?.equals(bytes));
-  };
-  const isSet = (path: string, name: string): boolean => set.some((one) => one.path === path && one.name === name);
-  const keptFiles = secrets.kept.flatMap(({ path, variables: all }) => {
-    const variables = all.filter((name) => !isSet(path, name));
-    return used.has(path) && (variables.length > 0 || all.length === 0) ? { path, variables } : [];
-  });
-  return {
-    releaseFiles: { files, ignored: new Map(reasons), unversioned, untracked: [], warnings },
-    release: {
-      current: previous?.source ?? null,
-      spec,
-      tree,
-      commit: commitOf(draft, inputs, unversioned.filter(isSecretFile)),
-      sentFiles: sentFiles.filter(({ path }) => !isUnchanged(path)),
-      setVariables: set,
-      keptFiles,
-      sent: withoutKept({ id: sent.id, files: { ...sent.files, ...records } }, keptFiles, show),
-    },
-  };
 }
 
 /** The specs, skep's own directories and secrets are no part of the source code. */

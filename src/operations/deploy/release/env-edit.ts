@@ -1,5 +1,7 @@
 import { decodeText } from '../../../base/text-file.ts';
 import { envAssignments, type Position, readEnvFile } from '../../../compose/env-file.ts';
+import { isSopsEncrypted } from '../../../compose/sops.ts';
+import { isEnvFileName } from '../../../compose/translate/content.ts';
 
 /** Reads and edits single variables of an env file. Pure. */
 
@@ -12,6 +14,17 @@ export function valuesIn(bytes: Buffer): EnvValues | null {
   } catch {
     return null;
   }
+}
+
+/**
+ * Like `valuesIn`, for a file whose role is unknown. A token such as `c2VjcmV0=` or `user:password` also parses as an
+ * assignment, and must not be shown as the name of a variable.
+ */
+export function apparentValuesIn(path: string, bytes: Buffer): EnvValues | null {
+  const values = isSopsEncrypted(bytes) ? null : valuesIn(bytes);
+  if (!values || isEnvFileName(path)) return values;
+  const hasUsualNames = Object.keys(values).every((name) => /^[A-Z][A-Z\d_]*$/.test(name));
+  return hasUsualNames && /^(export )?\w+=[^=\s]/m.test(bytes.toString()) ? values : null;
 }
 
 export const differingNames = (a: EnvValues, b: EnvValues): readonly string[] =>
@@ -48,9 +61,12 @@ export function withAssignment(bytes: Buffer, name: string, assignment: string |
   );
 }
 
+/** Whether a value needs no quotes, in an env file or a command. */
+export const isPlainValue = (value: string): boolean => /^[\w.,:@%+/=-]+$/.test(value);
+
 /** A plain value gets no quotes, which `format: raw` would keep. */
 export function assignmentOf(name: string, value: string): string {
-  if (/^[\w.,:@%+/=-]+$/.test(value)) return `${name}=${value}`;
+  if (isPlainValue(value)) return `${name}=${value}`;
   const escaped = value
     .replace(/[\\"$]/g, '\\$&')
     .replaceAll('\n', '\\n')

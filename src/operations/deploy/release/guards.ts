@@ -1,6 +1,5 @@
 import { confirm } from '../../../base/confirm.ts';
 import { CliError } from '../../../base/exit.ts';
-import { SKEP } from '../../../model/commands.ts';
 import { describeSourceCommit, shortCommit } from '../../../model/image-names.ts';
 import type { SourceCommit } from '../../../model/stack-source.ts';
 import { ago } from '../../../report/time.ts';
@@ -8,6 +7,7 @@ import { plural } from '../../../report/words.ts';
 import type { DeployContext } from '../deploy-context.ts';
 import type { DeployDraft } from '../deploy-plan.ts';
 import { type Comparison, compareCommits } from './compare-commits.ts';
+import { assertKeepsRollback, rollbackOf } from './rollback-guard.ts';
 import { gitLines } from './work-tree.ts';
 
 /** The checks that keep a release from undoing another one. They run before the build, and again after a lost race. */
@@ -33,7 +33,7 @@ const DOUBTS = {
 export async function guardRelease(draft: DeployDraft, context: DeployContext): Promise<void> {
   const { request, project, release } = draft;
   if (!release) return;
-  assertNotRolledBack(draft);
+  assertKeepsRollback(draft);
   const { current, commit, tree, sent } = release;
   const title = `${project.name} → ${request.cluster}: ${commit ? describeSourceCommit(commit) : 'files without a commit'}`;
   if (!current?.commit || !tree.head || !tree.root) return context.print(title);
@@ -46,7 +46,7 @@ export async function guardRelease(draft: DeployDraft, context: DeployContext): 
   const relation =
     head.commit === deployed.commit ? 'the commit of the current release' : `${position} ${shortCommit(deployed)}`;
   context.print(`${title}, ${relation} (${origin})`);
-  if (rollbackOf(draft))
+  if (rollbackOf(project.name, draft.status))
     context.print(
       `Production is rolled back from ${shortCommit(deployed)}. Any other files or images end that rollback.`,
     );
@@ -85,20 +85,4 @@ async function describeUndone(deployed: SourceCommit, root: string, context: Dep
   const range = ['--cherry-pick', '--right-only', `HEAD...${deployed.commit}`];
   const undone = await gitLines(root, ['log', ...format, ...range], context);
   return ['This undoes:', ...(undone?.length ? undone : [describeSourceCommit(deployed)]).map((line) => `  ${line}`)];
-}
-
-/** A withdrawal does not count: any new files retry that version, and the controller withdraws it again if it fails. */
-function rollbackOf({ project, status }: DeployDraft) {
-  const { rollback, isRetryable } = status?.status.stacks?.find(({ name }) => name === project.name) ?? {};
-  return rollback?.by === null && isRetryable ? undefined : rollback;
-}
-
-/** The release still names the images that the rollback has replaced, and any change of it would end the rollback. */
-function assertNotRolledBack(draft: DeployDraft): void {
-  const { request, project, builds } = draft;
-  if (!rollbackOf(draft) || builds.targets.length > 0 || Object.keys(builds.built).length === 0) return;
-  const cancel = SKEP.rollback(request.cluster, project.name, { cancel: true });
-  throw new CliError(
-    `Stack ${project.name} is rolled back, so a run that builds nothing would bring back the newer images. Run it without --no-build, or end the rollback first: ${cancel}\nNothing was written.`,
-  );
 }

@@ -5,8 +5,9 @@ import type { ClusterSpec } from '../../../model/cluster-spec/schema.ts';
 import { describeSourceCommit } from '../../../model/image-names.ts';
 import { isSameJson } from '../../../model/same-json.ts';
 import { isReleased, releasedFieldsOf, type SourceCommit, type StackSource } from '../../../model/stack-source.ts';
+import { readStatus } from '../../../report/status-files.ts';
 import { changeText } from '../../../spec-files/change-spec.ts';
-import { encodeFile } from '../../../spec-files/delivery/cluster-files.ts';
+import { encodeFile, filterFiles } from '../../../spec-files/delivery/cluster-files.ts';
 import { filesToSend, type ReleaseStore } from '../../../spec-files/delivery/release-store.ts';
 import { entryIn } from '../../../spec-files/delivery/releases.ts';
 import { saveSpec } from '../../../spec-files/save-spec.ts';
@@ -18,6 +19,7 @@ import { checkoutRecordOf } from './checkout-record.ts';
 import { canReplaceOlder, withText } from './choose-spec.ts';
 import type { ReleaseDraft } from './release-draft.ts';
 import { RESULT_FIELDS } from './result-fields.ts';
+import { assertKeepsRollback, earlierDeploymentsOf } from './rollback-guard.ts';
 import { writeSentSecrets } from './sent-secrets.ts';
 
 /** Whether the run edits the spec in the specs directory. An older one also gets the controller's changes. */
@@ -40,21 +42,42 @@ export function imageCommitsOf({ stack, builds }: DeployPlan, { current, commit 
   return Object.fromEntries(commits);
 }
 
-function contentOf({ located, stack, git }: DeployPlan, { commit }: ReleaseDraft) {
+function contentOf({ located, stack, git }: DeployPlan, { commit, secrets }: ReleaseDraft) {
   const directory = dirname(located.file.path);
   const files = git.files.map(({ path, bytes }) => [relativePath(directory, path), encodeFile(bytes)] as const);
-  return { entry: releasedFieldsOf(stack), files: Object.fromEntries(files), commit };
+  const paths = secrets.map((path) => relativePath(directory, path)).sort();
+  return { entry: releasedFieldsOf(stack), files: Object.fromEntries(files), commit, secrets: paths };
 }
 
 /** Whether the current release has the same files, images and commit. */
 export function repeatsRelease(plan: DeployPlan, release: ReleaseDraft): boolean {
-  const { entry, files, commit } = release.current ?? {};
-  return isSameJson(contentOf(plan, release), { entry, files, commit });
+  const content = contentOf(plan, release);
+  const { entry, files, commit, secrets = content.secrets } = release.current ?? {};
+  return isSameJson(content, { entry, files, commit, secrets });
+}
+
+/** The secrets that the release adds, changes or removes, by their paths in it. */
+export function changedSecretsOf(plan: DeployPlan, release: ReleaseDraft): readonly string[] {
+  const { files, secrets } = contentOf(plan, release);
+  const directory = dirname(plan.located.file.path);
+  const removed = release.chosen.map(({ path }) => relativePath(directory, path)).filter((path) => !(path in files));
+  return [...secrets, ...removed].filter((path) => files[path] !== release.current?.files[path]);
+}
+
+function changesOnlySecrets(plan: DeployPlan, release: ReleaseDraft): boolean {
+  const changed = changedSecretsOf(plan, release);
+  const restOf = ({ entry, files }: Pick<StackSource, 'entry' | 'files'>) => [
+    entry.built,
+    filterFiles(files, (path) => !changed.includes(path)),
+  ];
+  const { current } = release;
+  return changed.length > 0 && current !== null && isSameJson(restOf(contentOf(plan, release)), restOf(current));
 }
 
 function sourceOf(plan: DeployPlan, release: ReleaseDraft, now: number): StackSource {
-  // Repeating a colleague's release must not give this directory the right to undo it.
-  const maker = repeatsRelease(plan, release) ? release.current?.releasedFrom : undefined;
+  // Repeating a colleague's release, or rotating its secrets, must not give this directory the right to undo it.
+  const maker =
+    repeatsRelease(plan, release) || changesOnlySecrets(plan, release) ? release.current?.releasedFrom : undefined;
   return {
     format: 1,
     ...contentOf(plan, release),
@@ -80,6 +103,10 @@ export async function publishRelease(
   const { file } = release.spec.local;
   await assertWritable(plan, context);
   const checkout = await checkoutRecordOf(plan.builds, release, context);
+  // A rollback during the build causes no conflict in the store.
+  const latest = { ...plan, status: (await readStatus(paths.status, request.cluster)) ?? plan.status };
+  assertKeepsRollback(latest);
+  const deployments = earlierDeploymentsOf(latest);
   const source = { ...sourceOf(plan, release, context.clock.now()), ...checkout };
   const sentText = withOtherResults(plan);
   const sent = sendsSpec(plan, release) ? withText(plan.located, sentText) : null;
@@ -88,7 +115,7 @@ export async function publishRelease(
   // If git restores an older spec, that must not count as this directory's successor of the colleagues' changes.
   const isOwn = release.spec.kind !== 'older' && sentText === (isEdited ? text : file.text);
   const spec = { isCommitted: sentText === file.text, isOwn };
-  const result = await store.publish(controller, { stack: project.name, source, project: files, spec });
+  const result = await store.publish(controller, { stack: project.name, source, deployments, project: files, spec });
   if (result === 'conflict') return null;
   if (isEdited)
     await saveSpec({ path: file.path, shown: file.shown, before: file.text, after: text, name: request.cluster });

@@ -11,11 +11,20 @@ export interface SecretDifference {
   readonly variables: readonly string[];
 }
 
+/** A part of the project that gets a variable's value. */
+export interface VariableUser {
+  readonly kind: 'service' | 'build' | 'volume' | 'network';
+  /** For a build, that of its service. */
+  readonly name: string;
+}
+
 export interface SetVariable {
   readonly name: string;
-  readonly path: string;
-  /** The project's own file has the same value. */
-  readonly isSaved: boolean;
+  readonly paths: readonly string[];
+  /** These get exactly the value. */
+  readonly users: readonly VariableUser[];
+  /** Something gets it in another form, such as a list of options that a command splits into words. */
+  readonly isAltered: boolean;
 }
 
 /** What a run knows about a stack with `released: true`, whose controller keeps its files, secrets and images. */
@@ -25,6 +34,12 @@ export interface ReleaseDraft {
   readonly spec: SpecChoice;
   readonly tree: WorkTree;
   readonly commit: SourceCommit | null;
+  /** All secrets of the new release, including those that it only carries. */
+  readonly secrets: readonly string[];
+  /** The secrets that the stack reads again, after the current release only carried them. */
+  readonly restoredFiles: readonly string[];
+  /** The secrets and variables whose value the operator has chosen in this run, even if that is the stored one. */
+  readonly chosen: readonly SecretDifference[];
   /** The local secrets that the release sends, whole or only some variables. */
   readonly sentFiles: readonly SecretDifference[];
   readonly setVariables: readonly SetVariable[];

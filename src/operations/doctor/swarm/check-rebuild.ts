@@ -16,7 +16,7 @@ import type { RebuildInputs } from './rebuild-inputs.ts';
  * repository at all. Pure.
  */
 export function checkRebuild(
-  { spec }: ClusterSpec,
+  { metadata, spec }: ClusterSpec,
   allServices: readonly ServiceView[],
   status: Pick<ClusterStatus, 'backups'> | null,
   { external, untracked, unread, uncommitted = [] }: RebuildInputs,
@@ -61,7 +61,7 @@ export function checkRebuild(
     ...missingFinding(
       'the secrets, including external secrets and configs, of released stacks',
       (spec.stacks ?? []).filter(isReleased).map(({ name }) => name),
-      'store them in a password manager, because releases are not backed up',
+      `releases are not backed up, so run ${SKEP.saveSecrets(metadata.name)} after each change, and store that copy and any external values in a password manager`,
     ),
     ...missingFinding('the uncommitted entries of stacks', uncommitted, 'commit the cluster spec'),
     ...missingFinding(
