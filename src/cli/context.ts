@@ -18,7 +18,7 @@ import type { Output } from '../report/output.ts';
 /** The external dependencies of commands, provided by the composition root. */
 export interface CliContext extends DoctorDeps {
   readonly stdout: Output;
-  readonly stderr: Pick<Output, 'write' | 'isTTY' | 'columns' | 'lend'>;
+  readonly stderr: Pick<Output, 'write' | 'isTTY' | 'columns' | 'lend' | 'showProgress'>;
   /** Whether stdin is a terminal. */
   readonly isStdinTTY: boolean;
   readonly random: Random;

@@ -51,15 +51,19 @@ export function updateGapsIn(
  * if one fails. A worker gets a line only if it lacks the `depends_on` that would let skep restart it.
  * @param previous the stack's files before this release
  */
-export function describeReleases(stack: StackDeclaration, file: StackFile, previous?: StackFile): readonly string[] {
+export function describeReleases(
+  stack: StackDeclaration,
+  file: StackFile,
+  previous?: StackFile,
+): readonly { readonly key: string; readonly text: string }[] {
   if ((stack.edition ?? 1) < 2) return [];
   return Object.entries(file.services).flatMap(([key, service]) => {
     if (isJob(service)) return [];
     const failure = failedReleaseOf(key, file, stack, previous);
     const isExposed = stack.routes?.some((route) => route.service === key) || (service.ports ?? []).length > 0;
     if (isExposed || (answersRequests(key, file, stack) && !isDeclaredDatabase(service, file)))
-      return `${key}: ${describeGap(key, file, stack)}; ${describeFailure(failure)}`;
-    return failure.outcome === 'Down' && failure.job ? `${key}: ${describeFailure(failure)}` : [];
+      return { key, text: `${describeGap(key, file, stack)}; ${describeFailure(failure)}` };
+    return failure.outcome === 'Down' && failure.job ? { key, text: describeFailure(failure) } : [];
   });
 }
 
@@ -73,7 +77,7 @@ function describeGap(key: string, file: StackFile, stack: StackDeclaration): str
   );
   return clients.length === 0
     ? 'no downtime, because its new task starts first'
-    : `no downtime only if ${clients.join(', ')} resolves its name again, because dnsrr changes its address: nginx needs a resolver for that, see docs/guides/https.md`;
+    : `no downtime only if ${clients.join(', ')} resolves its name again, because dnsrr changes its address: nginx needs a resolver for that, see docs/guides/nginx.md`;
 }
 
 function describeFailure({ outcome, because, job, unless }: FailedRelease): string {

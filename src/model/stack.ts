@@ -11,7 +11,7 @@ import type { DeploymentStatus } from './status/deployment-status.ts';
 import type { RollbackStatus, RollbackTarget } from './status/rollback-status.ts';
 import type { ServiceView } from './swarm/swarm-view.ts';
 
-/** Compose stacks that skep deploys. Elsewhere in this code, "stack" alone means a CloudFormation stack. */
+/** Compose stacks that skep deploys. In the code for AWS, "stack" usually means a CloudFormation stack. */
 
 /** Docker sets this label on every resource of a Compose stack. */
 export const STACK_LABEL = 'com.docker.stack.namespace';

@@ -8,6 +8,8 @@ export interface Output {
   readonly closed: AbortSignal;
   /** Set while skep draws on the terminal by itself. See `lendTerminal`. */
   lend?<T>(work: () => Promise<T>): Promise<T>;
+  /** Set with `lend`. Shows one line, which the next line of progress or any other output replaces. */
+  readonly showProgress?: (text: string) => void;
 }
 
 /** skep draws nothing while `work` runs a process that writes to the terminal directly. */

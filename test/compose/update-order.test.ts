@@ -23,7 +23,7 @@ async function rendered(web: object, fields: object = ROUTED, others: object = {
     web: file.services.web,
     update: file.services.web?.deploy?.update_config,
     startup: desired.services.find(({ name }) => name === 'shop_web')?.startup,
-    plan: describeReleases(entry, file),
+    plan: describeReleases(entry, file).map(({ key, text }) => `${key}: ${text}`),
     rollbackGaps: rollbackGapsIn(entry, file),
   };
 }
@@ -130,7 +130,7 @@ describe('the plan for a failed release', () => {
       { name: 'shop', format: 'Compose', edition: 2, compose: ['compose.yaml'], after: ['base'], ...fields },
     ]);
     expect(entry && describeReleases(entry, { services: { web: { image: 'web' } } })).toEqual([
-      expect.stringMatching(/restarts, unless stack base has a database$/),
+      { key: 'web', text: expect.stringMatching(/restarts, unless stack base has a database$/) },
     ]);
   });
 

@@ -1,14 +1,16 @@
 import { badInput, EXIT } from '../../base/exit.ts';
 import { SKEP } from '../../model/commands.ts';
+import type { Paths } from '../../model/paths.ts';
 import { branch, drawTree } from '../../report/branch.ts';
 import { assertFleetComplete } from '../../report/complete-fleet.ts';
 import { fleetTree } from '../../report/fleet-tree.ts';
 import { paintFor, tableWidthOf, widthOf } from '../../report/paint.ts';
 import { type Fleet, readFleet } from '../../report/status-files.ts';
-import { type AddCommand, print } from '../command.ts';
+import { type AddCommand, print, printStderr } from '../command.ts';
 import type { CliContext } from '../context.ts';
 import { type PathFlags, pathsOf, withPaths } from '../files/paths.ts';
 import { outputOption } from '../flags.ts';
+import { installedClusters } from '../remote/installed-clusters.ts';
 import { wideTables } from '../render/wide.ts';
 
 interface Flags extends PathFlags {
@@ -28,24 +30,33 @@ export const addStatus: AddCommand = ({ register, context, action }) => {
     .option('-w, --watch', 'watch the status and the progress of each node until Ctrl-C');
   withPaths(command, 'status').action(
     action(async (name: string | undefined, flags: Flags) => {
-      const { status } = pathsOf(flags, context);
+      const paths = pathsOf(flags, context);
+      const { status } = paths;
       if (flags.watch) {
         const { watchStatus } = await import('../live/watch-status.ts');
         const { all = false, isControllerUnknown = false } = flags;
         return watchStatus({ statusDir: status, name: name ?? null, all, isControllerUnknown }, context);
       }
       const fleet = await readFleet(status);
-      await printFleet(
-        name === undefined ? fleet : filterToCluster(fleet, name, status),
-        flags,
-        { name: name ?? null, statusDir: status },
-        context,
-      );
+      const shown = name === undefined ? fleet : filterToCluster(fleet, name, status);
+      await printFleet(shown, flags, { name: name ?? null, statusDir: status }, context);
+      if (flags.output === 'tree' || flags.output === 'wide') await warnOfUnsentEdits(shown, paths, context);
       if (name === undefined) assertFleetComplete(fleet, status);
       return EXIT.success;
     }),
   );
 };
+
+async function warnOfUnsentEdits(fleet: Fleet, paths: Paths, context: CliContext): Promise<void> {
+  const installed = await installedClusters(paths.specs, context);
+  if (installed.length === 0) return;
+  const [{ describeUnsentEdits }, { printable }] = await Promise.all([
+    import('../remote/unsent-edits.ts'),
+    import('../../report/printable.ts'),
+  ]);
+  for (const line of await describeUnsentEdits(installed, fleet, paths, context.cwd))
+    printStderr(context, printable(line));
+}
 
 /** Narrows the fleet to one cluster. Throws if that cluster has no status. */
 function filterToCluster(fleet: Fleet, name: string, statusDir: string): Fleet {

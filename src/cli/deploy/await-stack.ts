@@ -1,5 +1,4 @@
 import { Command } from 'commander';
-import { EXIT } from '../../base/exit.ts';
 import { runsOnManagers } from '../../model/installed/layout.ts';
 import type { DeployPlan } from '../../operations/deploy/deploy-plan.ts';
 import { recheckFailure } from '../../operations/deploy/recheck-failure.ts';
@@ -8,24 +7,23 @@ import { lendTerminal } from '../../report/output.ts';
 import type { CliContext } from '../context.ts';
 import { requestRetry } from '../intents/request-retry.ts';
 import { forwardCommand } from '../remote/forward-command.ts';
-import { type WaitOptions, waitFor } from '../wait/wait-for.ts';
+import { pollTarget, type WaitOptions, type WaitOutcome } from '../wait/wait-for.ts';
 
 /** A step of a routine release that ends sooner is not worth a line. */
 const QUIET_MS = 3_000;
 
-/** Waits until the plan's stack is deployed, whatever other stacks do. Returns false if it is not. */
+/** Waits until the plan's stack is deployed, whatever other stacks do. */
 export async function awaitStack(
   plan: DeployPlan,
   options: Pick<WaitOptions, 'timeoutMs' | 'findReplacement'>,
   context: CliContext,
-): Promise<boolean> {
+): Promise<WaitOutcome> {
   const target = await waitTargetOf(plan);
   await recheckFailure(plan, target, () => retryStack(plan, context), context);
-  const code = await waitFor(
+  return pollTarget(
     { name: plan.request.cluster, target, statusDir: plan.paths.status, quietMs: QUIET_MS, ...options },
     context,
   );
-  return code === EXIT.success;
 }
 
 function retryStack({ request: { cluster }, paths, located, spec, stack }: DeployPlan, context: CliContext) {

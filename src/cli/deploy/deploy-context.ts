@@ -28,6 +28,7 @@ export async function withDeployContext<T>(
       warn(lines) {
         for (const line of [lines].flat()) printStderr(context, printable(line));
       },
+      showProgress: stderr.showProgress,
       ask: (question) => context.ask(question),
       defer: (cleanUp) => void cleanUps.push(cleanUp),
       nodes: () => (nodes ??= openNodes(cluster, paths, context)),

@@ -21,7 +21,7 @@ import { nameList, plural } from '../../report/words.ts';
 import { describeGaps } from './describe-gaps.ts';
 import { describeRelease, imageLabelsIn } from './describe-release.ts';
 import { describeRouteChanges } from './describe-routes.ts';
-import { describeStorage } from './describe-storage.ts';
+import { describeStorage, hasOneNode } from './describe-storage.ts';
 
 /** What `skep deploy` prints before its question. Pure. @param show how the operator would write a path */
 export function describePlan(
@@ -34,7 +34,7 @@ export function describePlan(
   const labels = imageLabelsIn(plan);
   const lines = [
     ...describeServices(plan, preview),
-    ...describeRelease(plan, show),
+    ...(project.existing ? describeRelease(plan, show) : []),
     ...section(
       `${project.existing ? 'Changes to its' : 'Its'} entry in ${show(located.file.path)}:`,
       describeEntry(plan),
@@ -45,20 +45,21 @@ export function describePlan(
       plan.builds.targets.flatMap(({ pushTo }) => pushTo ?? []),
     ),
     ...section(`Files in ${show(plan.release ? project.source : project.home)}:`, describeFiles(plan, preview)),
+    ...section('Health checks:', plan.inspection?.healthChecks ?? []),
+    ...section('Releases:', describeGaps(plan, preview)),
+    ...section('On a swarm:', project.existing ? [] : swarmNotes(plan)),
+    ...editionAdvice(plan),
+    // What may change the operator's answer comes last, next to the question.
     ...section(
       'These directories become new, empty volumes on one node. If a server already has their data, follow docs/guides/from-compose.md:',
       data.added,
     ),
-    ...section('Health checks:', plan.inspection?.healthChecks ?? []),
     ...section('Storage:', [...describeStorage(plan), ...(project.existing ? [] : describeDataLocation(plan))]),
-    ...section('Warnings:', describeWarnings(plan, show)),
     ...section('Ports:', describePorts(plan)),
     ...section('Routes:', describeRouteChanges(plan)),
     ...section('Ports of the routes:', isAboutPorts ? describeRouteExposure(plan.stack.routes, plan.spec) : []),
-    ...section('On a swarm:', project.existing ? [] : swarmNotes(plan)),
-    ...editionAdvice(plan),
-    '',
-    ...describeGaps(plan, preview),
+    ...(project.existing ? [] : ['', ...describeRelease(plan, show)]),
+    ...section('Warnings:', [...describeWarnings(plan, show), ...describeUnreachable(plan)]),
     ...section('The controller will hold this deployment:', preview?.holds ?? []),
     '',
   ].map((line) => withImageLabels(line, labels).replaceAll(UNKNOWN_DIGEST, 'NEW_DIGEST'));
@@ -93,11 +94,14 @@ function describeServices({ project, services }: DeployPlan, preview: StackPrevi
 function describeEntry({ entry, release, project: { existing } }: DeployPlan): readonly string[] {
   // The changes of the services name the images.
   const { built: _, ...choices } = release ? withoutResults(entry) : entry;
+  // No directory has these paths of a release, so `describeFiles` names the project's files instead.
+  const omitted = release && !existing ? ['compose', 'env'] : [];
   const changed = Object.entries(choices).filter(
-    ([field, value]) => !isDeepStrictEqual(Reflect.get(existing ?? {}, field), value),
+    ([field, value]) => !omitted.includes(field) && !isDeepStrictEqual(Reflect.get(existing ?? {}, field), value),
   );
   if (changed.length === 0) return [];
-  return stringify(existing ? Object.fromEntries(changed) : [choices], { lineWidth: 0 })
+  const fields = Object.fromEntries(changed);
+  return stringify(existing ? fields : [fields], { lineWidth: 0 })
     .trimEnd()
     .split('\n');
 }
@@ -113,7 +117,9 @@ function describeFiles({ project, git, copy, release }: DeployPlan, preview: Sta
   // An unused file may be why nothing changes.
   const unused = preview?.changes.length ? [] : project.found.compose.filter((path) => !project.compose.includes(path));
   const isEncrypted = copy?.edited.some((path) => isSopsEncrypted(copy.seen.get(path) ?? Buffer.alloc(0)));
+  const read = release && !project.existing ? [...project.compose, ...(project.env ? [project.env] : [])] : [];
   return [
+    ...listed('read', read.map(nameOf)),
     ...listed(
       'copy',
       copy?.write.map(({ path }) => nameOf(path)),
@@ -159,12 +165,24 @@ function describePorts({ ports, previous, current, spec }: DeployPlan): readonly
 }
 
 /** For a stack's first deployment. */
-const swarmNotes = ({ ports }: DeployPlan): readonly string[] => [
+const swarmNotes = ({ ports, spec }: DeployPlan): readonly string[] => [
   ...(ports.every(({ isHostMode }) => isHostMode)
     ? []
     : ['The routing mesh gives every client a private address, so do not let the application trust private ranges.']),
-  'Traffic between services crosses the network between the nodes unencrypted.',
+  ...(hasOneNode(spec) ? [] : ['Traffic between services crosses the network between the nodes unencrypted.']),
 ];
+
+/** For a stack's first deployment. Over a network that it shares by name, another stack's proxy may reach it. */
+function describeUnreachable({ project, ports, stack, rendered }: DeployPlan): readonly string[] {
+  const networks = (rendered.file.networks ?? {}) as Record<string, { external?: unknown; name?: string } | null>;
+  const isShared = Object.entries(networks).some(
+    ([key, network]) => network?.external || (network?.name ?? `${stack.name}_${key}`) !== `${stack.name}_${key}`,
+  );
+  if (project.existing || ports.length > 0 || stack.routes?.length || isShared) return [];
+  return [
+    `Nothing can reach ${stack.name} from outside, because it has no route and publishes no port. To serve it over HTTPS, add --route HOST=SERVICE:PORT.`,
+  ];
+}
 
 function editionAdvice({ stack, olderController }: DeployPlan): readonly string[] {
   if (stack.edition !== undefined) return [];

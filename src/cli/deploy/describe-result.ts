@@ -12,9 +12,10 @@ import { readStatus } from '../../report/status-files.ts';
 import { nameList } from '../../report/words.ts';
 import { describeOlderImages, describeSecretResults, describeUnsentImages } from './describe-release.ts';
 import { describeRenewal } from './describe-routes.ts';
+import { describeServiceResults, type ServiceResult } from './service-results.ts';
 
 /** The last lines of a successful `skep deploy`. */
-export async function describeResult(plan: DeployPlan): Promise<readonly string[]> {
+export async function describeResult(plan: DeployPlan, services: readonly ServiceResult[]): Promise<readonly string[]> {
   const { request, paths, project, ports } = plan;
   const { status } = (await readStatus(paths.status, request.cluster)) ?? {};
   const { endpoints = [], routes = [], stacks = [] } = status ?? {};
@@ -38,6 +39,7 @@ export async function describeResult(plan: DeployPlan): Promise<readonly string[
   const override = project.existing || request.isPrompted ? undefined : overrideWarningOf(plan);
   return [
     `${isUnchanged ? 'Nothing changed. ' : ''}Stack ${project.name} is running on ${request.cluster}${commit}.`,
+    ...(isUnchanged ? [] : describeServiceResults(services)),
     ...[...sites, ...own].map((endpoint) => `  ${endpoint}`),
     ...describeRenewal(plan, status),
     ...(isUnchanged ? describeKeptTags(plan) : []),

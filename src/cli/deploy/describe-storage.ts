@@ -1,4 +1,5 @@
 import type { RenderedStack } from '../../compose/rendered-stack.ts';
+import type { ClusterSpec } from '../../model/cluster-spec/schema.ts';
 import { composeKeyOf } from '../../model/compose-key.ts';
 import { isSystemPath } from '../../model/data/admission.ts';
 import { colocatedUsers, isFreelyPlaced } from '../../model/data/colocation.ts';
@@ -9,13 +10,15 @@ import type { DeployPlan } from '../../operations/deploy/deploy-plan.ts';
 import { describeEmptiedVolumes, imageVolumesOf } from '../../operations/deploy/inspect/new-volumes.ts';
 import { nameList } from '../../report/words.ts';
 
+export const hasOneNode = ({ spec }: ClusterSpec): boolean => spec.managers.count === 1 && spec.workers.length === 0;
+
 /** What the plan of `skep deploy` says about the nodes' disks. Pure. */
 export function describeStorage(plan: DeployPlan): readonly string[] {
   const { project, stack, rendered, previous } = plan;
   const users = rendered.desired.services.map((service) => declaredUserOf(stack.name, service));
   const isNew = !project.existing && (stack.edition ?? 1) >= 2;
   const placed = users.flatMap((user) => (user.isGlobal || isFreelyPlaced(user) ? [] : user.mounts));
-  const keys = (isNew ? colocatedUsers(users) : [])
+  const keys = (isNew && !hasOneNode(plan.spec) ? colocatedUsers(users) : [])
     .filter(({ writes }) => !writes.some((source) => placed.includes(source)))
     .map(({ name }) => composeKeyOf(name, stack.name));
   const binds = bindsOf(rendered).filter((path) => !previous || !bindsOf(previous).includes(path));

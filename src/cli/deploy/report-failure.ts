@@ -1,59 +1,106 @@
+import { describeDuration } from '../../model/cluster-spec/duration.ts';
 import { SKEP } from '../../model/commands.ts';
 import { specHashOf } from '../../model/desired.ts';
 import { newestFirst } from '../../model/service/inspection.ts';
+import type { StatusFile } from '../../model/status/status.ts';
 import type { DeployPlan } from '../../operations/deploy/deploy-plan.ts';
 import { concealSecretsOf } from '../../operations/deploy/private-files.ts';
 import type { Redactor } from '../../operations/deploy/redaction.ts';
 import { editsLocalSpec } from '../../operations/deploy/release/publish.ts';
 import { readFailureOutput, readStartingOutput } from '../../operations/services/logs.ts';
+import type { WaitResult } from '../../operations/wait/evaluate-wait.ts';
 import { printable } from '../../report/printable.ts';
-import { readStatus } from '../../report/status-files.ts';
 import { printStderr } from '../command.ts';
 import type { CliContext } from '../context.ts';
 import { withService } from '../services/with-service.ts';
+import { describeOtherOptions, nextStepAfter } from './next-step.ts';
+import { describeServiceResults, type ServiceResult } from './service-results.ts';
 
-/** The last lines of a run whose stack is not deployed: the service that failed, its output, and one next step. */
-export async function reportFailure(plan: DeployPlan, redactor: Redactor, context: CliContext): Promise<void> {
-  const { request, paths, stack } = plan;
-  const { cluster } = request;
-  const say = (line: string): void => printStderr(context, printable(line));
+interface FailedWait {
+  readonly result: Exclude<WaitResult, { kind: 'done' }>;
+  readonly file: StatusFile | null;
+  readonly services: readonly ServiceResult[];
+  readonly timeoutMs: number;
+}
+
+/** The last lines of a run whose stack is not deployed: the failed service's log, the cause, what runs, and one next step. */
+export async function reportFailure(
+  plan: DeployPlan,
+  wait: FailedWait,
+  redactor: Redactor,
+  context: CliContext,
+): Promise<void> {
+  const { cluster } = plan.request;
+  const { name } = plan.stack;
+  const { result, file, services, timeoutMs } = wait;
   if (context.signal.aborted)
-    return say(
-      `Interrupted, but the release continues. To follow it: ${followAdviceOf(plan)}. To undo it: ${SKEP.rollback(cluster, stack.name)}`,
+    return printStderr(
+      context,
+      `Interrupted, but the release continues. To follow it: ${followAdviceOf(plan)}. To undo it: ${SKEP.rollback(cluster, name)}`,
     );
-  const { stacks = [], staleSince } = (await readStatus(paths.status, cluster))?.status ?? {};
-  const { deployment, rollback, hash, state } = stacks.find(({ name }) => name === stack.name) ?? {};
-  const failed = [
-    ...(deployment?.services ?? []).flatMap(({ name, failure }) => (failure ? name : [])),
-    ...(rollback?.cancelSteps ?? []).flatMap(({ service, hasFailed }) => (hasFailed ? service : [])),
-  ];
-  // With another hash, those failures belong to other files.
-  const services = hash === plan.rendered.desired.hash ? [...new Set(failed)] : [];
-  const [first] = services;
-  const isUnfinished = hash === plan.rendered.desired.hash && (state === 'Deploying' || state === 'Waiting');
-  const outlook =
-    isUnfinished || staleSince ? 'Only the wait has ended: the controller deploys this version when it can. ' : '';
-  if (first === undefined) return say(`${outlook}For details: ${SKEP.explain(cluster)}`);
+  const { stacks = [], staleSince } = file?.status ?? {};
+  const stack = stacks.find((other) => other.name === name && other.hash === plan.rendered.desired.hash);
+  const diagnosis = result.stack === name ? stack : undefined;
+  const failed = services.filter(({ hasFailed }) => hasFailed);
+  const { log, checks } = await readOutputs(plan, failed, redactor, context);
 
+  const isTimeout = result.kind === 'waiting';
+  const isUnfinished =
+    failed.length === 0 && (stack?.state === 'Deploying' || stack?.state === 'Waiting' || staleSince);
+  const verdict =
+    diagnosis?.state === 'Held'
+      ? 'is held'
+      : `is not deployed${isTimeout ? ` after ${describeDuration(timeoutMs)}` : ''}`;
+  function nextStep(): string {
+    if (isUnfinished && isTimeout) return `to follow it, run ${followAdviceOf(plan)}`;
+    if (!stack || (!diagnosis && failed.length === 0 && stack.state !== 'Held'))
+      return `for details, run ${SKEP.explain(cluster)}`;
+    return nextStepAfter({ cluster, stack, services, hasLog: log.length > 0 });
+  }
+  const lines = [
+    ...log,
+    `Stack ${name} ${verdict}: ${diagnosis?.cause ?? diagnosis?.because ?? result.reason}`,
+    ...(diagnosis?.details ?? []).map((detail) => `Note: ${detail}`),
+    ...checks,
+    ...(isUnfinished ? ['Only the wait has ended: the controller deploys this version when it can.'] : []),
+    ...(staleSince ? [`Which versions run is unknown: skep has not observed the cluster since ${staleSince}.`] : []),
+    ...describeServiceResults(services),
+    ...(staleSince ? [] : describeSites(name, file)),
+    `Next: ${nextStep()}`,
+    ...(stack ? describeOtherOptions(stack) : []),
+  ];
+  printStderr(context, lines.map(printable));
+}
+
+const describeSites = (stack: string, file: StatusFile | null): readonly string[] =>
+  (file?.status.httpChecks ?? [])
+    .filter((check) => check.stack === stack && check.state !== 'Pending')
+    .map(({ url, state }) => `  ${url} ${state === 'Passing' ? 'passed' : 'failed'} its last check`);
+
+/** The end of the first service's log, and the last output of each one's health check. Omits what cannot be read. */
+async function readOutputs(
+  plan: DeployPlan,
+  failed: readonly ServiceResult[],
+  redactor: Redactor,
+  context: CliContext,
+) {
+  const { request, paths } = plan;
+  const log: string[] = [];
+  const checks: string[] = [];
   concealSecretsOf(plan, redactor);
-  let hasLog = false;
-  for (const service of services)
-    await withService({ cluster, service, paths }, context, async (details, access) => {
+  for (const [index, { name: service }] of failed.entries())
+    await withService({ cluster: request.cluster, service, paths }, context, async (details, access) => {
       const output = await readStartingOutput(access, details, context.signal);
-      if (output !== null) say(`Last output of the health check of ${service}: ${redactor.redact(output)}`);
+      if (output !== null) checks.push(`Last output of the health check of ${service}: ${redactor.redact(output)}`);
       // A pipeline stores its output, and a log can have more secrets than skep knows.
-      if (!context.stderr.isTTY || service !== first) return 0;
+      if (!context.stderr.isTTY || index > 0) return 0;
       const task = details.failingTask ?? newestFirst(details.tasks).find(({ exitCode }) => exitCode);
       const { lines = [] } = task ? await readFailureOutput(access, task, context.signal) : {};
-      hasLog = lines.length > 0;
-      if (hasLog) say(`Last lines of the log of ${service}:`);
-      for (const { text } of lines) say(`  ${redactor.redact(text)}`);
+      if (lines.length > 0)
+        log.push(`Last lines of the log of ${service}:`, ...lines.map(({ text }) => `  ${redactor.redact(text)}`));
       return 0;
-    }).catch(() => {}); // the last line names a command that shows the output
-  // After a rollback, the running task is that of the old version.
-  const logs = `${SKEP.logs(cluster, first)}${rollback ? ' --previous' : ''}`;
-  const next = hasLog ? `For details: ${SKEP.explain(cluster, first)}` : `For its log: ${logs}`;
-  say(`${first} has failed. ${next}`);
+    }).catch(() => {}); // the next step names a command that shows the log
+  return { log, checks };
 }
 
 /** `skep wait` waits for the local spec, which the controller never gets from a clone that has an older one. */

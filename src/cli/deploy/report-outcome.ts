@@ -9,10 +9,11 @@ import { deliverFiles } from './deliver-files.ts';
 import { describeSecretResults } from './describe-release.ts';
 import { describeResult } from './describe-result.ts';
 import { reportFailure } from './report-failure.ts';
+import { serviceResultsOf } from './service-results.ts';
 
 /** Waits for the controller. Returns whether the stack is deployed. */
 export async function reportOutcome(
-  { plan, published }: PreparedDeployment,
+  { plan, preview, published }: PreparedDeployment,
   timeoutMs: number,
   { store, redactor }: DeploySession,
   context: DeployContext,
@@ -22,12 +23,14 @@ export async function reportOutcome(
   if (gitAdd !== null) context.print(`skep commits nothing. To keep this version: ${gitAdd}`);
   if (!(await deliverFiles(plan, cli))) return false;
   const findReplacement = published ? () => whyReplaced(plan, published, store) : undefined;
-  const isDeployed = await awaitStack(plan, { timeoutMs, findReplacement }, cli);
+  const { result, file } = await awaitStack(plan, { timeoutMs, findReplacement }, cli);
+  const services = serviceResultsOf(plan, preview, file);
+  const isDeployed = result.kind === 'done';
   await reportPorts(plan, isDeployed, context);
-  if (isDeployed) context.print(await describeResult(plan));
+  if (isDeployed) context.print(await describeResult(plan, services));
   else {
     context.warn(describeSecretResults(plan));
-    await reportFailure(plan, redactor, cli);
+    await reportFailure(plan, { result, file, services, timeoutMs }, redactor, cli);
   }
   return isDeployed;
 }

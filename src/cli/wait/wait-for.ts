@@ -2,7 +2,7 @@ import { CliError, EXIT } from '../../base/exit.ts';
 import { describeDuration } from '../../model/cluster-spec/duration.ts';
 import { SKEP } from '../../model/commands.ts';
 import { headlineProblemOf } from '../../model/status/health.ts';
-import type { ClusterStatus } from '../../model/status/status.ts';
+import type { ClusterStatus, StatusFile } from '../../model/status/status.ts';
 import { evaluateStability, INITIAL_STABILITY } from '../../operations/wait/evaluate-stability.ts';
 import {
   evaluateWait,
@@ -36,6 +36,15 @@ export interface WaitOptions {
   readonly findReplacement?: (() => Promise<string | null>) | undefined;
 }
 
+/** How a wait has ended. After a timeout or an interrupt, the result is still `waiting`. */
+export interface WaitOutcome {
+  readonly result: WaitResult;
+  /** The status that gave the result. */
+  readonly file: StatusFile | null;
+  /** With `wellForMs`: the target was met for a while. */
+  readonly wasHealthy: boolean;
+}
+
 /** Status files change at most a few times a second. */
 const POLL_MS = 250;
 /** Used once the target has been met, since it may have to hold for a day. */
@@ -47,17 +56,37 @@ const REPLACEMENT_POLL_MS = 10_000;
  * Waits until a cluster has met the target for `wellForMs`. Prints its progress to stderr, and returns the exit
  * code.
  */
-export async function waitFor(
+export async function waitFor(options: WaitOptions, context: CliContext): Promise<number> {
+  const { name, target, timeoutMs, wellForMs = 0 } = options;
+  const { result, wasHealthy } = await pollTarget(options, context);
+  const report = (text: string): void => printTimed(name, text, context);
+  if (result.kind === 'done') {
+    report(wellForMs === 0 ? `is ${target.for}` : `stayed ${target.for} for ${describeDuration(wellForMs)}`);
+    return EXIT.success;
+  }
+  if (result.kind === 'failed') {
+    const outcome = wasHealthy ? `did not stay ${target.for}` : `will not be ${target.for} without intervention`;
+    report(`${outcome}: ${result.reason}`);
+  } else if (!context.signal.aborted)
+    report(`not ${target.for} after ${describeDuration(timeoutMs)}: ${result.reason}`);
+  return EXIT.failure;
+}
+
+const printTimed = (subject: string, text: string, context: CliContext): void =>
+  printStderr(context, `${timeOfDay(context.clock.now())} ${subject}  ${printable(text)}`);
+
+/** Like `waitFor`, for a caller that reports the outcome itself. */
+export async function pollTarget(
   { name, target, statusDir, timeoutMs, wellForMs = 0, quietMs = 0, findReplacement }: WaitOptions,
   context: CliContext,
-): Promise<number> {
+): Promise<WaitOutcome> {
   const { clock, signal } = context;
+  const { showProgress } = context.stderr;
   let remainingMs = timeoutMs;
   let stability = INITIAL_STABILITY;
   const shouldPrint = createProgressFilter(quietMs);
-  let askedAt = clock.monotonic();
-  const report = (text: string): void =>
-    printStderr(context, `${timeOfDay(clock.now())} ${target.only?.stack ?? name}  ${printable(text)}`);
+  const startedAt = clock.monotonic();
+  let askedAt = startedAt;
   for (let polls = 0; ; polls++) {
     const file = await readStatus(statusDir, name);
     const polledAt = clock.monotonic();
@@ -89,41 +118,30 @@ export async function waitFor(
     if (result.kind === 'done') {
       await (file === null ? assertAbsent(name, statusDir) : warnIfOutdated(statusDir, context));
       for (const line of otherReleasesOf(file, target)) printStderr(context, printable(line));
-      report(wellForMs === 0 ? `is ${target.for}` : `stayed ${target.for} for ${describeDuration(wellForMs)}`);
-      return EXIT.success;
     }
-    if (result.kind === 'failed') {
-      const outcome = stability.wasHealthy ? `did not stay ${target.for}` : describeFailure(file?.status, target);
-      report(`${outcome}: ${result.reason}`);
-      return EXIT.failure;
-    }
+    const outcome = { result, file, wasHealthy: stability.wasHealthy };
+    if (result.kind !== 'waiting') return outcome;
     const isHealthy = stability.healthySince !== null;
     const goal = isHealthy ? ` for the next ${describeDuration(wellForMs)}` : '';
     const progress = `${file ? labelOf(file.status, result.reason, target) : 'waiting'}  ${result.reason}${goal}`;
-    if (shouldPrint(progress, polledAt) || (quietMs > 0 && signal.aborted)) report(progress);
+    if (showProgress) showProgress(`${Math.floor((polledAt - startedAt) / 1_000)} s  ${progress}`);
+    else if (shouldPrint(progress, polledAt) || (quietMs > 0 && signal.aborted))
+      printTimed(target.only?.stack ?? name, progress, context);
     if (polls === 0) await warnIfNoController(statusDir, context);
-    if (signal.aborted) return EXIT.failure;
+    if (signal.aborted) return outcome;
     if (!isHealthy && remainingMs <= 0) {
       if (result.isUnseen)
         printStderr(
           context,
           `A controller on another machine gets your files only when you send them: commit and push them if it follows git, and run ${SKEP.push(name)} for all others.`,
         );
-      report(`not ${target.for} after ${describeDuration(timeoutMs)}: ${result.reason}`);
-      return EXIT.failure;
+      return outcome;
     }
     const pollMs = stability.wasHealthy ? STABLE_POLL_MS : POLL_MS;
     const sleepMs = Math.min(pollMs, isHealthy ? wellForMs : remainingMs);
     await clock.sleep(sleepMs, signal).catch(() => {}); // if interrupted, poll once more
     if (!isHealthy) remainingMs -= clock.monotonic() - polledAt;
   }
-}
-
-/** For `skep deploy`, a hold can be a planned stop, as in a takeover, and a later release needs no intervention. */
-function describeFailure(status: ClusterStatus | undefined, { for: goal, only }: WaitTarget): string {
-  if (!only) return `will not be ${goal} without intervention`;
-  const isHeld = status?.stacks?.some(({ name, state }) => name === only.stack && state === 'Held');
-  return isHeld ? 'is held' : `is not ${goal}`;
 }
 
 /** A missing status means that the cluster is deleted only if a controller has written to this directory, and the directory is readable. */
@@ -153,10 +171,10 @@ export async function warnIfNoController(statusDir: string, context: CliContext)
 }
 
 /** The headline may be about another service than the one that the wait is for, so it then names that service. */
-function labelOf(status: ClusterStatus, reason: string, { only }: WaitTarget): string {
+function labelOf(status: ClusterStatus, reason: string, { only, stacks }: WaitTarget): string {
   if (only) {
-    // A healthy stack is still the previous version, or its routes and checks do not pass yet.
-    const { state } = status.stacks?.find(({ name }) => name === only.stack) ?? {};
+    // With another hash, the state is that of the previous version. A healthy stack waits for its routes and checks.
+    const { state } = status.stacks?.find(({ name, hash }) => name === only.stack && hash === stacks?.[name]) ?? {};
     return state === undefined || state === 'Healthy' ? 'Waiting' : state;
   }
   const { label } = headlineOf(status);

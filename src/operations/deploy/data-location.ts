@@ -17,7 +17,7 @@ export function describeDataLocation({
   if (local.length === 0) return [];
   const disk = spec.aws ? 'the EBS root volume of one instance, in one zone' : 'the disk of one node';
   return [
-    `${local.join(', ')}: each is stored only on ${disk}.`,
+    `${local.length > 1 ? 'Each of the volumes' : 'The volume'} ${local.join(', ')} is stored only on ${disk}.`,
     ...(spec.backups
       ? []
       : [`This data has no backup. To take the first one: ${SKEP.firstBackup(metadata.name, 'REPOSITORY')}`]),

@@ -14,6 +14,8 @@ export interface DeployContext extends Caller, TimedCaller {
   print(lines: readonly string[] | string): void;
   /** Like `print`, for progress and warnings on stderr. */
   warn(lines: readonly string[] | string): void;
+  /** On a terminal: shows one line, which the next output replaces. */
+  readonly showProgress?: Output['showProgress'];
   /** Returns the line that the operator types, or null if there is no terminal. */
   ask(question: string): Promise<string | null>;
   /** Runs `cleanUp` when the command ends, also if it fails. */

@@ -37,6 +37,7 @@ export interface DeploySession {
 export interface PreparedDeployment {
   /** Its `spec` is the one that the controller gets. */
   readonly plan: DeployPlan;
+  readonly preview: StackPreview | null;
   /** Null if the files were written to the specs directory instead, from where they must reach the controller. */
   readonly published: StackSource | null;
 }
@@ -93,15 +94,15 @@ export async function runDeployment(
     const plan = await withRendering(await pushImages(images, proposal, context), proposal, context);
     if (!plan.release) {
       await writeDeployment(plan, context);
-      return { plan, published: null };
+      return { plan, preview, published: null };
     }
     const { current } = plan.release;
     if (current?.releasedFrom !== undefined && changesNothing(plan, preview)) {
       await recordSecrets(plan, plan.release, context);
-      return { plan: { ...plan, spec: controllerSpecOf(plan, plan.release) }, published: current };
+      return { plan: { ...plan, spec: controllerSpecOf(plan, plan.release) }, preview, published: current };
     }
     const result = await publishRelease(plan, plan.release, store, context);
-    if (result) return { plan: { ...plan, spec: result.spec }, published: result.source };
+    if (result) return { plan: { ...plan, spec: result.spec }, preview, published: result.source };
     context.warn('Another run has changed the files of the controller first. Checking this release again.');
     draft = withImages(await read(first.request), built, images);
     await guardRelease(draft, context);

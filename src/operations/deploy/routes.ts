@@ -1,5 +1,6 @@
 import { badInput } from '../../base/exit.ts';
 import type { StackFile } from '../../compose/stack-file.ts';
+import { routeSchema } from '../../model/cluster-spec/routes-schema.ts';
 import type { ClusterSpec } from '../../model/cluster-spec/schema.ts';
 import type { StackDeclaration } from '../../model/cluster-spec/stacks-schema.ts';
 import { proxyPortConflictOf } from '../../model/sites/proxy-ports.ts';
@@ -30,9 +31,24 @@ export function routesWith(
       throw badInput(
         `--route ${text} is not HOST=SERVICE:PORT, such as shop.example.com=web:8080. Nothing was written.`,
       );
-    routes.set(host, { ...routes.get(host), host, service, port: Number(port) });
+    const route = { ...routes.get(host), host, service, port: Number(port) };
+    assertValidRoute(route, text);
+    routes.set(host, route);
   }
   return [...routes.values()];
+}
+
+/** The spec's validation would point at a line that was never written. */
+function assertValidRoute(route: Routes[number], text: string): void {
+  if (/^[^/:]+\/./.test(route.host))
+    throw badInput(
+      `--route ${text}: a route serves a whole host. To send a path to another service, see docs/guides/nginx.md. Nothing was written.`,
+    );
+  const [issue] = routeSchema.safeParse(route).error?.issues ?? [];
+  if (!issue) return;
+  const field = String(issue.path[0]);
+  const expected = field === 'port' ? 'between 1 and 65535' : issue.message;
+  throw badInput(`--route ${text}: the ${field} must be ${expected}. Nothing was written.`);
 }
 
 /** skep never names an account by itself, because that accepts the authority's terms. */

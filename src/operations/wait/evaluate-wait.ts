@@ -51,12 +51,13 @@ export interface WaitTarget extends Omit<LocalVersion, 'caveat'> {
   readonly checkedOut?: string;
 }
 
+/** `stack`: the reason is the diagnosis in that stack's status. */
 export type WaitResult =
   | { readonly kind: 'done' }
   /** `isUnseen`: the status is for a different version of the files than the target. */
-  | { readonly kind: 'waiting'; readonly reason: string; readonly isUnseen?: true }
+  | { readonly kind: 'waiting'; readonly reason: string; readonly isUnseen?: true; readonly stack?: string }
   /** The target will not be met unless an operator acts. */
-  | { readonly kind: 'failed'; readonly reason: string };
+  | { readonly kind: 'failed'; readonly reason: string; readonly stack?: string };
 
 export const waiting = (reason: string): WaitResult => ({ kind: 'waiting', reason });
 const unseen = (subject: string, detail = ''): WaitResult => ({
@@ -185,9 +186,15 @@ function evaluateStacks(
   const unreadable = stacks.find(({ name, hash }) => name === unseenStack?.[0] && hash === null);
   if (unseenStack) return unseen(`stack ${unseenStack[0]}`, unreadable && ` (${unreadable.because})`);
   const stuck = stacks.find(({ state }) => ['Failed', 'RolledBack', 'Held'].includes(state));
-  if (stuck) return failed(`stack ${stuck.name}: ${withFirstCause(status, stuck)}`);
+  if (stuck)
+    return { kind: 'failed', reason: `stack ${stuck.name}: ${withFirstCause(status, stuck)}`, stack: stuck.name };
   const unready = stacks.find(({ state }) => state !== 'Healthy');
-  if (unready) return waiting(`stack ${unready.name}: ${withFirstCause(status, unready)}`);
+  if (unready)
+    return {
+      kind: 'waiting',
+      reason: `stack ${unready.name}: ${withFirstCause(status, unready)}`,
+      stack: unready.name,
+    };
   // While observations fail, the status keeps the previous stack states, even under a new commit.
   const since = status.staleSince;
   return since ? waiting(`skep has not been able to observe the cluster since ${since}`) : { kind: 'done' };

@@ -100,5 +100,5 @@ it('the plan of a first deployment says where the data lives, and that it has no
   const project = await onAws();
   await project.deploy('--yes');
   await project.deploy('--yes');
-  expect(project.output().match(/db: .*EBS root volume.*\n.*no backup/g)).toHaveLength(1);
+  expect(project.output().match(/db is .*EBS root volume.*\n.*no backup/g)).toHaveLength(1);
 });

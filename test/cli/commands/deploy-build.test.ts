@@ -76,7 +76,7 @@ describe('the services that skep deploy builds', () => {
   it('leave out a pulled one, which the result of every run names', async () => {
     const services = { web: { build: '.' }, api: VENDOR, db: { image: 'memcached' } };
     const { draft, harness } = await aBuiltProject(services, { web: SHIPPED });
-    const lines = await describeResult(await planDeployment(await draft(), harness.context));
+    const lines = await describeResult(await planDeployment(await draft(), harness.context), []);
     expect(lines.at(-1)).toMatch(/are not deployed: api\. .*--build/);
   });
 

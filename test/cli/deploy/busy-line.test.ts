@@ -3,6 +3,7 @@ import type { CliContext } from '../../../src/cli/context.ts';
 import { withBusyLine } from '../../../src/cli/deploy/busy-line.ts';
 import { lendTerminal } from '../../../src/report/output.ts';
 import { createFakeClock } from '../../support/fake-clock.ts';
+import { createCliHarness, createOutput } from '../support/cli-context.ts';
 
 const ERASED = `\r${' '.repeat('Working (4 s)'.length)}\r`;
 const TIMER = `\rWorking (4 s)${ERASED}`;
@@ -13,7 +14,7 @@ it.each([
 ])('fills the silences of a command, on a terminal: %s, but not of a question or a build', async (isTTY, expected) => {
   const clock = createFakeClock();
   let screen = '';
-  const output = { isTTY, write: (text: string) => (screen += text) };
+  const output = { isTTY, columns: () => 80, write: (text: string) => (screen += text) };
   async function printLate(text: string): Promise<string> {
     await clock.sleep(10_000);
     return output.write(text);
@@ -29,4 +30,14 @@ it.each([
   await clock.step(60_000);
   await command;
   expect(screen).toBe(expected);
+});
+
+it('replaces a line of progress in place, cuts it to the window, and erases it before other output', async () => {
+  const output = createOutput({ columns: 10, rows: 24 });
+  const { context } = await createCliHarness({ stdout: output, stderr: output });
+  await withBusyLine(context, async ({ stdout, stderr }) => {
+    for (const line of ['Sending the image', 'Waiting', 'Waiting']) stderr.showProgress?.(line);
+    stdout.write('done\n');
+  });
+  expect(output.text()).toBe('\rSending …\rWaiting  \r       \rdone\n');
 });

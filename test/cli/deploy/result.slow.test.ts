@@ -33,7 +33,7 @@ describe('the result of skep deploy', () => {
       ...FILES,
       'compose.yaml': compose(', deploy: {replicas: 3}', loopback),
     });
-    expect((await deploy()).output).toMatch(/loopback.*skep forward (?!NAME).*90\/tcp/s);
+    expect((await deploy()).output).toMatch(/90\/tcp.*loopback.*skep forward (?!NAME)/s);
     await put('My.Shop', { '.env': 'TAG=1\nKEY=swordfish' });
     const second = (await deploy()).output;
     expect(second).toMatch(/Changes:\n {2}restart web: variable KEY\n/);
@@ -67,7 +67,7 @@ describe('the result of skep deploy', () => {
     expect([code, stack()?.state, questions], output).toEqual([1, 'Held', [expect.stringContaining('will hold it')]]);
     expect(hold).toContain('myshop_old');
     expect(stack()?.because).toContain(hold);
-    expect(output).toContain(' myshop  is held: ');
+    expect(output).toContain('Stack myshop is held: ');
   });
 
   it("says that a removed service's data stays, and shows the edit that gives it to a later service", async () => {
@@ -102,7 +102,7 @@ describe('the result of skep deploy', () => {
     await put('My.Shop', { '.env': 'TAG=2\nKEY=a' });
     expect(await deploy()).toMatchObject({
       code: 1,
-      output: expect.stringMatching(/is not Deployed: stack staging/),
+      output: expect.stringMatching(/is not deployed: stack staging/),
     });
   });
 
@@ -138,7 +138,7 @@ describe('the result of skep deploy', () => {
     await run('pause', 'demo');
     await reconcile(2);
     await put('My.Shop', { '.env': 'TAG=2\nKEY=a' });
-    expect(await deploy()).toMatchObject({ code: 1, output: expect.stringContaining('is not Deployed: ') });
+    expect(await deploy()).toMatchObject({ code: 1, output: expect.stringContaining('is not deployed: ') });
   });
 
   it('is a refusal if a running service has the port, although its files cannot be read here', async () => {

@@ -1,5 +1,7 @@
 import { describe, expect, it } from 'vitest';
-import { aProject } from '../support/compose-project.ts';
+import { aProject, specOf } from '../support/compose-project.ts';
+
+const THREE_NODES = specOf('prod').replace('count: 1', 'count: 3');
 
 describe('the plan of skep deploy', () => {
   it('says that a data directory starts empty, although a stopped Compose project leaves no trace of it', async () => {
@@ -15,7 +17,7 @@ describe('the plan of skep deploy', () => {
       const web = { image: 'web', volumes: ['/etc/localtime:/etc/localtime:ro', ...binds] };
       return JSON.stringify({ services: { web, db: { image: 'db', volumes: ['/data'] } } });
     };
-    const { deploy, put, output } = await aProject({ 'compose.yaml': composeOf('/srv/a:/a') });
+    const { deploy, put, output } = await aProject({ 'compose.yaml': composeOf('/srv/a:/a') }, THREE_NODES);
     await deploy('--yes');
     await put('My.Shop', { 'compose.yaml': composeOf('/srv/a:/a', '/srv/b:/b:ro') });
     await deploy('--yes');
@@ -33,10 +35,14 @@ describe('the plan of skep deploy', () => {
       deploy: { placement: { constraints: ['node.role==manager'] } },
     };
     const services = { db: { image: 'db', volumes: ['a:/a'] }, web: { image: 'web', volumes: ['b:/b'] }, nginx };
-    const { deploy, output } = await aProject({
-      'compose.yaml': JSON.stringify({ services, volumes: { a: {}, b: {} } }),
-    });
+    const { deploy, output } = await aProject(
+      {
+        'compose.yaml': JSON.stringify({ services, volumes: { a: {}, b: {} } }),
+      },
+      THREE_NODES,
+    );
     await deploy('--yes');
     expect(output()).toContain('The data of db stays on one node');
+    expect(output()).toContain('between the nodes unencrypted');
   });
 });

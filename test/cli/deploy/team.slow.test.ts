@@ -203,6 +203,7 @@ describe('a stack whose controller keeps its release', () => {
     expect(ben.read('clusters/demo.yaml')).toMatch(/timeout: 30m.*registryAuth: true/s);
     ben.git('checkout', '--', '.');
     await expect(ben.push()).rejects.toThrow(/Nothing was sent.*\n {2}cp /s);
+    expect((await ben.deploy({ env: { SKEP_PIPELINE: 'true' } })).output).toMatch(/is an earlier version of it\.$/m);
     expect([(await ben.deploy()).code, timeout(), spec().spec.stacks?.[0]?.registryAuth]).toEqual([0, '30m', true]);
     ben.write(edit(ben, 40));
     const refused = await ben.deploy();
@@ -221,7 +222,7 @@ describe('a stack whose controller keeps its release', () => {
     const failed = await ana.deploy();
     expect([failed.code, failed.output.trim().split('\n').at(-1)], failed.output).toEqual([
       1,
-      expect.stringMatching(/^shop_web has failed\. For its log: skep logs demo shop_web/),
+      expect.stringMatching(/^Next: read the log of web: skep logs demo shop_web/),
     ]);
     await reconcile(15);
     expect(stack()?.rollback?.by).toBeNull();
@@ -300,7 +301,7 @@ describe('a stack whose controller keeps its release', () => {
     await ana.commit('Break it', { 'compose.yaml': composeWith(1, '    deploy: {labels: {skep.simulated: fails}}\n') });
     ana.git('push');
     const { output } = await runner().deploy({ isTerminal: true });
-    expect(output).toMatch(/Last lines of the log of shop_web:\n.*connecting to \$\{DB_HOST\}.*shop_web has failed/s);
+    expect(output).toMatch(/Last lines of the log of shop_web:\n.*connecting to \$\{DB_HOST\}.*Next: correct web/s);
   });
 
   it('is converted from a copy without a restart, on a controller on this computer', async () => {

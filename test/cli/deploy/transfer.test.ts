@@ -131,7 +131,7 @@ it('reports on a terminal that a node is still unpacking an image', async () => 
     await harness.clock.step(4_000);
   };
   await deploy('--yes', '--build');
-  expect(output()).toContain('Waiting for w1 to unpack the image of web');
+  expect(output()).toContain('\rWaiting for w1 to unpack the image of web');
 });
 
 it("redacts build secrets from the shell and from a file in the build's output, also on a terminal", async () => {

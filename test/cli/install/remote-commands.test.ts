@@ -4,9 +4,11 @@ import type { Command } from 'commander';
 import { describe, expect, it, vi } from 'vitest';
 import { remoteCommandOf } from '../../../src/cli/remote/forward-command.ts';
 import { buildProgram, runCli } from '../../../src/cli/run-cli.ts';
+import { routeFiles } from '../../../src/install/managers/routes.ts';
 import { parseFile } from '../../../src/model/cluster-spec/parse.ts';
 import { specHashOf } from '../../../src/model/desired.ts';
-import { createInstalledHarness, MANAGERS, RUNS_ON, specOf } from '../support/fake-managers.ts';
+import { layerDigest } from '../../../src/model/installed/file-set.ts';
+import { aRoute, createInstalledHarness, MANAGERS, RUNS_ON, specOf } from '../support/fake-managers.ts';
 import { aStatus, put, putController, putStatus } from '../support/status-builder.ts';
 
 const statusOfSpec = (text: string) => {
@@ -227,5 +229,34 @@ describe('the status of a cluster whose skep is installed', () => {
     Object.assign(managers, { down: ['m2'], leader: 'm3', status: CURRENT });
     await clock.step(3_000);
     expect(await running).toBe(0);
+  });
+});
+
+describe('skep status, for a spec that differs from that of the installed controller', () => {
+  const EDITED = specOf('prod', `${RUNS_ON}  alerts: {delay: 7m}\n`);
+
+  it('names the push until it has run', async () => {
+    const { run, managers, dir, stderr } = await createInstalledHarness();
+    const files = routeFiles(MANAGERS.map((name) => aRoute(name)));
+    managers.fileSet = {
+      sequence: 1,
+      git: null,
+      pushed: { files, digest: layerDigest(files), commit: null, by: 'ada', at: 0 },
+    };
+    const warnings = () => stderr.text().match(/does not have this version of clusters\/prod\.yaml.*skep push prod$/gm);
+    managers.status = CURRENT;
+    expect([await run('status'), warnings()]).toEqual([0, null]);
+    await put(dir, 'clusters/prod.yaml', EDITED);
+    expect([await run('status'), warnings()?.length]).toEqual([0, 1]);
+    expect(await run('push', 'prod'), stderr.text()).toBe(0);
+    expect([await run('status'), warnings()?.length]).toEqual([0, 1]);
+  });
+
+  it('names the branch that the controller follows', async () => {
+    const { run, managers, dir, stderr } = await createInstalledHarness();
+    Object.assign(managers, { status: CURRENT, heartbeat: { git: { branch: 'live', commit: null, fetchedAt: null } } });
+    await put(dir, 'clusters/prod.yaml', EDITED);
+    await run('status');
+    expect(stderr.text()).toContain('commit it, and push the branch live');
   });
 });

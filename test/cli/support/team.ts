@@ -41,6 +41,8 @@ export interface RunOptions extends Partial<DeployRequest> {
   readonly answers?: readonly string[];
   readonly env?: Readonly<Record<string, string>>;
   readonly isTerminal?: boolean;
+  /** Receives the progress that a terminal shows in place. */
+  readonly showProgress?: (line: string) => void;
   /** Presses Ctrl-C in the wait. */
   readonly isInterrupted?: boolean;
   /** Default: 15 minutes. */
@@ -147,6 +149,7 @@ export async function aTeam(files: Readonly<Record<string, string>> = {}) {
       beforeAnswer,
       beforePublish,
       isTerminal,
+      showProgress,
       isInterrupted,
       timeoutMs = 900_000,
       ...fields
@@ -159,7 +162,7 @@ export async function aTeam(files: Readonly<Record<string, string>> = {}) {
       cwd: directory,
       env: { PATH: process.env.PATH, ...env },
       stdout: output,
-      stderr: output,
+      stderr: { ...output, ...(showProgress && { showProgress }) },
       signal: AbortSignal.any([harness.context.signal, stop.signal]),
       clock: { ...sim.clock, sleep: async () => (isInterrupted ? stop.abort() : reconcile()) },
       isStdinTTY: answers !== undefined,

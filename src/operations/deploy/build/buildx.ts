@@ -16,7 +16,7 @@ import { latestBuildErrors, SNAPSHOT_RACE } from './snapshot-race.ts';
 
 /** Runs the operator's own docker client, with their context, builder and registry logins. */
 
-type Builder = Pick<DeployContext, 'env' | 'signal' | 'clock' | 'stderr' | 'warn' | 'isTerminal'>;
+type Builder = Pick<DeployContext, 'env' | 'signal' | 'clock' | 'stderr' | 'warn' | 'isTerminal' | 'showProgress'>;
 
 /** What bake reports about a target. */
 export interface BakedImage {

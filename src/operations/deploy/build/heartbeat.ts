@@ -8,7 +8,7 @@ const MAX_SILENCE_MS = { terminal: 3_000, log: 30_000 } as const;
  * @param work calls `onOutput` after it has printed something itself
  */
 export async function withHeartbeat<T>(
-  { clock, warn, isTerminal }: Pick<DeployContext, 'clock' | 'warn' | 'isTerminal'>,
+  { clock, warn, isTerminal, showProgress }: Pick<DeployContext, 'clock' | 'warn' | 'isTerminal' | 'showProgress'>,
   describe: () => readonly string[],
   work: (onOutput: () => void) => Promise<T>,
 ): Promise<T> {
@@ -22,7 +22,9 @@ export async function withHeartbeat<T>(
       if (done.signal.aborted) return;
       if (clock.monotonic() < printedAt + silenceMs) continue;
       printedAt = clock.monotonic();
-      warn(describe().map((line) => `${line} (${Math.round((printedAt - startedAt) / 1_000)} s)`));
+      const lines = describe().map((line) => `${line} (${Math.round((printedAt - startedAt) / 1_000)} s)`);
+      if (showProgress) showProgress(lines.join('; '));
+      else warn(lines);
     }
   }
   beat().catch(() => {}); // the step has ended

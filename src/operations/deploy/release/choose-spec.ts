@@ -69,7 +69,8 @@ export async function chooseSpec(
   const takeCommand = () => saveControllerSpec(remote, local.file.path, paths);
   if ([local, base].some((version) => origin.earlier.includes(digestIn(version)))) {
     const line = `The controller keeps its spec (sent by ${sender}), because ${local.file.shown} is an earlier version of it.`;
-    const command = await takeCommand();
+    // A pipeline's checkout is discarded, so a copy into it would help nobody.
+    const command = caller.env.SKEP_PIPELINE === 'true' ? null : await takeCommand();
     return { kind: 'older', base: remote, local, lines: [command ? `${line} Pull, or run: ${command}` : line] };
   }
   const cluster = local.document.name ?? '';

@@ -1,0 +1,99 @@
+import { describe, expect, it } from 'vitest';
+import { SKEP } from '../../../src/model/commands.ts';
+import { aProjectWithController } from '../support/deploy-controller.ts';
+import { aReleasedTeam, aTeam, composeWith } from '../support/team.ts';
+
+const FAILS = { deploy: { labels: { 'skep.simulated': 'fails' } } };
+
+function composeOf(code: number, keys: { web?: object; migrate?: object } = {}) {
+  const app = { build: { context: '.', args: { CODE: `${code}` } }, env_file: '.env' };
+  const migrated = { ...app, depends_on: { migrate: { condition: 'service_completed_successfully' } } };
+  const services = {
+    cache: { image: 'memcached:1' },
+    migrate: { ...app, ...keys.migrate },
+    web: { ...migrated, ports: ['80:80'], healthcheck: { test: 'true' }, ...keys.web },
+    worker: migrated,
+  };
+  return { 'compose.yaml': JSON.stringify({ name: 'shop', services }) };
+}
+
+const linesOf = (output: string): string[] => output.trimEnd().split('\n');
+
+describe('the last lines of skep deploy', () => {
+  it('name the version of each changed service, after a good release, a crash and a failed migration', async () => {
+    const { ana, reconcile } = await aReleasedTeam(composeOf(0));
+    async function release(files: Record<string, string>) {
+      await reconcile(5);
+      await ana.commit('Change', files);
+      const progress: string[] = [];
+      const { code, output } = await ana.deploy({
+        isTerminal: true,
+        answers: ['y'],
+        showProgress: (line) => progress.push(line),
+      });
+      return { code, progress, lines: linesOf(output), commit: ana.head().slice(0, 8) };
+    }
+
+    const good = await release(composeOf(1));
+    expect(good.lines.slice(-4)).toEqual([
+      `Stack shop is running on demo at ${good.commit}.`,
+      `  migrate  completed with the new version (${good.commit})`,
+      `  web      runs the new version (${good.commit})`,
+      `  worker   runs the new version (${good.commit})`,
+    ]);
+    expect(good.progress).toContainEqual(expect.stringContaining('Deploying'));
+    expect(good.lines.filter((line) => !/^ {2}(run|restart) /.test(line)).length).toBeLessThanOrEqual(12);
+
+    const crash = await release(composeOf(2, { web: FAILS }));
+    expect([crash.code, ...crash.lines.slice(-2)]).toEqual([
+      1,
+      `  web      runs the previous version (${good.commit}), because the new one failed`,
+      'Next: correct web, and run this command again',
+    ]);
+
+    const migration = await release(composeOf(3, { migrate: FAILS }));
+    expect(migration.progress[0]).toContain('Waiting');
+    expect(migration.lines.slice(-4)).toEqual([
+      `  web      runs the previous version (${good.commit})`,
+      expect.stringContaining('  worker   runs the previous version'),
+      expect.stringContaining(`  migrate  failed with the new version (${migration.commit})`),
+      'Next: correct migrate, and run this command again',
+    ]);
+  });
+
+  it('say that a service is down, and name only the rollback that restores it', async () => {
+    const filesOf = (web: object) => ({
+      'compose.yaml': JSON.stringify({ services: { web: { volumes: ['/data'], ...web } } }),
+      'compose.override.yaml': '{}',
+    });
+    const { deploy, put, reconcile, run, stack } = await aProjectWithController(filesOf({ image: 'web:1' }), '0.10');
+    await deploy();
+    await reconcile(5);
+    await put('My.Shop', filesOf({ image: 'web:2', ...FAILS }));
+    const { output } = await deploy('--timeout', '15m');
+    const result = output.slice(output.indexOf('Stack myshop is not deployed'));
+    const command = SKEP.rollback('demo', 'myshop');
+    expect(linesOf(result).at(-2)).toMatch(/^ {2}web {2}down, with .*web:2/);
+    expect(result.match(/skep \w+ demo.*/g)).toEqual([command]);
+    expect(await run(...command.split(' ').slice(1), '--yes-i-know', 'demo')).toMatchObject({ code: 0 });
+    expect(stack()?.running).toBe(1);
+  });
+});
+
+describe('a first plan', () => {
+  it('ends with the secrets and the warning that nothing reaches the stack, and has nothing about other nodes', async () => {
+    const { ana } = await aTeam({ 'compose.yaml': composeWith(0, '  db: {image: db, volumes: [/data]}\n') });
+    const { output } = await ana.deploy({ answers: ['n'] });
+    expect(output).toMatch(
+      /Storage:.*Secrets to send.*Nothing can reach shop[^\n]*--route[^\n]*\n+Deploy shop to demo/s,
+    );
+    expect(output).toContain('read: compose.yaml, .env');
+    expect(output).not.toMatch(/between the nodes|if one has room|stacks\/shop/);
+
+    const route = { routes: ['shop.test=web:80'], acmeEmail: 'ops@shop.test' };
+    const routed = await ana.deploy({ answers: ['n'], ...route });
+    ana.write({ 'compose.yaml': composeWith(0, '    ports: ["80:80"]\n') });
+    for (const plan of [routed, await ana.deploy({ answers: ['n'] })])
+      expect(plan.output.match(/Nothing can reach|Deploy shop to demo/g)).toEqual(['Deploy shop to demo']);
+  });
+});
