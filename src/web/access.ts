@@ -1,6 +1,7 @@
 import { createHash, createHmac, randomBytes, timingSafeEqual } from 'node:crypto';
 import { readFile, rm, writeFile } from 'node:fs/promises';
 import { describeError, type EventSink } from '../base/events.ts';
+import { fail, ok, type Result } from '../base/result.ts';
 import { decodeText } from '../base/text-file.ts';
 
 /** A user who may view the pages. */
@@ -117,8 +118,14 @@ function parseGrants(text: string): { readonly grants: readonly Grant[]; readonl
   return { grants, errors };
 }
 
-/** Compares in constant time. */
-export function constantTimeEquals(a: string, b: string): boolean {
+/** Returns the name of the user who submitted a form, or why the form is refused. */
+export function authorizeForm({ name, mayAct, formKey }: WebUser, key: unknown): Result<string, string> {
+  if (!mayAct || name === null) return fail('you have read-only access');
+  const isOwnForm = typeof key === 'string' && constantTimeEquals(key, formKey);
+  return isOwnForm ? ok(name) : fail('this form was created for another user or by another site');
+}
+
+function constantTimeEquals(a: string, b: string): boolean {
   const digest = (text: string) => createHash('sha256').update(text).digest();
   return timingSafeEqual(digest(a), digest(b));
 }

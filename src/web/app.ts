@@ -1,11 +1,6 @@
-import { Hono, type MiddlewareHandler } from 'hono';
-import { bodyLimit } from 'hono/body-limit';
-import { HTTPException } from 'hono/http-exception';
-import { secureHeaders } from 'hono/secure-headers';
-import { describeError } from '../base/events.ts';
+import type { Hono } from 'hono';
 import { addApi } from './api.ts';
-import { addAssets } from './assets.ts';
-import { addAuthentication } from './authentication.tsx';
+import { tokenFile } from './authentication.tsx';
 import type { WebDependencies, WebEnv } from './dependencies.ts';
 import { addHistory } from './history.tsx';
 import { createPageCache } from './page-cache.ts';
@@ -15,38 +10,7 @@ import { createFindPeerProcess } from './peer-process.ts';
 import { addServiceApi } from './service/api.ts';
 import { createLiveServices } from './service/live-services.ts';
 import { addServicePages } from './service/routes.tsx';
-
-const SELF = ["'self'"];
-const HEADERS = secureHeaders({
-  contentSecurityPolicy: {
-    defaultSrc: ["'none'"],
-    baseUri: SELF,
-    connectSrc: SELF,
-    formAction: SELF,
-    frameAncestors: ["'none'"],
-    imgSrc: SELF,
-    scriptSrc: SELF,
-    styleSrc: SELF,
-  },
-  // HSTS is up to the proxy.
-  strictTransportSecurity: false,
-  // Browsers warn about these two over plain HTTP, and the UI opens no windows.
-  crossOriginOpenerPolicy: false,
-  originAgentCluster: false,
-});
-/** A typical request has a few hundred bytes. */
-const MAX_BODY_BYTES = 16_384;
-
-/**
- * `bodyLimit` copies a request of unknown length, but the global `Request` cannot copy the server's own request class.
- */
-const asPlainRequest: MiddlewareHandler<WebEnv> = async (c, next) => {
-  const { url, method, headers, body } = c.req.raw;
-  const hasKnownLength = headers.has('content-length') && !headers.has('transfer-encoding');
-  if (body && !hasKnownLength)
-    c.req.raw = new Request(url, { method, headers: [...headers], body, duplex: 'half' } as RequestInit);
-  return next();
-};
+import { createShell } from './shell.ts';
 
 /**
  * All routes. Links are relative, so the UI works under any proxy path prefix.
@@ -57,14 +21,9 @@ export function createApp(
   findPeerProcess = createFindPeerProcess(),
   closed = new AbortController().signal,
 ): Hono<WebEnv> {
-  const app = new Hono<WebEnv>();
-  const cache = createPageCache(dependencies.clock);
-  app.use(HEADERS, asPlainRequest, bodyLimit({ maxSize: MAX_BODY_BYTES }));
-  app.onError((error, c) => {
-    if (error instanceof HTTPException) return c.json({ error: error.message || 'refused' }, error.status);
-    dependencies.sink.emit('SKP504', { what: `${c.req.method} ${c.req.path}: ${describeError(error)}` });
-    return c.json({ error: 'skep could not handle the request: see the controller log' }, 500);
-  });
+  const { clock, sink, fleet, paths } = dependencies;
+  const cache = createPageCache(clock);
+  const app = createShell({ sink, fleet, cache, findPeerProcess, tokenFile: tokenFile(paths.state) });
   app.notFound((c) => {
     const { path } = c.req;
     const allowed = /^\/api\/.*\/(intents|restart)$/.test(path) ? ['POST'] : ['GET', 'HEAD'];
@@ -77,11 +36,8 @@ export function createApp(
     // Relative, like all links, because only the proxy knows the path prefix.
     const [, last] = /([^/]+)\/$/.exec(path) ?? [];
     if (c.req.method === 'GET' && last !== undefined) return c.redirect(`../${last}`, 308);
-    return c.html(htmlOf(NoSuchPage({ path, why: 'Perhaps the address was mistyped.' }), dependencies.fleet), 404);
+    return c.html(htmlOf(NoSuchPage({ path, why: 'Perhaps the address was mistyped.' }), fleet), 404);
   });
-  app.get('/healthz', (c) => c.text('ok\n'));
-  addAssets(app, cache, dependencies.fleet?.name);
-  addAuthentication(app, dependencies, findPeerProcess);
   addPages(app, dependencies, cache);
   addHistory(app, dependencies, cache);
   addApi(app, dependencies, cache);

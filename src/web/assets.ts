@@ -11,6 +11,7 @@ const assetPath = (name: string): string => fileURLToPath(new URL(`../../manifes
 const FILES = {
   'page.css': { type: 'text/css', path: () => assetPath('page.css') },
   'dashboard.css': { type: 'text/css', path: () => assetPath('dashboard.css') },
+  'cloudformation.css': { type: 'text/css', path: () => assetPath('cloudformation.css') },
   'page.js': { type: 'text/javascript', path: () => assetPath('page.js') },
   'logs.js': { type: 'text/javascript', path: () => assetPath('logs.js') },
   'icon.svg': { type: 'image/svg+xml', path: () => assetPath('icon.svg') },

@@ -11,13 +11,21 @@ import { TokenPage } from './token-page.tsx';
 /** The token file. Anyone who can read it could write requests to the same directory anyway. */
 export const tokenFile = (stateDir: string): string => join(stateDir, 'web-token');
 
+export interface AuthenticationOptions {
+  readonly tokenFile: string;
+  /** Tells users where to find a token, if it is not the controller's. */
+  readonly tokenHint?: string;
+  readonly sink: WebDependencies['sink'];
+  readonly fleet?: WebDependencies['fleet'];
+  /** Null if clients on this host need a token too. */
+  readonly findPeerProcess: FindPeerProcess | null;
+}
+
 /** Authentication middleware. Rejects unauthorized requests, and passes the user to later handlers. */
 export function addAuthentication(
   app: Hono<WebEnv>,
-  { paths, sink, fleet }: WebDependencies,
-  findPeerProcess: FindPeerProcess,
+  { tokenFile: file, tokenHint, sink, fleet, findPeerProcess }: AuthenticationOptions,
 ): void {
-  const file = tokenFile(paths.state);
   const grants = createGrants(file, sink);
   const refused = new Set<string>();
 
@@ -30,6 +38,7 @@ export function addAuthentication(
       tokens: tokens.filter((token) => token !== undefined),
     });
     if (user === null || user.byToken) return user;
+    if (findPeerProcess === null) return null;
     const { description, mayBeProxy } = await findPeerProcess(socket);
     if (!mayBeProxy) return user;
     // Warn once per process, since a proxy may forward requests from the whole internet.
@@ -44,7 +53,7 @@ export function addAuthentication(
   /** Stores the token in a cookie and redirects to `next`, which is relative to the home page. */
   async function signIn(c: Context<WebEnv>, token: string, next: string): Promise<Response> {
     const user = await authenticate(c, token);
-    if (!user?.byToken) return c.html(htmlOf(<TokenPage depth={0} next={next} isWrong />, fleet), 401);
+    if (!user?.byToken) return c.html(htmlOf(<TokenPage hint={tokenHint} depth={0} next={next} isWrong />, fleet), 401);
     // Without a Path, the cookie is scoped to the UI's directory, and is not sent to other apps behind the same proxy.
     c.header('Set-Cookie', cookie(c, token, COOKIE_MAX_AGE_S));
     return c.redirect(safeRedirectTarget(next), 303);
@@ -86,13 +95,16 @@ export function addAuthentication(
       return c.json({ error: 'a token is required: see web-token in the state directory of skep' }, 401);
     }
     const depth = c.req.path.split('/').length - 2;
-    return c.html(htmlOf(<TokenPage depth={depth} next={requestedPageOf(c)} />, fleet), 401);
+    return c.html(htmlOf(<TokenPage hint={tokenHint} depth={depth} next={requestedPageOf(c)} />, fleet), 401);
   });
 
   app.get('/token', (c) => {
     const hasCookie = getCookie(c, cookieName(c)) !== undefined;
     return c.html(
-      htmlOf(<TokenPage depth={0} next={requestedPageOf(c)} user={c.get('asker')} hasCookie={hasCookie} />, fleet),
+      htmlOf(
+        <TokenPage hint={tokenHint} depth={0} next={requestedPageOf(c)} user={c.get('asker')} hasCookie={hasCookie} />,
+        fleet,
+      ),
     );
   });
 }

@@ -5,7 +5,7 @@ import { durationMs } from '../model/cluster-spec/duration.ts';
 import type { StatusFile } from '../model/status/status.ts';
 import { printable, printableDeep } from '../report/printable.ts';
 import { isAlive, readController, readStatus } from '../report/status-files.ts';
-import { constantTimeEquals } from './access.ts';
+import { authorizeForm } from './access.ts';
 import { ActionPage } from './action-page.tsx';
 import {
   type ActionKind,
@@ -108,7 +108,6 @@ export function addPages(app: Hono<WebEnv>, dependencies: WebDependencies, cache
   });
 
   app.post('/clusters/:name/do/:kind', async (c) => {
-    const { name: by, mayAct, formKey } = c.get('asker');
     const kind = c.req.param('kind');
     const file = isActionKind(kind) ? await statusOf(c.req.param('name')) : null;
     if (!isActionKind(kind) || file === null) return notFound(c, c.req.param('name'));
@@ -117,13 +116,9 @@ export function addPages(app: Hono<WebEnv>, dependencies: WebDependencies, cache
     const change = text('change') || undefined;
     const refuse = async (message: string, status: 400 | 403 | 409 | 503) =>
       c.html(await renderActionPage(c, file, kind, change, message, text('reason')), status);
-    if (!mayAct || by === null) return refuse('You have read-only access. Nothing was done.', 403);
-    if (!constantTimeEquals(text('key'), formKey)) {
-      return refuse(
-        'This form was created for another user or by another site, so nothing was done. Use the form below.',
-        403,
-      );
-    }
+    const user = authorizeForm(c.get('asker'), form.key);
+    if (!user.ok) return refuse(`Because ${user.problem}, nothing was done.`, 403);
+    const by = user.value;
     if (text('seen') !== formStateDigest(file, kind, change) || !isActionApplicable(kind, file.status, change)) {
       return refuse(
         'The state has changed since you loaded this page, so nothing was done. The current state is shown below.',

@@ -67,6 +67,7 @@ export const Frame = ({
         <link rel="icon" href={icon} type="image/svg+xml" />
         <link rel="stylesheet" href="web/page.css" />
         <link rel="stylesheet" href="web/dashboard.css" />
+        <link rel="stylesheet" href="web/cloudformation.css" />
         {live && <script type="module" src="web/page.js" />}
         {hasLogs && <script type="module" src="web/logs.js" />}
         {live && (

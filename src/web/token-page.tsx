@@ -2,6 +2,8 @@ import type { WebUser } from './access.ts';
 import { Frame } from './parts.tsx';
 
 interface TokenProps {
+  /** Replaces the sentences about the controller's token file. */
+  readonly hint: string | undefined;
   readonly isWrong?: boolean;
   readonly depth: number;
   /** The page to open next, relative to the home page. */
@@ -13,7 +15,7 @@ interface TokenProps {
 }
 
 /** The login page. It is public, so it reveals only the fleet's name. */
-export const TokenPage = ({ isWrong = false, depth, next, user, hasCookie = false }: TokenProps) => (
+export const TokenPage = ({ hint, isWrong = false, depth, next, user, hasCookie = false }: TokenProps) => (
   <Frame title="Sign in" depth={depth}>
     <h1>Sign in</h1>
     {isWrong && (
@@ -33,10 +35,14 @@ export const TokenPage = ({ isWrong = false, depth, next, user, hasCookie = fals
         , with {user.mayAct ? 'read-write' : 'read-only'} access.
       </p>
     )}
-    <p>
-      skep wrote a token to <code>web-token</code> in its state directory. Every token grants read access, and tokens
-      marked act also allow changes and show logs.
-    </p>
+    {hint ? (
+      <p>{hint}</p>
+    ) : (
+      <p>
+        skep wrote a token to <code>web-token</code> in its state directory. Every token grants read access, and tokens
+        marked act also allow changes and show logs.
+      </p>
+    )}
     <form method="post" class="ask" action="token">
       <input type="hidden" name="next" value={next} />
       <label>

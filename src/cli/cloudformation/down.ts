@@ -1,5 +1,6 @@
 import { confirm } from '../../base/confirm.ts';
 import { CliError, EXIT } from '../../base/exit.ts';
+import { resourcesWithData } from '../../local-aws/client/changes.ts';
 import { requireStack, resourcesOf } from '../../local-aws/client/find-stack.ts';
 import type { RegionClient } from '../../local-aws/client/region.ts';
 import { SKEP } from '../../model/commands.ts';
@@ -7,7 +8,6 @@ import { printable } from '../../report/printable.ts';
 import { nameList } from '../../report/words.ts';
 import { printStderr } from '../command.ts';
 import type { CliContext } from '../context.ts';
-import { holdsData } from './changes.ts';
 import { followStack } from './events.ts';
 
 /**
@@ -53,7 +53,7 @@ export async function retainResourcesHint(
 
 /** Rejects if the operator declines. Does not prompt when stdin is not a terminal. */
 async function confirmStackDeletion(name: string, region: RegionClient, context: CliContext): Promise<void> {
-  const stateful = (await resourcesOf(name, region)).filter(({ ResourceType }) => holdsData(ResourceType));
+  const stateful = await resourcesWithData(name, region);
   if (stateful.length === 0) return;
   const names = nameList(stateful.map(({ LogicalResourceId }) => LogicalResourceId));
   printStderr(

@@ -1,5 +1,6 @@
 import { CliError } from '../../base/exit.ts';
 import type { ApiStackEvent, RegionClient } from '../../local-aws/client/region.ts';
+import { firstFailureIn } from '../../model/cloudformation/first-failure.ts';
 import { ON_CONTROLLER_HOST } from '../../model/commands.ts';
 import { printable } from '../../report/printable.ts';
 import { timeOfDay } from '../../report/time.ts';
@@ -54,8 +55,7 @@ export async function followStack(
     for (const line of summarize(newEvents)) printStderr(context, line);
     allEvents.push(...newEvents);
     const finalEvent = newEvents.find(isSettled);
-    if (finalEvent)
-      return { status: finalEvent.ResourceStatus, cause: causeIn(allEvents), retained: retainedIn(allEvents) };
+    if (finalEvent) return outcomeOf(finalEvent, allEvents);
     if (newEvents.length > 0) lastEventAt = clock.monotonic();
     if (clock.monotonic() - lastEventAt < HINT_AFTER_MS) continue;
     const inProgress = allEvents.filter(
@@ -88,9 +88,12 @@ async function* pollEvents(
   }
 }
 
-function causeIn(events: readonly ApiStackEvent[]): string | null {
-  const failure = events.find(({ ResourceStatus }) => ResourceStatus.endsWith('_FAILED'));
-  return failure ? `${failure.LogicalResourceId}: ${failure.ResourceStatusReason}` : null;
+/** @param events those of one operation, or of a continued rollback, oldest first */
+function outcomeOf({ StackId, ResourceStatus }: ApiStackEvent, events: readonly ApiStackEvent[]): OperationOutcome {
+  const scope = events[0]?.ResourceStatus.endsWith('ROLLBACK_IN_PROGRESS') ? 'rollback' : 'operation';
+  const { event } = firstFailureIn(events.toReversed(), StackId, scope);
+  const cause = event && `${event.LogicalResourceId}: ${event.ResourceStatusReason}`;
+  return { status: ResourceStatus, cause, retained: retainedIn(events) };
 }
 
 const retainedIn = (events: readonly ApiStackEvent[]): readonly string[] =>

@@ -1,18 +1,20 @@
 import { pathToFileURL } from 'node:url';
 import { confirm } from '../../base/confirm.ts';
 import { badInput, CliError } from '../../base/exit.ts';
+import { changeLine, losesData } from '../../local-aws/client/changes.ts';
 import { findStack } from '../../local-aws/client/find-stack.ts';
+import { needsOtherImage, nextOperationOf } from '../../local-aws/client/launch-rules.ts';
+import { locateRefusal } from '../../local-aws/client/nested-template-errors.ts';
 import { chooseParameters } from '../../local-aws/client/parameters.ts';
+import { proposeChangeSet } from '../../local-aws/client/propose.ts';
 import type { ApiStack, RegionClient } from '../../local-aws/client/region.ts';
-import { imageTag, isImageTag } from '../../local-aws/template/image-tags.ts';
+import { imageTag } from '../../local-aws/template/image-tags.ts';
 import { SKEP } from '../../model/commands.ts';
 import { printable } from '../../report/printable.ts';
 import { printStderr } from '../command.ts';
 import type { CliContext } from '../context.ts';
-import { changeLine, losesData } from './changes.ts';
 import { retainResourcesHint } from './down.ts';
 import { followStack, type OperationOutcome } from './events.ts';
-import { proposeChangeSet } from './propose.ts';
 
 export interface UpOptions {
   readonly name: string;
@@ -29,21 +31,11 @@ export interface UpOptions {
   readonly isConfirmed: boolean;
 }
 
-/** Statuses of a failed stack that CloudFormation cannot update, so it is deleted first. */
-const MUST_DELETE_FIRST = ['CREATE_FAILED', 'DELETE_FAILED', 'ROLLBACK_COMPLETE', 'ROLLBACK_FAILED'];
-
 const YUM_WARNING =
   'Warning: the template uses yum or dnf, but the default instance image is Debian, which has neither. Choose another with --image IMAGE: see docs/guides/cloudformation.md#instance-images';
 
 const existingInstancesWarning = (stack: string): string =>
   `Warning: existing instances keep their image. To replace them, first delete the stack with its data: ${SKEP.removeStack(stack)}`;
-
-/** A template that also mentions apt is taken to choose between the two. */
-function needsOtherImage(template: string, tags: readonly { readonly Key: string }[]): boolean {
-  // In a quoted script, a command follows an escaped line break.
-  const text = template.replaceAll(/\\[nt]/g, ' ');
-  return /\b(yum|dnf)\b/.test(text) && !/\bapt\b/.test(text) && !tags.some(isImageTag);
-}
 
 /** Creates or updates a stack from its template. Returns null if there was nothing to change. */
 export async function runStackUp(
@@ -58,10 +50,10 @@ export async function runStackUp(
     region.call('GetTemplateSummary', { TemplateURL }),
   );
   const existing = await waitForSettledStack(StackName, region, context);
-  const failedStack = existing && MUST_DELETE_FIRST.includes(existing.StackStatus) ? existing : null;
-  const current = failedStack || existing?.StackStatus === 'REVIEW_IN_PROGRESS' ? null : existing;
+  const next = nextOperationOf(existing);
+  const current = next === 'create' || next === 'delete' ? null : existing;
   const Parameters = chooseParameters(declared, parameters, current?.Parameters ?? [], ResourceTypes);
-  if (failedStack) await deleteFailedStack(failedStack, options, region, context);
+  if (existing && next === 'delete') await deleteFailedStack(existing, options, region, context);
 
   const imageTags = options.images.map(imageTag);
   const otherTags = current?.Tags?.filter(({ Key }) => !imageTags.some((tag) => tag.Key === Key)) ?? [];
@@ -95,9 +87,9 @@ async function waitForSettledStack(name: string, region: RegionClient, context: 
   const stack = await findStack(name, region);
   if (!stack) return null;
   const { StackId, StackStatus } = stack;
-  const isRollbackFailed = StackStatus === 'UPDATE_ROLLBACK_FAILED';
-  if (!isRollbackFailed && (!StackStatus.endsWith('_IN_PROGRESS') || StackStatus === 'REVIEW_IN_PROGRESS'))
-    return stack;
+  const next = nextOperationOf(stack);
+  const isRollbackFailed = next === 'continue-rollback';
+  if (!isRollbackFailed && next !== 'wait') return stack;
   printStderr(context, `${name} is ${StackStatus}. Finishing that operation first.`);
   const start = isRollbackFailed ? () => region.call('ContinueUpdateRollback', { StackName: StackId }) : undefined;
   const { status, cause } = await followStack(StackId, region, context, start);
@@ -140,8 +132,6 @@ async function withErrorLocations<T>(options: UpOptions, request: Promise<T>): P
   try {
     return await request;
   } catch (error) {
-    if (!(error instanceof Error) || error.name !== 'ValidationError') throw error;
-    const { locateNestedErrors } = await import('../../local-aws/client/nested-template-errors.ts');
-    throw badInput((await locateNestedErrors(error.message.split('\n'), options, options.text)).join('\n'));
+    throw badInput((await locateRefusal(error, options)).join('\n'));
   }
 }

@@ -1,15 +1,17 @@
-import { once } from 'node:events';
-import { readFile } from 'node:fs/promises';
-import { basename, join, resolve } from 'node:path';
+import { readFile, stat } from 'node:fs/promises';
+import { isIPv4 } from 'node:net';
+import { join, resolve } from 'node:path';
 import { type Command, InvalidArgumentError } from 'commander';
-import { badInput, CliError, EXIT } from '../../base/exit.ts';
+import { badInput, EXIT } from '../../base/exit.ts';
 import { decodeText } from '../../base/text-file.ts';
 import { ignoreState } from '../../controller/store/ignore-in-git.ts';
 import type { RegionClient } from '../../local-aws/client/region.ts';
-import { type AddCommand, type CommandSetup, print, printStderr } from '../command.ts';
+import { isStackName, STACK_NAME_RULE, stackNameFor } from '../../local-aws/client/stack-name.ts';
+import type { WebAddress } from '../../model/web-address.ts';
+import { type AddCommand, type CommandSetup, print } from '../command.ts';
 import type { CliContext } from '../context.ts';
 import { type PathFlags, pathsOf } from '../files/paths.ts';
-import { outputOption, parseCount } from '../flags.ts';
+import { outputOption, parseAddress, parseCount } from '../flags.ts';
 
 interface Flags extends PathFlags {
   readonly region?: string;
@@ -45,6 +47,8 @@ const withRegionOptions = (command: Command): Command =>
 const regionName = ({ region }: Flags, { env }: CliContext): string =>
   region || env.AWS_REGION || env.AWS_DEFAULT_REGION || 'us-east-1';
 
+const regionDirectory = (flags: Flags, context: CliContext): string => join(pathsOf(flags, context).state, 'region');
+
 /** Opens the emulated region that the flags select, calls `run`, and closes the region. */
 async function withRegion(
   flags: Flags,
@@ -53,7 +57,7 @@ async function withRegion(
   port = 0,
 ): Promise<number> {
   const paths = pathsOf(flags, context);
-  const directory = join(paths.state, 'region');
+  const directory = regionDirectory(flags, context);
   const region = await context.openRegion({ directory, name: regionName(flags, context), port });
   try {
     ignoreState(paths);
@@ -120,15 +124,12 @@ function parseImage(text: string, previous: readonly string[]): readonly string[
 }
 
 function parseStackName(text: string): string {
-  if (/^[A-Za-z][-A-Za-z0-9]{0,127}$/.test(text)) return text;
-  throw new InvalidArgumentError('Allowed: a letter, then up to 127 letters, digits and hyphens.');
+  if (isStackName(text)) return text;
+  throw new InvalidArgumentError(`Allowed: ${STACK_NAME_RULE}.`);
 }
 
 function defaultStackName(template: string): string {
-  const name = basename(template)
-    .replace(/\.\w+$/, '')
-    .replace(/[^A-Za-z0-9]+/g, '-')
-    .replace(/^[^A-Za-z]+|-$/g, '');
+  const name = stackNameFor(template);
   if (name === '') throw badInput(`cannot derive a stack name from ${template}: add --stack-name NAME`);
   return name;
 }
@@ -188,29 +189,45 @@ function addEvents(group: Command, { context, action }: CommandSetup): void {
 /** The web UI's default port plus one. */
 const DEFAULT_PORT = 7538;
 
+interface ServeFlags extends Flags {
+  readonly port: number;
+  readonly templates?: string;
+  readonly web?: WebAddress | 'off';
+}
+
 function addServe(group: Command, { context, action }: CommandSetup): void {
   const command = group
     .command('serve')
-    .description("Run the stacks' Auto Scaling groups and tables, and serve the AWS API on 127.0.0.1 until Ctrl-C.")
-    .option('--port <n>', 'port on 127.0.0.1', parseCount, DEFAULT_PORT);
+    .description(
+      "Serve web pages and the AWS API on 127.0.0.1, and run the stacks' Auto Scaling groups and tables, until Ctrl-C.",
+    )
+    .option('--port <n>', 'port of the AWS API on 127.0.0.1', parseCount, DEFAULT_PORT)
+    .option('--templates <dir>', "directory of templates that the pages offer, in addition to skep's example")
+    .option('--web <address>', 'loopback address of the pages, or off (default 127.0.0.1:7539)', parseLoopbackAddress);
   withRegionOptions(command).action(
-    action(async (flags: Flags & { readonly port: number }) => {
-      const name = regionName(flags, context);
-      const run = async ({ url, accessKey, isInProcess }: RegionClient): Promise<number> => {
-        if (!isInProcess) throw new CliError(`Another skep process is already serving these stacks at ${url}`);
-        print(context, [
-          `export AWS_ENDPOINT_URL=${url} AWS_REGION=${name} AWS_DEFAULT_REGION=${name}`,
-          `export AWS_ACCESS_KEY_ID=${accessKey} AWS_SECRET_ACCESS_KEY=${accessKey} AWS_SESSION_TOKEN=`,
-        ]);
-        printStderr(
-          context,
-          'Run these lines in the shell where you use aws, an SDK or skep. Serving until you press Ctrl-C.',
-        );
-        await once(context.signal, 'abort');
-        return EXIT.success;
+    action(async (flags: ServeFlags) => {
+      const templates = flags.templates && resolve(context.cwd, flags.templates);
+      if (templates && !(await stat(templates).catch(() => null))?.isDirectory())
+        throw badInput(`--templates: ${flags.templates} is not a directory`);
+      const { runServe } = await import('../cloudformation/serve.ts');
+      const options = {
+        regionName: regionName(flags, context),
+        directory: regionDirectory(flags, context),
+        templates,
+        web: flags.web,
       };
-      return withRegion(flags, context, run, flags.port);
+      return withRegion(flags, context, (region) => runServe(options, region, context), flags.port);
     }),
+  );
+}
+
+/** Accepts no name that would have to be resolved, because it could lead anywhere. */
+function parseLoopbackAddress(text: string): WebAddress | 'off' {
+  const address = parseAddress(text.replace(/^localhost:/, '127.0.0.1:'));
+  if (address === 'off' || address.host === '::1' || (isIPv4(address.host) && address.host.startsWith('127.')))
+    return address;
+  throw new InvalidArgumentError(
+    'Allowed: a loopback address such as 127.0.0.1:7539, or off. Whoever launches a template is root on this machine.',
   );
 }
 

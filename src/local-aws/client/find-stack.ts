@@ -1,5 +1,5 @@
 import { badInput } from '../../base/exit.ts';
-import type { ApiStack, ApiStackResource, RegionClient } from './region.ts';
+import { type ApiStack, type ApiStackResource, isRefusal, type RegionClient } from './region.ts';
 
 export async function listStacks({ call }: RegionClient): Promise<readonly ApiStack[]> {
   const stacks: ApiStack[] = [];
@@ -29,6 +29,26 @@ export async function requireStack(name: string, region: RegionClient): Promise<
 export async function resourcesOf(StackName: string, region: RegionClient): Promise<readonly ApiStackResource[]> {
   const { StackResources } = await region.call('DescribeStackResources', { StackName });
   const nested = StackResources.filter(({ ResourceType }) => ResourceType === 'AWS::CloudFormation::Stack');
-  const inner = nested.map(({ PhysicalResourceId }) => resourcesOf(PhysicalResourceId, region));
+  const inner = nested.map(({ PhysicalResourceId }) =>
+    resourcesOf(PhysicalResourceId, region).catch((error: unknown) => {
+      // A nested stack whose template or parameters were refused was never created.
+      if (isRefusal(error, 'ValidationError')) return [];
+      throw error;
+    }),
+  );
   return [...StackResources, ...(await Promise.all(inner)).flat()];
+}
+
+/** The last part of a stack's ARN. Unlike its name, it is never reused. */
+export const uuidOf = (stackId: string): string => stackId.slice(stackId.lastIndexOf('/') + 1);
+
+/** Also finds a stack that was deleted within the last day. */
+export async function findStackByUuid(uuid: string, { call }: RegionClient): Promise<ApiStack | null> {
+  let page = await call('ListStacks', {});
+  for (;;) {
+    const summary = page.StackSummaries.find(({ StackId }) => uuidOf(StackId) === uuid);
+    if (summary) return (await call('DescribeStacks', { StackName: summary.StackId })).Stacks[0] ?? null;
+    if (!page.NextToken) return null;
+    page = await call('ListStacks', { NextToken: page.NextToken });
+  }
 }

@@ -1,6 +1,7 @@
 import { readFile, stat } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
 import { searchPathsOf } from '../template/bundle.ts';
+import { isRefusal } from './region.ts';
 import { locateTemplateErrors } from './template-errors.ts';
 
 interface RootTemplate {
@@ -8,6 +9,15 @@ interface RootTemplate {
   readonly path: string;
   /** The path as the user typed it. */
   readonly shown: string;
+}
+
+/** The errors for which the region refused a template, with their positions. Throws any other error again. */
+export function locateRefusal(
+  error: unknown,
+  root: RootTemplate & { readonly text: string },
+): Promise<readonly string[]> {
+  if (!isRefusal(error, 'ValidationError')) throw error;
+  return locateNestedErrors(error.message.split('\n'), root, root.text);
 }
 
 /**

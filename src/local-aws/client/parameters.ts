@@ -3,7 +3,7 @@ import { resolve } from 'node:path';
 import { badInput } from '../../base/exit.ts';
 import { decodeText } from '../../base/text-file.ts';
 import { nearest } from '../../model/cluster-spec/suggest.ts';
-import { typeOf } from '../template/types.ts';
+import { unsupportedTypesIn } from './launch-rules.ts';
 import type { ParameterInput, TemplateParameter } from './region.ts';
 
 type Values = ReadonlyMap<string, string>;
@@ -95,12 +95,21 @@ export function chooseParameters(
     ...(missing.length > 0 ? ['These parameters need a value. Add NAME=VALUE for each:'] : []),
     ...missing.map(({ ParameterKey, Description = '' }) => `  ${ParameterKey}${Description && `  ${Description}`}`),
   ];
-  const unsupported = types.filter((type) => typeOf(type) === null);
+  const unsupported = unsupportedTypesIn(types);
   const typeErrors =
     unsupported.length > 0
       ? [`In addition, these resource types are not supported here: ${unsupported.join(', ')}`]
       : [];
   if (errors.length > 0) throw badInput([...errors, ...typeErrors].join('\n'));
+  return parameterInputs(names, provided, currentKeys);
+}
+
+/** A parameter that is not provided keeps its current value, or else gets its default. */
+export function parameterInputs(
+  names: readonly string[],
+  provided: Values,
+  currentKeys: ReadonlySet<string>,
+): readonly ParameterInput[] {
   return names.flatMap((ParameterKey): ParameterInput | [] => {
     const ParameterValue = provided.get(ParameterKey);
     if (ParameterValue !== undefined) return { ParameterKey, ParameterValue };

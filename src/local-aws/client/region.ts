@@ -13,6 +13,10 @@ export interface RegionClient {
   close(): Promise<void>;
 }
 
+/** Whether `call` rejected with this AWS error code. */
+export const isRefusal = (error: unknown, code: string): error is Error =>
+  error instanceof Error && error.name === code;
+
 export interface OpenRegionOptions {
   /** The region's state directory. */
   readonly directory: string;
@@ -26,9 +30,11 @@ export interface OpenRegionOptions {
 interface Actions {
   GetTemplateSummary: {
     input: { TemplateURL: string };
-    output: { Parameters: readonly TemplateParameter[]; ResourceTypes: readonly string[] };
+    output: { Description?: string; Parameters: readonly TemplateParameter[]; ResourceTypes: readonly string[] };
   };
-  DescribeStacks: { input: Page; output: Page & { Stacks: readonly ApiStack[] } };
+  ListStacks: { input: Page; output: Page & { StackSummaries: readonly { StackId: string }[] } };
+  ListChangeSets: { input: StackNameInput; output: { Summaries: readonly ChangeSetSummary[] } };
+  DescribeStacks: { input: Partial<StackNameInput> & Page; output: Page & { Stacks: readonly ApiStack[] } };
   DescribeStackEvents: { input: StackNameInput & Page; output: Page & { StackEvents: readonly ApiStackEvent[] } };
   DescribeStackResources: { input: StackNameInput; output: { StackResources: readonly ApiStackResource[] } };
   CreateChangeSet: { input: ChangeSetInput; output: { Id: string; StackId: string } };
@@ -56,6 +62,10 @@ interface ChangeSetNameInput {
 
 export interface TemplateParameter {
   readonly ParameterKey: string;
+  readonly ParameterType?: string;
+  readonly NoEcho?: boolean;
+  readonly ParameterConstraints?: { readonly AllowedValues: readonly string[] };
+  /** Present even for a `NoEcho` parameter. */
   readonly DefaultValue?: string;
   readonly Description?: string;
 }
@@ -64,9 +74,20 @@ export interface ApiStack {
   readonly StackName: string;
   readonly StackId: string;
   readonly StackStatus: string;
-  readonly Parameters?: readonly { readonly ParameterKey: string }[];
+  readonly Description?: string;
+  /** Set for a nested stack. */
+  readonly ParentId?: string;
+  /** ISO 8601, like the next two. */
+  readonly CreationTime: string;
+  readonly LastUpdatedTime?: string;
+  readonly DeletionTime?: string;
+  readonly Parameters?: readonly { readonly ParameterKey: string; readonly ParameterValue: string }[];
   readonly Tags?: readonly Tag[];
-  readonly Outputs?: readonly { readonly OutputKey: string; readonly OutputValue: string }[];
+  readonly Outputs?: readonly {
+    readonly OutputKey: string;
+    readonly OutputValue: string;
+    readonly Description?: string;
+  }[];
 }
 
 interface Tag {
@@ -97,6 +118,7 @@ export interface ChangeSetInput {
   readonly ChangeSetName: string;
   readonly ChangeSetType: 'CREATE' | 'UPDATE';
   readonly TemplateURL: string;
+  readonly Description?: string;
   readonly Parameters: readonly ParameterInput[];
   /** If omitted, the stack keeps its current tags. */
   readonly Tags?: readonly Tag[];
@@ -107,7 +129,15 @@ export type ParameterInput =
   | { readonly ParameterKey: string; readonly ParameterValue: string }
   | { readonly ParameterKey: string; readonly UsePreviousValue: 'true' };
 
-interface ChangeSet extends Page {
+interface ChangeSetSummary {
+  readonly ChangeSetId: string;
+  readonly ChangeSetName: string;
+  readonly ExecutionStatus: string;
+  readonly CreationTime: string;
+  readonly Description?: string;
+}
+
+export interface ChangeSet extends ChangeSetSummary, Page, Pick<ApiStack, 'Parameters' | 'Tags'> {
   readonly Status: string;
   readonly StatusReason?: string;
   readonly Changes?: readonly { readonly ResourceChange: ResourceChange }[];
@@ -117,6 +147,7 @@ export interface ResourceChange {
   readonly Action: string;
   readonly LogicalResourceId: string;
   readonly ResourceType: string;
+  readonly PhysicalResourceId?: string;
   /** `True` if the resource is replaced. */
   readonly Replacement?: string;
   readonly PolicyAction?: string;

@@ -61,3 +61,18 @@ export function locateTemplateErrors(
       error.line === 0 ? `${displayPath}: ${error.message}` : formatValidationError({ path: displayPath, ...error }),
     );
 }
+
+/** Adds the position at which a template first uses `name` as a type or in a reference. */
+export function locateMention(name: string, message: string, path: string, source: string): string {
+  const mentions = source.matchAll(/((?:\b(?:Ref|GetAtt|Type)\b|\$\{)[\s"':[-]*)([\w:]+)/g);
+  const mention = [...mentions].find(([, , mentioned]) => mentioned === name);
+  if (!mention) return `${path}: ${message}`;
+  const lines = `${source.slice(0, mention.index)}${mention[1]}`.split('\n');
+  return formatValidationError({ path, line: lines.length, column: (lines.at(-1)?.length ?? 0) + 1, message });
+}
+
+/** The parameter whose value an error refuses, and the rest of its message. Null for any other error. */
+export function refusedParameterOf(error: string): { readonly name: string; readonly reason: string } | null {
+  const [, name, reason = ''] = /^parameter (\w+):? (.*)$/s.exec(error) ?? [];
+  return name === undefined ? null : { name, reason };
+}

@@ -65,7 +65,7 @@ const isStoredParameterName = (text: string, type: string): boolean => text.star
 function constraintViolation(value: string, parameter: Parameter, warn: BindOptions['warn']): string | null {
   const { AllowedValues, AllowedPattern, MinLength, MaxLength, MinValue, MaxValue } = parameter;
   if (AllowedValues && !AllowedValues.includes(value))
-    return `is not one of the allowed values: ${AllowedValues.join(', ')}`;
+    return `is not one of the allowed values${parameter.NoEcho?.toLowerCase() === 'true' ? '' : `: ${AllowedValues.join(', ')}`}`;
   const pattern = AllowedPattern === undefined ? undefined : readJavaPattern(AllowedPattern);
   if (pattern === null) warn(`The pattern ${AllowedPattern} is not checked, because it uses Java-only syntax`);
   if (pattern?.test(value) === false) return `does not match ${AllowedPattern}`;

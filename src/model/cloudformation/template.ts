@@ -45,7 +45,8 @@ function fromJson(text: string): unknown {
     } catch {
       // The JSON error is more informative.
     }
-    const { message } = error as Error;
+    // V8 may quote the source, which may contain a secret.
+    const message = (error as Error).message.replace(/, (\.{3})?".*is not valid JSON$/s, '');
     const [reason = '', offset = text.length] = message.split(/ (?:in JSON )?at position (\d+).*/s);
     const precedingLines = text.slice(0, Number(offset)).split('\n');
     throw new Error(
@@ -83,8 +84,10 @@ function parseYaml(text: string): Document.Parsed {
   const { document, error } = strict.error ? parse(indentContinued(text)) : strict;
   // Only the strict parser reports the line of a missing quote. The lenient one matches the next quote instead.
   const reported = error?.code === 'TAG_RESOLVE_FAILED' ? error : strict.error;
-  if (error && reported) throw new Error(`invalid YAML: ${yamlProblem(reported)}`);
-  return document;
+  if (!error || !reported) return document;
+  // A long message is shortened, and must not lose its position.
+  const [message = '', position = ''] = reported.message.split(/( at line \d+, column \d+:?)/);
+  throw new Error(`invalid YAML: ${yamlProblem({ ...reported, message })}${position}`);
 }
 
 /** Removes whitespace and comments. */

@@ -1,3 +1,4 @@
+import { DIGEST_TAG_PREFIX } from '../../model/cloudformation/secret-parameters.ts';
 import { sha256 } from '../../model/hash.ts';
 import type { ClusterName } from '../../model/ids.ts';
 import type { ClusterRef } from '../refs.ts';
@@ -43,4 +44,4 @@ export const tagsOf = (
 });
 
 /** The tag of a stack that holds the digest of a secret parameter. */
-export const digestTag = (parameter: string): string => `skep:digest:${parameter}`;
+export const digestTag = (parameter: string): string => DIGEST_TAG_PREFIX + parameter;

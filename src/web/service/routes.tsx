@@ -4,7 +4,7 @@ import { lastKnownDetails, type ServiceDetails } from '../../operations/services
 import type { FailureOutput } from '../../operations/services/logs.ts';
 import { printable, printableDeep } from '../../report/printable.ts';
 import { serviceRowsOf } from '../../report/services.ts';
-import { constantTimeEquals } from '../access.ts';
+import { authorizeForm } from '../access.ts';
 import type { WebDependencies, WebEnv } from '../dependencies.ts';
 import { htmlOf, NoSuchPage } from '../parts.tsx';
 import { REQUEST_ID } from '../submit-request.ts';
@@ -63,18 +63,16 @@ export function addServicePages(app: Hono<WebEnv>, { clock, fleet }: WebDependen
   app.post(`${PATH}/restart`, async (c) => {
     const service = await find(c);
     if (service === null) return notFound(c);
-    const { name: by, mayAct, formKey } = c.get('asker');
-    const { key = '', request: id } = await c.req.parseBody();
+    const { key, request: id } = await c.req.parseBody();
     const refuse = (reason: string, status: 400 | 403 | 409 | 503) => {
       const props = printableDeep({ cluster: service.file.metadata.name, service: service.name, reason });
       return c.html(htmlOf(<RestartRefusedPage {...props} />, fleet), status);
     };
-    if (!mayAct || by === null) return refuse('you have read-only access', 403);
-    if (!constantTimeEquals(String(key), formKey))
-      return refuse('this form was created for another user or by another site', 403);
+    const user = authorizeForm(c.get('asker'), key);
+    if (!user.ok) return refuse(user.problem, 403);
     if (typeof id !== 'string' || !REQUEST_ID.test(id)) return refuse('the form was incomplete', 400);
     if (!service.access.ok) return refuse(service.access.problem, 503);
-    const started = await services.restarts.start(service.access.value, service.name, { id, by });
+    const started = await services.restarts.start(service.access.value, service.name, { id, by: user.value });
     if (!started.ok) return refuse(started.problem, 409);
     services.invalidate(service);
     return c.redirect(`../${encodeURIComponent(service.name)}`, 303);

@@ -1,8 +1,11 @@
-import { mkdir, writeFile } from 'node:fs/promises';
+import { once } from 'node:events';
+import { mkdir, readFile, writeFile } from 'node:fs/promises';
+import { createServer } from 'node:net';
 import { join } from 'node:path';
-import { describe, expect, it } from 'vitest';
+import { describe, expect, it, onTestFinished } from 'vitest';
 import { SKEP } from '../../../src/model/commands.ts';
 import { runAdvice } from '../../support/run-advice.ts';
+import { createCliHarness } from '../support/cli-context.ts';
 import { createRegionHarness } from './a-region.ts';
 
 const TEMPLATE = `
@@ -353,4 +356,35 @@ describe('skep cloudformation serve', () => {
       "
     `);
   });
+
+  it('serves the templates with a token of its own, which it does not write to a log', async () => {
+    const harness = await createRegionHarness({ 'shop.yaml': TEMPLATE });
+    const run = harness.run('cfn', 'serve', '--templates', '.', '--web', 'localhost:0');
+    await harness.until('Templates and stacks');
+    const url = /http:\S+/.exec(harness.stderr.text())?.[0] ?? '';
+    const token = (await readFile(join(harness.dir, '.skep/region/web-token'), 'utf8')).trim().split(' ')[2];
+    expect(await (await fetch(url, { headers: { authorization: `Bearer ${token}` } })).text()).toContain('shop.yaml');
+    harness.stop.abort();
+    expect(await run).toBe(0);
+    expect(harness.stderr.text() + harness.stdout.text()).not.toContain(token);
+  });
+
+  it('only warns if the default port of the pages is taken, and fails for a chosen one', async () => {
+    const other = createServer().listen(7539, '127.0.0.1');
+    onTestFinished(() => void other.close());
+    await once(other, 'listening').catch(() => {}); // it may be taken already
+    const harness = await createRegionHarness({});
+    expect(await harness.run('cfn', 'serve', '--web', '127.0.0.1:7539')).toBe(1);
+    expect(harness.stdout.text()).toBe('');
+    const run = harness.run('cfn', 'serve');
+    await harness.until('Warning: the pages cannot be served');
+    harness.stop.abort();
+    expect(await run).toBe(0);
+    expect(harness.stdout.text()).toContain('export AWS_ENDPOINT_URL');
+  });
+
+  it.each(['--web=0.0.0.0:7539', '--web=[::]:7539', '--web=127.0.0.1.invalid:7539', '--templates=missing'])(
+    'refuses %s before it opens the region',
+    async (flag) => expect(await (await createCliHarness()).run('cfn', 'serve', flag)).toBe(2),
+  );
 });

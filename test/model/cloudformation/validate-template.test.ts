@@ -93,6 +93,7 @@ y''z'},
   it.each([
     ['{\n  "Resources": {\n    "A" {}\n  }}', 'at line 3, column 9'],
     ['{"a": 1', 'invalid JSON'],
+    ['{"a": secret', "invalid JSON: Unexpected token 's' at line"],
     ['a: [', 'invalid YAML'],
     ['A: !Nothing x\nResources: {}', 'invalid YAML'],
     ['- a', 'Resources is missing'],

@@ -1,5 +1,6 @@
 import type { Clock } from '../../../base/clock.ts';
 import type { Random } from '../../../base/random.ts';
+import { maskSecrets } from '../../../model/cloudformation/secret-parameters.ts';
 import { type AwsCaller, ServiceError, validationError } from '../../protocol/service.ts';
 import { lacksNestedTemplate } from '../../template/bundle.ts';
 import { type StackContext, uuid } from '../../template/resource-type.ts';
@@ -9,7 +10,7 @@ import type { StackReconciler } from './reconciler.ts';
 import { type EmulatedStackRecord, newRecord, statusOf } from './record.ts';
 import type { EmulatedStackStore } from './records.ts';
 import type { Fetch } from './requests.ts';
-import type { Revision } from './revision.ts';
+import { type Revision, secretValuesOf } from './revision.ts';
 
 /** The dependencies of the stack actions. */
 export interface ActionDeps extends Pick<OperationPlanOptions, 'isMade' | 'missing' | 'storedIn'> {
@@ -54,7 +55,7 @@ export function plan(
   const { capabilities = [] } = summarise(revision.template.text, () => {}) ?? {};
   const planned = planStack(record, revision, { ...deps, staysOnFailure, gone, all: records.list() });
   if (!planned.ok) {
-    const { problem } = planned;
+    const problem = planned.problem.map((error) => maskSecrets(error, secretValuesOf(revision)));
     const isNestedTemplateMissing = revision.url === null && lacksNestedTemplate(revision.template);
     throw validationError([...problem, ...(isNestedTemplateMissing ? [NESTED_TEMPLATE_HINT] : [])].join('\n'));
   }

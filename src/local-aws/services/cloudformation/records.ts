@@ -1,9 +1,11 @@
 import type { Clock } from '../../../base/clock.ts';
+import { maskSecrets } from '../../../model/cloudformation/secret-parameters.ts';
 import type { AwsCaller } from '../../protocol/service.ts';
 import type { Store } from '../../store.ts';
 import type { StackResource } from '../../template/stack.ts';
 import { stackReason } from '../../template/status.ts';
-import { type EmulatedStackRecord, statusOf } from './record.ts';
+import { type EmulatedStackRecord, rootOf, statusOf } from './record.ts';
+import { secretValuesOf } from './revision.ts';
 import { fromStored, type StoredRecord, toStored } from './stored-stack.ts';
 
 export interface StackEvent {
@@ -75,11 +77,24 @@ function recordsOf(store: Store, clock: Clock, owner: AwsCaller): EmulatedStackS
   /** The number of events of each stack. */
   const counts = new Map<string, number>();
 
-  const addEvent: EmulatedStackStore['addEvent'] = ({ id, token }, event) => {
+  /** A reason may quote a boot log or a program's output, and a nested stack shares values and reasons with its parent. */
+  function withoutSecrets(reason: string, record: EmulatedStackRecord): string {
+    const records = [record, ...byId.values()];
+    const root = rootOf(record, records);
+    const family = records.filter((other) => rootOf(other, records) === root);
+    return maskSecrets(
+      reason,
+      family.flatMap(({ wanted, reached }) => [wanted, reached].flatMap(secretValuesOf)),
+    );
+  }
+
+  const addEvent: EmulatedStackStore['addEvent'] = (record, event) => {
+    const { id, token } = record;
+    const reason = event.reason && withoutSecrets(event.reason, record);
     const events = eventsOf(id);
     const count = counts.get(id) ?? events.list().length;
     const eventId = String(count).padStart(9, '0');
-    events.put(eventId, { ...event, token, id: eventId, at: clock.now() });
+    events.put(eventId, { ...event, reason, token, id: eventId, at: clock.now() });
     counts.set(id, count + 1);
   };
 

@@ -33,3 +33,7 @@ export function createRevision(request: Omit<Revision, 'description' | 'defaults
 }
 
 export const parametersOf = ({ given, defaults }: Revision): StringMap => ({ ...defaults, ...given });
+
+/** The values of the parameters with `NoEcho`. */
+export const secretValuesOf = (revision: Revision | null): readonly string[] =>
+  revision?.secrets.map((name) => parametersOf(revision)[name] ?? '') ?? [];

@@ -1,3 +1,4 @@
+import { HIDDEN, SECRET_PARAMETERS } from '../../../model/cloudformation/secret-parameters.ts';
 import { canonicalJson, sha256 } from '../../../model/hash.ts';
 import { withoutUrlSecrets } from '../../../model/spec-changes.ts';
 import { digestTag } from '../names.ts';
@@ -31,9 +32,6 @@ interface CustomTemplate {
   readonly stored: { readonly bucket: string; readonly key: string } | null;
 }
 
-/** CloudFormation shows this instead of a `NoEcho` value, so the value cannot be compared. */
-const HIDDEN = '****';
-
 /**
  * Whether a stack parameter has its desired value, as far as skep can tell. A masked value is compared by the digest of
  * the value that CloudFormation last accepted.
@@ -44,9 +42,6 @@ export function isAsDesired(stack: DescribedStack, { parameters, digests = {} }:
   if (digest === undefined) return actual === parameters[key];
   return stack.tags[digestTag(key)] === digest && (actual === HIDDEN || actual === parameters[key]);
 }
-
-/** Parameters of skep's templates that contain daemon.json and scripts in Base64, which may have passwords. */
-const SECRET_PARAMETERS = ['EngineConfig', 'UserDataBefore', 'UserDataAfter'];
 
 /** Describes how a stack differs from its desired state. Ignores parameters that the stack's current template lacks. */
 export function differencesFrom(stack: DescribedStack, desired: DesiredStack): readonly string[] {

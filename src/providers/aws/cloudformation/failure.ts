@@ -1,4 +1,5 @@
 import { type CloudFormationClient, DescribeStackEventsCommand, type StackEvent } from '@aws-sdk/client-cloudformation';
+import { type FailureScope, firstFailureIn } from '../../../model/cloudformation/first-failure.ts';
 import { SKEP } from '../../../model/commands.ts';
 import { commandStep, type NextStep } from '../../../model/diagnosis.ts';
 import { ACCOUNT_STACK } from '../names.ts';
@@ -18,14 +19,6 @@ export interface Failure {
 
 /** A page has 100 events. An operation started by skep produces fewer than 60. */
 const MAX_EVENT_PAGES = 5;
-const START_STATUSES: ReadonlySet<string> = new Set([
-  'CREATE_IN_PROGRESS',
-  'UPDATE_IN_PROGRESS',
-  'DELETE_IN_PROGRESS',
-  'REVIEW_IN_PROGRESS',
-  'IMPORT_IN_PROGRESS',
-]);
-const START_OR_ROLLBACK_STATUSES: ReadonlySet<string> = new Set([...START_STATUSES, 'UPDATE_ROLLBACK_IN_PROGRESS']);
 
 /**
  * Returns the first failure of the last operation, or null if nothing failed. While a deletion is being retried,
@@ -35,29 +28,29 @@ export async function lastFailure(
   client: CloudFormationClient,
   stackId: string,
   signal: AbortSignal,
-  startStatuses = START_STATUSES,
+  scope: FailureScope = 'operation',
 ): Promise<Failure | null> {
-  let first: StackEvent | null = null;
-  let isDeletionStarted = false;
+  const { event } = firstFailureIn(await recentEvents(client, stackId, signal, scope), stackId, scope);
+  return event && failureOf(event, stackId);
+}
+
+/** A stack's events, newest first: one page, or as many as the last operation has. Rejects with SDK errors. */
+async function recentEvents(
+  client: CloudFormationClient,
+  stackId: string,
+  signal: AbortSignal,
+  scope: FailureScope = 'operation',
+): Promise<readonly StackEvent[]> {
+  const events: StackEvent[] = [];
   let NextToken: string | undefined;
   for (let page = 0; page < MAX_EVENT_PAGES; page++) {
     const input = { StackName: stackId, ...(NextToken ? { NextToken } : {}) };
     const response = await client.send(new DescribeStackEventsCommand(input), { abortSignal: signal });
-    for (const event of response.StackEvents ?? []) {
-      // Events are sorted newest first.
-      const { ResourceStatus = '' } = event;
-      if (isDeletionStarted && first === null && ResourceStatus !== 'DELETE_FAILED') return null;
-      // A missing export or an invalid output fails no resource. Only the start of the rollback has the reason then.
-      const isRollback = ResourceStatus.endsWith('ROLLBACK_IN_PROGRESS') && !startStatuses.has(ResourceStatus);
-      if (ResourceStatus.endsWith('_FAILED') || (isRollback && event.PhysicalResourceId === stackId)) first = event;
-      if (event.PhysicalResourceId !== stackId || !startStatuses.has(ResourceStatus)) continue;
-      if (first || ResourceStatus !== 'DELETE_IN_PROGRESS') return first && failureOf(first, stackId);
-      isDeletionStarted = true;
-    }
+    events.push(...(response.StackEvents ?? []));
     NextToken = response.NextToken;
-    if (!NextToken) break;
+    if (!NextToken || firstFailureIn(events, stackId, scope).isFinal) break;
   }
-  return first && failureOf(first, stackId);
+  return events;
 }
 
 /**
@@ -69,7 +62,7 @@ export const blockingFailure = (
   { id, status }: DescribedStack,
   signal: AbortSignal,
 ): Promise<Failure | null> =>
-  lastFailure(client, id, signal, status === 'UPDATE_ROLLBACK_FAILED' ? START_OR_ROLLBACK_STATUSES : START_STATUSES);
+  lastFailure(client, id, signal, status === 'UPDATE_ROLLBACK_FAILED' ? 'rollback' : 'operation');
 
 /** @param failure the result of `blockingFailure` */
 export const describeFailed = ({ status }: DescribedStack, failure: Failure | null): string =>

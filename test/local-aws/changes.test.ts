@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import { changeLine } from '../../../src/cli/cloudformation/changes.ts';
+import { changeLine } from '../../src/local-aws/client/changes.ts';
 
 it.each([
   ['AWS::EC2::Volume', '  ! It (AWS::EC2::Volume) is removed: its data will be lost'],

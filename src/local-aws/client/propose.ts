@@ -1,10 +1,12 @@
-import type { ChangeSetInput, RegionClient, ResourceChange } from '../../local-aws/client/region.ts';
-import type { CliContext } from '../context.ts';
+import type { Clock } from '../../base/clock.ts';
+import type { Random } from '../../base/random.ts';
+import type { ChangeSet, ChangeSetInput, RegionClient, ResourceChange } from './region.ts';
 
 /** A change set that has not been executed yet. */
 interface Proposal {
   /** The change set's ID. */
   readonly id: string;
+  readonly name: string;
   readonly stackId: string;
   readonly changes: readonly ResourceChange[];
 }
@@ -19,12 +21,14 @@ const POLL_MS = 100;
  */
 export async function proposeChangeSet(
   options: Omit<ChangeSetInput, 'ChangeSetName' | 'Capabilities'>,
-  { call }: RegionClient,
-  { clock, random, signal }: CliContext,
+  region: RegionClient,
+  { clock, random, signal }: { readonly clock: Clock; readonly random: Random; readonly signal: AbortSignal },
 ): Promise<Proposal | null> {
+  const { call } = region;
+  const name = `skep-${random.id(12)}`;
   const { Id, StackId } = await call('CreateChangeSet', {
     ...options,
-    ChangeSetName: `skep-${random.id(12)}`,
+    ChangeSetName: name,
     Capabilities: ['CAPABILITY_NAMED_IAM', 'CAPABILITY_AUTO_EXPAND'],
   });
   const changeSet = { ChangeSetName: Id };
@@ -37,10 +41,15 @@ export async function proposeChangeSet(
     }
     await clock.sleep(POLL_MS, signal);
   }
+  return { id: Id, name, stackId: StackId, changes: await changesOf(page, region) };
+}
+
+/** All changes of a change set, given the first page of its description. */
+export async function changesOf(first: ChangeSet, { call }: RegionClient): Promise<readonly ResourceChange[]> {
   const changes: ResourceChange[] = [];
-  for (;;) {
+  for (let page = first; ; ) {
     changes.push(...(page.Changes ?? []).map(({ ResourceChange }) => ResourceChange));
-    if (!page.NextToken) return { id: Id, stackId: StackId, changes };
-    page = await call('DescribeChangeSet', { ...changeSet, NextToken: page.NextToken });
+    if (!page.NextToken) return changes;
+    page = await call('DescribeChangeSet', { ChangeSetName: first.ChangeSetId, NextToken: page.NextToken });
   }
 }

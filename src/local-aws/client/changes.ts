@@ -1,5 +1,6 @@
-import type { ResourceChange } from '../../local-aws/client/region.ts';
-import { typeOf } from '../../local-aws/template/types.ts';
+import { typeOf } from '../template/types.ts';
+import { resourcesOf } from './find-stack.ts';
+import type { ApiStackResource, RegionClient, ResourceChange } from './region.ts';
 
 /** Describes one resource change of a change set. */
 export function changeLine(change: ResourceChange): string {
@@ -16,7 +17,13 @@ const ACTION_VERBS: Readonly<Record<string, string>> = { Add: 'created', Remove:
 /** Resource types that hold no data. */
 const STATELESS_TYPES = /::(VPC|VolumeAttachment|LifecycleHook|Listener|ListenerRule|WaitCondition)$/;
 
-export const holdsData = (type: string): boolean => typeOf(type)?.emulation === 'made' && !STATELESS_TYPES.test(type);
+const holdsData = (type: string): boolean => typeOf(type)?.emulation === 'made' && !STATELESS_TYPES.test(type);
+
+/** The resources of a stack and of its nested stacks whose deletion loses data. */
+export const resourcesWithData = async (stack: string, region: RegionClient): Promise<readonly ApiStackResource[]> =>
+  (await resourcesOf(stack, region)).filter(
+    ({ ResourceType, ResourceStatus }) => holdsData(ResourceType) && ResourceStatus !== 'DELETE_COMPLETE',
+  );
 
 export const losesData = (change: ResourceChange): boolean =>
   (change.Action === 'Remove' || isReplaced(change)) &&

@@ -1,0 +1,103 @@
+import type { Browser, BrowserContextOptions, Page } from 'playwright-core';
+import { afterAll, afterEach, beforeAll, expect, it } from 'vitest';
+import { listStacks } from '../../src/local-aws/client/find-stack.ts';
+import { launchBrowser, openPage, violationsOf } from '../support/browser.ts';
+import { ANY_SECRET, MARKUP, SECRET, startLocalStacks } from '../web/support/local-stacks.ts';
+
+const PHONE = { colorScheme: 'dark', viewport: { width: 375, height: 667 } } as const;
+
+let browser: Browser;
+const errors: string[] = [];
+
+beforeAll(async () => {
+  browser = await launchBrowser();
+});
+afterEach(async () => {
+  await Promise.all(browser.contexts().map((context) => context.close()));
+  // Chromium logs the status of a refused form.
+  expect(errors.splice(0).filter((error) => !error.includes('status of 400'))).toEqual([]);
+});
+afterAll(() => browser?.close());
+
+const open = (url: string, options?: BrowserContextOptions) => openPage(browser, url, errors, options);
+const follow = (page: Page, name: string) => page.getByRole('link', { name }).click();
+const press = (page: Page, name: string) => page.getByRole('button', { name }).click();
+const untilStatus = (page: Page, status: string) =>
+  page
+    .locator('#stack-title')
+    .getByText(new RegExp(` ${status}$`))
+    .waitFor();
+
+/** The page with this heading is accessible, fits the screen, and has neither a secret nor a template's markup. */
+async function check(page: Page, heading: string): Promise<void> {
+  await page.getByRole('heading', { name: heading, exact: true }).waitFor();
+  await page.waitForLoadState();
+  expect(await violationsOf(page)).toEqual([]);
+  expect(await page.evaluate('document.documentElement.scrollWidth')).toBe(page.viewportSize()?.width);
+  expect(await page.locator('main img').count()).toBe(0);
+  expect(page.url() + (await page.content())).not.toMatch(ANY_SECRET);
+}
+
+async function expectFailureOnFirstScreen(page: Page, text: RegExp): Promise<void> {
+  expect(await page.locator('#failure').textContent()).toMatch(text);
+  const box = await page.locator('#failure .reason').boundingBox();
+  expect(box && box.y + box.height).toBeLessThan(page.viewportSize()?.height ?? 0);
+}
+
+it('a local stack is launched in three clicks, explains a failed update, and is deleted except for a stuck resource', async () => {
+  const server = await startLocalStacks({ hold: 'yes', 'broken.yaml': 'Resources: [' });
+  const page = await open(server.link, PHONE);
+  await follow(page, 'Launch… shop.yaml');
+  await check(page, 'Launch shop.yaml');
+  await press(page, 'Review');
+  await check(page, 'Review the launch of shop');
+  await page.getByRole('button', { name: 'Create stack' }).dblclick();
+  await untilStatus(page, 'CREATE_IN_PROGRESS');
+  await server.write('hold', '');
+  await untilStatus(page, 'CREATE_COMPLETE');
+  expect(await page.locator('#outputs').textContent()).toContain(MARKUP);
+  expect(await listStacks(server.region)).toHaveLength(1);
+
+  await server.write('fail', '"ResourceProperties":{[^}]*"Size":"2"\nDelete');
+  await follow(page, 'Update…');
+  await page.getByRole('link', { name: 'Select…' }).first().click();
+  await page.getByLabel('Size').fill('2');
+  await press(page, 'Review');
+  await press(page, 'Update stack');
+  await untilStatus(page, 'UPDATE_ROLLBACK_COMPLETE');
+  await expectFailureOnFirstScreen(page, /was rolled back.*Setup \(Custom::Step\).*quota exceeded <img/s);
+  await check(page, 'shop');
+  await follow(page, 'Local CloudFormation');
+  await check(page, 'Local CloudFormation');
+  await page.locator('#stacks').getByRole('link').click();
+
+  await follow(page, 'Delete…');
+  expect(await page.locator('#data').textContent()).toContain('Orders');
+  await page.getByLabel('Type shop to confirm').fill('shop');
+  await press(page, 'Delete stack');
+  await untilStatus(page, 'DELETE_FAILED');
+  await follow(page, 'Delete…');
+  await check(page, 'Delete shop');
+  await page.getByLabel('Retain Setup').check();
+  await page.getByLabel('Type shop to confirm').fill('shop');
+  await press(page, 'Delete stack');
+  await untilStatus(page, 'DELETE_COMPLETE');
+  expect(await listStacks(server.region)).toEqual([]);
+});
+
+it('a refused parameter is shown at its field, and the form keeps every value but the secret', async () => {
+  const page = await open((await startLocalStacks()).link);
+  await follow(page, 'Launch… shop.yaml');
+  await page.getByLabel('Stack name').fill('outlet');
+  await page.getByLabel('Size').fill('9');
+  await page.getByLabel('Key').selectOption('sku');
+  await page.getByLabel('Password').fill(SECRET);
+  await page.getByLabel('Keep the resources').check();
+  await press(page, 'Review');
+  await page.locator('#parameter-Size-help').getByText('is more than 5').waitFor();
+  await check(page, 'Launch shop.yaml');
+  const values = ['Stack name', 'Size', 'Key', 'Note', 'Password'].map((label) => page.getByLabel(label).inputValue());
+  expect(await Promise.all(values)).toEqual(['outlet', '9', 'sku', `">${MARKUP}`, '']);
+  expect(await page.getByLabel('Keep the resources').isChecked()).toBe(true);
+  expect(await page.locator('input:invalid').getAttribute('name')).toBe('parameter-Password');
+});
