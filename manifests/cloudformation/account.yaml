@@ -204,6 +204,12 @@ Resources:
               - "cloudformation:GetTemplateSummary"
               - "autoscaling:DescribeAutoScalingGroups"
               - "autoscaling:DescribeScalingActivities"
+              - "autoscaling:DescribeLifecycleHooks"
+              - "ec2:DescribeInstances"
+              - "ec2:DescribeSecurityGroups"
+              - "elasticloadbalancing:DescribeListeners"
+              - "elasticloadbalancing:DescribeLoadBalancers"
+              - "elasticloadbalancing:DescribeTargetGroups"
             Resource: "*"
           - Sid: NameImages
             Effect: Allow
@@ -220,6 +226,7 @@ Resources:
               - "cloudformation:DeleteChangeSet"
               - "cloudformation:DescribeStackEvents"
               - "cloudformation:DescribeStackResources"
+              - "cloudformation:GetTemplate"
               - "cloudformation:UpdateTerminationProtection"
               - "cloudformation:DeleteStack"
               - "cloudformation:TagResource"
@@ -575,7 +582,7 @@ Resources:
 Outputs:
   # skep upgrades a stack with a lower version. Raise it, and ACCOUNT_VERSION in src/install/aws/stacks.ts, whenever a resource changes.
   Version:
-    Value: "4"
+    Value: "5"
   TableName:
     Value: !Ref TableName
   StackRole:

@@ -86,8 +86,8 @@ async function perform(
     case 'forget-record':
       return records.swap(ref.cluster, step.seenRevision, null, signal);
     case 'ensure-infrastructure': {
-      const { forwardTo, confirmed = [] } = step;
-      return infrastructure.ensure(ref, { forwardTo, confirmed }, signal);
+      const { forwardTo, confirmed = [], heldStacks } = step;
+      return infrastructure.ensure(ref, { forwardTo, confirmed, ...(heldStacks && { heldStacks }) }, signal);
     }
     case 'follow-ports':
       if (!infrastructure.followPorts) throw new Error('this provider does not support following published ports');

@@ -25,15 +25,8 @@ export async function observe(
     ? await provider.swarm.observe(ref, machines, signal)
     : infrastructure;
   const recordTable = record.ok && record.value === null && provider.records.table;
-  return {
-    cluster: ref.cluster,
-    now: clock.now(),
-    record,
-    ...(recordTable && { recordTable }),
-    infrastructure,
-    swarm,
-    host,
-  };
+  const observed = { cluster: ref.cluster, now: clock.now(), record, infrastructure, swarm, host };
+  return recordTable ? { ...observed, recordTable } : observed;
 }
 
 /**

@@ -28,11 +28,13 @@ import { regionOf } from './services/ec2/metadata.ts';
 import { networkHandlers } from './services/ec2/networks.ts';
 import { REDISCOVERY_TIMEOUT_MS } from './services/ec2/restart-after-reboot.ts';
 import { keepsRootDisk } from './services/ec2/root-disks.ts';
+import { securityGroupActions } from './services/ec2/security-groups.ts';
 import { signalAddressesOf } from './services/ec2/signals.ts';
 import { createAttachVolume, volumeHandlers } from './services/ec2/volumes.ts';
 import { waitConditionHandlers } from './services/ec2/wait-conditions.ts';
 import { createRegistryLoginService } from './services/ecr.ts';
 import { openBalancers } from './services/elb/balancers.ts';
+import { openManualChanges } from './services/elb/manual-changes.ts';
 import { createFunctions } from './services/lambda/functions.ts';
 import { openObjects } from './services/s3.ts';
 import { createParameterService, parameterHandlers } from './services/ssm.ts';
@@ -108,12 +110,16 @@ export function openRegion(options: RegionOptions): Region {
     findIn,
     resourcesIn,
   });
+  const manualChanges = openManualChanges(store, resourcesIn);
   const balancers = openBalancers({
     engine,
     clock,
     image: instances.image,
     owners: () => ownersOf(store),
-    contextOf: (owner) => ({ resources: resourcesIn(owner), membersOf: (ref) => groups.membersOf(owner, ref) }),
+    contextOf: (owner) => ({
+      resources: manualChanges.resourcesIn(owner),
+      membersOf: (ref) => groups.membersOf(owner, ref),
+    }),
   });
   const functions = createFunctions({
     ...options,
@@ -178,8 +184,8 @@ export function openRegion(options: RegionOptions): Region {
       protocol: 'query',
       service: strict ? strictAutoScaling(groups.services.autoscaling) : groups.services.autoscaling,
     },
-    ec2: { protocol: 'ec2', service: groups.services.ec2 },
-    elasticloadbalancing: { protocol: 'query', service: balancers.service },
+    ec2: { protocol: 'ec2', service: { ...groups.services.ec2, ...securityGroupActions(store, resourcesIn) } },
+    elasticloadbalancing: { protocol: 'query', service: { ...balancers.service, ...manualChanges.service } },
   };
   function appWith(fetch: Fetch): Hono {
     const service = stacks.serviceWith(fetch);

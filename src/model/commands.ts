@@ -20,6 +20,8 @@ import { LABEL } from './swarm/labels.ts';
  */
 export const UNNAMED_CLUSTER = 'NAME';
 
+type AwsCliValue = string | number | object;
+
 /** Quotes a word for the shell, since paths may contain spaces. */
 const quoteShellWord = (word: string): string => (/^[\w@%+=:,./…-]+$/.test(word) ? word : shellQuote(word));
 
@@ -424,8 +426,22 @@ export const AWS_CLI = {
   /** Also terminates the group's instances. */
   deleteGroup: (group: string) =>
     `aws autoscaling delete-auto-scaling-group --force-delete --auto-scaling-group-name ${group}`,
-  resumeLaunches: (group: string) =>
-    `aws autoscaling resume-processes --auto-scaling-group-name ${group} --scaling-processes Launch`,
+  resumeProcesses: (group: string, processes: readonly string[]) =>
+    `aws autoscaling resume-processes --auto-scaling-group-name ${group} --scaling-processes ${processes.join(' ')}`,
+  unprotectStack: (stack: string) =>
+    `aws cloudformation update-termination-protection --no-enable-termination-protection --stack-name ${stack}`,
+  updateAccountStack: () =>
+    'aws cloudformation deploy --stack-name skep-account --template-file manifests/cloudformation/account.yaml --capabilities CAPABILITY_NAMED_IAM',
+  /** Any other call, with the value of each option. An object is written as JSON. */
+  call: (service: string, action: string, options: Readonly<Record<string, AwsCliValue | readonly AwsCliValue[]>>) =>
+    [
+      'aws',
+      service,
+      ...action.split(' '),
+      ...Object.entries(options).flatMap(([name, value]) => [`--${name}`, value].flat()),
+    ]
+      .map((word) => quoteShellWord(typeof word === 'object' ? JSON.stringify(word) : String(word)))
+      .join(' '),
   exitStandby: (group: string, instance: string) =>
     `aws autoscaling exit-standby --auto-scaling-group-name ${group} --instance-ids ${instance}`,
   startInstance: (instance: string) => `aws ec2 start-instances --instance-ids ${instance}`,

@@ -12,6 +12,7 @@ import type { NetworkView } from './network/watch.ts';
 import type { Prices } from './prices.ts';
 import type { Problem } from './problem.ts';
 import type { ClusterRecord } from './record.ts';
+import type { ComparisonGap, ResourceDrift } from './resource-drift.ts';
 import type { ObservedImages } from './shipped-images.ts';
 import type { HttpCheck } from './sites/http-check.ts';
 import type { RouteStatus } from './sites/route.ts';
@@ -153,6 +154,10 @@ export interface InfrastructureView {
   readonly shared: SharedInfrastructure;
   /** Unmanaged resources that appear to belong to this cluster. They are reported and never modified. */
   readonly unmanaged: readonly UnmanagedResource[];
+  /** Omitted if there is none. */
+  readonly drift?: readonly ResourceDrift[];
+  /** Omitted if every read succeeded. */
+  readonly notCompared?: readonly ComparisonGap[];
   /** Disks left by manually removed machines, if any. */
   readonly leftDisks?: readonly LeftDisk[];
   /** The disks that outlived their EC2 instances, if any. Unlike `leftDisks`, only an operator deletes them. */
@@ -188,6 +193,8 @@ export interface PortsView {
   readonly closed: readonly ClosedPort[];
   /** The load balancer's ports that have no healthy target. Omitted if there are none, or if that is unknown. */
   readonly withoutTarget?: readonly number[];
+  /** True if the load balancer was deleted outside its stack, so that nothing listens at `at`. */
+  readonly isDeleted?: true;
   /** Ports that the spec itself opens, for display, e.g. `443 -> 8443`. */
   readonly declared?: readonly string[];
   /** Describes any other difference from the spec that is corrected along with the ports. */
@@ -235,6 +242,14 @@ export interface LeftDisk {
   readonly isUsed?: true;
 }
 
+/** A problem that only an operator can fix, and how to fix it. */
+export interface Blocker {
+  readonly why: string;
+  readonly release: string;
+  /** Omitted in the observations that skep 0.10 saved. */
+  readonly nextSteps?: readonly NextStep[];
+}
+
 export interface SharedInfrastructure {
   /** `absent`: nothing exists. `partial`: something is missing or differs. */
   readonly state: 'absent' | 'partial' | 'ready';
@@ -246,8 +261,14 @@ export interface SharedInfrastructure {
   readonly leftovers: number;
   /** Describes the change in progress, if any. It must finish before the next one starts. */
   readonly underWay?: string;
-  /** A problem that only an operator can fix, and how to fix it. */
-  readonly stuck?: { readonly why: string; readonly release: string; readonly nextSteps?: readonly NextStep[] };
+  /** The most fundamental blocker. */
+  readonly stuck?: Blocker;
+  /** With `stuck`: the other stacks that need an operator, by name. */
+  readonly alsoStuck?: Readonly<Record<string, Blocker>>;
+  /** With `stuck`: the differences that can be corrected meanwhile, and the stacks that must not be updated for that. */
+  readonly correctable?: { readonly differences: readonly string[]; readonly heldStacks: readonly string[] };
+  /** Why no manager could be created now, even if none is needed yet. */
+  readonly managersBlocked?: Blocker;
   /** The pools that can grow while the shared infrastructure is not ready. Default: all. */
   readonly growable?: readonly string[];
   /** Changes that await an operator's confirmation. Other differences are corrected in the meantime. */

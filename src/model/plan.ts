@@ -3,6 +3,7 @@ import type { NextStep } from './diagnosis.ts';
 import type { Hold } from './hold.ts';
 import type { JobState } from './jobs/job.ts';
 import type { NetworkFault } from './network.ts';
+import type { ResourceDrift } from './resource-drift.ts';
 import type { StackState } from './stack.ts';
 import type { Step } from './step.ts';
 
@@ -53,7 +54,7 @@ export interface ConnectivityFailure {
   readonly since: number;
 }
 
-export interface Drift {
+export interface Drift extends Partial<Pick<ResourceDrift, 'stack' | 'reason'>> {
   /** What drifted, e.g. `node demo-web-x1y2`. */
   readonly what: string;
   /** How, e.g. `tier is db, declared web`. */

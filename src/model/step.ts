@@ -31,6 +31,8 @@ export type Step = { readonly why: string } & (
       readonly forwardTo: readonly string[];
       /** The digests of held changes that an operator confirmed. */
       readonly confirmed?: readonly string[];
+      /** The stacks that wait for an operator, and are not updated. */
+      readonly heldStacks?: readonly string[];
     }
   /** Forwards exactly these ports, such as `8080/tcp`, to the nodes at `forwardTo`. */
   | { readonly kind: 'follow-ports'; readonly ports: readonly string[]; readonly forwardTo: readonly string[] }

@@ -20,11 +20,15 @@ export interface Infrastructure {
   /**
    * Creates or corrects the shared infrastructure, such as the network and forwarder. `forwardTo` lists the addresses
    * of ready nodes for published ports. `confirmed` lists the digests of held changes that an operator confirmed, as
-   * observed. Any other change that needs confirmation is not applied.
+   * observed. Any other change that needs confirmation is not applied, and neither is an update of `heldStacks`.
    */
   ensure(
     ref: ClusterRef,
-    request: { readonly forwardTo: readonly string[]; readonly confirmed?: readonly string[] },
+    request: {
+      readonly forwardTo: readonly string[];
+      readonly confirmed?: readonly string[];
+      readonly heldStacks?: readonly string[];
+    },
     signal: AbortSignal,
   ): AsyncResult;
   /**

@@ -53,7 +53,7 @@ it('the advised command lets a pool launch machines again', async () => {
 
   await type(`aws autoscaling suspend-processes --auto-scaling-group-name ${GROUP} --scaling-processes Launch`);
   await type(`aws autoscaling set-desired-capacity --auto-scaling-group-name ${GROUP} --desired-capacity 1`);
-  await runAdvice(await stuck(), AWS_CLI.resumeLaunches(GROUP), type);
+  await runAdvice(await stuck(), AWS_CLI.resumeProcesses(GROUP, ['Launch']), type);
   expect(await stuck()).toBe('');
 
   const larger = refOf(CLUSTER, { type: 't3.large' });

@@ -51,7 +51,7 @@ it.each([
     await transfer(memory, stored.table);
     await type(before);
 
-    memory.rows.clear();
+    (memory.rows as Map<string, unknown>).clear();
     await transfer(memory, stored.table);
     await reconcileFor(sim, 120_000);
     expect(sim.status().status.holds).toMatchObject([

@@ -290,10 +290,13 @@ const uniqueHolds = (holds: readonly Hold[]): Hold[] => [
 ];
 
 /** Reports each difference in the shared infrastructure as drift, and whether skep corrects it now. */
-const infrastructureDrift = ({ differences, stuck, underWay }: SharedInfrastructure): readonly Drift[] => {
+const infrastructureDrift = ({ differences, stuck, correctable, underWay }: SharedInfrastructure): readonly Drift[] => {
   const unlessHeld = underWay ? `not corrected yet: ${underWay}` : 'corrected';
-  const answer = stuck ? 'not corrected while the infrastructure is held' : unlessHeld;
-  return differences.map((difference) => ({ what: 'infrastructure', difference, answer, count: 0 }));
+  return differences.map((difference) => {
+    const isHeld = stuck && !correctable?.differences.includes(difference);
+    const answer = isHeld ? 'not corrected while the infrastructure is held' : unlessHeld;
+    return { what: 'infrastructure', difference, answer, count: 0 };
+  });
 };
 
 /**

@@ -1,4 +1,5 @@
 import type { Declared } from '../../model/declared.ts';
+import { describeSteps } from '../../model/diagnosis.ts';
 import type { InfrastructureView, Observed } from '../../model/observed.ts';
 import type { Plan, Wait } from '../../model/plan.ts';
 import { describeProblem } from '../../model/problem.ts';
@@ -140,7 +141,14 @@ function planInOrder(declared: Declared, observed: Observed, facts: PlanFacts): 
   const { desired, holds: specHolds } = effectiveSpec(declared, record);
   const situation = situationOf(desired, record, infrastructure, observed, facts, declared.kind !== 'absent');
   const differences = differencesOf(desired, infrastructure, situation, observed.stacks);
-  return planExistingCluster({ declared, observed, record, infrastructure, situation, specHolds, differences });
+  const plan = planExistingCluster({ declared, observed, record, infrastructure, situation, specHolds, differences });
+  // An open port matters just as much while the cluster is paused, changing or being recovered.
+  const reported = infrastructure.drift?.map((drift) => ({
+    ...drift,
+    answer: describeSteps(drift.nextSteps),
+    count: 0,
+  }));
+  return reported ? { ...plan, drift: [...plan.drift, ...reported] } : plan;
 }
 
 /** A cluster that has a record, and is not being deleted. */

@@ -31,7 +31,7 @@ export function endpointsOf(desired: Desired | null, observed: Observed): string
   const swarm = swarmResult.ok ? swarmResult.value : null;
   const published = publicationsOf(swarm?.services ?? []);
   const machines = infrastructure.ok ? infrastructure.value.machines : [];
-  const ports = infrastructure.ok ? infrastructure.value.ports : undefined;
+  const ports = infrastructure.ok && !infrastructure.value.ports?.isDeleted ? infrastructure.value.ports : undefined;
   const followed = (ports?.open ?? []).map((text) => {
     const [port = ''] = text.split('@');
     const publication = published.find((candidate) => candidate.port === port);

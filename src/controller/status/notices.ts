@@ -17,6 +17,7 @@ import { forwardedPortsOf } from '../../model/swarm/published-ports.ts';
 import { raftOf } from '../../model/swarm/quorum.ts';
 import { diskRetentionReason, unusedDisks } from '../plan/drains/local-data.ts';
 import { balancerNotices } from './balancer-notices.ts';
+import { comparisonNotices } from './comparison-notices.ts';
 import { engineBugNotices, engineVersionNotices } from './engine-notices.ts';
 import { instanceNotices } from './instance-notices.ts';
 import { networkNotices } from './network-notices.ts';
@@ -54,6 +55,7 @@ export function noticesOf(observed: Observed, desired: Desired | null, record: C
     ...standbyNotices(observed),
     ...instanceNotices(observed, desired),
     ...balancerNotices(observed, desired),
+    ...comparisonNotices(observed, desired),
     ...zoneNotices(observed, desired, record),
     ...closedPortNotices(observed, desired),
     ...dataNotices(observed, desired, record),

@@ -227,6 +227,9 @@ function holdsOf({ plan, before, observed }: StatusInput): ClusterStatus['holds'
 }
 
 function driftOf({ plan, before, observed }: StatusInput): ClusterStatus['drift'] {
+  // A failed observation closes no port, and must not resolve its alert.
+  if (!observed.infrastructure.ok || !observed.record.ok)
+    return before?.status.drift.filter(({ stack }) => stack) ?? [];
   return plan.drift.map((entry) => {
     const previous = before?.status.drift.find(
       (candidate) => candidate.what === entry.what && candidate.difference === entry.difference,

@@ -126,7 +126,7 @@ export function requireOutputs(stack: AwsStack): Values {
 }
 
 /** The output `Version` of the account template. Stacks from before that output have version 1. */
-export const ACCOUNT_VERSION = 4;
+export const ACCOUNT_VERSION = 5;
 export const accountVersionOf = (stack: AwsStack): number => Number(requireOutputs(stack).Version ?? 1);
 
 /** Creates or upgrades the account stack, and returns its outputs. It is never downgraded, and keeps its parameters. */

@@ -27,9 +27,11 @@ export function serviceProblemsOf(status: ServiceInputs): readonly ClusterProble
   return [
     ...stacks.flatMap((stack) => stackProblem(stack, ofServices, status)),
     ...ofServices,
-    ...drift.map(({ what, difference, answer }) =>
-      clusterProblem('Drifted', {
+    ...drift.map(({ what, difference, answer, reason = 'Drifted' as const }) =>
+      clusterProblem(reason, {
         source: 'drift',
+        // Each newly opened port is notified, also while another one is still open.
+        ...(reason === 'OpenToWorld' && { id: `${reason} ${what} ${difference}` }),
         message: `${what} has drifted: ${difference}`,
         cause: `${what}: ${difference}`,
         remedy: answer,

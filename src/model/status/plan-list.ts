@@ -64,7 +64,9 @@ const clusterPlan = z.strictObject({
     .describe('Changes that CloudFormation would make. Only with --change-sets'),
   warnings: z.array(z.string()).describe('Spec settings that are valid but discouraged'),
   couldNotLook: z.array(z.string()).describe('What could not be observed: if not empty, the plan is unreliable'),
-  notCompared: z.array(z.string()).describe('What a plan from a saved status could not compare with the spec'),
+  notCompared: z
+    .array(z.string())
+    .describe('What the plan could not compare with the spec, as from a saved status or after a denied read'),
   deviations: z
     .array(z.string())
     .describe('Other observed differences from the spec, such as drift, another engine version or a failed stack'),

@@ -6,6 +6,7 @@ import { PROVIDER_KINDS } from '../ids.ts';
 import { jobRunStatusSchema } from '../jobs/job-runs.ts';
 import { NETWORK_FAULTS } from '../network.ts';
 import { NOTICE_KINDS } from '../problems/catalog.ts';
+import { DRIFT_ALERTS } from '../resource-drift.ts';
 import { STACK_STATES } from '../stack.ts';
 import { backupRequestSchema, backupSchema } from './backup-status.ts';
 import { deploymentStatusSchema } from './deployment-status.ts';
@@ -84,6 +85,11 @@ const drift = z.strictObject({
   difference: z.string().describe('How it differs from the spec'),
   answer: z.string().describe('What skep does about it, or what the operator can do'),
   nextSteps: nextStepsSchema,
+  stack: z.string().optional().describe('The CloudFormation stack of a resource whose drift skep only reports'),
+  reason: z
+    .enum(DRIFT_ALERTS)
+    .optional()
+    .describe('The problem as which it is notified; if absent: Drifted, which is not'),
   count: z.int().describe('Consecutive earlier corrections by skep'),
   since: time('When the drift was first observed'),
 });

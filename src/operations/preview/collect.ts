@@ -9,6 +9,7 @@ import type { Paths } from '../../model/paths.ts';
 import type { Forecast } from '../../model/plan.ts';
 import { describeProblem } from '../../model/problem.ts';
 import { usesExistingMachines } from '../../model/provider-traits.ts';
+import { describeGap } from '../../model/resource-drift.ts';
 import { pendingDeletionMessage } from '../../model/status/pending-deletion.ts';
 import type { ClusterStatus } from '../../model/status/status.ts';
 import { describeEngineChanges } from '../../model/swarm/engine-changes.ts';
@@ -202,7 +203,11 @@ async function planOne(
     provider: spec.spec.provider,
     location: located === null ? null : [located, ...duplicates].map(describeSpecLocation).join(', '),
     specChanges,
-    notCompared: [...notCompared, ...unverifiedStacks(observed, reportedStacks)],
+    notCompared: [
+      ...notCompared,
+      ...((infrastructure.ok && infrastructure.value.notCompared) || []).map(describeGap),
+      ...unverifiedStacks(observed, reportedStacks),
+    ],
     ...(hasUnreadStack(observed) && { hasUnreadStack: true }),
     warnings: [
       ...(adopted ? [notAdoptedWarning(observed)] : []),

@@ -8,6 +8,7 @@ import type { Infrastructure } from '../infrastructure.ts';
 import type { Swarm } from '../swarm-control.ts';
 import { createTargetHealthReader } from './balancer/target-health.ts';
 import { createCloudFormation } from './cloudformation/client.ts';
+import { createDriftReader } from './drift/reader.ts';
 import { createDynamoDb } from './dynamodb.ts';
 import { withEc2 } from './ec2/with-ec2.ts';
 import { createAwsInfrastructure } from './infrastructure.ts';
@@ -109,6 +110,7 @@ export function createAccount(
     region: () => cloudformation.config.region(),
     leave: swarm.leave,
     portsWithoutTarget: createTargetHealthReader(calls, clock),
+    drift: createDriftReader({ calls, autoscaling, cloudformation }, clock),
     bootFailures: (cluster, machines, signal) => {
       const arns = machines.map((id) => arnOf(cluster, id));
       return readBootFailures(shared, cluster, arns, signal);

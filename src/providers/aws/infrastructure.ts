@@ -9,11 +9,11 @@ import { capacityFor, poolLimitsOf } from './autoscaling/capacity.ts';
 import { growGroup } from './autoscaling/resize.ts';
 import { clearMinSize } from './autoscaling/restore.ts';
 import { createBalancer } from './balancer/balancer.ts';
-import { type createTargetHealthReader, hasTargetNode } from './balancer/target-health.ts';
-import { balancerOf, viewPorts } from './balancer/view.ts';
+import { balancerOf } from './balancer/view.ts';
 import { createProtectionReader } from './cloudformation/protection.ts';
 import { removeStack } from './cloudformation/remove.ts';
 import { actionForStatus, describeWait, isCreateFailed } from './cloudformation/stack-status.ts';
+import { observeResources, type ResourceOptions } from './drift/observe.ts';
 import { type AwsMachinesOptions, createMachinesObserver } from './machines.ts';
 import { ACCOUNT_STACK, isPoolStack } from './names.ts';
 import { createBoundGroups } from './own-template/bound-groups.ts';
@@ -28,24 +28,28 @@ import type { StackOptions } from './shipped/desired-stacks.ts';
 import { planStacks } from './shipped/plan-stacks.ts';
 import type { AmiResolver } from './ssm/images.ts';
 import { imageOf } from './ssm/images.ts';
+import type { Refusal } from './stacks/blockers.ts';
 import { type ClusterStack, stacksInReview, stacksOf, unmanagedStacksOf } from './stacks/cluster-stacks.ts';
 import { correctStack } from './stacks/correct.ts';
 import { previewStacks } from './stacks/preview.ts';
-import type { CloudFormationPlan } from './stacks/stack-plan.ts';
-import { type Refusal, viewDeletingStacks, viewStacks } from './stacks/view.ts';
+import { type CloudFormationPlan, withLostTags, withoutUpdate } from './stacks/stack-plan.ts';
+import { viewDeletingStacks, viewStacks } from './stacks/view.ts';
 import { termOf } from './swarm/swarm-options.ts';
 import type { Sweep } from './sweeps.ts';
 
 /** Dependencies for managing the clusters of one account and region. */
-export interface AwsInfrastructureOptions extends StackOptions, ValuesOptions, AwsMachinesOptions, RemovalOptions {
+export interface AwsInfrastructureOptions
+  extends StackOptions,
+    ValuesOptions,
+    AwsMachinesOptions,
+    RemovalOptions,
+    ResourceOptions {
   readonly cloudformation: CloudFormationClient;
   /** The configured region. Rejects if none is set. */
   readonly region: () => Promise<string>;
   readonly sweep: (signal: AbortSignal) => AsyncResult<Sweep>;
   readonly images: Pick<AmiResolver, 'named'>;
   readonly templates: Pick<StoredTemplates, 'put'>;
-  /** If omitted, the health of the load balancer's targets is not observed. */
-  readonly portsWithoutTarget?: ReturnType<typeof createTargetHealthReader>;
   /** Counts the cluster's leftover table items, written by the agents and the controller. */
   readonly countLeftovers: (cluster: ClusterName, signal: AbortSignal) => AsyncResult<number>;
   /** Deletes the leftover items. */
@@ -115,7 +119,7 @@ export function createAwsInfrastructure(options: AwsInfrastructureOptions): AwsI
       return refused(`skep's credentials are for the account ${actual}, not ${declared}`, 'spec.aws.accountId');
     const completed = await callAws('the stacks', signal, () => withProtections(ref, swept.value, signal));
     if (!completed.ok) return completed;
-    const sweep = completed.value;
+    const sweep = { ...completed.value, deletedTargets: options.drift?.deletedTargets(ref.cluster) ?? [] };
     const stacks = stacksOf(ref, sweep, owner);
     if (!hasCustomTemplate(ref)) return ok({ sweep, stacks });
     return callAws('the groups', signal, async () => {
@@ -163,6 +167,7 @@ export function createAwsInfrastructure(options: AwsInfrastructureOptions): AwsI
   async function prepareChange(
     ref: ClusterRef,
     signal: AbortSignal,
+    heldStacks: readonly string[] = [],
   ): AsyncResult<DesiredStacks & { readonly role: string; readonly sweep: Sweep }> {
     const found = await find(ref, signal);
     if (!found.ok) return found;
@@ -175,7 +180,7 @@ export function createAwsInfrastructure(options: AwsInfrastructureOptions): AwsI
       return refused(
         `the stack ${ACCOUNT_STACK} does not exist in this account and region: to create it, see docs/guides/aws-manual.md`,
       );
-    const [unmanaged] = unmanagedStacksOf(ref, sweep, owner);
+    const [unmanaged] = unmanagedStacksOf(ref, sweep, owner, heldStacks);
     if (unmanaged) return refused(`${unmanaged.what}: ${unmanaged.why}`, 'metadata.name');
     const desired = await desiredStacks(ref, found.value, null, signal);
     return desired.ok ? ok({ ...desired.value, role, sweep }) : desired;
@@ -191,11 +196,12 @@ export function createAwsInfrastructure(options: AwsInfrastructureOptions): AwsI
       for (const { id, hash } of machines.value) hashes.set(id, hash);
       const desired = await desiredStacks(ref, found.value, machines.value, signal);
       if (!desired.ok) return desired;
-      const { plans, images } = desired.value;
+      const { images } = desired.value;
+      const plans = desired.value.plans.map((plan) => (ref.swarm ? withLostTags(plan, sweep) : plan));
       const shared = await callAws('the stacks', signal, () => {
         const { cluster, retriedAt } = ref;
         const options = { cluster, client: cloudformation, now: clock.now(), retriedAt, images, refusals };
-        if (!ref.isGoing) return viewStacks(plans, options, signal);
+        if (!ref.isGoing) return viewStacks(plans, { ...options, balancer: balancerOf(ref, sweep)?.name }, signal);
         const created = plans.flatMap(({ stack, desired }) => (stack ? [{ stack, desired }] : []));
         const inReview = stacksInReview(ref, sweep, owner).map((stack) => ({ stack, desired: null }));
         return viewDeletingStacks(cloudformation, [...created, ...inReview], signal);
@@ -207,10 +213,6 @@ export function createAwsInfrastructure(options: AwsInfrastructureOptions): AwsI
       if (!leftoverItems.ok) return leftoverItems;
       const leftovers = shared.value.leftovers + leftoverItems.value + (balancerOf(ref, sweep) ? 1 : 0);
       const unmanaged = unmanagedStacksOf(ref, sweep, owner);
-      const ports = viewPorts(ref, sweep, owner, hasTargetNode(ref, sweep, machines.value));
-      // New target groups have no targets until skep has attached the pools.
-      const isSettled = ports && ports.at !== null && !ports.difference && !ports.underWay && !ref.isGoing;
-      const withoutTarget = (isSettled && (await options.portsWithoutTarget?.(ref, sweep, signal))) || [];
       const zones = [
         ...new Set(stacks.flatMap(({ groups }) => groups.flatMap(({ group }) => group.zones ?? []))),
       ].sort();
@@ -219,12 +221,12 @@ export function createAwsInfrastructure(options: AwsInfrastructureOptions): AwsI
         shared: { ...shared.value, leftovers },
         unmanaged,
         ...(zones.length > 0 && { zones }),
-        ...(ports && { ports: { ...ports, ...(withoutTarget.length > 0 && { withoutTarget }) } }),
+        ...(await observeResources({ ref, sweep, plans, machines: machines.value }, options, signal)),
       });
     },
 
-    async ensure(ref, { confirmed = [] }, signal) {
-      const prepared = await prepareChange(ref, signal);
+    async ensure(ref, { confirmed = [], heldStacks = [] }, signal) {
+      const prepared = await prepareChange(ref, signal, heldStacks);
       if (!prepared.ok) return prepared;
       const { role, plans } = prepared.value;
       const correctOptions = {
@@ -238,6 +240,7 @@ export function createAwsInfrastructure(options: AwsInfrastructureOptions): AwsI
         refusals,
       };
       const corrections = plans
+        .map((plan) => (heldStacks.includes(plan.name) ? withoutUpdate(plan) : plan))
         .filter(({ differences }) => differences.length > 0)
         .map(async (plan) => {
           const result = await correctStack(plan, ref, correctOptions, signal);

@@ -27,11 +27,23 @@ export async function callAws<T>(
   }
 }
 
+export const ACCESS_DENIED: readonly string[] = ['AccessDeniedException', 'AccessDenied', 'UnauthorizedOperation'];
+
+/** A rejection handler that turns the errors with these codes into null. */
+export const nullIf =
+  (...codes: readonly string[]) =>
+  (error: Error): null => {
+    if (codes.includes(error.name)) return null;
+    throw error;
+  };
+
 /** Maps an SDK error to a problem by its code, never by its message. Only this function knows the AWS error codes. */
 export function toProblem(error: unknown, resource: string): Problem {
   if (error instanceof RequestTimeoutError) return { kind: 'unreachable', what: resource, detail: error.message };
   if (!(error instanceof Error) || isProgrammingError(error)) throw error;
   const detail = oneLine(`${error.name}: ${error.message}`);
+  if (ACCESS_DENIED.includes(error.name))
+    return { kind: 'refused', field: null, detail: `${resource}: access denied (${detail})` };
   switch (error.name) {
     case 'ConditionalCheckFailedException':
     case 'TransactionConflictException':
@@ -63,10 +75,6 @@ export function toProblem(error: unknown, resource: string): Problem {
       return { kind: 'no-capacity', what: detail };
     case 'ResourceNotFoundException':
       return { kind: 'refused', field: null, detail: `${resource}: the DynamoDB table does not exist (${detail})` };
-    case 'AccessDeniedException':
-    case 'AccessDenied':
-    case 'UnauthorizedOperation':
-      return { kind: 'refused', field: null, detail: `${resource}: access denied (${detail})` };
     case 'NoSuchBucket':
       return { kind: 'refused', field: null, detail: `${resource} does not exist` };
     case 'PermanentRedirect':

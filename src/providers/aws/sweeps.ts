@@ -16,6 +16,8 @@ import { callAws } from './problems.ts';
 export interface Sweep {
   readonly stacks: ReadonlyMap<string, DescribedStack>;
   readonly groups: ReadonlyMap<string, Group>;
+  /** ARNs of target groups that a stack still lists, although Elastic Load Balancing has said twice that they are gone. */
+  readonly deletedTargets?: readonly string[];
 }
 
 export interface SweepsOptions {

@@ -10,6 +10,7 @@ import type { InfrastructureView } from '../../../src/model/observed.ts';
 import { listGroups } from '../../../src/providers/aws/autoscaling/groups.ts';
 import { createTargetHealthReader } from '../../../src/providers/aws/balancer/target-health.ts';
 import { listStacks } from '../../../src/providers/aws/cloudformation/stacks.ts';
+import { createDriftReader } from '../../../src/providers/aws/drift/reader.ts';
 import { withEc2 } from '../../../src/providers/aws/ec2/with-ec2.ts';
 import type { AwsInfrastructureOptions } from '../../../src/providers/aws/infrastructure.ts';
 import { createAwsInfrastructure } from '../../../src/providers/aws/infrastructure.ts';
@@ -146,6 +147,17 @@ export function providerWithEc2(aws: Aws, clock: Clock = systemClock, patch = (c
   const stacksAndGroups = createAwsInfrastructure({
     ...options,
     portsWithoutTarget: createTargetHealthReader(calls, clock),
+  });
+  return { infrastructure: withEc2(stacksAndGroups, { calls, autoscaling: aws.autoscaling, clock }) };
+}
+/** As `providerWithEc2`, and compares the resources inside the stacks. */
+export function providerWithDrift(aws: Aws, clock: Clock, specs = '/') {
+  const calls = createSignedCalls(aws.cloudformation, Date.now);
+  const stacksAndGroups = createAwsInfrastructure({
+    ...partsOn(aws, 'me').options,
+    specs,
+    portsWithoutTarget: createTargetHealthReader(calls, clock),
+    drift: createDriftReader({ ...aws, calls }, clock),
   });
   return { infrastructure: withEc2(stacksAndGroups, { calls, autoscaling: aws.autoscaling, clock }) };
 }

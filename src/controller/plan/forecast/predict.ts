@@ -263,9 +263,10 @@ function predictStep(observed: Observed, step: Step, desired: Desired): Observed
     case 'forget-record':
       return { ...observed, record: { ok: true, value: null } };
     case 'ensure-infrastructure':
-      return withInfrastructure(observed, ({ shared }) => {
+      return withInfrastructure(observed, ({ shared: { correctable, ...shared } }) => {
         const held = (shared.held ?? []).filter(({ digest }) => !step.confirmed?.includes(digest));
-        const differences = held.flatMap((change) => change.differences);
+        const blocked = correctable ? shared.differences.filter((text) => !correctable.differences.includes(text)) : [];
+        const differences = [...blocked, ...held.flatMap((change) => change.differences)];
         const state = differences.length > 0 ? 'partial' : 'ready';
         return { shared: { ...shared, state, differences, held, forwardTo: step.forwardTo } };
       });

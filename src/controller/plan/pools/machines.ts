@@ -4,7 +4,7 @@ import { clearedBy, commandStep, losingData, stepsOrText } from '../../../model/
 import { sha256 } from '../../../model/hash.ts';
 import type { Hold } from '../../../model/hold.ts';
 import { type ClusterName, MANAGERS, type MachineId } from '../../../model/ids.ts';
-import type { HeldChange, Machine, SharedInfrastructure } from '../../../model/observed.ts';
+import type { Blocker, HeldChange, Machine, SharedInfrastructure } from '../../../model/observed.ts';
 import { traitsOf, usesExistingMachines } from '../../../model/provider-traits.ts';
 import type { ClusterRecord } from '../../../model/record.ts';
 import type { MachineRequest, Step } from '../../../model/step.ts';
@@ -161,7 +161,10 @@ function unconfirmedChanges(shared: SharedInfrastructure, record: ClusterRecord)
  * Whether the shared infrastructure differs from the spec only by changes that await an operator's confirmation, so
  * that nothing can be applied now. False if there is no such change.
  */
-function isOnlyHeld({ differences }: SharedInfrastructure, pendingChanges: readonly HeldChange[]): boolean {
+function isOnlyHeld(
+  { differences }: Pick<SharedInfrastructure, 'differences'>,
+  pendingChanges: readonly HeldChange[],
+): boolean {
   const heldDifferences = new Set(pendingChanges.flatMap((change) => change.differences));
   return pendingChanges.length > 0 && differences.every((difference) => heldDifferences.has(difference));
 }
@@ -178,6 +181,9 @@ const holdForChange = ({ digest, what, why: reason }: HeldChange, { cluster }: C
   ask: 'confirm-change',
 });
 
+const holdForBlocker = (what: string, blocker: Blocker): Hold => ({
+  reason: 'StackNeedsHuman', what, ...blocker, nextSteps: stepsOrText(blocker.nextSteps, blocker.release) });
+
 /** Machine counts decided by other parts of the planner. */
 export interface MachineCounts {
   /** The nodes that count toward their pool's size and need no replacement. */
@@ -192,30 +198,25 @@ const IN_PROGRESS_RECHECK_MS = 3_000;
 /**
  * Plans the shared infrastructure and the missing machines. If the provider creates machines from that infrastructure,
  * creation waits until it matches the spec, because they would otherwise get the previous configuration. If only an
- * operator can make it match, pools grow anyway.
+ * operator can make it match, pools grow anyway, and the other stacks are still corrected.
  */
 export function planMachines(situation: Situation, counts: MachineCounts): PartialPlan {
   const { shared } = situation.infrastructure;
-  const { underWay, stuck } = shared;
+  const { underWay, stuck, alsoStuck = {}, correctable } = shared;
   const pendingChanges = unconfirmedChanges(shared, situation.record);
   const isBlocked = stuck !== undefined || isOnlyHeld(shared, pendingChanges);
+  const mayCorrect = !isBlocked || (correctable !== undefined && !isOnlyHeld(correctable, pendingChanges));
   const mayGrow = isInfrastructureSettled(situation.desired, situation.infrastructure) || isBlocked;
   const unobserved = unobservedServers(situation);
   const growSteps = mayGrow ? planMissingMachines(situation, counts, unobserved) : [];
   return {
-    steps: [...(underWay || isBlocked ? [] : planInfrastructure(situation)), ...growSteps],
+    steps: [...(underWay || !mayCorrect ? [] : planInfrastructure(situation)), ...growSteps],
     holds: [
       ...hostsNeeded(situation, counts.counted, growSteps),
-      ...(stuck
-        ? [
-            {
-              reason: 'StackNeedsHuman',
-              what: 'change the shared infrastructure',
-              ...stuck,
-              nextSteps: stepsOrText(stuck.nextSteps, stuck.release),
-            } as const,
-          ]
-        : []),
+      ...(stuck ? [holdForBlocker('change the shared infrastructure', stuck)] : []),
+      ...Object.entries(alsoStuck).map(
+        ([stack, blocker]) => holdForBlocker(`change the stack ${stack}`, blocker),
+      ),
       ...pendingChanges.map((change) => holdForChange(change, situation.record)),
     ],
     waits: [
@@ -239,11 +240,14 @@ function planInfrastructure({ desired, record, infrastructure, nodes, swarm }: S
     kind: 'ensure-infrastructure',
     forwardTo,
     ...(confirmed.length > 0 && { confirmed }),
+    ...(shared.correctable && { heldStacks: shared.correctable.heldStacks }),
     why: reason,
   });
   if (shared.state === 'absent') return [ensureStep('the shared infrastructure does not exist yet')];
   if (shared.state === 'partial')
-    return [ensureStep(shared.differences.join('; ') || 'part of the infrastructure is missing')];
+    return [
+      ensureStep((shared.correctable ?? shared).differences.join('; ') || 'part of the infrastructure is missing'),
+    ];
   if (traitsOf(desired.spec).publishedPorts(desired.spec).length > 0) {
     const isUpToDate = shared.forwardTo !== null && [...shared.forwardTo].sort().join() === forwardTo.join();
     if (!isUpToDate) return [ensureStep('port forwarding must target the ready nodes')];

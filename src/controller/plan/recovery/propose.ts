@@ -261,8 +261,8 @@ function inspectLostSwarm({ record, infrastructure, swarm }: ClusterView): LostS
 }
 
 /**
- * Returns the lost swarm if no manager is known to have its state. Otherwise returns the reason for refusing a restore
- * or a new swarm.
+ * Returns the lost swarm if no manager is known to have its state, and a new one can be created. Otherwise returns the
+ * reason for refusing a restore or a new swarm.
  */
 function requireAllManagersLost(view: ClusterView): LostSwarm | string {
   const lost = inspectLostSwarm(view);
@@ -274,7 +274,11 @@ function requireAllManagersLost(view: ClusterView): LostSwarm | string {
   if (locked !== undefined)
     return `${locked} is locked and has the swarm state: ${SKEP.recover(name, { unlockKeyFile: 'FILE' })} recovers the swarm. Only if that key, and therefore the swarm, is permanently lost: ${REMEDIATION_COMMANDS.leave(locked, view.record.spec.spec.provider)} abandons the swarm; then run this again.`;
   const [dormant] = lost.dormant;
-  if (dormant === undefined) return lost;
+  const { managersBlocked } = view.infrastructure.shared;
+  if (dormant === undefined)
+    return managersBlocked
+      ? `the managers' pool cannot grow, so nothing was changed. ${managersBlocked.why}. Resolve that, and run this again: ${managersBlocked.release}`
+      : lost;
   const discardAdvice = usesExistingMachines(view.record.spec.spec.provider)
     ? `run on ${dormant}: ${ON_SERVER.setSwarmAside()}`
     : 'remove its machine';

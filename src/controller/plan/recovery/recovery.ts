@@ -47,7 +47,7 @@ const isSwarmAbandoned = (recovery: Recovery, { swarmId, givenUp = [] }: Cluster
  * provider can stop them. The recovery ends when the swarm responds and they are gone.
  *
  * Returns null if no recovery was approved, or normal planning does the rest: after the old swarm was abandoned, or
- * after a started recovery has expired.
+ * after a started recovery has expired. A recovery that needs a new manager also waits until one can be created.
  */
 export function planRecovery(situation: Situation): OverridePlan | null {
   const { desired, record, swarm, nodes, now, facts } = situation;
@@ -100,6 +100,8 @@ export function planRecovery(situation: Situation): OverridePlan | null {
   if (recovery.how !== 'survivor' && formerManagers.some(({ machine }) => machine.engine?.isManager)) {
     return finish('a manager of the swarm is reachable again, but the operator approved the recovery while none was');
   }
+  // Holding would also stop the creation of a deleted stack, which may be what lets the pool grow again.
+  if (recovery.how !== 'survivor' && situation.infrastructure.shared.managersBlocked) return null;
   const risks = splitBrainRisks(formerManagers, recovery.removes, isUserProvided);
   if (risks.length > 0) {
     const unreachable = formerManagers.flatMap(({ machine }) =>

@@ -8,7 +8,7 @@ import type { GroupMember, GroupRecord, Hook } from './group.ts';
 export const describeGroup = (group: GroupRecord, caller: AwsCaller): OutputMap => ({
   AutoScalingGroupName: group.name,
   AutoScalingGroupARN: groupArn(group.name, group.key, caller),
-  ...launchOf(group, group.launches.at(-1)?.key ?? ''),
+  ...launchOf(group, group.launches.at(-1)?.key ?? '', textAt(group.launched, 'LaunchTemplate', 'Version')),
   MinSize: group.min,
   MaxSize: group.max,
   DesiredCapacity: group.desired,
@@ -52,11 +52,12 @@ export const describeMember = (group: GroupRecord, member: GroupMember): OutputM
   ProtectedFromScaleIn: member.isProtected,
 });
 
-function launchOf({ launches }: GroupRecord, key: string): OutputMap {
+/** @param requested the version as it was set, such as `$Latest`. An instance reports the number instead */
+function launchOf({ launches }: GroupRecord, key: string, requested = ''): OutputMap {
   const template = launches.find((launch) => launch.key === key)?.template;
   if (!template) return { LaunchConfigurationName: key };
   const { id, name, version } = template;
-  return { LaunchTemplate: { LaunchTemplateId: id, LaunchTemplateName: name, Version: version } };
+  return { LaunchTemplate: { LaunchTemplateId: id, LaunchTemplateName: name, Version: requested || version } };
 }
 
 export const describeHook = (group: GroupRecord, { name, transition, timeoutMs, result }: Hook): OutputMap => ({

@@ -99,6 +99,8 @@ export interface GroupMember {
   readonly isHealthy: boolean;
   /** EC2's `DisableApiTermination`, which Auto Scaling ignores. */
   readonly isTerminationDisabled?: boolean;
+  /** What `ModifyInstanceAttribute` has changed since the launch. */
+  readonly modified?: { readonly InstanceType?: string; readonly SecurityGroupIds?: readonly string[] };
   /** EC2's scheduled `instance-stop` event. `notBefore` is an ISO 8601 time. */
   readonly retirement?: { readonly notBefore: string; readonly isCompleted: boolean };
   readonly isProtected: boolean;

@@ -44,12 +44,12 @@ export function launchOf(launchProperties: JsonMap, find: ResourceLookup): Launc
 /** The instance spec of a group member, with the tags of its group, its launch template and Auto Scaling. */
 export function specFor(
   group: GroupRecord,
-  { launch: key, subnet }: GroupMember,
+  { launch: key, subnet, modified }: GroupMember,
   { owner, find }: GroupContext,
 ): InstanceSpec {
   const launch = group.launches.find((candidate) => candidate.key === key);
   const placement = subnet.id ? { SubnetId: subnet.id } : { AvailabilityZone: subnet.zone };
-  const spec = specOf({ ...launch?.properties, ...placement }, owner, find);
+  const spec = specOf({ ...launch?.properties, ...placement, ...modified }, owner, find);
   return {
     ...spec,
     tags: {

@@ -27,6 +27,7 @@ export interface InstanceSpec {
   /** The device name suffixes of the volumes that are attached at launch. */
   readonly volumes: readonly string[];
   readonly keyName?: string;
+  readonly securityGroups?: readonly string[];
 }
 
 /** Looks up a resource in any stack by its `Ref`. */
@@ -51,6 +52,7 @@ export function specOf(
   const root = listAt(merged, 'BlockDeviceMappings').find(
     (each) => deviceSuffixOf(textAt(each, 'DeviceName')) === null,
   );
+  const securityGroups = listAt(merged, 'SecurityGroupIds').map(String);
   const sizeGiB = Number(textAt(root, 'Ebs', 'VolumeSize'));
   return {
     account,
@@ -65,6 +67,7 @@ export function specOf(
     ...(sizeGiB > 0 && { rootDisk: { sizeGiB, tags: tagsOf(specifiedTags(merged, 'volume')) } }),
     disks: disksIn(listAt(merged, 'BlockDeviceMappings')),
     volumes: listAt(merged, 'Volumes').flatMap((volume) => deviceSuffixOf(textAt(volume, 'Device')) ?? []),
+    ...(securityGroups.length > 0 && { securityGroups }),
     ...(textAt(merged, 'KeyName') && { keyName: textAt(merged, 'KeyName') }),
   };
 }

@@ -174,10 +174,12 @@ export function ec2({ reconcilerOf, resourcesIn, instances, store, clock }: Ec2O
     ModifyInstanceAttribute(input, caller) {
       const protection = textAt(input, 'DisableApiTermination', 'Value');
       const [mapping] = listAt(input, 'BlockDeviceMapping');
-      if (Boolean(protection) === Boolean(mapping))
+      const InstanceType = textAt(input, 'InstanceType', 'Value');
+      const SecurityGroupIds = stringListIn(ownProperty(input, 'GroupId'));
+      if ([protection, mapping, InstanceType, SecurityGroupIds].filter(Boolean).length !== 1)
         throw new ServiceError(
           'InvalidParameterCombination',
-          'Specify either DisableApiTermination or BlockDeviceMapping',
+          'Specify one of DisableApiTermination, BlockDeviceMapping, InstanceType and GroupId',
         );
       if (mapping && textAt(mapping, 'DeviceName') !== ROOT_DEVICE)
         throw new ServiceError(
@@ -185,12 +187,18 @@ export function ec2({ reconcilerOf, resourcesIn, instances, store, clock }: Ec2O
           `No device is currently mapped at ${textAt(mapping, 'DeviceName')}`,
         );
       for (const instance of requireState(membersIn(input, caller), 'pending', 'running', 'stopped')) {
+        if (InstanceType) requireState([instance], 'stopped');
+        const modified = {
+          ...instance.member.modified,
+          ...(SecurityGroupIds ? { SecurityGroupIds } : { InstanceType }),
+        };
+        const changes = protection ? { isTerminationDisabled: protection === 'true' } : { modified };
         const deleteOnTermination = textAt(mapping, 'Ebs', 'DeleteOnTermination') !== 'false';
         const disk = { ...rootDiskOf(caller, instance), deleteOnTermination };
         if (mapping) storedRootDisks(store, caller).put(disk.id, disk);
         else
           reconcilerOf(caller).change(instance.group, (group) =>
-            updateMember(group, instance.id, (member) => ({ ...member, isTerminationDisabled: protection === 'true' })),
+            updateMember(group, instance.id, (member) => ({ ...member, ...changes })),
           );
       }
       return { return: true };
@@ -312,6 +320,7 @@ const describe = ({ id, state, spec, subnet, address, begunAt }: Instance, disk:
   imageId: spec.image,
   instanceState: describeState(state),
   instanceType: spec.type,
+  groupSet: state === 'terminated' ? [] : spec.securityGroups?.map((groupId) => ({ groupId })),
   privateDnsName: id,
   dnsName: address,
   privateIpAddress: address,

@@ -124,6 +124,7 @@ const describe = (balancer: StackResource, context: BalancerContext): OutputMap 
   Type: 'application',
   ...balancer.definition.properties,
   ...balancer.returnValues.attributes,
+  SecurityGroups: listAt(balancer.definition.properties, 'SecurityGroups'),
   VpcId: vpcOf(balancer, context),
   State: { Code: balancer.stage === 'ready' ? 'active' : 'provisioning' },
 });

@@ -28,6 +28,8 @@ export interface Group {
   /** The subset that Auto Scaling suspended itself (administrative suspension). */
   readonly autoSuspended: readonly string[];
   readonly settings: GroupSettings;
+  /** The name of its launch template. Omitted if Auto Scaling reports none. */
+  readonly launchTemplate?: string;
   /** The zones of its subnets. */
   readonly zones?: readonly string[];
   /** ARNs of the attached load balancer target groups. */
@@ -49,6 +51,8 @@ export interface GroupInstance {
   readonly isHealthy: boolean;
   /** True if an operator put the instance in Standby. It keeps running, and does not count toward `desired`. */
   readonly isStandby?: true;
+  /** True if the instance is in service without scale-in protection. */
+  readonly isUnprotected?: true;
   /**
    * True while Auto Scaling deregisters a terminating instance from its target groups, and waits for their delay. The
    * lifecycle hook starts only afterwards.
@@ -93,6 +97,7 @@ const groupOf = (group: AutoScalingGroup): Group => ({
   suspended: suspendedIn(group, () => true),
   autoSuspended: suspendedIn(group, isAdministrativeSuspension),
   settings: settingsOf(group),
+  ...(group.LaunchTemplate?.LaunchTemplateName && { launchTemplate: group.LaunchTemplate.LaunchTemplateName }),
   zones: group.AvailabilityZones ?? [],
   targetGroups: group.TargetGroupARNs ?? [],
   instances: instancesIn(group, (state) => !LEAVING.test(state)),
@@ -121,8 +126,21 @@ const instancesIn = (
     const isHealthy = instance.HealthStatus !== 'Unhealthy';
     const standby = COUNTED.test(state) || LEAVING.test(state) ? {} : { isStandby: true as const };
     const deregistering = state === 'Terminating' && TargetGroupARNs.length > 0 && { isDeregistering: true as const };
+    const unprotected = state === 'InService' &&
+      instance.ProtectedFromScaleIn === false && { isUnprotected: true as const };
     const version = LaunchTemplate?.Version ?? null;
-    return [{ id, zone, version, isInService: !state.startsWith('Pending'), isHealthy, ...standby, ...deregistering }];
+    return [
+      {
+        id,
+        zone,
+        version,
+        isInService: !state.startsWith('Pending'),
+        isHealthy,
+        ...standby,
+        ...deregistering,
+        ...unprotected,
+      },
+    ];
   });
 
 const settingsOf = (group: AutoScalingGroup): GroupSettings => ({

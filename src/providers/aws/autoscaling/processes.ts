@@ -53,11 +53,15 @@ export async function resumeProcesses(client: AutoScalingClient, group: Group, s
   });
 }
 
+/** The processes that skep relies on, and that an operator has suspended. */
+export const manuallySuspended = ({ suspended, autoSuspended }: Group): readonly string[] =>
+  ['Launch', 'Terminate', 'AddToLoadBalancer', 'HealthCheck'].filter(
+    (process) => suspended.includes(process) && !autoSuspended.includes(process),
+  );
+
 /** Whether the group is below capacity because an operator suspended Launch. skep does not override that. */
 export const isPaused = (group: Group): boolean =>
-  countedInstances(group) < group.desired &&
-  group.suspended.includes('Launch') &&
-  !group.autoSuspended.includes('Launch');
+  countedInstances(group) < group.desired && manuallySuspended(group).includes('Launch');
 
 export const PAUSED = 'the Launch process of its Auto Scaling group was suspended manually';
-export const resumeLaunchesCommand = ({ name }: Group): string => AWS_CLI.resumeLaunches(name);
+export const resumeLaunchesCommand = ({ name }: Group): string => AWS_CLI.resumeProcesses(name, ['Launch']);

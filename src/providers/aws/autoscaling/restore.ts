@@ -10,13 +10,12 @@ import { callAws } from '../problems.ts';
 import type { Group, GroupSettings } from './groups.ts';
 
 /** The names of the settings in the API. */
-const NAMES: Readonly<Record<keyof GroupSettings, string>> = {
+const NAMES: Readonly<Record<Exclude<keyof GroupSettings, 'launchTemplateVersion'>, string>> = {
   minSize: 'MinSize',
   maxSize: 'MaxSize',
   healthCheckType: 'HealthCheckType',
   protectsNewInstances: 'NewInstancesProtectedFromScaleIn',
   subnets: 'VPCZoneIdentifier',
-  launchTemplateVersion: 'the launch template version',
 };
 
 /**
@@ -36,20 +35,31 @@ const expectedSettingsOf = ({ parameters, outputs }: DescribedStack, actual: Gro
  * Describes drift in the group's settings. Call only while the stack is stable, because a stack update also changes the
  * group.
  */
-export const settingDifferences = ({ name, settings }: Group, stack: DescribedStack): readonly string[] => {
+export const settingDifferences = (group: Group, stack: DescribedStack): readonly string[] => {
+  const { name, settings } = group;
   const expected = expectedSettingsOf(stack, settings);
-  return (Object.keys(NAMES) as (keyof GroupSettings)[])
+  return (Object.keys(NAMES) as (keyof typeof NAMES)[])
     .filter((key) => `${settings[key]}` !== `${expected[key]}`)
-    .map((key) => `${name}: ${NAMES[key]} is ${settings[key]}, but its stack specifies ${expected[key]}`);
+    .map((key) => `${name}: ${NAMES[key]} is ${settings[key]}, but its stack specifies ${expected[key]}`)
+    .concat(launchTemplateDifference(group, stack) ?? []);
 };
 
 /**
- * Whether the group's launch template differs from the stack's. New instances would never match the spec, so skep would
+ * How the group's launch template differs from the stack's, or null. New instances would never match the spec, so skep would
  * replace them forever. skep cannot correct this, because that requires permission to launch instances (User Guide,
  * "Control launch template usage").
  */
-export const hasLaunchTemplateDrift = ({ settings }: Group, stack: DescribedStack): boolean =>
-  settings.launchTemplateVersion !== expectedSettingsOf(stack, settings).launchTemplateVersion;
+export function launchTemplateDifference(
+  { name, settings, launchTemplate = name }: Group,
+  stack: DescribedStack,
+): string | null {
+  if (launchTemplate !== name)
+    return `${name}: the launch template is ${launchTemplate}, but its stack specifies ${name}`;
+  const expected = expectedSettingsOf(stack, settings).launchTemplateVersion;
+  return settings.launchTemplateVersion === expected
+    ? null
+    : `${name}: the launch template version is ${settings.launchTemplateVersion}, but its stack specifies ${expected}`;
+}
 
 /** Restores all settings but the launch template. */
 export async function restoreSettings(

@@ -56,7 +56,9 @@ export function createBalancer({ owner, cloudformation, autoscaling, clock }: Ba
     signal: AbortSignal,
   ): AsyncResult {
     const existing = targetsIn(balancerOf(ref, sweep)?.outputs ?? {});
-    const retained = [...existing].flatMap(([name, arn]) => (isRetained(name) ? [arn] : []));
+    const retained = [...existing].flatMap(([name, arn]) =>
+      isRetained(name) && !sweep.deletedTargets?.includes(arn) ? [arn] : [],
+    );
     for (const { group, isTarget } of groupsOf(ref, sweep)) {
       const managed = [...existing.values(), ...attachedTargetGroups(ref, group)];
       const result = await setTargets(autoscaling, group, { managed, desired: isTarget ? retained : [] }, signal);

@@ -6,9 +6,9 @@ import type { ClusterRef } from '../../refs.ts';
 import { currentOutputsOf } from '../cloudformation/stack-status.ts';
 import { elementsAt, type SignedCalls, textAt } from '../launcher/signed-call.ts';
 import { poolStack } from '../names.ts';
-import { callAws } from '../problems.ts';
+import { callAws, nullIf } from '../problems.ts';
 import type { Sweep } from '../sweeps.ts';
-import { balancerOf, groupsOf, targetsIn } from './view.ts';
+import { balancerOf, groupsOf, portOf, targetsIn } from './view.ts';
 
 /** A routine reconciliation, about every minute, reads again. So does every few seconds one that has found a fault. */
 const MAX_AGE_MS = { healthy: 45_000, unhealthy: 5_000 } as const;
@@ -34,7 +34,13 @@ export function createTargetHealthReader(calls: SignedCalls, clock: Clock) {
   async function read(targetGroups: ReadonlyMap<string, string>, signal: AbortSignal): Promise<readonly number[]> {
     const ports: number[] = [];
     for (const [name, TargetGroupArn] of targetGroups) {
-      const response = await calls.query('elasticloadbalancing', 'DescribeTargetHealth', { TargetGroupArn }, signal);
+      const response = await calls
+        .query('elasticloadbalancing', 'DescribeTargetHealth', { TargetGroupArn }, signal)
+        .catch(nullIf('TargetGroupNotFound'));
+      if (response === null) {
+        ports.push(portOf(name));
+        continue;
+      }
       const [list] = elementsAt(response, 'DescribeTargetHealthResult', 'TargetHealthDescriptions');
       if (!list) throw new Error('the response has no TargetHealthDescriptions');
       const isUsable = list.children.some((target) => USABLE.test(textAt(target, 'TargetHealth', 'State') ?? ''));
@@ -60,6 +66,3 @@ export function createTargetHealthReader(calls: SignedCalls, clock: Clock) {
     return (cached.ports ?? (isEmpty ? [...targetGroups.keys()].map(portOf) : [])).toSorted((a, b) => a - b);
   };
 }
-
-/** The listener's port in a target group's logical ID, such as `Targets443TCPTo8443`. */
-const portOf = (name: string): number => Number(/\d+/.exec(name));

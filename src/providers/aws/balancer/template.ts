@@ -58,6 +58,8 @@ export const FIRST_RECORD = 'Name';
 export const recordName = ({ name, zoneId }: NonNullable<Balancer['dns']>): string =>
   `${FIRST_RECORD}${sha256(`${zoneId} ${name}`).slice(0, 10)}`;
 
+export const TLS_POLICY = 'ELBSecurityPolicy-TLS13-1-2-2021-06';
+
 const ref = (name: string) => ({ Ref: name });
 const get = (name: string, attribute: string) => ({ 'Fn::GetAtt': [name, attribute] });
 
@@ -196,7 +198,7 @@ function listener(config: DeclaredListener) {
     Protocol: config.protocol,
     ...(config.certificate && {
       Certificates: [{ CertificateArn: config.certificate }],
-      SslPolicy: 'ELBSecurityPolicy-TLS13-1-2-2021-06',
+      SslPolicy: TLS_POLICY,
     }),
     DefaultActions: [{ Type: 'forward', TargetGroupArn: ref(targetsName(config)) }],
   };

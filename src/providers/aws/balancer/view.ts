@@ -26,6 +26,9 @@ export const isOwnedBy = ({ tags }: DescribedStack, { cluster }: ClusterRef, own
 export const targetsIn = (outputs: Outputs): ReadonlyMap<string, string> =>
   new Map(Object.entries(outputs).filter(([key]) => key.startsWith('Targets')));
 
+/** The listener's port in a target group's logical ID, such as `Targets443TCPTo8443`. */
+export const portOf = (name: string): number => Number(/\d+/.exec(name));
+
 /** Those of the group's target groups that belong to the cluster's load balancer, judging by their names. */
 export const attachedTargetGroups = ({ cluster }: ClusterRef, { targetGroups }: Group): readonly string[] =>
   targetGroups.filter((arn) => arn.includes(`:targetgroup/${targetsPrefix(cluster)}`));
@@ -39,7 +42,9 @@ export function deletedTargetGroups(ref: ClusterRef, sweep: Sweep, group: Group)
   const attached = attachedTargetGroups(ref, group);
   if (!stack || stack.status.startsWith('DELETE_') || isCreateFailed(stack.status)) return attached;
   const outputs = currentOutputsOf(stack);
-  return outputs ? attached.filter((arn) => !Object.values(outputs).includes(arn)) : [];
+  return outputs
+    ? attached.filter((arn) => !Object.values(outputs).includes(arn) || sweep.deletedTargets?.includes(arn))
+    : [];
 }
 
 /**
@@ -161,7 +166,9 @@ function differenceOf(
   const [difference] = differencesFrom(stack, desired);
   if (difference)
     return stack.tags[TAG.template] === desired.tags[TAG.template] ? difference : `${stack.name} differs from the spec`;
-  const managed = [...targetsIn(currentOutputsOf(stack) ?? {}).values()];
+  const managed = [...targetsIn(currentOutputsOf(stack) ?? {}).values()].filter(
+    (arn) => !sweep.deletedTargets?.includes(arn),
+  );
   const misattached = groupsOf(ref, sweep).find(
     ({ group, isTarget }) =>
       (isTarget || mayDetach) && managed.some((arn) => group.targetGroups.includes(arn) !== isTarget),

@@ -89,20 +89,26 @@ export function stackRemediation(status: StackStatus, stack: string, resource?: 
         { text: 'or set onStackFailure: Rollback' },
       ];
     case 'DELETE_FAILED':
-      // CloudFormation times out waiting for instances with scale-in protection.
-      return isPoolStack(stack)
-        ? [
-            losingData(
-              commandStep(
-                '',
-                AWS_CLI.deleteGroup(stack),
-                `, which terminates its machines and deletes their local volumes${stack.endsWith('-Pool-managers') ? ", and with them the swarm's state" : ''}`,
-              ),
-            ),
-            losingData(commandStep('then ', AWS_CLI.deleteStack(stack))),
-          ]
-        : [losingData(commandStep('', AWS_CLI.deleteStack(stack), ', which terminates its machines'))];
+      return finishDeletion(stack);
     default:
       return [{ text: `see the stack ${stack} in the CloudFormation console` }];
   }
+}
+
+/**
+ * The steps that finish a failed deletion. CloudFormation would time out on instances with scale-in protection.
+ * @param users the stacks that use its resources, and must go first
+ */
+export function finishDeletion(failed: string, users: readonly string[] = []): readonly NextStep[] {
+  const steps = [...users, failed].flatMap((stack) => {
+    const remove = AWS_CLI.deleteStack(stack);
+    if (stack.endsWith('-Balancer')) return [[remove, ", which changes the load balancer's address"]];
+    if (!isPoolStack(stack)) return [[remove, users.length > 0 ? ', once the others are gone' : ', which terminates any machines that it has']];
+    const swarm = stack.endsWith('-Pool-managers') ? ", and with them the swarm's state" : '';
+    return [
+      [AWS_CLI.deleteGroup(stack), `, which terminates its machines and deletes their local volumes${swarm}`],
+      [stack === failed ? remove : `${AWS_CLI.unprotectStack(stack)} && ${remove}`],
+    ];
+  });
+  return steps.map(([command = '', effect], i) => losingData(commandStep(i === 0 ? '' : 'then ', command, effect)));
 }

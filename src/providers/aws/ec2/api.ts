@@ -19,15 +19,26 @@ const STATES = ['pending', 'running', 'stopping', 'stopped', 'shutting-down', 't
 const PAST_EVENT = /^\[(Completed|Canceled)\]/;
 
 /** Omits the instances that EC2 does not list. With a filter, unlike with IDs, an unknown instance is no error. */
+export async function listInstances(
+  calls: SignedCalls,
+  ids: readonly string[],
+  signal: AbortSignal,
+): Promise<readonly XmlElement[]> {
+  if (ids.length === 0) return [];
+  const filter = filtersOf({ 'instance-id': ids.slice(0, IDS_PER_CALL) });
+  const reservations = await listEc2(calls, 'DescribeInstances', 'reservationSet', filter, signal);
+  const instances = reservations.flatMap((each) => elementsAt(each, 'instancesSet', 'item'));
+  return [...instances, ...(await listInstances(calls, ids.slice(IDS_PER_CALL), signal))];
+}
+
+/** As `listInstances`, with the status checks and events of those that run. */
 export async function describeInstances(
   calls: SignedCalls,
   ids: readonly string[],
   signal: AbortSignal,
 ): Promise<readonly Ec2Instance[]> {
   if (ids.length === 0) return [];
-  const filter = filtersOf({ 'instance-id': ids.slice(0, IDS_PER_CALL) });
-  const reservations = await listEc2(calls, 'DescribeInstances', 'reservationSet', filter, signal);
-  const instances = reservations.flatMap((each) => elementsAt(each, 'instancesSet', 'item')).map(instanceOf);
+  const instances = (await listInstances(calls, ids.slice(0, IDS_PER_CALL), signal)).map(instanceOf);
   const running = instances.filter(({ state }) => state === 'running');
   const input = Object.fromEntries(running.map(({ id }, i) => [`InstanceId.${i + 1}`, id]));
   const statuses =

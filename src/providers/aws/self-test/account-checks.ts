@@ -18,6 +18,7 @@ import {
 } from '../../../model/self-test.ts';
 import type { ClusterRef } from '../../refs.ts';
 import { processDifferences } from '../autoscaling/processes.ts';
+import { currentOutputsOf } from '../cloudformation/stack-status.ts';
 import { balancerStack, baseStack, poolOf } from '../names.ts';
 import type { Sweep } from '../sweeps.ts';
 import { TERMINATION_HOOK } from '../termination-hook.ts';
@@ -75,7 +76,11 @@ export function checkAccount(
       return verdictOf([...denials], `no denial in the latest events of ${stacks.length} stacks`);
     },
     async 'termination-hook'() {
-      const faults: string[] = [];
+      const faults = [...sweep.stacks.values()]
+        .filter(
+          (stack) => poolOf(cluster, stack.name) !== null && currentOutputsOf(stack) && !sweep.groups.has(stack.name),
+        )
+        .map(({ name }) => `${name} has no Auto Scaling group`);
       for (const { name } of groups) {
         const command = new DescribeLifecycleHooksCommand({ AutoScalingGroupName: name });
         const { LifecycleHooks = [] } = await autoscaling.send(command, { abortSignal });
@@ -83,7 +88,7 @@ export function checkAccount(
         if (hook?.LifecycleTransition !== 'autoscaling:EC2_INSTANCE_TERMINATING')
           faults.push(`${name} has no termination hook ${TERMINATION_HOOK}`);
       }
-      return groups.length === 0 ? noGroup : verdictOf(faults, '');
+      return groups.length + faults.length === 0 ? noGroup : verdictOf(faults, '');
     },
     'suspended-processes': async () =>
       groups.length === 0 ? noGroup : verdictOf(groups.flatMap(processDifferences), ''),

@@ -47,9 +47,14 @@ export const stacksInReview = (ref: ClusterRef, sweep: Sweep, owner: string): re
   );
 
 /** Unmanaged stacks whose names collide with the cluster's. A stack in review has no owner yet. */
-export const unmanagedStacksOf = (ref: ClusterRef, sweep: Sweep, owner: string): readonly UnmanagedResource[] =>
+export const unmanagedStacksOf = (
+  ref: ClusterRef,
+  sweep: Sweep,
+  owner: string,
+  except: readonly string[] = [],
+): readonly UnmanagedResource[] =>
   stacksNamedFor(ref, sweep)
-    .filter(({ name }) => !(hasCustomTemplate(ref) && isPoolStack(name)))
+    .filter(({ name }) => !except.includes(name) && !(hasCustomTemplate(ref) && isPoolStack(name)))
     .filter((stack) => actionForStatus(stack.status) !== 'make' && !isManaged(ref, stack, owner))
     .map(({ name, tags }) => ({ what: `stack ${name}`, why: unmanagedReason(tags, owner) }));
 

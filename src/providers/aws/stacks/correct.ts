@@ -11,9 +11,9 @@ import { changeName, type DesiredStack } from '../cloudformation/desired-stack.t
 import { protectStack, removeStack } from '../cloudformation/remove.ts';
 import type { DescribedStack } from '../cloudformation/stacks.ts';
 import type { StoredTemplates } from '../s3/stored-templates.ts';
+import type { Refusal } from './blockers.ts';
 import { correctGroup } from './pool-groups.ts';
 import type { CloudFormationPlan } from './stack-plan.ts';
-import type { Refusal } from './view.ts';
 
 export interface CorrectStackOptions {
   readonly cloudformation: CloudFormationClient;

@@ -2,6 +2,8 @@ import type { ClusterRef } from '../../refs.ts';
 import { type DesiredStack, differencesFrom } from '../cloudformation/desired-stack.ts';
 import { actionForStatus, isCreateFailed, type StackAction } from '../cloudformation/stack-status.ts';
 import type { DescribedStack } from '../cloudformation/stacks.ts';
+import { TAG } from '../names.ts';
+import type { Sweep } from '../sweeps.ts';
 import type { ClusterStack } from './cluster-stacks.ts';
 import { groupDifferences, type PoolGroup } from './pool-groups.ts';
 
@@ -15,6 +17,8 @@ export interface CloudFormationPlan {
   readonly desired: DesiredStack | null;
   /** Null if the stack does not exist or is still in review. */
   readonly stack: DescribedStack | null;
+  /** The stack with this name, if it has lost the tags that make it the cluster's. `stack` is then null. */
+  readonly untagged?: DescribedStack;
   readonly groups: readonly PoolGroup[];
   /** Whether agents can drain the stack's machines. Can be false only with a custom template. */
   readonly hasAgent: boolean;
@@ -68,3 +72,19 @@ export function planStack(
  */
 const hasSurplusInstances = ({ parameters }: DesiredStack, groups: readonly PoolGroup[]): boolean =>
   groups.some(({ group, bound }) => bound && group.instances.length > Number(parameters[bound.countParameter]));
+
+/** What remains to be corrected while the stack's update is held: the settings that skep changes directly. */
+export function withoutUpdate(plan: CloudFormationPlan): CloudFormationPlan {
+  const { desired, action, groups, changes, differences } = plan;
+  if (action !== 'change' || !desired || desired.customTemplate || groups.length === 0)
+    return { ...plan, differences: [] };
+  const others = differences.filter((difference) => !changes.includes(difference));
+  return { ...plan, desired: { ...desired, fault: null }, changes: [], differences: others };
+}
+
+/** Corrects the plan of a running cluster's stack that only seems to be missing, because someone replaced its tags. */
+export function withLostTags(plan: CloudFormationPlan, { stacks }: Sweep): CloudFormationPlan {
+  const untagged = stacks.get(plan.name);
+  if (plan.stack || !untagged || TAG.owner in untagged.tags || actionForStatus(untagged.status) === 'make') return plan;
+  return { ...plan, untagged, differences: [`${plan.name}: tag ${TAG.owner} is missing`] };
+}

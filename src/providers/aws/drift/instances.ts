@@ -1,0 +1,61 @@
+import { AWS_CLI } from '../../../model/commands.ts';
+import { commandStep } from '../../../model/diagnosis.ts';
+import type { DescribedStack } from '../cloudformation/stacks.ts';
+import { listInstances } from '../ec2/api.ts';
+import { elementsAt, textAt, type XmlElement } from '../launcher/signed-call.ts';
+import { type ComparedCluster, type Comparison, type Finding, isStable, sortedList } from './comparison.ts';
+import { builtInGroups } from './groups.ts';
+
+/** Omits outdated and leaving instances, which were launched from other parameters or are about to go. */
+export const instanceComparisons = (cluster: ComparedCluster): readonly Comparison[] =>
+  builtInGroups(cluster).map(({ pool, stack }) => {
+    const ids = cluster.machines
+      .filter((machine) => machine.pool === pool && machine.hash === stack.parameters.MachineHash && !machine.leaving)
+      .map(({ id }) => id);
+    return {
+      what: 'the types and security groups of instances',
+      stack,
+      isStable: isStable(stack),
+      inputs: ids,
+      compare: async ({ calls }, signal) =>
+        (await listInstances(calls, ids, signal)).flatMap((item) => compareInstance(item, pool, stack)),
+    };
+  });
+
+function compareInstance(item: XmlElement, pool: string, { name, parameters }: DescribedStack): readonly Finding[] {
+  const id = textAt(item, 'instanceId') ?? '';
+  const subject = { stack: name, what: `instance ${id}` };
+  const modify = (options: Parameters<typeof AWS_CLI.call>[2]) =>
+    AWS_CLI.call('ec2', 'modify-instance-attribute', { 'instance-id': id, ...options });
+  const findings: Finding[] = [];
+  const [type, declaredType] = [textAt(item, 'instanceType'), parameters.InstanceType];
+  if (type && declaredType && type !== declaredType) {
+    const resize = [
+      AWS_CLI.stopInstance(id),
+      AWS_CLI.call('ec2', 'wait instance-stopped', { 'instance-ids': id }),
+      modify({ 'instance-type': `Value=${declaredType}` }),
+      AWS_CLI.startInstance(id),
+    ];
+    findings.push({
+      ...subject,
+      difference: `its type is ${type}, declared ${declaredType}, which its replacement would get`,
+      nextSteps: [
+        { text: `to keep that type, set machine.instanceType: ${type} for pool ${pool}, which replaces its nodes` },
+        commandStep(
+          'or, while the cluster is paused, restart the instance with the declared type: ',
+          resize.join(' && '),
+        ),
+      ],
+    });
+  }
+  // A terminated instance has no security group.
+  const groups = sortedList(elementsAt(item, 'groupSet', 'item', 'groupId').map(({ text }) => text));
+  const declaredGroups = parameters.SecurityGroups?.split(',');
+  if (groups && declaredGroups && groups !== sortedList(declaredGroups))
+    findings.push({
+      ...subject,
+      difference: `its security groups are ${groups}, declared ${sortedList(declaredGroups)}`,
+      nextSteps: [commandStep('to restore them: ', modify({ groups: declaredGroups }))],
+    });
+  return findings;
+}

@@ -1,0 +1,149 @@
+import { controllerStack } from '../../../model/aws-controller.ts';
+import { commandStep } from '../../../model/diagnosis.ts';
+import { actionForStatus } from '../cloudformation/stack-status.ts';
+import type { DescribedStack } from '../cloudformation/stacks.ts';
+import { baseStack } from '../names.ts';
+import { hasCustomTemplate } from '../own-template/own-stack.ts';
+import { type ComparedCluster, type Comparison, type DriftClients, type Finding, isStable } from './comparison.ts';
+import { describeRule, isFromGroup, type Rule, readRules, ruleCommand } from './rules.ts';
+
+interface DeclaredGroup {
+  readonly stack: string;
+  readonly logicalId: string;
+  readonly id: string;
+  readonly rules: readonly Rule[];
+  /** Selects the rules of which skep cannot tell whether they are declared. */
+  readonly ignores?: (rule: Rule) => boolean;
+}
+
+const LAST_PORT = 65_535;
+const onPort = (protocol: string, port: unknown, source: string): Rule => ({
+  protocol,
+  ports: [Number(port), Number(port)],
+  source,
+});
+const onAllPorts = (source: string): readonly Rule[] =>
+  ['tcp', 'udp'].map((protocol) => ({ protocol, ports: [0, LAST_PORT], source }));
+
+export function ruleComparisons({ ref, sweep, plans, balancer }: ComparedCluster): readonly Comparison[] {
+  const base = plans.find(({ name }) => name === baseStack(ref.cluster))?.stack;
+  if (!base || hasCustomTemplate(ref)) return [];
+  const controller = sweep.stacks.get(controllerStack(ref.cluster));
+  const ofNodes: Comparison = {
+    what: 'security group rules',
+    stack: base,
+    isStable: isStable(base) && !(balancer && actionForStatus(balancer.stack.status) === 'wait'),
+    inputs: balancer?.stack,
+    async compare(clients, signal) {
+      const source =
+        balancer &&
+        (isStable(balancer.stack) ? await clients.physicalId(balancer.stack, 'Outside', signal) : undefined);
+      return compareGroups(
+        [...baseGroups(base, source), ...sshGroups(controller)],
+        'spec.aws.network.allow',
+        clients,
+        signal,
+      );
+    },
+  };
+  if (!balancer) return [ofNodes];
+  const { stack, desired } = balancer;
+  const ofBalancer: Comparison = {
+    what: ofNodes.what,
+    stack,
+    isStable: isStable(stack) && desired !== null,
+    async compare(clients, signal) {
+      const id = await clients.physicalId(stack, 'Outside', signal);
+      const rules = ref.spec.spec.aws?.balancer?.from.flatMap(onAllPorts) ?? [];
+      return compareGroups(
+        [{ stack: stack.name, logicalId: 'Outside', id, rules }],
+        'spec.aws.balancer.from',
+        clients,
+        signal,
+      );
+    },
+  };
+  return [ofNodes, ofBalancer];
+}
+
+/**
+ * The groups of every released base template. The load balancer's stack adds two rules to one of them.
+ * @param balancer the load balancer's security group. Null if there is none, and undefined if its stack has failed
+ */
+function baseGroups(
+  { name: stack, parameters, outputs }: DescribedStack,
+  balancer: string | null | undefined,
+): readonly DeclaredGroup[] {
+  const [nodes, outside, managers] = outputs?.ManagerSecurityGroups?.split(',') ?? [];
+  if (!nodes || !outside || !managers || !parameters.DataPathPort)
+    throw new Error(`${stack} does not report its security groups and ports`);
+  const allowed = Object.entries(parameters).flatMap(([key, value]) => {
+    const [protocol = '', port, source] = value.split(',');
+    return /^Allow\d+$/.test(key) && source ? onPort(protocol, port, source) : [];
+  });
+  const rules = [
+    onPort('tcp', 7946, nodes),
+    onPort('udp', 7946, nodes),
+    onPort('udp', parameters.DataPathPort, nodes),
+    { protocol: '50', ports: null, source: nodes },
+    ...(balancer ? onAllPorts(balancer) : []),
+  ];
+  const ignores = (rule: Rule): boolean => balancer === undefined && isFromGroup(rule) && rule.ports?.[1] === LAST_PORT;
+  return [
+    { stack, logicalId: 'Nodes', id: nodes, rules, ignores },
+    { stack, logicalId: 'Outside', id: outside, rules: allowed },
+    { stack, logicalId: 'Managers', id: managers, rules: [onPort('tcp', 2377, nodes)] },
+  ];
+}
+
+/** The controller's stack gives every node a group for SSH, which admits only other security groups. */
+function sshGroups(controller: DescribedStack | undefined): readonly DeclaredGroup[] {
+  const id = controller?.outputs?.NodeSecurityGroup;
+  return id ? [{ stack: controller.name, logicalId: 'NodeSecurityGroup', id, rules: [], ignores: isFromGroup }] : [];
+}
+
+/** @param field where the spec declares rules for IPv4 networks */
+async function compareGroups(
+  groups: readonly DeclaredGroup[],
+  field: string,
+  { calls }: DriftClients,
+  signal: AbortSignal,
+): Promise<readonly Finding[]> {
+  const observed = await readRules(
+    calls,
+    groups.map(({ id }) => id),
+    signal,
+  );
+  return groups.flatMap(({ stack, logicalId, id, rules, ignores }) => {
+    const subject = { stack, what: `security group ${id} (${logicalId})` };
+    const actual = (observed.get(id) ?? []).filter((rule) => !ignores?.(rule));
+    const added = without(actual, rules).map(
+      (rule): Finding => ({
+        ...subject,
+        difference: `it allows ${describeRule(rule)}, which is not declared`,
+        nextSteps: [
+          commandStep('to remove the rule: ', ruleCommand('revoke', id, rule)),
+          // CloudFormation fails to add a rule that exists.
+          ...(isDeclarable(rule) ? [{ text: `if you need that access, then declare it in ${field}` }] : []),
+        ],
+        ...(rule.source.endsWith('/0') && { reason: 'OpenToWorld' }),
+      }),
+    );
+    const missing = without(rules, actual).map(
+      (rule): Finding => ({
+        ...subject,
+        difference: `the rule for ${describeRule(rule)} is missing`,
+        nextSteps: [commandStep('to restore it: ', ruleCommand('authorize', id, rule))],
+      }),
+    );
+    return [...added, ...missing];
+  });
+}
+
+const isDeclarable = ({ protocol, source }: Rule): boolean => /^(tcp|udp)$/.test(protocol) && source.includes('.');
+
+function without(rules: readonly Rule[], others: readonly Rule[]): readonly Rule[] {
+  const remaining = new Map(rules.map((rule) => [describeRule(rule), rule]));
+  for (const rule of others) remaining.delete(describeRule(rule));
+  return [...remaining].sort(([a], [b]) => (a < b ? -1 : 1)).map(([, rule]) => rule);
+}
