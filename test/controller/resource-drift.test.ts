@@ -67,7 +67,7 @@ describe('reported drift', () => {
     for (const id of await namesOf(sim, 'web')) await sim.acts.removeMachine(sim.cluster, id);
     sim.declare({ managers: 1, workers: { web: 2 } });
     await sim.keep();
-    await expectConverged(sim, 1, 2);
+    expect([conditions().Ready, (await sim.world()).swarm?.members.length]).toEqual(['True', 3]);
   });
 
   it('has one alert for each port that is open to the world, through a pause and a failed observation', async () => {
