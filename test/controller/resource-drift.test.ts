@@ -39,7 +39,7 @@ async function readyCluster() {
   await sim.keep();
   const conditions = () => Object.fromEntries(sim.status().status.conditions.map(({ type, status }) => [type, status]));
   function alerts(): readonly string[] {
-    const status = { ...sim.status().status, simulated: false };
+    const { simulated: _, ...status } = sim.status().status;
     return indexProblemsOf(status, problemsOf(status), 'demo').flatMap(({ id, alert }) => (alert ? id : []));
   }
   return { sim, extra, requests, conditions, alerts };

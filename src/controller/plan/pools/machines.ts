@@ -182,7 +182,11 @@ const holdForChange = ({ digest, what, why: reason }: HeldChange, { cluster }: C
 });
 
 const holdForBlocker = (what: string, blocker: Blocker): Hold => ({
-  reason: 'StackNeedsHuman', what, ...blocker, nextSteps: stepsOrText(blocker.nextSteps, blocker.release) });
+  reason: 'StackNeedsHuman',
+  what,
+  ...blocker,
+  nextSteps: stepsOrText(blocker.nextSteps, blocker.release),
+});
 
 /** Machine counts decided by other parts of the planner. */
 export interface MachineCounts {
@@ -214,9 +218,7 @@ export function planMachines(situation: Situation, counts: MachineCounts): Parti
     holds: [
       ...hostsNeeded(situation, counts.counted, growSteps),
       ...(stuck ? [holdForBlocker('change the shared infrastructure', stuck)] : []),
-      ...Object.entries(alsoStuck).map(
-        ([stack, blocker]) => holdForBlocker(`change the stack ${stack}`, blocker),
-      ),
+      ...Object.entries(alsoStuck).map(([stack, blocker]) => holdForBlocker(`change the stack ${stack}`, blocker)),
       ...pendingChanges.map((change) => holdForChange(change, situation.record)),
     ],
     waits: [

@@ -103,7 +103,10 @@ export function finishDeletion(failed: string, users: readonly string[] = []): r
   const steps = [...users, failed].flatMap((stack) => {
     const remove = AWS_CLI.deleteStack(stack);
     if (stack.endsWith('-Balancer')) return [[remove, ", which changes the load balancer's address"]];
-    if (!isPoolStack(stack)) return [[remove, users.length > 0 ? ', once the others are gone' : ', which terminates any machines that it has']];
+    if (!isPoolStack(stack))
+      return [
+        [remove, users.length > 0 ? ', once the others are gone' : ', which terminates any machines that it has'],
+      ];
     const swarm = stack.endsWith('-Pool-managers') ? ", and with them the swarm's state" : '';
     return [
       [AWS_CLI.deleteGroup(stack), `, which terminates its machines and deletes their local volumes${swarm}`],

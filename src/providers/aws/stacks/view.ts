@@ -1,6 +1,6 @@
-import { type Advice, clearedBy, commandStep } from '../../../model/diagnosis.ts';
 import type { CloudFormationClient } from '@aws-sdk/client-cloudformation';
 import { AWS_CLI } from '../../../model/commands.ts';
+import { type Advice, clearedBy, commandStep } from '../../../model/diagnosis.ts';
 import type { SharedInfrastructure } from '../../../model/observed.ts';
 import { launchTemplateDifference } from '../autoscaling/restore.ts';
 import type { DesiredStack } from '../cloudformation/desired-stack.ts';
