@@ -67,7 +67,11 @@ const compareResent = (stack: DescribedStack, desired: DesiredStack | null): Com
     stack,
     actionForStatus(stack.status) === 'change' && desired?.tags[TAG.template] === stack.tags[TAG.template],
     () => [digestOf(desired?.template ?? '')],
-    () => commandStep('to have skep restore it: ', retagCommand(stack, { ...stack.tags, [TAG.template]: 'edited' })),
+    () =>
+      commandStep(
+        'to have the declared template sent again: ',
+        retagCommand(stack, { ...stack.tags, [TAG.template]: 'edited' }),
+      ),
   );
 
 /** A stack retains the template that it was created with, so any released one is as declared. */

@@ -76,11 +76,9 @@ export function checkAccount(
       return verdictOf([...denials], `no denial in the latest events of ${stacks.length} stacks`);
     },
     async 'termination-hook'() {
-      const faults = [...sweep.stacks.values()]
-        .filter(
-          (stack) => poolOf(cluster, stack.name) !== null && currentOutputsOf(stack) && !sweep.groups.has(stack.name),
-        )
-        .map(({ name }) => `${name} has no Auto Scaling group`);
+      const faults = [...sweep.stacks]
+        .filter(([name, stack]) => poolOf(cluster, name) !== null && !sweep.groups.has(name) && currentOutputsOf(stack))
+        .map(([name]) => `${name} has no Auto Scaling group`);
       for (const { name } of groups) {
         const command = new DescribeLifecycleHooksCommand({ AutoScalingGroupName: name });
         const { LifecycleHooks = [] } = await autoscaling.send(command, { abortSignal });
