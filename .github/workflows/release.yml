@@ -1,4 +1,4 @@
-# Publishes a release when a tag such as v0.5.0 is pushed, and both `npm run test:promises` and the suite `core` pass. The logic is in build/publish.sh. This workflow has never been run on GitHub.
+# Publishes a release when a tag such as v0.5.0 is pushed, and `npm run test:promises` and the suites `core` and `vm-readme` pass. The logic is in build/publish.sh. This workflow has never been run on GitHub.
 name: release
 
 on:
@@ -17,8 +17,13 @@ jobs:
     with:
       suite: core
 
+  readme:
+    uses: ./.github/workflows/promises.yml
+    with:
+      suite: vm-readme
+
   publish:
-    needs: [test, core]
+    needs: [test, core, readme]
     runs-on: ubuntu-latest
     permissions:
       contents: write

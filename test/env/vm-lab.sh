@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # Virtual machines with their own kernels, for what containers cannot test: IPVS (virtual IPs and the routing mesh), IPsec, cgroup v2,
-# firewalls and real reboots. The guests run Debian 13 with systemd, sshd and Docker 26.1, under QEMU's software emulation.
+# firewalls and real reboots. The guests run Debian 13 with systemd, sshd and Docker 26.1, under KVM, or else QEMU's software emulation.
 #
 # Usage: vm-lab.sh up [N]             Start vm1 to vmN (default 3, at most 9) at 10.77.0.11 and up, and wait until they have booted
 #        vm-lab.sh swarm              Create a swarm with sample services: see vm-lab-swarm.sh
@@ -13,6 +13,7 @@
 #        vm-lab.sh off|on vmN         Cut the power; power on and wait for the boot
 #        vm-lab.sh freeze|thaw vmN    Pause or resume the guest's CPU
 #        vm-lab.sh save|restore NAME  Snapshot all disks, or restore a snapshot. Both power-cycle the guests
+#        vm-lab.sh accelerator        Print kvm, or tcg for software emulation
 #        vm-lab.sh image              Only build the disk image and unpack the emulator
 #
 #   SKEP_TEST_CACHE     Cache for the image and the emulator. Default: ~/.cache/skep-test
@@ -51,6 +52,7 @@ pid_of() {
 }
 tool() { LD_LIBRARY_PATH=$tools/usr/lib/x86_64-linux-gnu:$tools/lib/x86_64-linux-gnu "$tools/usr/bin/$1" "${@:2}"; }
 send_to_monitor() { echo "$2" | tool socat -t 0.3 - "UNIX-CONNECT:$dir/$1/monitor" >/dev/null; }
+accelerator() { if [ -c /dev/kvm ] && [ -w /dev/kvm ] && [ "$(uname -m)" = x86_64 ]; then echo kvm; else echo tcg; fi; }
 guest_ssh() { in_lab ssh -F "$dir/ssh_config" "$@"; }
 
 # shellcheck disable=SC2016 # apt expands $(REPO_URI)
@@ -211,6 +213,8 @@ tsc=reliable no_timer_check nowatchdog cryptomgr.notests init_on_alloc=0 audit=0
 
 power_on() { # NAME
   local name=$1 home=$dir/$1 n=${1#vm} lib=$emulator/usr/lib/x86_64-linux-gnu
+  local processor=(-accel 'tcg,tb-size=512' -cpu 'Westmere,+rdrand')
+  [ "$(accelerator)" = tcg ] || processor=(-accel kvm -cpu host)
   ! pid_of "$name" >/dev/null || return 0
   if ! ip -n "$lab" link show "tap$n" >/dev/null 2>&1; then
     ip -n "$lab" tuntap add "tap$n" mode tap
@@ -218,7 +222,7 @@ power_on() { # NAME
   fi
   QEMU_MODULE_DIR=$lib/qemu in_lab "$lib/ld-linux-x86-64.so.2" --library-path "$lib" "$emulator/usr/bin/qemu-system-x86_64" \
     -L "$emulator/usr/share/qemu" -L "$emulator/usr/share/seabios" -name "$name" -nodefaults -display none \
-    -machine q35,smm=off,sata=off -accel tcg,tb-size=512 -cpu Westmere,+rdrand -smp "${VM_CPUS:-1}" -m "${VM_MEMORY:-1536}" -kernel "$home/grub" \
+    -machine q35,smm=off,sata=off "${processor[@]}" -smp "${VM_CPUS:-1}" -m "${VM_MEMORY:-1536}" -kernel "$home/grub" \
     -drive "file=$home/root.qcow2,if=none,id=root,cache=unsafe,discard=unmap" -device nvme,drive=root,serial=root,bootindex=1 \
     -drive "file=$home/swap.qcow2,if=virtio,cache=unsafe" -device virtio-rng-pci \
     -netdev "tap,id=net,ifname=tap$n,script=no,downscript=no" -device "virtio-net-pci,netdev=net,mac=52:54:00:77:00:0$n,romfile=" \
@@ -263,6 +267,7 @@ command=${1-}
 shift || true
 mapfile -t guests < <(list_guests)
 case $command in
+  accelerator) accelerator ;;
   image) ensure_image; echo "$image" ;;
   up)
     [[ ${1:-3} = [1-9] ]] || usage

@@ -1,6 +1,7 @@
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { parse, stringify } from 'yaml';
 import { ON_SERVER, SKEP } from '../../src/model/commands.ts';
+import { readDocker29Remedies } from '../support/docs/docker-29-remedies.ts';
 import { leaderAmong } from '../support/hosts/installed.ts';
 import { MANAGERS_SERVICE_IMAGE } from '../support/hosts/managers.ts';
 import { type NewcomerSite, startNewcomerSite } from '../support/hosts/newcomer.ts';
@@ -10,15 +11,20 @@ describe('skep init on a server without Docker, whose apt offers only Docker 29'
   let site: NewcomerSite;
   let address = '';
   let summary = '';
+  const { ulimits, closeIpv6Port } = readDocker29Remedies();
   const onServer = (script: string) => site.hosts.on('s1', 'sh', '-c', script);
+  const connectOverIpv6 = (port = 2377) =>
+    onServer(`python3 -c "import socket; socket.create_connection(('::1', ${port}), 2)" 2>&1 | tail -n 1`);
 
   beforeAll(async () => {
     site = await startNewcomerSite('init', ['s1'], ['s1']);
     address = site.hosts.addressOf('s1');
     await onServer('ip link set eth0 mtu 1450');
+    await onServer('echo 0 >/proc/sys/net/ipv6/conf/lo/disable_ipv6');
     const web = {
       image: MANAGERS_SERVICE_IMAGE,
       command: ['serve', '8080', 'hello'],
+      ulimits,
       // The kernel of the tests has no IPVS.
       ports: [{ target: 8080, published: 8080, mode: 'host' }],
       deploy: { endpoint_mode: 'dnsrr', update_config: { monitor: '1s' } },
@@ -61,6 +67,13 @@ describe('skep init on a server without Docker, whose apt offers only Docker 29'
     expect(JSON.parse(logOptions)).toEqual({ 'max-size': '20m', 'max-file': '5' });
   });
 
+  it("leaves a server on which the manual's remedies for Docker 29 work", async () => {
+    expect(await onServer("docker exec $(docker ps -qf name=shop) sh -c 'ulimit -n'")).toBe(`${ulimits.nofile.soft}`);
+    expect(await connectOverIpv6(8080)).toBe('');
+    await onServer(closeIpv6Port);
+    expect(await connectOverIpv6(8080)).toContain('timed out');
+  });
+
   it('asks nothing and changes nothing when it runs again', async () => {
     const snapshot = async () => [
       site.read('clusters/prod.yaml'),
@@ -80,9 +93,6 @@ describe('skep init on a server without Docker, whose apt offers only Docker 29'
         () => true,
         (error: Error) => error.name !== 'TimeoutError',
       );
-    const connectOverIpv6 = () =>
-      onServer(`python3 -c "import socket; socket.create_connection(('::1', 2377), 2)" 2>&1 | tail -n 1`);
-    await onServer('echo 0 >/proc/sys/net/ipv6/conf/lo/disable_ipv6');
     expect(await connectOverIpv6()).toBe('');
     await limitTo(address, address.replace(/\d+$/, '1'));
     expect(await responds(2377)).toBe(true);

@@ -168,9 +168,9 @@ touch ${INSTALL_MARKER}
 /** For the first Docker of a host. An engine does not start if both the file and a flag in its unit configure logs. */
 const ROTATE_LOGS = `
 config=/etc/docker/daemon.json
-if ! has $package && [ ! -e $config ] && [ ! -L $config ] &&
+if ! has "$package" && [ ! -e $config ] && [ ! -L $config ] &&
   ! grep -Eqrs -e '--log-(driver|opt)' /etc/systemd/system/docker.service* /etc/default/docker; then
-  mkdir -p /etc/docker && echo '${JSON.stringify({ 'log-opts': LOG_ROTATION })}' >$config.new && mv $config.new $config ||
+  { mkdir -p /etc/docker && echo '${JSON.stringify({ 'log-opts': LOG_ROTATION })}' >$config.new && mv $config.new $config; } ||
     no "cannot write $config"
 fi
 `;

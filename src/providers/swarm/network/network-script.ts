@@ -81,7 +81,8 @@ const ENGINE_FILES = String.raw`
 engine_files() {
   read -r pid 2>/dev/null </var/run/docker.pid
   set --
-  for each in $pid $(cat /proc/$pid/task/*/children 2>/dev/null); do set -- "$@" "/proc/$each/fd"; done
+  children=$(cat "/proc/$pid/task/"*/children 2>/dev/null)
+  for each in $pid $children; do set -- "$@" "/proc/$each/fd"; done
   files=$([ $# = 0 ] || ls -l "$@" 2>/dev/null)
   swarm=$(echo "$files" | sed -n 's|.* -> \(.*\)/worker/tasks.db$|\1|p' | head -n 1)
   [ -n "$swarm" ] || swarm=/var/lib/docker/swarm
