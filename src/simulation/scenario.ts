@@ -229,10 +229,13 @@ export type ScenarioEvent = { readonly cluster: number } & (
   | { readonly kind: 'cloud'; readonly how: CloudFault; readonly roll: number; readonly ms: number }
   /** AWS has a fault for `ms`. */
   | { readonly kind: 'aws'; readonly how: AwsFault; readonly roll: number; readonly ms: number }
-  /** An operator at the AWS console puts an instance in Standby or detaches it for `ms`, or changes a group's capacity. */
+  /**
+   * An operator at the AWS console puts an instance in Standby or detaches it for `ms`, changes a group's capacity, deletes
+   * a group and `ms` later its stack, or deletes the record while the agents are silent for `ms`.
+   */
   | {
       readonly kind: 'console';
-      readonly how: 'standby' | 'detach' | 'capacity';
+      readonly how: 'standby' | 'detach' | 'capacity' | 'delete-group' | 'delete-record';
       readonly roll: number;
       readonly decrements: boolean;
       readonly ms: number;

@@ -19,7 +19,9 @@ import { violationsOf } from './violations.ts';
 export interface AwsAccount {
   readonly groups: Groups;
   readonly stacks: Stacks;
-  readonly violations: readonly Violation[];
+  readonly violations: Violation[];
+  /** While they are silent, skep observes no engine. */
+  readonly agents: { areSilent: boolean };
   startFault(event: Extract<ScenarioEvent, { kind: 'aws' }>): EventOutcome;
   /** The clients of one controller. */
   clientsOver(worlds: WorldStore): { cloudformation: CloudFormationClient; autoscaling: AutoScalingClient };
@@ -105,6 +107,7 @@ export function createAwsAccount({ clock, worlds: nature, injectedFaults }: Simu
     groups,
     stacks,
     violations,
+    agents: { areSilent: false },
     clientsOver,
     startFault({ how, roll, ms }) {
       dice = diceOf(seededRandom(Math.floor(roll * 2 ** 31)));

@@ -11,6 +11,8 @@ const injected = (key: string, least: number) => ({
 
 const ABOUT: About = Object.fromEntries([
   ...ACTIONS.map((action) => [`Auto Scaling accepts the operator's ${action}`, injected(`${action} × console`, 150)]),
+  ['an operator deletes a group', injected('DeleteAutoScalingGroup × console', 50)],
+  ['an operator deletes the record', injected('DeleteItem × console', 50)],
   ...READ_FAULTS.map((fault) => [`a read has the fault ${fault}`, injected(`${fault} × aws`, 100)]),
 ]);
 

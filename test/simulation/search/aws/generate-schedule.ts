@@ -59,8 +59,15 @@ export function generateAwsScenario(seed: number): Scenario {
   if (chance(0.15)) happen(between(STANDS_MS, quietAt), { kind: 'delete-file', undoMs: null });
   const others = [loseInstance, ...CONTROLLER_FAILURES, ...FAULTS];
   for (let n = pick([0, 0, 1, 2]); n > 0; n -= 1) happen(between(STANDS_MS, quietAt), pick(others)(dice));
+  const leastRecheckMs = pick([2_000, 5_000]);
+  const deletion = (how: 'delete-group' | 'delete-record', ms: number): void =>
+    happen(between(STANDS_MS, quietAt), { kind: 'console', how, roll: roll(), decrements: false, ms: Math.round(ms) });
+  if (chance(0.25)) deletion('delete-group', between(5_000, 2 * MINUTE));
+  // Without both its spec and its record, a cluster is only a list of unmanaged resources.
+  if (chance(0.3) && events.every(({ what }) => what.kind !== 'delete-file'))
+    deletion('delete-record', pick([0, 2 * MINUTE]));
   return {
-    ...{ seed, files: { 'alpha.yaml': first }, isOnAws: true, quietAt, leastRecheckMs: pick([2_000, 5_000]) },
+    ...{ seed, files: { 'alpha.yaml': first }, isOnAws: true, quietAt, leastRecheckMs },
     events: events.sort((a, b) => a.at - b.at),
   };
 }

@@ -26,8 +26,8 @@ export interface Groups {
   of(cluster: ClusterName): readonly GroupRecord[];
   /** What a pool's stack does: creates the group, or gives it a launch template for this machine hash. */
   declare(cluster: ClusterName, pool: string, hash: string, max: number): void;
-  /** Returns false, and deletes nothing, if the group has instances. */
-  remove(name: string): boolean;
+  /** Returns false, and deletes nothing, if the group has instances and the deletion is not forced. */
+  remove(name: string, isForced?: boolean): boolean;
   /** Calls an action of the API, and then launches and terminates in `worlds`. Rejects like the SDK. */
   call(action: string, input: object, worlds: WorldStore): Promise<unknown>;
 }
@@ -109,8 +109,8 @@ export function createGroups(clock: Clock, nature: WorldStore): Groups {
       const launches = [{ key: hash, template: null, properties: {} }];
       groups.set(name, { cluster, group: { ...(get(name) ?? newGroup(name, clock.now())), launches, max } });
     },
-    remove(name) {
-      if (get(name)?.members.some(isListed)) return false;
+    remove(name, isForced = false) {
+      if (!isForced && get(name)?.members.some(isListed)) return false;
       groups.delete(name);
       return true;
     },

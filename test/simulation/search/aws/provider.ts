@@ -51,7 +51,8 @@ export function awsProviderOver(account: AwsAccount): ProviderFactory {
         if (!actual.ok) return actual;
         const machines = actual.value.machines.flatMap((machine): readonly Machine[] => {
           const instance = reported.value.machines.find(({ id }) => id === machine.id);
-          return instance ? [{ ...machine, ...(instance.standby && { standby: instance.standby }) }] : [];
+          const engine = account.agents.areSilent ? null : machine.engine;
+          return instance ? [{ ...machine, engine, ...(instance.standby && { standby: instance.standby }) }] : [];
         });
         return ok({ ...reported.value, machines, shared: combine(reported.value.shared, actual.value.shared) });
       },
@@ -67,7 +68,19 @@ export function awsProviderOver(account: AwsAccount): ProviderFactory {
     const guarded = guardInfrastructure(createFaultInjector(faults, clock), infrastructure);
     const { followPorts } = aws;
     const { hints } = simulated.infrastructure;
-    return { ...simulated, kind: 'aws', infrastructure: { ...guarded, ...(followPorts && { followPorts }), hints } };
+    const swap: typeof simulated.records.swap = async (cluster, revision, next, signal) => {
+      const result = await simulated.records.swap(cluster, revision, next, signal);
+      const world = result.ok && revision === null && next?.swarmId === null ? worlds.read(cluster) : null;
+      if (world?.record?.revision === 1 && world.swarms.length > 0 && world.machines.length > 0)
+        account.violations.push({ invariant: 'A2', at: clock.now(), why: `${cluster}: its new record names no swarm` });
+      return result;
+    };
+    return {
+      ...simulated,
+      records: { ...simulated.records, swap },
+      kind: 'aws',
+      infrastructure: { ...guarded, ...(followPorts && { followPorts }), hints },
+    };
   };
 }
 

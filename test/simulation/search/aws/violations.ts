@@ -4,7 +4,10 @@ import type { WorldStore } from '../../../../src/providers/simulated/world-store
 import type { Violation } from '../../../../src/simulation/trace.ts';
 import type { Stacks } from './stacks.ts';
 
-export const AWS_INVARIANTS = { A1: 'nothing that the spec declares is deleted or detached' } as const;
+export const AWS_INVARIANTS = {
+  A1: 'nothing that the spec declares is deleted or detached',
+  A2: 'a rebuilt record names the swarm that exists',
+} as const;
 
 interface Request {
   readonly StackName?: string;

@@ -94,7 +94,7 @@ export function createPeople(stage: ScenarioContext): SimulatedUsers & Judge {
           // What it makes late comes within the same time once more.
           return { what: `the cloud has a fault: ${act.how}`, undo: async () => {}, afterMs: act.ms * 2 };
         case 'console':
-          return performAtConsole(sim, aws.groups, name, act);
+          return performAtConsole(sim, aws, name, act);
         case 'aws':
           return aws.startFault(act);
         case 'old-form':
