@@ -56,9 +56,19 @@ it('the manual lists every resource that is not compared', () => {
   for (const row of Object.values(DRIFT_TABLE)) if (typeof row === 'string') expect(column.join()).toContain(row);
 });
 
+/**
+ * moto's CloudFormation cannot delete and create a stack that lacks a resource, or change only its tags. The edit of the load
+ * balancer's template also fails there, with a listener that its stack's outputs no longer name.
+ */
+const BEYOND_MOTO =
+  /^(Balancer\/(Balancer|Targets\w+) is deleted|Pool\/Group is deleted|Pool has its tags|Balancer has its template)/;
+const isLong = process.env.SKEP_TEST_LONG !== undefined;
+/** Each remedy costs a second, and these rules have the same one as `Base/Joining`. */
+const ALIKE = /^\w+\/(Gossip|Overlay|FromBalancer)/;
+
 describe.each([
-  ["skep's emulator", startRegion, CASES],
-  ['moto', cleanMoto, process.env.SKEP_TEST_LONG ? CASES : []],
+  ["skep's emulator", startRegion, CASES.filter(([title]) => isLong || !ALIKE.test(title))],
+  ['moto', cleanMoto, CASES.filter(([title]) => isLong && !BEYOND_MOTO.test(title))],
 ] as const)('on %s', (_, start, cases) => {
   let aws: Aws;
   let type: (line: string) => Promise<string>;

@@ -13,6 +13,6 @@ export function comparisonNotices({ infrastructure, cluster }: Observed, desired
   const addPermissions = runsOnInstance(desired.spec)
     ? commandStep('to add the read permissions, run ', SKEP.install(cluster))
     : commandStep("to add the read permissions, run this in skep's directory: ", AWS_CLI.updateAccountStack());
-  const remedy = gaps.some(({ error }) => error === null) ? addPermissions : 'skep reads them again within minutes';
+  const remedy = gaps.some(({ error }) => error === null) ? addPermissions : 'skep compares them as soon as it can';
   return [{ kind: 'NotCompared', what: `not compared: ${gaps.map(describeGap).join(', ')}`, ...remediedBy(remedy) }];
 }

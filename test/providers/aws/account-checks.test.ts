@@ -11,7 +11,12 @@ import { serve } from '../../support/engine/serve.ts';
 const POOL = 'skep-prod-Pool-managers';
 
 /** Runs the checks against an account in which everything is right, or everything is wrong. */
-async function check(isRight: boolean, options: Partial<AccountCheckOptions> = {}, status = isRight ? 403 : 200) {
+async function check(
+  isRight: boolean,
+  options: Partial<AccountCheckOptions> = {},
+  status = isRight ? 403 : 200,
+  lostPool = '',
+) {
   const authorizations: (string | null)[] = [];
   const s3 = await serve({
     fetch(request: Request) {
@@ -43,9 +48,10 @@ async function check(isRight: boolean, options: Partial<AccountCheckOptions> = {
     instances: [{ id: 'i-1', isInService: true, isHealthy: true }],
   };
   const sweep = {
-    stacks: new Map([
+    stacks: new Map<string, object>([
       [POOL, {}],
       ['skep-other-Base', {}],
+      ...(lostPool ? [[lostPool, { status: 'CREATE_COMPLETE', outputs: {} }] as const] : []),
     ]),
     groups: new Map([[POOL, group]]),
   } as unknown as Sweep;
@@ -64,6 +70,13 @@ describe("the self-test's checks of the account", () => {
     const { results, authorizations } = await check(true);
     expect(results.map(({ outcome }) => outcome)).toEqual(Array(6).fill('passed'));
     expect(authorizations).toEqual([expect.any(String), null]);
+  });
+
+  it('fail the check of the hooks for a pool whose group is deleted', async () => {
+    const { results } = await check(true, {}, 403, 'skep-prod-Pool-web');
+    expect(results.filter(({ outcome }) => outcome !== 'passed')).toMatchObject([
+      { id: 'termination-hook', outcome: 'failed' },
+    ]);
   });
 
   it('name what is wrong', async () => {

@@ -149,6 +149,34 @@ describe('a running cluster', () => {
     expect(upgraded.notCompared?.map((gap) => gap.error)).toEqual(Array(5).fill(null));
   });
 
+  it("calls the load balancer's rules not compared while its update has failed", async () => {
+    failingStack = cluster.stack('Balancer');
+    cluster.declare({ aws: { balancer: { listeners: [{ port: 443, to: 8443 }], from: ['192.0.2.0/24'] } } });
+    await cluster.infrastructure.followPorts?.(cluster.state.ref, { ports: [], forwardTo: [] }, signal);
+    await expect.poll(async () => (await stackOf('Balancer'))?.status).toBe('UPDATE_ROLLBACK_COMPLETE');
+    const { drift, notCompared } = await cluster.observe();
+    expect([drift, notCompared?.map(({ what }) => what)]).toEqual([
+      undefined,
+      ['security group rules', 'stack templates'],
+    ]);
+  });
+
+  it("reports an address that is added to the nodes' SSH group in the controller's stack", async () => {
+    const SecurityGroupIngress = [{ IpProtocol: 'tcp', FromPort: 22, ToPort: 22, SourceSecurityGroupId: 'sg-0a' }];
+    const TemplateBody = JSON.stringify({
+      Resources: {
+        Ssh: { Type: 'AWS::EC2::SecurityGroup', Properties: { GroupDescription: 'SSH', SecurityGroupIngress } },
+      },
+      Outputs: { NodeSecurityGroup: { Value: { Ref: 'Ssh' } } },
+    });
+    await aws.cloudformation.send(new CreateStackCommand({ StackName: cluster.stack('Controller'), TemplateBody }));
+    await expect.poll(async () => (await stackOf('Controller'))?.status).toBe('CREATE_COMPLETE');
+    await changeRule('Authorize', 'Controller/Ssh', 'tcp 22 0.0.0.0/0')(cluster);
+    expect((await cluster.observe()).drift).toMatchObject([
+      { stack: cluster.stack('Controller'), reason: 'OpenToWorld' },
+    ]);
+  });
+
   it('detaches its pools from a deleted target group, which would block their launches, and deletes no stack', async () => {
     await changeElb('DeleteLoadBalancer', 'LoadBalancer')(cluster);
     await changeElb('DeleteTargetGroup', 'TargetGroup')(cluster);

@@ -151,11 +151,10 @@ export function providerWithEc2(aws: Aws, clock: Clock = systemClock, patch = (c
   return { infrastructure: withEc2(stacksAndGroups, { calls, autoscaling: aws.autoscaling, clock }) };
 }
 /** As `providerWithEc2`, and compares the resources inside the stacks. */
-export function providerWithDrift(aws: Aws, clock: Clock, specs = '/') {
+export function providerWithDrift(aws: Aws, clock: Clock) {
   const calls = createSignedCalls(aws.cloudformation, Date.now);
   const stacksAndGroups = createAwsInfrastructure({
     ...partsOn(aws, 'me').options,
-    specs,
     portsWithoutTarget: createTargetHealthReader(calls, clock),
     drift: createDriftReader({ ...aws, calls }, clock),
   });

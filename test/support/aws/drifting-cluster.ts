@@ -29,7 +29,7 @@ export const SETTINGS = {
 export type DriftingCluster = ReturnType<typeof driftingCluster>;
 
 /** The infrastructure of a cluster with a load balancer and one worker, and a colleague who changes it in the console. */
-export function driftingCluster(aws: Aws, name: string, specs?: string) {
+export function driftingCluster(aws: Aws, name: string) {
   let now = 0;
   // Only the time limits of the reads pass in real time.
   const clock: Clock = {
@@ -37,7 +37,7 @@ export function driftingCluster(aws: Aws, name: string, specs?: string) {
     monotonic: () => now,
     sleep: (ms, stop) => systemClock.sleep(ms < 10_000 ? 0 : 10 * ms, stop),
   };
-  const subject = providerWithDrift(aws, clock, specs);
+  const subject = providerWithDrift(aws, clock);
   const { infrastructure } = subject;
   const refWith = (overrides: Overrides = {}) =>
     ({

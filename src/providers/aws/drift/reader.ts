@@ -65,7 +65,12 @@ export function createDriftReader(sdk: Omit<DriftClients, 'physicalId'>, clock: 
   async function refresh(comparison: Comparison, last: Reading | undefined, signal: AbortSignal): Promise<Reading> {
     const { what, stack, inputs = null, isStable, isFixed } = comparison;
     const previous = last?.findings ?? [];
-    if (!isStable) return { ...last, version: '', expiresAt: 0, findings: previous };
+    if (!isStable) {
+      // A stack whose operation has failed may stay that way.
+      const hasFailed = /(FAILED|ROLLBACK_COMPLETE)$/.test(stack.status);
+      const gap = hasFailed && { gap: { what, error: `${stack.name} is ${stack.status}` } };
+      return { ...last, ...gap, version: '', expiresAt: 0, findings: previous };
+    }
     const version = canonicalJson([stack, inputs]);
     if (last?.version === version && clock.monotonic() < last.expiresAt) return last;
     const result = await callAws('AWS', signal, () =>
