@@ -90,7 +90,7 @@ export type ForecastStep = Step & { readonly impact: StepImpact };
 export interface StepImpact {
   /** Manager fault tolerance after the step's batch. Null if there is no swarm then. */
   readonly marginAfter: number | null;
-  /** Services that have a brief outage, because their tasks stop before the replacements run. */
+  /** Services that have a brief outage, because all their tasks stop before the replacements run. */
   readonly blinks: readonly string[];
   /** Delay before the step's batch, in ms, for a rollout to settle or a maintenance window to open. */
   readonly waitMs: number;

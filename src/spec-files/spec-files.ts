@@ -69,6 +69,20 @@ export async function readSpecArgument(argument: string, cwd: string, root = cwd
   }
 }
 
+/** Like `readSpecArgument`. Where no such path exists, the argument may be the name of a cluster in the directory `specs`. */
+export async function readSpecsOrCluster(
+  argument: string,
+  specs: string,
+  cwd: string,
+  root = cwd,
+): Promise<readonly SpecFile[]> {
+  const isPath = await stat(resolve(cwd, argument)).then(Boolean, () => false);
+  const named = (isPath ? [] : await readSpecDirectory(specs))
+    .map((file) => ({ ...file, documents: file.documents.filter(({ name }) => name === argument) }))
+    .filter(({ documents }) => documents.length > 0);
+  return named.length > 0 ? named : readSpecArgument(argument, cwd, root);
+}
+
 /** The user is either new to skep or in the wrong directory. */
 const noSpecsMessage = (specs: string): string =>
   `no cluster is declared here: ${specs} does not exist. ${SKEP.init('root@SERVER')} sets one up on your own server; ${SKEP.runDemo()} creates a demo cluster`;

@@ -6,7 +6,7 @@ describe('the status during a rollout', () => {
     const sim = createSimulatedController(1, { withForecasts: true });
     sim.declare({ workers: { web: 2 } });
     await sim.keep();
-    await sim.acts.deployService(sim.cluster, { name: 'hello', replicas: 2 });
+    await sim.acts.deployService(sim.cluster, { name: 'hello', replicas: 1 });
     await sim.clock.step(60_000);
     await sim.keep();
     sim.declare({ workers: { web: 2 }, spec: { engine: { config: { debug: true } } } });

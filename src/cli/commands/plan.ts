@@ -18,7 +18,7 @@ interface Flags extends PathFlags {
 export const addPlan: AddCommand = ({ register, context, action }) => {
   const command = register('plan', { runs: 'onStatusCopy', coversAllClusters: true })
     .description('Show what the controller would do, step by step, and why. Changes no cluster.')
-    .argument('[file...]', 'spec files or directories (default: all of --specs)')
+    .argument('[file...]', 'spec files, directories or cluster names (default: all of --specs)')
     .addOption(outputOption('text', 'json', 'markdown'))
     .option('--detailed-exitcode', 'exit 3 when changes are pending (terraform uses 2 there; here 2 is bad input)')
     .option('--show-spec', 'print the specs with all defaults filled in, without planning')
@@ -32,7 +32,7 @@ export const addPlan: AddCommand = ({ register, context, action }) => {
       const paths = pathsOf(flags, context);
       if (flags.showSpec) {
         const { showSpecs } = await import('../plan/show-spec.ts');
-        return showSpecs(files.length === 0 ? [paths.specs] : files, flags.output, context);
+        return showSpecs(files.length === 0 ? [paths.specs] : files, paths.specs, flags.output, context);
       }
       const { collectPlans } = await import('../../operations/preview/collect.ts');
       const { observed = null, changeSets = false } = flags;

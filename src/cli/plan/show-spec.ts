@@ -3,16 +3,21 @@ import { bundledTemplatePaths } from '../../model/cluster-spec/cross-field-aws-t
 import type { Path } from '../../model/cluster-spec/document-path.ts';
 import type { ClusterSpec } from '../../model/cluster-spec/schema.ts';
 import { printableJson } from '../../report/printable.ts';
-import { formatValidationErrors, readSpecArgument, validationErrorsIn } from '../../spec-files/spec-files.ts';
+import { formatValidationErrors, readSpecsOrCluster, validationErrorsIn } from '../../spec-files/spec-files.ts';
 import { print, printStderr } from '../command.ts';
 import type { CliContext } from '../context.ts';
 
 /** Prints every valid cluster spec with all defaults filled in, as YAML or JSON. */
-export async function showSpecs(paths: readonly string[], output: string, context: CliContext): Promise<number> {
+export async function showSpecs(
+  paths: readonly string[],
+  specsDirectory: string,
+  output: string,
+  context: CliContext,
+): Promise<number> {
   const specs: ClusterSpec[] = [];
   const errors: string[] = [];
   for (const path of paths) {
-    for (const file of await readSpecArgument(path, context.cwd)) {
+    for (const file of await readSpecsOrCluster(path, specsDirectory, context.cwd)) {
       errors.push(...formatValidationErrors(validationErrorsIn(file)));
       for (const { spec } of file.documents) if (spec !== null) specs.push(spec);
     }

@@ -120,9 +120,11 @@ async function clustersOf(
   const [first] = command.processedArgs as readonly unknown[];
   if (typeof first === 'string' || !registrationOf(command).coversAllClusters)
     return { clusters: installed.filter(({ name }) => name === first), hasOthers: false };
-  const { allLocatedSpecs, readSpecArgument } = await import('../../spec-files/spec-files.ts');
+  const { allLocatedSpecs, readSpecsOrCluster } = await import('../../spec-files/spec-files.ts');
   const given = [first, command.opts<Flags>().file].flat().filter((path) => typeof path === 'string');
-  const files = await Promise.all((given.length > 0 ? given : [specs]).map((path) => readSpecArgument(path, cwd)));
+  const files = await Promise.all(
+    (given.length > 0 ? given : [specs]).map((path) => readSpecsOrCluster(path, specs, cwd)),
+  );
   const names = allLocatedSpecs(files.flat()).map(({ document }) => document.name);
   const clusters = installed.filter(({ name }) => names.some((each) => each === name));
   return { clusters, hasOthers: names.length > clusters.length };

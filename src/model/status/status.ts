@@ -219,7 +219,7 @@ export const forecastStep = plannedStep.extend({
   blinks: z
     .array(z.string())
     .optional()
-    .describe('Services whose tasks the step stops before replacements are running'),
+    .describe('Services that have no running task after the step, until their replacements run'),
   waitMs: z.number().optional().describe("Delay before the step's batch, ms"),
   takesMs: z.number().optional().describe('Estimated duration after the delay, ms'),
 });

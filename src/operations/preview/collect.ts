@@ -23,6 +23,7 @@ import {
   type LocatedSpec,
   readSpecArgument,
   readSpecDirectory,
+  readSpecsOrCluster,
   type SpecFile,
   validationErrorsIn,
 } from '../../spec-files/spec-files.ts';
@@ -40,7 +41,7 @@ import type { Planned } from './planned.ts';
 import { readSavedObservations } from './saved-observations.ts';
 
 export interface PlanOptions {
-  /** Files or directories. If empty, plans the whole specs directory and the clusters whose spec was removed. */
+  /** Files, directories or cluster names. If empty, plans the whole specs directory and the clusters whose spec was removed. */
   readonly files: readonly string[];
   /** Read the observed state from this status file, or directory of status files, instead of observing the clusters. */
   readonly observed: string | null;
@@ -98,7 +99,7 @@ async function readAll(
   const files: SpecFile[] = [];
   for (const path of requestedPaths) {
     const isInSpecsDir = resolve(cwd, path).startsWith(specs + sep);
-    files.push(...(await readSpecArgument(path, cwd, isInSpecsDir ? specs : cwd)));
+    files.push(...(await readSpecsOrCluster(path, specs, cwd, isInSpecsDir ? specs : cwd)));
   }
   return files;
 }

@@ -70,6 +70,25 @@ const steady = (text: string) =>
     .replace(/\d{4}-\d\d-\d\d \d\d:\d\d:\d\d UTC(\S\d\d:\d\d)?/g, 'DAY TIME');
 
 describe('skep plan', () => {
+  it("accepts a cluster's name where no such path exists", async () => {
+    async function plan(argument: string) {
+      const harness = await createCliHarness({ provider: async () => showing(anObserved()) });
+      await put(harness.dir, 'clusters/both.yaml', `${DEMO}---\n${DEMO.replace('demo', 'prod')}`);
+      await put(harness.dir, 'demo/next.yaml', DEMO.replace('demo', 'next'));
+      const code = await harness.run('plan', argument, '-o', 'json');
+      return code || planListSchema.parse(JSON.parse(harness.stdout.text())).plans.map(({ name }) => name);
+    }
+    expect([await plan('prod'), await plan('demo'), await plan('none')]).toEqual([['prod'], ['next'], 2]);
+  });
+
+  it('lists the resources that could not be read as not compared, and succeeds', async () => {
+    const infrastructure = ok({ ...anInfrastructure([]), notCompared: [{ what: 'lifecycle hooks', error: null }] });
+    const harness = await createCliHarness({ provider: async () => showing(anObserved({ infrastructure })) });
+    await put(harness.dir, 'clusters/demo.yaml', DEMO);
+    expect(await harness.run('plan')).toBe(0);
+    expect(harness.stdout.text()).toContain('not compared: lifecycle hooks (access denied)');
+  });
+
   it('names what an upgrade from Docker 28 to 29 changes', async () => {
     const swarm = ok(aSwarm({ members: [aMember('m1', { engineVersion: '28.5.2' })] }));
     const harness = await createCliHarness({ provider: async () => showing({ ...anObserved(), swarm }) });

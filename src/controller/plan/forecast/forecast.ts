@@ -132,7 +132,7 @@ export interface BatchContext {
 export function annotateSteps({ steps, before, after, waitMs, durations }: BatchContext): readonly ForecastStep[] {
   const marginAfter = marginOf(after);
   return steps.map((step): ForecastStep => {
-    const interrupted = servicesInterruptedBy(step, swarmOf(before));
+    const interrupted = servicesInterruptedBy(step, steps, swarmOf(before));
     const impact: StepImpact = { marginAfter, blinks: interrupted, waitMs, takesMs: stepMs(step, before, durations) };
     return { ...step, impact };
   });
@@ -147,15 +147,24 @@ function marginOf(observed: Observed): number | null {
 const swarmOf = ({ swarm }: Observed): SwarmView | null => (swarm.ok ? swarm.value : null);
 
 /**
- * The replicated services that have a brief outage if this step drains a node, because the drain stops their tasks
+ * The replicated services that have a brief outage if this step drains a node, because its batch stops all their tasks
  * before replacements run. Empty for any other step. Excludes services labelled `skep.drain=surge`, which start the new
  * tasks first.
  */
-function servicesInterruptedBy(step: Step, swarm: SwarmView | null): readonly string[] {
+function servicesInterruptedBy(step: Step, batch: readonly Step[], swarm: SwarmView | null): readonly string[] {
   if (step.kind !== 'set-node' || step.availability !== 'drain' || swarm === null) return [];
   const servicesOnNode = new Set(tasksOn(step.node, swarm).flatMap((t) => (t.state === 'running' ? t.serviceId : [])));
   const moved = swarm.services.filter((s) => s.mode === 'replicated' && servicesOnNode.has(s.id));
-  return moved.filter((s) => drainModeOf(s) !== 'surge').map((s) => s.name);
+  if (moved.length === 0) return [];
+  const drained = new Set(batch.flatMap((s) => (s.kind === 'set-node' && s.availability === 'drain' ? s.node : [])));
+  const staying = new Set<string | null>(
+    swarm.members.flatMap(({ id, state }) => (state === 'ready' && !drained.has(id) ? id : [])),
+  );
+  const keepsTask = (service: string): boolean =>
+    swarm.tasks.some(
+      (t) => t.serviceId === service && t.state === 'running' && t.desired === 'running' && staying.has(t.nodeId),
+    );
+  return moved.filter((s) => drainModeOf(s) !== 'surge' && !keepsTask(s.id)).map((s) => s.name);
 }
 
 /** Maximum number of plans in a forecast. An operator would not read more. */

@@ -122,19 +122,29 @@ function withJobsAndUpdatesFinished(observed: Observed, node: NodeId): Observed 
 }
 
 /**
- * Predicts that the node's tasks, or only those of `service`, move to the first node that accepts tasks. Tasks of
+ * Predicts that the node's tasks, or only those of `service`, move to the first node that accepts tasks,
+ * preferably one without a task of their service, as Docker spreads them. Tasks of
  * global services are dropped instead, as are all tasks if there is no such node.
  */
 function withoutTasks(observed: Observed, node: NodeId, service?: string): Observed {
   return withSwarm(observed, ({ members, services, tasks }) => {
-    const targetNode = members.find((m) => m.state === 'ready' && m.availability === 'active');
+    const candidates = members.filter((m) => m.state === 'ready' && m.availability === 'active');
+    const [targetNode] = candidates;
+    function freeNodeFor({ serviceId }: TaskView): Member | undefined {
+      const taken = new Set(
+        tasks.filter((t) => t.serviceId === serviceId && t.state === 'running').map((t) => t.nodeId),
+      );
+      return candidates.find(({ id }) => !taken.has(id));
+    }
     const global = new Set(services.filter((s) => s.mode === 'global').map((s) => s.id));
     const withRestartLimit = new Set(services.filter((s) => s.restartMaxAttempts > 0).map((s) => s.id));
     // An update creates tasks from a new spec, which resets Docker's restart count.
     const restartsOf = (t: TaskView): number =>
       service === undefined && withRestartLimit.has(t.serviceId) ? t.restarts + 1 : 0;
     const moved = (t: TaskView): readonly TaskView[] =>
-      targetNode && !global.has(t.serviceId) ? [{ ...t, nodeId: targetNode.id, restarts: restartsOf(t) }] : [];
+      targetNode && !global.has(t.serviceId)
+        ? [{ ...t, nodeId: (freeNodeFor(t) ?? targetNode).id, restarts: restartsOf(t) }]
+        : [];
     const leaves = (t: TaskView): boolean => t.nodeId === node && (service === undefined || t.serviceId === service);
     return { tasks: tasks.flatMap((t) => (leaves(t) ? moved(t) : t)) };
   });

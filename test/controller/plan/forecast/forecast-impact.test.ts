@@ -64,12 +64,10 @@ describe('the forecast of an upgrade', () => {
     expect(forecast.estimate.withoutToleranceMs).toBe(2_000);
   });
 
-  it('lists the services with a brief outage once per drain', () => {
-    const drains = steps(upgrade({ managers: 1, web: 2 })).filter((s) => s.impact.blinks.length > 0);
-    expect(drains.map((s) => [s.kind, s.impact.blinks])).toEqual([
-      ['set-node', ['shop']],
-      ['set-node', ['shop']],
-    ]);
+  it('lists a service as interrupted only if a drain takes its last task', () => {
+    const interrupted = (web: number) =>
+      steps(upgrade({ managers: 1, web })).flatMap((s) => s.impact.blinks.map((name) => [s.kind, name]));
+    expect([interrupted(1), interrupted(2)]).toEqual([[['set-node', 'shop']], []]);
   });
 
   it('is estimated from observed durations, falling back to bootTime and defaults', () => {

@@ -36,6 +36,13 @@ describe('a drain', () => {
     expect(noteOf(drain, before)).toEqual({ marginAfter: 1, blinks: ['shop'], waitMs: 7, takesMs: 5_000 });
   });
 
+  it('interrupts a service with tasks on two nodes only if its batch drains both', () => {
+    const state = seen({ ...at, swarm: { ...at.swarm, services, tasks: [aTask('shop', W1), aTask('shop', W2)] } });
+    const steps = [drain, { ...drain, node: W2 }];
+    const [first] = annotateSteps({ steps, before: state, after: state, waitMs: 0, durations: {} });
+    expect([noteOf(drain, state)?.blinks, first?.impact.blinks]).toEqual([[], ['shop']]);
+  });
+
   it('is the only step that causes an outage', () => {
     expect(noteOf({ ...drain, availability: 'pause' }, before)?.blinks).toEqual([]);
     expect(noteOf({ ...node, kind: 'promote' }, before)?.blinks).toEqual([]);
