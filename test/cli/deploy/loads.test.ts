@@ -8,6 +8,8 @@ import { aReleasedTeam, composeWith } from '../support/team.ts';
 it("parses the Compose file of a routine release once, and production's once, and runs git at most six times", async () => {
   const { ana, release } = await aReleasedTeam({ '.dockerignore': '/clusters\n/.skep\n' });
   await ana.commit('Change 1', { 'compose.yaml': composeWith(1) });
+  // For a commit that the remote's main lacks, git also computes the patch IDs.
+  ana.git('push');
   const lex = vi.spyOn(Lexer.prototype, 'lex');
   onTestFinished(() => lex.mockRestore());
   const trace = join(ana.directory, '.git/trace');

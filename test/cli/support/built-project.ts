@@ -17,7 +17,7 @@ here=\${0%/*}
 echo "$*" >>"$here/calls"
 case "$1 $2" in
   'buildx bake') cat >/dev/null; while [ "$1" != --metadata-file ]; do shift; done; echo '{}' >"$2" ;;
-  'image inspect') case $3 in *json*) cat "$here/image.json" ;; *) echo built ;; esac ;;
+  'image inspect') cat "$here/image.json" ;;
   save*) cat "$here/image.tar" ;;
   push*) echo "live: digest: sha256:$(cat "$here/digest") size: 1" ;;
   create*) [ ! -e "$here/broken" ] || { echo 'no space left' >&2; exit 1; }; echo container ;;
@@ -72,7 +72,11 @@ export async function aBuiltProject(services: object, rest: object = {}) {
     const config = JSON.stringify({ version: ++version, rootfs: { diff_ids: ['layer'] } });
     const manifest = JSON.stringify([{ Config: 'config', Layers: ['layer'] }]);
     rmSync(join(dir, 'bin/paths'), { recursive: true, force: true });
-    await project.put('bin', { 'image.json': JSON.stringify({ Config }), digest: sha256(config), 'paths/.keep': '' });
+    await project.put('bin', {
+      'image.json': JSON.stringify({ Id: 'built', Config }),
+      digest: sha256(config),
+      'paths/.keep': '',
+    });
     writeFileSync(join(dir, 'bin/image.tar'), tarOf({ config, layer: 'x', 'manifest.json': manifest }));
     for (const path of paths) {
       const entry = tarEntry('entry', path.endsWith('/') ? null : Buffer.from('x'), 0o755);

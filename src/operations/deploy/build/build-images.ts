@@ -72,7 +72,7 @@ export async function buildImages(
   const git = await planFiles(draft, context);
   const sections = resolveBuilds(draft, keys, context.env);
   const { visible, warning: privateFilesWarning } = await checkContexts({ ...draft, git }, sections, context);
-  const checkout = await scanCheckout(draft.project.source, visible, draft.release?.current?.buildInputs, context);
+  const checkout = await scanCheckout(draft.project.source, visible, draft.release, context);
   assertCompleteCheckout({ ...draft, builds: { ...builds, checkout } });
   context.warn(describeOmissions(sections));
   // A mistake in the files should not cost a whole build.

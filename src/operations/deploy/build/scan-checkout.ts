@@ -6,6 +6,7 @@ import type { BuildInputs } from '../../../model/stack-source.ts';
 import { askGit, realPathOf, repositoryOf } from '../../../spec-files/ask-git.ts';
 import { LFS_POINTER_PREFIX } from '../../../spec-files/delivery/git/filters.ts';
 import { relativePath } from '../locate-project.ts';
+import type { ReleaseDraft } from '../release/release-draft.ts';
 
 /** Finds the parts of the build contexts that a plain `git clone` does not provide. */
 
@@ -32,14 +33,19 @@ const MAX_POINTER_BYTES = 1024;
 const MAX_RECORDED_LFS_FILES = 1_000;
 const SUBMODULE_MODE = '160000 ';
 
-/** @param previous says where to look in a directory that is not in git, such as an unpacked archive */
+/** @param release its record says where to look in a directory that is not in git, such as an unpacked archive */
 export async function scanCheckout(
   directory: string,
   visible: VisibleFiles,
-  previous: BuildInputs | undefined,
+  release: ReleaseDraft | null,
   caller: Caller,
 ): Promise<CheckoutScan> {
   const source = realPathOf(directory);
+  const previous = release?.current?.buildInputs;
+  // Most repositories have neither file, and a routine release then starts no more git processes.
+  const isPlain =
+    release?.tree.root === source && ![...release.tree.tracked].some((path) => /\.git(modules|attributes)$/.test(path));
+  const listed = () => (isPlain ? { submodules: [], lfsFiles: [] } : listIndirectFiles(source, caller));
   const pathsOf = (names: readonly string[] = []) => names.map((name) => join(source, name));
   const { submodules, lfsFiles, envFiles } =
     repositoryOf(source) === null
@@ -48,7 +54,7 @@ export async function scanCheckout(
           lfsFiles: pathsOf(previous?.lfsFiles),
           envFiles: pathsOf(previous?.envFiles),
         }
-      : { ...(await listIndirectFiles(source, caller)), envFiles: visible.untracked.filter(isEnvFileName) };
+      : { ...(await listed()), envFiles: visible.untracked.filter(isEnvFileName) };
   const select = (paths: readonly string[], matches: (path: string) => boolean): string[] =>
     paths.flatMap((path) => (visible.includes(path) && matches(path) ? relativePath(source, path) : []));
   return {
