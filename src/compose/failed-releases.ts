@@ -7,10 +7,12 @@ import { isOneShot } from '../model/jobs/one-shot.ts';
 import {
   hasSameMounts,
   isDeclaredCompatible,
-  type RestartContext,
   type RestartRisks,
+  requiredAmong,
   restartRisksOf,
+  sqlServersIn,
 } from '../model/restart-risks.ts';
+import { isSameJson } from '../model/same-json.ts';
 import { LABEL } from '../model/swarm/labels.ts';
 import { serviceFactsOf } from './service-data.ts';
 import { dependenciesOf } from './service-needs.ts';
@@ -25,10 +27,25 @@ export interface FailedRelease {
   readonly outcome: 'Keep' | 'Restart' | 'Down';
   /** For `Down`: why, and what changes that. */
   readonly because?: string;
-  /** The job that makes a restart safe once it has run in the release. For `Down`: a job that the service could depend on. */
+  /** For `Restart`: the job that makes it safe once it has run in the release, assuming that nothing else migrates. */
   readonly job?: string;
+  /** For `Restart`: it is safe only because nothing suggests that the service has a database. */
+  readonly assumesNoDatabase?: true;
   /** For `Restart`: what would leave the service down, and these files cannot rule out. Completes "unless". */
   readonly unless?: string;
+}
+
+type Entry = Pick<StackDeclaration, 'name' | 'format' | 'order' | 'routes' | 'onFailure' | 'plainFiles'> & {
+  readonly after?: readonly string[] | undefined;
+  readonly images?: StackDeclaration['images'] | undefined;
+};
+
+/** A release of one service. Without `previous`, it is any later one, with a new image and a new run of every job. */
+interface Release {
+  readonly key: string;
+  readonly file: StackFile;
+  readonly stack: Entry;
+  readonly previous: StackFile | undefined;
 }
 
 const COMPATIBLE_ADVICE = `if every migration works with the previous version, add ${LABEL.backwardCompatible}: "true" under deploy.labels`;
@@ -42,77 +59,109 @@ function allDependenciesOf(key: string, { services }: StackFile): readonly strin
 }
 
 /** The controller asks about every service of the same file in each reconciliation. */
-const factsByFile = new WeakMap<StackFile, ReadonlyMap<string, ReturnType<typeof serviceFactsOf>>>();
+const factsByFile = new WeakMap<StackFile, ReturnType<typeof readFacts>>();
 
-/** @param release its `completedJobs` are keys */
-function risksOf(
-  key: string,
-  file: StackFile,
-  stack: string,
-  release: Pick<RestartContext, 'completedJobs' | 'settings'> = {},
-): RestartRisks {
-  const others = Object.entries(file.services).filter(([other]) => other !== key);
-  const facts =
-    factsByFile.get(file) ?? new Map(Object.keys(file.services).map((one) => [one, serviceFactsOf(stack, one, file)]));
+function readFacts(file: StackFile, stack: string) {
+  const keys = Object.keys(file.services);
+  return {
+    services: keys.map((key) => serviceFactsOf(stack, key, file)),
+    settings: new Map(keys.map((key) => [key, settingsOf(stack, key, file)])),
+  };
+}
+
+function factsOf(file: StackFile, stack: string) {
+  const facts = factsByFile.get(file) ?? readFacts(file, stack);
   factsByFile.set(file, facts);
-  const factsOf = (entries: typeof others) => entries.flatMap(([other]) => facts.get(other) ?? []);
-  const dependencies = allDependenciesOf(key, file);
-  const required = factsOf(others.filter(([, service]) => !isJob(service)));
-  return restartRisksOf(facts.get(key), {
-    required,
-    jobs: factsOf(others.filter(([, service]) => isJob(service))),
-    dependencies: dependencies.map((other) => `${stack}_${other}`),
-    hasNewImage: true,
-    ...release,
-    completedJobs: (release.completedJobs ?? []).map((job) => `${stack}_${job}`),
+  return facts;
+}
+
+/** @param started the keys of the jobs and scripts that have started in the release */
+function risksOf({ key, file, stack, previous }: Release, started: readonly string[] = []): RestartRisks {
+  const nameOf = (other: string): string => `${stack.name}_${other}`;
+  const dependenciesOf = (name: string) => allDependenciesOf(composeKeyOf(name, stack.name), file).map(nameOf);
+  const { services, settings } = factsOf(file, stack.name);
+  const service = services.find(({ name }) => name === nameOf(key));
+  const completed = orderOf(stack) === 'DependsOn' ? started.filter((other) => isOneShotIn(file, other)) : [];
+  return restartRisksOf(service, {
+    ...{ services, dependenciesOf, required: requiredAmong(services, nameOf(key), dependenciesOf) },
+    hasNewImage: stack.images === 'Follow' || previous?.services[key]?.image !== service?.image,
+    ...{ startedJobs: started.map(nameOf), completedJobs: completed.map(nameOf) },
+    settings: { older: factsOf(previous ?? file, stack.name).settings.get(key), newer: settings.get(key) },
   });
 }
 
+const isOneShotIn = ({ services }: StackFile, key: string): boolean => isOneShot(services[key]?.deploy ?? {});
+
+/** Whether the file shows that the service runs to completion: it is a one-shot job, or is never restarted. */
+function runsOnce(file: StackFile, key: string): boolean {
+  const service = file.services[key] ?? {};
+  const { restart_policy: policy } = (service.deploy ?? {}) as { restart_policy?: { condition?: string } };
+  return isOneShotIn(file, key) || (policy?.condition === 'none' && !isJob(service));
+}
+
 /**
- * What happens if the new version of a service in edition 2 fails before its stack is healthy.
- * @param previous the stack's files before this release, rendered like `file`
+ * What happens to a service in edition 2 if its new version fails to start (`early`), and if it keeps crashing within
+ * the watch, after it has replaced the old tasks (`late`).
+ * @param before the stack's files before this release, rendered like `file`
  */
 export function failedReleaseOf(
   key: string,
   file: StackFile,
-  stack: Pick<StackDeclaration, 'name' | 'format' | 'order' | 'routes' | 'onFailure' | 'plainFiles'> & {
-    readonly after?: readonly string[] | undefined;
-  },
-  previous?: StackFile,
-): FailedRelease {
-  if (gapOf(key, file, stack) === null) return { outcome: 'Keep' };
-  const jobs = Object.keys(file.services).filter((other) => isOneShot(file.services[other]?.deploy ?? {}));
-  const awaited = orderOf(stack) === 'DependsOn' ? allDependenciesOf(key, file) : [];
-  const job = jobs.find((other) => awaited.includes(other));
-  const { mounts, database, mayHaveMigrated } = risksOf(key, file, stack.name);
-  const afterJob = risksOf(key, file, stack.name, { completedJobs: job ? [job] : [] });
-  const unawaited = database !== undefined && job === undefined && orderOf(stack) === 'DependsOn' ? jobs[0] : undefined;
-  const causes = [
-    ...(stack.onFailure === 'Rollback' ? [] : ["the stack's entry does not have onFailure: Rollback"]),
-    ...(mounts.length > 0 ? [describeMounts(mounts, serviceFactsOf(stack.name, key, file), stack)] : []),
-    ...(afterJob.database ? [describeMigration(unawaited)] : []),
-    ...(previous?.services[key] && mounts.length === 0 ? describeChanges(key, previous, file, stack.name) : []),
-  ];
-  if (causes.length > 0)
-    return { outcome: 'Down', because: causes.join('; and '), ...(unawaited && { job: unawaited }) };
-  const hasSecrets = Object.values(settingsOf(stack.name, key, file)).some(({ isSecret }) => isSecret);
-  const earlier = stack.after?.join(' or ');
-  const unless = [
-    ...(hasSecrets ? ['the release changes one of its secrets'] : []),
-    ...(earlier && afterJob.mayHaveMigrated ? [`stack ${earlier} has a database`] : []),
-  ].join(', or ');
-  const needsJob = database !== undefined || (earlier && mayHaveMigrated);
-  return { outcome: 'Restart', ...(needsJob && job && { job }), ...(unless && { unless }) };
+  stack: Entry,
+  before?: StackFile,
+): { readonly early: FailedRelease; readonly late: FailedRelease } {
+  const settingsIn = (files: StackFile, other: string) => factsOf(files, stack.name).settings.get(other) ?? null;
+  const isChanged = (other: string): boolean =>
+    !isSameJson(before?.services[other] ?? null, file.services[other] ?? null) ||
+    !isSameJson(settingsIn(before ?? file, other), settingsIn(file, other));
+  const previous = before?.services[key] && isChanged(key) ? before : undefined;
+  const release = { key, file, stack, previous };
+  const jobs = Object.keys(file.services).filter(
+    (other) => other !== key && runsOnce(file, other) && (!previous || isChanged(other)),
+  );
+  const earlyJobs = jobs.filter((job) => !waitsFor(job, key, release));
+  const early = gapOf(key, file, stack) === null ? ({ outcome: 'Keep' } as const) : restartOf(release, earlyJobs);
+  const late = restartOf(release, jobs);
+  const removed = Object.keys(previous?.services ?? {}).filter(
+    (other) => previous && !file.services[other] && !runsOnce(previous, other),
+  );
+  if (late.outcome === 'Down' || removed.length === 0) return { early, late };
+  const because = `this release removes ${removed.join(', ')}, unless the whole stack can be rolled back without a risk`;
+  return { early, late: { outcome: 'Down', because } };
 }
 
-/** What this release changes about the service that keeps its previous version from restarting. */
-function describeChanges(key: string, previous: StackFile, file: StackFile, stack: string): readonly string[] {
-  const settings = { older: settingsOf(stack, key, previous), newer: settingsOf(stack, key, file) };
-  const userIn = (files: StackFile) => userOf(serviceFactsOf(stack, key, files));
-  return [
-    ...(risksOf(key, file, stack, { settings }).restoresSecret ? ['this release changes one of its secrets'] : []),
-    ...(hasSameMounts(userIn(previous), userIn(file)) ? [] : ['this release changes its mounts or its placement']),
+const waitsFor = (key: string, other: string, { file, stack }: Release): boolean =>
+  orderOf(stack) === 'DependsOn' && allDependenciesOf(key, file).includes(other);
+
+/** Whether the previous version restarts, once these jobs have started. */
+function restartOf(release: Release, jobs: readonly string[]): FailedRelease {
+  const { key, file, stack, previous } = release;
+  const risks = risksOf(release, jobs);
+  const { mounts, database, restoresSecret, mayHaveMigrated, migrationJob } = risks;
+  const userIn = (files: StackFile) => userOf(serviceFactsOf(stack.name, key, files));
+  const changes = [
+    ...(restoresSecret ? ['this release changes one of its secrets'] : []),
+    ...(previous && !hasSameMounts(userIn(previous), userIn(file))
+      ? ['this release changes its mounts or its placement']
+      : []),
   ];
+  const causes = [
+    ...(stack.onFailure === 'Rollback' ? [] : ["the stack's entry does not have onFailure: Rollback"]),
+    ...(mounts.length > 0 ? [describeMounts(mounts, serviceFactsOf(stack.name, key, file), stack)] : changes),
+    ...(database ? [describeMigration(release, risks, jobs)] : []),
+  ];
+  if (causes.length > 0) return { outcome: 'Down', because: causes.join('; and ') };
+  const hasSecrets = Object.values(factsOf(file, stack.name).settings.get(key) ?? {}).some(({ isSecret }) => isSecret);
+  const earlier = stack.after?.join(' or ');
+  const unless = [
+    ...(hasSecrets && !previous ? ['the release changes one of its secrets'] : []),
+    ...(earlier && mayHaveMigrated ? [`stack ${earlier} has a database`] : []),
+  ].join(', or ');
+  const needsJob = migrationJob !== undefined && (Boolean(earlier) || risksOf(release).database !== undefined);
+  const assumption = needsJob
+    ? { job: composeKeyOf(migrationJob, stack.name) }
+    : (mayHaveMigrated || migrationJob !== undefined) && ({ assumesNoDatabase: true } as const);
+  return { outcome: 'Restart', ...assumption, ...(unless && { unless }) };
 }
 
 function describeMounts(
@@ -128,17 +177,37 @@ function describeMounts(
   return `${keys.join(', ')} may hold a database: for plain files only, and never for SQLite, set ${field} in the stack's entry`;
 }
 
-const describeMigration = (job: string | undefined): string =>
-  `its new image may have migrated the database: ${job ? `if only ${job} migrates, add that job to its depends_on; otherwise, ` : ''}${COMPATIBLE_ADVICE}`;
+/** For a job it advises `depends_on`, because a label would run the job again, and excuse all services with its image. */
+function describeMigration(release: Release, { database = '', unawaitedJob }: RestartRisks, jobs: readonly string[]) {
+  const { key, file, stack } = release;
+  const { services } = factsOf(file, stack.name);
+  const keyOf = (name: string): string => composeKeyOf(name, stack.name);
+  if (unawaitedJob) {
+    const job = keyOf(unawaitedJob);
+    if (waitsFor(job, key, release)) return `job ${job} runs after it, and may change the database`;
+    const edit =
+      orderOf(stack) === 'DependsOn'
+        ? `add ${job} to its depends_on, with condition: service_completed_successfully`
+        : "set order: DependsOn in the stack's entry";
+    return `it does not wait for job ${job}, which may change the database: ${edit}`;
+  }
+  const [server] = sqlServersIn(services).map(keyOf);
+  const job = jobs.find((other) => waitsFor(key, other, release));
+  const edit =
+    job && server ? `if only job ${job} migrates, add ${server} to that job's depends_on` : COMPATIBLE_ADVICE;
+  const where = services.some(({ name }) => name === database) ? keyOf(database) : database;
+  return `its new image may have migrated the database (${where}): ${edit}`;
+}
 
 /** One warning for each cause that keeps `onFailure: Rollback` from returning the whole stack. */
-export function rollbackGapsIn({ name, onFailure, edition = 1 }: StackDeclaration, file: StackFile): readonly string[] {
+export function rollbackGapsIn(stack: StackDeclaration, file: StackFile): readonly string[] {
+  const { name, onFailure, edition = 1 } = stack;
   if (onFailure !== 'Rollback') return [];
   function causesOf(key: string): readonly string[] {
     const service = serviceFactsOf(name, key, file);
     if (isOneShot(file.services[key]?.deploy ?? {}))
       return isDeclaredCompatible(service) ? [] : [`a job may have migrated data: ${COMPATIBLE_ADVICE}`];
-    const { mounts, database } = risksOf(key, file, name);
+    const { mounts, database } = risksOf({ key, file, stack, previous: undefined });
     const unreadable = isDatabase(service)
       ? NO_OLDER_DATABASE
       : `an older version may not read its volumes: ${PLAIN_FILES_ADVICE}`;

@@ -1,5 +1,9 @@
+import { userOf } from '../model/data/data-users.ts';
+import { versionedMountsOf } from '../model/restart-risks.ts';
 import type { ServiceSettings } from '../model/stack.ts';
 import { digestOf } from '../model/swarm/spec-fields.ts';
+import { namesDatabase } from './database-settings.ts';
+import { serviceFactsOf } from './service-data.ts';
 import type { StackFile } from './stack-file.ts';
 import { isEnvFileName } from './translate/content.ts';
 
@@ -38,7 +42,16 @@ export function settingsOf(stack: string, key: string, file: StackFile): Service
     ...Object.entries(others).filter(([field]) => isCompared(field)),
     ...Object.entries(deploy ?? {}).map(([field, value]) => [`deploy.${field}`, value] as const),
   ];
+  const hasVersionedData = versionedMountsOf(userOf(serviceFactsOf(stack, key, file))).length > 0;
   return Object.fromEntries(
-    settings.map(([name, value]) => [name, { digest: digestOf(value ?? null), isSecret: isSecret(name, value) }]),
+    settings.map(([name, value]) => [
+      name,
+      {
+        digest: digestOf(value ?? null),
+        isSecret: isSecret(name, value),
+        ...(namesDatabase(name, value) && { namesDatabase: true }),
+        ...(name === 'volumes' && hasVersionedData && { hasVersionedData }),
+      },
+    ]),
   );
 }

@@ -1,5 +1,6 @@
 import { durationMs } from '../model/cluster-spec/duration.ts';
 import type { StackDeclaration } from '../model/cluster-spec/stacks-schema.ts';
+import { DEFAULT_WATCH } from '../model/deployment.ts';
 import { type FailedRelease, failedReleaseOf } from './failed-releases.ts';
 import { localSourcesIn, storageFactsOf } from './service-data.ts';
 import { dependenciesOf } from './service-needs.ts';
@@ -18,6 +19,7 @@ interface Deploy {
   readonly mode?: string;
   readonly replicas?: number;
   readonly labels?: Readonly<Record<string, string>>;
+  readonly restart_policy?: { readonly condition?: string };
   readonly update_config?: { readonly order?: string };
 }
 
@@ -47,8 +49,8 @@ export function updateGapsIn(
 }
 
 /**
- * For the plan of `skep deploy`: for each service that answers requests, whether its releases have a gap, and what happens
- * if one fails. A worker gets a line only if it lacks the `depends_on` that would let skep restart it.
+ * For the plan of `skep deploy`: whether the releases of each service that answers requests have a gap, and what happens
+ * if a release of such a service or of a worker fails. No text names its service, so that the plan can group them.
  * @param previous the stack's files before this release
  */
 export function describeReleases(
@@ -58,12 +60,12 @@ export function describeReleases(
 ): readonly { readonly key: string; readonly text: string }[] {
   if ((stack.edition ?? 1) < 2) return [];
   return Object.entries(file.services).flatMap(([key, service]) => {
-    if (isJob(service)) return [];
-    const failure = failedReleaseOf(key, file, stack, previous);
     const isExposed = stack.routes?.some((route) => route.service === key) || (service.ports ?? []).length > 0;
-    if (isExposed || (answersRequests(key, file, stack) && !isDeclaredDatabase(service, file)))
-      return { key, text: `${describeGap(key, file, stack)}; ${describeFailure(failure)}` };
-    return failure.outcome === 'Down' && failure.job ? { key, text: describeFailure(failure) } : [];
+    if (isJob(service) || (!isExposed && isDeclaredDatabase(service, file))) return [];
+    const { early, late } = failedReleaseOf(key, file, stack, previous);
+    const kept = early.outcome === 'Keep' ? '; if that fails to start, the old task keeps serving' : '';
+    const gap = isExposed || answersRequests(key, file, stack) ? [`${describeGap(key, file, stack)}${kept}`] : [];
+    return [...gap, describeFailure(early, late, stack)].map((text) => ({ key, text }));
   });
 }
 
@@ -80,10 +82,43 @@ function describeGap(key: string, file: StackFile, stack: StackDeclaration): str
     : `no downtime only if ${clients.join(', ')} resolves its name again, because dnsrr changes its address: nginx needs a resolver for that, see docs/guides/nginx.md`;
 }
 
-function describeFailure({ outcome, because, job, unless }: FailedRelease): string {
-  if (outcome === 'Keep') return 'if a release fails, the old task keeps serving';
-  if (outcome === 'Down') return `${STAYS_DOWN}, because ${because}`;
-  return `if a release fails${job ? ` after job ${job} has run` : ''}, the previous version restarts${unless ? `, unless ${unless}` : ''}`;
+/** What happens once the old task has stopped. */
+function describeFailure(
+  early: FailedRelease,
+  late: FailedRelease,
+  { watch = DEFAULT_WATCH }: StackDeclaration,
+): string {
+  if (late.outcome === 'Restart')
+    return `if a release leaves it down, or keeps crashing within ${watch}, ${describeRestart(late)}`;
+  const stays = `${STAYS_DOWN}, because ${late.because}`;
+  return early.outcome === 'Restart'
+    ? `if it fails to start, ${describeRestart(early)}; after that, ${stays}`
+    : `once the old task has stopped, ${stays}`;
+}
+
+function describeRestart({ job, assumesNoDatabase, unless }: FailedRelease): string {
+  return [
+    'the previous version restarts',
+    ...(job ? [`assuming that job ${job} runs and nothing else changes the database`] : []),
+    ...(assumesNoDatabase ? ['assuming that it has no database'] : []),
+    ...(unless ? [`unless ${unless}`] : []),
+  ].join(', ');
+}
+
+/**
+ * For a cluster with agents, which cannot tell what has stopped a task: the services that stay down if Docker stops them
+ * and they exit with 0. See `isStoppedServer`.
+ */
+export function describeUnrestarted(
+  stack: StackDeclaration,
+  { services }: StackFile,
+): ReturnType<typeof describeReleases> {
+  const text = 'it may stay down after a restart of Docker: unless it is meant to finish, set restart: unless-stopped';
+  return Object.entries(services).flatMap(([key, service]) => {
+    const isExposed = stack.routes?.some((route) => route.service === key) || (service.ports ?? []).length > 0;
+    const { restart_policy: policy } = (service.deploy ?? {}) as Deploy;
+    return policy?.condition === 'on-failure' && !isExposed && !isJob(service) ? { key, text } : [];
+  });
 }
 
 function zeroDowntimeAdviceFor(service: ComposeService): readonly string[] {

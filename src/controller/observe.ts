@@ -1,9 +1,10 @@
 import type { Clock } from '../base/clock.ts';
-import type { Result } from '../base/result.ts';
+import { ok, type Result } from '../base/result.ts';
 import type { ClusterName } from '../model/ids.ts';
 import type { Machine, Observed } from '../model/observed.ts';
 import type { Problem } from '../model/problem.ts';
 import type { ClusterRecord } from '../model/record.ts';
+import { withRoutedServers } from '../model/service/stopped-server.ts';
 import type { SwarmView } from '../model/swarm/swarm-view.ts';
 import type { Provider } from '../providers/provider.ts';
 import type { ClusterDocument, ClusterRef } from '../providers/refs.ts';
@@ -21,9 +22,10 @@ export async function observe(
     provider.hostCapacity?.(signal) ?? null,
   ]);
   const machines: readonly Machine[] = infrastructure.ok ? infrastructure.value.machines : [];
-  const swarm: Result<SwarmView | null, Problem> = infrastructure.ok
+  const reported: Result<SwarmView | null, Problem> = infrastructure.ok
     ? await provider.swarm.observe(ref, machines, signal)
     : infrastructure;
+  const swarm = reported.ok && reported.value ? ok(withRoutedServers(reported.value, ref.spec.spec.stacks)) : reported;
   const recordTable = record.ok && record.value === null && provider.records.table;
   const observed = { cluster: ref.cluster, now: clock.now(), record, infrastructure, swarm, host };
   return recordTable ? { ...observed, recordTable } : observed;

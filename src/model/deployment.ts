@@ -12,6 +12,9 @@ import { flag, optional, type Stored } from './stored.ts';
  */
 export const DEPLOYMENT_PHASES = ['check', 'submit', 'settle', 'watch', 'done'] as const;
 
+/** The length of the phase `watch`, unless the stack's entry sets it. */
+export const DEFAULT_WATCH = '5m';
+
 /** `UpdateStopped`: Docker paused the update, or rolled it back. */
 export const FAILURE_REASONS = ['UpdateStopped', 'JobFailed', 'Timeout', 'Crashed', 'CheckFailed'] as const;
 export type FailureReason = (typeof FAILURE_REASONS)[number];

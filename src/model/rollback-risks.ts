@@ -19,6 +19,7 @@ export function risksOf({ steps, jobs = [] }: Pick<RollbackTarget, 'steps'> & Pa
     ...clause(namesOf(steps.filter(({ action }) => action === 'run')), (names) => `job ${names} would run`),
     ...clause(namesOf(reimaged), (names) => `${names} has data and would restart with an image that may not read it`),
     ...clause(namesOf(restarted), (names) => `${names} has data and would restart`),
+    ...clause(namesOf(withData('create')), (names) => `${names} would start again on data that it may not read`),
     ...clause(namesOf(withData('remove')), (names) => `${names} has data and would be removed (its volumes remain)`),
     ...clause(
       namesOf(steps.filter(({ database }) => database)),

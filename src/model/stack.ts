@@ -109,7 +109,16 @@ export interface DesiredService {
 export const MIN_PATIENCE_MS = 30_000;
 
 /** Setting, such as `variable DB_HOST` → what the planner knows of its value. */
-export type ServiceSettings = Readonly<Record<string, { readonly digest: string; readonly isSecret: boolean }>>;
+export type ServiceSettings = Readonly<Record<string, Setting>>;
+
+interface Setting {
+  readonly digest: string;
+  readonly isSecret: boolean;
+  /** True: it may lead to a database, which need not be in the cluster. */
+  readonly namesDatabase?: true;
+  /** For `volumes`: another version may convert what one of them has. */
+  readonly hasVersionedData?: true;
+}
 
 /** By the hash of a service's version. */
 export type ServiceVersions = Readonly<Record<string, ServiceSettings>>;

@@ -20,7 +20,7 @@ export function snapshotOf(world: World | null): ClusterSnapshot {
   const manager = world.machines.find((m) => m.membership?.node === swarm?.leader) ?? world.machines[0];
   return {
     machines: world.machines.map((machine) => viewMachine(world, machine)),
-    swarm: swarm && manager ? viewSwarm(swarm, manager) : null,
+    swarm: swarm && manager ? viewSwarm(world, swarm, manager) : null,
     record: world.record,
   };
 }

@@ -1,6 +1,7 @@
 import { describe, expect, it } from 'vitest';
+import { groupedBy } from '../../src/base/grouped-by.ts';
 import { rollbackGapsIn } from '../../src/compose/failed-releases.ts';
-import { describeReleases } from '../../src/compose/update-gaps.ts';
+import { describeReleases, describeUnrestarted } from '../../src/compose/update-gaps.ts';
 import { stacksSchema } from '../../src/model/cluster-spec/stacks-schema.ts';
 import { renderedProject } from './support/rendered-project.ts';
 
@@ -9,6 +10,10 @@ const healthcheck = { test: ['CMD', 'curl', 'http://localhost:8000/'] };
 const volumes = ['uploads:/media'];
 const labelled = (labels: object) => ({ deploy: { labels } });
 const PLAIN = { 'skep.plain-files': 'true' };
+
+/** One line for each service. */
+const linesOf = (texts: ReturnType<typeof describeReleases>) =>
+  [...groupedBy(texts, ({ key }) => key)].map(([key, own]) => `${key}: ${own.map(({ text }) => text).join('; ')}`);
 
 async function rendered(web: object, fields: object = ROUTED, others: object = {}) {
   const written = { name: 'shop', format: 'Compose', edition: 2, compose: ['compose.yaml'], ...fields };
@@ -23,7 +28,9 @@ async function rendered(web: object, fields: object = ROUTED, others: object = {
     web: file.services.web,
     update: file.services.web?.deploy?.update_config,
     startup: desired.services.find(({ name }) => name === 'shop_web')?.startup,
-    plan: describeReleases(entry, file).map(({ key, text }) => `${key}: ${text}`),
+    plan: linesOf(describeReleases(entry, file)),
+    entry,
+    file,
     rollbackGaps: rollbackGapsIn(entry, file),
   };
 }
@@ -72,9 +79,9 @@ describe('a service of edition 2', () => {
     expect([update, plan]).toEqual([undefined, [expect.stringMatching(reason)]]);
   });
 
-  it('stops its old task first if it is a worker, which the plan does not list', async () => {
+  it('stops its old task first if it is a worker, whose gap the plan does not mention', async () => {
     const { update, plan } = await rendered({ healthcheck }, {});
-    expect([update, plan]).toEqual([undefined, []]);
+    expect([update, plan]).toEqual([undefined, [expect.not.stringContaining('downtime')]]);
   });
 
   it('keeps the order of its file, and its other settings', async () => {
@@ -93,18 +100,24 @@ describe('a service of edition 2', () => {
 describe('the plan for a failed release', () => {
   const fields = { ...ROUTED, onFailure: 'Rollback' };
   const db = { image: 'postgres:17', volumes: ['/srv/db:/var/lib/postgresql/data'] };
-  const migrate = { image: 'web' };
+  const migrate = { image: 'web', depends_on: ['db'] };
+  const job = { image: 'job', deploy: { mode: 'replicated-job' } };
   const afterJob = { depends_on: { migrate: { condition: 'service_completed_successfully' } } };
 
   it.each<[string, object, object, RegExp]>([
-    ['a health check', { healthcheck }, { db }, /the old task keeps serving$/],
-    ['no database', {}, {}, /fails, the previous version restarts$/],
-    ['only scratch data', { volumes: ['uploads:/tmp'] }, {}, /the previous version restarts$/],
+    [
+      'a health check',
+      { healthcheck },
+      { db },
+      /the old task keeps serving; once the old task has stopped, .* stays down/,
+    ],
+    ['no database', {}, {}, /within 5m, the previous version restarts, assuming that it has no database$/],
+    ['only scratch data', { volumes: ['uploads:/tmp'] }, {}, /the previous version restarts, assuming/],
     [
       'plain files and a job',
       { volumes, ...labelled(PLAIN), ...afterJob },
       { db, migrate },
-      /after job migrate has run, the/,
+      /restarts, assuming that job migrate runs and nothing else changes the database$/,
     ],
     ['compatible migrations', labelled({ 'skep.backward-compatible': 'true' }), { db }, /version restarts$/],
     [
@@ -115,6 +128,20 @@ describe('the plan for a failed release', () => {
     ],
     ['a stock proxy image', { image: 'nginx:1.25-alpine' }, { db }, /version restarts$/],
     ['a database and no job', {}, { db }, /stays down .* may have migrated the database/],
+    ['a job that only copies assets', afterJob, { db, migrate: job }, /stays down .* add db to that job's depends_on$/],
+    [
+      'a later job',
+      afterJob,
+      { db, migrate, drop: { ...job, depends_on: ['web'] } },
+      /fails to start, the previous version restarts.*after that, .* job drop runs after it/,
+    ],
+    ['an API key', { environment: { STRIPE_KEY: 'a' } }, {}, /restarts, assuming that it has no database, unless/],
+    [
+      'an external database',
+      { environment: { DB_HOST: 'rds' } },
+      {},
+      /stays down .*variable DB_HOST.*backward-compatible/,
+    ],
   ])('says what happens to a service with %s', async (_, keys, others, line) => {
     expect((await rendered(keys, fields, others)).plan).toEqual([expect.stringMatching(line)]);
   });
@@ -129,8 +156,8 @@ describe('the plan for a failed release', () => {
       { name: 'base', compose: ['base.yaml'] },
       { name: 'shop', format: 'Compose', edition: 2, compose: ['compose.yaml'], after: ['base'], ...fields },
     ]);
-    expect(entry && describeReleases(entry, { services: { web: { image: 'web' } } })).toEqual([
-      { key: 'web', text: expect.stringMatching(/restarts, unless stack base has a database$/) },
+    expect(entry && linesOf(describeReleases(entry, { services: { web: { image: 'web' } } }))).toEqual([
+      expect.stringMatching(/restarts, .*unless stack base has a database$/),
     ]);
   });
 
@@ -138,13 +165,29 @@ describe('the plan for a failed release', () => {
     expect((await rendered({})).plan).toEqual([expect.stringMatching(/stays down .*onFailure: Rollback/)]);
   });
 
-  it('advises a worker to depend on the job, after which it has no line', async () => {
-    const linesOf = async (keys: object) =>
-      (await rendered(afterJob, fields, { db, migrate, worker: { image: 'web', ...keys } })).plan.slice(1);
-    expect(await linesOf({})).toEqual([
-      expect.stringMatching(/^worker: a failed release stays down .*migrate.*depends_on/),
+  it('advises a worker to depend on the job, after which it restarts', async () => {
+    const lineOf = async (keys: object) =>
+      (await rendered(afterJob, fields, { db, migrate, worker: { image: 'web', ...keys } })).plan[1];
+    expect(await lineOf({})).toMatch(/^worker: .*a failed release stays down .*add migrate to its depends_on/);
+    expect(await lineOf(afterJob)).toMatch(/^worker: .*the previous version restarts/);
+  });
+
+  it.each<[string, object, object, RegExp]>([
+    ['does not run the job', { image: 'web:2' }, { old: { image: 'redis' } }, /stays down .* may have migrated/],
+    ['keeps the image', { command: ['serve'] }, { old: { image: 'redis' } }, /the previous version restarts$/],
+    ['removes a service', { command: ['serve'] }, {}, /restarts; after that, .* removes old/],
+  ])('describes this release, which %s', async (_, keys, others, line) => {
+    const before = await rendered(afterJob, fields, { db, migrate, old: { image: 'redis' } });
+    const after = await rendered({ ...afterJob, ...keys }, fields, { db, migrate, ...others });
+    expect(linesOf(describeReleases(after.entry, after.file, before.file))[0]).toMatch(line);
+  });
+
+  it('advises restart: for a service that agents could not tell from a script, until it has that', async () => {
+    const others = { worker: { image: 'web' }, mail: { image: 'web', restart: 'unless-stopped' }, job };
+    const { entry, file } = await rendered({}, fields, others);
+    expect(linesOf(describeUnrestarted(entry, file))).toEqual([
+      expect.stringMatching(/^worker: .*restart: unless-stopped$/),
     ]);
-    expect(await linesOf(afterJob)).toEqual([]);
   });
 });
 

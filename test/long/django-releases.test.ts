@@ -84,7 +84,9 @@ it('the label that the plan suggests removes the gap', async () => {
   const override = JSON.parse(await read('compose.skep.yaml'));
   override.services.web.deploy.labels = { 'skep.plain-files': 'true' };
   await project.write('compose.skep.yaml', JSON.stringify(override));
-  expect(await release('Good', '3', { code: 0, served: '3' }, [DIRECT, THROUGH_NGINX])).toContain('web: no downtime');
+  expect(await release('Good', '3', { code: 0, served: '3' }, [DIRECT, THROUGH_NGINX])).toMatch(
+    /\bweb(, nginx)?: no downtime/,
+  );
 });
 
 it('a release with a migration fails no request', async () => {

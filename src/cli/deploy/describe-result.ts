@@ -1,6 +1,7 @@
 import { shellQuote } from '../../base/shell-quote.ts';
 import { buildIn } from '../../compose/built-images.ts';
 import { SKEP } from '../../model/commands.ts';
+import { DEFAULT_WATCH } from '../../model/deployment.ts';
 import { specHashOf } from '../../model/desired.ts';
 import { shortCommit } from '../../model/image-names.ts';
 import { hasDigest } from '../../model/image-reference.ts';
@@ -38,6 +39,7 @@ export async function describeResult(plan: DeployPlan, services: readonly Servic
   // An operator who was asked about the override has decided.
   const override = project.existing || request.isPrompted ? undefined : overrideWarningOf(plan);
   return [
+    ...(!isUnchanged && after?.lastHealthy && after.deployment?.phase === 'watch' ? [describeWatch(plan)] : []),
     `${isUnchanged ? 'Nothing changed. ' : ''}Stack ${project.name} is running on ${request.cluster}${commit}.`,
     ...(isUnchanged ? [] : describeServiceResults(services)),
     ...[...sites, ...own].map((endpoint) => `  ${endpoint}`),
@@ -51,6 +53,9 @@ export async function describeResult(plan: DeployPlan, services: readonly Servic
     ...(override ? [`Warning: ${override}`] : []),
   ];
 }
+
+const describeWatch = ({ request, stack: { watch = DEFAULT_WATCH } }: DeployPlan): string =>
+  `The controller watches this release for ${watch}. To wait for its verdict: ${SKEP.waitForWatch(request.cluster, watch)}`;
 
 /** The plan shows this warning only once, but any later run may be meant to deploy new code. */
 function describeUnbuilt({ loaded, stack }: DeployPlan): readonly string[] {

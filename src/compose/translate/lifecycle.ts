@@ -189,20 +189,21 @@ function restartPolicyOf(context: ServiceContext, isJob: boolean, hasCheck: bool
   if (written !== '' && (wanted === undefined || !/^\d*$/.test(attempts ?? '')))
     refuse(field, `${field} must be one of ${[...CONDITIONS.keys()].join(', ')}`);
   // With on-failure, a server that Swarm stops as unhealthy may exit with 0, and is then never replaced.
+  // This default is frozen, because another policy would restart tasks. `isStoppedServer` covers the other servers.
   const hasPorts = (service.ports ?? []).length > 0;
-  const isServer = !isJob && (hasCheck || hasPorts) && !(translation.edition >= 2 && mayFinish(context));
-  let condition = isServer ? 'any' : (wanted ?? (isJob ? 'none' : 'on-failure'));
+  const restartsAlways = !isJob && (hasCheck || hasPorts) && !(translation.edition >= 2 && mayFinish(context));
+  let condition = restartsAlways ? 'any' : (wanted ?? (isJob ? 'none' : 'on-failure'));
   if (isJob && condition === 'any') {
     condition = 'on-failure';
     warn(field, 'a job is restarted only if it fails');
   } else if (!isJob && wanted === 'none')
     warn(
       field,
-      isServer
+      restartsAlways
         ? 'a service with ports or a health check is always restarted'
         : 'a service that is never restarted does not return after a drain or a reboot',
     );
-  else if (isServer && wanted === 'on-failure' && !isExposed(context) && !isAwaitedAs('service_healthy', context))
+  else if (restartsAlways && wanted === 'on-failure' && !isExposed(context) && !isAwaitedAs('service_healthy', context))
     warn(
       field,
       'a service with a health check is restarted even after it succeeds: if it is meant to finish, set healthcheck.disable: true',

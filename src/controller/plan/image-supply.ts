@@ -46,14 +46,14 @@ const imagesInUse = ({ swarm, stacks }: LiveSituation): readonly string[] =>
 
 /**
  * The shipped images that every node should have, so that any node can start a task or a rollback: those in use, those
- * of each stack's newest rollback target, and those that a deployment replaces, until it has succeeded. A release lists
- * only the images that no longer run.
+ * of each stack's newest rollback target, and those that a deployment replaces, until it has succeeded and nothing
+ * can be withdrawn. A release lists only the images that no longer run.
  */
 function imagesToSupply(situation: LiveSituation): readonly string[] {
   const records = Object.values(situation.record.deployments ?? {});
   const targets = records.flatMap((record) => targetsOf(record, record.rollback?.from ?? record.hash).slice(0, 1));
   const changes = records.flatMap(({ deployment }) =>
-    deployment && deployment.result !== 'Succeeded' ? Object.values(deployment.services) : [],
+    Object.values(deployment?.services ?? {}).filter(({ serving }) => serving || deployment?.result !== 'Succeeded'),
   );
   return shippedAmong([
     ...imagesInUse(situation),

@@ -37,6 +37,7 @@ import { planPorts } from './services/ports.ts';
 import { planClusterRebalance } from './services/rebalance.ts';
 import { isEmpty, isLive, labelHold, merge, type Situation } from './situation.ts';
 import { planStacks } from './stacks/stacks.ts';
+import { planStoppedServers } from './stacks/stopped-servers.ts';
 
 /**
  * Decides which nodes leave (unhealthy, outdated, surplus or about to be terminated) and which stay. `counted` has the
@@ -118,6 +119,7 @@ export function planActiveCluster(fullSituation: Situation): Omit<Plan, 'differe
       backups?.requeueAfterMs ?? null,
       jobs?.requeueAfterMs ?? null,
       networkRepair.requeueAfterMs,
+      workloads.restarts.requeueAfterMs,
       faultRecheckMs(situation, outages),
     ),
   };
@@ -199,13 +201,15 @@ function planWorkloads(fullSituation: Situation, ready: boolean, missingDataStep
   const dataSteps = [...missingDataSteps, ...(backups?.steps ?? [])];
   const stacks = planStacks(fullSituation, ready || fullSituation.record.firstReadyAt !== null, dataSteps);
   const jobs = planJobs(fullSituation, stacks);
+  const restarts = planStoppedServers(fullSituation, [...stacks.steps, ...dataSteps]);
   const steps = [
     ...stacks.steps,
+    ...restarts.steps,
     ...(jobs?.steps ?? []),
     ...dataSteps,
     ...(isLive(fullSituation) ? listingSteps(stacks.needsListing, fullSituation) : []),
   ];
-  return { steps, stacks, jobs, backups };
+  return { steps, stacks, jobs, backups, restarts };
 }
 type WorkloadsPlan = ReturnType<typeof planWorkloads>;
 
@@ -215,7 +219,7 @@ function recordUpdatesOf(
   fullSituation: Situation,
   { corrections, health, rollout, restarts, sizePlan }: NodesPlan,
   { ready, steps, rebalancePlan, networkRepair }: SwarmPlan,
-  { stacks, jobs, backups }: WorkloadsPlan,
+  { stacks, jobs, backups, restarts: servers }: WorkloadsPlan,
 ): RecordUpdates {
   const { record, infrastructure } = situation;
   const isCorrected = corrections !== null && isEmpty(corrections) && infrastructure.shared.state === 'ready';
@@ -223,7 +227,12 @@ function recordUpdatesOf(
     ready,
     // Until the cluster is first Ready, this is persisted together with readiness, in one write.
     applied: ready || (record.firstReadyAt !== null && isCorrected),
-    corrected: [...(corrections?.corrected ?? []), ...networkRepair.corrected, ...stacks.corrected],
+    corrected: [
+      ...(corrections?.corrected ?? []),
+      ...networkRepair.corrected,
+      ...stacks.corrected,
+      ...servers.corrected,
+    ],
     health,
     rollout,
     rebalance: rebalancePlan.next,

@@ -70,6 +70,7 @@ import { type PlanFacts, type Situation, situationOf, sortObserved } from './sit
  *    - **Stacks**: deploy changed stacks and evaluate their health. The Docker CLI runs in the background, and a later
  *      observation reports the result. The label `skep.deployed` holds each service's declared hash, so nothing is
  *      redeployed after a crash. `stacks/stacks.ts`
+ *    - **Stopped servers**: restart the services of stacks that Docker stopped with code 0. `stacks/stopped-servers.ts`
  *    - **Data**: record which disk has each volume. Its gate admits the deployments. `data/advance.ts`, `data/admit.ts`
  *    - **Fencing**: pause a node that is down with a database, until its old container has exited. `data/fencing.ts`
  *    - **Jobs**: start scheduled jobs that are due. Each run is persisted before it starts. `jobs/jobs.ts`

@@ -2,25 +2,44 @@ import { blockedCause, isBlockable } from '../../model/service/blocked.ts';
 import type { ServiceStatus } from '../../model/status/service-status.ts';
 import type { ClusterStatus } from '../../model/status/status.ts';
 import { servicesOf } from '../plan/stacks/diff/differences.ts';
-import { requiredBy } from '../plan/stacks/health/outages.ts';
+import { excusedUntil } from '../plan/stacks/health/crashes.ts';
+import { requiredBy, type StackServices } from '../plan/stacks/health/outages.ts';
 import type { StatusInput } from './status-input.ts';
 
 const isUnavailable = ({ running, declared, isHanging }: ServiceStatus): boolean =>
   isHanging === true || (running === 0 && (declared ?? 0) > 0);
 
+function stackOf(name: string | undefined, { observed, desired }: StatusInput): StackServices | null {
+  const swarm = observed.swarm.ok ? observed.swarm.value : null;
+  const declared = desired?.spec.spec.stacks?.find((other) => other.name === name);
+  const files = observed.stacks?.find((other) => other.name === name)?.desired;
+  if (!swarm || !declared || !files?.ok) return null;
+  return { declared, desired: files.value, liveServices: servicesOf(declared.name, swarm), situation: { swarm } };
+}
+
+/** Drops the cause of a service that runs again, and that crashed only until what it needs had started, as in a boot. */
+export function withoutStartupCrashes<T extends Pick<ClusterStatus, 'services'>>(current: T, input: StatusInput): T {
+  const services = current.services?.map((service): ServiceStatus => {
+    const { cause, ...recovered } = service;
+    if (cause?.reason !== 'Crashed' || service.update || service.running < (service.declared ?? 1)) return service;
+    const stack = stackOf(service.stack, input);
+    const live = stack?.liveServices.find(({ name }) => name === service.name);
+    const lastCrashAt = live?.deployment?.crashedAt?.at(-1);
+    if (!stack || !live || lastCrashAt === undefined) return service;
+    const until = excusedUntil(live, stack);
+    return Number.isFinite(until) && lastCrashAt <= until ? recovered : service;
+  });
+  return services ? { ...current, services } : current;
+}
+
 /** Names the unavailable service that a failing one needs, so that the failing one does not get the blame. */
 export function withBlockers<T extends Pick<ClusterStatus, 'services'>>(current: T, input: StatusInput): T {
   const { services } = current;
-  const { observed, desired } = input;
-  const swarm = observed.swarm.ok ? observed.swarm.value : null;
-  if (!services?.some(isUnavailable) || !swarm) return current;
+  if (!services?.some(isUnavailable)) return current;
 
   const unavailableNeedsOf = ({ name, stack = '' }: ServiceStatus): readonly ServiceStatus[] => {
-    const declared = desired?.spec.spec.stacks?.find((other) => other.name === stack);
-    const files = observed.stacks?.find((other) => other.name === stack)?.desired;
-    if (!declared || !files?.ok) return [];
-    const stackFacts = { declared, desired: files.value, liveServices: servicesOf(stack, swarm), situation: { swarm } };
-    const required = requiredBy(name, stackFacts).map((service) => service.name);
+    const facts = stackOf(stack, input);
+    const required = facts ? requiredBy(name, facts).map((service) => service.name) : [];
     return services.filter((other) => required.includes(other.name) && isUnavailable(other));
   };
   const explained = services.map((service): ServiceStatus => {

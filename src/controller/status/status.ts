@@ -15,7 +15,7 @@ import { confirmation } from '../plan/lifecycle/deletion-due.ts';
 import { backupHistoryOf } from './backup-history.ts';
 import { backupRequestsOf } from './backup-requests.ts';
 import { anonymousVolumeNotices, backupNotices, backupsOf, missingRepositoryNotices } from './backups.ts';
-import { withBlockers } from './blocked-services.ts';
+import { withBlockers, withoutStartupCrashes } from './blocked-services.ts';
 import { changeOf } from './change.ts';
 import { conditionsOf, messagesOf } from './conditions.ts';
 import { deploymentsOf } from './deployments.ts';
@@ -56,7 +56,8 @@ function statusFileOf(input: StatusInput): StatusFile {
   const backups = backupsOf(input);
   const jobs = jobsOf(input);
   const observedCounts = observedCountsOf(desired, observed, before?.status ?? null);
-  const counts = withDowntime(withBlockers(withRetainedCauses(observedCounts, stacks, input), input), stacks, input);
+  const diagnosed = withRetainedCauses(withoutStartupCrashes(observedCounts, input), stacks, input);
+  const counts = withDowntime(withBlockers(diagnosed, input), stacks, input);
   const driftEntries = driftOf(input);
   const ports = portsStatusOf(observed);
   const notices = [

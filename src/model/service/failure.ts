@@ -54,8 +54,36 @@ const hasFailed = (service: Subject['service'], { state, unhealthy }: TaskDetail
  * Some workers exit with 0 on purpose, and rely on Docker to start them again. A task without an exit code never
  * started or was lost in a reboot, so a successor that runs has recovered.
  */
-const hasCrashed = (service: Subject['service'], task: TaskDetail): boolean =>
+const exitedWithError = (service: Subject['service'], task: TaskDetail): boolean =>
   hasFailed(service, task) && (task.unhealthy === true || (task.exitCode !== null && task.exitCode !== 0));
+
+/**
+ * Whether a restart of the engine or the node may have ended the task. Only the engine's last start is known, so any
+ * task that is older may have been interrupted. If even that is unknown, the exit code of a reboot decides. PHP, for
+ * example, has the same code after a fatal error, so it counts as a crash if it is close to another one.
+ */
+function isLikelyReboot(service: Subject['service'], task: TaskDetail, replica: Replica): boolean {
+  if (task.engineRestart) return task.engineRestart !== 'before';
+  if (task.unhealthy || task.oomKilled) return false;
+  const isNearbyError = (other: TaskDetail): boolean =>
+    other !== task &&
+    other.isCurrentSpec &&
+    exitedWithError(service, other) &&
+    Math.abs(task.changedAt - other.changedAt) < CRASH_LOOP_MS;
+  return task.exitCode === REBOOT_EXIT_CODE && !replica.some(isNearbyError);
+}
+
+/** The one definition of a crash, for deployments, the diagnosis and alerts. */
+const hasCrashed = (service: Subject['service'], task: TaskDetail, replica: Replica): boolean =>
+  exitedWithError(service, task) && !isLikelyReboot(service, task, replica);
+
+/** The tasks of the service's current version that have crashed, in the order of their exits. Empty for a job. */
+export function crashedTasksOf({ service, tasks }: Pick<Subject, 'service' | 'tasks'>): readonly TaskDetail[] {
+  if (isJobService(service)) return [];
+  return [...groupedBy(tasks, ({ name }) => name).values()]
+    .flatMap((replica) => replica.filter((task) => task.isCurrentSpec && hasCrashed(service, task, replica)))
+    .sort((a, b) => a.changedAt - b.changedAt);
+}
 
 /**
  * The last exit of a replica that keeps stopping, although it is in no crash loop: it crashes too rarely, or exits with 0.
@@ -85,9 +113,11 @@ export function recurringCrashOf(
       ? replica.filter((task) => task.isCurrentSpec && hasFailed(service, task))
       : [];
     const lateCrashes = failed.filter(
-      (task) => hasCrashed(service, task) && task.changedAt - task.createdAt >= CRASH_LOOP_MS,
+      (task) => hasCrashed(service, task, replica) && task.changedAt - task.createdAt >= CRASH_LOOP_MS,
     );
-    const cleanExits = failed.filter((task) => task.state === 'complete' && !failsHealthCheck);
+    const cleanExits = failed.filter(
+      (task) => task.state === 'complete' && !failsHealthCheck && !isLikelyReboot(service, task, replica),
+    );
     return (
       lastOfSeries(lateCrashes, RECURRING_CRASHES.count, RECURRING_CRASHES.ms) ??
       lastOfSeries(cleanExits, 2, isOftenDown(replica, cleanExits) ? RECURRING_CRASHES.ms : CRASH_LOOP_MS) ??
@@ -132,24 +162,14 @@ function failureOfReplica(
   const successors = replica.filter((task) => isDesired(task) && task.createdAt >= last.createdAt);
   // After a failed start-first update, the slot's desired task is older than the failed one.
   if (successors.length === 0) return replica.some(isDesired) || isMissing(subject, last, replicas) ? last : null;
-  if (isLikelyReboot(service, last, earlier)) return null;
+  if (isLikelyReboot(service, last, replica)) return null;
   const isRepeated =
     now !== undefined &&
     earlier?.isCurrentSpec &&
     Math.max(last.changedAt - earlier.changedAt, now - last.changedAt) < CRASH_LOOP_MS;
   if (successors.some(isServing))
-    return isRepeated && hasCrashed(service, earlier) && hasCrashed(service, last) ? last : null;
+    return isRepeated && hasCrashed(service, earlier, replica) && hasCrashed(service, last, replica) ? last : null;
   return isRepeated || !isContainerLost(last) ? last : null;
-}
-
-/** PHP, for example, has the same exit code after a fatal error, so the code counts as a crash if it soon follows another. */
-function isLikelyReboot(service: Subject['service'], last: TaskDetail, earlier: TaskDetail | undefined): boolean {
-  if (last.exitCode !== REBOOT_EXIT_CODE || last.unhealthy || last.oomKilled) return false;
-  return !(
-    earlier?.isCurrentSpec &&
-    hasCrashed(service, earlier) &&
-    last.changedAt - earlier.changedAt < CRASH_LOOP_MS
-  );
 }
 
 /** Docker keeps the history of replicas that it no longer wants: after a scale-down, or on a drained node. */

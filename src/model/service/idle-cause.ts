@@ -30,5 +30,5 @@ export function idleCauseOf({ service, tasks, nodes }: ServiceInspection, now: n
 export const notRestartedCause = (restart: string): Cause => ({
   reason: 'Exited',
   message: `its process exited with code 0, and the restart condition ${restart} does not restart it`,
-  nextStep: 'set deploy.restart_policy.condition: any',
+  nextStep: 'set deploy.restart_policy.condition: any, or with format: Compose, restart: unless-stopped',
 });

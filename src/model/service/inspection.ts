@@ -67,7 +67,15 @@ export interface TaskDetail {
   readonly oomKilled?: true;
   /** Present only if Docker stopped the task because its health check failed. */
   readonly unhealthy?: true;
+  /** Omitted unless the task has exited, and its node has reported this. */
+  readonly engineRestart?: EngineRestart;
 }
+
+/**
+ * When the engine of an exited task's node last started: `before` the task's container did, `during` the task, which
+ * it has therefore interrupted, or `after` the task's exit. That is also assumed if its container is gone.
+ */
+export type EngineRestart = 'before' | 'during' | 'after';
 
 /** What only the engine on a task's node knows. */
 export interface ContainerState {

@@ -25,12 +25,20 @@ export interface RestartPlan {
   readonly pin: readonly string[];
 }
 
-/** Decides how to restart a service, or why that is not safe. Pure. */
-export function planRestart(cluster: string, inspection: ServiceInspection): Result<RestartPlan, string> {
+/**
+ * Decides how to restart a service, or why that is not safe. Pure.
+ * @param reported the services in the status. The controller also knows the routes, and what has stopped a task.
+ */
+export function planRestart(
+  cluster: string,
+  inspection: ServiceInspection,
+  reported: readonly { readonly name: string; readonly cause?: { readonly reason: string } | undefined }[] = [],
+): Result<RestartPlan, string> {
   const { service, update, tasks } = inspection;
   const { name, mode, replicas, labels, localData, pluginData = [], anonymousData = [] } = service;
   if (mode.endsWith('-job') || isScheduled(labels)) return fail(`${name} is a job, and a restart would run it again`);
-  if ((service.done ?? 0) > 0 && tasks.every(hasExited))
+  const isStopped = reported.some((other) => other.name === name && other.cause?.reason === 'Exited');
+  if ((service.done ?? 0) > 0 && tasks.every(hasExited) && !isStopped)
     return fail(
       `${name} has run to completion, like a job. To run it again anyway: ${REMEDIATION_COMMANDS.forceUpdate(cluster, name)}`,
     );

@@ -21,7 +21,9 @@ const serviceStepsSchema = z.array(
     database: z
       .string()
       .optional()
-      .describe('In edition 2: a database that its newer image may have migrated, which is a risk; if absent: none'),
+      .describe(
+        'In edition 2: a database, by its service or setting, that its newer image may have migrated, which is a risk; if absent: none',
+      ),
     hasFailed: flag('The version that it would get has failed; if absent: it has not'),
     refusal: z.string().optional().describe('Why skep refuses this step; if absent: it does not'),
   }),

@@ -223,8 +223,12 @@ export interface StackFacts {
   readonly error?: { readonly why: string; readonly at: number; readonly isOfThis?: true };
   /** Tasks that completed and will not be restarted. Omitted if there are none, and for jobs. */
   readonly done?: number;
-  /** Tasks that failed and will not be restarted, if any. */
+  /** Tasks that should still run and will not be restarted, if any. */
   readonly givenUp?: number;
+  /** Those tasks of `done` and `givenUp` that exited with 0, and have the current spec. Omitted by older agents. */
+  readonly cleanExits?: readonly CleanExit[];
+  /** For a one-shot job: when its last task completed, by its node's clock. Omitted by older agents. */
+  readonly completedAt?: number;
   /** Omitted if the service is not scheduled, or no task was created since its last update. */
   readonly run?: RunFacts;
   /** Omitted unless the service is a one-shot job, and by older agents. */
@@ -235,6 +239,16 @@ export interface StackFacts {
   readonly crashedAt?: readonly number[];
   /** The ID of the node of each of these crashes. Omitted by older agents. */
   readonly crashedOn?: readonly string[];
+}
+
+export interface CleanExit {
+  /** When its node reported the exit, in ms since the epoch by that node's clock. */
+  readonly at: number;
+  readonly ranMs: number;
+  /** True: its node still has the container. Otherwise a restart of the engine may have made `at` and `ranMs` too large. */
+  readonly hasContainer?: true;
+  /** True: a restart of its node's engine has stopped it. Agents cannot tell. */
+  readonly isInterrupted?: true;
 }
 
 /** The result of the current version of a one-shot job. */

@@ -145,7 +145,7 @@ function liveDetails(
   const isUpdating = downtime === 'planned' || (service.updating && (downtime !== 'overdue' || counts.running > 0));
   const idleCause = counts.running === 0 ? idleCauseOf(inspection, clock.now()) : null;
   const cause = failingTask ? diagnose(failingTask, nodes) : (idleCause ?? (isHanging ? HANGING : null));
-  const restart = planRestart(metadata.name, inspection);
+  const restart = planRestart(metadata.name, inspection, status.services);
   const exited = newestFirst(tasks.filter(hasExited));
   return {
     ...known,

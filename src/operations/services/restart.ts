@@ -88,7 +88,11 @@ async function sendUpdates(
     if (!inspected.ok) return fail(describeProblem(inspected.problem));
     const { service } = inspected.value;
     // A new pin makes Docker replace a task that is waiting on another node. That update is this restart's own.
-    const planned = planRestart(cluster, prepared === null ? inspected.value : { ...inspected.value, update: null });
+    const planned = planRestart(
+      cluster,
+      prepared === null ? inspected.value : { ...inspected.value, update: null },
+      access.file.status.services,
+    );
     if (!planned.ok) return planned;
     const { dataNodes, pin } = planned.value;
     const protection = dataNodes.length > 0 ? { pin, stopFirst: true } : {};

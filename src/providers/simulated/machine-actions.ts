@@ -20,6 +20,11 @@ export function createMachineActions({ onWorld, onMachine }: ActionHelpers) {
     /** The machine loses power. It can be started again. */
     killMachine: (cluster: ClusterName, id: MachineId) =>
       onMachine(cluster, id, (machine) => halt(machine, 'exited (137)')),
+    /** The machine reboots, or its engine is killed and starts again, too briefly for the swarm to see the node down. */
+    restartEngine: (cluster: ClusterName, id: MachineId, how: 'reboot' | 'kill') =>
+      onMachine(cluster, id, (machine, { at }) => {
+        if (machine.state === 'running') Object.assign(machine, { bootedAt: at }, how === 'kill' && { killedAt: at });
+      }),
     /** An operator shuts the machine down. */
     stopMachine: (cluster: ClusterName, id: MachineId) =>
       onMachine(cluster, id, (machine) => halt(machine, 'exited (0)')),

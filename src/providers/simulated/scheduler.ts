@@ -1,7 +1,7 @@
 import { groupedBy } from '../../base/grouped-by.ts';
 import { meetsConstraints } from '../../model/swarm/constraints.ts';
+import { constrainedNode } from './node-attributes.ts';
 import { memberOf } from './reach.ts';
-import { constrainedNode } from './view.ts';
 import type { WorldService, WorldTask } from './workload.ts';
 import { ENGINE_RESOURCES, type WorldMember, type WorldSwarm } from './world.ts';
 

@@ -34,12 +34,13 @@ export function createServices({ owner, worlds }: SimulatedOptions, clock: Clock
 
   return {
     async inspect(cluster, name) {
-      const found = swarmIn(worlds.read(cluster));
-      if (!found.ok) return found;
+      const world = worlds.read(cluster);
+      const found = swarmIn(world);
+      if (!world || !found.ok) return leaderless();
       const swarm = found.value;
       const stored = swarm.services.find((other) => other.name === name);
       if (!stored) return gone(`service ${name}`);
-      const service = viewService(swarm, stored);
+      const service = viewService(world, swarm, stored);
       return ok({
         service,
         digest: null,

@@ -1,4 +1,3 @@
-import { groupedBy } from '../../base/grouped-by.ts';
 import { canonicalJson, sha256 } from '../../model/hash.ts';
 import { isOneShot } from '../../model/jobs/one-shot.ts';
 import { isScheduled } from '../../model/jobs/schedule.ts';
@@ -6,32 +5,17 @@ import { withoutPinnedNode } from '../../model/policy/pinned-node.ts';
 import { excludedNodesOf, withSurge } from '../../model/policy/surge.ts';
 import { LABEL } from '../../model/swarm/labels.ts';
 import type { JobFacts, RunFacts, StackFacts } from '../../model/swarm/swarm-view.ts';
+import { readExits } from './docker-tasks.ts';
 import { MONITOR_MS } from './times.ts';
 import { matchesServiceSpec, NON_ZERO_EXIT, neverReadyPortsOf, type WorldService, type WorldTask } from './workload.ts';
-import type { WorldSwarm } from './world.ts';
+import type { World, WorldSwarm } from './world.ts';
 
 /** The deployment state of a stack's service, as a real swarm reports it. */
-export function viewStackFacts(swarm: WorldSwarm, service: WorldService, program: string): StackFacts {
+export function viewStackFacts(world: World, swarm: WorldSwarm, service: WorldService, program: string): StackFacts {
   const tasks = swarm.tasks.filter((task) => task.service === service.id);
   const started = tasks.flatMap(({ state, startedAt }) => (state === 'running' && startedAt !== null ? startedAt : []));
   const run = isScheduled(service.labels) ? runFactsOf(service, tasks) : null;
   const job = isOneShot(service) ? jobFactsOf(service, tasks) : null;
-  const isFailing =
-    (service.broken === true && (run === null || run.why !== undefined)) ||
-    service.paused === true ||
-    service.stack?.rolledBack !== undefined;
-  const isOfCurrentSpec = service.broken === true;
-  const completed = job || service.mode.endsWith('job') ? 0 : tasks.filter(({ state }) => state === 'complete').length;
-  const isAbandoned = (slot: readonly WorldTask[]): boolean =>
-    !slot.some((task) => task.desired !== 'shutdown' || task.state === 'complete') && slot.at(-1)?.state === 'failed';
-  const abandoned = [...groupedBy(tasks, ({ slot }) => slot).values()].filter(isAbandoned).length;
-  const crashes = tasks
-    .flatMap((task) =>
-      task.crashedAt !== undefined && matchesServiceSpec(task, service)
-        ? { at: task.crashedAt, on: task.node ?? '' }
-        : [],
-    )
-    .sort((a, b) => a.at - b.at);
   const isUpdating = service.update !== null || service.paused === true;
   const serving = tasks.filter(({ state, desired }) => state === 'running' && desired === 'running');
   const runsOnlyOldTasks = serving.length > 0 && !serving.some((task) => matchesServiceSpec(task, service));
@@ -45,16 +29,7 @@ export function viewStackFacts(swarm: WorldSwarm, service: WorldService, program
       starting && { starting: { since: starting.notBefore, ports: neverReadyPortsOf(starting) ?? [] } }),
     ...(service.paused && !job && { stopped: 'paused' }),
     ...(service.stack?.rolledBack && { stopped: 'rolled back' }),
-    ...(isFailing && {
-      error: {
-        why: service.stack?.rolledBack ?? service.stack?.failure ?? NON_ZERO_EXIT,
-        at: 0,
-        ...(isOfCurrentSpec && { isOfThis: isOfCurrentSpec }),
-      },
-    }),
-    ...(crashes.length > 0 && { crashedAt: crashes.map(({ at }) => at), crashedOn: crashes.map(({ on }) => on) }),
-    ...(completed > 0 && { done: completed }),
-    ...(abandoned > 0 && { givenUp: abandoned }),
+    ...readExits(world, swarm, service, tasks),
     ...(run && { run }),
     ...(job && { job }),
     ...(job?.isService && { forcedUpdates: service.forceUpdate }),

@@ -80,7 +80,7 @@ export function createSwarm({ owner, worlds }: SimulatedOptions): Swarm {
         const machine = engine?.isManager && world?.owner === owner ? machineOf(world, id) : undefined;
         if (!world || !machine || !isReached(machine)) continue;
         const withLeaderResult = swarmWithLeader(world, machine);
-        if (withLeaderResult.ok) return ok(viewSwarm(withLeaderResult.value, machine));
+        if (withLeaderResult.ok) return ok(viewSwarm(world, withLeaderResult.value, machine));
         if (withLeaderResult.problem.kind === 'no-leader') failure = withLeaderResult;
       }
       return failure;

@@ -3,7 +3,7 @@ import { CRASH_LOOP_PERIOD_MS, TASK_START_MS } from './times.ts';
 import type { WorldTask } from './workload.ts';
 
 /** Docker's default `task-history-limit`. */
-const TASK_HISTORY_LIMIT = 5;
+export const TASK_HISTORY_LIMIT = 5;
 
 /** Docker creates a new task for each restart. */
 const idOfAttempt = (id: string, restart: number): string =>

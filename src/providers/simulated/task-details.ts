@@ -2,10 +2,12 @@ import { failingTaskOf, toTaskFailure } from '../../model/service/failure.ts';
 import type { TaskDetail, UpdateState } from '../../model/service/inspection.ts';
 import type { TaskFailure } from '../../model/service/task-failure.ts';
 import type { Member, ServiceView } from '../../model/swarm/swarm-view.ts';
+import { exitHealthOf } from './docker-tasks.ts';
 import { memberOf } from './reach.ts';
+import { tasksOf } from './scheduler.ts';
 import { attemptsOf } from './task-attempts.ts';
 import { NON_ZERO_EXIT, neverReadyPortsOf, type WorldService, type WorldTask } from './workload.ts';
-import type { WorldSwarm } from './world.ts';
+import type { World, WorldSwarm } from './world.ts';
 
 /** The task history of a simulated service, as a real swarm would report it. */
 
@@ -39,7 +41,7 @@ function toTaskDetail(swarm: WorldSwarm, service: WorldService, task: WorldTask)
   const { program, failure, rolledBack } = service.stack ?? {};
   const isCurrentSpec = task.program === program && task.broken === service.broken;
   const hasCrashed = task.broken && node !== null && state !== 'pending' && task.changesAt === null;
-  const exitCode = { complete: 0, shutdown: 0, failed: 137 }[state as string] ?? null;
+  const exitCode = { complete: 0, shutdown: 0, failed: exitCodeIn(detail ?? NON_ZERO_EXIT) }[state as string] ?? null;
   return {
     id,
     name: `${service.name}.${slot}`,
@@ -48,7 +50,7 @@ function toTaskDetail(swarm: WorldSwarm, service: WorldService, task: WorldTask)
     state,
     image: task.image ?? service.image ?? '',
     createdAt: notBefore,
-    changedAt: startedAt ?? notBefore,
+    changedAt: startedAt === null ? notBefore : (task.reportedAt ?? startedAt),
     containerId: startedAt === null && !neverReadyPortsOf(task) ? null : id,
     exitCode: startedAt === null ? null : exitCode,
     error: detail,
@@ -60,14 +62,19 @@ function toTaskDetail(swarm: WorldSwarm, service: WorldService, task: WorldTask)
   };
 }
 
-function failedWith(error: string, id: string): Partial<TaskDetail> {
+function exitCodeIn(error: string): number | null {
   const code = /non-zero exit \((\d+)\)/.exec(error)?.[1];
+  return code === undefined ? null : Number(code);
+}
+
+function failedWith(error: string, id: string): Partial<TaskDetail> {
+  const exitCode = exitCodeIn(error);
   return {
     desired: 'shutdown',
     state: error.startsWith('No such image') ? 'rejected' : 'failed',
     error,
-    exitCode: code === undefined ? null : Number(code),
-    containerId: code === undefined ? null : id,
+    exitCode,
+    containerId: exitCode === null ? null : id,
     ...(error === OOM_KILL && { oomKilled: true, memoryLimitBytes: MEMORY_LIMIT_BYTES }),
     ...(error.includes('unhealthy') && { unhealthy: true }),
   };
@@ -75,6 +82,7 @@ function failedWith(error: string, id: string): Partial<TaskDetail> {
 
 /** Null if nothing keeps the service from running. */
 export function failureOf(
+  world: World,
   swarm: WorldSwarm,
   service: WorldService,
   mode: ServiceView['mode'],
@@ -84,10 +92,17 @@ export function failureOf(
     service.broken ||
     service.paused ||
     service.stack?.rolledBack !== undefined ||
-    swarm.tasks.some((task) => task.state === 'pending' && task.service === service.id);
+    swarm.tasks.some((task) => task.service === service.id && (task.state === 'pending' || task.crashedAt));
   if (!mayFail) return null;
-  const tasks = taskDetailsOf(swarm, service);
+  const health = exitHealthOf(world, tasksOf(swarm, service));
+  const tasks = taskDetailsOf(swarm, service).map((task) => {
+    const { engineRestart } = health.get(task.id) ?? {};
+    return { ...task, ...(engineRestart && { engineRestart }) };
+  });
   const nodes = viewMembers();
-  const failing = failingTaskOf({ service: { ...service, mode }, update: updateStateOf(service), tasks, nodes });
+  const failing = failingTaskOf(
+    { service: { ...service, mode }, update: updateStateOf(service), tasks, nodes },
+    world.at,
+  );
   return failing && toTaskFailure(failing);
 }

@@ -1,4 +1,5 @@
 import { groupedBy } from '../../base/grouped-by.ts';
+import { REBOOT_EXIT_CODE } from '../../model/service/task-failure.ts';
 import { createSources } from './containers.ts';
 import { startCrashLoop } from './crash-loops.ts';
 import { recordTaskExit, writeData } from './local-resources.ts';
@@ -14,9 +15,10 @@ import {
   satisfiesConstraints,
   tasksOf,
 } from './scheduler.ts';
-import { LATE_STOP_MS, TASK_START_MS, TASK_STOP_MS } from './times.ts';
-import { newTask, settleUpdate, stop } from './updates.ts';
-import { matchesServiceSpec, neverReadyPortsOf, type WorldService, type WorldTask } from './workload.ts';
+import { TASK_HISTORY_LIMIT } from './task-attempts.ts';
+import { LATE_STOP_MS, MONITOR_MS, RESTART_DELAY_MS, TASK_START_MS, TASK_STOP_MS } from './times.ts';
+import { failUpdate, newTask, settleUpdate, stop } from './updates.ts';
+import { matchesServiceSpec, neverReadyPortsOf, ownExitOf, type WorldService, type WorldTask } from './workload.ts';
 import type { World, WorldMember, WorldSwarm } from './world.ts';
 
 /**
@@ -27,7 +29,10 @@ import type { World, WorldMember, WorldSwarm } from './world.ts';
 export function settleTasks(world: World, swarm: WorldSwarm): void {
   if (swarm.leader === null) return;
   for (const service of swarm.services) {
-    for (const task of tasksOf(swarm, service)) settleTask(world, swarm, service, task);
+    for (const task of tasksOf(swarm, service)) {
+      settleTask(world, swarm, service, task);
+      if (service.stack && (task.state === 'failed' || task.state === 'complete')) task.reportedAt ??= world.at;
+    }
     settleUpdate(world, swarm, service);
     const slots = groupedBy(tasksOf(swarm, service), ({ slot }) => slot);
     for (const slot of desiredSlots(swarm, service)) fillSlot(world, swarm, service, slot, slots.get(slot) ?? []);
@@ -78,7 +83,8 @@ function settleTask(world: World, swarm: WorldSwarm, service: WorldService, task
   if (task.node === null || !member?.inTouch) return;
   const bootedAt = machineOfNode(world, task.node)?.bootedAt ?? 0;
   if (task.state === 'running' && task.startedAt !== null && bootedAt > task.startedAt) {
-    Object.assign(task, { desired: 'shutdown', state: 'failed', changesAt: null, detail: 'task: non-zero exit (137)' });
+    const exitsCleanly = machineOfNode(world, task.node)?.killedAt === bootedAt && !isJob(service);
+    exit(service, task, exitsCleanly ? 0 : REBOOT_EXIT_CODE);
     recordTaskExit(machineOfNode(world, task.node), service, bootedAt);
   }
   if (task.state === 'running' && !isDesired(task)) {
@@ -90,22 +96,35 @@ function settleTask(world: World, swarm: WorldSwarm, service: WorldService, task
   if (task.state === 'starting' && neverReadyPortsOf(task)) return;
   if (task.state === 'starting' && task.broken) {
     task.detail = 'task: non-zero exit (1)';
+    if (service.stack) task.reportedAt = world.at;
     startCrashLoop(service, task, world.at);
   } else if (task.state === 'starting') {
     Object.assign(task, { state: 'running', startedAt: world.at });
     if (task.container) createSources(machineOfNode(world, task.node), task.container.Mounts, world.at);
     else writeData(machineOfNode(world, task.node), service, world.at);
-    const runTimeMs = isJob(service) ? service.jobMs : service.stack?.endsAfterMs;
+    const runTimeMs = ownExitOf(task)?.afterMs ?? (isJob(service) ? service.jobMs : service.stack?.endsAfterMs);
     if (runTimeMs !== undefined) task.changesAt = world.at + runTimeMs;
   } else {
-    task.state = isDesired(task) ? 'complete' : 'shutdown';
+    const { code, afterMs = Infinity } = (isDesired(task) && ownExitOf(task)) || {};
+    if (code === undefined) task.state = isDesired(task) ? 'complete' : 'shutdown';
+    else exit(service, task, code);
+    if (code) task.crashedAt = world.at;
+    if (code && afterMs < MONITOR_MS && service.update && matchesServiceSpec(task, service)) failUpdate(swarm, service);
     if (task.container) task.exitedAt = world.at;
     recordTaskExit(machineOfNode(world, task.node), service, world.at);
   }
 }
 
+/** A completed task stays desired unless Docker restarts it, so that its slot is not filled again. */
+function exit(service: WorldService, task: WorldTask, code: number): void {
+  Object.assign(task, { state: code === 0 ? 'complete' : 'failed', changesAt: null });
+  if (code !== 0) task.detail = `task: non-zero exit (${code})`;
+  if (code !== 0 || (service.restart === 'any' && !isJob(service))) task.desired = 'shutdown';
+}
+
 /**
- * Creates a task for an empty slot. Retains one terminated predecessor as history.
+ * Creates a task for an empty slot. Retains the last terminated predecessor as history, and the failed tasks of a
+ * compose service within Docker's limit.
  * @param slotTasks the slot's tasks
  */
 function fillSlot(
@@ -115,14 +134,19 @@ function fillSlot(
   slot: string,
   slotTasks: readonly WorldTask[],
 ): void {
-  if (slotTasks.some(isDesired) || slotTasks.some(({ state }) => state === 'complete')) return;
+  if (slotTasks.some(isDesired)) return;
   const last = slotTasks.at(-1);
   const restartCount = last && matchesServiceSpec(last, service) ? last.restarts + 1 : 0;
   // An update replaces terminated tasks, unless it is paused.
   if (last && (restartCount > 0 || service.paused) && !shouldRestartTask(service, last.restarts + 1)) return;
-  const terminated = slotTasks.filter((task) => task.state !== 'running').slice(0, -1);
+  const history = slotTasks.slice(1 - TASK_HISTORY_LIMIT).filter(({ state }) => service.stack && state === 'failed');
+  const terminated = slotTasks
+    .filter((task) => task.state !== 'running')
+    .slice(0, -1)
+    .filter((task) => !history.includes(task));
   if (terminated.length > 0) swarm.tasks = swarm.tasks.filter((task) => !terminated.includes(task));
-  const notBefore = Math.max(world.at, ...slotTasks.map((task) => task.changesAt ?? 0));
+  const delayMs = last && restartCount > 0 && ownExitOf(last) ? RESTART_DELAY_MS : 0;
+  const notBefore = Math.max(world.at + delayMs, ...slotTasks.map((task) => task.changesAt ?? 0));
   swarm.tasks.push(newTask(world, service, slot, { notBefore, restarts: restartCount }));
 }
 

@@ -54,7 +54,7 @@ export const HEAL_MANAGER_MS = 45_000;
 /** From placing a task until it runs. Measured: all tasks run again 0.3–0.9 s after a drain. */
 export const TASK_START_MS = 300;
 /** From a task's failure until its replacement is created: Docker's default `restart_policy.delay`. */
-const RESTART_DELAY_MS = 5_000;
+export const RESTART_DELAY_MS = 5_000;
 /** Time for a cooperative task to stop. Not measured. */
 export const TASK_STOP_MS = 200;
 /** From the return of a Down node until its old containers have exited. Measured: 3 s after their replacements started. */

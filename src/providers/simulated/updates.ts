@@ -38,8 +38,7 @@ export function settleUpdate(world: World, swarm: WorldSwarm, service: WorldServ
   const outdated = tasks.filter((task) => isDesired(task) && isOutdated(swarm, service, task));
   const replacement = tasks.find(({ id }) => id === service.update?.task);
   if (replacement && hasFailed(replacement)) {
-    if (service.stack?.before) rollBack(swarm, service, service.stack.before);
-    else Object.assign(service, { update: null, paused: true });
+    failUpdate(swarm, service);
     return;
   }
   if (replacement?.state === 'running') {
@@ -55,6 +54,12 @@ export function settleUpdate(world: World, swarm: WorldSwarm, service: WorldServ
     service.update = { task: null, until: service.update.until ?? world.at + MONITOR_MS };
     if ((service.update.until ?? 0) <= world.at) service.update = null;
   }
+}
+
+/** Call when a new task fails within its monitor period. */
+export function failUpdate(swarm: WorldSwarm, service: WorldService): void {
+  if (service.stack?.before) rollBack(swarm, service, service.stack.before);
+  else Object.assign(service, { update: null, paused: true });
 }
 
 /** The next update then restores the previous version's tasks. A second failure cannot be rolled back. */

@@ -1,8 +1,6 @@
-import type { NodeId } from '../../model/ids.ts';
 import { hasOneShotLabel } from '../../model/jobs/one-shot.ts';
 import { isScheduled } from '../../model/jobs/schedule.ts';
 import type { EngineView, Machine, SharedInfrastructure } from '../../model/observed.ts';
-import type { ConstrainedNode } from '../../model/swarm/constraints.ts';
 import {
   DEFAULT_SWARM_OPTIONS,
   type Member,
@@ -13,6 +11,7 @@ import {
 import type { StackContainer } from '../stacks.ts';
 import { parseService } from '../swarm/service-view.ts';
 import { listLocalData } from './containers.ts';
+import { viewManager } from './node-attributes.ts';
 import { isEngineUp, seesLeader, swarmOf } from './reach.ts';
 import { viewStackFacts } from './stack-view.ts';
 import { currentIdOf } from './task-attempts.ts';
@@ -96,13 +95,13 @@ export const NOTHING_SHARED: SharedInfrastructure = {
   images: {},
 };
 
-export function viewSwarm(swarm: WorldSwarm, manager: WorldMachine): SwarmView {
+export function viewSwarm(world: World, swarm: WorldSwarm, manager: WorldMachine): SwarmView {
   return {
     id: swarm.id,
     version: swarm.version,
     through: manager.id,
     members: swarm.members.map((member) => viewMember(swarm, member)),
-    services: swarm.services.map((service) => viewService(swarm, service)),
+    services: swarm.services.map((service) => viewService(world, swarm, service)),
     tasks: swarm.tasks.filter(isCurrent).map((task) => viewTask(swarm, task)),
     rootRotationInProgress: swarm.rotating ?? false,
     init: swarm.init,
@@ -130,29 +129,18 @@ export function viewMember(swarm: WorldSwarm, member: WorldMember): Member {
   };
 }
 
-/** The node attributes that constraints are evaluated against. */
-export function constrainedNode(swarm: WorldSwarm, member: WorldMember): ConstrainedNode {
-  const { id, hostname, address, labels } = member;
-  const manager = viewManager(swarm, id);
-  return { id, hostname, address, labels, manager, engineLabels: member.engineLabels ?? {}, platform: ENGINE_PLATFORM };
-}
-
-function viewManager(swarm: WorldSwarm, node: NodeId): Member['manager'] {
-  const peer = swarm.peers.find((other) => other.node === node);
-  if (!peer) return null;
-  return { leader: swarm.leader === node, reachability: peer.reachable ? 'reachable' : 'unreachable' };
-}
-
-export function viewService(swarm: WorldSwarm, service: WorldService): ServiceView {
+export function viewService(world: World, swarm: WorldSwarm, service: WorldService): ServiceView {
   const { jobMs: _, stopMs: _s, broken: _b, paused: _p, ingressPorts, stack, update, container, ...fields } = service;
   const parsed = container && parseContainer(service, container);
-  const deployment = stack ? viewStackFacts(swarm, service, stack.program) : undefined;
+  const deployment = stack ? viewStackFacts(world, swarm, service, stack.program) : undefined;
   const mode =
     isScheduled(service.labels) || hasOneShotLabel(service.labels) ? JOB_MODE_OF[service.mode] : service.mode;
   const updating = update !== null;
   const running = swarm.tasks.filter((task) => task.service === service.id && task.state === 'running');
   const runningImages = [...new Set(running.flatMap(({ image }) => image ?? []))].sort();
-  const failure = failureOf(swarm, service, mode, () => swarm.members.map((member) => viewMember(swarm, member)));
+  const failure = failureOf(world, swarm, service, mode, () =>
+    swarm.members.map((member) => viewMember(swarm, member)),
+  );
   return {
     ...parsed,
     ...fields,

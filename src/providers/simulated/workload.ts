@@ -19,6 +19,8 @@ export interface WorldService {
   reservations: Resources;
   maxReplicasPerNode: number;
   hostPorts: string[];
+  /** The ports that a compose service publishes through the routing mesh, as in `8080/tcp`. */
+  ports?: string[];
   /** TCP ports published through the routing mesh. */
   ingressPorts?: number[];
   restart: ServiceView['restart'];
@@ -51,6 +53,15 @@ const NEVER_READY: Readonly<Record<string, readonly number[]>> = { 'not-ready': 
 /** Undefined for a task that can become healthy. */
 export const neverReadyPortsOf = ({ image = '' }: { readonly image?: string }): readonly number[] | undefined =>
   Object.entries(NEVER_READY).find(([tag]) => image.endsWith(`:${tag}`))?.[1];
+
+/**
+ * How the program of an image exits by itself, by its tag: `crashes-20s` with code 1, `crashes-20s-255` with that code,
+ * and `finishes-60s` with 0. Undefined if it keeps running.
+ */
+export function ownExitOf({ image = '' }: { readonly image?: string }) {
+  const [, how, seconds, code = 1] = /:(crashes|finishes)-(\d+)s(?:-(\d+))?$/.exec(image) ?? [];
+  return how ? { afterMs: Number(seconds) * 1_000, code: how === 'finishes' ? 0 : Number(code) } : undefined;
+}
 
 interface WorldStackService {
   /** Identifies the task spec. Changing it replaces the tasks. */
@@ -100,6 +111,8 @@ export interface WorldTask {
   exitedAt?: number;
   /** When its process exited with an error, after it had been running. */
   crashedAt?: number;
+  /** For a compose service: when its node reported that it had failed or completed. Missing in worlds from older releases. */
+  reportedAt?: number;
   /** Set if the task keeps failing and restarting. `since` is its first failure, and `limit` is `max_attempts`. */
   crashLoop?: { since: number; restarts: number; limit?: number };
 }

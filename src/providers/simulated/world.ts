@@ -140,6 +140,8 @@ export interface WorldMachine {
   bootsAt: number | null;
   /** When the engine last started. Tasks that started earlier have exited. */
   bootedAt: number | null;
+  /** When the engine last started after it was killed. It then stops the containers, whose processes exit with 0. */
+  killedAt?: number;
   /** The machine's processes are frozen, and its engine does not respond. */
   frozen: boolean;
   /** The machine's network partition, or null for the main one. The provider can still query its engine. */

@@ -171,6 +171,9 @@ export interface ApiContainer {
   readonly Config?: { readonly Tty?: boolean; readonly Healthcheck?: { readonly Retries?: number } | null };
   readonly State: {
     readonly OOMKilled?: boolean;
+    /** In the year 1 if the container has never started. */
+    readonly StartedAt?: string;
+    readonly FinishedAt?: string;
     readonly Health?: {
       /** `unhealthy` for every stopped container. Use `healthCheckResultOf`. */
       readonly Status: 'none' | 'starting' | 'healthy' | 'unhealthy';

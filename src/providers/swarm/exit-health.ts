@@ -1,18 +1,27 @@
 import { mapLimit } from '../../base/concurrency.ts';
+import type { Engine } from '../../docker/engine.ts';
 import { isStatus } from '../../docker/problems.ts';
 import type { ClusterName } from '../../model/ids.ts';
 import type { Machine } from '../../model/observed.ts';
+import type { EngineRestart } from '../../model/service/inspection.ts';
 import type { ApiContainer, ApiTask } from './api.ts';
 import type { SwarmOptions } from './swarm-options.ts';
 
 /**
- * The health check result of an exited task. If Docker stops an unhealthy container and the process exits with 0,
- * managers report the task as complete. Only the engine on its node knows the cause.
+ * What only the engine on its node knows about an exited task. If Docker stops a container, because it is unhealthy or
+ * the engine has restarted, and the process exits with 0, managers report the task as complete.
  */
 export interface ExitHealth {
   readonly status: 'none' | 'starting' | 'healthy' | 'unhealthy';
   /** Present only if the kernel killed a process of the container because it was out of memory. */
   readonly oomKilled?: true;
+  /** Omitted if the container never started, or the engine's start time is not available. */
+  readonly engineRestart?: EngineRestart;
+  /**
+   * True: the container is gone, as after a clean shutdown of its engine. The next start then gives the task a new
+   * timestamp, so it may have exited long before.
+   */
+  readonly isRemoved?: true;
 }
 
 /** Keyed by task ID. A task is missing if its engine could not be queried. */
@@ -28,44 +37,75 @@ const MAX_CACHE_ENTRIES = 1_000;
 const DEFAULT_RETRIES = 3;
 /** The container has no health check, or the result is no longer available. */
 const NONE: ExitHealth = { status: 'none' };
+const REMOVED: ExitHealth = { ...NONE, engineRestart: 'after', isRemoved: true };
+/** A container that exited this long before its engine started was not stopped by that restart. */
+const MAX_RESTART_MS = 3_600_000;
 
-/** The state of an exited container never changes, so results are cached. */
+const keyOf = ({ ID, Status }: ApiTask): string => `${ID} ${Status.Timestamp}`;
+
+/** The state of an exited container never changes, so a result is cached until its task is reported again. */
 export function createExitHealthReader({ engineOf }: Pick<SwarmOptions, 'engineOf'>) {
   const cache = new Map<string, ExitHealth>();
 
-  /** Returns null if the engine is unreachable. */
-  async function inspectTask(
-    { NodeID, Status: { ContainerStatus } }: ApiTask,
-    cluster: ClusterName,
-    machines: readonly Machine[],
-    signal: AbortSignal,
-  ): Promise<ExitHealth | null> {
-    const machine = machines.find(({ engine }) => engine?.nodeId === NodeID);
-    const container = ContainerStatus?.ContainerID;
-    if (!container || (!machine && machines.every(({ engine }) => engine !== null))) return NONE;
-    if (!machine) return null;
-    const call = { method: 'GET', path: `/containers/${container}/json`, limitMs: INSPECT_TIMEOUT_MS } as const;
-    return engineOf(cluster, machine.id)
-      .call<ApiContainer>(call, signal)
-      .then(parseExitHealth, (error) => {
-        signal.throwIfAborted();
-        return isStatus(error, 404) ? NONE : null;
-      });
-  }
-
   return (cluster: ClusterName, machines: readonly Machine[]): ReadExitHealth =>
     async (tasks, signal) => {
-      const unknown = tasks.filter(({ ID }) => !cache.has(ID));
+      const unknown = tasks.filter((task) => !cache.has(keyOf(task)));
+      const inspectors = new Map<Machine, ReturnType<typeof createInspector>>();
       await mapLimit(unknown, MAX_CONCURRENT_INSPECTS, async (task) => {
-        const health = await inspectTask(task, cluster, machines, signal);
-        if (health) cache.set(task.ID, health);
+        const machine = machines.find(({ engine }) => engine?.nodeId === task.NodeID);
+        const hasLeft = !machine && machines.every(({ engine }) => engine !== null);
+        if (hasLeft || !task.Status.ContainerStatus?.ContainerID) return void cache.set(keyOf(task), NONE);
+        if (!machine) return;
+        const inspect = inspectors.get(machine) ?? createInspector(engineOf(cluster, machine.id), signal);
+        inspectors.set(machine, inspect);
+        const health = await inspect(task);
+        if (health) cache.set(keyOf(task), health);
       });
       const healthByTask = new Map(
-        tasks.flatMap(({ ID }) => (cache.has(ID) ? [[ID, cache.get(ID) ?? NONE] as const] : [])),
+        tasks.flatMap((task) => (cache.has(keyOf(task)) ? [[task.ID, cache.get(keyOf(task)) ?? NONE] as const] : [])),
       );
       for (const id of [...cache.keys()].slice(0, Math.max(0, cache.size - MAX_CACHE_ENTRIES))) cache.delete(id);
       return healthByTask;
     };
+}
+
+/** Inspects the tasks of one node during one observation. Once a request has failed, it returns null without asking. */
+function createInspector(engine: Engine, signal: AbortSignal) {
+  let hasFailed = false;
+  let bridge: Promise<{ readonly Created?: string } | null> | undefined;
+  const get = <T>(path: string): Promise<T | null> =>
+    engine
+      .call<T>({ method: 'GET', path, limitMs: INSPECT_TIMEOUT_MS }, signal)
+      .catch((error) => (isStatus(error, 404) ? null : Promise.reject(error)));
+
+  async function inspect({ Status }: ApiTask): Promise<ExitHealth> {
+    const container = await get<ApiContainer>(`/containers/${Status.ContainerStatus?.ContainerID}/json`);
+    if (!container) return REMOVED;
+    const startedAt = Date.parse(container.State.StartedAt ?? '');
+    if (!(startedAt > 0)) return parseExitHealth(container);
+    // Docker reports no start time of its own. It creates its default network again in each start, after it has
+    // stopped the surviving containers, and before it reports their tasks.
+    bridge ??= get('/networks/bridge');
+    const engineStartedAt = Date.parse((await bridge)?.Created ?? '');
+    const isOld = engineStartedAt - Date.parse(container.State.FinishedAt ?? '') > MAX_RESTART_MS;
+    const engineRestart = isOld ? 'after' : engineRestartOf(startedAt, Date.parse(Status.Timestamp), engineStartedAt);
+    return { ...parseExitHealth(container), ...(engineStartedAt > 0 && { engineRestart }) };
+  }
+
+  return async (task: ApiTask): Promise<ExitHealth | null> => {
+    if (hasFailed) return null;
+    return inspect(task).catch(() => {
+      signal.throwIfAborted();
+      hasFailed = true;
+      return null;
+    });
+  };
+}
+
+/** All three times come from the node's clock. */
+export function engineRestartOf(startedAt: number, reportedAt: number, engineStartedAt: number): EngineRestart {
+  if (engineStartedAt <= startedAt) return 'before';
+  return engineStartedAt <= reportedAt ? 'during' : 'after';
 }
 
 function parseExitHealth(container: ApiContainer): ExitHealth {

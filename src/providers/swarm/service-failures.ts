@@ -7,7 +7,7 @@ import {
   SIGKILL_EXIT_CODE,
   toTaskFailure,
 } from '../../model/service/failure.ts';
-import { type TaskDetail, withContainerState } from '../../model/service/inspection.ts';
+import type { TaskDetail } from '../../model/service/inspection.ts';
 import type { ServiceView } from '../../model/swarm/swarm-view.ts';
 import type { ApiNode, ApiService, ApiTask } from './api.ts';
 import type { ExitHealthByTask } from './exit-health.ts';
@@ -55,13 +55,9 @@ export function failuresOf(
   health: ExitHealthByTask | null,
 ): ReadonlyMap<string, Pick<ServiceView, 'failure' | 'recurringCrash'>> {
   const { services, tasks, nodes, now } = objects;
-  const withHealth = (task: TaskDetail): TaskDetail => {
-    const { status, oomKilled = false } = health?.get(task.id) ?? {};
-    return withContainerState(task, { oomKilled, unhealthy: status === 'unhealthy' });
-  };
   return new Map(
     services.map((service) => {
-      const own = parseTaskDetails(service, tasks, nodes).map(withHealth);
+      const own = parseTaskDetails(service, tasks, nodes, health);
       const failing = findFailingTask(service, own, objects);
       const crashed = recurringCrashOf({ service: parseService(service), tasks: own }, now);
       return [
@@ -75,19 +71,28 @@ export function failuresOf(
   );
 }
 
-/** The failing tasks that may have run out of memory, or were stopped as unhealthy, which only their nodes know. */
+/**
+ * The tasks that may have run out of memory, were stopped as unhealthy, or were interrupted by a restart of the engine,
+ * which only their nodes know.
+ */
 export function ambiguousExits(objects: SwarmObjects): readonly ApiTask[] {
   const ids = objects.services.flatMap((service) => {
     const tasks = parseTaskDetails(service, objects.tasks, objects.nodes);
     const failing =
       findFailingTask(service, tasks, objects) ??
       recurringCrashOf({ service: parseService(service), tasks }, objects.now);
-    if (!failing || failing.exitCode === null) return [];
-    if (failing.exitCode === SIGKILL_EXIT_CODE || failing.exitCode === 0)
-      return [failing, ...exitedLike(failing, tasks)].map(({ id }) => id);
-    return failing.memoryLimitBytes === null ? [] : [failing.id];
+    const isJob = parseService(service).mode.endsWith('-job');
+    const errors = tasks.filter(
+      ({ isCurrentSpec, state, exitCode }) => isCurrentSpec && state === 'failed' && exitCode,
+    );
+    return [...(isJob ? [] : errors), ...(failing ? tasksExplaining(failing, tasks) : [])].map(({ id }) => id);
   });
   return objects.tasks.filter(({ ID }) => ids.includes(ID));
+}
+
+function tasksExplaining(failing: TaskDetail, tasks: readonly TaskDetail[]): readonly TaskDetail[] {
+  if (failing.exitCode === SIGKILL_EXIT_CODE || failing.exitCode === 0) return [failing, ...exitedLike(failing, tasks)];
+  return failing.exitCode === null || failing.memoryLimitBytes === null ? [] : [failing];
 }
 
 function findFailingTask(service: ApiService, tasks: readonly TaskDetail[], { nodes, now }: SwarmObjects) {

@@ -7,6 +7,7 @@ import { isScheduled } from '../../model/jobs/schedule.ts';
 import { withoutPinnedNode } from '../../model/policy/pinned-node.ts';
 import { withoutStopFirst } from '../../model/policy/stop-first.ts';
 import { excludedNodesOf, withSurge } from '../../model/policy/surge.ts';
+import { crashedTasksOf } from '../../model/service/failure.ts';
 import { STACK_LABEL } from '../../model/stack.ts';
 import { LABEL } from '../../model/swarm/labels.ts';
 import { digestOf, specFieldsOf } from '../../model/swarm/spec-fields.ts';
@@ -16,6 +17,8 @@ import type { ExitHealthByTask } from './exit-health.ts';
 import { comparableTaskSpec, jobFactsOf } from './job-facts.ts';
 import { hasHealthCheck, isLongRunning, restartConditionOf } from './long-running.ts';
 import { runFactsOf } from './run-facts.ts';
+import { parseService } from './service-view.ts';
+import { parseTaskDetails, UNHEALTHY } from './task-details.ts';
 
 /** Derives the deployment state of the services of Compose stacks. Pure. */
 
@@ -61,7 +64,7 @@ export function exitedReplicasOf(
   schedulableNodes: ReadonlySet<string>,
 ): Pick<StackFacts, 'done' | 'givenUp'> {
   const serviceTasks = tasks.filter(({ ServiceID }) => ServiceID === service.ID);
-  const { done, givenUp } = countExitedReplicas(serviceTasks, service, schedulableNodes, null);
+  const { done, givenUp } = countExitedReplicas(serviceTasks, service, schedulableNodes, null, 0);
   return { ...(done > 0 && { done }), ...(givenUp > 0 && { givenUp }) };
 }
 
@@ -86,8 +89,6 @@ export function stackFactsOf(
   const serviceTasks = [...tasks.filter(({ ServiceID }) => ServiceID === service.ID), ...exitedTasks];
   const haltState = isPausedByCompletion(serviceTasks, service, health) ? null : haltedUpdateOf(service);
   const job = jobFactsOf(service, serviceTasks, now);
-  const error = lastError(serviceTasks, exitedTasks, service, health);
-  const { done, givenUp } = countExitedReplicas(serviceTasks, service, schedulableNodes, health);
   const run = runFactsOf(service, serviceTasks);
   return {
     specHash: specHashOf(withoutStopFirst(service.Spec)),
@@ -101,14 +102,50 @@ export function stackFactsOf(
     ...(haltState && { stopped: haltState }),
     // An automatic rollback clears the previous spec, and a requested one swaps the two (swarmkit, UpdateService).
     ...(haltState === 'rolled back' && service.PreviousSpec && { isManualRollback: true }),
-    ...(error && { error }),
-    ...(done > 0 && { done }),
-    ...(givenUp > 0 && { givenUp }),
+    ...exitFactsOf(service, serviceTasks, schedulableNodes, health, now),
     ...(run && { run }),
     ...(job && { job }),
     ...(job?.isService && { forcedUpdates: service.Spec.TaskTemplate?.ForceUpdate ?? 0 }),
   };
 }
+
+/** What the exited tasks among all those of a stack's service show. */
+export function exitFactsOf(
+  service: ApiService,
+  serviceTasks: readonly ApiTask[],
+  schedulableNodes: ReadonlySet<string>,
+  health: ExitHealthByTask | null,
+  now: number,
+): Pick<StackFacts, 'error' | 'done' | 'givenUp' | 'cleanExits' | 'completedAt'> {
+  const { Spec } = service;
+  const exited = serviceTasks.filter(({ DesiredState }) => DesiredState === 'shutdown');
+  const error = lastError(serviceTasks, exited, service, health);
+  const { done, givenUp, last } = countExitedReplicas(serviceTasks, service, schedulableNodes, health, now);
+  // After an update, Docker is about to replace the task.
+  const isUpToDate = (task: ApiTask): boolean =>
+    (task.Spec?.ForceUpdate ?? 0) === (Spec.TaskTemplate?.ForceUpdate ?? 0) &&
+    comparableTaskSpec(task.Spec) === comparableTaskSpec(Spec.TaskTemplate);
+  const cleanExits = last
+    .filter((task) => isComplete(task) && isUpToDate(task))
+    .map(({ ID, CreatedAt, Status }) => ({
+      at: Date.parse(Status.Timestamp),
+      ranMs: Date.parse(Status.Timestamp) - Date.parse(CreatedAt),
+      ...(health?.get(ID)?.engineRestart && !health.get(ID)?.isRemoved && { hasContainer: true as const }),
+      ...(health?.get(ID)?.engineRestart === 'during' && { isInterrupted: true as const }),
+    }));
+  const completed = isJob(Spec) && !isScheduled(Spec.Labels ?? {}) ? serviceTasks.filter(isComplete) : [];
+  return {
+    ...(error && { error }),
+    ...(done > 0 && { done }),
+    ...(givenUp > 0 && { givenUp }),
+    ...(cleanExits.length > 0 && { cleanExits }),
+    ...(completed.length > 0 && {
+      completedAt: Math.max(...completed.map(({ Status }) => Date.parse(Status.Timestamp))),
+    }),
+  };
+}
+
+const isComplete = ({ Status }: ApiTask): boolean => Status.State === 'complete';
 
 /**
  * Docker pauses an update whose new task exits within the monitor period, even with code 0. That is no failure if every
@@ -139,8 +176,9 @@ function countExitedReplicas(
   { Spec }: ApiService,
   schedulableNodes: ReadonlySet<string>,
   health: ExitHealthByTask | null,
+  now: number,
 ) {
-  if (isJob(Spec)) return { done: 0, givenUp: 0 };
+  if (isJob(Spec)) return { done: 0, givenUp: 0, last: [] };
   const replicas = Spec.Mode.Replicated?.Replicas ?? Number.POSITIVE_INFINITY;
   const last = [...newestOf(serviceTasks).values()].filter(({ Slot, NodeID = '', DesiredState }) => {
     const isDesired = DesiredState !== 'shutdown' && DesiredState !== 'remove';
@@ -149,7 +187,8 @@ function countExitedReplicas(
   const isDone = (task: ApiTask): boolean => task.Status.State === 'complete' && !isLongRunning(task, Spec, health);
   const hasFailed = (task: ApiTask): boolean =>
     ['failed', 'rejected', 'complete'].includes(task.Status.State) && !isDone(task);
-  return { done: last.filter(isDone).length, givenUp: last.filter(hasFailed).length };
+  const done = last.filter((task) => isDone(task) && !awaitsNode(task, health, now)).length;
+  return { done, givenUp: last.filter(hasFailed).length, last };
 }
 
 /** The newest task of each replica, or of each node for a global service. */
@@ -195,13 +234,11 @@ function exitReasonOf(task: ApiTask, spec: ApiServiceSpec, health: ExitHealthByT
   if (status === 'unhealthy' || UNHEALTHY.test(Err)) return 'its health check is failing';
   if (Err !== '' || State !== 'complete' || isJob(spec) || !isLongRunning(task, spec, health))
     return oneLine(redactTaskError(Err));
+  if (health?.get(task.ID)?.engineRestart === 'during') return 'a restart of Docker stopped it';
   return status === undefined && hasHealthCheck(spec)
     ? 'the process exited without an error, either on its own or because its health check failed'
     : 'the process exits on its own, without an error';
 }
-
-/** moby, daemon/cluster/executor/container/errors.go: ErrContainerUnhealthy. */
-export const UNHEALTHY = /unhealthy container/;
 
 /** Returns the newest exited task of each replica, if only its node knows whether a health check failed. */
 export const tasksWithUnknownHealth = (
@@ -243,22 +280,27 @@ function specHashOf(spec: ApiServiceSpec): string {
   return sha256(canonicalJson({ ...rest, task, placement, mode, labels: others })).slice(0, 16);
 }
 
-/** A container that was lost in a reboot exits with 255. */
-const CRASH = /non-zero exit \((?!255\))|unhealthy container/;
-
-/** When tasks of the service's current version crashed, or were stopped as unhealthy. */
+/** When tasks of the service's current version crashed. See `crashedTasksOf`. */
 export function crashesOf(
-  { ID, Spec }: ApiService,
+  service: ApiService,
   history: readonly ApiTask[],
-  health: ExitHealthByTask | null = null,
+  health: ExitHealthByTask | null,
+  now: number,
 ): Pick<StackFacts, 'crashedAt' | 'crashedOn'> {
-  const hasCrashed = ({ ID: task, Status: { State, Err = '' } }: ApiTask): boolean =>
-    State === 'complete' ? health?.get(task)?.status === 'unhealthy' : State === 'failed' && CRASH.test(Err);
-  const crashes = history
-    .filter((task) => task.ServiceID === ID && hasCrashed(task))
-    .filter((task) => comparableTaskSpec(task.Spec) === comparableTaskSpec(Spec.TaskTemplate))
-    .map(({ Status, NodeID = '' }) => ({ at: Date.parse(Status.Timestamp), node: NodeID }))
-    .sort((a, b) => a.at - b.at);
-  if (crashes.length === 0 || isJob(Spec)) return {};
-  return { crashedAt: crashes.map(({ at }) => at), crashedOn: crashes.map(({ node }) => node) };
+  const known = history.filter((task) => task.ServiceID === service.ID && !awaitsNode(task, health, now));
+  if (known.length === 0) return {};
+  const tasks = parseTaskDetails(service, known, [], health);
+  const crashes = crashedTasksOf({ service: parseService(service), tasks });
+  if (crashes.length === 0) return {};
+  return {
+    crashedAt: crashes.map(({ changedAt }) => changedAt),
+    crashedOn: crashes.map(({ id }) => known.find(({ ID }) => ID === id)?.NodeID ?? ''),
+  };
 }
+
+/** A node that has just started may be too busy to respond. */
+const NODE_PATIENCE_MS = 60_000;
+
+/** Whether the task's node may still explain its exit. Until then, the task has neither crashed nor finished. */
+const awaitsNode = ({ ID, Status }: ApiTask, health: ExitHealthByTask | null, now: number): boolean =>
+  health !== null && !health.has(ID) && Math.abs(now - Date.parse(Status.Timestamp)) < NODE_PATIENCE_MS;

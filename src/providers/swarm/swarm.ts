@@ -187,7 +187,7 @@ async function readSwarmView(
       ...(hanging?.has(service.ID) && { isHanging: true as const }),
     };
     const deployment = stackFactsOf(service, desired, exited, schedulableNodes, health, now);
-    const crashes = unsettled.has(service.ID) && crashesOf(service, history, health);
+    const crashes = unsettled.has(service.ID) && crashesOf(service, history, health, now);
     if (deployment)
       return { ...view, deployment: { ...deployment, ...crashes, ...updateFactsOf(service, desired, readPorts) } };
     return { ...view, ...exitedReplicasOf(service, [...desired, ...exited], schedulableNodes) };

@@ -3,14 +3,18 @@ import { redactTaskError } from '../../docker/redact-values.ts';
 import { withoutDigest } from '../../model/image-reference.ts';
 import type { TaskDetail, UpdateState } from '../../model/service/inspection.ts';
 import type { ApiNode, ApiService, ApiTask } from './api.ts';
+import type { ExitHealthByTask } from './exit-health.ts';
 import { comparableTaskSpec } from './job-facts.ts';
-import { UNHEALTHY } from './stack-facts.ts';
+
+/** moby, daemon/cluster/executor/container/errors.go: ErrContainerUnhealthy. */
+export const UNHEALTHY = /unhealthy container/;
 
 /** Converts the tasks of one service for display and diagnosis. Pure. */
 export function parseTaskDetails(
   { ID, Spec }: ApiService,
   tasks: readonly ApiTask[],
   nodes: readonly ApiNode[],
+  health: ExitHealthByTask | null = null,
 ): readonly TaskDetail[] {
   const hostnames = new Map(nodes.map((node) => [node.ID, node.Description?.Hostname]));
   const currentSpec = comparableTaskSpec(Spec.TaskTemplate);
@@ -18,6 +22,7 @@ export function parseTaskDetails(
     .filter(({ ServiceID }) => ServiceID === ID)
     .map((task): TaskDetail => {
       const { State, Timestamp, Err = '', ContainerStatus } = task.Status;
+      const { status, isRemoved: _, ...fromNode } = health?.get(task.ID) ?? {};
       return {
         id: task.ID,
         name: `${Spec.Name}.${task.Slot ?? task.NodeID ?? 0}`,
@@ -34,7 +39,8 @@ export function parseTaskDetails(
         forceUpdate: task.Spec?.ForceUpdate ?? 0,
         memoryLimitBytes: task.Spec?.Resources?.Limits?.MemoryBytes || null,
         constraints: task.Spec?.Placement?.Constraints ?? [],
-        ...(UNHEALTHY.test(Err) && { unhealthy: true }),
+        ...fromNode,
+        ...((status === 'unhealthy' || UNHEALTHY.test(Err)) && { unhealthy: true }),
       };
     });
 }

@@ -158,7 +158,8 @@ function isFault(entry: TraceEntry): boolean {
   const { declared, plan, worlds } = entry;
   const swarm = swarmOf(worlds?.after ?? null);
   const cannotRun = swarm?.tasks.some(
-    ({ broken, state }) => broken || (state === 'pending' && !isDrainedBySkep(swarm)),
+    ({ broken, crashedAt, state }) =>
+      broken || crashedAt !== undefined || (state === 'pending' && !isDrainedBySkep(swarm)),
   );
   const needsOperator = plan.holds.length > 0 || plan.stacks?.some(({ state }) => state === 'Held');
   // Replicas on several nodes cannot share a local volume.

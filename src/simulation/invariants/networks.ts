@@ -35,15 +35,20 @@ export const S30: Invariant = (trace) => {
   );
 };
 
-/** Services that this change restarted through a planned `restart-service` step. */
+/** Services that this change restarted through a planned `restart-service` step. I7 covers those that exited with 0. */
 function restartedBy({ reconcile, before, after }: TracedChange): WorldSwarm['services'] {
   const planned =
     reconcile?.plan.batch.flatMap((step) => (step.kind === 'restart-service' ? [step.service] : [])) ?? [];
   const servicesBefore = before?.swarms.flatMap(({ services }) => services) ?? [];
   const servicesAfter = after?.swarms.flatMap(({ services }) => services) ?? [];
+  const isStopped = (id: string) =>
+    before?.swarms.some(({ tasks }) =>
+      tasks.some(({ service, state, desired }) => service === id && state === 'complete' && desired === 'running'),
+    );
   return servicesAfter.filter(
     ({ id, forceUpdate }) =>
       planned.includes(id) &&
+      !isStopped(id) &&
       servicesBefore.some((previous) => previous.id === id && previous.forceUpdate !== forceUpdate),
   );
 }

@@ -6,7 +6,7 @@ it('the plan of skep deploy says for each service that answers requests whether 
   const project = await aProject();
   await project.deploy();
   expect(project.output()).toMatch(
-    /web: downtime in each release, because it has no health check.*stays down .*SQLite.*plainFiles/,
+    /web: downtime in each release, because it has no health check.*stays down .*SQLite.*plainFiles/s,
   );
   expect(project.output()).toContain('db: downtime in each release, because a database must not run twice');
 });
@@ -17,7 +17,9 @@ it.each<[string, object]>([
 ])('the plan says that a failed release stays down if it changes %s', async (what, keys) => {
   const web = { image: 'web:1', ports: ['8000:80'], environment: { TOKEN: 'a' } };
   const { run, edit } = await aBuiltProject({ web });
-  expect(await run('--yes')).toContain('the previous version restarts, unless the release changes one of its secrets');
+  expect(await run('--yes')).toContain(
+    'the previous version restarts, assuming that it has no database, unless the release changes one of its secrets',
+  );
   await edit({ web: { ...web, image: 'web:2' } });
   expect(await run('--yes')).not.toContain('stays down');
   await edit({ web: { ...web, ...keys } });
@@ -26,7 +28,7 @@ it.each<[string, object]>([
 
 it('a later plan has the line of each service that it restarts, whatever a failure does', async () => {
   const services = (tag: string) => ({
-    lite: { image: `lite:${tag}`, ports: ['8000:80'], volumes: ['data:/data'] },
+    lite: { image: `lite:${tag}`, ports: ['8000:80'], volumes: ['data:/data'], depends_on: ['front'] },
     front: { image: `front:${tag}`, ports: ['8001:80'] },
     admin: { image: 'admin:1', ports: ['8002:80'] },
   });
@@ -35,7 +37,8 @@ it('a later plan has the line of each service that it restarts, whatever a failu
   await edit(services('2'));
   const output = await run('--yes');
   expect(output).toMatch(/lite: .*stays down/);
-  expect(output).toMatch(/front: downtime in each release.*the previous version restarts/);
+  expect(output).toMatch(/front: downtime in each release/);
+  expect(output).toMatch(/front: .*the previous version restarts/);
   expect(output).not.toContain('admin: ');
 });
 
@@ -44,7 +47,7 @@ it('a later plan repeats that a failed release stays down only for a service tha
   const { run, edit } = await aBuiltProject({ lite, other: { image: 'other:1' } });
   await run('--yes');
   await edit({ lite, other: { image: 'other:2' } });
-  expect(await run('--yes')).not.toContain('stays down');
+  expect(await run('--yes')).not.toContain('lite: ');
   await edit({ lite: { ...lite, image: 'lite:2' }, other: { image: 'other:2' } });
   expect(await run('--yes')).toMatch(/lite: .*stays down/);
 });

@@ -27,6 +27,21 @@ describe('the result of skep deploy', () => {
     expect((await deploy()).output).toContain(SKEP.retry('demo', 'stack/myshop'));
   });
 
+  it('names the command that waits for the watch, which fails if the release then crashes', async () => {
+    const { deploy, put, run } = await aProjectWithController({
+      ...FILES,
+      'compose.yaml': compose('', '  api: {image: api}'),
+    });
+    expect((await deploy()).output).toMatch(/(api, cache|cache, api): .*the previous version restarts/);
+    await put('My.Shop', { '.env': 'TAG=crashes-40s\nKEY=b' });
+    const { code, output } = await deploy();
+    expect(code, output).toBe(0);
+    const waited = await runAdvice(output, SKEP.waitForWatch('demo', '5m'), (line) => run(...line.split(' ').slice(1)));
+    expect(waited.code, waited.output).toBe(1);
+    const again = await deploy();
+    expect([again.code, again.output]).toEqual([1, expect.stringContaining('The previous release failed: tasks of')]);
+  });
+
   it('names the services that restart and why, without values, and only new ports and warnings', async () => {
     const loopback = '  db: {image: db, ports: ["127.0.0.1:5432:5432", "90:90"]}\n';
     const { deploy, put } = await aProjectWithController({

@@ -33,6 +33,6 @@ it('a server that exited with 0 and is not restarted has a cause', () => {
   ];
   expect(servicesOf({ ...swarm, services, tasks: [] }).map(({ cause }) => cause?.nextStep)).toEqual([
     undefined,
-    'set deploy.restart_policy.condition: any',
+    'set deploy.restart_policy.condition: any, or with format: Compose, restart: unless-stopped',
   ]);
 });

@@ -96,6 +96,17 @@ describe('a service whose task is running', () => {
     expect([await crashedAt(true), await crashedAt(false)]).toEqual([[NOW - 60_000, NOW - 10_000], undefined]);
   });
 
+  it('counts exit code 255 only next to another crash, for its deployment as for its diagnosis', async () => {
+    const inStack = { Spec: { ...service.Spec, Labels: { 'com.docker.stack.namespace': 'shop' } } };
+    const fatal = { State: 'failed', Err: 'task: non-zero exit (255)' };
+    const seen = async (crashes: Crashes) => {
+      const { deployment, failure } = await observeService(crashes, fatal, inStack, 20);
+      return [deployment?.crashedAt?.length, failure?.exitCode];
+    };
+    expect(await seen([10, 35])).toEqual([2, 255]);
+    expect(await seen([10, 200])).toEqual([undefined, undefined]);
+  });
+
   it('has no failure from an update that Docker rolled back outside a stack', async () => {
     const TaskTemplate = { ContainerSpec: { Image: 'web:0' } };
     const rolledBack = {

@@ -131,7 +131,10 @@ describe('the health of an exited container', () => {
 
   it('is fetched again if the node was unreachable, but not if the container no longer exists', async () => {
     const { left, look } = asked([new Error('no answer'), new EngineError(404, 'No such container'), 'never']);
-    expect([await look(), await look(), await look()]).toEqual([undefined, ...Array(2).fill({ status: 'none' })]);
+    expect([await look(), await look(), await look()]).toEqual([
+      undefined,
+      ...Array(2).fill({ status: 'none', engineRestart: 'after', isRemoved: true }),
+    ]);
     expect(left).toHaveLength(1);
   });
 });

@@ -272,7 +272,7 @@ const REFUSAL_MS = 60_000;
 /**
  * Whether the server has only just started on the data of a newer version, which it normally refuses. Until it exits,
  * Docker reports its task as running, which can outlast the monitoring period on any of its restarts. An upgrade gets
- * no such time, because its image may convert the data at once.
+ * no such time, because its image may convert the data at once, unless it is one of PostgreSQL whose tasks have failed.
  */
 function mayStillRefuse(
   { database: from }: VolumeCopy,
@@ -282,7 +282,9 @@ function mayStillRefuse(
 ): boolean {
   if (!from?.major || !to?.major) return false;
   const change = majorChangeOf({ ...from, major: from.major }, { ...to, major: to.major });
-  return change === 'downgrade' && now - (deployment?.startedAt ?? 0) < REFUSAL_MS;
+  const hasFailed = deployment?.crashedAt !== undefined || deployment?.stopped === 'paused';
+  const isRefused = change === 'downgrade' || (change !== null && to.product === 'PostgreSQL' && hasFailed);
+  return isRefused && now - (deployment?.startedAt ?? 0) < REFUSAL_MS;
 }
 
 /** The environment of the image that the server runs. Undefined unless skep has pulled the images of its stack's files. */

@@ -3,6 +3,7 @@ import { type Advice, commandStep } from '../../../model/diagnosis.ts';
 import { FAST_PROBE_INTERVAL_MS, type TrackedFault } from '../../../model/network/watch.ts';
 import { isPathFault } from '../../../model/network.ts';
 import type { ServiceRestart } from '../../../model/record.ts';
+import { PROXY_SERVICE } from '../../../model/sites/route.ts';
 import type { Step } from '../../../model/step.ts';
 import { LABEL } from '../../../model/swarm/labels.ts';
 import type { ServiceView, SwarmView } from '../../../model/swarm/swarm-view.ts';
@@ -17,7 +18,7 @@ import { isRepairable, planRepairCommands } from './repair-commands.ts';
 /**
  * With `care.network: Mend`, skep applies the smallest repair that fixes a fault. It writes the missing FDB or neighbor
  * entry or corrects a load balancer, which causes no disruption, or restarts the tasks of a service whose DNS record is
- * missing. It never restarts an engine or drains a node.
+ * missing. It never restarts an engine or drains a node. It restarts its own proxy even without `Mend`.
  */
 
 export interface NetworkRepairPlan {
@@ -49,9 +50,11 @@ const VERIFY_DELAY_MS = 1_000;
 export function planNetworkRepair(situation: Situation, isIdle: boolean): NetworkRepairPlan {
   const restarts = recentRestartsIn(situation);
   const emptyPlan = { steps: [], corrected: [], renewals: restarts, requeueAfterMs: null };
-  if (!isRepairEnabled(situation) || !isLive(situation)) return emptyPlan;
-  const overlayRepair = repairOverlayEntries(situation);
-  const dnsFaults = confirmedFaults(situation.infrastructure, situation.now).filter(({ kind }) => kind === 'NameLost');
+  if (!isLive(situation)) return emptyPlan;
+  const overlayRepair = isRepairEnabled(situation) ? repairOverlayEntries(situation) : emptyPlan;
+  const dnsFaults = confirmedFaults(situation.infrastructure, situation.now).filter(
+    (fault) => fault.kind === 'NameLost' && mayRepair(fault, situation),
+  );
   const pendingRestart = restarts.find(
     (restart) =>
       situation.now - restart.at < RESTART_DEADLINE_MS &&
@@ -102,6 +105,10 @@ function isWidespreadFault({ infrastructure }: Situation, restarts: readonly Ser
 
 const isRepairEnabled = ({ desired }: Pick<Situation, 'desired'>): boolean =>
   desired.spec.spec.care?.network === 'Mend';
+
+/** A task of the proxy that has lost its network shows as a missing DNS record. It has no data, and serves no site. */
+const mayRepair = ({ kind, service }: TrackedFault, situation: Situation): boolean =>
+  isRepairEnabled(situation) || (kind === 'NameLost' && service?.name === PROXY_SERVICE);
 
 const serviceOf = (id: string | undefined, { swarm }: LiveSituation): ServiceView | undefined =>
   swarm.services.find((service) => service.id === id);
@@ -179,7 +186,7 @@ export function automaticRepairOf(
   fault: TrackedFault,
   situation: Situation,
 ): { readonly answer: Advice; readonly waits: boolean } | null {
-  if (!isRepairEnabled(situation) || !isLive(situation)) return null;
+  if (!mayRepair(fault, situation) || !isLive(situation)) return null;
   if (isRepairable(fault, situation)) return { answer: 'skep is repairing it', waits: false };
   if (fault.kind === 'WayLost') {
     const isHeld = situation.swarm.members.some(

@@ -96,6 +96,12 @@ export function dependenciesOf(name: string, services: readonly DesiredService[]
   return services.filter((service) => service.name !== name && found.has(service.name));
 }
 
+/** `dependenciesOf` by names alone. */
+export const dependencyNamesIn =
+  ({ desired }: Pick<StackSituation, 'desired'>) =>
+  (name: string): readonly string[] =>
+    dependenciesOf(name, desired.services).map((dependency) => dependency.name);
+
 /** Fallback polling interval for work that sends a hint when it finishes. */
 export const STACK_RECHECK_MS = 5_000;
 /** Delay for an immediate requeue. */

@@ -193,7 +193,7 @@ function evaluateStack(
  * The services that skep has stopped for a backup, restore, database upgrade or move, which no deployment may start.
  * `what` completes a message that starts with the service's name. Null if there are none.
  */
-function stoppedForDataOperation({
+export function stoppedForDataOperation({
   record,
   swarm,
 }: LiveSituation): { readonly services: readonly string[]; readonly what: string } | null {

@@ -90,7 +90,7 @@ async function objectionTo(key: string, check: ImageCheck, draft: DeployDraft, c
   const entry = proposedEntryOf(draft);
   const { file } = translateDraft(draft, { imageChecks: { ...entry.imageChecks, [key]: check } });
   if (file.services[key]?.healthcheck?.disable) return null;
-  const { outcome, job, unless } = failedReleaseOf(key, withoutRoutedPorts(file, entry), entry);
+  const { outcome, job, unless } = failedReleaseOf(key, withoutRoutedPorts(file, entry), entry).early;
   // A job makes a restart safe only in a release that runs it.
   if (outcome !== 'Down' && unless === undefined && (job === undefined || hasNewImage(job, draft))) return null;
   const question = `The image of ${key} has a HEALTHCHECK, which has been off so far: ${commandOf(check)}\nIf it fails, ${key} ${outcome === 'Down' ? 'is' : 'may be'} down until you roll back. Turn it on?`;

@@ -100,7 +100,7 @@ function membersOf(world: World, id: SwarmId, isLost: (name: string) => boolean)
       isReached(machine) &&
       seesLeader(world, swarm, machine),
   );
-  return swarm && manager ? viewSwarm(swarm, manager).members : null;
+  return swarm && manager ? viewSwarm(world, swarm, manager).members : null;
 }
 
 const claimOn = (world: World, id: MachineId): Claim | null => machineOf(world, id)?.host?.claim ?? null;

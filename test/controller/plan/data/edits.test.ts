@@ -288,6 +288,20 @@ describe('a major version that is deployed without a conversion', () => {
     expect(await cluster.commit(files(from))).toMatchObject(HEALTHY);
   });
 
+  it('is not recorded as the writer if a newer PostgreSQL has exited, although its next task runs for a while', async () => {
+    const cluster = await aDataCluster(files('postgres:15'));
+    await cluster.ask('confirm-change', (await cluster.commit(files('postgres:17'), 6))?.alternativeChange, 0);
+    const { sim } = cluster;
+    while (!cluster.containers()[0]?.image.includes('17')) await cluster.reconcile(1);
+    await sim.worlds.change(sim.cluster, null, new AbortController().signal, ({ world }) => {
+      const task = world?.swarms[0]?.tasks.find(({ state }) => state === 'running');
+      Object.assign(task ?? {}, { state: 'failed', desired: 'shutdown', crashedAt: world?.at });
+    });
+    await cluster.reconcile(10);
+    expect(cluster.status().volumes).toMatchObject([{ contents: 'PostgreSQL 15' }]);
+    expect(await cluster.commit(files('postgres:15'))).toMatchObject(HEALTHY);
+  });
+
   it('is recorded as the writer after a downgrade once it has kept running', async () => {
     const cluster = await deployAsIs('postgres:17', 'postgres:15');
     await cluster.reconcile(40); // until the resync that follows its first minute

@@ -51,6 +51,13 @@ describe('a service whose DNS record is missing', () => {
     expect(done(restarted(aShop(), 5, 'a', 'b'), api)).toEqual(RESTARTED);
   });
 
+  it("is restarted without Mend if it is skep's own proxy", () => {
+    const shop = aShop({}, { a: { name: 'skep-edge', mode: 'global', replicas: null } });
+    const proxy = lostName('a', { service: { id: 'service-a', name: 'skep-edge' } });
+    expect(done(shop, api, proxy)).toEqual([[], ['restart skep-edge']]);
+    expect(answerTo(shop, proxy)).toMatch(/^skep restarts/);
+  });
+
   it('waits for a maintenance window, unless no node resolves any of its tasks', () => {
     const everywhere = { servers: aShop().swarm.members.map(({ id }) => id) };
     expect(done(aShop(CLOSED), lostName('api', everywhere)).flat()).toEqual([]);

@@ -4,7 +4,7 @@ import { isShippedImage, shippedImageName } from '../../../../src/model/shipped-
 import { FORMAT_FIELD } from '../../../../src/model/stack.ts';
 import { LABEL } from '../../../../src/model/swarm/labels.ts';
 import { isEngineUp, machineOfNode } from '../../../../src/providers/simulated/reach.ts';
-import { matchesServiceSpec } from '../../../../src/providers/simulated/workload.ts';
+import { matchesServiceSpec, ownExitOf } from '../../../../src/providers/simulated/workload.ts';
 import type { World, WorldSwarm } from '../../../../src/providers/simulated/world.ts';
 import { translated } from '../edits/application.ts';
 
@@ -128,7 +128,11 @@ export function render({ db, isBuilt, web, api, worker, notes, migration }: Rele
   };
   const volumes = { [DATA]: {}, worker: worker && {}, ...(ofImage?.volumes ?? { notes: notes && {} }) };
   const text = JSON.stringify({ services, volumes });
-  if (edition !== 2) return text;
+  return edition === 2 ? inEdition2(text) : text;
+}
+
+/** Adds what the translation of edition 2 would. */
+export function inEdition2(text: string): string {
   const file = withUpdateOrders(JSON.parse(text), {});
   // Without this label, each release would be held as a switch to `format: Compose`.
   const label = { [LABEL.fields]: JSON.stringify({ [FORMAT_FIELD]: 'Compose' }) };
@@ -140,7 +144,7 @@ export function render({ db, isBuilt, web, api, worker, notes, migration }: Rele
 }
 
 export const isBad = (file: string): boolean =>
-  imagesIn(file).some((image) => BAD_TAGS.some((tag) => hasTag(image, tag)));
+  imagesIn(file).some((image) => ownExitOf({ image })?.code || BAD_TAGS.some((tag) => hasTag(image, tag)));
 
 /** The node of the database, if a client can reach it there. */
 export function databaseNodeOf(world: World) {
@@ -154,8 +158,9 @@ export function databaseNodeOf(world: World) {
 /** The tasks that exit now: those of a crashing release, and those of `web` while it cannot reach its database. */
 export function exitingTasksOf(world: World): WorldSwarm['tasks'] {
   const { services = [], tasks = [] } = world.swarms[0] ?? {};
+  const isDatabaseDown = services.some(({ name }) => name === 'shop_db') && !databaseNodeOf(world);
   const exiting = services.filter(
-    ({ name, image }) => hasTag(image, 'crashes') || (name === 'shop_web' && !databaseNodeOf(world)),
+    ({ name, image }) => hasTag(image, 'crashes') || (name === 'shop_web' && isDatabaseDown),
   );
   return tasks.filter(
     (task) =>

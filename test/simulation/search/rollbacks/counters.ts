@@ -39,6 +39,15 @@ const ABOUT: About = {
       rollback.by === null &&
       rollback.cancelSteps?.some(({ service, from }) => rollback.services?.includes(service) && isShippedImage(from)),
   ),
+  'a version is withdrawn after it has been healthy': ever(
+    10,
+    ({ lateFailure, rollback }) => lateFailure && rollback?.services,
+  ),
+  'skep restarts a server that Docker has stopped': {
+    least: 10,
+    isIn: ({ trace }) =>
+      reconcileEntriesOf(trace).some(({ plan }) => plan.batch.some(({ kind }) => kind === 'restart-service')),
+  },
   'a rollback is held': ever(5, ({ rollback, state }) => rollback && state === 'Held'),
   'a rollback is cancelled': ever(20, ({ because }) => because === 'the rollback was cancelled'),
   'a rollback to another major version is refused': ever(10, ({ rollbackTargets = [] }) =>

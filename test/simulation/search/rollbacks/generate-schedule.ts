@@ -23,7 +23,7 @@ export function generateRollbackScenario(seed: number): Scenario {
   const [hasMigration, hasBackups, hasCheck, rollsBack] = [chance(0.5), chance(0.6), chance(0.6), chance(0.7)];
   // Dice of its own, so that the edition changes nothing else about a seed's schedule.
   const editionDice = diceOf(seededRandom(seed ^ EDITION_STREAM));
-  const edition = editionDice.chance(0.4) ? 2 : 1;
+  const edition = editionDice.chance(2 / 3) ? 2 : 1;
   const filesDice = diceOf(seededRandom(seed ^ FILES_STREAM));
   const hasFiles = edition === 2 && filesDice.chance(0.7);
   const isBuilt = edition === 2 && diceOf(seededRandom(seed ^ BUILD_STREAM)).chance(0.6);

@@ -139,7 +139,7 @@ export function createReleaseOperator(stage: ScenarioContext) {
 
   return {
     async perform(
-      event: RollbackCommand | Extract<ScenarioEvent, { kind: 'cut-database' | 'ship-images' }>,
+      event: RollbackCommand | Extract<ScenarioEvent, { kind: 'cut-database' | 'ship-images' | 'restart-engines' }>,
     ): Promise<EventOutcome> {
       if (event.kind === 'ship-images') return ship(event.images);
       const [current, stack] = [world(), shop()];
@@ -147,6 +147,10 @@ export function createReleaseOperator(stage: ScenarioContext) {
         const command = stack && commandOf(event, stack);
         if (command) type(command, event.command === 'advice');
         return { what: `shop is ${stack?.state}, and the operator types ${command ?? 'nothing'}` };
+      }
+      if (event.kind === 'restart-engines') {
+        for (const { id } of current?.machines ?? []) await actions.restartEngine(CLUSTER, id, event.how);
+        return { what: `every engine starts again after a ${event.how}` };
       }
       const id = current && databaseNodeOf(current);
       if (!id) return { what: 'the database is down already' };

@@ -1,35 +1,13 @@
 import { failedReleaseOf } from '../../../../src/compose/failed-releases.ts';
 import { LABEL } from '../../../../src/model/swarm/labels.ts';
-import { matchesServiceSpec, type WorldService } from '../../../../src/providers/simulated/workload.ts';
-import type { World } from '../../../../src/providers/simulated/world.ts';
+import { matchesServiceSpec } from '../../../../src/providers/simulated/workload.ts';
 import { renderedOf } from '../../../../src/simulation/stacks/compose.ts';
 import { changesOf, type Invariant, reconcileEntriesOf, type Trace } from '../../../../src/simulation/trace.ts';
 import { hasTag } from './application.ts';
+import { lateOutcomes, olderVersionStarts, stoppedServers } from './late-crashes.ts';
+import { actsIn, entryIn, hashOf, runningTasksOf, serviceIn, servicesIn, updatesIn } from './shop-trace.ts';
 
 /** The invariants of withdrawals in edition 2. They read the swarm and the files, and of the record only the requests. */
-
-const entryIn = (world: World | null) => world?.record?.spec.spec.stacks?.find(({ name }) => name === 'shop');
-const servicesIn = (world: World | null): readonly WorldService[] =>
-  (world?.swarms[0]?.services ?? []).filter(({ name }) => name.startsWith('shop_'));
-const serviceIn = (world: World | null, name: string) => servicesIn(world).find((service) => service.name === name);
-const hashOf = (service: WorldService | undefined) => service?.labels[LABEL.deployed];
-const runningTasksOf = (world: World | null, { id }: WorldService) =>
-  (world?.swarms[0]?.tasks ?? []).filter(
-    (task) => task.service === id && task.state === 'running' && task.desired === 'running',
-  );
-
-/** Each time that a deployment gives an existing service another version. */
-const updatesIn = (trace: Trace) =>
-  changesOf(trace, 'deploy').flatMap((change) =>
-    servicesIn(change.after).flatMap((service) => {
-      const previous = serviceIn(change.before, service.name);
-      const isUpdate = previous && hashOf(previous) !== hashOf(service) && entryIn(change.before)?.edition === 2;
-      return isUpdate ? { ...change, previous, service } : [];
-    }),
-  );
-
-const actsIn = ({ entries }: Trace, from: number, to: number) =>
-  entries.flatMap((entry) => (entry.kind === 'act' && entry.at >= from && entry.at <= to ? entry : []));
 
 /** A command takes effect this long after it was typed, at most: it waits for others, and for a controller. */
 const COMMAND_MS = 60_000;
@@ -51,6 +29,7 @@ const I1: Invariant = (trace) =>
 
 /** `shop_notes` has SQLite. */
 const I2: Invariant = (trace) => [
+  ...olderVersionStarts(trace),
   ...trace.entries.flatMap((entry) => {
     const service = entry.kind === 'change' ? serviceIn(entry.after, 'shop_notes') : undefined;
     const tasks = entry.kind === 'change' ? (entry.after?.swarms[0]?.tasks ?? []) : [];
@@ -84,7 +63,7 @@ const I3: Invariant = (trace) =>
       );
     const { file, desired } = renderedOf('shop', entry.compose);
     if (isDisturbed || !desired.services.some(({ hash }) => hash === hashOf(service))) return [];
-    const { outcome } = failedReleaseOf(service.name.slice('shop_'.length), file, entry);
+    const { outcome } = failedReleaseOf(service.name.slice('shop_'.length), file, entry).early;
     const result = serviceIn(later.worlds.after, service.name);
     const isUp = result && result.image !== service.image && runningTasksOf(later.worlds.after, result).length > 0;
     if (isUp === (outcome !== 'Down')) return [];
@@ -122,7 +101,17 @@ const I4: Invariant = (trace) => {
 
 export const WITHDRAWAL_INVARIANTS = {
   I1: { rule: 'at rest, a service that serves has the spec of its serving tasks', check: I1 },
-  I2: { rule: 'unknown files have one task, and no older version opens them without an operator', check: I2 },
-  I3: { rule: 'a version that crashes has the outcome that the plan predicted', check: I3 },
+  I2: {
+    rule: 'unknown files have one task, and no older version starts on converted data without an operator',
+    check: I2,
+  },
+  I3: {
+    rule: 'a version that crashes has the outcome that the plan predicted',
+    check: (trace: Trace) => [...I3(trace), ...lateOutcomes(trace)],
+  },
   I4: { rule: 'a withdrawal changes one service, keeps its node, and happens once for each attempt', check: I4 },
+  I7: {
+    rule: 'a server that its engine has stopped runs again, and a finished script does not',
+    check: stoppedServers,
+  },
 };

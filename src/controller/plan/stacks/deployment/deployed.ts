@@ -6,6 +6,7 @@ import type { ServiceView } from '../../../../model/swarm/swarm-view.ts';
 import { recheckAfter, SLOW_RECHECK_MS } from '../../situation.ts';
 import { undeclaredServicesOf } from '../diff/differences.ts';
 import { evaluateDrift } from '../drift/drift.ts';
+import { evaluateCrashes } from '../health/crashes.ts';
 import { firstHealthProblem, firstJobProblem, mayLackLogin, needsForceUpdate, taskCountsOf } from '../health/health.ts';
 import { awaitRoutes } from '../health/route-starts.ts';
 import { evaluateStoppedUpdates, rollbackReasonsOf, untilTimeout } from '../health/stopped-updates.ts';
@@ -83,8 +84,8 @@ function evaluateServices(stack: StackSituation, stackRecord: StackRecord): Stac
   if (driftPlan !== null) return driftPlan;
   const pinPlan = pinToFirstNode(stack, declaredServices, stackRecord);
   if (pinPlan !== null) return pinPlan;
-  const routePlan = awaitRoutes(stack, stackRecord);
-  if (routePlan?.failure?.reason === 'Crashed') return routePlan;
+  const crashPlan = evaluateCrashes(longRunning, stack, stackRecord);
+  if (crashPlan !== null) return crashPlan;
   const taskCounts = taskCountsOf(longRunning, situation.swarm);
   const elapsedMs = situation.now - Math.max(stackRecord.at, lastRestoredAt(stack));
   // A global job runs again on every new node, which does not affect a finished deployment.
@@ -99,7 +100,7 @@ function evaluateServices(stack: StackSituation, stackRecord: StackRecord): Stac
     const retry = commandStep('', SKEP.retry(situation.record.cluster, `stack/${observed.name}`), ' starts them');
     return { state: 'Degraded', ...withNextSteps(healthProblem, retry), recheckMs, isRetryable: true };
   }
-  const unfinished = replaceStaleTasks(stack, longRunning, stackRecord) ?? routePlan;
+  const unfinished = replaceStaleTasks(stack, longRunning, stackRecord) ?? awaitRoutes(stack, stackRecord);
   if (unfinished !== null) return unfinished;
   const { running, declared: desiredCount } = taskCounts;
   const summary =
@@ -131,7 +132,7 @@ function evaluateServices(stack: StackSituation, stackRecord: StackRecord): Stac
     stack: observed.name,
     hash: desired.hash,
     services,
-    keep: releasesOf(nextRecord).map(({ hash }) => hash),
+    ...retentionOf(nextRecord),
     why: reason,
   } as const;
   return {
@@ -141,6 +142,19 @@ function evaluateServices(stack: StackSituation, stackRecord: StackRecord): Stac
     isAgain: lastCleanup !== null,
     nextRecord,
   };
+}
+
+/**
+ * The saved deployments that the cleanup retains, with their configs and secrets: the releases. If a withdrawal may need
+ * a version that belongs to none of them, all are retained until the next cleanup.
+ */
+function retentionOf(record: StackRecord): { readonly keep?: readonly string[] } {
+  const releases = releasesOf(record);
+  const needsOthers = Object.entries(record.deployment?.services ?? {}).some(
+    ([name, { serving, servingState }]) =>
+      servingState?.mayRestart && !releases.some(({ services }) => services[name] === serving),
+  );
+  return needsOthers ? {} : { keep: releases.map(({ hash }) => hash) };
 }
 
 /**

@@ -6,6 +6,7 @@ import type { StackStep } from '../../../../model/step.ts';
 import type { ServiceView } from '../../../../model/swarm/swarm-view.ts';
 import { servicesToHoldBack } from '../../backups/awaiting.ts';
 import { recheckAfter } from '../../situation.ts';
+import { evaluateCrashes } from '../health/crashes.ts';
 import { firstHealthProblem } from '../health/health.ts';
 import { withdrawalOf } from '../health/old-tasks.ts';
 import { evaluateStoppedUpdates, rollbackReasonsOf, untilTimeout } from '../health/stopped-updates.ts';
@@ -184,8 +185,8 @@ const inDependencyOrder = (names: readonly string[], services: readonly DesiredS
   [...names].sort((a, b) => dependenciesOf(a, services).length - dependenciesOf(b, services).length);
 
 /**
- * Returns a plan that reports why these dependencies are not healthy or complete: a stopped update, a failed job, or a
- * wait that fails at the stack's timeout. Null if they all are. Scheduled jobs are ignored.
+ * Returns a plan that reports why these dependencies are not healthy or complete: a stopped update, a failed job,
+ * crashes, or a wait that fails at the stack's timeout. Null if they all are. Scheduled jobs are ignored.
  */
 export function obstacleOf(
   dependencies: readonly ServiceView[],
@@ -205,6 +206,8 @@ export function obstacleOf(
   if (stopped !== null) return stopped;
   const failedJob = firstFailedJob(services, stack);
   if (failedJob !== null) return failedJob;
+  const crashPlan = evaluateCrashes(services, stack, record);
+  if (crashPlan !== null) return crashPlan;
   // A job's result belongs to its current version, so there is no need to wait for Docker to start an update.
   const longRunning = services.flatMap((service) =>
     service.deployment?.job ? [] : asDependency(service, stack, record),

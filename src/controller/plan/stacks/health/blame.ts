@@ -1,21 +1,24 @@
 import { type DeploymentRecord, mapChanges } from '../../../../model/deployment.ts';
+import type { HealthyRelease, StackRecord } from '../../../../model/stack-record.ts';
 import { currentRelease, withFailure } from '../rollback/releases.ts';
 import { type DeploymentPlan, STACK_RECHECK_MS, type StackSituation } from '../stack-plan.ts';
+import { type CrashVerdict, crashVerdictsOf } from './crashes.ts';
 import { type Evidence, evidenceOf, LATE_FAILURES } from './evidence.ts';
-import { currentOutageOf, outageExplaining, requiredBy, watchOf } from './outages.ts';
+import {
+  BURST_PATIENCE_MS,
+  currentOutageOf,
+  mayNeedOtherNode,
+  NODE_DETECTION_MS,
+  outageExplaining,
+  UNNOTICED_OUTAGE_MS,
+  watchOf,
+} from './outages.ts';
 
 /**
  * Decides whether a deployment has failed. It has only if a service that it changed fails, and no outage of a node or
  * dependency explains that. Evidence is a sign of failure, such as a crashed task (see evidence.ts). The watch period
  * follows the moment at which the deployment first became healthy, and was saved as a release.
  */
-
-/** A service crashes as soon as the node of its database fails, but Docker marks that node down only after 15 to 20 s. */
-const NODE_DETECTION_MS = 25_000;
-/** Docker never notices a shorter outage, although it can crash every replica that needs the node. */
-const UNNOTICED_OUTAGE_MS = 20_000;
-/** How long after the start of such a burst of crashes skep waits for the next one. */
-const BURST_PATIENCE_MS = 60_000;
 
 /**
  * Decides whether a deployment that has not been healthy yet has failed, and records which services caused that. The
@@ -34,7 +37,7 @@ export function withEarlyFailure(stack: StackSituation, plan: DeploymentPlan): D
   const counted = evidence.filter(
     (one) => wasAlreadyCounted(one) || !outageExplaining(one, deployment, stack.situation.swarm),
   );
-  const markedDeployment = withSuspects(deployment, counted, stack);
+  const markedDeployment = withCrashing(withSuspects(deployment, counted, stack), verdictsIn(stack, plan));
   if (!plan.failure || counted.length === 0)
     return withOutageNamed(stack, { ...plan, deployment: markedDeployment }, evidence);
   // Waiting prolongs the downtime of every failed update, so skep waits only if it cannot reach a node itself.
@@ -54,8 +57,48 @@ export function withEarlyFailure(stack: StackSituation, plan: DeploymentPlan): D
 export function withLateFailure(stack: StackSituation, plan: DeploymentPlan): DeploymentPlan {
   const { nextRecord } = plan;
   const release = nextRecord && currentRelease(stack, nextRecord);
-  if (!release || release.failure !== undefined) return plan;
-  const { deployment } = plan;
+  if (!release) return plan;
+  const verdicts = verdictsIn(stack, plan);
+  // Another service may still fail, and be withdrawn.
+  if (release.failure !== undefined) return { ...plan, deployment: withCrashing(plan.deployment, verdicts) };
+  const describe = (some: readonly CrashVerdict[]): string =>
+    `${LATE_FAILURES.Crashed(some.map(({ service }) => service).join(', '))} after the deployment`;
+  const decided = verdicts.filter(({ isDecided }) => isDecided);
+  if (decided.length > 0) {
+    const failure = describe(decided);
+    const deployment = { ...withCrashing(withSuspects(plan.deployment, [], stack), verdicts), failure };
+    return { ...plan, nextRecord: withFailure(nextRecord, release.hash, failure), deployment };
+  }
+  const judged = withLateEvidence(stack, { ...plan, nextRecord }, release);
+  const marked = { ...judged, deployment: withCrashing(judged.deployment, verdicts) };
+  return verdicts.length === 0 || judged.deployment.failure ? marked : undecided(marked, describe(verdicts));
+}
+
+const verdictsIn = (stack: StackSituation, { nextRecord, deployment }: DeploymentPlan): readonly CrashVerdict[] =>
+  nextRecord ? crashVerdictsOf(stack.liveServices, stack, { ...nextRecord, deployment }) : [];
+
+/** Marks the crashing services that have no other failure, so that the record has the time when skep first saw that. */
+const withCrashing = (deployment: DeploymentRecord, verdicts: readonly CrashVerdict[]): DeploymentRecord =>
+  mapChanges(deployment, (change, name) => {
+    const verdict = verdicts.find(({ service }) => service === name);
+    return verdict && !change.failure ? { ...change, failure: { reason: 'Crashed', at: verdict.seenAt } } : change;
+  });
+
+/** Between two crashes all tasks run, so the stack would otherwise be Healthy. */
+const undecided = (plan: DeploymentPlan, cause: string): DeploymentPlan => ({
+  ...plan,
+  ...(plan.state === 'Healthy' && { state: 'Degraded', cause }),
+  isUndecided: true,
+  recheckMs: STACK_RECHECK_MS,
+});
+
+/** Weighs the late evidence against all changed services together. */
+function withLateEvidence(
+  stack: StackSituation,
+  plan: DeploymentPlan & { readonly nextRecord: StackRecord },
+  release: HealthyRelease,
+): DeploymentPlan {
+  const { deployment, nextRecord } = plan;
   const { endsAt } = watchOf(stack, release, deployment);
   const evidence = evidenceOf('late', stack, plan).filter(({ at }) => at > release.at && at <= endsAt);
   const counted = evidence.filter((one) => !outageExplaining(one, deployment, stack.situation.swarm));
@@ -73,9 +116,7 @@ export function withLateFailure(stack: StackSituation, plan: DeploymentPlan): De
       nextRecord: withFailure(nextRecord, release.hash, failure),
       deployment: { ...markedDeployment, failure },
     };
-  // Between two crashes all tasks run.
-  const state = plan.state === 'Healthy' ? ({ state: 'Degraded', cause: failure } as const) : {};
-  return { ...plan, ...state, deployment: markedDeployment, isUndecided: true, recheckMs: STACK_RECHECK_MS };
+  return undecided({ ...plan, deployment: markedDeployment }, failure);
 }
 
 /**
@@ -102,10 +143,6 @@ function startOfBurst(stack: StackSituation, { services }: DeploymentRecord, evi
   const start = Math.min(...times, ...Object.values(services).flatMap(({ failure }) => failure?.at ?? []));
   return Math.max(...times) - start < UNNOTICED_OUTAGE_MS ? start : null;
 }
-
-/** Whether the service has a dependency that could run on another node, whose failure would then crash it. */
-const mayNeedOtherNode = (name: string, stack: StackSituation): boolean =>
-  stack.situation.swarm.members.length > 1 && requiredBy(name, stack).length > 0;
 
 /** Marks the services that the evidence names as failed, and clears the failure of all others. */
 function withSuspects(deployment: DeploymentRecord, evidence: readonly Evidence[], { situation }: StackSituation) {

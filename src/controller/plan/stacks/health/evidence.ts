@@ -1,10 +1,11 @@
 import type { FailureReason } from '../../../../model/deployment.ts';
 import { hasJobFailed, isJobRunning } from '../jobs/one-shot.ts';
 import type { DeploymentPlan, StackSituation } from '../stack-plan.ts';
-import { dependenciesOf, hasDesiredVersion } from '../stack-plan.ts';
-import { firstHealthProblem } from './health.ts';
+import { dependenciesOf, hasDesiredVersion, hasSafeDefaults } from '../stack-plan.ts';
+import { crashesOf, crashVerdictsOf, isGivenUp } from './crashes.ts';
+import { firstHealthProblem, taskCountsOf } from './health.ts';
 import { failedChecks } from './http-checks.ts';
-import { withdrawalOf } from './old-tasks.ts';
+import { runsOnlyOldTasks, withdrawalOf } from './old-tasks.ts';
 import { downNodesOf } from './outages.ts';
 import { rollbackReasonsOf } from './stopped-updates.ts';
 
@@ -32,11 +33,19 @@ export const LATE_FAILURES: Readonly<Record<FailureReason, (services: string) =>
   Timeout: (services) => `${services} became unhealthy`,
 };
 
-/** One piece of evidence for each crashed task. It is weak as long as Docker still restarts the service's tasks. */
-const crashes: Source = ({ liveServices }) =>
-  liveServices.flatMap(({ name, deployment: { crashedAt = [], crashedOn = [], givenUp } = {} }) =>
-    // Docker does not give a task that it has given up another chance to crash.
-    crashedAt.map((at, i) => ({ service: name, reason: 'Crashed', at, node: crashedOn[i] ?? null, isWeak: !givenUp })),
+/**
+ * One piece of evidence for each crashed task. It is weak as long as Docker still restarts the service's tasks. Edition 2
+ * judges each service by itself instead: see crashes.ts.
+ */
+const crashes: Source = (stack) =>
+  (hasSafeDefaults(stack) ? [] : stack.liveServices).flatMap((service) =>
+    crashesOf(service).map((crash) => ({ ...crash, reason: 'Crashed', isWeak: !isGivenUp(service) })),
+  );
+
+/** In edition 2: evidence against the services that have failed by their crashes. */
+const crashLoops: Source = (stack, { nextRecord, deployment }) =>
+  (nextRecord ? crashVerdictsOf(stack.liveServices, stack, { ...nextRecord, deployment }) : []).flatMap(
+    ({ service, isDecided }) => (isDecided ? { service, reason: 'Crashed', at: stack.situation.now } : []),
   );
 
 /**
@@ -65,10 +74,16 @@ const stoppedUpdates: Source = (stack, plan) => {
   const rolledBack = Object.keys(nextRecord ? rollbackReasonsOf(stack, nextRecord) : {}).filter(
     (name) => nextRecord?.hash === stack.desired.hash || nextRecord?.attempt?.submitted?.[name] !== undefined,
   );
+  // Without a healthy new task, the update is failing now, so an outage that has ended no longer explains it.
+  const stillFailing = paused.filter(
+    (service) =>
+      runsOnlyOldTasks(service, stack) ||
+      (hasSafeDefaults(stack) && taskCountsOf([service], stack.situation.swarm).running === 0),
+  );
   return [...paused.map(({ name }) => name), ...rolledBack].map((service) => ({
     service,
     reason: 'UpdateStopped',
-    at: failedAt(service, stack, plan),
+    at: stillFailing.some(({ name }) => name === service) ? stack.situation.now : failedAt(service, stack, plan),
   }));
 };
 
@@ -111,11 +126,11 @@ const timeouts: Source = (stack, { failure, nextRecord, deployment }) => {
 };
 
 /**
- * The sources of evidence in each phase. Crashes before the stack was healthy do not count: an application may exit until
- * its database is up.
+ * The sources of evidence in each phase. Without edition 2, crashes before the stack was healthy do not count: an
+ * application may exit until its database is up.
  */
 const SOURCES = {
-  early: [withdrawals, stoppedUpdates, failedJobs, timeouts],
+  early: [withdrawals, stoppedUpdates, failedJobs, crashLoops, timeouts],
   late: [crashes, dockerRollbacks, failedChecks],
 } satisfies Record<string, readonly Source[]>;
 

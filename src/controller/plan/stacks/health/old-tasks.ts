@@ -20,6 +20,18 @@ import { isUnderReplicated } from './health.ts';
 export const runsOnlyOldTasks = (service: ServiceView, stack: StackSituation): boolean =>
   hasSafeDefaults(stack) && service.deployment?.runsOnlyOldTasks === true;
 
+/**
+ * Whether the recorded deployment has been healthy with the service's live version. No task of the previous version is
+ * left then: if old tasks run, they are those of this version, during a restart or a manual update.
+ */
+export const hasBeenHealthy = (
+  { name, labels }: ServiceView,
+  { releases: [latest] = [], deployment, rollback }: StackRecord,
+): boolean =>
+  latest !== undefined &&
+  latest.hash === (rollback?.from ?? deployment?.hash) &&
+  latest.services[name] === labels[LABEL.deployed];
+
 type Serving = Pick<ServiceChangeRecord, 'serving' | 'servingState'>;
 
 /**
@@ -36,7 +48,9 @@ export function servingOf(
 ): Serving {
   const previous = record?.deployment?.services[service.name] ?? {};
   if (runsOnlyOldTasks(service, stack)) {
-    const { serving, servingState } = previous;
+    const { serving, servingState, withdrawal } = previous;
+    const isReturning = withdrawal !== undefined && serving === service.labels[LABEL.deployed];
+    if (isReturning || (record && hasBeenHealthy(service, record))) return {};
     // The version in between may have migrated the data.
     const { mayRestart: _, ...state } = servingState ?? {};
     return { ...(serving && { serving }), ...(servingState && { servingState: state }) };

@@ -1,13 +1,18 @@
 import { durationMs } from '../../../../model/cluster-spec/duration.ts';
-import { userOf } from '../../../../model/data/data-users.ts';
-import { type DeploymentRecord, mapChanges, type ServiceChangeRecord } from '../../../../model/deployment.ts';
+import { isDatabase } from '../../../../model/data/plain-files.ts';
+import {
+  DEFAULT_WATCH,
+  type DeploymentRecord,
+  mapChanges,
+  type ServiceChangeRecord,
+} from '../../../../model/deployment.ts';
 import { pinnedNodeFromLabels } from '../../../../model/policy/pinned-node.ts';
+import { requiredAmong } from '../../../../model/restart-risks.ts';
 import type { HealthyRelease, StackRecord } from '../../../../model/stack-record.ts';
 import type { Member, ServiceView, SwarmView } from '../../../../model/swarm/swarm-view.ts';
-import { isJob } from '../../drains/placement.ts';
 import { servicesOf } from '../diff/differences.ts';
 import { currentRelease } from '../rollback/releases.ts';
-import { dependenciesOf, type StackSituation } from '../stack-plan.ts';
+import { dependencyNamesIn, type StackSituation } from '../stack-plan.ts';
 import { taskCountsOf } from './health.ts';
 
 /**
@@ -15,11 +20,16 @@ import { taskCountsOf } from './health.ts';
  * period is the time after a deployment has become healthy during which a failure still counts against it.
  */
 
-const DEFAULT_WATCH = '5m';
 /** Outages extend the watch by at most this much. */
 const MAX_EXTENSION_MS = 30 * 60_000;
 /** A service may still crash for this long after its dependency has returned. */
-const RECOVERY_MS = 30_000;
+export const RECOVERY_MS = 30_000;
+/** A service crashes as soon as the node of its database fails, but Docker marks that node down only after 15 to 20 s. */
+export const NODE_DETECTION_MS = 25_000;
+/** Docker never notices a shorter outage, although it can crash every replica that needs the node. */
+export const UNNOTICED_OUTAGE_MS = 20_000;
+/** How long after the start of such a burst of crashes skep waits for the next one. */
+export const BURST_PATIENCE_MS = 60_000;
 
 /**
  * When the watch period of a release ends. The period starts again after each outage, but never lasts beyond `bound`.
@@ -35,27 +45,40 @@ export function watchOf({ declared }: StackSituation, { at }: HealthyRelease, { 
   return { endsAt: Math.min(extendedEnd, bound), isComplete: extendedEnd <= bound, bound };
 }
 
+/** What `requiredBy` reads, which the status has too. */
+export type StackServices = Pick<StackSituation, 'declared' | 'desired' | 'liveServices'> & {
+  readonly situation: { readonly swarm: SwarmView };
+};
+
+/** The services without which this one may fail, in its own stack and in the stacks of `after`. */
+export function requiredBy(name: string, stack: StackServices): readonly ServiceView[] {
+  const earlier = stack.declared.after.flatMap((other) => servicesOf(other, stack.situation.swarm));
+  return requiredAmong([...stack.liveServices, ...earlier], name, dependencyNamesIn(stack));
+}
+
 /**
- * The services without which this one may fail: those in its `depends_on`. Few files declare that for Swarm, so the
- * result also has the services with data in its own stack and in the stacks of `after`, unless they depend on this one.
- * Excludes jobs.
+ * Those of them that must run before it can start: databases, and the services in its `depends_on`. Two services that
+ * share files require each other, but neither waits for the other, and nor do two databases.
  */
-export function requiredBy(
-  name: string,
-  stack: Pick<StackSituation, 'declared' | 'desired' | 'liveServices'> & { situation: { swarm: SwarmView } },
-): readonly ServiceView[] {
-  const { declared, desired, liveServices, situation } = stack;
-  const isDependency = (of: string, other: string): boolean =>
-    dependenciesOf(of, desired.services).some((service) => service.name === other);
-  const hasMounts = (service: ServiceView) =>
-    !userOf(service).isDiscarded && Object.keys(userOf(service).kinds).length > 0;
-  return [...liveServices, ...declared.after.flatMap((other) => servicesOf(other, situation.swarm))].filter(
-    (other) =>
-      other.name !== name &&
-      !isJob(other) &&
-      (isDependency(name, other.name) || (hasMounts(other) && !isDependency(other.name, name))),
+export function prerequisitesOf(service: ServiceView, stack: StackServices): readonly ServiceView[] {
+  const dependencies = dependencyNamesIn(stack)(service.name);
+  return requiredBy(service.name, stack).filter(
+    (other) => dependencies.includes(other.name) || (isDatabase(other) && !isDatabase(service)),
   );
 }
+
+/** When the last of these services started a task. Infinity while one of them is down. */
+export const lastStartOf = (services: readonly ServiceView[], swarm: SwarmView): number =>
+  Math.max(0, ...services.map((one) => (isDown(one, swarm) ? Infinity : (one.deployment?.startedAt ?? 0))));
+
+function isDown(service: ServiceView, swarm: SwarmView): boolean {
+  const { running, declared } = taskCountsOf([service], swarm);
+  return running === 0 && declared > 0;
+}
+
+/** Whether the service has a dependency that could run on another node, whose failure would then crash it. */
+export const mayNeedOtherNode = (name: string, stack: StackSituation): boolean =>
+  stack.situation.swarm.members.length > 1 && requiredBy(name, stack).length > 0;
 
 /** The members that are down or disconnected. Excludes `unknown`, which is normal after a change of the Raft leader. */
 export const downNodesOf = ({ members }: SwarmView): readonly Member[] =>
@@ -95,16 +118,15 @@ export function currentOutageOf(name: string, stack: StackSituation, deployment:
   const { swarm } = stack.situation;
   const required = requiredBy(name, stack);
   const unchanged = required.filter((service) => !(service.name in deployment.services));
-  const isDown = (service: ServiceView): boolean => {
-    const { running, declared } = taskCountsOf([service], swarm);
-    return running === 0 && declared > 0;
-  };
   const own = stack.liveServices.filter((service) => service.name === name);
-  for (const service of [...required.filter(isDown), ...own]) {
+  for (const service of [...required.filter((one) => isDown(one, swarm)), ...own]) {
     const nodes = nodesMissedBy(service, swarm).map(({ hostname }) => hostname);
     if (nodes.length > 0) return `${service.name} lost its node ${nodes.join(' or ')}`;
+    const pinnedNode = pinnedNodeFromLabels(service.labels);
+    if (pinnedNode !== null && isDown(service, swarm) && !swarm.members.some(({ hostname }) => hostname === pinnedNode))
+      return `${service.name} lost its node ${pinnedNode}`;
   }
-  const down = unchanged.find(isDown);
+  const down = unchanged.find((one) => isDown(one, swarm));
   if (down) return `${down.name} went down`;
   const hanging = unchanged.find(({ isHanging }) => isHanging);
   return hanging ? `${hanging.name} fails its health check` : null;

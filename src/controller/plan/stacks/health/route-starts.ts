@@ -1,10 +1,9 @@
 import { durationMs } from '../../../../model/cluster-spec/duration.ts';
 import { diagnosed } from '../../../../model/diagnosis.ts';
 import { fromIsoTime } from '../../../../model/iso-time.ts';
-import { type HttpCheck, withoutCertificateFaults } from '../../../../model/sites/http-check.ts';
+import { withoutCertificateFaults } from '../../../../model/sites/http-check.ts';
 import { routeUrlOf } from '../../../../model/sites/route.ts';
 import type { StackRecord } from '../../../../model/stack-record.ts';
-import type { ServiceView } from '../../../../model/swarm/swarm-view.ts';
 import { servicePairsOf } from '../diff/comparison.ts';
 import { releasesOf } from '../rollback/release-list.ts';
 import {
@@ -25,8 +24,8 @@ export function servicesBehind({ service }: { readonly service: string }, { decl
 
 /**
  * Keeps a deployment whose tasks all run from becoming healthy while a route that worked before has not been checked
- * again, or responds with 502. Fails it if the 502 outlasts the stack's timeout, or a service crashes repeatedly. Null
- * if there is nothing to wait for. Other HTTP errors count only later, in the watch period.
+ * again, or responds with 502. Fails it if the 502 outlasts the stack's timeout. Null if
+ * there is nothing to wait for. Other HTTP errors count only later, in the watch period.
  */
 export function awaitRoutes(stack: StackSituation, record: StackRecord): StackPlan | null {
   const { observed, declared, desired, situation } = stack;
@@ -43,8 +42,6 @@ export function awaitRoutes(stack: StackSituation, record: StackRecord): StackPl
     const check = checks.find((one) => one.route && one.url === url);
     const starting = unchecked.filter(({ name }) => servicesBehind(route, stack).includes(name));
     if (!check || starting.length === 0 || !passingChecks.includes(`route ${url}`)) continue;
-    const crashed = crashLoopOf(starting, check);
-    if (crashed) return crashed;
     // Ignore a future timestamp from a node whose clock is ahead.
     const starts = starting.map(({ deployment }) => deployment?.startedAt ?? 0).filter((at) => at <= situation.now);
     const checkedAt = check.checkedAt ? fromIsoTime(check.checkedAt) : 0;
@@ -69,25 +66,4 @@ export function awaitRoutes(stack: StackSituation, record: StackRecord): StackPl
     };
   }
   return null;
-}
-
-/**
- * Fails the deployment if one of the starting services has crashed repeatedly since the route's check last passed, or
- * returns null. Between two crashes all tasks run, so such a service would otherwise become healthy.
- */
-function crashLoopOf(starting: readonly ServiceView[], { url, passedAt }: HttpCheck): StackPlan | null {
-  const crashing = starting.filter(({ deployment: { crashedAt = [], givenUp } = {} }) => {
-    const crashes = crashedAt.filter((at) => !passedAt || at >= fromIsoTime(passedAt));
-    return crashes.length >= (givenUp ? 1 : 2);
-  });
-  if (crashing.length === 0) return null;
-  const services = crashing.map(({ name }) => name);
-  const error = crashing[0]?.deployment?.error?.why;
-  const summary = `tasks of ${services.join(', ')} crashed before the check of ${url} passed${error ? `: ${error}` : ''}`;
-  return {
-    state: 'Failed',
-    cause: summary,
-    recheckMs: STACK_RECHECK_MS,
-    failure: { reason: 'Crashed', services },
-  };
 }

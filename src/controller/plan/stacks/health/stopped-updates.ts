@@ -18,6 +18,8 @@ import { runsOnlyOldTasks, unhealthyServices, withdrawalOf } from './old-tasks.t
 const MAX_NAMED_SERVICES = 3;
 /** A version counts as failing for this long after one of its tasks failed. */
 const RECENT_FAILURE_MS = 3_600_000;
+/** The task that a withdrawal starts normally runs within this time. */
+const RESTART_MS = 120_000;
 
 /**
  * Why Docker rolled back each service, by name. The reason is empty if no failed task is known. Includes the reasons on
@@ -99,8 +101,12 @@ export function evaluateStoppedUpdates(
 }
 
 function describeWithdrawal({ name, deployment }: ServiceView, { at, why }: Withdrawal, isShort: boolean): string {
+  // A task that started much later may have replaced an old one that had kept running.
+  const isRestarted = (deployment?.startedAt ?? 0) - at < RESTART_MS && !deployment?.crashedAt?.some((one) => one > at);
   const result =
-    (deployment?.startedAt ?? 0) > at ? 'the previous version was restarted' : 'the old tasks kept running';
+    (deployment?.startedAt ?? 0) <= at
+      ? 'the old tasks kept running'
+      : `the previous version ${isRestarted ? 'was restarted' : 'is running'}`;
   return `skep withdrew the new version of ${name} (${why}), and ${isShort ? 'the previous version lacks tasks' : result}`;
 }
 

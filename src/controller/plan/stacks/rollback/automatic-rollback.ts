@@ -46,7 +46,9 @@ export function withAutomaticRollback(stack: StackSituation, previous: StackReco
   const hasFailed = deployedRelease
     ? deployedRelease.failure !== undefined
     : plan.state === 'Failed' || plan.state === 'RolledBack';
-  if (!hasFailed || plan.outage || plan.isUndecided)
+  // A rollback would cancel a withdrawal that has been sent. After a late failure, it replaces one that is only planned.
+  const isWithdrawing = plan.state === 'Deploying' && (plan.awaitsWithdrawal || plan.rollback !== undefined);
+  if (!hasFailed || isWithdrawing || plan.outage || plan.isUndecided)
     return isAutomatic && deployment?.phase === 'watch' ? { recheckMs: STACK_RECHECK_MS, ...described } : described;
   if (target.steps.length === 0) {
     const jobs = target.jobs.map(({ name }) => name).join(', ');
@@ -74,7 +76,7 @@ export function withAutomaticRollback(stack: StackSituation, previous: StackReco
     }
     return startRollback(stack, withoutSteps({ ...plan, nextRecord }, previous), release, { by: null, why });
   }
-  if (described.state === 'Healthy') return described;
+  if (described.state === 'Healthy' || described.state === 'Deploying') return described;
   return withRollbackAdvice(described, manualRollbackOf(stack, plan, release, target, isDue), stack, target);
 }
 

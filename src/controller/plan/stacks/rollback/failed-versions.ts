@@ -7,6 +7,7 @@ import { LABEL } from '../../../../model/swarm/labels.ts';
 import { confirmation } from '../../confirmation.ts';
 import { changedFields, ONLY_VALUES_CHANGED } from '../diff/changed-fields.ts';
 import { declaredImage } from '../diff/comparison.ts';
+import { withdrawalOf } from '../health/old-tasks.ts';
 import { servicesBehind } from '../health/route-starts.ts';
 import type { StackPlan, StackSituation } from '../stack-plan.ts';
 
@@ -55,8 +56,9 @@ const correctsSuspect = (stack: StackSituation, record: StackRecord): boolean =>
 export function withFailedVersions(stack: StackSituation, record: StackRecord): StackRecord {
   const { declared, desired } = stack;
   const { hash, services = {} } = record.deployment ?? {};
+  const withdrawn = stack.liveServices.flatMap((one) => (withdrawalOf(one, stack, record.deployment) ? one.name : []));
   const failed = desired.services.filter(
-    ({ name }) => hash === desired.hash && services[name]?.failure && !services[name].withdrawal,
+    ({ name }) => hash === desired.hash && services[name]?.failure && !withdrawn.includes(name),
   );
   if (failed.length === 0) return record;
   // A failed check counts against every changed service, but those behind a route are the likely cause.

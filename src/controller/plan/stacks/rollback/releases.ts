@@ -103,7 +103,7 @@ export function withEventsSince({ desired, liveServices }: StackSituation, recor
  * Whether the service is a one-shot job or has a completed task, which covers migrations that are not declared as jobs.
  * A false positive only keeps a rollback from touching the service.
  */
-const hasRunOnce = (service: ServiceView): boolean => isOneShot(service) || (service.deployment?.done ?? 0) > 0;
+export const hasRunOnce = (service: ServiceView): boolean => isOneShot(service) || (service.deployment?.done ?? 0) > 0;
 
 /**
  * Whether a rollback must leave the service alone, because it is a one-shot job now or was one in the release. Updating

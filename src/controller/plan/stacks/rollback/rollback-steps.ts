@@ -10,10 +10,9 @@ import {
 import type { ServiceStep } from '../../../../model/status/rollback-status.ts';
 import { LABEL } from '../../../../model/swarm/labels.ts';
 import type { ServiceView } from '../../../../model/swarm/swarm-view.ts';
-import { isJob } from '../../drains/placement.ts';
 import { isSameImage, SHORT_DIGEST_LENGTH } from '../diff/comparison.ts';
 import { requiredBy } from '../health/outages.ts';
-import { dependenciesOf, hasSafeDefaults, type StackSituation } from '../stack-plan.ts';
+import { dependencyNamesIn, hasSafeDefaults, type StackSituation } from '../stack-plan.ts';
 
 /** What another version would change about one service, and the risks of that. */
 
@@ -65,15 +64,36 @@ export function restartRisksIn(
   name: string,
   hash: string,
   stack: StackSituation,
-  change: Pick<RestartContext, 'hasNewImage' | 'completedJobs'>,
+  change: Pick<RestartContext, 'hasNewImage' | 'startedJobs' | 'completedJobs'>,
 ): RestartRisks {
-  const { desired, liveServices } = stack;
+  const { liveServices } = stack;
   const { versions = {} } = stack.observed;
   const service = liveServices.find((candidate) => candidate.name === name);
-  const dependencies = dependenciesOf(name, desired.services).map((dependency) => dependency.name);
-  const jobs = liveServices.filter(isJob);
   const settings = { older: versions[hash], newer: service ? versions[service.labels[LABEL.deployed] ?? ''] : {} };
-  return restartRisksOf(service, { ...change, required: requiredBy(name, stack), jobs, dependencies, settings });
+  return restartRisksOf(service, {
+    ...change,
+    required: requiredBy(name, stack),
+    services: liveServices,
+    dependenciesOf: dependencyNamesIn(stack),
+    settings,
+  });
+}
+
+/**
+ * Marks a rollback step as having data if version `hash` has mounts that the live service lacks: a version in between
+ * may have converted their files. A version that skep has not read yet counts as having them.
+ */
+export function withTargetMounts(step: ServiceStep, hash: string, stack: StackSituation): ServiceStep {
+  const { versions } = stack.observed;
+  const live = stack.liveServices.find(({ name }) => name === step.service);
+  const [current, target] = [live?.labels[LABEL.deployed] ?? '', hash].map((one) => versions?.[one]);
+  // Without the live version's settings, its own mounts show whether it still writes files.
+  const hasOtherMounts = current ? current.volumes?.digest !== target?.volumes?.digest : !step.hasData;
+  // In edition 2, an unread version is a risk already, because it may have an older secret.
+  const isUnread = versions !== undefined && target === undefined && !hasSafeDefaults(stack);
+  if (!isUnread && !(target?.volumes?.hasVersionedData && hasOtherMounts)) return step;
+  const { hasPlainFiles: _, ...rest } = step;
+  return { ...rest, hasData: true };
 }
 
 /**

@@ -8,11 +8,11 @@ import type { HealthyRelease, Rollback, StackRecord } from '../../../../model/st
 import type { RollbackTarget, ServiceStep } from '../../../../model/status/rollback-status.ts';
 import { LABEL } from '../../../../model/swarm/labels.ts';
 import type { ServiceView } from '../../../../model/swarm/swarm-view.ts';
-import { runsOnlyOldTasks, withdrawalOf } from '../health/old-tasks.ts';
+import { hasBeenHealthy, runsOnlyOldTasks, withdrawalOf } from '../health/old-tasks.ts';
 import type { StackPlan, StackSituation } from '../stack-plan.ts';
 import { changedSince, isMigration, jobsRunSince, targetsOf } from './releases.ts';
 import { routeChangesOf } from './rollback-routes.ts';
-import { stepOf, withEditionRisks, withImageDigests } from './rollback-steps.ts';
+import { stepOf, withEditionRisks, withImageDigests, withTargetMounts } from './rollback-steps.ts';
 
 /** What a rollback to a release (a saved healthy deployment), or its cancellation, would do. */
 
@@ -52,6 +52,8 @@ const byService = (a: ServiceStep, b: ServiceStep): number => a.service.localeCo
 export function targetOf(release: HealthyRelease, stack: StackSituation, record: StackRecord): RollbackTarget {
   const { liveServices } = stack;
   const { hash, at, commit, services, images = {}, jobsSince = [], backups = {} } = release;
+  const withRisks = (step: ServiceStep, version: string) =>
+    withEditionRisks(withTargetMounts(step, version, stack), version, stack);
   const changed = changedSince(release, liveServices)
     .filter((service) => !isMigration(service, release))
     .map((service): ServiceStep => {
@@ -62,9 +64,11 @@ export function targetOf(release: HealthyRelease, stack: StackSituation, record:
       if (version === undefined) return step;
       const refusal = majorVersionRefusal(service, image, stack);
       const isWithdrawal =
-        runsOnlyOldTasks(service, stack) && record.deployment?.services[service.name]?.serving === version;
+        runsOnlyOldTasks(service, stack) &&
+        !hasBeenHealthy(service, record) &&
+        record.deployment?.services[service.name]?.serving === version;
       return {
-        ...withEditionRisks(step, version, stack),
+        ...withRisks(step, version),
         ...(isWithdrawal && { isWithdrawal }),
         ...(refusal && { refusal }),
       };
@@ -73,7 +77,7 @@ export function targetOf(release: HealthyRelease, stack: StackSituation, record:
   const missing = Object.entries(services)
     .filter(([name]) => !existing.has(name))
     .map(([name, version]) =>
-      withEditionRisks({ service: name, action: 'create', ...(images[name] && { to: images[name] }) }, version, stack),
+      withRisks({ service: name, action: 'create', ...(images[name] && { to: images[name] }) }, version),
     );
   const otherJobs = jobsRunSince(release, liveServices)
     .filter(({ name }) => !jobsSince.includes(name))

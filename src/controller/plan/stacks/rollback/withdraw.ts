@@ -1,30 +1,24 @@
 import { durationMs } from '../../../../model/cluster-spec/duration.ts';
-import { userOf } from '../../../../model/data/data-users.ts';
-import { type DeploymentRecord, mapChanges, type ServiceChangeRecord } from '../../../../model/deployment.ts';
+import { mapChanges, type ServiceChangeRecord } from '../../../../model/deployment.ts';
 import { diagnosed, withDetails, withNextSteps } from '../../../../model/diagnosis.ts';
 import { hasDigest, withDigest } from '../../../../model/image-reference.ts';
 import { isoTime } from '../../../../model/iso-time.ts';
 import { isScheduled } from '../../../../model/jobs/schedule.ts';
 import { pinOf, withPin } from '../../../../model/policy/pin.ts';
 import { pinnedNodeFromLabels, withPinnedNode } from '../../../../model/policy/pinned-node.ts';
-import { versionedMountsOf } from '../../../../model/restart-risks.ts';
 import type { StackRecord } from '../../../../model/stack-record.ts';
 import type { StackStep } from '../../../../model/step.ts';
 import { LABEL } from '../../../../model/swarm/labels.ts';
 import type { ServiceView } from '../../../../model/swarm/swarm-view.ts';
 import { preservedSettingsOf } from '../deployment/deploying.ts';
-import { obstacleOf } from '../deployment/order.ts';
 import { MAX_REPORT_DELAY_MS } from '../deployment/pending.ts';
 import { undeclaredServicesOf } from '../diff/differences.ts';
-import { explainTaskError, firstHealthProblem } from '../health/health.ts';
-import { runsOnlyOldTasks, withdrawalOf } from '../health/old-tasks.ts';
-import { outageExplaining } from '../health/outages.ts';
-import { awaitRoutes } from '../health/route-starts.ts';
-import { migrationWaitOf, withSlowStarts } from '../health/slow-starts.ts';
+import { firstHealthProblem } from '../health/health.ts';
+import { withdrawalOf } from '../health/old-tasks.ts';
+import { migrationWaitOf } from '../health/slow-starts.ts';
 import {
   attemptOf,
   hasDesiredVersion,
-  isOrdered,
   isRetryRequested,
   remainingBackoffMs,
   STACK_RECHECK_MS,
@@ -32,24 +26,19 @@ import {
   type StackSituation,
 } from '../stack-plan.ts';
 import { releasesOf, withReleases } from './release-list.ts';
-import { currentRelease } from './releases.ts';
 import { unpassedChecksOf } from './rollback-routes.ts';
-import { restartRisksIn } from './rollback-steps.ts';
 import { cancelStepsOf } from './rollback-targets.ts';
+import { failureOf, mayWithdraw, type Recorded, withoutReplacedVersions } from './withdrawable.ts';
 
 /**
- * A withdrawal returns one service whose new version fails before its stack is healthy to the version that was serving,
+ * A withdrawal returns one service whose new version fails before the end of the watch to the version that was serving,
  * if that has already run on the data as it is now. Edition 2 only. It starts no task or changes no mount, so it skips
  * the data checks of a deployment. It is decided again in each reconciliation until the service has that version, so it
  * needs no cancellation either.
  */
 
-type Recorded = StackRecord & { readonly deployment: DeploymentRecord };
 type RecordedPlan = StackPlan & { readonly nextRecord: Recorded };
 const isRecorded = (plan: StackPlan): plan is RecordedPlan => plan.nextRecord?.deployment !== undefined;
-
-/** A failure at the stack's timeout shows only with the next check of a route, or once a node has responded. */
-const VERDICT_GRACE_MS = 60_000;
 
 /**
  * The hash that identifies the step which withdraws a service. As in a rollback, the step's hash differs from that of
@@ -68,8 +57,11 @@ export function withWithdrawals(
   advance: (stack: StackSituation, record: StackRecord) => StackPlan,
 ): StackPlan {
   const running = runningWithdrawalOf(stack, previous);
-  if (running) return { ...withdrawing(running, stack, previous), nextRecord: previous };
-  const record = (isRetryRequested(previous, stack) && withWithdrawalsRetried(stack, previous)) || previous;
+  if (running) return { ...withdrawing(running, stack, previous), awaitsWithdrawal: true, nextRecord: previous };
+  const isSuperseded = previous.deployment?.hash !== stack.desired.hash;
+  const record = isSuperseded
+    ? withoutWithdrawnRelease(previous)
+    : (isRetryRequested(previous, stack) && withWithdrawalsRetried(stack, previous)) || previous;
   const plan = advance(stack, record);
   return isRecorded(plan) ? withNextWithdrawal(stack, record, withWithdrawn(stack, plan)) : plan;
 }
@@ -120,9 +112,22 @@ export function withWithdrawalsRetried(stack: StackSituation, record: StackRecor
     result: _,
     failure: __,
     ...deployment
-  } = mapChanges(record.deployment, ({ withdrawal, ...change }) => change);
+  } = mapChanges(record.deployment, ({ withdrawal, failure, ...change }) => change);
   const attempt = attemptOf(stack, record) ?? { hash: stack.desired.hash };
-  return { ...record, hash: '', attempt, deployment: { ...deployment, phase: 'submit' } };
+  // Docker still lists the crashed tasks of the last attempt, which must not count against this one.
+  const reopened = { ...deployment, phase: 'submit', startedAt: stack.situation.now } as const;
+  return { ...withoutWithdrawnRelease(record), hash: '', isClean: false, attempt, deployment: reopened };
+}
+
+/**
+ * Drops the release from which a service was withdrawn during its watch. If its files are deployed again, they would
+ * otherwise count as a repair, which gets no watch and stays Failed.
+ */
+function withoutWithdrawnRelease(record: StackRecord): StackRecord {
+  const { hash, services = {} } = record.deployment ?? {};
+  const [latest, ...earlier] = releasesOf(record);
+  const isWithdrawn = latest?.hash === hash && Object.values(services).some(({ withdrawal }) => withdrawal);
+  return isWithdrawn && latest?.failure !== undefined ? withReleases(record, earlier) : record;
 }
 
 /**
@@ -139,23 +144,6 @@ export function withoutSteps(
     : nextRecord;
 }
 
-/**
- * Forgets a service's previous version, so that it can no longer be withdrawn: once the stack is Healthy, or once its
- * update is complete and the stack's timeout has passed. The new version is then the one that serves, even if the stack
- * is unhealthy, and a later restart that fails says nothing about it.
- */
-function withoutReplacedVersions(stack: StackSituation, { state, nextRecord }: RecordedPlan): Recorded {
-  const { observed, declared, liveServices, situation } = stack;
-  const isLate = situation.now - nextRecord.at >= durationMs(declared.timeout) + VERDICT_GRACE_MS;
-  const updated = liveServices.filter(({ updating, deployment }) => !updating && deployment?.stopped !== 'paused');
-  const deployment = mapChanges(nextRecord.deployment, (change, name) => {
-    const { serving, servingState, withdrawal, ...rest } = change;
-    const isReplaced = updated.some((service) => service.name === name && service.labels[LABEL.deployed] !== serving);
-    return state === 'Healthy' || (isLate && isReplaced && observed.inProgress === null) ? rest : change;
-  });
-  return { ...nextRecord, deployment };
-}
-
 interface Candidate {
   readonly service: ServiceView;
   readonly change: ServiceChangeRecord;
@@ -169,7 +157,7 @@ interface Candidate {
  */
 function candidatesOf(stack: StackSituation, { rollback }: StackRecord, plan: RecordedPlan): readonly Candidate[] {
   const { deployment } = plan.nextRecord;
-  const hasFailed = deployment.failure !== undefined && !currentRelease(stack, plan.nextRecord);
+  const hasFailed = deployment.failure !== undefined;
   const isIdle = plan.state !== 'Deploying' && !plan.steps?.length && stack.observed.inProgress === null;
   const rolledBack = rollback?.isStarted ? rollback : rollback?.replaces;
   return Object.entries(deployment.services).flatMap(([name, change]) => {
@@ -189,7 +177,7 @@ function candidatesOf(stack: StackSituation, { rollback }: StackRecord, plan: Re
  */
 function withNextWithdrawal(stack: StackSituation, previous: StackRecord, evaluated: RecordedPlan): StackPlan {
   const { observed, situation } = stack;
-  const record = withoutReplacedVersions(stack, evaluated);
+  const record = withoutReplacedVersions(stack, evaluated.nextRecord);
   const plan = { ...evaluated, nextRecord: record };
   const candidates = candidatesOf(stack, previous, plan);
   if (candidates.length === 0) return plan;
@@ -240,63 +228,9 @@ function startWithdrawal(
   // During a rollback the withdrawal is recorded, because the proxy then restores the service's previous routes.
   if (previous.rollback) return { ...plan, steps, isAgain: true, nextRecord };
   // The deployment on the record has not submitted this service yet. A withdrawal there would mark its files as tried.
-  return { ...plan, steps, isAgain: true };
-}
-
-/**
- * Whether the new version has replaced none of the tasks that were serving, so that a withdrawal restarts none of them.
- * Replicas that the new version has scaled away need not run if they can safely start again.
- */
-function hasItsOldTasks(service: ServiceView, { servingState }: ServiceChangeRecord, stack: StackSituation): boolean {
-  const { id, deployment } = service;
-  const tasks = stack.situation.swarm.tasks.filter((task) => task.serviceId === id && task.desired !== 'shutdown');
-  const running = tasks.filter(({ desired, state }) => desired === 'running' && state === 'running');
-  // A global service needs a task on each of its nodes.
-  const declared = service.replicas ?? new Set(tasks.map(({ nodeId }) => nodeId)).size + (deployment?.givenUp ?? 0);
-  const { replicas: before = declared, mayRestart } = servingState ?? {};
-  // The replicas that the new version has removed start again, so no node may have files that it has converted.
-  const mayScaleUp = mayRestart && versionedMountsOf(userOf(service)).length === 0;
-  const replicas = mayScaleUp ? Math.min(before, declared) : before;
-  return runsOnlyOldTasks(service, stack) && running.length >= replicas;
-}
-
-/**
- * Whether the service can safely return to its previous version. It can if the old tasks still serve. Restarting that
- * version also needs `onFailure: Rollback`, and no risk to a mount, a database or a secret.
- */
-function mayWithdraw(service: ServiceView, stack: StackSituation, record: Recorded): boolean {
-  const change = record.deployment.services[service.name] ?? {};
-  const { name, image = '', deployment } = service;
-  const { mayRestart, image: oldImage } = change.servingState ?? {};
-  if (hasItsOldTasks(service, change, stack)) return true;
-  if (!mayRestart || stack.declared.onFailure !== 'Rollback') return false;
-  // Without an order, a job runs beside the new version, when the old one has already stopped.
-  const completedJobs = Object.entries(record.deployment.services).flatMap(([other, { job }]) =>
-    job === 'complete' && isOrdered(stack) ? other : [],
-  );
-  const hasNewImage = oldImage !== withDigest(image, deployment?.spec?.digest);
-  const risks = restartRisksIn(name, change.serving ?? '', stack, { hasNewImage, completedJobs });
-  return risks.mounts.length === 0 && risks.database === undefined && !risks.restoresSecret;
-}
-
-/**
- * Why this service has failed. Undefined if it has not, or an outage explains it. The service is evaluated alone,
- * because a plan reports only its first problem, which may be that of another service.
- */
-function failureOf(service: ServiceView, stack: StackSituation, record: Recorded): string | undefined {
-  const { name } = service;
-  const { deployment } = record;
-  const { now, swarm } = stack.situation;
-  if (!deployment.services[name]?.failure && outageExplaining({ service: name, at: now }, deployment, swarm))
-    return undefined;
-  // The task counts in the message of a stopped update would be out of date after the withdrawal.
-  if (service.deployment?.stopped === 'paused')
-    return explainTaskError(service.deployment.error?.why ?? 'its tasks failed', stack);
-  const obstacle = obstacleOf([service], stack, record);
-  const own = obstacle && withSlowStarts({ ...stack, liveServices: [service] }, { ...obstacle, nextRecord: record });
-  if (own?.failure) return own.cause;
-  const routed = awaitRoutes(stack, record);
-  return routed?.failure?.services?.includes(name) ? routed.cause : undefined;
+  // The baseline is that of the failed version, so the service would seem to have been changed by hand.
+  const { [service.name]: _, ...baseline } = plan.nextRecord.services;
+  return { ...plan, steps, isAgain: true, nextRecord: { ...plan.nextRecord, services: baseline } };
 }
 
 /**

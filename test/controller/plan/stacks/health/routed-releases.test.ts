@@ -97,8 +97,7 @@ describe('a routed service without a health check', () => {
   it('is withdrawn after its second crash, although a job has run, and is never healthy in between', async () => {
     const project = (tag: string) => ({
       db: { image: 'postgres:17', volumes: ['data:/var/lib/postgresql/data'] },
-      migrate: migration(tag.slice(0, 1)),
-      // The simulation retains only the last crash of each replica.
+      migrate: migration(tag.slice(0, 1), { depends_on: ['db'] }),
       ...app(tag, { depends_on: ['migrate'], deploy: { replicas: 2 } }),
     });
     const cluster = await withRelease(project('1'), { timeout: '5m' });

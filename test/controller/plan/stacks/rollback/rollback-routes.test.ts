@@ -30,6 +30,9 @@ function servedPortOf({ sim }: Awaited<ReturnType<typeof aReleaseCluster>>): num
   return withRestoredRoutes(spec as ClusterSpec, deployments).spec.stacks?.[0]?.routes?.[0]?.port;
 }
 
+/** The volume of `api` may hold a database that `web` migrates. */
+const COMPATIBLE = { deploy: { labels: { 'skep.backward-compatible': 'true' } } };
+
 it('a withdrawal returns the port of its route, also through the rollback of another service', async () => {
   const entry = { format: 'Compose', edition: 2, onFailure: 'Rollback' };
   const cluster = await aReleaseCluster({ ...entry, ...routeTo(8080) });
@@ -38,7 +41,7 @@ it('a withdrawal returns the port of its route, also through the rollback of ano
   await cluster.deploy({ web: { image: 'web:1' }, api: api('1') }, 60_000);
   const stacks = [{ name: 'shop', compose: ['shop.yaml'], timeout: '2m', ...entry, ...routeTo(3000) }];
   cluster.sim.declare({ workers: { web: 2 }, spec: { stacks } });
-  await cluster.deploy({ web: { image: 'web:fails' }, api: api('2') }, 50_000);
+  await cluster.deploy({ web: { image: 'web:fails', ...COMPATIBLE }, api: api('2') }, 50_000);
   expect([await cluster.images(), servedPortOf(cluster)]).toEqual([['api:2', 'web:1'], 8080]);
   cluster.ask('rollback', { change: `shop.${cluster.stack()?.hash}`, services: ['shop_api'], agreed: ['shop_api'] });
   await cluster.reconcileFor(40_000);
@@ -52,7 +55,7 @@ it('a withdrawal returns the port of a version that belongs to no release', asyn
     const stacks = [{ name: 'shop', compose: ['shop.yaml'], timeout: '2m', ...entry, ...routeTo(port) }];
     cluster.sim.declare({ workers: { web: 2 }, spec: { stacks } });
     await cluster.deploy(
-      { web: { image: `web:${web}` }, api: { image: `api:${api}`, volumes: ['data:/data'] } },
+      { web: { image: `web:${web}`, ...COMPATIBLE }, api: { image: `api:${api}`, volumes: ['data:/data'] } },
       60_000,
     );
   }

@@ -286,7 +286,7 @@ describe('a version that crashes after its old task has stopped', () => {
   const files = { ...uploads, ...labelled('skep.plain-files') };
   const app = (tag: string, job: string, keys: object) => ({
     db: { ...db, volumes: ['/srv/db:/var/lib/postgresql/data'] },
-    migrate: migration(job),
+    migrate: migration(job, { depends_on: ['db'] }),
     web: web(tag, { healthcheck: undefined, ...keys }),
   });
   const afterJob = { depends_on: ['migrate'] };
@@ -522,7 +522,8 @@ describe('the whole stack', () => {
     await release('1', 'hunter1');
     await release('2', 'hunter2', { command: ['work'] });
     cluster.restartController();
-    await cluster.reconcileFor(4_000);
+    // The first reconciliation only starts to read the saved releases.
+    for (const _ of [1, 2]) await cluster.reconcileFor(2_000);
     const { stderr } = await cluster.operate('rollback', 'demo');
     expect(stderr).toContain('an older secret');
     expect(stderr).toContain(

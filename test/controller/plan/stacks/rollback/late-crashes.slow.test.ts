@@ -1,0 +1,159 @@
+import { describe, expect, it } from 'vitest';
+import { startServiceUpdate } from '../../../../../src/providers/simulated/updates.ts';
+import { migration } from '../release-cluster.ts';
+import { aSingleServer, POSTGRES as db } from '../single-server.ts';
+
+const afterJob = { depends_on: ['migrate'] };
+const project = (job: string, web = job, worker = job, more: object = {}) => ({
+  ...{ db, migrate: migration(job, { depends_on: ['db'] }) },
+  web: { image: `web:${web}`, ...afterJob },
+  worker: { image: `worker:${worker}`, ...afterJob },
+  ...more,
+});
+
+describe('a version that crashes after its stack was healthy', () => {
+  it('returns to the one that was serving, as does a worker that fails later with code 255, until a retry', async () => {
+    const cluster = await aSingleServer(project('1'));
+    await cluster.deploy(project('2', 'crashes-20s', 'crashes-100s-255'), 28_000);
+    expect(cluster.stack()?.state).toBe('Healthy');
+    cluster.restartController();
+    await cluster.reconcileFor(50_000);
+    expect(await cluster.images()).toEqual(['migrate:2', 'postgres:17', 'web:1', 'worker:crashes-100s-255']);
+    await cluster.reconcileFor(320_000, 5_000);
+    expect(await cluster.images()).toEqual(['migrate:2', 'postgres:17', 'web:1', 'worker:1']);
+    expect(cluster.stack()).toMatchObject({
+      state: 'RolledBack',
+      lateFailure: 'tasks of shop_web crashed after the deployment',
+      rollback: { by: null, services: ['shop_web', 'shop_worker'], isComplete: true },
+      deployment: { phase: 'done', result: 'RolledBack' },
+    });
+
+    const { shop_migrate: job } = await cluster.versions();
+    await cluster.operate('retry', 'demo', '--stack', 'shop');
+    await cluster.reconcileFor(14_000);
+    expect(cluster.stack()).toMatchObject({ state: 'Healthy', deployment: { phase: 'watch', result: 'Succeeded' } });
+    await cluster.reconcileFor(50_000);
+    expect([await cluster.imageOf('web'), (await cluster.versions()).shop_migrate]).toEqual(['web:1', job]);
+  });
+
+  it('is withdrawn if another service has kept the stack from becoming healthy', async () => {
+    const cluster = await aSingleServer(project('1'));
+    await cluster.deploy(project('2', 'fails', 'crashes-10s'), 60_000);
+    expect(await cluster.images()).toEqual(['migrate:2', 'postgres:17', 'web:1', 'worker:1']);
+  });
+
+  it('returns to a version that belongs to no release, whose saved files the cleanup has retained', async () => {
+    const cluster = await aSingleServer(project('1'));
+    await cluster.deploy(project('2', '2', 'fails'), 40_000);
+    await cluster.deploy(project('3', 'crashes-20s'), 40_000);
+    cluster.restartController();
+    await cluster.reconcileFor(40_000);
+    expect(await cluster.imageOf('web')).toBe('web:2');
+  });
+
+  it('is undone by a whole rollback if that has no risk, which then holds that version', async () => {
+    const app = (web: string, api: string) => ({
+      web: { image: `web:${web}`, environment: { API_KEY: 'key' } },
+      api: { image: `api:${api}` },
+    });
+    const cluster = await aSingleServer(app('1', '1'));
+    await cluster.deploy(app('crashes-20s', '2'), 80_000);
+    expect(await cluster.images()).toEqual(['api:1', 'web:1']);
+    await cluster.deploy(app('crashes-20s', '3'), 10_000);
+    expect(cluster.stack()?.state).toBe('Held');
+  });
+
+  const script = (version: string) => ({ seed: { image: 'seed:finishes-1s', command: [version] } });
+  const later = (tag: string) => ({ drop: migration(tag, { depends_on: ['web'] }) });
+  it.each<[string, object, object, object?]>([
+    ['its second crash comes after the watch', {}, {}, { watch: '30s' }],
+    ['a job has run after it', later('1'), later('2')],
+    ['a changed script has run', script('1'), script('2')],
+    ['its job has no access to the database', { migrate: migration('1') }, { migrate: migration('2') }],
+    ['the release has removed a service', { old: { image: 'old:1' } }, {}],
+  ])('stays if %s', async (_, before, after, fields) => {
+    const cluster = await aSingleServer(project('1', '1', '1', before), fields);
+    await cluster.deploy(project('2', 'crashes-20s', '2', after), 100_000);
+    expect([await cluster.imageOf('web'), cluster.stack()?.lateFailure !== undefined]).toEqual([
+      'web:crashes-20s',
+      !fields,
+    ]);
+  });
+
+  it.each<[string, object, object]>([
+    ['that skep does not know', { db: { image: 'mssql/server', volumes: ['data:/var/opt/mssql'] } }, {}],
+    ['outside the cluster', {}, { environment: { STORE: 'postgres://rds/shop' } }],
+  ])('stays if it may have migrated a database %s', async (_, others, keys) => {
+    const cluster = await aSingleServer({ ...others, web: { image: 'web:1', ...keys } });
+    await cluster.deploy({ ...others, web: { image: 'web:crashes-20s', ...keys } }, 70_000);
+    expect([await cluster.imageOf('web'), cluster.stack()?.because]).toEqual([
+      'web:crashes-20s',
+      expect.stringContaining('may have migrated the database'),
+    ]);
+  });
+
+  it.each([
+    ['removed it', {}],
+    ['made its mount read-only', { notes: { image: 'notes:3', volumes: ['data:/files:ro'], depends_on: ['web'] } }],
+  ])('does not bring back an older version on SQLite after a release that %s', async (_, last) => {
+    const notes = (tag: string) => ({ image: `notes:${tag}`, volumes: ['data:/files'], depends_on: ['web'] });
+    const cluster = await aSingleServer({ web: { image: 'web:1' }, notes: notes('1') });
+    await cluster.deploy({ web: { image: 'web:1' }, notes: notes('crashes-2s') }, 20_000);
+    await cluster.deploy({ web: { image: 'web:crashes-30s' }, ...last }, 140_000);
+    expect(cluster.stack()?.lateFailure).toContain('shop_web');
+    expect(await cluster.images()).not.toContain('notes:1');
+  });
+});
+
+describe('a good version in its watch', () => {
+  it('survives two reboots, in which it exits until its database is up, and is not reported as crashing', async () => {
+    const cluster = await aSingleServer(project('1'));
+    await cluster.deploy(project('2', '2', '2', { db: { ...db, image: 'postgres:17.1' } }), 70_000);
+    for (const _ of [1, 2]) {
+      await cluster.restartEngine('reboot');
+      for (const _ of [1, 2]) {
+        await cluster.reconcileFor(4_000);
+        await cluster.exit('web', 1);
+      }
+    }
+    await cluster.reconcileFor(40_000);
+    expect((await cluster.service('shop_web')).deployment?.crashedAt).toHaveLength(2);
+    expect(cluster.stack()).toMatchObject({ state: 'Healthy', deployment: { phase: 'watch', result: 'Succeeded' } });
+    expect(cluster.status().services?.filter(({ cause }) => cause)).toEqual([]);
+  });
+
+  it('is not blamed if the node with its data has left the swarm', async () => {
+    const deploy = { placement: { constraints: ['node.role==worker'] }, labels: { 'skep.data': 'home' } };
+    const cluster = await aSingleServer({ db: { ...db, deploy } }, {}, 1);
+    const { sim } = cluster;
+    const { id } = sim.worlds.read(sim.cluster)?.machines.find(({ pool }) => pool === 'web') ?? {};
+    if (id) await sim.acts.removeMachine(sim.cluster, id);
+    await cluster.change('db', (swarm) => Object.assign(swarm, { members: swarm.members.slice(0, 1) }));
+    await cluster.reconcileFor(10_000);
+    expect(cluster.stack()?.deployment?.outage).toBe(`shop_db lost its node ${id}`);
+  });
+
+  it('may crash while a job runs beside it', async () => {
+    const app = (tag: string, job: string) => ({ web: { image: `web:${tag}` }, migrate: migration(job) });
+    const cluster = await aSingleServer(app('1', '1'));
+    await cluster.deploy(app('2', 'finishes-40s'), 16_000);
+    for (const ms of [8_000, 40_000]) {
+      await cluster.exit('web', 1);
+      await cluster.reconcileFor(ms);
+    }
+    expect([cluster.stack()?.state, await cluster.imageOf('web')]).toEqual(['Healthy', 'web:2']);
+  });
+
+  it('is not replaced by the previous one if a manual update fails while its own tasks serve', async () => {
+    const web = (tag: string) => ({ image: `web:${tag}`, deploy: { update_config: { order: 'start-first' } } });
+    const cluster = await aSingleServer({ db, web: web('1') }, { drift: 'Report' });
+    await cluster.deploy({ db, web: web('2') }, 30_000);
+    await cluster.change('web', (swarm, service) =>
+      startServiceUpdate(swarm, Object.assign(service, { broken: true })),
+    );
+    await cluster.reconcileFor(30_000);
+    expect(await cluster.imageOf('web')).toBe('web:2');
+    await cluster.deploy({ db, web: web('fails') }, 30_000);
+    expect(await cluster.imageOf('web')).not.toBe('web:1');
+  });
+});
