@@ -46,7 +46,9 @@ export async function runSkep(
     simulated: await buildProvider('simulated', providerDeps, sink),
   };
   const { services, close: closeServices } = servicesOnDemand(async (kind) => providers[kind], deps.clock);
-  const web = metrics && (await serve(options, { ...deps, ...fleet, sink, metrics, services, ...state.forWeb }));
+  const { describeStack } = providers.aws.infrastructure;
+  const web =
+    metrics && (await serve(options, { ...deps, ...fleet, sink, metrics, services, describeStack, ...state.forWeb }));
   onPage(web?.link ?? null);
   try {
     const manage = (following = {}) =>

@@ -1,4 +1,5 @@
 import type { Result } from '../base/result.ts';
+import type { StackSummary } from './cloudformation/stack-details.ts';
 import type { ObservedData } from './data/data-work.ts';
 import type { NextStep } from './diagnosis.ts';
 import type { DiskUse } from './hosts/disk-use.ts';
@@ -152,6 +153,8 @@ export interface InfrastructureView {
   readonly machines: readonly Machine[];
   /** Resources that the machines share: the network and forwarder on `local`, the stacks on AWS. */
   readonly shared: SharedInfrastructure;
+  /** Omitted if there are none. */
+  readonly cloudFormationStacks?: readonly StackSummary[];
   /** Unmanaged resources that appear to belong to this cluster. They are reported and never modified. */
   readonly unmanaged: readonly UnmanagedResource[];
   /** Omitted if there is none. */

@@ -1,11 +1,12 @@
 import type { Readable } from 'node:stream';
+import type { StackDetails } from '../model/cloudformation/stack-details.ts';
 import type { ClusterName, MachineId, NodeId } from '../model/ids.ts';
 import type { InstanceChange } from '../model/instance.ts';
 import type { FaultyEntry } from '../model/network.ts';
 import type { InfrastructureView } from '../model/observed.ts';
 import type { AsyncResult } from '../model/problem.ts';
 import type { MachineRequest } from '../model/step.ts';
-import type { ClusterRef } from './refs.ts';
+import type { ClusterRef, SwarmRef } from './refs.ts';
 
 /**
  * Creates and finds machines and their shared infrastructure. Resources are always found by ownership label, never by a
@@ -46,6 +47,8 @@ export interface Infrastructure {
    * Undefined if unsupported.
    */
   preview?(ref: ClusterRef, signal: AbortSignal): AsyncResult<readonly string[]>;
+  /** Reads one of `InfrastructureView.cloudFormationStacks`, without its secrets. Only for providers that report them. */
+  describeStack?(ref: SwarmRef, stack: string, signal: AbortSignal): AsyncResult<StackDetails>;
   /**
    * Grows the pool to `count` by adding `machines`, each with its fixed properties. Existing machines are unchanged.
    * Tries all of them, then returns the first problem. A provider that names machines itself adds as many as are

@@ -10,6 +10,7 @@ import type { ClusterStatus, StatusFile } from '../model/status/status.ts';
 import { describeInvalidSpec, summaryOf } from '../model/status/summary.ts';
 import { activityBranches } from './activity.ts';
 import { type Branch, branch } from './branch.ts';
+import { cloudFormationBranches } from './cloudformation.ts';
 import { controllerBranches } from './controller-branch.ts';
 import { headlineOf, SEVERITY_STYLE } from './headline.ts';
 import { describeLostQuorum } from './lost-quorum.ts';
@@ -46,6 +47,7 @@ export function clusterBranch(file: StatusFile, now: number): Branch {
     ...jobBranches(status, (timestamp) => ago(timestamp, now)),
     ...backupBranches(status, (timestamp) => ago(timestamp, now)),
     ...moveBranches(status),
+    ...cloudFormationBranches(status),
     ...remarkBranches(withoutDismissedAdvice(status)),
     ...mutedBranch(status),
     ...activityBranches(status, now),
@@ -292,8 +294,11 @@ const outageBranches = ({ unreached: outages = [], because }: ClusterStatus): Br
 
 function infrastructureBranch({ infrastructure, phase }: ClusterStatus): Branch[] {
   if (!infrastructure || infrastructure.state === 'ready' || phase === 'Pending' || phase === 'Deleted') return [];
-  const title = `infrastructure: ${infrastructure.state}`;
-  return [branch('◐', title, nameList(infrastructure.differences ?? [], 4), 'busy')];
+  const { state, differences = [], stacks = [] } = infrastructure;
+  // The row of a CloudFormation stack has its own differences.
+  const others = differences.filter((difference) => !stacks.some((stack) => stack.differences.includes(difference)));
+  if (state === 'partial' && stacks.length > 0 && others.length === 0) return [];
+  return [branch('◐', `infrastructure: ${state}`, nameList(others, 4), 'busy')];
 }
 
 const MAX_NEXT_STEPS = 5;

@@ -1,6 +1,7 @@
 import type { Hono } from 'hono';
 import { addApi } from './api.ts';
 import { tokenFile } from './authentication.tsx';
+import { addCloudFormationPages } from './cloudformation/routes.tsx';
 import type { WebDependencies, WebEnv } from './dependencies.ts';
 import { addHistory } from './history.tsx';
 import { createPageCache } from './page-cache.ts';
@@ -44,6 +45,7 @@ export function createApp(
   const services = createLiveServices(dependencies, closed);
   addServicePages(app, dependencies, services);
   addServiceApi(app, dependencies, services);
+  addCloudFormationPages(app, dependencies, closed);
   app.get('/metrics', async (c) => {
     const { contentType, text } = await dependencies.metrics.read();
     return c.body(text, 200, { 'Content-Type': contentType });

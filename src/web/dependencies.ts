@@ -5,6 +5,7 @@ import type { PendingIntent } from '../controller/store/inbox.ts';
 import type { FleetName } from '../model/fleet-name.ts';
 import type { ProviderKind } from '../model/ids.ts';
 import type { Paths } from '../model/paths.ts';
+import type { Infrastructure } from '../providers/infrastructure.ts';
 import type { Services } from '../providers/services.ts';
 import type { WebUser } from './access.ts';
 import type { Metrics } from './metrics.ts';
@@ -26,6 +27,8 @@ export interface WebDependencies {
   isWaiting(id: string): Promise<boolean>;
   /** Live access to the services of a provider's clusters. If omitted, service pages show only the status. */
   services?(provider: ProviderKind): Promise<Services>;
+  /** Reads a CloudFormation stack of a cluster on AWS. If omitted, its page shows only the status. */
+  readonly describeStack?: Infrastructure['describeStack'];
   /** The latest events, oldest first. */
   events(query: EventsQuery): Promise<readonly LoggedEvent[]>;
 }

@@ -1,8 +1,11 @@
 import type { Browser, BrowserContextOptions, Page } from 'playwright-core';
-import { afterAll, afterEach, beforeAll, expect, it } from 'vitest';
+import { afterAll, afterEach, beforeAll, expect, it, onTestFinished } from 'vitest';
 import { listStacks } from '../../src/local-aws/client/find-stack.ts';
-import { launchBrowser, openPage, violationsOf } from '../support/browser.ts';
-import { ANY_SECRET, MARKUP, SECRET, startLocalStacks } from '../web/support/local-stacks.ts';
+import { startAws } from '../support/aws/aws-provider.ts';
+import { namesOnly, startRegion } from '../support/aws/region.ts';
+import { launchBrowser, openPage, violationsOf, webOf } from '../support/browser.ts';
+import { createWorkspace, startController } from '../support/real-cluster/controller-process.ts';
+import { ANY_SECRET, MARKUP, SECRET, SECRET_SCRIPT, startLocalStacks } from '../web/support/local-stacks.ts';
 
 const PHONE = { colorScheme: 'dark', viewport: { width: 375, height: 667 } } as const;
 
@@ -19,7 +22,18 @@ afterEach(async () => {
 });
 afterAll(() => browser?.close());
 
-const open = (url: string, options?: BrowserContextOptions) => openPage(browser, url, errors, options);
+/** Chromium aborts its requests when another suite starts an engine. Only a test to which that happened runs again. */
+let hasNetworkChanged = false;
+const RETRY = { retry: { count: 2, condition: () => hasNetworkChanged } };
+
+async function open(url: string, options?: BrowserContextOptions): Promise<Page> {
+  hasNetworkChanged = false;
+  const page = await openPage(browser, url, errors, options);
+  return page.on('requestfailed', (request) => {
+    hasNetworkChanged ||= request.failure()?.errorText.includes('ERR_NETWORK_CHANGED') === true;
+  });
+}
+
 const follow = (page: Page, name: string) => page.getByRole('link', { name }).click();
 const press = (page: Page, name: string) => page.getByRole('button', { name }).click();
 const untilStatus = (page: Page, status: string) =>
@@ -32,6 +46,7 @@ const untilStatus = (page: Page, status: string) =>
 async function check(page: Page, heading: string): Promise<void> {
   await page.getByRole('heading', { name: heading, exact: true }).waitFor();
   await page.waitForLoadState();
+  await page.screenshot({ path: `/tmp/pages-shots/${heading}.png`, fullPage: true }); // SHOT
   expect(await violationsOf(page)).toEqual([]);
   expect(await page.evaluate('document.documentElement.scrollWidth')).toBe(page.viewportSize()?.width);
   expect(await page.locator('main img').count()).toBe(0);
@@ -44,48 +59,52 @@ async function expectFailureOnFirstScreen(page: Page, text: RegExp): Promise<voi
   expect(box && box.y + box.height).toBeLessThan(page.viewportSize()?.height ?? 0);
 }
 
-it('a local stack is launched in three clicks, explains a failed update, and is deleted except for a stuck resource', async () => {
-  const server = await startLocalStacks({ hold: 'yes', 'broken.yaml': 'Resources: [' });
-  const page = await open(server.link, PHONE);
-  await follow(page, 'Launch… shop.yaml');
-  await check(page, 'Launch shop.yaml');
-  await press(page, 'Review');
-  await check(page, 'Review the launch of shop');
-  await page.getByRole('button', { name: 'Create stack' }).dblclick();
-  await untilStatus(page, 'CREATE_IN_PROGRESS');
-  await server.write('hold', '');
-  await untilStatus(page, 'CREATE_COMPLETE');
-  expect(await page.locator('#outputs').textContent()).toContain(MARKUP);
-  expect(await listStacks(server.region)).toHaveLength(1);
+it(
+  'a local stack is launched in three clicks, explains a failed update, and is deleted except for a stuck resource',
+  RETRY,
+  async () => {
+    const server = await startLocalStacks({ hold: 'yes', 'broken.yaml': 'Resources: [' });
+    const page = await open(server.link, PHONE);
+    await follow(page, 'Launch… shop.yaml');
+    await check(page, 'Launch shop.yaml');
+    await press(page, 'Review');
+    await check(page, 'Review the launch of shop');
+    await page.getByRole('button', { name: 'Create stack' }).dblclick();
+    await untilStatus(page, 'CREATE_IN_PROGRESS');
+    await server.write('hold', '');
+    await untilStatus(page, 'CREATE_COMPLETE');
+    expect(await page.locator('#outputs').textContent()).toContain(MARKUP);
+    expect(await listStacks(server.region)).toHaveLength(1);
 
-  await server.write('fail', '"ResourceProperties":{[^}]*"Size":"2"\nDelete');
-  await follow(page, 'Update…');
-  await page.getByRole('link', { name: 'Select…' }).first().click();
-  await page.getByLabel('Size').fill('2');
-  await press(page, 'Review');
-  await press(page, 'Update stack');
-  await untilStatus(page, 'UPDATE_ROLLBACK_COMPLETE');
-  await expectFailureOnFirstScreen(page, /was rolled back.*Setup \(Custom::Step\).*quota exceeded <img/s);
-  await check(page, 'shop');
-  await follow(page, 'Local CloudFormation');
-  await check(page, 'Local CloudFormation');
-  await page.locator('#stacks').getByRole('link').click();
+    await server.write('fail', '"ResourceProperties":{[^}]*"Size":"2"\nDelete');
+    await follow(page, 'Update…');
+    await page.getByRole('link', { name: 'Select…' }).first().click();
+    await page.getByLabel('Size').fill('2');
+    await press(page, 'Review');
+    await press(page, 'Update stack');
+    await untilStatus(page, 'UPDATE_ROLLBACK_COMPLETE');
+    await expectFailureOnFirstScreen(page, /was rolled back.*Setup \(Custom::Step\).*quota exceeded <img/s);
+    await check(page, 'shop');
+    await follow(page, 'Local CloudFormation');
+    await check(page, 'Local CloudFormation');
+    await page.locator('#stacks').getByRole('link').click();
 
-  await follow(page, 'Delete…');
-  expect(await page.locator('#data').textContent()).toContain('Orders');
-  await page.getByLabel('Type shop to confirm').fill('shop');
-  await press(page, 'Delete stack');
-  await untilStatus(page, 'DELETE_FAILED');
-  await follow(page, 'Delete…');
-  await check(page, 'Delete shop');
-  await page.getByLabel('Retain Setup').check();
-  await page.getByLabel('Type shop to confirm').fill('shop');
-  await press(page, 'Delete stack');
-  await untilStatus(page, 'DELETE_COMPLETE');
-  expect(await listStacks(server.region)).toEqual([]);
-});
+    await follow(page, 'Delete…');
+    expect(await page.locator('#data').textContent()).toContain('Orders');
+    await page.getByLabel('Type shop to confirm').fill('shop');
+    await press(page, 'Delete stack');
+    await untilStatus(page, 'DELETE_FAILED');
+    await follow(page, 'Delete…');
+    await check(page, 'Delete shop');
+    await page.getByLabel('Retain Setup').check();
+    await page.getByLabel('Type shop to confirm').fill('shop');
+    await press(page, 'Delete stack');
+    await untilStatus(page, 'DELETE_COMPLETE');
+    expect(await listStacks(server.region)).toEqual([]);
+  },
+);
 
-it('a refused parameter is shown at its field, and the form keeps every value but the secret', async () => {
+it('a refused parameter is shown at its field, and the form keeps every value but the secret', RETRY, async () => {
   const page = await open((await startLocalStacks()).link);
   await follow(page, 'Launch… shop.yaml');
   await page.getByLabel('Stack name').fill('outlet');
@@ -100,4 +119,55 @@ it('a refused parameter is shown at its field, and the form keeps every value bu
   expect(await Promise.all(values)).toEqual(['outlet', '9', 'sku', `">${MARKUP}`, '']);
   expect(await page.getByLabel('Keep the resources').isChecked()).toBe(true);
   expect(await page.locator('input:invalid').getAttribute('name')).toBe('parameter-Password');
+});
+
+const specWith = (instanceType: string): string => `apiVersion: skep/v1alpha1
+kind: ClusterSpec
+metadata: {name: prod}
+spec:
+  provider: aws
+  managers: {count: 1}
+  workers: [{name: web, count: 1, machine: {instanceType: ${instanceType}}}]
+  aws:
+    region: us-east-1
+    image: {id: ami-0123456789abcdef0}
+    agent: {source: 'https://example.com/agent.tgz', sha256: ${'a'.repeat(64)}}
+    userData: {before: ${JSON.stringify(SECRET_SCRIPT)}}
+`;
+
+it("one click from a cluster's page shows why a change of its instance type was rolled back", RETRY, async () => {
+  const pool = 'skep-prod-Pool-web';
+  const aws = await startAws(() => startRegion({ ...namesOnly(), failsUpdate: (stack) => stack === pool }));
+  const workspace = await createWorkspace();
+  await workspace.commit('prod.yaml', specWith('t3.medium'));
+  const controller = startController(workspace, 'unix:///nowhere', {
+    SKEP_WEB: '127.0.0.1:0',
+    AWS_ENDPOINT_URL: aws.url,
+    AWS_REGION: 'us-east-1',
+    AWS_ACCESS_KEY_ID: 'test',
+    AWS_SECRET_ACCESS_KEY: 'test',
+    AWS_EC2_METADATA_DISABLED: 'true',
+  });
+  onTestFinished(async () => {
+    await controller.kill();
+    await Promise.all([workspace.remove(), aws.end()]);
+  });
+  const untilPool = (expected: string) =>
+    workspace.until(
+      'prod',
+      expected,
+      ({ status }) => status.infrastructure.stacks?.find(({ name }) => name === pool)?.status === expected,
+    );
+  await untilPool('CREATE_COMPLETE');
+  await workspace.commit('prod.yaml', specWith('t3.large'));
+  await untilPool('UPDATE_ROLLBACK_COMPLETE');
+
+  const { url, token } = await webOf(controller, workspace);
+  const page = await open(`${url}?token=${token}`, PHONE);
+  await check(page, 'CloudFormation');
+  await page.locator('#cloudformation').getByRole('link', { name: pool }).click();
+  await untilStatus(page, 'UPDATE_ROLLBACK_COMPLETE');
+  await expectFailureOnFirstScreen(page, /was rolled back.*AWS::EC2::LaunchTemplate.*Internal error/s);
+  expect(await page.locator('#parameter-InstanceType td').allTextContents()).toEqual(['t3.large', 't3.medium']);
+  await check(page, pool);
 });

@@ -4,6 +4,7 @@ import { pathToFileURL } from 'node:url';
 import { describe, expect, it } from 'vitest';
 import { listStacks, uuidOf } from '../../src/local-aws/client/find-stack.ts';
 import { controllerStack } from '../../src/model/aws-controller.ts';
+import type { ClusterName } from '../../src/model/ids.ts';
 import { ACCOUNT_STACK, balancerStack, baseStack, digestTag, poolStack, TAG } from '../../src/providers/aws/names.ts';
 import { ANY_SECRET, MARKUP, SECRET, SHOP, startLocalStacks } from './support/local-stacks.ts';
 
@@ -216,7 +217,14 @@ describe('the pages', () => {
 
   it("do not take the name of a controller's stack", async () => {
     const { review, statuses } = await openPages();
-    for (const name of [ACCOUNT_STACK, controllerStack('a'), baseStack('a'), balancerStack('a'), poolStack('a', 'web')])
+    const prod = 'prod' as ClusterName;
+    for (const name of [
+      ACCOUNT_STACK,
+      controllerStack(prod),
+      baseStack(prod),
+      balancerStack(prod),
+      poolStack(prod, 'web'),
+    ])
       expect((await review({ 'stack-name': name })).text).toContain('is reserved for a skep controller');
     expect(await statuses()).toEqual([]);
   });

@@ -26,6 +26,7 @@ import { generationsOf } from './generation.ts';
 import { historyOf } from './history.ts';
 import { withLabelledImages } from './image-labels.ts';
 import { lostImageNotices } from './image-notices.ts';
+import { infrastructureStatusOf } from './infrastructure.ts';
 import { jobNotices, jobsOf } from './jobs.ts';
 import { observedCountsOf, type StatusCounts } from './last-known.ts';
 import { moveOf } from './move.ts';
@@ -136,10 +137,7 @@ function statusFileOf(input: StatusInput): StatusFile {
       plan: planStatus(input),
       ...pendingDeletionOf(input),
       ...statusWhileThrottled(input),
-      infrastructure: {
-        state: infrastructure?.shared.state ?? 'unknown',
-        differences: [...(infrastructure?.shared.differences ?? [])],
-      },
+      infrastructure: infrastructureStatusOf(infrastructure, before?.status.infrastructure),
       ...changeOf(input),
       history: historyOf(verdict, input),
       ...recentActionsOf(input),

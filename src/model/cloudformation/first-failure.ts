@@ -49,3 +49,12 @@ export function firstFailureIn<Event extends StackEvent>(
   }
   return { event: first, isFinal: false };
 }
+
+/** The events of a stack's last operation, including its rollback. Both lists are newest first. */
+export function lastOperationIn<Event extends StackEvent>(events: readonly Event[], stackId: string): readonly Event[] {
+  const start = events.findIndex(
+    ({ PhysicalResourceId, ResourceStatus = '' }) =>
+      PhysicalResourceId === stackId && START_STATUSES.has(ResourceStatus),
+  );
+  return start === -1 ? events : events.slice(0, start + 1);
+}

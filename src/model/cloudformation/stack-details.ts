@@ -1,5 +1,12 @@
 import { firstFailureIn } from './first-failure.ts';
 
+/** What every observation of a cluster knows about one of its CloudFormation stacks. */
+export interface StackSummary extends Pick<StackDetails, 'status' | 'changedAt'> {
+  readonly name: string;
+  /** How the stack differs from the spec. */
+  readonly differences: readonly string[];
+}
+
 /** What the page of a CloudFormation stack shows. It contains no secret. */
 export interface StackDetails {
   readonly status: string;

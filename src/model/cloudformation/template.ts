@@ -4,7 +4,9 @@ import { indentContinued } from './indent-continued.ts';
 
 /** A template as CloudFormation understands it: JSON, with the short forms (`!Ref x`) written as their long forms. */
 export interface Template {
-  readonly Parameters?: Readonly<Record<string, { readonly Type?: string; readonly NoEcho?: unknown }>>;
+  readonly Parameters?: Readonly<
+    Record<string, { readonly Type?: string; readonly NoEcho?: unknown; readonly Default?: unknown }>
+  >;
   readonly Resources?: Readonly<Record<string, Resource>>;
 }
 export interface Resource {

@@ -389,6 +389,17 @@ const clusterStatus = z.strictObject({
     .strictObject({
       state: z.enum(['absent', 'partial', 'ready', 'unknown']).describe('unknown: the observation failed'),
       differences: z.array(z.string()).describe('What is missing or differs'),
+      stacks: z
+        .array(
+          z.strictObject({
+            name: z.string().describe('The CloudFormation stack'),
+            status: z.string().describe("CloudFormation's status, e.g. UPDATE_ROLLBACK_COMPLETE"),
+            changedAt: time('When its last operation started'),
+            differences: z.array(z.string()).describe('How it differs from the spec'),
+          }),
+        )
+        .optional()
+        .describe("The cluster's CloudFormation stacks, as last observed; if absent: there are none"),
     })
     .describe('The infrastructure that the machines depend on'),
   change: z

@@ -31,6 +31,7 @@ import { imageOf } from './ssm/images.ts';
 import type { Refusal } from './stacks/blockers.ts';
 import { type ClusterStack, stacksInReview, stacksOf, unmanagedStacksOf } from './stacks/cluster-stacks.ts';
 import { correctStack } from './stacks/correct.ts';
+import { createStackDetails } from './stacks/details.ts';
 import { previewStacks } from './stacks/preview.ts';
 import { type CloudFormationPlan, withLostTags, withoutUpdate } from './stacks/stack-plan.ts';
 import { viewDeletingStacks, viewStacks } from './stacks/view.ts';
@@ -89,6 +90,7 @@ export function createAwsInfrastructure(options: AwsInfrastructureOptions): AwsI
   const { owner, cloudformation, autoscaling, templates, clock } = options;
   const machinesOf = createMachinesObserver(options);
   const balancer = createBalancer(options);
+  const details = createStackDetails(options);
   const boundGroups = createBoundGroups(cloudformation, autoscaling);
   const withProtection = createProtectionReader(cloudformation, clock);
   /** The last observed machine hash, by machine ID. */
@@ -216,14 +218,19 @@ export function createAwsInfrastructure(options: AwsInfrastructureOptions): AwsI
       const zones = [
         ...new Set(stacks.flatMap(({ groups }) => groups.flatMap(({ group }) => group.zones ?? []))),
       ].sort();
+      const resources = await observeResources({ ref, sweep, plans, machines: machines.value }, options, signal);
+      const cloudFormationStacks = details.observe(ref, sweep, plans, resources.ports);
       return ok({
         machines: machines.value,
         shared: { ...shared.value, leftovers },
         unmanaged,
         ...(zones.length > 0 && { zones }),
-        ...(await observeResources({ ref, sweep, plans, machines: machines.value }, options, signal)),
+        ...resources,
+        ...(cloudFormationStacks.length > 0 && { cloudFormationStacks }),
       });
     },
+
+    describeStack: details.describe,
 
     async ensure(ref, { confirmed = [], heldStacks = [] }, signal) {
       const prepared = await prepareChange(ref, signal, heldStacks);

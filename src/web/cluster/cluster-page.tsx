@@ -18,6 +18,7 @@ import { PendingDeletion, PendingDeletionBadge } from '../pending-deletion.tsx';
 import { Panel } from '../table.tsx';
 import { Timed } from '../time.tsx';
 import { ActivityPanels } from './activity.tsx';
+import { CloudFormationStacks } from './cloudformation.tsx';
 import { Backups, Jobs } from './data-tables.tsx';
 import { Deployments, RollbackLink } from './deployments.tsx';
 import { adviceOf, problemItemsOf } from './findings.ts';
@@ -137,6 +138,7 @@ export const ClusterPage = (props: ClusterProps) => {
               <Sites status={status} />
               <Stacks file={file} now={now} />
               <Nodes file={file} filter="" />
+              <CloudFormationStacks file={file} now={now} />
               <Volumes file={file} now={now} />
               <Backups file={file} now={now} />
               <Jobs file={file} now={now} />

@@ -14,6 +14,8 @@ import { namesOnly } from '../../support/aws/region.ts';
 /** Every secret of these tests starts with this. Its length is a multiple of 3, so its Base64 form is a prefix too. */
 export const SECRET = 'hunter2marker99';
 export const ANY_SECRET = new RegExp(`${SECRET}|${btoa(SECRET)}`);
+/** Twelve bytes precede the secret, so `ANY_SECRET` also finds it in the script's Base64 form. */
+export const SECRET_SCRIPT = `#!/bin/sh\n# ${SECRET}`;
 export const MARKUP = '<img src=x onerror=alert(1)>';
 
 export const SHOP = `Description: A shop ${MARKUP}

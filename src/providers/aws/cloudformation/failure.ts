@@ -35,7 +35,7 @@ export async function lastFailure(
 }
 
 /** A stack's events, newest first: one page, or as many as the last operation has. Rejects with SDK errors. */
-async function recentEvents(
+export async function recentEvents(
   client: CloudFormationClient,
   stackId: string,
   signal: AbortSignal,
