@@ -46,7 +46,6 @@ const untilStatus = (page: Page, status: string) =>
 async function check(page: Page, heading: string): Promise<void> {
   await page.getByRole('heading', { name: heading, exact: true }).waitFor();
   await page.waitForLoadState();
-  await page.screenshot({ path: `/tmp/pages-shots/${heading}.png`, fullPage: true }); // SHOT
   expect(await violationsOf(page)).toEqual([]);
   expect(await page.evaluate('document.documentElement.scrollWidth')).toBe(page.viewportSize()?.width);
   expect(await page.locator('main img').count()).toBe(0);
