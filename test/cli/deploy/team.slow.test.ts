@@ -17,6 +17,9 @@ async function pushCode(author: Team['ana'], code: number): Promise<void> {
 const withTimeout = (text: string, minutes: number): string =>
   text.replace(/ *timeout: .*\n/, '').replace(/^( *)released: true\n/m, `$&$1timeout: ${minutes}m\n`);
 
+/** `web` has a variable for a database, so its previous version restarts only with the second label. */
+const BROKEN = composeWith(1, '    deploy: {labels: {skep.simulated: fails, skep.backward-compatible: "true"}}\n');
+
 describe('a stack whose controller keeps its release', () => {
   it('is released by one shallow job after another, without secrets, and nothing is committed', async () => {
     const { ana, runner, release, released, spec } = await aTeam();
@@ -218,7 +221,7 @@ describe('a stack whose controller keeps its release', () => {
   it('refuses a run that builds nothing after a rollback but not after a withdrawal, and ends a failure with the service', async () => {
     const { ana, reconcile, stack, sim } = await aReleasedTeam();
     await reconcile(5);
-    await ana.commit('Break it', { 'compose.yaml': composeWith(1, '    deploy: {labels: {skep.simulated: fails}}\n') });
+    await ana.commit('Break it', { 'compose.yaml': BROKEN });
     const failed = await ana.deploy();
     expect([failed.code, failed.output.trim().split('\n').at(-1)], failed.output).toEqual([
       1,
@@ -298,7 +301,7 @@ describe('a stack whose controller keeps its release', () => {
 
   it("shows the log of a failed service on a terminal, without production's values", async () => {
     const { runner, ana } = await aReleasedTeam({ '.env': 'DB_HOST=db:5432\n' });
-    await ana.commit('Break it', { 'compose.yaml': composeWith(1, '    deploy: {labels: {skep.simulated: fails}}\n') });
+    await ana.commit('Break it', { 'compose.yaml': BROKEN });
     ana.git('push');
     const { output } = await runner().deploy({ isTerminal: true });
     expect(output).toMatch(/Last lines of the log of shop_web:\n.*connecting to \$\{DB_HOST\}.*Next: correct web/s);
