@@ -37,6 +37,7 @@ export const EVENTS = {
   SKP212: { level: 'info', text: 'request finished' },
   SKP213: { level: 'warn', text: 'service rolled back' },
   SKP214: { level: 'warn', text: 'cluster record rebuilt' },
+  SKP216: { level: 'warn', text: 'a node with data is down or has left' },
   SKP220: { level: 'warn', text: 'major upgrade is held' },
   SKP221: { level: 'info', text: 'major upgrade started' },
 

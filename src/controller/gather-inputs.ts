@@ -47,7 +47,14 @@ export async function gatherInputs(
   const { provider } = lookup;
   if (lookup.record.ok) reconciliation.onRecordRead?.(lookup.record.value);
   const mayBeCreated = initialDeclared.kind !== 'absent' || initialDeclared.absence.suspicion !== null;
-  const record = await persistIntents(cluster, provider, lookup.record, reconciliation, mayBeCreated);
+  const record = await persistIntents(
+    cluster,
+    provider,
+    lookup.record,
+    reconciliation,
+    mayBeCreated,
+    previousStatus?.status.stacks,
+  );
   const currentRecord = record.ok ? record.value : null;
   const declared = await reconciliation.declared(currentRecord);
   const desired = currentDesired(declared, currentRecord);

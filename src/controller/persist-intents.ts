@@ -2,6 +2,8 @@ import type { Result } from '../base/result.ts';
 import type { ClusterName } from '../model/ids.ts';
 import type { Problem } from '../model/problem.ts';
 import type { ClusterRecord } from '../model/record.ts';
+import { rollbackRequestOf } from '../model/stack.ts';
+import type { ClusterStatus } from '../model/status/status.ts';
 import type { Provider } from '../providers/provider.ts';
 import { isElsewhere, otherWriter } from './plan/lifecycle/other-writer.ts';
 import { stamp } from './plan/record.ts';
@@ -12,6 +14,7 @@ import type { Reconciliation } from './reconcile-context.ts';
  * inbox. After a crash in between, the next reconciliation deduplicates them by ID. Intents for a cluster that has yet
  * to be created stay in the inbox. Intents for a nonexistent cluster are dropped with an event.
  * @param mayBeCreated false if no spec names the cluster, which then exists only if it has a record
+ * @param stacks as last reported, so that an event can name the stack to which a digest belongs
  */
 export async function persistIntents(
   cluster: ClusterName,
@@ -19,6 +22,7 @@ export async function persistIntents(
   stored: Result<ClusterRecord | null, Problem>,
   reconciliation: Reconciliation,
   mayBeCreated: boolean,
+  stacks?: ClusterStatus['stacks'],
 ): Promise<Result<ClusterRecord | null, Problem>> {
   if (reconciliation.intents.length === 0 || !stored.ok || !reconciliation.mayStart()) return stored;
   const pending = reconciliation.intents
@@ -46,7 +50,11 @@ export async function persistIntents(
     if (!swapped.ok) return swapped;
   }
   await removeFromInbox();
-  for (const { kind, service, subject, by, reason } of newIntents) {
+  for (const { kind, service, change, by, reason, ...intent } of newIntents) {
+    const stack = stacks?.find(
+      (one) => change && [one.change, one.alternativeChange, rollbackRequestOf(one)].includes(change),
+    );
+    const subject = intent.subject ?? (stack && `stack/${stack.name}`);
     const request = kind === 'save' ? `backup of ${service}` : subject ? `${kind} of ${subject}` : kind;
     reconciliation.sink.emit('SKP306', { cluster, what: `${request} by ${by}${reason ? `: ${reason}` : ''}` });
   }

@@ -101,19 +101,33 @@ export function emitReconcileEvents(
       continue;
     sink.emit('SKP212', { what: why === '' ? description : `${description}: ${why}` });
   }
-  for (const { name, state, because, commit, release, rolledBack = [] } of after.status.stacks ?? []) {
-    const previous = before?.status.stacks?.find((stack) => stack.name === name);
+  for (const node of lostDataNodesOf(after).filter((lost) => !lostDataNodesOf(before).includes(lost)))
+    sink.emit('SKP216', { what: node });
+  for (const stack of after.status.stacks ?? []) {
+    const { name, state, because, rolledBack = [] } = stack;
+    const previous = before?.status.stacks?.find((other) => other.name === name);
     for (const service of rolledBack.filter((serviceName) => !previous?.rolledBack?.includes(serviceName)))
       sink.emit('SKP213', {
         what: `Docker rolled back an update of ${service}; stack ${name} is ${state}: ${because}`,
       });
     if (!previous || !STATES_BEFORE_DEPLOY.includes(previous.state) || !STATES_AFTER_DEPLOY.includes(state)) continue;
-    const source =
-      commit && release?.commit === commit
-        ? ` (commit ${describeSourceCommit({ ...release, commit })}, released by ${release.releasedBy})`
-        : commitOf(commit);
-    sink.emit('SKP211', { what: `${name} is ${state}${source}: ${because}` });
+    sink.emit('SKP211', { what: `${name} is ${state}${describeSource(stack, after)}: ${because}` });
   }
+}
+
+const lostDataNodesOf = (file: StatusFile | null): readonly string[] => [
+  ...new Set(file?.status.volumes?.flatMap(({ state, node }) => (state === 'Unreachable' && node ? node : []))),
+];
+
+/** After a failure, the stack's own commit is the one that still serves, so the event names that of the deployment. */
+function describeSource(stack: NonNullable<StatusFile['status']['stacks']>[number], { status }: StatusFile): string {
+  const { name, state, hash, commit, release, rollback } = stack;
+  const hasFailed = state !== 'Healthy' && !rollback?.by;
+  const failed = status.deployments?.find((deployment) => deployment.stack === name && deployment.hash === hash);
+  const source = hasFailed ? failed : release?.commit === commit ? release : undefined;
+  if (!source?.commit) return hasFailed && rollback ? '' : commitOf(commit);
+  const by = source.releasedBy ? `, released by ${source.releasedBy}` : source.author ? `, by ${source.author}` : '';
+  return ` (commit ${describeSourceCommit({ ...source, commit: source.commit })}${by})`;
 }
 
 /** Demoting the leader leaves the swarm without one for about a second. */

@@ -1,5 +1,6 @@
 import { SKEP } from '../model/commands.ts';
 import { clusterUrl, type FleetName } from '../model/fleet-name.ts';
+import { MAX_DETAIL_LENGTH } from '../model/problems/alert-policy.ts';
 import { catalogRowOf, labelOf, STACKS_NOT_READY } from '../model/problems/catalog.ts';
 import { AWAITING_CONFIRMATION } from '../model/problems/node-problems.ts';
 import type { Subject } from '../model/problems/subject.ts';
@@ -18,8 +19,6 @@ export interface ReportedProblem {
   readonly subject?: Subject;
 }
 
-/** Generous, because a message ends with the command to run and should rarely be truncated. */
-const MAX_DETAIL_LENGTH = 600;
 /** The loss of a node may affect hundreds of services. The others are only named. */
 const MAX_DETAILED_PROBLEMS = 10;
 const MAX_NAMED_SUBJECTS = 50;

@@ -1,4 +1,5 @@
 import { formatByteSize } from '../model/bytes.ts';
+import { stepsOrText } from '../model/diagnosis.ts';
 import { holdPage } from '../model/hold.ts';
 import { formatUtcTime } from '../model/iso-time.ts';
 import { costText } from '../model/prices.ts';
@@ -20,6 +21,7 @@ import { isBookkeepingStep } from './shown-forecast.ts';
 import { siteBranches } from './sites.ts';
 import { stackBranch } from './stack-branch.ts';
 import { shownStacksOf } from './stacks.ts';
+import { stepBranches } from './step-branches.ts';
 import { ago, span } from './time.ts';
 import { describeDrift, nameList, plural, progressBar, styleOfBackup, styleOfJob, styleOfMove } from './words.ts';
 
@@ -122,9 +124,15 @@ const remarkBranches = (status: ClusterStatus): Branch[] => [
   ...(status.notices ?? []).map(noticeBranch),
 ];
 
-function noticeBranch({ kind, condition, what, cure }: NonNullable<ClusterStatus['notices']>[number]): Branch {
+function noticeBranch({
+  kind,
+  condition,
+  what,
+  cure,
+  nextSteps,
+}: NonNullable<ClusterStatus['notices']>[number]): Branch {
   const { sign, tone } = SEVERITY_STYLE[catalogRowOf(condition ?? kind).severity === 'error' ? 'error' : 'warning'];
-  return branch(sign, what, '', tone, [branch('', 'fix:', cure, 'good')]);
+  return branch(sign, what, '', tone, stepBranches('fix:', stepsOrText(nextSteps, cure)));
 }
 
 function mutedBranch(status: ClusterStatus): Branch[] {
@@ -234,7 +242,7 @@ function holdBranch(hold: ClusterStatus['holds'][number], now: number): Branch {
   const age = Number.isNaN(since) ? '' : `for ${span(since, now)}`;
   return branch('!', `held: ${hold.what}`, `${hold.reason}${age === '' ? '' : `, ${age}`}`, 'warn', [
     branch('', `why: ${hold.why}`),
-    branch('', 'to resolve:', hold.release, 'good'),
+    ...stepBranches('to resolve:', stepsOrText(hold.nextSteps, hold.release)),
     branch('', `see ${holdPage(hold.reason)}`),
   ]);
 }
@@ -271,9 +279,9 @@ function serviceBranches(status: ClusterStatus): Branch[] {
       const count = reasons.filter((other) => other === reason).length;
       return branch('', `${plural(count, 'task')} waiting:`, reason);
     });
-    const children = [...causeOf(name), ...waiting];
-    const severity = problems.find(({ source, subject }) => source === 'service' && subject?.name === name)?.severity;
-    const { sign, tone } = SEVERITY_STYLE[severity ?? 'progress'];
+    const problem = problems.find(({ source, subject }) => source === 'service' && subject?.name === name);
+    const children = problem?.awaitsDataNode ? [branch('', 'cause:', problem.cause)] : [...causeOf(name), ...waiting];
+    const { sign, tone } = SEVERITY_STYLE[problem?.severity ?? 'progress'];
     return branch(sign, `service ${name}`, `${running} of ${declared} running`, tone, children);
   });
   const failing = all

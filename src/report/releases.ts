@@ -2,6 +2,7 @@ import { ON_CONTROLLER_HOST, SKEP } from '../model/commands.ts';
 import { describeSourceCommit } from '../model/image-names.ts';
 import { risksOf } from '../model/rollback-risks.ts';
 import type { RollbackTarget } from '../model/status/rollback-status.ts';
+import { withdrawnServicesOf } from '../model/status/rollback-status.ts';
 import type { ClusterStatus } from '../model/status/status.ts';
 
 /** What commands and the web UI say about rolling a stack back. */
@@ -15,7 +16,8 @@ export const isFailing = ({ state, lateFailure, deployment }: StackStatus): bool
 /** False if the failure left every service on the last healthy deployment, as a failed check does. */
 export const needsRollback = (stack: StackStatus): boolean => isFailing(stack) && !stack.lastHealthy?.isRunning;
 
-export const canRollBack = ({ lastHealthy, rollback }: StackStatus): boolean => lastHealthy !== undefined && !rollback;
+export const canRollBack = ({ lastHealthy, rollback }: StackStatus): boolean =>
+  lastHealthy !== undefined && (!rollback || (withdrawnServicesOf({ rollback }).length > 0 && !lastHealthy.isRunning));
 
 const describeHealthy = (target: Partial<RollbackTarget> | undefined, isLatest: boolean): string =>
   `${isLatest ? 'its last' : 'an earlier'} healthy deployment${target?.commit ? ` (commit ${describeSourceCommit({ ...target, commit: target.commit })})` : ''}`;
@@ -44,6 +46,17 @@ function revertWarnings({ lastHealthy }: StackStatus): readonly string[] {
         `Reverting the files would run the old version of ${jobs} again. To avoid that, restore its current definition before you push the revert, or correct that definition if the job failed.`,
       ]
     : [];
+}
+
+/** The warning that reverting these commits would also change other stacks, if they were deployed there too. */
+function sharedCommitWarnings({ deployments = [] }: ClusterStatus, { name }: StackStatus, commits: readonly string[]) {
+  const others = deployments.flatMap(({ stack, commit }) =>
+    stack !== name && commit && commits.includes(commit) ? stack : [],
+  );
+  if (others.length === 0) return [];
+  return [
+    `The command below also reverts changes to stack ${[...new Set(others)].join(', ')}. To retain those, edit the files of ${name} instead.`,
+  ];
 }
 
 /** The commits of the stack's deployments since the last healthy one, newest first. Each is the last one of its push. */
@@ -83,6 +96,7 @@ export function revertAdvice(
   return [
     ...revertWarnings(stack),
     ...(inGit ? [] : [caveat]),
+    ...sharedCommitWarnings(status, stack, commits),
     `To make this permanent, run: ${ON_CONTROLLER_HOST.revertCommits(commits)}`,
   ];
 }

@@ -6,7 +6,7 @@ import { plural } from './words.ts';
 export interface RolloutProgress {
   readonly updated: number;
   readonly declared: number;
-  /** `4 of 11 nodes renewed, about 6m left` */
+  /** `4 of 11 nodes up to date, about 6m left` */
   readonly text: string;
   /** The commit that last changed the spec, and its changes. */
   readonly changes: readonly string[];
@@ -50,7 +50,7 @@ export const isRolloutProgressing = (
 /** Progress from the counts alone, as stored in the index. */
 export function rolloutProgress(declared: number, outdated: number): Omit<RolloutProgress, 'changes'> {
   const updated = Math.max(0, declared - outdated);
-  return { updated, declared, text: `${updated} of ${plural(declared, 'node')} updated` };
+  return { updated, declared, text: `${updated} of ${plural(declared, 'node')} up to date` };
 }
 
 type Estimate = NonNullable<NonNullable<ClusterStatus['plan']>['estimate']>;

@@ -25,6 +25,10 @@ export function shownStacksOf(status: ClusterStatus): readonly ShownStack[] {
     const worst = problems.find(({ subject }) => names.includes(subject?.name ?? ''));
     const style = worst && SEVERITY_STYLE[worst.severity];
     if (!worst || !style || bySeverity(style.tone, own.tone) >= 0) return own;
-    return { ...own, ...style, ...(stack.state === 'Healthy' && { state: 'Degraded', because: worst.message }) };
+    return {
+      ...own,
+      ...style,
+      ...(stack.state === 'Healthy' && { state: 'Degraded', because: worst.message, cause: worst.message }),
+    };
   });
 }

@@ -1,18 +1,21 @@
+import { SKEP } from '../model/commands.ts';
 import type { StatusFile } from '../model/status/status.ts';
 import {
   type ActionKind,
   cautionsOf,
+  confirmationOf,
   isActionApplicable,
   releasedBy,
   retrySubjectOf,
+  stackToRetry,
   stackToRollBack,
   startsDeletion,
   WEB_ACTIONS,
 } from './actions.ts';
 import { badgeOfStatus } from './badge.ts';
 import { actionPath, asFullSentence } from './hold-card.tsx';
+import { Code } from './next-steps.tsx';
 import { Badge, Frame } from './parts.tsx';
-import { Code } from './sentence.tsx';
 import { Timed } from './time.tsx';
 
 interface ActionPageProps {
@@ -41,21 +44,23 @@ export const ActionPage = (props: ActionPageProps) => {
   const { file, kind, change, commits, mayAct, formKey, id, seen, refusal, reason } = props;
   const { name } = file.metadata;
   const action = WEB_ACTIONS[kind];
-  const stack = kind === 'rollback' ? stackToRollBack(file.status, change) : undefined;
-  const subject = kind === 'retry' && retrySubjectOf(file.status);
-  const argument = stack ? ` ${stack.name}` : subject ? ` --${subject}` : change ? ` --change ${change}` : '';
-  const command = `skep ${action.command.replace(/^\w+/, (word) => `${word} ${name}`)}${argument}`;
+  const stack = kind === 'rollback' ? stackToRollBack(file.status, change) : stackToRetry(file.status, change);
+  const subject = kind === 'retry' && retrySubjectOf(file.status, change);
+  const [confirmation] = kind === 'confirm-change' ? releasedBy(kind, file.status, change).map(confirmationOf) : [];
+  const argument = stack ? ` ${stack.name}` : change ? ` --change ${change}` : '';
+  const title = `${action.label}: ${stack ? `${stack.name} in ` : ''}${name}`;
+  const command = subject
+    ? SKEP.retry(name, subject)
+    : (confirmation?.command ?? `skep ${action.command.replace(/^\w+/, (word) => `${word} ${name}`)}${argument}`);
   const cautions = cautionsOf(kind, file, change);
   return (
-    <Frame title={`${action.label}: ${name}`} depth={3}>
+    <Frame title={title} depth={3}>
       <nav class="path">
         <a href="./">All clusters</a>
         <a href={`clusters/${name}`}>{name}</a>
       </nav>
       <div class="title">
-        <h1>
-          {action.label}: {name}
-        </h1>
+        <h1>{title}</h1>
         <Badge of={badgeOfStatus(file.status)} />
       </div>
       {refusal && (
@@ -75,6 +80,7 @@ export const ActionPage = (props: ActionPageProps) => {
               <b>Held: {what}.</b> <Timed text={asFullSentence(why)} />
             </p>
           ))}
+          {confirmation && <p>You are taking this step: {confirmation.text}</p>}
           <ul class="effects">
             {action.effects(file, change, commits).map((text) => (
               <li>{text}</li>

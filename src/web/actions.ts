@@ -1,8 +1,9 @@
 import { SKEP } from '../model/commands.ts';
+import { clearedBy, type NextStep, sentenceOf } from '../model/diagnosis.ts';
 import { HOLD_RELEASE_INTENTS, type HoldReleaseIntent, isSwarmWideHold } from '../model/hold.ts';
 import { usesExistingMachines } from '../model/provider-traits.ts';
 import type { Intent } from '../model/record.ts';
-import { CLUSTER_RETRIES, RETRY_EFFECTS } from '../model/retry.ts';
+import { CLUSTER_RETRIES, RETRY_EFFECTS, type RetrySubject } from '../model/retry.ts';
 import { refusalOf } from '../model/rollback-risks.ts';
 import { rollbackRequestOf } from '../model/stack.ts';
 import { acceptsScopedRequests } from '../model/status/scoped-requests.ts';
@@ -19,7 +20,38 @@ export type ActionKind = Exclude<
   Intent['kind'],
   'recover' | 'backup' | 'scale' | 'reboot' | 'save' | 'restore' | 'move'
 >;
-export type StatusHold = ClusterStatus['holds'][number];
+type StatusHold = ClusterStatus['holds'][number];
+
+/** A hold of the cluster, or a held stack. */
+export interface ShownHold extends Omit<StatusHold, 'reason'> {
+  readonly reason: StatusHold['reason'] | 'StackHeld';
+  /** True if its confirmation upgrades a database. */
+  readonly isUpgrade?: boolean;
+}
+
+export const shownHoldsOf = ({ holds, stacks = [] }: ClusterStatus): readonly ShownHold[] => [
+  ...holds,
+  ...stacks.filter(({ state }) => state === 'Held').map(holdOfStack),
+];
+
+function holdOfStack(stack: StackStatus): ShownHold {
+  const { name, since, because, cause = because, details, nextSteps, change, alternativeChange } = stack;
+  return {
+    reason: 'StackHeld',
+    what: `stack ${name}`,
+    why: sentenceOf({ cause, details }),
+    since,
+    ...clearedBy(...(nextSteps ?? [])),
+    // Without steps, it is unknown whether the confirmation loses data.
+    ...(change && nextSteps && { change, ask: 'confirm-change', isUpgrade: alternativeChange !== undefined }),
+  };
+}
+
+/** The step that the hold's confirmation button performs. A confirmation's command ends with its digest. */
+export const confirmationOf = ({ ask, change, nextSteps }: ShownHold): NextStep | undefined =>
+  nextSteps?.find(({ command, losesData }) => (ask === 'confirm' ? losesData : change && command?.endsWith(change)));
+
+export const isButtonDestructive = (hold: ShownHold): boolean => confirmationOf(hold)?.losesData === true;
 
 interface WebAction {
   /** The button label. */
@@ -48,7 +80,12 @@ export const WEB_ACTIONS: { readonly [K in ActionKind]: WebAction } = {
   'confirm-change': {
     label: 'Confirm the change',
     command: 'confirm',
-    effects: () => ['skep applies this change once. A different change needs its own confirmation.'],
+    effects: ({ status }, change) => [
+      ...releasedBy('confirm-change', status, change).flatMap(({ isUpgrade }) =>
+        isUpgrade ? 'skep backs the database up, and then upgrades it. The database is down during the upgrade.' : [],
+      ),
+      'skep applies this change once. A different change needs its own confirmation.',
+    ],
   },
   resume: {
     label: 'Resume',
@@ -78,13 +115,19 @@ export const WEB_ACTIONS: { readonly [K in ActionKind]: WebAction } = {
   retry: {
     label: 'Retry',
     command: 'retry',
-    effects: ({ status }) =>
-      retrySubjectOf(status)
+    effects({ status }, change) {
+      const stack = stackToRetry(status, change);
+      if (stack)
+        return [
+          `skep deploys the same files of stack ${stack.name} again, for the services and jobs that have failed.`,
+        ];
+      return retrySubjectOf(status)
         ? [`skep ${CLUSTER_RETRIES.nodes}.`]
         : [
             'skep retries everything that has failed in the cluster.',
             ...RETRY_EFFECTS.map(([, text]) => `It ${text}.`),
-          ],
+          ];
+    },
   },
   pause: {
     label: 'Pause',
@@ -136,6 +179,10 @@ export const stackToRollBack = ({ stacks }: ClusterStatus, change?: string): Sta
 
 /** The risks that the operator must accept before this action, and the reason if skep would refuse it. */
 export function cautionsOf(kind: ActionKind, { metadata, status }: StatusFile, change?: string) {
+  if (kind === 'confirm-change') {
+    const isDestructive = releasedBy(kind, status, change).some(isButtonDestructive);
+    return { risks: isDestructive ? ['Risk: this confirmation can lose data.'] : [], refusal: null };
+  }
   const stack = kind === 'rollback' ? stackToRollBack(status, change) : undefined;
   const [target] = stack?.rollbackTargets ?? [];
   const refused = target && refusalOf(target);
@@ -145,9 +192,19 @@ export function cautionsOf(kind: ActionKind, { metadata, status }: StatusFile, c
   return { risks: [], refusal: `The stack cannot be rolled back: ${refused.why}${others}` };
 }
 
+/** The `change` of a retry that is limited to this stack. Undefined if none is on offer. */
+export const stackRetryOf = (status: ClusterStatus, { name, isRetryable }: StackStatus): RetrySubject | undefined =>
+  isRetryable && acceptsScopedRequests(status) ? `stack/${name}` : undefined;
+
+export const stackToRetry = (status: ClusterStatus, change?: string): StackStatus | undefined =>
+  status.stacks?.find((stack) => change !== undefined && stackRetryOf(status, stack) === change);
+
 /** The holds that offer a retry are all about nodes, and their button retries nothing else. */
-export const retrySubjectOf = (status: ClusterStatus): 'nodes' | undefined =>
-  acceptsScopedRequests(status) && status.holds.some(({ ask }) => ask === 'retry') ? 'nodes' : undefined;
+export function retrySubjectOf(status: ClusterStatus, change?: string): RetrySubject | undefined {
+  const stack = stackToRetry(status, change);
+  if (stack) return stackRetryOf(status, stack);
+  return acceptsScopedRequests(status) && status.holds.some(({ ask }) => ask === 'retry') ? 'nodes' : undefined;
+}
 
 /** Whether releasing the hold takes the cluster over from another controller. */
 const isTakeover = ({ reason, ask }: StatusHold): boolean =>
@@ -158,8 +215,10 @@ const isRelease = (kind: ActionKind): kind is HoldReleaseIntent =>
   (HOLD_RELEASE_INTENTS as readonly string[]).includes(kind);
 
 /** The holds that this request would release. */
-export const releasedBy = (kind: ActionKind, { holds }: ClusterStatus, change?: string): readonly StatusHold[] =>
-  holds.filter((hold) => hold.ask === kind && (kind !== 'confirm-change' || hold.change === change));
+export const releasedBy = (kind: ActionKind, status: ClusterStatus, change?: string): readonly ShownHold[] =>
+  stackToRetry(status, change)
+    ? []
+    : shownHoldsOf(status).filter((hold) => hold.ask === kind && (kind !== 'confirm-change' || hold.change === change));
 
 /** Whether the request starts the cluster's deletion grace period. */
 export const startsDeletion = (kind: ActionKind, { status }: StatusFile): boolean =>
@@ -169,7 +228,12 @@ export const startsDeletion = (kind: ActionKind, { status }: StatusFile): boolea
 export function otherActions({ phase, holds, nodes, lastProblem }: ClusterStatus): readonly ActionKind[] {
   if (phase === 'Deleted' || phase === 'Deleting' || phase === 'Pending') return [];
   const isPaused = holds.some(({ ask }) => ask === 'resume');
-  const isRolling = phase === 'Updating' && nodes.some(({ outdated }) => outdated);
+  // A hold of one node does not stop the replacement of the others.
+  const continuesBesideHold =
+    phase === 'Held' && !holds.some((hold) => hold.ask === 'rollout' || isSwarmWideHold(hold));
+  const isRolling =
+    (phase === 'Updating' || continuesBesideHold) &&
+    nodes.some(({ name, outdated }) => outdated && !holds.some(({ machine }) => machine === name));
   // While the whole swarm is down, skep retries continuously, so no retry is offered.
   const hasFailed = lastProblem !== null && !holds.some((hold) => hold.ask === 'retry' || isSwarmWideHold(hold));
   return [
@@ -183,6 +247,6 @@ export function otherActions({ phase, holds, nodes, lastProblem }: ClusterStatus
 /** Whether the action still has something to release. Other actions, except a rollback, are always allowed. */
 export const isActionApplicable = (kind: ActionKind, status: ClusterStatus, change?: string): boolean =>
   (kind === 'rollback' ? stackToRollBack(status, change) !== undefined : !isRelease(kind)) ||
-  kind === 'retry' ||
+  (kind === 'retry' && (!change?.startsWith('stack/') || stackToRetry(status, change) !== undefined)) ||
   (kind === 'confirm' && status.deletesAt !== undefined) ||
-  releasedBy(kind, status, change).length > 0;
+  (kind !== 'retry' && releasedBy(kind, status, change).length > 0);

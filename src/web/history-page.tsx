@@ -1,8 +1,7 @@
 import { EVENTS, type EventCode } from '../base/events.ts';
 import type { LoggedEvent } from './dependencies.ts';
 import { Frame } from './parts.tsx';
-import { Sentence } from './sentence.tsx';
-import { Time } from './time.tsx';
+import { Time, Timed } from './time.tsx';
 
 export interface HistoryQuery {
   /** Null for the whole fleet. */
@@ -80,7 +79,7 @@ export const HistoryPage = ({ query, events, isMore, byToken }: HistoryProps) =>
                     <a href={historyPath({ ...query, cluster: event.cluster, before: null })}>{event.cluster}</a>
                   )}{' '}
                   <span>
-                    <Sentence text={historyTextOf(event)} />
+                    <Timed text={historyTextOf(event)} />
                   </span>
                 </div>
               </li>

@@ -9,7 +9,7 @@ import { htmlOf } from './parts.tsx';
 
 /** Events for requests, commits and their outcomes. All others are intermediate steps or observations. */
 export const CHANGES: readonly EventCode[] = [
-  ...(['SKP105', 'SKP205', 'SKP206', 'SKP207', 'SKP210', 'SKP211', 'SKP212', 'SKP221'] as const),
+  ...(['SKP105', 'SKP205', 'SKP206', 'SKP207', 'SKP210', 'SKP211', 'SKP212', 'SKP216', 'SKP221'] as const),
   ...(['SKP306', 'SKP307', 'SKP309', 'SKP507', 'SKP508', 'SKP509'] as const),
 ];
 /** Events per page. */

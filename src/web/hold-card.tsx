@@ -1,52 +1,61 @@
+import { stepsOrText } from '../model/diagnosis.ts';
 import { span } from '../report/time.ts';
-import { type ActionKind, type StatusHold, WEB_ACTIONS } from './actions.ts';
+import { type ActionKind, isButtonDestructive, type ShownHold, WEB_ACTIONS } from './actions.ts';
 import { HoldHelp } from './hold-help.tsx';
+import { Steps } from './next-steps.tsx';
 import type { Viewer } from './parts.tsx';
-import { RemediationList } from './sentence.tsx';
 import { Timed } from './time.tsx';
 
 interface HoldProps {
   readonly name: string;
-  readonly hold: StatusHold;
+  readonly hold: ShownHold;
   readonly viewer: Viewer;
   /** The compact form, for the cluster list. */
   readonly isShort?: boolean;
 }
 
 /** Shows what is held, why, and how to release it, with a button if an intent is enough. */
-export const HoldCard = ({ name, hold, viewer, isShort = false }: HoldProps) => (
-  <div class="hold">
-    <div>
-      <p>
-        <b>
-          <Timed text={titleOf(hold)} />
-        </b>{' '}
-        <span class="quiet">{formatAge(hold.since, viewer.now)}</span>
-      </p>
-      {hold.reason !== 'Paused' && (
+export const HoldCard = ({ name, hold, viewer, isShort = false }: HoldProps) => {
+  const isDestructive = isButtonDestructive(hold);
+  const action = viewer.mayAct && hold.ask && (
+    <ActionLink
+      name={name}
+      kind={hold.ask}
+      {...(hold.change !== undefined && { change: hold.change })}
+      {...(hold.isUpgrade && { label: 'Upgrade the database' })}
+      {...((hold.beginsDeletion || isDestructive) && { isRare: true })}
+    />
+  );
+  return (
+    <div class="hold">
+      <div>
         <p>
-          <Timed text={asFullSentence(hold.why)} />
+          <b>
+            <Timed text={titleOf(hold)} />
+          </b>{' '}
+          <span class="quiet">{formatAge(hold.since, viewer.now)}</span>
         </p>
-      )}
-      <div class="ways">
-        <span class="quiet">{hold.reason === 'Paused' ? 'To resume:' : 'Remediation:'}</span>{' '}
-        <RemediationList text={hold.release} />
+        {hold.reason !== 'Paused' && (
+          <p>
+            <Timed text={asFullSentence(hold.why)} />
+          </p>
+        )}
+        <Steps
+          of={stepsOrText(hold.nextSteps, hold.release)}
+          label={hold.reason === 'Paused' ? 'To resume:' : 'Remediation:'}
+          destructiveAction={isDestructive && action}
+        />
+        {!isShort && hold.reason !== 'Paused' && hold.reason !== 'StackHeld' && (
+          <HoldHelp reason={hold.reason} cluster={name} />
+        )}
       </div>
-      {!isShort && hold.reason !== 'Paused' && <HoldHelp reason={hold.reason} cluster={name} />}
+      {!isDestructive && action}
     </div>
-    {viewer.mayAct && hold.ask && (
-      <ActionLink
-        name={name}
-        kind={hold.ask}
-        {...(hold.change !== undefined && { change: hold.change })}
-        {...(hold.beginsDeletion && { isRare: true })}
-      />
-    )}
-  </div>
-);
+  );
+};
 
 /** A pause was requested, so its reason serves as the title. */
-function titleOf({ reason, what, why }: StatusHold): string {
+function titleOf({ reason, what, why }: ShownHold): string {
   if (reason === 'QuorumLost') return 'Nothing can be changed';
   return reason === 'Paused' ? capitalizeSentence(why) : `Held: ${what}`;
 }
@@ -55,6 +64,7 @@ interface ActionLinkProps {
   readonly name: string;
   readonly kind: ActionKind;
   readonly change?: string;
+  readonly label?: string;
   /** Styles the link as the recommended action. */
   readonly isMain?: boolean;
   /** Styles the link as a destructive or rarely needed action. */
@@ -70,11 +80,12 @@ export const ActionLink = ({
   name,
   kind,
   change,
+  label = WEB_ACTIONS[kind].label,
   isMain = false,
   isRare = WEB_ACTIONS[kind].isFinal,
 }: ActionLinkProps) => (
   <a class={isMain ? 'button main' : isRare ? 'button rare' : 'button'} href={actionPath(name, kind, change)}>
-    {WEB_ACTIONS[kind].label}…<span class="hidden"> ({name})</span>
+    {label}…<span class="hidden"> ({name})</span>
   </a>
 );
 

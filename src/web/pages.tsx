@@ -135,7 +135,7 @@ export function addPages(app: Hono<WebEnv>, dependencies: WebDependencies, cache
     const id = text('id');
     if (!REQUEST_ID.test(id)) return refuse('This form was incomplete, so nothing was done. Try again.', 400);
     const until = PAUSES.includes(text('for')) ? clock.now() + durationMs(text('for')) : null;
-    const subject = kind === 'retry' && retrySubjectOf(file.status);
+    const subject = kind === 'retry' && retrySubjectOf(file.status, change);
     try {
       await submitRequest(
         file,

@@ -3,7 +3,7 @@ import type { Branch } from '../report/branch.ts';
 import type { Headline } from '../report/headline.ts';
 import type { Tone } from '../report/paint.ts';
 import type { RolloutProgress } from '../report/rollout.ts';
-import { Sentence } from './sentence.tsx';
+import { Timed } from './time.tsx';
 
 /** What every page needs to know about its user. */
 export interface Viewer {
@@ -131,7 +131,7 @@ export const Badge = ({ of: { sign, tone, label } }: { readonly of: Headline }) 
 /** A progress bar with its caption. */
 export const Progress = ({ updated, declared, text }: Omit<RolloutProgress, 'changes'>) => (
   <p class="progress">
-    <progress value={updated} max={declared} aria-label="Nodes updated" /> {text}
+    <progress value={updated} max={declared} aria-label="Nodes up to date" /> {text}
   </p>
 );
 
@@ -142,7 +142,7 @@ export const Branches = ({ of }: { readonly of: readonly Branch[] }) => (
       <li>
         {sign !== '' && <Sign sign={sign} tone={tone} />}
         <div>
-          <b class={tone}>{head}</b> <Sentence text={tail} />
+          <b class={tone}>{head}</b> <Timed text={tail} />
           {children.length > 0 && <Branches of={children} />}
         </div>
       </li>

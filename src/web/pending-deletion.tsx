@@ -1,7 +1,8 @@
+import { SKEP } from '../model/commands.ts';
 import { isoTime } from '../model/iso-time.ts';
 import { ActionLink, capitalizeSentence } from './hold-card.tsx';
+import { Step } from './next-steps.tsx';
 import type { Viewer } from './parts.tsx';
-import { Sentence } from './sentence.tsx';
 
 interface PendingDeletionProps {
   readonly name: string;
@@ -22,7 +23,7 @@ export const PendingDeletion = ({ name, at, why, viewer }: PendingDeletionProps)
         </b>
       </p>
       <p role="alert">
-        <Sentence text={capitalizeSentence(why)} />
+        <Step text={capitalizeSentence(why)} command={SKEP.pause(name)} />
       </p>
     </div>
     {viewer.mayAct && (

@@ -1,7 +1,7 @@
 import { sha256 } from '../model/hash.ts';
 import type { ClusterName } from '../model/ids.ts';
 import type { StatusFile } from '../model/status/status.ts';
-import { type ActionKind, cautionsOf, releasedBy } from './actions.ts';
+import { type ActionKind, cautionsOf, releasedBy, stackToRetry } from './actions.ts';
 import type { WebDependencies } from './dependencies.ts';
 
 /** An operator's request. */
@@ -32,7 +32,8 @@ export async function submitRequest(
     ...rest,
     at: dependencies.clock.now(),
     ...(isRolloutRequest && { specHash: status.specHash }),
-    ...(change !== undefined && { change }),
+    ...(change !== undefined &&
+      (request.kind === 'retry' && stackToRetry(status, change) ? { subject: change } : { change })),
   };
   await dependencies.queueIntent({ cluster: metadata.name as ClusterName, intent });
 }

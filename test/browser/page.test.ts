@@ -111,7 +111,7 @@ it('the page shows the progress and changes of a rollout, and counts its nodes a
   const changed = '  deletionPolicy: Confirm\n  rollout: {settle: 1s}\n  engine: {config: {debug: true}}\n';
   await workspace.commit('shop.yaml', spec('shop', 2, changed));
   const page = await open('clusters/shop');
-  await page.getByText(/^ *\d of 5 nodes updated/).waitFor();
+  await page.getByText(/^ *\d of 5 nodes up to date/).waitFor();
   await page.getByText('engine.config.debug: changed', { exact: true }).waitFor();
   await page.getByText('5 of 5 nodes ready').waitFor();
   await page.getByRole('link', { name: 'History', exact: true }).click();
@@ -125,6 +125,7 @@ it('a held deletion is confirmed on the page by typing the cluster name', async 
   await page.locator('.hold').getByRole('button', { name: 'Copy' }).click();
   await page.getByText('Copied').waitFor();
   expect(await page.evaluate('getSelection().toString()')).toBe('skep confirm shop');
+  await page.getByText('1 option that can lose data').click();
   await page.getByRole('link', { name: 'Delete the cluster…' }).click();
   await page.getByText('This cannot be undone').waitFor();
   await page.getByRole('textbox').fill('shop');

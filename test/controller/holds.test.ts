@@ -320,6 +320,8 @@ describe('a hold', () => {
     const hold = plan.holds.find((h) => h.reason === reason);
     expect(plan.holds.map((h) => h.reason)).toContain(reason);
     expect(hold?.release).toMatch(release);
+    for (const { text, command = '' } of hold?.nextSteps ?? [])
+      expect(text.replace(command, ''), 'a command that is only text').not.toMatch(/\bskep \w+ demo\b/);
     expect(hold?.why).not.toBe('');
     expect(plan.asDeclared).toBe(false);
   });

@@ -23,7 +23,7 @@ import {
 } from '../support/failing-services.ts';
 import { runAdvice } from '../support/run-advice.ts';
 
-/** A directory for pictures of the pages. `cluster.png` is docs/guides/web.png. */
+/** A directory for pictures of the pages. */
 const PICTURES = process.env.SKEP_TEST_PICTURES;
 const PATIENT = { timeout: 90_000, interval: 500 };
 const LAPTOP = { width: 1_366, height: 768 };

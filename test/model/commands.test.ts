@@ -1,9 +1,20 @@
 import { execFileSync } from 'node:child_process';
 import { describe, expect, it } from 'vitest';
 import { buildProgram } from '../../src/cli/run-cli.ts';
-import { REMEDIATION_COMMANDS, SKEP, UNNAMED_CLUSTER, withName } from '../../src/model/commands.ts';
+import {
+  AWS_CLI,
+  ON_CONTROLLER_HOST,
+  ON_SERVER,
+  REMEDIATION_COMMANDS,
+  SKEP,
+  UNNAMED_CLUSTER,
+  withName,
+} from '../../src/model/commands.ts';
+import { commandStep } from '../../src/model/diagnosis.ts';
+import { Steps } from '../../src/web/next-steps.tsx';
 import { createCliHarness } from '../cli/support/cli-context.ts';
 import { sourceStrings } from '../support/docs/source-strings.ts';
+import { copiedIn } from '../web/support/offers.ts';
 
 it('a command from code that knows no cluster gets the name, and other text stays as it is', () => {
   const cure = withName(`${REMEDIATION_COMMANDS.activate(UNNAMED_CLUSTER, 'demo-web-k5ta')}, or set NAME`, 'demo');
@@ -118,6 +129,17 @@ describe('a command that skep prints is accepted by the CLI', () => {
       'validate',
       "/srv/ada's clusters/shop.yaml",
     ]));
+});
+
+it('every command of the catalog reaches the page whole', () => {
+  // Stands for a word or a list, whichever a command takes.
+  const word = Object.assign(['a'], { split: () => ['a'], replace: () => 'a', replaceAll: () => 'a' });
+  const others = [ON_SERVER, ON_CONTROLLER_HOST, AWS_CLI].flatMap((catalog) =>
+    Object.values(catalog).map((build) => String(Reflect.apply(build, null, [word, word, word, word]))),
+  );
+  const commands = [...Object.values(PRINTED).flat(), ...others];
+  const steps = commands.map((command) => commandStep('run ', command, ' and wait; or not'));
+  expect(copiedIn(String(Steps({ of: steps })))).toEqual(commands);
 });
 
 /** Sentences about a command. They advise nobody to type it. */

@@ -1,5 +1,6 @@
 import { clusterOfOwner } from '../../model/aws-controller.ts';
 import { SKEP } from '../../model/commands.ts';
+import { describeSteps, type NextStep, stepsOrText } from '../../model/diagnosis.ts';
 import { holdPage } from '../../model/hold.ts';
 import { problemsOf, withoutDismissedAdvice } from '../../model/problems/collect.ts';
 import { isSimulated, TRAITS, usesExistingMachines } from '../../model/provider-traits.ts';
@@ -13,6 +14,7 @@ import { describeLostQuorum } from '../../report/lost-quorum.ts';
 import type { Paint, Tone } from '../../report/paint.ts';
 import { printableDeep } from '../../report/printable.ts';
 import { isBookkeepingStep } from '../../report/shown-forecast.ts';
+import { stepBranches } from '../../report/step-branches.ts';
 import { ago, span } from '../../report/time.ts';
 import { nameList } from '../../report/words.ts';
 import { wrap } from '../../report/wrap.ts';
@@ -93,8 +95,8 @@ function problemLines({ status }: StatusFile): string[] {
         ]
       : []),
     ...problems.map(
-      ({ message, source, remedy, isMuted }) =>
-        `${message}${source === 'drift' ? `; ${remedy}` : ''}${isMuted ? ' (notifications are muted)' : ''}`,
+      ({ message, source, nextSteps = [], isMuted }) =>
+        `${message}${source === 'drift' ? `; ${describeSteps(nextSteps)}` : ''}${isMuted ? ' (notifications are muted)' : ''}`,
     ),
     ...unknown.map((node) => `node ${node.name} is ${node.state}${node.message ? `: ${node.message}` : ''}`),
     ...new Set(pending.map(({ service, detail }) => `service ${service} has pending tasks: ${detail}`)),
@@ -130,16 +132,22 @@ function remediationLines({ metadata: { name }, status }: StatusFile, { alive }:
     status.complaints.length === 0
       ? []
       : [`correct the file${status.observedSpecHash ? '; until then the last valid version stays in effect' : ''}`];
+  const awaitingData = problemsOf(status).filter(({ awaitsDataNode }) => awaitsDataNode);
   const remediations = [
     ...new Set([
       ...specFixes,
-      ...holdsOf(status).map(({ release }) => release),
+      ...holdsOf(status).flatMap(({ release, nextSteps }) => stepLines(stepsOrText(nextSteps, release))),
+      ...awaitingData.flatMap(({ nextSteps = [] }) => stepLines(nextSteps)),
       ...(status.unreached ?? []).map(({ answer }) => answer),
       ...(status.services ?? []).flatMap(({ name: service, cause }) =>
-        cause ? [`${service}: ${cause.nextStep}; details: ${SKEP.explain(name, service)}`] : [],
+        cause && !awaitingData.some(({ subject }) => subject?.name === service)
+          ? [`${service}: ${cause.nextStep}; details: ${SKEP.explain(name, service)}`]
+          : [],
       ),
-      ...(status.stacks ?? []).flatMap((stack) => stackRemediation(name, stack, status)),
-      ...(status.notices ?? []).map(({ cure }) => cure),
+      ...(status.stacks ?? []).flatMap((stack) =>
+        stack.nextSteps ? stepLines(stack.nextSteps, `stack ${stack.name}: `) : legacyStackAdvice(name, stack, status),
+      ),
+      ...(status.notices ?? []).flatMap(({ cure, nextSteps }) => stepLines(stepsOrText(nextSteps, cure))),
     ]),
   ];
   if (status.deletesAt)
@@ -163,7 +171,11 @@ function remediationLines({ metadata: { name }, status }: StatusFile, { alive }:
   return remediations.filter((text) => !text.endsWith(SKEP.explain(name)));
 }
 
-function stackRemediation(
+const stepLines = (steps: readonly NextStep[], subject = ''): string[] =>
+  stepBranches('', steps).map(({ head, tail }) => `${subject}${head && `${head} `}${tail}`);
+
+/** The advice for a stack whose status skep 0.10 or earlier wrote, without `nextSteps`. */
+function legacyStackAdvice(
   cluster: string,
   {
     name,

@@ -28,7 +28,7 @@ export function deploymentsOf(stacks: readonly Stack[], input: Input): Pick<Clus
 
 /** Copies what the record says about the deployment, for as long as it is the stack's latest. */
 function withResult(entry: ReportedDeployment, stack: Stack | undefined, now: number): ReportedDeployment {
-  const { message: _, cause: _cause, ...rest } = entry;
+  const { message: _, cause: _cause, isHeld, ...rest } = entry;
   const endedAt = isoTime(now);
   if (entry.result === 'Superseded') return entry;
   if (stack?.deployment?.hash !== entry.hash) {
@@ -38,10 +38,12 @@ function withResult(entry: ReportedDeployment, stack: Stack | undefined, now: nu
     return isReplaced && entry.result === 'Deploying' ? { ...rest, result: 'Superseded', endedAt } : entry;
   }
   const { result = entry.result, services = entry.services } = stack.deployment;
-  if (result === entry.result) return { ...entry, ...(services && { services }) };
+  const hasFailedAfterHold = isHeld && (stack.state === 'Failed' || stack.state === 'RolledBack');
+  if (result === entry.result && !hasFailedAfterHold) return { ...entry, ...(services && { services }) };
   const message = result === 'Unknown' ? WATCH_INCOMPLETE : (stack.lateFailure ?? stack.because);
   const failure = result !== 'Succeeded' && { message, cause: stack.deployment.cause ?? message };
-  return { ...rest, result, endedAt, ...(services && { services }), ...failure };
+  const held = result === 'Failed' && stack.state === 'Held' && ({ isHeld: true } as const);
+  return { ...rest, result, endedAt, ...(services && { services }), ...failure, ...held };
 }
 
 const WATCH_INCOMPLETE = 'the stack became healthy, but an outage that it did not cause lasted beyond the watch';

@@ -79,7 +79,17 @@ function statusFileOf(input: StatusInput): StatusFile {
     ...(observed.httpChecks && { httpChecks: [...observed.httpChecks] }),
     ...(observed.routes && { routes: [...observed.routes] }),
   };
-  const problems = healthProblemsOf({ ...counts, ...sites, stacks, backups, jobs, notices, drift: driftEntries });
+  const volumes = volumesStatusOf(input);
+  const problems = healthProblemsOf({
+    ...counts,
+    ...volumes,
+    ...sites,
+    stacks,
+    backups,
+    jobs,
+    notices,
+    drift: driftEntries,
+  });
   const verdict = evaluateCluster(input, before?.status ?? null, problems);
   const declaredSpec = declared.kind === 'document' ? declared.desired : null;
   const infrastructure = observed.infrastructure.ok ? observed.infrastructure.value : null;
@@ -130,7 +140,7 @@ function statusFileOf(input: StatusInput): StatusFile {
       ...sites,
       ...(jobs.length > 0 ? { jobs } : {}),
       ...(backups.length > 0 ? { backups } : {}),
-      ...volumesStatusOf(input),
+      ...volumes,
       ...backupRequestsOf(input),
       ...moveOf(input),
       ...outagesOf(input),

@@ -1,3 +1,4 @@
+import { describeSteps, type NextStep } from '../diagnosis.ts';
 import { type AlertPolicy, catalogRowOf, isProblemReason } from './catalog.ts';
 import type { ClusterProblem } from './cluster-problem.ts';
 
@@ -20,5 +21,15 @@ export function alertPolicyOf({ reason, notification, isRequested }: ClusterProb
 }
 
 /** The reason code and the sentence with which a problem is notified. */
-export const notificationOf = ({ reason, message, remedy, notification }: ClusterProblem) =>
-  notification ?? { reason, text: remedy === undefined ? message : `${message}; to resolve: ${remedy}` };
+export const notificationOf = ({ reason, message, nextSteps, notification }: ClusterProblem) =>
+  notification ?? { reason, text: withStepsThatFit(message, nextSteps) };
+
+/** Generous, so that a notification is rarely truncated. */
+export const MAX_DETAIL_LENGTH = 600;
+
+/** Omits the last steps of a long notification whole, because truncation could cut a command short, or remove its warning. */
+export function withStepsThatFit(text: string, steps: readonly NextStep[] = [], separator = '; to resolve: '): string {
+  if (steps.length === 0) return text;
+  const whole = `${text}${separator}${describeSteps(steps)}`;
+  return whole.length <= MAX_DETAIL_LENGTH ? whole : withStepsThatFit(text, steps.slice(0, -1), separator);
+}

@@ -1,8 +1,9 @@
+import type { Diagnosis } from '../diagnosis.ts';
 import { catalogRowOf, type ProblemReason, type Severity } from './catalog.ts';
 import type { Subject } from './subject.ts';
 
 /** Something in a cluster that is wrong, changing, or worth a recommendation. */
-export interface ClusterProblem {
+export interface ClusterProblem extends Diagnosis {
   readonly reason: ProblemReason;
   readonly severity: Severity;
   /** The part of the status that reports it. */
@@ -26,7 +27,8 @@ export interface ClusterProblem {
   readonly message: string;
   /** Why it happens, for views that show the subject separately. */
   readonly cause: string;
-  readonly remedy?: string | undefined;
+  /** True for a service that is down because the node with its data is. */
+  readonly awaitsDataNode?: true;
   /** The ID of the problem that causes this one. They are notified together. */
   readonly explainedBy?: string | undefined;
   /** True if other problems report the same in more detail, so this one is neither counted nor notified by itself. */
@@ -41,7 +43,7 @@ export interface ClusterProblem {
   readonly isRequested?: boolean;
   /** True if `spec.alerts.mute` selects it. */
   readonly isMuted?: boolean;
-  /** The reason and the text in notifications, if they differ from `reason` and from the message with its remedy. */
+  /** The reason and the text in notifications, if they differ from `reason` and from the message with its next steps. */
   readonly notification?: { readonly reason: string; readonly text: string } | undefined;
 }
 

@@ -1,9 +1,12 @@
+import { stepsOrText } from '../diagnosis.ts';
 import { isSwarmWideHold } from '../hold.ts';
 import { DOCUMENT_MISSING } from '../status/pending-deletion.ts';
 import type { ClusterStatus, Notice } from '../status/status.ts';
+import { withStepsThatFit } from './alert-policy.ts';
 import { isProblemReason, PROBLEM_REASONS, SEVERITIES } from './catalog.ts';
 import { type ClusterProblem, clusterProblem } from './cluster-problem.ts';
 import { type DataInputs, dataProblemsOf } from './data-problems.ts';
+import { type DataNodeInputs, withLostDataNode } from './lost-data-node.ts';
 import { nodeProblemsOf } from './node-problems.ts';
 import { type ServiceInputs, serviceProblemsOf, tasksProblemId } from './service-problems.ts';
 import { type SiteInputs, siteProblemsOf } from './site-problems.ts';
@@ -55,7 +58,7 @@ function specWarning(message: string): ClusterProblem {
   });
 }
 
-export type WorkloadInputs = ServiceInputs & SiteInputs & DataInputs & Pick<ClusterStatus, 'notices'>;
+export type WorkloadInputs = ServiceInputs & SiteInputs & DataInputs & DataNodeInputs;
 
 /** The part of `problemsOf` that does not depend on the phase. The controller needs it to word the phase's message. */
 export function workloadProblemsOf(status: WorkloadInputs): readonly ClusterProblem[] {
@@ -66,10 +69,10 @@ export function workloadProblemsOf(status: WorkloadInputs): readonly ClusterProb
     const notice = [...notices].find((candidate) => candidate.kind === kind && isOwn(candidate));
     if (!notice) return problem;
     notices.delete(notice);
-    const { cause, remedy, notification } = noticeProblem(notice);
-    return { ...problem, cause: problem.cause === problem.message ? cause : problem.cause, remedy, notification };
+    const { cause, nextSteps, notification } = noticeProblem(notice);
+    return { ...problem, cause: problem.cause === problem.message ? cause : problem.cause, nextSteps, notification };
   });
-  const ofServices = serviceProblemsOf(status);
+  const ofServices = serviceProblemsOf(status).map((problem) => withLostDataNode(problem, status));
   return worstFirst([
     ...ofServices,
     ...siteProblemsOf(status, ofServices),
@@ -78,11 +81,12 @@ export function workloadProblemsOf(status: WorkloadInputs): readonly ClusterProb
   ]);
 }
 
-function noticeProblem({ kind, what, cure, subject, condition }: Notice): ClusterProblem {
+function noticeProblem({ kind, what, cure, nextSteps: steps, subject, condition }: Notice): ClusterProblem {
   const reason = condition !== undefined && isProblemReason(condition) ? condition : kind;
-  const notification = { reason, text: `${what}: ${cure}` };
+  const nextSteps = stepsOrText(steps, cure);
+  const notification = { reason, text: withStepsThatFit(what, nextSteps, ': ') };
   const id = kind === 'RecurringCrashes' && subject && { id: tasksProblemId(subject.name) };
-  return clusterProblem(reason, { source: 'notice', subject, message: what, remedy: cure, notification, ...id });
+  return clusterProblem(reason, { source: 'notice', subject, message: what, nextSteps, notification, ...id });
 }
 
 /** Links a problem of a node, or of a service that ran there, to the loss of that node. */
@@ -115,6 +119,7 @@ function worstFirst(problems: readonly ClusterProblem[]): readonly ClusterProble
     (a, b) =>
       SEVERITIES.indexOf(a.severity) - SEVERITIES.indexOf(b.severity) ||
       Number(isOfWholeSwarm(b)) - Number(isOfWholeSwarm(a)) ||
-      rankOf(a) - rankOf(b),
+      rankOf(a) - rankOf(b) ||
+      Number(b.awaitsDataNode ?? false) - Number(a.awaitsDataNode ?? false),
   );
 }

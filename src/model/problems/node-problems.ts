@@ -1,3 +1,4 @@
+import { stepsOrText } from '../diagnosis.ts';
 import { isSwarmWideHold } from '../hold.ts';
 import { formatUtcTime, fromIsoTime } from '../iso-time.ts';
 import { DOCUMENT_MISSING, pendingDeletionMessage } from '../status/pending-deletion.ts';
@@ -28,6 +29,7 @@ function holdProblem({
   what,
   why,
   release,
+  nextSteps,
   isWished,
   machine,
 }: ClusterStatus['holds'][number]): ClusterProblem {
@@ -38,7 +40,7 @@ function holdProblem({
     subject: machine === undefined ? undefined : nodeSubject(machine),
     message: `held: ${what}, because ${why}`,
     cause: why,
-    remedy: release,
+    nextSteps: stepsOrText(nextSteps, release),
     isRequested: isWished === true,
     notification: reason === AWAITING_CONFIRMATION ? { reason, text: confirmation } : undefined,
   });
@@ -78,7 +80,7 @@ function networkProblem(fault: NonNullable<ClusterStatus['unreached']>[number]):
     subject,
     message: `${what}, since ${formatUtcTime(fromIsoTime(fault.since))}`,
     cause: what,
-    remedy: answer,
+    nextSteps: stepsOrText(fault.nextSteps, answer),
     isIntermittent: true,
   });
 }

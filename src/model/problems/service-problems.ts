@@ -1,6 +1,8 @@
+import { safestFirst, stepsOrText } from '../diagnosis.ts';
 import { blockedRemedy } from '../service/blocked.ts';
 import { SLOW_START_ADVICE } from '../service/idle-cause.ts';
 import { PROXY_SERVICE } from '../sites/route.ts';
+import { withdrawnServicesOf } from '../status/rollback-status.ts';
 import { withFirstCause } from '../status/service-causes.ts';
 import type { ServiceStatus } from '../status/service-status.ts';
 import type { ClusterStatus } from '../status/status.ts';
@@ -27,14 +29,14 @@ export function serviceProblemsOf(status: ServiceInputs): readonly ClusterProble
   return [
     ...stacks.flatMap((stack) => stackProblem(stack, ofServices, status)),
     ...ofServices,
-    ...drift.map(({ what, difference, answer, reason = 'Drifted' as const }) =>
+    ...drift.map(({ what, difference, answer, nextSteps, reason = 'Drifted' as const }) =>
       clusterProblem(reason, {
         source: 'drift',
         // Each newly opened port is notified, also while another one is still open.
         ...(reason === 'OpenToWorld' && { id: `${reason} ${what} ${difference}` }),
         message: `${what} has drifted: ${difference}`,
         cause: `${what}: ${difference}`,
-        remedy: answer,
+        nextSteps: stepsOrText(nextSteps, answer),
         isSummary: stacks.some(({ name, state }) => state !== 'Healthy' && what === `stack ${name}`),
       }),
     ),
@@ -52,7 +54,7 @@ function withoutExpectedCause(service: ServiceStatus): ServiceStatus {
 const withBlocker = (problem: ClusterProblem, { blockedBy }: Partial<ServiceStatus> = {}): ClusterProblem =>
   blockedBy === undefined || problem.severity === 'progress'
     ? problem
-    : { ...problem, explainedBy: tasksProblemId(blockedBy), remedy: blockedRemedy(blockedBy) };
+    : { ...problem, explainedBy: tasksProblemId(blockedBy), nextSteps: safestFirst(blockedRemedy(blockedBy)) };
 
 /** One ID for all problems of a service's tasks, so that they share an alert. */
 export const tasksProblemId = (service: string): string => problemId('Tasks', serviceSubject(service));
@@ -106,7 +108,7 @@ function shortfallProblem(
       ...tasksOf(name),
       message: `service ${name} is ${running === 0 ? 'down' : 'degraded'}: ${count}${why ? `; ${why}` : ''}`,
       cause: cause?.message ?? `${running} of ${declared} tasks are running${waiting ? `: ${waiting}` : ''}`,
-      remedy: cause?.nextStep ?? (why === STILL_STARTING ? SLOW_START_ADVICE : undefined),
+      nextSteps: safestFirst(cause?.nextStep ?? (why === STILL_STARTING && SLOW_START_ADVICE)),
       isIntermittent: service !== undefined && hasFailingTasks(service),
       isOverdue,
     }),
@@ -119,14 +121,14 @@ function failureProblem(service: ServiceStatus, { jobs = [] }: ServiceInputs): r
   // A scheduled job has its own state.
   if (!cause || downtime === 'planned' || jobs.some((scheduled) => scheduled.service === name)) return [];
   if (job) {
-    const failed = { ...described(`job ${name} failed`, cause.message), remedy: cause.nextStep };
+    const failed = { ...described(`job ${name} failed`, cause.message), nextSteps: safestFirst(cause.nextStep) };
     return [clusterProblem('JobFailed', { source: 'job', subject: serviceSubject(name), ...failed })];
   }
   return [
     clusterProblem('ServiceDegraded', {
       ...tasksOf(name),
       ...described(`service ${name} is failing`, cause.message),
-      remedy: cause.nextStep,
+      nextSteps: safestFirst(cause.nextStep),
       isIntermittent: hasFailingTasks(service),
     }),
   ];
@@ -134,14 +136,18 @@ function failureProblem(service: ServiceStatus, { jobs = [] }: ServiceInputs): r
 
 /** Services that were removed from the swarm, and that skep is not creating again. */
 function missingServiceProblems(
-  { state, because, services = [] }: Stack,
+  { state, because, cause = because, nextSteps, services = [] }: Stack,
   existing: ReadonlyMap<string, ServiceStatus>,
 ): readonly ClusterProblem[] {
   if (state !== 'Drifted' && state !== 'Held' && state !== 'Failed') return [];
   return services
     .filter(({ name, change }) => !existing.has(name) && (state === 'Drifted' || change !== undefined))
     .map(({ name }) =>
-      clusterProblem('ServiceDown', { ...tasksOf(name), ...described(`service ${name} does not exist`, because) }),
+      clusterProblem('ServiceDown', {
+        ...tasksOf(name),
+        ...described(`service ${name} does not exist`, cause),
+        nextSteps,
+      }),
     );
 }
 
@@ -161,8 +167,8 @@ export function isWithdrawal(
   { reason, subject }: Pick<ClusterProblem, 'reason' | 'subject'>,
   { stacks }: Pick<ServiceInputs, 'stacks'>,
 ): boolean {
-  const { rollback } = stacks?.find(({ name }) => name === subject?.name) ?? {};
-  return reason === 'StackRolledBack' && rollback?.by === null && rollback.services !== undefined;
+  const stack = stacks?.find(({ name }) => name === subject?.name) ?? {};
+  return reason === 'StackRolledBack' && withdrawnServicesOf(stack).length > 0;
 }
 
 /** Whether the stack has been unhealthy ever since its deployment failed within the watch period. */
@@ -176,7 +182,7 @@ function stackProblem(
   ofServices: readonly ClusterProblem[],
   status: ServiceInputs,
 ): readonly ClusterProblem[] {
-  const { name, state, because, hash } = stack;
+  const { name, state, because, cause = because, details, nextSteps, hash } = stack;
   if (state === 'Healthy') return [];
   // A state from a newer version is never assumed to be healthy.
   const [reason, stateText] = STACK_PROBLEMS[state] ?? ['StackDegraded', `is ${state}`];
@@ -194,6 +200,7 @@ function stackProblem(
       `stack ${name} ${isWithdrawal({ reason, subject }, status) ? 'has a failed release' : stateText}`,
       because,
     ),
+    ...(cause && { cause, details, nextSteps }),
     explainedBy: explanation?.id,
     isSummary: explanation !== undefined,
     ...((state === 'Failed' || state === 'RolledBack') && { isNews: true }),

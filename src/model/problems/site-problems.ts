@@ -1,3 +1,4 @@
+import { safestFirst } from '../diagnosis.ts';
 import { formatUtcTime, fromIsoTime } from '../iso-time.ts';
 import { CERTIFICATE_WARNING_MS, type HttpCheck, isCheckDown } from '../sites/http-check.ts';
 import { PROXY_SERVICE } from '../sites/route.ts';
@@ -69,9 +70,11 @@ function outageProblem(
     ...described(`${check.url} is down`, check.because),
     explainedBy: explanation?.id,
     ...(isUpstreamSuspect && {
-      remedy: `check that the route has the right port, and that ${check.upstream} accepts plain HTTP/1.1 from other containers, not TLS or h2c`,
+      nextSteps: safestFirst(
+        `check that the route has the right port, and that ${check.upstream} accepts plain HTTP/1.1 from other containers, not TLS or h2c`,
+      ),
     }),
-    ...(check.certificateFault && { remedy: RENEWAL_REMEDY }),
+    ...(check.certificateFault && { nextSteps: safestFirst(RENEWAL_REMEDY) }),
   });
   return isExpected ? { ...problem, severity: 'progress' } : problem;
 }
@@ -94,7 +97,7 @@ function overdueProblem({
       source: 'site',
       subject: siteSubject(host),
       message: `the certificate of ${host} ${remainingMs > 0 ? 'expires' : 'expired'} at ${formatUtcTime(expiresAt)}, and its renewal is overdue`,
-      remedy: RENEWAL_REMEDY,
+      nextSteps: safestFirst(RENEWAL_REMEDY),
     }),
   ];
 }
@@ -108,7 +111,7 @@ function expiryProblem({ url, checkedAt, certificateExpiresAt }: HttpCheck): rea
       source: 'site',
       subject: siteSubject(host),
       message: `the certificate of ${host} is valid only until ${certificateExpiresAt.slice(0, 10)}`,
-      remedy: 'renew it on the server that terminates TLS',
+      nextSteps: safestFirst('renew it on the server that terminates TLS'),
     }),
   ];
 }

@@ -1,9 +1,11 @@
 import { SKEP } from '../commands.ts';
+import { sentenceOf } from '../diagnosis.ts';
 import { shortCommit } from '../image-names.ts';
-import { notificationOf } from '../problems/alert-policy.ts';
+import { notificationOf, withStepsThatFit } from '../problems/alert-policy.ts';
+import { causingDeployment, isRollingBackNow } from '../problems/blame.ts';
 import { catalogRowOf, type ProblemReason } from '../problems/catalog.ts';
 import type { ClusterProblem } from '../problems/cluster-problem.ts';
-import { failedInWatch, isWithdrawal } from '../problems/service-problems.ts';
+import { isWithdrawal } from '../problems/service-problems.ts';
 import type { Subject } from '../problems/subject.ts';
 import { PROXY_SERVICE } from '../sites/route.ts';
 import type { AlertWording } from './fleet-status.ts';
@@ -47,15 +49,14 @@ export function alertWordingOf(
   const place = subject ? `${nameInMessages(subject)} in ${cluster}` : cluster;
   const rootLabel = reason === 'SiteDown' && root !== problem && labelOf(status, root);
   const why = rootLabel ? `: ${root.reason === 'NodeDown' ? 'node ' : ''}${rootLabel}` : '';
-  const isOfOther = root.reason === 'NodeDown' || serviceOf(status, problem)?.blockedBy !== undefined;
-  const deployment = isOfOther ? undefined : causingDeployment(status, problem);
+  const deployment = causingDeployment(status, problem, root);
   const hasTasks = source === 'service' || reason === 'RecurringCrashes' || reason === 'JobFailed';
   return {
     title: predicate ? `${place} ${predicate}${why}` : `${place}: ${catalogRowOf(reason).title}`,
     ...(label && { label }),
     ...(root !== problem && isEffect(status, problem, root) && { isEffect: true }),
     ...(!isRestatement(problem) && { detail: detailOf(cluster, status, problem, predicate !== undefined) }),
-    ...(deployment && { commit: describeCommit(deployment) }),
+    ...(deployment?.commit && { commit: describeCommit(deployment) }),
     ...((source === 'site' || source === 'stack') && { command: SKEP.explain(cluster) }),
     ...(hasTasks && subject && { command: SKEP.explain(cluster, subject.name) }),
   };
@@ -97,8 +98,8 @@ const isRestatement = ({ reason, explainedBy }: ClusterProblem): boolean =>
 
 /** What the title does not say. */
 function detailOf(cluster: string, status: ClusterStatus, problem: ClusterProblem, hasPredicate: boolean): string {
-  const { reason, source, subject, cause, remedy } = problem;
-  const withRemedy = (text: string): string => (remedy === undefined ? text : `${text}; to resolve: ${remedy}`);
+  const { reason, source, subject, cause, details, nextSteps } = problem;
+  const withRemedy = (text: string): string => withStepsThatFit(text, nextSteps);
   if (reason === 'Degraded') return status.summary ?? status.because;
   if (reason === 'NodeDown') {
     const node = status.nodes.find(({ name }) => name === subject?.name);
@@ -120,9 +121,14 @@ function detailOf(cluster: string, status: ClusterStatus, problem: ClusterProble
   }
   if (!hasPredicate) return notificationOf(problem).text;
   if (reason === 'SiteDown') return withRemedy(cause) + releaseClauseOf(cluster, status, problem);
-  const checks = source === 'stack' ? (status.httpChecks ?? []).filter(({ stack }) => stack === subject?.name) : [];
+  if (source !== 'stack') return withRemedy(cause);
+  const checks = (status.httpChecks ?? []).filter(({ stack }) => stack === subject?.name);
   const isServing = checks.length > 0 && checks.every(({ state }) => state === 'Passing');
-  return (isServing ? 'its site answers now; ' : '') + withRemedy(cause);
+  return withStepsThatFit(
+    (isServing ? 'its site answers now; ' : '') + sentenceOf({ cause, details }),
+    nextSteps,
+    '; ',
+  );
 }
 
 /** Names the deployment or the requested rollback that a site's outage may come from, unless another problem explains it. */
@@ -133,37 +139,6 @@ function releaseClauseOf(cluster: string, { httpChecks, stacks }: ClusterStatus,
   if (stack.state === 'Deploying') return `; stack ${stack.name} is being deployed: ${stack.because}`;
   if (stack.state !== 'RolledBack' || !stack.rollback?.by || check.since < stack.rollback.at) return '';
   return `; if the rollback caused this, undo it with ${SKEP.rollback(cluster, stack.name, { cancel: true })}`;
-}
-
-const isRollingBackNow = ({ state, rollback }: NonNullable<ClusterStatus['stacks']>[number]): boolean =>
-  state === 'Deploying' && rollback?.isComplete === false;
-
-/** The latest deployment of the problem's stack, if it may yet fail or has failed, and it changed the problem's subject. */
-function causingDeployment(status: ClusterStatus, { subject, source }: ClusterProblem): ReportedDeployment | undefined {
-  if (source === 'backup' || !subject || subject.kind === 'Node') return undefined;
-  const check = status.httpChecks?.find(({ url }) => url === subject.name);
-  const stackName = check?.stack ?? subject.name;
-  const stack = status.stacks?.find(({ name, services = [] }) =>
-    subject.kind !== 'Service' ? name === stackName : services.some((service) => service.name === subject.name),
-  );
-  const deployment = status.deployments?.find((candidate) => candidate.stack === stack?.name);
-  if (!stack || !deployment?.commit || deployment.hash !== stack.hash) return undefined;
-  // The alert for a site may precede the verdict on its deployment.
-  const { startedAt, endedAt = startedAt } = deployment;
-  const blamedUntil = stack.rollback && stack.rollback.at < endedAt ? stack.rollback.at : endedAt;
-  if (check?.state === 'Failing' && startedAt <= check.since && check.since <= blamedUntil) return deployment;
-  const change = stack.services?.find(({ name }) => name === subject.name)?.change;
-  const isChanged = change?.commit === deployment.commit;
-  // The alert for a service may precede the verdict too.
-  if (source === 'service' && isChanged && stack.deployment?.phase === 'watch') return deployment;
-  // A rollback replaces the service's last change.
-  if (isRollingBackNow(stack) && deployment.services?.some(({ name, failure }) => name === subject.name && failure))
-    return deployment;
-  if (deployment.result === 'Succeeded' || deployment.result === 'Superseded') return undefined;
-  // The commit no longer runs. It remains the cause only of an automatic rollback, and of an outage that preceded that.
-  if (stack.state === 'RolledBack' && (stack.rollback?.by || (check && check.since > blamedUntil))) return undefined;
-  if (stack.state === 'Healthy' || (stack.state === 'Degraded' && !failedInWatch(status, stack))) return undefined;
-  return subject.kind !== 'Service' || isChanged ? deployment : undefined;
 }
 
 function describeCommit({ commit = '', subject, author, isDirty }: ReportedDeployment): string {

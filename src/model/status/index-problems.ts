@@ -1,4 +1,5 @@
 import { alertPolicyOf, delayOfPolicy, notificationOf } from '../problems/alert-policy.ts';
+import { rootOf } from '../problems/blame.ts';
 import type { ClusterProblem } from '../problems/cluster-problem.ts';
 import { appliesTo } from './alert-reasons.ts';
 import { alertWordingOf } from './alert-wording.ts';
@@ -13,12 +14,6 @@ export function indexProblemsOf(
   problems: readonly ClusterProblem[],
   cluster?: string,
 ): readonly IndexProblem[] {
-  const byId = new Map(problems.map((problem) => [problem.id, problem]));
-  const explanationOf = ({ explainedBy }: ClusterProblem) => byId.get(explainedBy ?? '');
-  const rootOf = (problem: ClusterProblem): ClusterProblem => {
-    const explanation = explanationOf(problem);
-    return explanation ? rootOf(explanation) : problem;
-  };
   const isConfirmed = ({ reason }: ClusterProblem): boolean =>
     reason === DOCUMENT_MISSING && status.deletionConfirmed === true;
   const notifies = (problem: ClusterProblem): boolean =>
@@ -32,7 +27,7 @@ export function indexProblemsOf(
       const entry = { id, reason, severity, ...(subject && { subject }), ...(isMuted && { muted: true as const }) };
       if (!notifies(problem)) return entry;
       const notification = notificationOf(problem);
-      const root = rootOf(problem);
+      const root = rootOf(problem, problems);
       const revision = problem.isNews && status.stacks?.find(({ name }) => name === subject?.name)?.hash;
       return {
         ...entry,

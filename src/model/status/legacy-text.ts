@@ -1,6 +1,6 @@
 /**
- * Released versions recorded some facts only in the text of their status files and events. This module is the only
- * place that parses that text, as a fallback for files that lack the typed field. The patterns are frozen: they must
+ * Released versions recorded some facts only in the text of their status files and events. This module
+ * parses that text, as a fallback for files that lack the typed field. The patterns are frozen: they must
  * not follow later changes of wording.
  */
 

@@ -19,6 +19,7 @@ export const deploymentSchema = z.strictObject({
     .describe(
       'Succeeded: the stack was observed healthy, and did not crash soon afterwards. Superseded: its files changed before there was a result. Unknown: it was healthy, but an outage kept skep from watching it',
     ),
+  isHeld: z.literal(true).optional().describe('Present only if the result is Failed because skep held the deployment'),
   summary: z.string().describe('What was deployed, and why; never the values of variables'),
   services: deployedServicesSchema,
   message: z.string().optional().describe('Why it failed or was rolled back'),

@@ -18,6 +18,7 @@ import {
 } from '../../model/service/inspection.ts';
 import { planRestart } from '../../model/service/restart.ts';
 import { STACK_LABEL } from '../../model/stack.ts';
+import { withdrawnServicesOf } from '../../model/status/rollback-status.ts';
 import type { ServiceChange } from '../../model/status/service-status.ts';
 import type { ClusterStatus } from '../../model/status/status.ts';
 import { clusterOf, type ServiceAccess } from './access.ts';
@@ -37,6 +38,8 @@ export interface ServiceDetails {
   readonly cause: Cause | null;
   /** The task from which the cause was derived. */
   readonly failingTask: TaskDetail | null;
+  /** The last task that failed in a version which skep has withdrawn. */
+  readonly withdrawnTask?: TaskDetail;
   readonly image: {
     /** Null if skep does not manage the service's stack. */
     readonly declared: string | null;
@@ -147,6 +150,11 @@ function liveDetails(
   const cause = failingTask ? diagnose(failingTask, nodes) : (idleCause ?? (isHanging ? HANGING : null));
   const restart = planRestart(metadata.name, inspection, status.services);
   const exited = newestFirst(tasks.filter(hasExited));
+  const isWithdrawn = status.stacks?.some((stack) => withdrawnServicesOf(stack).includes(service.name));
+  const ofOtherVersions = isWithdrawn ? exited.filter(({ isCurrentSpec }) => !isCurrentSpec) : [];
+  // Docker also retains the tasks of earlier releases, and stops the newest task before that has failed.
+  const ofWithdrawn = ofOtherVersions.filter(({ image }) => image === ofOtherVersions[0]?.image);
+  const withdrawnTask = ofWithdrawn.find(({ state }) => state === 'failed') ?? ofWithdrawn[0];
   return {
     ...known,
     ...counts,
@@ -154,6 +162,7 @@ function liveDetails(
     update,
     cause: cause && blockedCause(cause, blockedBy),
     failingTask,
+    ...(withdrawnTask && { withdrawnTask }),
     image: {
       declared: known.image.declared,
       deployed: service.image ?? null,

@@ -5,10 +5,9 @@ import type { ClusterStatus, StatusFile } from '../../model/status/status.ts';
 import { untimedMessageOf, untimedSummaryOf } from '../../model/status/summary.ts';
 import { moveBranches, nodesReady } from '../../report/cluster-branch.ts';
 import { describeLostQuorum, describeServiceImpact } from '../../report/lost-quorum.ts';
-import { needsRollback } from '../../report/releases.ts';
 import { isRolloutProgressing } from '../../report/rollout.ts';
 import { serviceRowsOf } from '../../report/services.ts';
-import { otherActions } from '../actions.ts';
+import { otherActions, shownHoldsOf } from '../actions.ts';
 import { badgeOfStatus } from '../badge.ts';
 import type { LoggedEvent } from '../dependencies.ts';
 import { EndpointList } from '../endpoints.tsx';
@@ -20,8 +19,9 @@ import { Timed } from '../time.tsx';
 import { ActivityPanels } from './activity.tsx';
 import { CloudFormationStacks } from './cloudformation.tsx';
 import { Backups, Jobs } from './data-tables.tsx';
-import { Deployments, RollbackLink } from './deployments.tsx';
-import { adviceOf, problemItemsOf } from './findings.ts';
+import { Deployments } from './deployments.tsx';
+import { FailedReleaseCard } from './failed-release.tsx';
+import { adviceOf, failedReleasesOf, problemItemsOf } from './findings.ts';
 import { Nodes } from './nodes.tsx';
 import { Advice, Problems } from './problems.tsx';
 import { NextSteps, RolloutProgress } from './progress.tsx';
@@ -60,6 +60,8 @@ export const ClusterPage = (props: ClusterProps) => {
   const actions = viewer.mayAct ? otherActions(status) : [];
   const rows = serviceRowsOf(status);
   const problems = problemItemsOf(status, rows);
+  const holds = shownHoldsOf(status);
+  const failedReleases = failedReleasesOf(status);
   const services = <Services file={file} rows={rows} filter={filter} showsAll={showsAllServices} now={now} />;
   return (
     <Frame
@@ -88,9 +90,6 @@ export const ClusterPage = (props: ClusterProps) => {
         </span>
         {actions.length > 0 && (
           <div class="acts">
-            {status.stacks?.filter(needsRollback).map((stack) => (
-              <RollbackLink cluster={name} stack={stack} isMain />
-            ))}
             {actions.map((kind) => (
               <ActionLink name={name} kind={kind} {...(kind === 'rebalance' && { isRare: true })} />
             ))}
@@ -106,11 +105,11 @@ export const ClusterPage = (props: ClusterProps) => {
           Request sent.
         </p>
       )}
-      <Headline status={status} hasProblems={problems.length > 0} />
+      <Headline status={status} hasProblems={problems.length + holds.length + failedReleases.length > 0} />
       {status.deletesAt && (
         <PendingDeletion name={name} at={status.deletesAt} why={untimedMessageOf(status)} viewer={viewer} />
       )}
-      {status.holds.map((hold) => (
+      {holds.map((hold) => (
         <HoldCard name={name} hold={hold} viewer={viewer} />
       ))}
       {filter !== '' ? (
@@ -121,6 +120,9 @@ export const ClusterPage = (props: ClusterProps) => {
       ) : (
         <>
           <Problems cluster={name} problems={problems} now={now} />
+          {failedReleases.map((release) => (
+            <FailedReleaseCard {...release} cluster={name} status={status} mayAct={viewer.mayAct} />
+          ))}
           <RolloutProgress status={status} />
           <NextSteps status={status} />
           {status.move && (
@@ -135,7 +137,7 @@ export const ClusterPage = (props: ClusterProps) => {
             <div>
               <TaskCharts samples={status.taskHistory?.samples ?? []} now={now} observedUntil={observedUntil} />
               {services}
-              <Sites status={status} />
+              <Sites cluster={name} status={status} />
               <Stacks file={file} now={now} />
               <Nodes file={file} filter="" />
               <CloudFormationStacks file={file} now={now} />
@@ -144,7 +146,7 @@ export const ClusterPage = (props: ClusterProps) => {
               <Jobs file={file} now={now} />
             </div>
             <div>
-              <Deployments deployments={status.deployments ?? []} now={now} />
+              <Deployments stacks={status.stacks} deployments={status.deployments ?? []} now={now} />
               {status.endpoints.length > 0 && (
                 <Panel id="endpoints" title="Endpoints">
                   <EndpointList endpoints={status.endpoints} status={status} />

@@ -3,9 +3,8 @@ import type { ClusterStatus, StatusFile } from '../../model/status/status.ts';
 import { bySeverity, styleOfBackup, styleOfJob } from '../../report/words.ts';
 import { formatDuration, Sparkline } from '../backup-charts.tsx';
 import { capitalizeSentence } from '../hold-card.tsx';
-import { Sentence } from '../sentence.tsx';
 import { Panel, ServiceLink, State, type StateProps, Table } from '../table.tsx';
-import { Relative } from '../time.tsx';
+import { Relative, Timed } from '../time.tsx';
 
 type Backup = NonNullable<ClusterStatus['backups']>[number];
 
@@ -81,7 +80,7 @@ export const Backups = ({ file: { metadata, status }, now }: TableProps) => {
           { title: 'Restore test', kind: 'wide number', cell: (backup) => <RestoreTest backup={backup} now={now} /> },
         ]}
         noteOf={({ because, restoreTestFailed = '' }) =>
-          (because || restoreTestFailed) && <Sentence text={capitalizeSentence(because || restoreTestFailed)} />
+          (because || restoreTestFailed) && <Timed text={capitalizeSentence(because || restoreTestFailed)} />
         }
       />
     </Panel>
@@ -110,7 +109,7 @@ export const Jobs = ({ file: { metadata, status }, now }: TableProps) =>
             cell: ({ nextAt }) => nextAt && <Relative at={nextAt} now={now} />,
           },
         ]}
-        noteOf={({ because }) => because && <Sentence text={capitalizeSentence(because)} />}
+        noteOf={({ because }) => because && <Timed text={capitalizeSentence(because)} />}
       />
     </Panel>
   ) : null;

@@ -1,5 +1,7 @@
 import { shortCommit } from '../../model/image-names.ts';
 import { rollbackRequestOf } from '../../model/stack.ts';
+import { withdrawnServicesOf } from '../../model/status/rollback-status.ts';
+import type { ClusterStatus } from '../../model/status/status.ts';
 import type { ReportedDeployment } from '../../model/status/trends.ts';
 import { canRollBack, type StackStatus } from '../../report/releases.ts';
 import { formatDuration } from '../backup-charts.tsx';
@@ -7,7 +9,7 @@ import { actionPath, capitalizeSentence } from '../hold-card.tsx';
 import { Panel, type StateProps, toWords } from '../table.tsx';
 import { Relative, Timed } from '../time.tsx';
 
-export const DEPLOYMENT_STYLE: Readonly<Record<ReportedDeployment['result'], Omit<StateProps, 'label'>>> = {
+const DEPLOYMENT_STYLE: Readonly<Record<ReportedDeployment['result'], Omit<StateProps, 'label'>>> = {
   Deploying: { sign: '◐', tone: 'busy' },
   Succeeded: { sign: '✓', tone: 'good' },
   Failed: { sign: '✗', tone: 'bad' },
@@ -16,6 +18,20 @@ export const DEPLOYMENT_STYLE: Readonly<Record<ReportedDeployment['result'], Omi
   Superseded: { sign: '·', tone: 'dim' },
 };
 
+/** The stored result does not tell a hold from a failure, or a withdrawal from a rollback. */
+export function shownResultOf(deployment: ReportedDeployment, stacks: readonly StackStatus[] = []): StateProps {
+  const { result, isHeld } = deployment;
+  const stack = stacks.find(({ name, hash }) => name === deployment.stack && hash === deployment.hash);
+  if (isHeld && (stack?.state === 'Deploying' || stack?.state === 'Waiting'))
+    return { ...DEPLOYMENT_STYLE.Deploying, label: 'Deploying' };
+  if (isHeld) return { sign: '!', tone: 'warn', label: 'Held' };
+  const isWithdrawn = result === 'RolledBack' && withdrawnServicesOf(stack ?? {}).length > 0;
+  return {
+    ...(DEPLOYMENT_STYLE[result] ?? { sign: '?', tone: 'warn' }),
+    label: isWithdrawn ? 'Failed' : toWords(result),
+  };
+}
+
 /** `image acme/web:1 → acme/web:2` becomes `image web:1 → 2`. */
 export const withShortImages = (summary: string): string =>
   summary.replace(/(?<= )((?:\S+\/)?([^\s/]+))(:[^\s:/]+ → )\1:(?=[^\s:/]+(\s|$))/g, '$2$3');
@@ -23,14 +39,15 @@ export const withShortImages = (summary: string): string =>
 interface RollbackLinkProps {
   readonly cluster: string;
   readonly stack: StackStatus;
-  readonly isMain?: boolean;
+  /** If omitted, a plain link for a row that names the stack. */
+  readonly style?: 'button' | 'button main';
 }
 
 /** Links to the confirmation page, if the stack has a deployment to return to. */
-export const RollbackLink = ({ cluster, stack, isMain = false }: RollbackLinkProps) =>
+export const RollbackLink = ({ cluster, stack, style }: RollbackLinkProps) =>
   canRollBack(stack) ? (
-    <a class={isMain ? 'button main' : undefined} href={actionPath(cluster, 'rollback', rollbackRequestOf(stack))}>
-      Roll back{isMain ? ` ${stack.name}` : <span class="hidden"> {stack.name}</span>}…
+    <a class={style} href={actionPath(cluster, 'rollback', rollbackRequestOf(stack))}>
+      Roll back{style ? ` ${stack.name}` : <span class="hidden"> {stack.name}</span>}…
     </a>
   ) : null;
 
@@ -39,56 +56,62 @@ const MAX_OPEN_DEPLOYMENTS = 5;
 interface DeploymentsProps {
   /** Newest first. */
   readonly deployments: readonly ReportedDeployment[];
+  readonly stacks: ClusterStatus['stacks'];
   readonly now: number;
 }
 
-export const Deployments = ({ deployments, now }: DeploymentsProps) => {
+export const Deployments = ({ deployments, stacks, now }: DeploymentsProps) => {
   if (deployments.length === 0) return null;
   const older = deployments.slice(MAX_OPEN_DEPLOYMENTS);
   return (
     <Panel id="deployments" title="Deployments">
-      <Timeline deployments={deployments.slice(0, MAX_OPEN_DEPLOYMENTS)} now={now} />
+      <Timeline stacks={stacks} deployments={deployments.slice(0, MAX_OPEN_DEPLOYMENTS)} now={now} />
       {older.length > 0 && (
         <details class="more">
           <summary>{older.length} older</summary>
-          <Timeline deployments={older} now={now} />
+          <Timeline stacks={stacks} deployments={older} now={now} />
         </details>
       )}
     </Panel>
   );
 };
 
-const Timeline = ({ deployments, now }: DeploymentsProps) => (
+const Timeline = ({ deployments, stacks, now }: DeploymentsProps) => (
   <ol class="timeline">
-    {deployments.map(
-      ({ stack, startedAt, endedAt, result, summary, message, commit, author, subject, isDirty, releasedBy }) => {
-        const { sign, tone } = DEPLOYMENT_STYLE[result] ?? { sign: '?', tone: 'warn' };
-        const duration = formatDuration((endedAt ? Date.parse(endedAt) : now) - Date.parse(startedAt));
-        return (
-          <li>
-            <span class={`state ${tone}`} aria-hidden="true">
-              <span>{sign}</span>
-            </span>
-            <div>
-              <b>{subject ?? `Stack ${stack}`}</b>
+    {deployments.map((deployment) => {
+      const { stack, startedAt, endedAt, result, summary, message, cause = message, isHeld } = deployment;
+      const { commit, author, subject, isDirty, releasedBy } = deployment;
+      const { sign, tone, label } = shownResultOf(deployment, stacks);
+      const duration = formatDuration((endedAt ? Date.parse(endedAt) : now) - Date.parse(startedAt));
+      return (
+        <li>
+          <span class={`state ${tone}`} aria-hidden="true">
+            <span>{sign}</span>
+          </span>
+          <div>
+            <b>{subject ?? `Stack ${stack}`}</b>
+            <p class="quiet">
+              <span class={tone}>{label}</span>{' '}
+              {!isHeld && `${result === 'Succeeded' ? 'in' : result === 'Deploying' ? 'for' : 'after'} ${duration}`} ·{' '}
+              <Relative at={startedAt} now={now} />
+            </p>
+            {commit && (
               <p class="quiet">
-                <span class={tone}>{toWords(result)}</span>{' '}
-                {result === 'Succeeded' ? 'in' : result === 'Deploying' ? 'for' : 'after'} {duration} ·{' '}
-                <Relative at={startedAt} now={now} />
+                <code>{shortCommit({ commit, isDirty })}</code> {author} · {stack}
+                {releasedBy && ` · released by ${releasedBy}`}
               </p>
-              {commit && (
-                <p class="quiet">
-                  <code>{shortCommit({ commit, isDirty })}</code> {author} · {stack}
-                  {releasedBy && ` · released by ${releasedBy}`}
-                </p>
-              )}
-              <p class="quiet clamped" title={message ?? summary}>
-                <Timed text={capitalizeSentence(message ?? withShortImages(summary))} />
+            )}
+            <p class="quiet clamped" title={summary}>
+              <Timed text={capitalizeSentence(withShortImages(summary))} />
+            </p>
+            {cause && (
+              <p class="quiet clamped" title={cause}>
+                <Timed text={capitalizeSentence(cause)} />
               </p>
-            </div>
-          </li>
-        );
-      },
-    )}
+            )}
+          </div>
+        </li>
+      );
+    })}
   </ol>
 );

@@ -1,14 +1,18 @@
 import { groupedBy } from '../../base/grouped-by.ts';
+import { type NextStep, safestFirst, sentenceOf } from '../../model/diagnosis.ts';
+import { causingDeployment, rootOf } from '../../model/problems/blame.ts';
 import { catalogRowOf } from '../../model/problems/catalog.ts';
 import type { ClusterProblem } from '../../model/problems/cluster-problem.ts';
 import { problemsOf } from '../../model/problems/collect.ts';
 import { isUnhealthy } from '../../model/service/health.ts';
 import type { ServiceChange } from '../../model/status/service-status.ts';
 import type { ClusterStatus } from '../../model/status/status.ts';
+import type { ReportedDeployment } from '../../model/status/trends.ts';
 import type { Branch } from '../../report/branch.ts';
 import { reconcileErrorBranches } from '../../report/cluster-branch.ts';
 import { headlineOf, SEVERITY_STYLE } from '../../report/headline.ts';
 import { describeLostQuorum } from '../../report/lost-quorum.ts';
+import { isFailing, type StackStatus } from '../../report/releases.ts';
 import type { ServiceRow } from '../../report/services.ts';
 import { bySeverity } from '../../report/words.ts';
 import { type StateProps, toWords } from '../table.tsx';
@@ -21,31 +25,68 @@ export interface ProblemItem {
   /** The service whose page has the details. */
   readonly service?: string;
   readonly cause: string;
-  readonly nextStep?: string | undefined;
-  /** The last change to the service, which is the first suspect. */
+  readonly nextSteps?: readonly NextStep[] | undefined;
+  readonly isSite?: true;
+  /** The last change to the service, if its deployment may have caused the problem. */
   readonly change?: ServiceChange | null;
   readonly isMuted?: boolean | undefined;
 }
 
 export interface AdviceGroup {
   readonly title: string;
-  readonly items: readonly { readonly text: string; readonly fix?: string | undefined }[];
+  readonly items: readonly { readonly text: string; readonly nextSteps?: readonly NextStep[] | undefined }[];
 }
 
-/** Worst first. Holds and the phase are excluded, because they have their own places on the page. */
+export interface FailedRelease {
+  readonly stack: StackStatus;
+  readonly deployment: ReportedDeployment;
+}
+
+/** The failing stacks whose latest deployment is blamed for a problem. */
+export function failedReleasesOf(status: ClusterStatus, problems = problemsOf(status)): readonly FailedRelease[] {
+  const failing =
+    status.stacks?.filter((stack) => isFailing(stack) && stack.state !== 'Held' && stack.state !== 'Healthy') ?? [];
+  if (failing.length === 0) return [];
+  const blamed = problems.flatMap((problem) => causingDeployment(status, problem, rootOf(problem, problems)) ?? []);
+  return failing.flatMap((stack) => {
+    const deployment = blamed.find((candidate) => candidate.stack === stack.name);
+    return deployment?.result === 'Failed' || deployment?.result === 'RolledBack' ? { stack, deployment } : [];
+  });
+}
+
+/**
+ * Worst first, and a cause before its effects. Holds, failed releases and the phase are excluded, because they have
+ * their own places on the page.
+ */
 export function problemItemsOf(status: ClusterStatus, rows: readonly ServiceRow[]): readonly ProblemItem[] {
-  const items = problemsOf(status)
+  const problems = problemsOf(status);
+  const failed = failedReleasesOf(status, problems);
+  const isShownElsewhere = ({ reason, source, subject }: ClusterProblem): boolean =>
+    reason === 'StackHeld' ||
+    (source === 'stack' && failed.some(({ stack }) => stack.name === subject?.name)) ||
+    (reason === 'DataNodeLost' &&
+      problems.some((other) => other.awaitsDataNode && other.subject?.name === subject?.name));
+  const items = [...new Set(problems.flatMap((problem) => [rootOf(problem, problems), problem]))]
+    .filter((problem) => !isShownElsewhere(problem))
     .filter(({ severity }) => severity === 'error' || severity === 'warning')
     .filter(({ source, isSummary }) => source !== 'hold' && source !== 'cluster' && !isSummary)
     .map((problem): ProblemItem => {
-      const { label, ...heading } = headingOf(problem, status, rows);
-      const { severity, cause, remedy: nextStep, isMuted } = problem;
-      return { state: { ...SEVERITY_STYLE[severity], label }, cause, nextStep, isMuted, ...heading };
+      const { label, change = null, ...heading } = headingOf(problem, status, rows);
+      const { severity, cause, details, nextSteps, isMuted } = problem;
+      const blame = change && causingDeployment(status, problem, rootOf(problem, problems)) && { change };
+      return {
+        state: { ...SEVERITY_STYLE[severity], label },
+        cause: sentenceOf({ cause, details }),
+        nextSteps,
+        isMuted,
+        ...heading,
+        ...blame,
+      };
     });
   return [...items, ...reconcileErrors(status)].sort((a, b) => bySeverity(a.state.tone, b.state.tone));
 }
 
-type Heading = Pick<ProblemItem, 'subject' | 'service' | 'change'> & { readonly label: string };
+type Heading = Pick<ProblemItem, 'subject' | 'service' | 'isSite' | 'change'> & { readonly label: string };
 
 function headingOf(problem: ClusterProblem, status: ClusterStatus, rows: readonly ServiceRow[]): Heading {
   const { reason, severity, source, subject } = problem;
@@ -82,7 +123,7 @@ function headingOf(problem: ClusterProblem, status: ClusterStatus, rows: readonl
         service: name,
       };
     case 'site':
-      return { label: reason === 'SiteDown' ? 'Down' : label, subject: name };
+      return { label: reason === 'SiteDown' ? 'Down' : label, subject: name, isSite: true };
     case 'drift':
       return { label, subject: 'Drift' };
     default:
@@ -101,7 +142,7 @@ function reconcileErrors(status: ClusterStatus): readonly ProblemItem[] {
     .map(({ head, tail, children, ...own }) => {
       const { sign, tone } = bySeverity(own.tone, headline.tone) < 0 ? headline : own;
       const label = tone === 'bad' ? 'Error' : tone === 'warn' ? 'Warning' : 'Pending';
-      return { state: { sign, tone, label }, subject: head, cause: tail, nextStep: children[0]?.tail };
+      return { state: { sign, tone, label }, subject: head, cause: tail, nextSteps: safestFirst(children[0]?.tail) };
     });
 }
 
@@ -112,7 +153,7 @@ export function adviceOf(status: ClusterStatus): readonly AdviceGroup[] {
   const groups = [
     ...[...groupedBy(advice, ({ reason }) => reason)].map(([reason, group]) => ({
       title: catalogRowOf(reason).title,
-      items: group.map(({ message, remedy }) => ({ text: message, fix: remedy })),
+      items: group.map(({ message, nextSteps }) => ({ text: message, nextSteps })),
     })),
     {
       title: 'Compose file warnings',

@@ -1,9 +1,10 @@
 import { plural } from '../../report/words.ts';
 import { capitalizeSentence } from '../hold-card.tsx';
-import { Sentence } from '../sentence.tsx';
+import { Steps } from '../next-steps.tsx';
 import { State, servicePath } from '../table.tsx';
-import { Relative } from '../time.tsx';
+import { Relative, Timed } from '../time.tsx';
 import type { AdviceGroup, ProblemItem } from './findings.ts';
+import { SiteLink } from './sites.tsx';
 
 /** These fit on the first screen of a laptop. */
 const MAX_OPEN_PROBLEMS = 6;
@@ -37,20 +38,24 @@ export const Problems = ({ cluster, problems, now }: ProblemsProps) => {
 
 const ProblemList = ({ cluster, problems, now }: ProblemsProps) => (
   <ul>
-    {problems.map(({ state, subject, service, cause, nextStep, change, isMuted }) => (
+    {problems.map(({ state, subject, service, isSite, cause, nextSteps = [], change, isMuted }) => (
       <li>
         <State {...state} />
         <div>
           <p>
-            <b>{service ? <a href={servicePath(cluster, service)}>{subject}</a> : <Sentence text={subject} />}</b>{' '}
-            <Sentence text={capitalizeSentence(cause)} />
+            <b>
+              {service ? (
+                <a href={servicePath(cluster, service)}>{subject}</a>
+              ) : isSite ? (
+                <SiteLink url={subject} />
+              ) : (
+                <Timed text={subject} />
+              )}
+            </b>{' '}
+            <Timed text={capitalizeSentence(cause)} />
             {isMuted && <span class="quiet"> (notifications are muted)</span>}
           </p>
-          {nextStep && (
-            <p class="quiet">
-              Next step: <Sentence text={nextStep} />
-            </p>
-          )}
+          <Steps of={nextSteps} />
         </div>
         {change && (
           <p class="changed quiet" title={change.subject ?? change.summary}>
@@ -81,14 +86,10 @@ export const Advice = ({ groups }: { readonly groups: readonly AdviceGroup[] }) 
             {title} {items.length > 1 && <span class="quiet">({items.length})</span>}
           </summary>
           <ul>
-            {items.map(({ text, fix }) => (
+            {items.map(({ text, nextSteps = [] }) => (
               <li>
-                <Sentence text={capitalizeSentence(text)} />
-                {fix && (
-                  <p class="quiet">
-                    Fix: <Sentence text={fix} />
-                  </p>
-                )}
+                <Timed text={capitalizeSentence(text)} />
+                <Steps of={nextSteps} label="Fix:" />
               </li>
             ))}
           </ul>

@@ -1,3 +1,4 @@
+import { sentenceOf } from '../../model/diagnosis.ts';
 import { type ImageLabels, withImageLabels } from '../../model/image-names.ts';
 import { withoutRegistry } from '../../model/image-reference.ts';
 import { isUnhealthy } from '../../model/service/health.ts';
@@ -8,9 +9,8 @@ import { shownStacksOf } from '../../report/stacks.ts';
 import { bySeverity } from '../../report/words.ts';
 import { capitalizeSentence } from '../hold-card.tsx';
 import { matchFilter } from '../search.ts';
-import { Sentence } from '../sentence.tsx';
 import { Panel, ServiceLink, State, Table } from '../table.tsx';
-import { Relative, Time } from '../time.tsx';
+import { Relative, Time, Timed } from '../time.tsx';
 import { RollbackLink } from './deployments.tsx';
 
 /** A longer list would push the nodes and backups out of reach. Unhealthy services are always listed. */
@@ -156,7 +156,9 @@ export const Stacks = ({ file: { metadata, status }, now }: { readonly file: Sta
             cell: (stack) => <RollbackLink cluster={metadata.name} stack={stack} />,
           },
         ]}
-        noteOf={({ state, because }) => state !== 'Healthy' && <Sentence text={capitalizeSentence(because)} />}
+        noteOf={({ state, because, cause = because, details }) =>
+          state !== 'Healthy' && <Timed text={capitalizeSentence(sentenceOf({ cause, details }))} />
+        }
       />
     </Panel>
   );

@@ -1,11 +1,22 @@
+import { routeUrlOf } from '../../model/sites/route.ts';
 import type { ClusterStatus } from '../../model/status/status.ts';
 import { shownSitesOf } from '../../report/sites.ts';
 import { bySeverity } from '../../report/words.ts';
 import { capitalizeSentence } from '../hold-card.tsx';
-import { Sentence } from '../sentence.tsx';
-import { Panel, State, Table } from '../table.tsx';
+import { Panel, State, servicePath, Table } from '../table.tsx';
+import { Timed } from '../time.tsx';
 
-export const Sites = ({ status }: { readonly status: ClusterStatus }) => {
+/** Anything but an HTTP URL stays text. */
+export const SiteLink = ({ url }: { readonly url: string }) =>
+  /^https?:\/\//.test(url) ? (
+    <a href={url} rel="noreferrer">
+      {url}
+    </a>
+  ) : (
+    <span>{url}</span>
+  );
+
+export const Sites = ({ cluster, status }: { readonly cluster: string; readonly status: ClusterStatus }) => {
   const sites = shownSitesOf(status).map((site, index) => ({ ...site, id: `site-${index}` }));
   if (sites.length === 0) return null;
   return (
@@ -20,7 +31,15 @@ export const Sites = ({ status }: { readonly status: ClusterStatus }) => {
             kind: 'status',
             cell: ({ sign, tone, state }) => <State sign={sign} tone={tone} label={state} />,
           },
-          { title: 'URL', kind: 'name', cell: ({ url }) => url },
+          { title: 'URL', kind: 'name', cell: ({ url }) => <SiteLink url={url} /> },
+          status.routes !== undefined && {
+            title: 'Service',
+            kind: 'wide',
+            cell({ url }) {
+              const route = status.routes?.find(({ host }) => routeUrlOf(host) === url);
+              return route && <a href={servicePath(cluster, route.service)}>{route.service}</a>;
+            },
+          },
           { title: 'Stack', kind: 'wide', cell: ({ stack }) => stack },
           {
             title: 'Response',
@@ -33,7 +52,7 @@ export const Sites = ({ status }: { readonly status: ClusterStatus }) => {
             cell: ({ certificateExpiresAt }) => certificateExpiresAt?.slice(0, 10),
           },
         ]}
-        noteOf={({ tone, because }) => tone !== 'good' && <Sentence text={capitalizeSentence(because)} />}
+        noteOf={({ tone, because }) => tone !== 'good' && <Timed text={capitalizeSentence(because)} />}
       />
     </Panel>
   );

@@ -4,10 +4,9 @@ import type { ClusterStatus } from '../../model/status/status.ts';
 import type { Tone } from '../../report/paint.ts';
 import { SERVICE_STYLE, type ServiceRow } from '../../report/services.ts';
 import { plural, styleOfNode, worst } from '../../report/words.ts';
-import { toWords } from '../table.tsx';
 import { Relative } from '../time.tsx';
 import { backupStateOf } from './data-tables.tsx';
-import { DEPLOYMENT_STYLE } from './deployments.tsx';
+import { shownResultOf } from './deployments.tsx';
 
 interface Tile {
   readonly title: string;
@@ -84,13 +83,14 @@ function describeQuorum({ members, margin, quorum, reachable }: NonNullable<Clus
   return `${plural(members, 'manager')}, ${margin === 0 ? 'none' : margin} can fail`;
 }
 
-function deploymentTile({ deployments: [last] = [] }: ClusterStatus, now: number): Tile | null {
+function deploymentTile({ deployments: [last] = [], stacks }: ClusterStatus, now: number): Tile | null {
   if (!last) return null;
+  const { tone, label } = shownResultOf(last, stacks);
   return {
     title: 'Last deployment',
     anchor: 'deployments',
-    tone: DEPLOYMENT_STYLE[last.result]?.tone ?? 'warn',
-    value: toWords(last.result),
+    tone,
+    value: label,
     detail: (
       <>
         {last.stack}, <Relative at={last.startedAt} now={now} />

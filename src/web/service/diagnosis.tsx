@@ -1,41 +1,49 @@
 import type { Child } from 'hono/jsx';
+import { diagnosed } from '../../model/diagnosis.ts';
+import { problemsOf } from '../../model/problems/collect.ts';
 import { isUnhealthy } from '../../model/service/health.ts';
+import { withdrawnServicesOf } from '../../model/status/rollback-status.ts';
+import type { ClusterStatus } from '../../model/status/status.ts';
 import type { ServiceDetails } from '../../operations/services/details.ts';
 import { type FailureOutput, hasLog } from '../../operations/services/logs.ts';
 import { SERVICE_STYLE } from '../../report/services.ts';
 import { capitalizeSentence } from '../hold-card.tsx';
-import { Sentence } from '../sentence.tsx';
-import { Relative } from '../time.tsx';
+import { Steps } from '../next-steps.tsx';
+import { Relative, Timed } from '../time.tsx';
 
 interface DiagnosisProps {
   readonly details: ServiceDetails;
+  readonly status: ClusterStatus;
   readonly output: FailureOutput | null;
   /** Shown instead of the log lines to a viewer who may not read them. */
   readonly locked: Child;
   readonly now: number;
 }
 
-/**
- * Why the service fails, what to do, and the last lines of the task that failed. Log text is never passed to
- * `Sentence`, which would offer a command in it for copying.
- */
-export const Diagnosis = ({ details: { cause, failingTask, stack, health }, output, locked, now }: DiagnosisProps) => {
+function explain({ name, cause, stack: own, health }: ServiceDetails, status: ClusterStatus) {
+  const ofLostNode = problemsOf(status).find(({ awaitsDataNode, subject }) => awaitsDataNode && subject?.name === name);
+  if (ofLostNode && isUnhealthy(health)) return ofLostNode;
+  if (cause) return diagnosed(cause.message, cause.nextStep);
   // Without a failed task, only the stack can explain a problem, such as a port that Docker refuses to publish.
-  const ofStack = stack && stack.state !== 'Healthy' && isUnhealthy(health) ? stack.because : null;
-  const message = cause?.message ?? ofStack;
-  if (message === null) return null;
+  const stack = status.stacks?.find((candidate) => candidate.name === own?.name && candidate.state !== 'Healthy');
+  if (!stack || !(isUnhealthy(health) || withdrawnServicesOf(stack).includes(name))) return null;
+  return { cause: stack.cause ?? stack.because, nextSteps: stack.nextSteps };
+}
+
+/** Why the service fails or was withdrawn, what to do, and the last lines of the task that failed. */
+export const Diagnosis = ({ details, status, output, locked, now }: DiagnosisProps) => {
+  const explanation = explain(details, status);
+  if (explanation === null) return null;
+  const { cause: message, nextSteps = [] } = explanation;
+  const { health } = details;
+  const failingTask = details.failingTask ?? details.withdrawnTask;
   const { hint, healthCheckOutput, lines = [] } = output ?? {};
-  const nextStep = hint?.nextStep ?? cause?.nextStep;
   return (
     <section class={`diagnosis is-${SERVICE_STYLE[health].tone === 'bad' ? 'bad' : 'warn'}`} id="diagnosis">
       <h2>
-        <Sentence text={capitalizeSentence(hint?.meaning ? `${message}: ${hint.meaning}` : message)} />
+        <Timed text={capitalizeSentence(hint?.meaning ? `${message}: ${hint.meaning}` : message)} />
       </h2>
-      {nextStep && (
-        <p>
-          <b>Next step:</b> <Sentence text={nextStep} />
-        </p>
-      )}
+      <Steps of={hint?.nextStep ? [{ text: hint.nextStep }] : nextSteps} />
       {healthCheckOutput && (
         <p>
           <b>Health check output:</b> <code>{healthCheckOutput}</code>

@@ -1,6 +1,7 @@
 import type { Child } from 'hono/jsx';
 import { formatByteSize } from '../../model/bytes.ts';
 import { describeImage, shortCommit } from '../../model/image-names.ts';
+import { routeUrlOf } from '../../model/sites/route.ts';
 import type { ClusterStatus } from '../../model/status/status.ts';
 import type { ServiceDetails } from '../../operations/services/details.ts';
 import { isSameImage } from '../../report/services.ts';
@@ -9,9 +10,8 @@ import { backupStateOf, RestoreTest } from '../cluster/data-tables.tsx';
 import { withShortImages } from '../cluster/deployments.tsx';
 import { EndpointList } from '../endpoints.tsx';
 import { capitalizeSentence } from '../hold-card.tsx';
-import { Sentence } from '../sentence.tsx';
 import { State } from '../table.tsx';
-import { Relative } from '../time.tsx';
+import { Relative, Timed } from '../time.tsx';
 
 interface FactsProps {
   readonly details: ServiceDetails;
@@ -97,15 +97,23 @@ const LastChange = ({ details: { change }, now }: FactsProps) => (
 
 const Network = ({ details, status }: FactsProps) => {
   const { ports, endpoints } = details;
+  const routes = status.routes?.filter(({ service }) => service === details.name) ?? [];
   return (
     <Fact title="Endpoints">
+      {routes.map(({ host }) => (
+        <p>
+          <a href={routeUrlOf(host)} rel="noreferrer">
+            {host}
+          </a>
+        </p>
+      ))}
       {ports.map(({ published, target, protocol, mode }) => (
         <p>
           <b>{published}</b> → {target}/{protocol} <span class="quiet">{mode}</span>
         </p>
       ))}
       {endpoints.length > 0 && <EndpointList endpoints={endpoints} status={status} />}
-      {ports.length + endpoints.length === 0 && <None details={details} />}
+      {routes.length + ports.length + endpoints.length === 0 && <None details={details} />}
     </Fact>
   );
 };
@@ -142,7 +150,7 @@ const Data = ({ details, now }: FactsProps) => {
           </p>
           {backup.because && (
             <p class="quiet">
-              <Sentence text={capitalizeSentence(backup.because)} />
+              <Timed text={capitalizeSentence(backup.because)} />
             </p>
           )}
         </>
@@ -164,7 +172,7 @@ const Schedule = ({ details: { job }, now }: FactsProps) =>
       )}
       {job.because && (
         <p class="quiet">
-          <Sentence text={capitalizeSentence(job.because)} />
+          <Timed text={capitalizeSentence(job.because)} />
         </p>
       )}
     </Fact>

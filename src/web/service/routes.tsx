@@ -39,7 +39,8 @@ export function addServicePages(app: Hono<WebEnv>, { clock, fleet }: WebDependen
     const { mayAct, byToken, formKey } = c.get('asker');
     const live = await services.details(service);
     const details = live ?? whileLoading(service);
-    const { failingTask, tasks } = details;
+    const { tasks } = details;
+    const failingTask = details.failingTask ?? details.withdrawnTask;
     const usage = await services.usage(service, tasks);
     const output =
       mayAct && failingTask

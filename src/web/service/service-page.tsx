@@ -5,8 +5,8 @@ import type { FailureOutput } from '../../operations/services/logs.ts';
 import { SERVICE_STYLE, UPDATE_NOTES } from '../../report/services.ts';
 import { plural } from '../../report/words.ts';
 import { BackupCharts } from '../backup-charts.tsx';
+import { Command } from '../next-steps.tsx';
 import { Badge, Frame, type Viewer } from '../parts.tsx';
-import { Sentence } from '../sentence.tsx';
 import { servicePath } from '../table.tsx';
 import { Diagnosis } from './diagnosis.tsx';
 import { Facts } from './facts.tsx';
@@ -72,7 +72,13 @@ export const ServicePage = ({ file, details, isLoading, usage, output, restart, 
             the last known state.
           </p>
         )}
-        <Diagnosis details={details} output={output} now={now} locked={!mayAct && <TokenNeeded here={here} />} />
+        <Diagnosis
+          details={details}
+          status={status}
+          output={output}
+          now={now}
+          locked={!mayAct && <TokenNeeded here={here} />}
+        />
         <Facts details={details} status={status} now={now} />
         <Tasks details={details} status={status} usage={usage} hasLogs={mayAct} now={now} />
       </div>
@@ -90,6 +96,6 @@ export const ServicePage = ({ file, details, isLoading, usage, output, restart, 
 /** The page has no console, so it offers the commands. */
 export const TerminalCommands = ({ cluster, service }: { readonly cluster: string; readonly service: string }) => (
   <p class="quiet terminal">
-    In a terminal: <Sentence text={SKEP.logs(cluster, service)} /> <Sentence text={SKEP.exec(cluster, service, 'sh')} />
+    In a terminal: <Command text={SKEP.logs(cluster, service)} /> <Command text={SKEP.exec(cluster, service, 'sh')} />
   </p>
 );

@@ -18,20 +18,19 @@ describe('a stack in skep status', () => {
     expect(flat(stdout)).toContain(`─ to resolve: ${advice}\n`);
   });
 
-  it('counts the warnings about its files, except those about data, and skep explain lists them all', async () => {
+  it('shows the first three warnings about its files whatever their words, and skep explain lists them all', async () => {
     const cluster = await aReleaseCluster({ format: 'Compose' });
     await cluster.deploy({
       web: { image: 'web:1', security_opt: ['no-new-privileges'], cpu_shares: 512 },
+      keycloak: { image: 'keycloak:1', cpuset: '0', oom_kill_disable: true, mem_swappiness: 1 },
       db: { image: 'postgres:17', volumes: ['data:/var/lib/postgresql'] },
     });
     const notices = cluster.stack()?.notices ?? [];
     const [status, explanation] = [await cluster.skep('status', 'demo'), await cluster.skep('explain', 'demo')];
-    expect(notices.filter((notice) => countIn(status.stdout, notice) === 0)).toEqual([
-      expect.stringContaining('cpu_shares'),
-      expect.stringContaining('no-new-privileges'),
-    ]);
-    expect(notices.length).toBeGreaterThan(2);
-    expect(status.stdout).toContain('2 more warnings about its files: see skep explain demo');
+    const folded = notices.filter((notice) => /^\S+:\d/.test(notice)).slice(3);
+    expect(folded.length, notices.join('\n')).toBeGreaterThan(0);
+    expect(notices.filter((notice) => countIn(status.stdout, notice) === 0)).toEqual(folded);
+    expect(status.stdout).toMatch(new RegExp(`${folded.length} more warnings? about its files: see skep explain demo`));
     expect(notices.filter((notice) => countIn(explanation.stdout, notice) === 0)).toEqual([]);
   });
 });

@@ -41,7 +41,7 @@ describe('a retry', () => {
     await cluster.reconcileFor(10_000);
     expect(await cluster.versions()).toEqual(before);
     expect(cluster.stack()?.because).toContain('skep retry demo --stack shop');
-    expect((await cluster.skep('explain', 'demo')).stdout).toContain('retry stack shop: skep retry demo --stack shop');
+    expect((await cluster.skep('explain', 'demo')).stdout).toMatch(/\* stack shop: .*skep retry demo --stack shop/);
     expect((await cluster.operate('retry', 'demo', '--stack', 'shop')).code).toBe(0);
     await cluster.reconcileFor(10_000);
     expect(await cluster.versions()).not.toEqual(before);

@@ -21,7 +21,7 @@ describe('a service that crashes', () => {
     expect(blockers).toEqual(['shop_web: shop_db']);
     expect(problems.find(({ subject }) => subject?.name === 'shop_web')).toMatchObject({
       explainedBy: 'Tasks Service/shop_db',
-      remedy: expect.stringContaining('shop_db'),
+      nextSteps: [{ text: expect.stringContaining('shop_db') }],
     });
   });
 

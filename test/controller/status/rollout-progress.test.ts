@@ -33,7 +33,7 @@ describe('the status of a successful rollout', () => {
     const renewed = told.map((one) => one.updated);
     expect([...new Set(renewed)]).toEqual([0, 1, 2, 3]);
     expect(told.map(({ text }) => text)).toContainEqual(
-      expect.stringMatching(/^1 of 4 nodes updated, about \d+[ms] left$/),
+      expect.stringMatching(/^1 of 4 nodes up to date, about \d+[ms] left$/),
     );
     expect(rolloutOf(sim.status().status)).toBeNull();
   });

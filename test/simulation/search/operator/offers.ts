@@ -1,5 +1,7 @@
-import { commandsIn } from '../../../../src/web/sentence.tsx';
+import { problemsOf } from '../../../../src/model/problems/collect.ts';
+import type { ClusterStatus } from '../../../../src/model/status/status.ts';
 import { STRANGER } from '../operators/host-acts.ts';
+import { commandsIn } from './printed-commands.ts';
 
 /** A command as people read it. */
 export interface Offer {
@@ -13,15 +15,34 @@ export interface Offer {
  * does not have.
  */
 const OF_NO_USE =
-  /^skep adopt$|^skep (status|explain|doctor|plan|events|validate)\b|^skep docker \S+ -- node ls| skep\.data=discard | (FILE|BACKUP|NAME|ID|REPOSITORY|HOST:PORT)\b/;
+  /^skep adopt$|^skep (status|explain|ps|backups|doctor|plan|events|validate)\b|^skep docker \S+ -- node ls| skep\.data=discard | (FILE|NODE|SERVICE|BACKUP|NAME|ID|REPOSITORY|HOST:PORT)\b/;
 
 /** skep advises this only "if that skep is yours". */
 const TAKEOVER = `skep run --owner ${STRANGER}`;
 
+/** The first next step of the worst problem that the operator can type. A move gets another ready node as its destination. */
+export function offeredBy(status: ClusterStatus): Offer | null {
+  // The message of a pending deletion says how to prevent it, which is more urgent than any step.
+  if (status.deletesAt) return null;
+  const held = status.holds.map(({ machine }) => machine);
+  const destination = status.nodes.find(({ name, state }) => state === 'ready' && !held.includes(name))?.name;
+  // A move needs a backup repository, which the operator cannot create.
+  const node = (status.backups && destination) ?? 'NODE';
+  const offers = problemsOf(status)
+    .flatMap(({ nextSteps = [] }) => nextSteps)
+    .flatMap(({ text, command }) =>
+      command ? { ...offerOf(command, text), command: command.replace(/ NODE$/, ` ${node}`) } : [],
+    );
+  return offers.find(({ command }) => /^(skep|docker) /.test(command) && !OF_NO_USE.test(command)) ?? null;
+}
+
 /** The first command in a text that can be typed as it stands. */
 export function offeredIn(text: string, last?: string): Offer | null {
   const command = commandsIn(text).find((one) => one !== last && one !== TAKEOVER && !OF_NO_USE.test(one));
-  if (command === undefined) return null;
+  return command === undefined ? null : offerOf(command, text);
+}
+
+function offerOf(command: string, text: string): Offer {
   const after = text.slice(text.indexOf(command) + command.length);
   return { command, on: /^ on ([\w.-]*\w)/.exec(after)?.[1] ?? null };
 }

@@ -8,7 +8,7 @@ import { createHostActs } from '../operators/host-acts.ts';
 import { performOnHosts } from '../operators/hosts.ts';
 import { createDesk } from './desk.ts';
 import { leaveSwarm, typeInSwarm } from './docker.ts';
-import { type Offer, offeredIn, withOption } from './offers.ts';
+import { type Offer, offeredBy, offeredIn, withOption } from './offers.ts';
 import { effectsOf, firstButton, formOf } from './page.ts';
 import { type Answer, createScreen } from './screen.ts';
 
@@ -40,6 +40,11 @@ export async function createOperator(
 
   /** Reads until a command is offered. */
   async function read(): Promise<Offer | null> {
+    for (const name of clusters) {
+      const file = sim.tree.text(`${PATHS.status}/${name}.json`);
+      const offer = file ? offeredBy(JSON.parse(file).status) : null;
+      if (offer !== null) return offer;
+    }
     for (const ask of [['status'], ...clusters.map((name) => ['explain', name])]) {
       const offer = offeredIn((await screen.type(ask)).text);
       if (offer !== null) return offer;

@@ -23,5 +23,6 @@ export function formOf(page: string): Readonly<Record<string, string>> | null {
   if (form === undefined) return null;
   const hidden = [...form.matchAll(/<input type="hidden" name="([^"]+)" value="([^"]*)"/g)];
   const typed = /name="typed"/.test(form) ? { typed: /<b>([^<]+)<\/b>/.exec(form)?.[1] ?? '' } : {};
-  return { ...Object.fromEntries(hidden.map(([, name = '', value = '']) => [name, value])), ...typed };
+  const accepted = /name="accepted"/.test(form) ? { accepted: 'on' } : {};
+  return { ...Object.fromEntries(hidden.map(([, name = '', value = '']) => [name, value])), ...typed, ...accepted };
 }

@@ -1,12 +1,13 @@
 import { SKEP } from '../../../../src/model/commands.ts';
+import { describeSteps, type NextStep } from '../../../../src/model/diagnosis.ts';
 import type { ClusterName } from '../../../../src/model/ids.ts';
+import { shippedImagesIn } from '../../../../src/model/image-names.ts';
 import type { ClusterStatus } from '../../../../src/model/status/status.ts';
 import type { EventOutcome } from '../../../../src/simulation/machine-failures.ts';
 import type { ScenarioContext } from '../../../../src/simulation/run-schedule.ts';
 import type { ScenarioEvent } from '../../../../src/simulation/scenario.ts';
 import { siteStatusIn } from '../../../../src/simulation/stacks/site.ts';
 import { reconcileEntriesOf, type Trace, type Violation } from '../../../../src/simulation/trace.ts';
-import { commandsIn } from '../../../../src/web/sentence.tsx';
 import { createDesk as createAuthorDesk } from '../edits/desk.ts';
 import { noticesSince } from '../edits/exceptions.ts';
 import { createOracle } from '../edits/oracle.ts';
@@ -26,8 +27,11 @@ const FENCE_MS = 2_000;
 const EXIT_INTERVAL_MS = 12_000;
 /** The exit of one hold can lead to another: of a rollback, of a failed version, and of a major version. */
 const MAX_EXITS = 4;
-/** The commands that, by their own description, give data up. */
-const LOSES_DATA = / --as-is | --undo$/;
+/** The commands that ask for the cluster's name. */
+const ASKS_FIRST = / --as-is | --undo$| --lost-node /;
+
+const commandsOf = (steps: readonly NextStep[] = []): readonly string[] =>
+  steps.flatMap(({ command }) => command ?? []);
 
 /** Runs the application's tasks, and types the commands of its operator into the real command line. */
 export function createReleaseOperator(stage: ScenarioContext) {
@@ -66,18 +70,30 @@ export function createReleaseOperator(stage: ScenarioContext) {
     typing = typing.then(async () => {
       followJournal();
       if (/ --(as-is|upgrade) /.test(command)) oracle.decide(DATA, 'other format');
-      if (command.endsWith(' --undo')) oracle.decide(DATA, 'older data');
+      if (/ --undo$| --lost-node /.test(command)) oracle.decide(DATA, 'older data');
       const waits = command.startsWith('skep rollback ') ? ['--timeout', '5s'] : [];
       if (command.startsWith('skep restore ')) waits.push('--no-wait');
-      const confirms = LOSES_DATA.test(command) ? ['--yes-i-know', CLUSTER] : [];
-      const { code, text } = await screen.type([...command.split(' ').slice(1), ...waits, ...confirms]);
+      const confirms = ASKS_FIRST.test(command) ? ['--yes-i-know', CLUSTER] : [];
+      const { code, text } =
+        command === SKEP.deploy(CLUSTER)
+          ? await rebuild()
+          : await screen.type([...command.split(' ').slice(1), ...waits, ...confirms]);
       say(`${command} exits with ${code}: ${text.trim().replaceAll('\n', ' ')}`);
       if (isAdvice && /unknown (option|command)|missing required/.test(text)) report('R3', `${command}: ${text}`);
       pending -= 1;
     });
   }
 
-  function commandOf({ command, roll }: RollbackCommand, { because, rollbackTargets = [] }: Stack): string | undefined {
+  /** The simulation has no builder, so `skep deploy` only sends the images of the current files. */
+  async function rebuild() {
+    const { what } = await ship(shippedImagesIn(documents.text(`${CLUSTER}.yaml`) ?? ''));
+    return { code: 0, text: what };
+  }
+
+  function commandOf(
+    { command, roll }: RollbackCommand,
+    { nextSteps, rollbackTargets = [] }: Stack,
+  ): string | undefined {
     const oneOf = <T>(items: readonly T[]): T | undefined => items[Math.floor(roll * items.length)];
     const accepts = (roll * 100) % 1 < 0.5 ? ` --yes-i-know ${CLUSTER}` : '';
     const service = oneOf(rollbackTargets[0]?.steps ?? [])?.service;
@@ -87,16 +103,17 @@ export function createReleaseOperator(stage: ScenarioContext) {
       service: service && SKEP.rollback(CLUSTER, 'shop', { services: [service] }) + accepts,
       cancel: SKEP.rollback(CLUSTER, 'shop', { cancel: true }),
       retry: SKEP.retry(CLUSTER, 'stack/shop'),
-      advice: oneOf(commandsIn(because)),
+      advice: oneOf(commandsOf(nextSteps)),
     }[command];
   }
 
   /** Takes an exit that the hold names, and that loses no data. False if it names none. */
-  function takeSafeExit({ because, rollback }: Stack): boolean {
-    const commands = commandsIn(because).filter((command) => !LOSES_DATA.test(command));
+  function takeSafeExit({ nextSteps = [], rollback }: Stack): boolean {
+    const safeSteps = nextSteps.filter(({ losesData }) => !losesData);
+    const commands = commandsOf(safeSteps);
     // The other exit of a held rollback starts an older image on the data.
     const command = commands.find((one) => !rollback || one.endsWith(' --cancel'));
-    const [, major] = /return the image to PostgreSQL (\d+)/.exec(because) ?? [];
+    const [, major] = /return the image to PostgreSQL (\d+)/.exec(describeSteps(safeSteps)) ?? [];
     if (major && !rollback) {
       say(`the files return to PostgreSQL ${major}`);
       commit((documents.text(`${CLUSTER}.yaml`) ?? '').replace(/postgres:[\d.]+/, `postgres:${major}`));

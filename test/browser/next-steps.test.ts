@@ -1,0 +1,66 @@
+import { join } from 'node:path';
+import { expect, it, onTestFinished } from 'vitest';
+import { openWeb } from '../../src/web/open-web.ts';
+import { launchBrowser, openPage, violationsOf } from '../support/browser.ts';
+import { aDataHold, aHeldUpgrade, aLostDatabaseNode, aWithdrawnRelease } from '../web/support/situations.ts';
+import { TOKENS } from '../web/support/web-harness.ts';
+
+/** A directory for pictures of the pages. `withdrawn-release-1366.png` is docs/guides/web.png. */
+const PICTURES = process.env.SKEP_TEST_PICTURES;
+
+it.each([
+  {
+    name: 'data-hold',
+    create: aDataHold,
+    first: /^Remediation:\s+move the data: skep move demo shop_db NODE/,
+    buttons: [],
+    collapsed: 'skep.data=discard',
+  },
+  {
+    name: 'withdrawn-release',
+    create: aWithdrawnRelease,
+    first: /^Next step:\s+a change to its files or skep retry demo --stack shop/,
+    buttons: ['Retry', 'Roll back shop'],
+  },
+  {
+    name: 'lost-node',
+    create: aLostDatabaseNode,
+    first: /^Next step:\s+bring \S+ back/,
+    buttons: [],
+    collapsed: '--lost-node',
+  },
+  {
+    name: 'held-upgrade',
+    create: aHeldUpgrade,
+    first: /^Remediation:\s+to retain the data as it is, return the image to PostgreSQL 16/,
+    buttons: ['Upgrade the database'],
+    collapsed: '--as-is',
+  },
+])('the page of a $name offers the safe action first', async ({ name, create, first, buttons, collapsed }) => {
+  const server = await openWeb({ host: '127.0.0.1', port: 0 }, (await create()).web.needs, 'ada');
+  // The virtual clock waits for child processes, so no browser may run while a situation is created.
+  const browser = await launchBrowser();
+  onTestFinished(async () => {
+    await browser.close();
+    await server?.close();
+  });
+  const errors: string[] = [];
+  const page = await openPage(browser, `${server?.url}?token=${TOKENS.ada}`, errors);
+  const steps = page.locator('.ways').first();
+  for (const width of [1_366, 390]) {
+    await page.setViewportSize({ width, height: 900 });
+    if (PICTURES) await page.screenshot({ path: join(PICTURES, `${name}-${width}.png`) });
+    expect((await steps.boundingBox())?.y).toBeLessThan(800);
+    expect(await page.evaluate('document.documentElement.scrollWidth')).toBe(width);
+  }
+  expect(await steps.textContent()).toMatch(first);
+  const labels = await page.locator('main > :not(.title) a.button:visible').allTextContents();
+  expect(labels.map((label) => label.split('…')[0])).toEqual(buttons);
+  if (collapsed) {
+    const shown = page.getByText(collapsed).filter({ visible: true });
+    expect(await shown.count()).toBe(0);
+    await steps.getByText('can lose data').click();
+    expect(await shown.count()).toBeGreaterThan(0);
+  } else expect(await violationsOf(page)).toEqual([]);
+  expect(errors).toEqual([]);
+});

@@ -1,0 +1,126 @@
+import { gzipSync } from 'node:zlib';
+import { describe, expect, it } from 'vitest';
+import { sha256 } from '../../src/model/hash.ts';
+import { problemsOf } from '../../src/model/problems/collect.ts';
+import { statusFileSchema } from '../../src/model/status/status.ts';
+import { formOf } from '../simulation/search/operator/page.ts';
+import type { SimulatedController } from '../support/planner/healing.ts';
+import { copiedIn } from './support/offers.ts';
+import { textOf } from './support/service-harness.ts';
+import { aDataHold, aHeldUpgrade, aLostDatabaseNode, aRenamedVolume, aWithdrawnRelease } from './support/situations.ts';
+import type { WebHarness } from './support/web-harness.ts';
+
+const ADA = { as: 'ada' } as const;
+const uncollapsed = (html: string): string =>
+  html.replaceAll(/<details class="(destructive|advice)".*?<\/details>/gs, '');
+const eventsOf = ({ events }: SimulatedController, code: string) =>
+  events.flatMap((event) => (event.code === code ? String(event.data?.what) : []));
+
+/** Follows a button of the cluster's page, submits its form, and hands the request to the controller. */
+async function press(web: WebHarness, sim: SimulatedController, label: string, fields: object = {}): Promise<number> {
+  const path = `/${new RegExp(`href="([^"]+)">${label}`).exec(await web.text('/', ADA))?.[1]}`;
+  const { status } = await web.ask(path, { ...ADA, form: { ...formOf(await web.text(path, ADA)), ...fields } });
+  sim.intents.push(...web.left.splice(0).map(({ intent }) => intent));
+  return status;
+}
+
+describe('a node that is held for its data', () => {
+  it('offers the move, collapses each deletion with its warning, and is plain text without steps', async () => {
+    const { cluster, web } = await aDataHold();
+    const page = await web.text('/', ADA);
+    expect(copiedIn(uncollapsed(page))).toEqual(['skep move demo shop_db NODE']);
+    expect(textOf(page).match(/delete the data permanently/g)).toHaveLength(3);
+    expect(page).toContain('Stop the rollout');
+
+    const file = statusFileSchema.parse(cluster.sim.status());
+    const holds = file.status.holds.map(({ nextSteps: _, ...hold }) => hold);
+    await web.show({ ...file, status: { ...file.status, holds } });
+    await cluster.sim.clock.step(10_000);
+    const older = await web.text('/', ADA);
+    expect([copiedIn(uncollapsed(older)), textOf(older)]).toEqual([
+      [],
+      expect.stringContaining(holds[0]?.release ?? '?'),
+    ]);
+  });
+});
+
+describe('a withdrawn release', () => {
+  it('shows its own commit and changes, and its log lines only with an act token', async () => {
+    const { cluster, web, commit } = await aWithdrawnRelease();
+    const [card = ''] = /id="release-shop".*?<\/section>/s.exec(await web.text('/', ADA)) ?? [];
+    for (const part of [commit, 'Preload the catalog', 'web:1 → fails', 'Risk of a rollback: job shop_migrate'])
+      expect(textOf(card)).toContain(part);
+    expect(eventsOf(cluster.sim, 'SKP211').at(-1)).toMatch(new RegExp(`${commit}.*Preload the catalog.*Ada`));
+
+    const path = `/${/href="([^"]+)">See why shop_web/.exec(card)?.[1]}`;
+    const page = await cluster.during(web.text(path, ADA), { reconcile: false });
+    const [, line = '?'] = /id="diagnosis".*?<pre class="console">.*?([^>]+)<\/span><\/pre>/s.exec(page) ?? [];
+    expect(textOf(page)).toContain('skep withdrew the new version of shop_web');
+    expect(line.length).toBeGreaterThan(10);
+    const others = [
+      await cluster.during(web.text(path, { as: 'eye' }), { reconcile: false }),
+      card,
+      cluster.status(),
+      cluster.sim.events,
+    ];
+    expect(JSON.stringify(others)).not.toContain(line);
+
+    // DynamoDB stores a status compressed, in an item of 400 KB.
+    const stacks = Array.from({ length: 200 }, (_, i) =>
+      JSON.stringify(cluster.stack()).replaceAll('shop', sha256(`${i}`).slice(0, 12)),
+    ).map((text) => JSON.parse(text));
+    const sizeOf = (value: unknown): number => gzipSync(JSON.stringify(value)).length;
+    expect(sizeOf(stacks) - sizeOf(stacks.map(({ cause, details, nextSteps, ...rest }) => rest))).toBeLessThan(10_000);
+  });
+
+  it('is retried alone, and rolled back once the risks are accepted', async () => {
+    const { cluster, web } = await aWithdrawnRelease();
+    await press(web, cluster.sim, 'Retry');
+    expect(cluster.sim.intents).toMatchObject([{ kind: 'retry', subject: 'stack/shop' }]);
+    await cluster.reconcileFor(50_000);
+    expect(await press(web, cluster.sim, 'Roll back shop', { accepted: '' })).toBe(400);
+    await press(web, cluster.sim, 'Roll back shop');
+    await cluster.reconcileFor(40_000);
+    expect(await cluster.images()).toEqual(['migrate:2', 'web:1', 'worker:1']);
+    expect(eventsOf(cluster.sim, 'SKP306')).toEqual(['retry of stack/shop by ada', 'rollback of stack/shop by ada']);
+  });
+});
+
+describe("the loss of a database's node", () => {
+  it('is the first problem, and is not blamed on the last release', async () => {
+    const { cluster, web, node, commit } = await aLostDatabaseNode();
+    expect(problemsOf(cluster.status())[0]).toMatchObject({
+      cause: expect.stringContaining(`its data is on ${node}`),
+      nextSteps: [
+        { text: `bring ${node} back` },
+        { command: `skep restore demo --lost-node ${node}`, losesData: true },
+      ],
+    });
+    expect(cluster.status().because).toContain(`its data is on ${node}`);
+    const [top = ''] = (await web.text('/', ADA)).split('class="summary"');
+    for (const part of [commit, 'Roll back', 'placement constraint']) expect(top).not.toContain(part);
+    expect(eventsOf(cluster.sim, 'SKP216')).toEqual([node]);
+  });
+});
+
+describe('a held stack', () => {
+  it('is shown as held, and its button upgrades the database', async () => {
+    const { cluster, web } = await aHeldUpgrade();
+    const page = await web.text('/', ADA);
+    expect(copiedIn(uncollapsed(page))).toEqual([`skep confirm demo --upgrade ${cluster.stack()?.change}`]);
+    expect(textOf(page)).toContain('Last deployment Held');
+    expect(textOf(page)).not.toContain('Failed');
+    await press(web, cluster.sim, 'Upgrade the database');
+    await cluster.reconcile(60);
+    expect(cluster.status().volumes).toMatchObject([{ contents: 'PostgreSQL 17' }]);
+  });
+
+  it('collapses a confirmation that leaves data behind, and asks to accept that', async () => {
+    const { cluster, web } = await aRenamedVolume();
+    expect(uncollapsed(await web.text('/', ADA))).not.toContain('Confirm the change');
+    expect(await press(web, cluster.sim, 'Confirm the change', { accepted: '' })).toBe(400);
+    await press(web, cluster.sim, 'Confirm the change');
+    await cluster.reconcile();
+    expect(cluster.stack()?.state).toBe('Healthy');
+  });
+});
