@@ -9,7 +9,7 @@ import { findPlant, PLANTS } from './plants.mjs';
 
 const ROOT = new URL('../../', import.meta.url).href;
 
-/** For each module that the clean runs have loaded, the modules that import it. */
+/** For each module that the runs have loaded, the modules that import it. */
 const importers = new Map();
 /** The planted module and those that import it, directly or not. */
 let affected = new Set();
@@ -31,14 +31,15 @@ registerHooks({
       context,
     );
     const { search } = new URL(parentURL);
-    if (search === '') importers.set(found.url, (importers.get(found.url) ?? new Set()).add(parentURL));
+    importers.set(found.url, (importers.get(found.url) ?? new Set()).add(parentURL.split('?')[0]));
     return affected.has(found.url) ? { ...found, url: found.url + search } : found;
   },
   load(url, context, nextLoad) {
     const loaded = nextLoad(url, context);
-    const name = new URL(url).search.slice(1);
+    const { search } = new URL(url);
+    const [name] = search.slice(1).split('&');
     const plant = name && findPlant(name);
-    if (!plant || url !== `${plant.url}?${name}`) return loaded;
+    if (!plant || url !== plant.url + search) return loaded;
     return { ...loaded, source: String(loaded.source).split(plant.from).join(plant.to) };
   },
 });
@@ -55,7 +56,13 @@ const replayed = {};
 for (const name of names.length > 0 ? names : Object.keys(PLANTS)) {
   const clean = await broken(name, '');
   affected = withImporters(findPlant(name).url);
-  replayed[name] = { planted: await broken(name, `?${name}`), clean };
+  let planted = await broken(name, `?${name}`);
+  // A command that only the planted run types imports its modules lazily, so they were loaded without the plant.
+  if (withImporters(findPlant(name).url).size > affected.size) {
+    affected = withImporters(findPlant(name).url);
+    planted = await broken(name, `?${name}&again`);
+  }
+  replayed[name] = { planted, clean };
 }
 console.log(JSON.stringify(replayed));
 process.exit(0);
