@@ -122,10 +122,10 @@ it('the page shows the progress and changes of a rollout, and counts its nodes a
 it('a held deletion is confirmed on the page by typing the cluster name', async () => {
   const page = await open('');
   await workspace.uncommit('shop.yaml');
+  await page.getByText('1 option that can lose data').click();
   await page.locator('.hold').getByRole('button', { name: 'Copy' }).click();
   await page.getByText('Copied').waitFor();
   expect(await page.evaluate('getSelection().toString()')).toBe('skep confirm shop');
-  await page.getByText('1 option that can lose data').click();
   await page.getByRole('link', { name: 'Delete the cluster…' }).click();
   await page.getByText('This cannot be undone').waitFor();
   await page.getByRole('textbox').fill('shop');
