@@ -88,6 +88,8 @@ describe('a controller', () => {
     const wait = () => cluster.skep('wait', 'demo', '--for', 'Deployed', '--timeout', '2s');
     await cluster.deploy({ web: { image: 'web:1' } }, 120_000);
     expect(await wait()).toMatchObject({ code: 0 });
+    // The harness does not receive the hint that a check has changed.
+    cluster.sim.hooks.reconcilesIdly = true;
     cluster.site.hangs = true;
     await cluster.reconcileFor(24_000);
     await cluster.restart();
