@@ -13,9 +13,22 @@ const SEEDED = { setupFiles: 'test/env/seed.ts' };
 const AWS = { AWS_SDK_JS_NODE_VERSION_SUPPORT_WARNING_DISABLED: 'true' };
 /** Timeouts for tests that start programs. Only a hang reaches them, even on a busy machine. Tests set no shorter ones. */
 const LONG_TIMEOUTS = { testTimeout: 900_000, hookTimeout: 600_000, expect: { poll: { timeout: 180_000 } } };
+const IN_PROCESS = {
+  ...SEEDED,
+  pool: 'forks',
+  // vitest's defaults leave a core idle and reload every module for each file, which costs a third of the run time.
+  maxWorkers: '100%',
+  isolate: false,
+  env: AWS,
+  // These timeouts are generous so that a busy machine causes no failure. Tests set none of their own.
+  testTimeout: 120_000,
+  hookTimeout: 120_000,
+  expect: { poll: { timeout: 100_000 } },
+} as const;
 const REAL = { pool: 'forks', maxWorkers: 1, env: AWS, ...LONG_TIMEOUTS } as const;
 
 const ROOT = fileURLToPath(new URL('.', import.meta.url));
+const HEAVY = readFileSync(`${ROOT}test/env/heavy-files.txt`, 'utf8').trim().split('\n');
 const SECONDS: Readonly<Record<string, number>> = JSON.parse(
   readFileSync(`${ROOT}test/env/slowest-files.json`, 'utf8'),
 );
@@ -53,21 +66,14 @@ export default defineConfig({
       // Fast in-process tests.
       {
         test: {
+          ...IN_PROCESS,
           name: 'unit',
-          ...SEEDED,
-          pool: 'forks',
-          // vitest's defaults leave a core idle and reload every module for each file, which costs a third of the run time.
-          maxWorkers: '100%',
-          isolate: false,
           include: ['test/**/*.test.ts'],
-          exclude: ['test/{process,package,browser,stores,real,long}/**', SLOW],
-          env: AWS,
-          // These timeouts are generous so that a busy machine causes no failure. Tests set none of their own.
-          testTimeout: 120_000,
-          hookTimeout: 120_000,
-          expect: { poll: { timeout: 100_000 } },
+          exclude: ['test/{process,package,browser,stores,real,long}/**', SLOW, ...HEAVY],
         },
       },
+      // In-process tests that are too long for `npm test`. Many start programs or use sockets, so they cannot run at the priority of `slow`.
+      { test: { ...IN_PROCESS, name: 'heavy', include: HEAVY } },
       // CPU-bound tests that take seconds or minutes: cluster lifecycles in virtual time, and fault searches.
       {
         test: {

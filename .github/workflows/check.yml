@@ -21,6 +21,7 @@ jobs:
           cache: npm
       - run: npm ci
       - run: npm run check
+      - run: npx vitest run --project heavy
 
   real:
     runs-on: ubuntu-latest
