@@ -34,7 +34,7 @@ type Changes = Readonly<Record<string, string | null>>;
 export const INTACT = { hasWorker: true, optional: 'extra.env', hasKey: true, fails: false };
 const SECRET = /swordfish|minnow/;
 
-export const variablesIn = (text = ''): Record<string, string> =>
+const variablesIn = (text = ''): Record<string, string> =>
   Object.fromEntries([...text.matchAll(/^(\w+)=(.*)$/gm)].map(([, name, value]) => [name, value]));
 export const withValues = (text: string | undefined, values: object): string =>
   Object.entries({ ...variablesIn(text), ...values })
