@@ -74,7 +74,7 @@ function isBeingChanged(
   const { operation, work, move } = situation.record.backups ?? {};
   const inDataWork = [
     ...[operation?.service, work?.service],
-    ...(move ? servicesInMove(move) : []),
+    ...(move && move.phase !== 'over' ? servicesInMove(move) : []),
     ...(stoppedForDataOperation(situation)?.services ?? []),
   ];
   const isPlanned = otherSteps.some((step) =>

@@ -67,3 +67,17 @@ describe('a service that exits with 0 by itself', () => {
     expect([cluster.stack()?.state, runningIn(cluster)]).toEqual([state, running]);
   });
 });
+
+it('a database returns although the record has its finished move', async () => {
+  const cluster = await aSingleServer(project('1', '1'));
+  const { sim } = cluster;
+  const counters = { asked: 1, limitMs: 0, since: 1, roundAt: 1, rounds: 0, failures: 0 };
+  const move = { service: 'shop_db', from: 'a', to: 'b', sources: [], replicas: 1, phase: 'over', ...counters };
+  await sim.worlds.change(sim.cluster, null, cluster.signal, ({ world }) => {
+    Object.assign(world?.record ?? {}, { backups: { services: {}, move } });
+  });
+  await cluster.restartEngine('kill');
+  await cluster.reconcileFor(60_000);
+  expect(sim.worlds.read(sim.cluster)?.record?.backups?.move?.phase).toBe('over');
+  expect(runningIn(cluster)).toEqual(['shop_db', 'shop_web']);
+});

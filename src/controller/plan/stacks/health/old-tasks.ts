@@ -59,7 +59,9 @@ export function servingOf(
   const serving = labels[LABEL.deployed];
   if (!hasSafeDefaults(stack) || !serving || isJob(service)) return {};
   const pinnedNode = pinnedNodeFromLabels(labels);
-  const isRunning = deployment?.stopped !== 'paused' && !isUnderReplicated(service, stack.situation.swarm);
+  // A finished script lacks no replica either, but must not run again.
+  const isRunning =
+    deployment?.stopped !== 'paused' && !deployment?.done && !isUnderReplicated(service, stack.situation.swarm);
   const mayRestart = isRunning && hasSameMounts(userOf(service), declaredUserOf(stack.observed.name, declared));
   const { routes } = (previous.serving === serving ? previous.servingState : previous) ?? {};
   const servingState = {

@@ -1,4 +1,6 @@
 import { durationMs } from '../../../../model/cluster-spec/duration.ts';
+import { servicesInMove } from '../../../../model/data/move.ts';
+import { servicesStoppedBy } from '../../../../model/data/operation.ts';
 import { isDatabase } from '../../../../model/data/plain-files.ts';
 import {
   DEFAULT_WATCH,
@@ -10,6 +12,7 @@ import { pinnedNodeFromLabels } from '../../../../model/policy/pinned-node.ts';
 import { requiredAmong } from '../../../../model/restart-risks.ts';
 import type { HealthyRelease, StackRecord } from '../../../../model/stack-record.ts';
 import type { Member, ServiceView, SwarmView } from '../../../../model/swarm/swarm-view.ts';
+import { isStoppedByMove } from '../../moves/move.ts';
 import { servicesOf } from '../diff/differences.ts';
 import { currentRelease } from '../rollback/releases.ts';
 import { dependencyNamesIn, type StackSituation } from '../stack-plan.ts';
@@ -126,7 +129,10 @@ export function currentOutageOf(name: string, stack: StackSituation, deployment:
     if (pinnedNode !== null && isDown(service, swarm) && !swarm.members.some(({ hostname }) => hostname === pinnedNode))
       return `${service.name} lost its node ${pinnedNode}`;
   }
-  const down = unchanged.find((one) => isDown(one, swarm));
+  // A restore or a move scales its service to zero, so no replica is missing.
+  const { operation, move } = stack.situation.record.backups ?? {};
+  const stopped = [...servicesStoppedBy(operation), ...(move && isStoppedByMove(move) ? servicesInMove(move) : [])];
+  const down = unchanged.find((one) => isDown(one, swarm) || stopped.includes(one.name));
   if (down) return `${down.name} went down`;
   const hanging = unchanged.find(({ isHanging }) => isHanging);
   return hanging ? `${hanging.name} fails its health check` : null;

@@ -15,6 +15,7 @@ import { outageExplaining } from '../health/outages.ts';
 import { awaitRoutes } from '../health/route-starts.ts';
 import { withSlowStarts } from '../health/slow-starts.ts';
 import { hasDesiredVersion, isOrdered, type StackSituation } from '../stack-plan.ts';
+import { releasesOf } from './release-list.ts';
 import { hasRunOnce } from './releases.ts';
 import { restartRisksIn } from './rollback-steps.ts';
 
@@ -92,7 +93,9 @@ export function mayWithdraw(service: ServiceView, stack: StackSituation, record:
   const startedJobs = stack.liveServices.flatMap((other) => {
     const { job } = record.deployment.services[other.name] ?? {};
     const isChanged = other.name in record.deployment.services && hasDesiredVersion(other, stack);
-    return job || (isChanged && hasRunOnce(other)) ? other.name : [];
+    // A script that is still running, or has failed, is known from an earlier release.
+    const isScript = hasRunOnce(other) || releasesOf(record).some(({ jobs }) => jobs.includes(other.name));
+    return job || (isChanged && isScript) ? other.name : [];
   });
   const hasNewImage = oldImage !== withDigest(image, deployment?.spec?.digest);
   const risks = restartRisksIn(name, change.serving ?? '', stack, { hasNewImage, startedJobs, completedJobs });

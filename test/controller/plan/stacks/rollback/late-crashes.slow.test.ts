@@ -69,6 +69,7 @@ describe('a version that crashes after its stack was healthy', () => {
     ['its second crash comes after the watch', {}, {}, { watch: '30s' }],
     ['a job has run after it', later('1'), later('2')],
     ['a changed script has run', script('1'), script('2')],
+    ['a changed script is still running', script('1'), { seed: { image: 'seed:finishes-200s' } }],
     ['its job has no access to the database', { migrate: migration('1') }, { migrate: migration('2') }],
     ['the release has removed a service', { old: { image: 'old:1' } }, {}],
   ])('stays if %s', async (_, before, after, fields) => {
@@ -156,4 +157,35 @@ describe('a good version in its watch', () => {
     await cluster.deploy({ db, web: web('fails') }, 30_000);
     expect(await cluster.imageOf('web')).not.toBe('web:1');
   });
+});
+
+it('a script that fails late does not run its finished version again', async () => {
+  const app = (tag: string) => ({ web: { image: 'web:1' }, seed: { image: `seed:${tag}` } });
+  const cluster = await aSingleServer(app('finishes-1s'));
+  await cluster.deploy(app('crashes-10s'), 80_000);
+  expect(await cluster.imageOf('seed')).toBe('seed:crashes-10s');
+});
+
+it('a release is not blamed while skep has stopped its database in another stack', async () => {
+  const app = (tag: string) => ({ migrate: migration(tag), web: { image: `web:${tag}`, ...afterJob } });
+  const cluster = await aSingleServer(app('1'));
+  const { sim } = cluster;
+  cluster.files['data.yaml'] = JSON.stringify({ services: { db }, volumes: { data: {} } });
+  const entry = (name: string) => ({ name, compose: [`${name}.yaml`], format: 'Compose', edition: 2 });
+  const stacks = [entry('data'), { ...entry('shop'), onFailure: 'Rollback', after: ['data'] }];
+  sim.declare({ managers: 1, workers: {}, spec: { stacks } });
+  await cluster.reconcileFor(70_000);
+  await cluster.deploy(app('2'), 60_000);
+  const counters = { asked: 1, limitMs: 0, since: 1, roundAt: 1, rounds: 0, failures: 0 };
+  const move = { service: 'data_db', from: 'a', to: 'b', sources: [], replicas: 1, phase: 'last-copy', ...counters };
+  await sim.worlds.change(sim.cluster, null, cluster.signal, ({ world }) => {
+    Object.assign(world?.record ?? {}, { backups: { services: {}, move } });
+    Object.assign(world?.swarms[0]?.services.find(({ name }) => name === 'data_db') ?? {}, { replicas: 0 });
+  });
+  for (const _ of [1, 2]) {
+    await cluster.reconcileFor(10_000);
+    await cluster.exit('web', 1);
+  }
+  await cluster.reconcileFor(20_000);
+  expect(await cluster.imageOf('web')).toBe('web:2');
 });
