@@ -142,6 +142,10 @@ export async function placeProject(
     throw badInput(
       `The controller still has the secrets of a removed stack ${name}, with other files (${release.entry.compose.join(', ')}). Choose another name with --name, or delete them: ${SKEP.purgeSecrets(request.cluster, name)}`,
     );
+  if (!known && release && isSameProject(origin, release.origin) === undefined && !request.isForced)
+    throw badInput(
+      `The controller still has the secrets of a removed stack ${name}, which may belong to another project. To use them, add --force. Otherwise choose another name with --name, or delete them: ${SKEP.purgeSecrets(request.cluster, name)}`,
+    );
   if (earlierOrigin && isSameProject(origin, earlierOrigin) === false && !request.isForced)
     throw badInput(
       `Stack ${name} was deployed from another git repository, or from another directory of this one. Choose another name with --name. If this is the same project, and it has moved, add --force. Nothing was written.`,

@@ -1,5 +1,5 @@
 import { resolve, sep } from 'node:path';
-import { memoryEntries } from '../../compose/project/entries.ts';
+import { isWithin, memoryEntries } from '../../compose/project/entries.ts';
 import type { Project } from '../../compose/project/load-project.ts';
 import type { UsedFile } from '../../compose/project/reader.ts';
 import { readProject } from '../../compose/read-project.ts';
@@ -18,7 +18,10 @@ const SPEC_DIRECTORY = `${sep}specs`.repeat(16);
 export function isSecretFile(path: string, { role, bytes }: UsedFile, isIgnored: boolean, project: Project): boolean {
   if (role === 'env' || role === 'secret' || isEnvFileName(path) || (bytes && hasPrivateKey(bytes))) return true;
   const isBound = [...project.services.values()].some(({ value }) =>
-    value.volumes?.some(({ source }) => source === path),
+    value.volumes?.some(
+      ({ source = '', target, isRelative }) =>
+        source === path || (isRelative && isWithin('/run/secrets', target) && isWithin(source, path)),
+    ),
   );
   return isIgnored && (isBound || [...project.configs.values()].some(({ value }) => value.file === path));
 }

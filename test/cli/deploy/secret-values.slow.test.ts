@@ -204,3 +204,67 @@ describe('skep explain', () => {
     expect(output + damaged.output).not.toContain('db:5432');
   });
 });
+
+describe('a release after a change of the project', () => {
+  it('retains the files of a directory that is mounted under /run/secrets', async () => {
+    const { ana, runner, released } = await aReleasedTeam({
+      '.gitignore': '.env\n/.skep/\n/secrets/\n',
+      'compose.yaml': composeWith(0, '    volumes: ["./secrets:/run/secrets:ro"]\n'),
+      'secrets/db_password': 'swordfish7',
+    });
+    await ana.commit('Drop the mount', { 'compose.yaml': composeWith(1) });
+    ana.git('push');
+    expect(await runner().deploy()).toMatchObject({ code: 0 });
+    expect(released('secrets/db_password')).toBe('swordfish7');
+  });
+
+  it.each(['move', 'rebuild'])('does not empty a credential of a later .env after a %s', async (event) => {
+    const { ana, destination, specText } = await aTeam(shopWith({ web: { build: '.' } }));
+    rmSync(join(ana.directory, '.env'));
+    await ana.deploy();
+    const shop = (build: string) => shopWith({ web: { build, environment: { APP_KEY: '${APP_KEY}' } } });
+    await ana.commit('Add a key', shop('.'));
+    expect(await ana.deploy(setting({ APP_KEY: 'swordfish7' }))).toMatchObject({ code: 0 });
+    if (event === 'move') ana.write({ 'deploy/compose.yaml': shop('..')['compose.yaml'] });
+    else {
+      const files = { 'project/demo.yaml': encodeFile(specText()) };
+      const base = (await destination.read())?.pushed?.digest ?? '';
+      await destination.publish({ layer: 'pushed', files, commit: ana.head(), by: 'ana', base });
+    }
+    expect(await ana.deploy({ files: event === 'move' ? ['deploy/compose.yaml'] : [] })).toEqual(outcome(2, 'APP_KEY'));
+    expect(await ana.deploy(setting({ APP_KEY: 'swordfish7' }))).toMatchObject({ code: 0 });
+  });
+
+  it('follows git for an env file that is reverted and added again', async () => {
+    const team = await aReleasedTeam(IGNORED);
+    const { ana } = team;
+    const feature = (value: number) => ({
+      ...shopWith({ web: { build: '.', env_file: ['.env', 'web.env'] } }),
+      '.gitignore': `${IGNORED['.gitignore']}!web.env\n`,
+      'web.env': `A=${value}\n`,
+    });
+    await ana.commit('Add web.env', feature(1));
+    await ana.deploy();
+    ana.git('revert', '--no-edit', 'HEAD');
+    await ana.deploy();
+    await ana.commit('Add the corrected web.env', feature(2));
+    await ana.deploy();
+    expect(await webOf(team)).toMatchObject({ A: '2' });
+  });
+
+  it("does not give a removed, converted stack's secrets to another project", async () => {
+    const { ana, clone, destination, release } = await aTeam();
+    await ana.deploy();
+    const ben = clone('ben');
+    ben.git('remote', 'set-url', 'origin', `file://${ben.directory}/other.git`);
+    ben.write({ '.env': DEVELOPMENT_ENV });
+    const files = {
+      'project/demo.yaml': encodeFile(ben.read('clusters/demo.yaml')),
+      'releases/shop.json': encodeFile(JSON.stringify({ ...release(), origin: {}, commit: null })),
+    };
+    const base = (await destination.read())?.pushed?.digest ?? '';
+    await destination.publish({ layer: 'pushed', files, commit: ben.head(), by: 'ana', base });
+    expect(await ben.deploy()).toEqual(outcome(2, 'removed stack shop'));
+    expect(await ben.deploy({ isForced: true })).toMatchObject({ code: 0 });
+  });
+});

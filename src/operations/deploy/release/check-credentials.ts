@@ -45,7 +45,7 @@ function describeEmptied(path: string, project: LocatedProject, used: ReadProjec
   const [before, after] = [bytes, next.bytes].map((one) => (role === 'env' ? valuesIn(one) : null));
   if (!before || !after) return null;
   // The plan has a better error for a variables file that is missing or invalid.
-  const hasVariables = project.env && used.files.get(project.env)?.bytes && valuesIn(bytesIn(project, project.env));
+  const hasVariables = !project.env || (used.files.get(project.env)?.bytes && valuesIn(bytesIn(project, project.env)));
   const { variables, values } = used.project;
   /** Compose also substitutes an empty string for a variable that has left the variables file. */
   const isUnset = (name: string) =>

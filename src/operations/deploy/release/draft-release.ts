@@ -4,6 +4,7 @@ import { badInput } from '../../../base/exit.ts';
 import { diskEntries, isWithin } from '../../../compose/project/entries.ts';
 import type { UsedFile } from '../../../compose/project/reader.ts';
 import type { ReadProject } from '../../../compose/read-project.ts';
+import { isCredential } from '../../../compose/service-settings.ts';
 import { isSopsEncrypted } from '../../../compose/sops.ts';
 import type { SourceCommit } from '../../../model/stack-source.ts';
 import { realPathOf } from '../../../spec-files/ask-git.ts';
@@ -61,6 +62,9 @@ export async function draftRelease(
   for (const path of [...secrets.production.secrets.keys(), ...withVariables, ...local, ...secrets.named]) {
     const entry = project.read(path);
     if (entry.kind !== 'file' || secrets.followsGit(path)) continue;
+    // The history in git still has a file that a commit deleted together with its reference.
+    const isUnread = !used.has(path) && !withVariables.includes(path) && !secrets.named.includes(path);
+    if (isUnread && previous?.source.commit && secrets.production.adopted.includes(path)) continue;
     const { role = 'secret' } = used.get(path) ?? secrets.production.secrets.get(path) ?? {};
     stored.set(path, { role, bytes: used.get(path)?.bytes ?? entry.bytes });
   }
@@ -149,6 +153,12 @@ function assertNamed(
     throw badInput(
       `The stack needs ${lacking.join(', ')}, which the controller ${previous ? 'does not have' : 'lacks, because it has no release'}. To send production's version from this directory, add ${lacking.map((name) => `--secret ${name}`).join(' ')}. Nothing was written.${leftoverAdvice(draft)}`,
     );
+  // Only the release records a `.env` that appeared after the first run, and a rebuilt controller has no release.
+  const credentials = [...draft.loaded.variables].filter((name) => isCredential(name, 'any value'));
+  if (!previous && !isNew && draft.project.env === null && credentials.length > 0 && !draft.request.isForced)
+    throw badInput(
+      `The stack reads ${credentials.join(', ')}, and the controller has no release with a value. Send production's values with --secret, or add --force to deploy without them. Nothing was written.${leftoverAdvice(draft)}`,
+    );
   const replaced = previous?.source.replaced?.map(({ path }) => resolve(previous.directory, path)) ?? [];
   const unused = secrets.named.filter(
     (path) => !used.has(path) && !previous?.files.has(path) && !replaced.includes(path),
@@ -212,9 +222,9 @@ function fileWarningsOf(
     );
   return [
     ...exposed.map((path) => `git does not ignore ${show(path)}, which has secrets: add it to .gitignore`),
-    ...secrets.production.adopted.map(
-      (path) => `${show(path)} has left git, which now ignores it, so it becomes a secret of the stack`,
-    ),
+    ...secrets.production.adopted
+      .filter((path) => used.has(path))
+      .map((path) => `${show(path)} has left git, which now ignores it, so it becomes a secret of the stack`),
     ...[...secrets.withheld]
       .filter(isWanted)
       .map((path) => `${show(path)} is not sent, because production does not have it: --secret ${show(path)} sends it`),
