@@ -216,7 +216,7 @@ printf 'Content-Type: text/plain\\r\\n\\r\\nstored\\n'
     const held = await site.attempt('skep deploy');
     expect(held, held.text).toMatchObject({ code: 1, text: expect.stringContaining('docker compose down') });
     expect(failed).toBe(0);
-    await onServer('cd /srv/shop && docker compose down');
+    await runAdvice(held.text, ON_SERVER.stopComposeProject(), (line) => onServer(`cd /srv/shop && ${line}`));
     await site.type('skep deploy');
     await expectAllRows();
   });

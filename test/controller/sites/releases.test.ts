@@ -85,6 +85,7 @@ describe('a release is not blamed', () => {
   it('for errors after its watch', async () => {
     const cluster = await deployed({ onFailure: 'Rollback', watch: '30s' });
     await cluster.release('2');
+    cluster.sim.hooks.reconcilesIdly = true; // in production, the check's new result causes a reconciliation
     cluster.site.status = 500;
     await cluster.reconcileFor(60_000);
     await expectUnblamed(cluster);
