@@ -86,15 +86,18 @@ it.each(['empty', 'elsewhere'] as const)(
   },
 );
 
-it('a permanently stopped service runs again after the operator follows the status', async () => {
+it.each([
+  ['terminal', /^skep retry alpha --stack /],
+  ['page', /^the button .*\/retry\?change=stack/],
+] as const)('a permanently stopped service runs again after the operator follows the %s', async (at, command) => {
   // The operator would retry a service without an image forever.
   const story = JSON.stringify(storyWith('end-tasks')).replaceAll('.unseen.yaml', '.frail.yaml');
-  const ran = await checkScenario(JSON.parse(story) as Scenario);
+  const ran = await checkScenario({ ...(JSON.parse(story) as Scenario), operator: { at, everyMs: 20_000 } });
   expect(ran.broken).toEqual([]);
   expect(ran.trace.entries).toContainEqual(
     expect.objectContaining({
       kind: 'followed',
-      command: expect.stringMatching(/^skep retry alpha --stack /),
+      command: expect.stringMatching(command),
       refusal: null,
     }),
   );
