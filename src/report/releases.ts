@@ -2,8 +2,8 @@ import { ON_CONTROLLER_HOST, SKEP } from '../model/commands.ts';
 import { describeSourceCommit } from '../model/image-names.ts';
 import { risksOf } from '../model/rollback-risks.ts';
 import type { RollbackTarget } from '../model/status/rollback-status.ts';
-import { withdrawnServicesOf } from '../model/status/rollback-status.ts';
 import type { ClusterStatus } from '../model/status/status.ts';
+import { withdrawnServicesOf } from '../model/status/withdrawn-services.ts';
 
 /** What commands and the web UI say about rolling a stack back. */
 

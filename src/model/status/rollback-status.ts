@@ -87,10 +87,3 @@ export const rollbackRequestSchema = z.strictObject({
   id: z.string().describe('The ID of the intent'),
   refusal: z.string().optional().describe('Why skep did not execute it; if absent: it did'),
 });
-
-/** The services whose new version skep withdrew. The others keep theirs, so the stack can still be rolled back. */
-export const withdrawnServicesOf = ({
-  rollback,
-}: {
-  readonly rollback?: RollbackStatus | undefined;
-}): readonly string[] => (rollback?.by === null ? (rollback.services ?? []) : []);

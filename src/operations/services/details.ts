@@ -18,9 +18,9 @@ import {
 } from '../../model/service/inspection.ts';
 import { planRestart } from '../../model/service/restart.ts';
 import { STACK_LABEL } from '../../model/stack.ts';
-import { withdrawnServicesOf } from '../../model/status/rollback-status.ts';
 import type { ServiceChange } from '../../model/status/service-status.ts';
 import type { ClusterStatus } from '../../model/status/status.ts';
+import { withdrawnServicesOf } from '../../model/status/withdrawn-services.ts';
 import { clusterOf, type ServiceAccess } from './access.ts';
 import { inspectService } from './inspect.ts';
 import { dataWorkBlocking } from './restart.ts';

@@ -1,8 +1,8 @@
 import { shortCommit } from '../../model/image-names.ts';
 import { rollbackRequestOf } from '../../model/stack.ts';
-import { withdrawnServicesOf } from '../../model/status/rollback-status.ts';
 import type { ClusterStatus } from '../../model/status/status.ts';
 import type { ReportedDeployment } from '../../model/status/trends.ts';
+import { withdrawnServicesOf } from '../../model/status/withdrawn-services.ts';
 import { canRollBack, type StackStatus } from '../../report/releases.ts';
 import { formatDuration } from '../backup-charts.tsx';
 import { actionPath, capitalizeSentence } from '../hold-card.tsx';

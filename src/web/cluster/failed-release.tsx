@@ -1,7 +1,7 @@
 import { shortCommit } from '../../model/image-names.ts';
 import { risksOf } from '../../model/rollback-risks.ts';
-import { withdrawnServicesOf } from '../../model/status/rollback-status.ts';
 import type { ClusterStatus } from '../../model/status/status.ts';
+import { withdrawnServicesOf } from '../../model/status/withdrawn-services.ts';
 import { canRollBack, needsRollback } from '../../report/releases.ts';
 import { stackRetryOf } from '../actions.ts';
 import { ActionLink, asFullSentence, capitalizeSentence } from '../hold-card.tsx';
