@@ -227,14 +227,14 @@ describe('skep create --provider aws', () => {
 
   it('upgrades an older account stack with its parameters, and leaves a newer one alone', async () => {
     for (const [outputs, version] of [
-      ['Old:', '4'],
+      ['Old:', '5'],
       ['Version: {Value: "9"}\n  Old:', '9'],
     ] as const) {
       const aws = await openEmptyAccount();
       const template = templateOf('account').replace('Version:\n', `${outputs}\n`);
       await aws.account.createStack('skep-account', template, { NodeActions: 'sqs:SendMessage' });
       await expect.poll(async () => (await aws.account.stacks()).get('skep-account')?.status).toBe('CREATE_COMPLETE');
-      expect((await aws.create()).text.includes('update the IAM policies')).toBe(version === '4');
+      expect((await aws.create()).text.includes('update the IAM policies')).toBe(version === '5');
       const stack = (await aws.account.stacks()).get('skep-account');
       expect([stack?.outputs?.Version, stack?.parameters.NodeActions]).toEqual([version, 'sqs:SendMessage']);
     }
