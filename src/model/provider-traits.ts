@@ -57,6 +57,8 @@ export interface ProviderTraits {
   immutableFields(clusterSpec: ClusterSpec): readonly ImmutableField[];
   /** True if skep can read and write a machine's files without its engine. Recovery from locked keys requires this. */
   readonly hasDiskAccess: boolean;
+  /** True if agents report the swarm. They cannot tell a server that Docker stopped from a script that has finished. */
+  readonly isObservedThroughAgents: boolean;
   /** True if skep can observe disk usage on the machines and remove images there. */
   readonly reportsDiskUsage: boolean;
   /** True if `skep doctor` asks the provider for preflight checks of a spec, e.g. of its servers. */
@@ -133,6 +135,7 @@ const aws: ProviderTraits = {
           { field: 'spec.aws.network.vpcId', value: block.network.vpcId },
         ],
   hasDiskAccess: false,
+  isObservedThroughAgents: true,
   reportsDiskUsage: false,
   hasPreflightChecks: false,
   onMachine: (machine, command) => `docker ${command} on ${machine}`,
@@ -193,6 +196,7 @@ const hosts: ProviderTraits = {
   startupMs: () => null,
   immutableFields: () => [],
   hasDiskAccess: true,
+  isObservedThroughAgents: false,
   reportsDiskUsage: true,
   hasPreflightChecks: true,
   onMachine: aws.onMachine,
@@ -221,6 +225,7 @@ const cloud: ProviderTraits = {
   // A different plugin would not know this plugin's machines.
   immutableFields: ({ spec }) => [{ field: 'spec.cloud.program', value: spec.cloud?.program }],
   hasDiskAccess: true,
+  isObservedThroughAgents: false,
   reportsDiskUsage: true,
   hasPreflightChecks: true,
   onMachine: aws.onMachine,
@@ -248,6 +253,7 @@ const local: ProviderTraits = {
   startupMs: () => null,
   immutableFields: ({ spec }) => [{ field: 'spec.local.subnet', value: spec.local.subnet }],
   hasDiskAccess: true,
+  isObservedThroughAgents: false,
   reportsDiskUsage: false,
   hasPreflightChecks: false,
   onMachine: (machine, command) => `docker exec -it ${machine} docker ${command}`,
@@ -286,6 +292,7 @@ const simulated: ProviderTraits = {
   startupMs: ({ spec }) => durationMs(spec.simulated.bootTime),
   immutableFields: () => [],
   hasDiskAccess: true,
+  isObservedThroughAgents: false,
   reportsDiskUsage: false,
   hasPreflightChecks: false,
   onMachine: local.onMachine,

@@ -1,5 +1,6 @@
 import { groupedBy } from '../../base/grouped-by.ts';
 import { describeReleases, describeUnrestarted } from '../../compose/update-gaps.ts';
+import { traitsOf } from '../../model/provider-traits.ts';
 import { isSameJson } from '../../model/same-json.ts';
 import type { DeployPlan } from '../../operations/deploy/deploy-plan.ts';
 import type { StackPreview } from '../../operations/deploy/preview.ts';
@@ -14,7 +15,7 @@ export function describeGaps(
 ): readonly string[] {
   const describe: typeof describeReleases = (entry, file, before) => [
     ...describeReleases(entry, file, before),
-    ...(spec.spec.provider === 'aws' ? describeUnrestarted(entry, file) : []),
+    ...(traitsOf(spec).isObservedThroughAgents ? describeUnrestarted(entry, file) : []),
   ];
   const known = previous && project.existing ? describe(project.existing, previous.file) : [];
   const changed = Object.keys(rendered.file.services).filter(
