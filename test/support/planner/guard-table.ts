@@ -187,7 +187,7 @@ export const GUARDS: readonly Guard[] = [
   guard(
     'S17',
     'a paused update and attempts that are used up are named before',
-    'controller/drains.slow.test.ts',
+    'controller/drains.test.ts',
     'is left alone while its update is paused',
   ),
   guard(
