@@ -1,6 +1,6 @@
 // @ts-check
 // bundle: combines the modules in dist/ into dist/bundle/, which bin/skep.js runs. A command spends most of its time loading modules, and
-// the bundle has a quarter as many. Each lazy import stays lazy, and no function is renamed beyond a suffix such as `$1`.
+// the bundle has far fewer. Each lazy import stays lazy, and no function is renamed beyond a suffix such as `$1`.
 //
 // Usage: node build/bundle.mjs      after tsc. `npm run build` runs both
 import { existsSync, mkdirSync, readdirSync, readFileSync, renameSync, rmSync, writeFileSync } from 'node:fs';
@@ -12,6 +12,9 @@ const DIST = fileURLToPath(new URL('../dist/', import.meta.url));
 const OUT = join(DIST, 'bundle');
 /** The other dependencies stay in node_modules: they have native code, read their own files, or are rarely loaded. */
 const BUNDLED = /^(chokidar|commander|croner|hono|@hono\/node-server|picocolors|readdirp|yaml|zod)(\/|$)/;
+
+/** Every command starts with these. Each becomes one chunk, with all of its static imports that no earlier one has. */
+const LAYERS = { startup: 'main', 'run-exec': 'cli/run-exec', 'run-cli': 'cli/run-cli' };
 
 /**
  * A module finds manifests and programs relative to its own place in dist/. Only the parser's thread is beside the chunks.
@@ -27,6 +30,19 @@ const keepModuleUrls = {
       return code.replaceAll('import.meta.url', `new URL(${path}, import.meta.url).href`);
     },
   },
+};
+
+/**
+ * An `import` of a built-in module evaluates all of its lazy exports: that of node:http loads undici.
+ * @type {import('rolldown').Plugin}
+ */
+const keepBuiltinsLazy = {
+  name: 'keep-builtins-lazy',
+  renderChunk: (code) =>
+    code.replace(
+      /^import (\{[^}]*\}|[\w$]+) from ("node:[\w/]+");$/gm,
+      (_, names, id) => `const ${names.replaceAll(' as ', ': ')} = globalThis.process.getBuiltinModule(${id});`,
+    ),
 };
 
 /**
@@ -65,13 +81,20 @@ const build = await rolldown({
   platform: 'node',
   tsconfig: false,
   external: (id) => !id.startsWith('.') && !isAbsolute(id) && !BUNDLED.test(id),
-  plugins: [keepModuleUrls],
+  plugins: [keepModuleUrls, keepBuiltinsLazy],
   checks: { ineffectiveDynamicImport: false, pluginTimings: false },
   // Its comments would name the directory of the build, and a release must be reproducible.
   experimental: { attachDebugInfo: 'none' },
 });
 // Without a hash in its name, a chunk replaces its entry in the compile cache, which therefore does not grow.
-const { output } = await build.generate({ chunkFileNames: '[name].js', comments: false, minifyInternalExports: false });
+const { output } = await build.generate({
+  chunkFileNames: '[name].js',
+  comments: false,
+  minifyInternalExports: false,
+  codeSplitting: {
+    groups: Object.entries(LAYERS).map(([name, path]) => ({ name, test: (id) => id === join(DIST, `${path}.js`) })),
+  },
+});
 await build.close();
 const chunks = output.filter((file) => file.type === 'chunk');
 const files = new Map(chunks.map(({ fileName, code }) => [fileName, code]));

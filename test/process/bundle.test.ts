@@ -19,6 +19,11 @@ describe('the bundle', () => {
     expect(stderr).toMatch(/at (async )?runCli \(.*\/dist\/bundle\/run-cli\.js:\d+/);
   });
 
+  it('imports no name from a built-in module, which would also load its lazy exports', () => {
+    const chunks = readdirSync(join(ROOT, 'dist/bundle')).map((name) => join(ROOT, 'dist/bundle', name));
+    expect(chunks.filter((path) => /^import [^*;]* from "node:/m.test(readFileSync(path, 'utf8')))).toEqual([]);
+  });
+
   it.each(['commander', 'hono', 'yaml', 'zod'])('ships the license of %s', (name) => {
     const license = readFileSync(join(ROOT, 'node_modules', name, 'LICENSE'), 'utf8').trim();
     expect(readFileSync(join(ROOT, 'dist/bundle/LICENSES.txt'), 'utf8')).toContain(license);

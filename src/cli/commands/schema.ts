@@ -27,19 +27,16 @@ async function schemaOf(kind: string): Promise<unknown> {
     return clusterSpecJsonSchema();
   }
   if (kind === 'plan') {
-    const [{ z }, { planListSchema }] = await Promise.all([import('zod'), import('../../model/status/plan-list.ts')]);
-    return z.toJSONSchema(planListSchema, { target: 'draft-7' });
+    const { planListSchema } = await import('../../model/status/plan-list.ts');
+    return planListSchema.toJSONSchema({ target: 'draft-7' });
   }
   if (kind === 'simulate') {
-    const [{ z }, { simulationReportSchema }] = await Promise.all([
-      import('zod'),
-      import('../../model/status/simulation-report.ts'),
-    ]);
-    return z.toJSONSchema(simulationReportSchema, { target: 'draft-7' });
+    const { simulationReportSchema } = await import('../../model/status/simulation-report.ts');
+    return simulationReportSchema.toJSONSchema({ target: 'draft-7' });
   }
   if (kind === 'doctor') {
-    const [{ z }, { doctorReportSchema }] = await Promise.all([import('zod'), import('../../model/finding.ts')]);
-    return z.toJSONSchema(doctorReportSchema, { target: 'draft-7' });
+    const { doctorReportSchema } = await import('../../model/finding.ts');
+    return doctorReportSchema.toJSONSchema({ target: 'draft-7' });
   }
   const { statusJsonSchema } = await import('../../model/status/status-schema.ts');
   return statusJsonSchema(kind as StatusFileKind);
