@@ -1,6 +1,7 @@
 import type { ChildProcess } from 'node:child_process';
 import { subscribe } from 'node:diagnostics_channel';
 import { stat } from 'node:fs/promises';
+import { setTimeout as sleep } from 'node:timers/promises';
 import { createVirtualClock, type VirtualClock } from '../../src/base/virtual-clock.ts';
 
 export type FakeClock = VirtualClock;
@@ -14,7 +15,8 @@ export const createFakeClock = (startMs = 1_700_000_000_000): FakeClock => creat
  */
 async function settle(): Promise<void> {
   await nextTurn();
-  while (turnsOwed > 0 || process.getActiveResourcesInfo().some((resource) => FILE_REQUEST.test(resource))) {
+  while (turnsOwed > 0 || isActive(FILE_REQUEST) || isActive(PROGRAM)) {
+    if (turnsOwed === 0 && isActive(PROGRAM)) await sleep(PROGRAM_POLL_MS);
     turnsOwed = Math.max(0, turnsOwed - 1);
     await stat('/');
     await nextTurn();
@@ -32,4 +34,9 @@ subscribe('child_process', (made) =>
 const nextTurn = (): Promise<void> => new Promise((resolve) => setImmediate(resolve));
 
 /** Node's names for running file requests (an open file is none) and for running programs. */
-const FILE_REQUEST = /^(FSReq|CloseReq|ProcessWrap)/;
+const FILE_REQUEST = /^(FSReq|CloseReq)/;
+const PROGRAM = /^ProcessWrap/;
+/** Polling without a pause would use a core for as long as the program runs. */
+const PROGRAM_POLL_MS = 10;
+
+const isActive = (kind: RegExp): boolean => process.getActiveResourcesInfo().some((resource) => kind.test(resource));
