@@ -6,6 +6,7 @@ import { authenticateRequest, createGrants, type WebUser } from './access.ts';
 import type { WebDependencies, WebEnv } from './dependencies.ts';
 import { htmlOf } from './parts.tsx';
 import type { FindPeerProcess } from './peer-process.ts';
+import { privatePathOf, withoutPrivatePath } from './private-path.ts';
 import { TokenPage } from './token-page.tsx';
 
 /** The token file. Anyone who can read it could write requests to the same directory anyway. */
@@ -19,12 +20,14 @@ export interface AuthenticationOptions {
   readonly fleet?: WebDependencies['fleet'];
   /** Null if clients on this host need a token too. */
   readonly findPeerProcess: FindPeerProcess | null;
+  /** Signs browsers in below `privatePathOf` their token. Such an app has no links to share, and no proxy prefix. */
+  readonly usesPrivatePath?: boolean;
 }
 
 /** Authentication middleware. Rejects unauthorized requests, and passes the user to later handlers. */
 export function addAuthentication(
   app: Hono<WebEnv>,
-  { tokenFile: file, tokenHint, sink, fleet, findPeerProcess }: AuthenticationOptions,
+  { tokenFile: file, tokenHint, sink, fleet, findPeerProcess, usesPrivatePath }: AuthenticationOptions,
 ): void {
   const grants = createGrants(file, sink);
   const refused = new Set<string>();
@@ -55,8 +58,9 @@ export function addAuthentication(
     const user = await authenticate(c, token);
     if (!user?.byToken) return c.html(htmlOf(<TokenPage hint={tokenHint} depth={0} next={next} isWrong />, fleet), 401);
     // Without a Path, the cookie is scoped to the UI's directory, and is not sent to other apps behind the same proxy.
-    c.header('Set-Cookie', cookie(c, token, COOKIE_MAX_AGE_S));
-    return c.redirect(safeRedirectTarget(next), 303);
+    const path = usesPrivatePath ? privatePathOf(token) : undefined;
+    c.header('Set-Cookie', cookie(c, token, COOKIE_MAX_AGE_S, path));
+    return c.redirect(`${path ?? '.'}${safeRedirectTarget(next)}`, 303);
   }
 
   // Handles the link that skep prints. Proxies log URLs, so the form sends the token in its body instead.
@@ -64,7 +68,7 @@ export function addAuthentication(
     // Tokens contain no spaces, so this was a decoded `+`.
     const token = c.req.query('token')?.replaceAll(' ', '+');
     if (token === undefined || isApiPath(c.req.path)) return next();
-    const { pathname, searchParams } = new URL(c.req.url);
+    const { pathname, searchParams } = urlOf(c);
     const target = searchParams.get('next');
     for (const parameter of ['token', 'next']) searchParams.delete(parameter);
     const rest = `${pathname.slice(1)}${searchParams.size > 0 ? `?${searchParams}` : ''}`;
@@ -83,7 +87,9 @@ export function addAuthentication(
 
   app.use(async (c, next) => {
     const [, bearer] = /^Bearer (\S+)$/i.exec(c.req.header('authorization') ?? '') ?? [];
-    const tokens = [bearer, getCookie(c, cookieName(c))];
+    // A server on another port of this host may have received the cookie, and could derive the form key from it.
+    const isForeignForm = c.req.method === 'POST' && c.req.header('sec-fetch-site') === 'same-site';
+    const tokens = [bearer, isForeignForm ? undefined : getCookie(c, cookieName(c))];
     const user = await authenticate(c, ...tokens);
     if (user) {
       c.set('asker', user);
@@ -112,17 +118,23 @@ export function addAuthentication(
 /** API clients get no HTML, and send their token in a header. */
 const isApiPath = (path: string): boolean => path.startsWith('/api/') || path === '/metrics';
 
+function urlOf(c: Context<WebEnv>): URL {
+  const url = new URL(c.req.url);
+  url.pathname = withoutPrivatePath(url.pathname);
+  return url;
+}
+
 /** The page that was requested before the token page was shown. */
 function requestedPageOf(c: Context<WebEnv>): string {
-  const { pathname, search } = new URL(c.req.url);
+  const { pathname, search } = urlOf(c);
   return pathname === '/token' ? (c.req.query('next') ?? '') : `${pathname.slice(1)}${search}`;
 }
 
-/** Converts `next` to a relative URL, which prevents open redirects. */
+/** Converts `next` to a path below the home page, which prevents open redirects. */
 function safeRedirectTarget(next: string): string {
   const base = 'http://skep/';
   const url = URL.canParse(next, base) ? new URL(next, base) : new URL(base);
-  return url.origin === 'http://skep' ? `.${url.pathname}${url.search}` : './';
+  return url.origin === 'http://skep' ? `${url.pathname}${url.search}` : '/';
 }
 
 /** The cookie's lifetime, in seconds. */
@@ -132,7 +144,7 @@ const COOKIE_MAX_AGE_S = 30 * 24 * 3_600;
 const cookieName = (c: Context<WebEnv>): string => `skep-${c.env.incoming?.socket.localPort ?? 0}`;
 
 /** SameSite=Lax lets links from chat open the page. Cross-site forms are rejected anyway. */
-function cookie(c: Context<WebEnv>, token: string, maxAge: number): string {
+function cookie(c: Context<WebEnv>, token: string, maxAge: number, path?: string): string {
   const secure = c.req.header('x-forwarded-proto') === 'https';
-  return serialize(cookieName(c), token, { httpOnly: true, sameSite: 'Lax', maxAge, secure });
+  return serialize(cookieName(c), token, { httpOnly: true, sameSite: 'Lax', maxAge, secure, ...(path && { path }) });
 }

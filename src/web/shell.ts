@@ -2,11 +2,13 @@ import { Hono, type MiddlewareHandler } from 'hono';
 import { bodyLimit } from 'hono/body-limit';
 import { HTTPException } from 'hono/http-exception';
 import { secureHeaders } from 'hono/secure-headers';
+import { getPath } from 'hono/utils/url';
 import { describeError } from '../base/events.ts';
 import { addAssets } from './assets.ts';
 import { type AuthenticationOptions, addAuthentication } from './authentication.tsx';
 import type { WebEnv } from './dependencies.ts';
 import type { PageCache } from './page-cache.ts';
+import { withoutPrivatePath } from './private-path.ts';
 
 const SELF = ["'self'"];
 const HEADERS = secureHeaders({
@@ -20,6 +22,8 @@ const HEADERS = secureHeaders({
     scriptSrc: SELF,
     styleSrc: SELF,
   },
+  // A referrer would reveal the private path.
+  referrerPolicy: 'no-referrer',
   // HSTS is up to the proxy.
   strictTransportSecurity: false,
   // Browsers warn about these two over plain HTTP, and the UI opens no windows.
@@ -48,8 +52,8 @@ interface ShellOptions extends AuthenticationOptions {
 
 /** An app with security headers, a body limit and the assets. Every route that is added to it is authenticated. */
 export function createShell(options: ShellOptions): Hono<WebEnv> {
-  const { sink, cache, fleet, largeBodies } = options;
-  const app = new Hono<WebEnv>();
+  const { sink, cache, fleet, largeBodies, usesPrivatePath } = options;
+  const app = new Hono<WebEnv>(usesPrivatePath ? { getPath: (request) => withoutPrivatePath(getPath(request)) } : {});
   app.use(HEADERS, asPlainRequest, (c, next) => {
     const maxSize = largeBodies && c.req.path.startsWith(largeBodies.prefix) ? largeBodies.maxBytes : MAX_BODY_BYTES;
     return bodyLimit({ maxSize })(c, next);

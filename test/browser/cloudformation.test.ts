@@ -1,9 +1,11 @@
+import { Hono } from 'hono';
 import type { Browser, BrowserContextOptions, Page } from 'playwright-core';
 import { afterAll, afterEach, beforeAll, expect, it, onTestFinished } from 'vitest';
 import { listStacks } from '../../src/local-aws/client/find-stack.ts';
 import { startAws } from '../support/aws/aws-provider.ts';
 import { namesOnly, startRegion } from '../support/aws/region.ts';
-import { launchBrowser, openPage, violationsOf, webOf } from '../support/browser.ts';
+import { launchBrowser, openPage, violationsOf, visit, webOf } from '../support/browser.ts';
+import { serve } from '../support/engine/serve.ts';
 import { createWorkspace, startController } from '../support/real-cluster/controller-process.ts';
 import { ANY_SECRET, MARKUP, SECRET, SECRET_SCRIPT, startLocalStacks } from '../web/support/local-stacks.ts';
 
@@ -17,8 +19,8 @@ beforeAll(async () => {
 });
 afterEach(async () => {
   await Promise.all(browser.contexts().map((context) => context.close()));
-  // Chromium logs the status of a refused form.
-  expect(errors.splice(0).filter((error) => !error.includes('status of 400'))).toEqual([]);
+  // Chromium logs the status of a refused form, and of the sign-in page.
+  expect(errors.splice(0).filter((error) => !/status of 40[013]/.test(error))).toEqual([]);
 });
 afterAll(() => browser?.close());
 
@@ -120,6 +122,41 @@ it('a refused parameter is shown at its field, and the form keeps every value bu
   expect(await page.locator('input:invalid').getAttribute('name')).toBe('parameter-Password');
 });
 
+/** Another server on 127.0.0.1, such as a stack's published port. It records the headers that it receives. */
+async function startNeighbor(html: string) {
+  const received: string[] = [];
+  const { endpoint, close } = await serve(
+    new Hono().all('*', (c) => {
+      received.push(JSON.stringify(c.req.header()));
+      return c.html(html);
+    }),
+  );
+  onTestFinished(close);
+  return { url: endpoint, received };
+}
+
+it('another server on the same address receives neither the token nor the path of its cookie', RETRY, async () => {
+  const [server, neighbor] = await Promise.all([startLocalStacks(), startNeighbor('<h1>Neighbor</h1>')]);
+  const page = await open(server.link);
+  const home = page.url();
+  await page.evaluate(`location.href = '${neighbor.url}'`);
+  await page.getByRole('heading', { name: 'Neighbor' }).waitFor();
+  expect(neighbor.received.join()).toContain('"host":"127.0.0.1:');
+  expect(neighbor.received.join()).not.toMatch(/"(cookie|referer)"/);
+  const anonymous = await fetch(server.url);
+  expect(anonymous.url + (await anonymous.text())).not.toContain(new URL(home).pathname.slice(1, -1));
+
+  await visit(page, home);
+  await follow(page, 'Your token');
+  await press(page, 'Sign out');
+  await expect.poll(() => page.context().cookies()).toEqual([]);
+  await page.waitForURL(home);
+  await visit(page, `${home}templates/shop.yaml`);
+  await page.getByLabel('Token').fill(new URL(server.link).searchParams.get('token') ?? '');
+  await press(page, 'Sign in');
+  await page.getByRole('heading', { name: 'Launch shop.yaml' }).waitFor();
+});
+
 const specWith = (instanceType: string): string => `apiVersion: skep/v1alpha1
 kind: ClusterSpec
 metadata: {name: prod}
@@ -169,4 +206,13 @@ it("one click from a cluster's page shows why a change of its instance type was 
   await expectFailureOnFirstScreen(page, /was rolled back.*AWS::EC2::LaunchTemplate.*Internal error/s);
   expect(await page.locator('#parameter-InstanceType td').allTextContents()).toEqual(['t3.large', 't3.medium']);
   await check(page, pool);
+
+  // The controller's cookie does reach other ports, so their forms are refused even with the right key.
+  await visit(page, `${url}clusters/prod/do/pause`);
+  const fields = await page.locator('form.ask').innerHTML();
+  const neighbor = await startNeighbor(`<form method="post" action="${page.url()}" novalidate>${fields}</form>`);
+  await visit(page, neighbor.url);
+  const response = page.waitForResponse((candidate) => candidate.request().method() === 'POST');
+  await press(page, 'Pause');
+  expect((await response).status()).toBe(403);
 });

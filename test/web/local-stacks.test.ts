@@ -22,8 +22,9 @@ async function openPages(files?: Fields) {
     const html = await response.text();
     expect(response.url + html).not.toMatch(ANY_SECRET);
     expect(html).not.toContain(MARKUP);
+    expect(html, 'a link that leaves the private path').not.toMatch(/(href|action)="\//);
     const text = html.replace(/<[^>]*>/g, ' ').replace(/\s+/g, ' ');
-    return { status: response.status, path: new URL(response.url).pathname, html, text };
+    return { status: response.status, path: new URL(response.url).pathname.slice(1), html, text };
   }
   const key = /name="key" value="([^"]+)"/.exec((await request('/templates/shop.yaml')).html)?.[1] ?? '';
   const post = (path: string, fields: Fields = {}, token = ownToken) =>

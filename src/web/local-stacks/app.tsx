@@ -10,7 +10,7 @@ import { addDeletePage } from './delete-page.tsx';
 import type { LocalStacksDependencies } from './dependencies.ts';
 import { addHomePage } from './home-page.tsx';
 import { addLaunchPages } from './launch-routes.tsx';
-import { formOf, refuse } from './layout.tsx';
+import { depthOf, formOf, refuse } from './layout.tsx';
 import { addReviewPage } from './review-page.tsx';
 import { addStackPage } from './stack-page.tsx';
 
@@ -31,6 +31,7 @@ export function createLocalStacksApp(
     tokenFile,
     tokenHint: TOKEN_HINT,
     findPeerProcess: null,
+    usesPrivatePath: true,
     cache: createPageCache(dependencies.clock),
     largeBodies: { prefix: '/templates/', maxBytes: MAX_FORM_BYTES },
   });
@@ -38,8 +39,7 @@ export function createLocalStacksApp(
   app.use(async (c, next) => {
     const user = c.get('asker');
     if (user.mayAct) return next();
-    const depth = c.req.path.split('/').length - 2;
-    return c.html(htmlOf(<TokenPage hint={TOKEN_HINT} depth={depth} next="" user={user} />), 403);
+    return c.html(htmlOf(<TokenPage hint={TOKEN_HINT} depth={depthOf(c)} next="" user={user} />), 403);
   });
 
   let lastSubmission: Promise<unknown> = Promise.resolve();

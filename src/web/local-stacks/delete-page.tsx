@@ -5,7 +5,7 @@ import { printable } from '../../report/printable.ts';
 import type { WebEnv } from '../dependencies.ts';
 import { Panel } from '../table.tsx';
 import type { LocalStacksDependencies } from './dependencies.ts';
-import { Alert, Form, formOf, respond, stackPath, TypedName, typedNameRefusal } from './layout.tsx';
+import { redirect, Alert, Form, formOf, respond, stackPath, TypedName, typedNameRefusal } from './layout.tsx';
 import { withChangeableStack } from './with-stack.ts';
 
 /** The confirmation that deletes a stack. */
@@ -20,7 +20,7 @@ export function addDeletePage(app: Hono<WebEnv>, { region }: LocalStacksDependen
       const retained = form?.getAll('retain') ?? [];
       if (form && refusal === null) {
         await region.call('DeleteStack', { StackName: StackId, RetainResources: retained });
-        return c.redirect(stackPath(StackId), 303);
+        return redirect(c, stackPath(StackId));
       }
       const [stateful, stuck] = await Promise.all([
         resourcesWithData(StackId, region),

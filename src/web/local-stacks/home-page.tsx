@@ -38,7 +38,7 @@ export function addHomePage(
           <span class="quiet">
             Emulated region {regionName}, access key <code>{region.accessKey}</code>. Other keys have other stacks.
           </span>
-          <a class="acts quiet" href="/token">
+          <a class="acts quiet" href="token">
             Your token
           </a>
         </div>

@@ -53,7 +53,7 @@ export function LaunchForm(props: LaunchFormProps) {
             <button type="submit" class="main">
               Review
             </button>
-            <a class="button" href={stack ? stackPath(stack.StackId) : '/'}>
+            <a class="button" href={stack ? stackPath(stack.StackId) : './'}>
               Cancel
             </a>
           </div>

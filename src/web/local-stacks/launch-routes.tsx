@@ -8,7 +8,7 @@ import { printable } from '../../report/printable.ts';
 import type { WebEnv } from '../dependencies.ts';
 import type { LocalStacksDependencies } from './dependencies.ts';
 import { type FormErrors, LaunchForm, type LaunchState } from './launch-form.tsx';
-import { formOf, type RequestContext, refuse, respond } from './layout.tsx';
+import { redirect, formOf, type RequestContext, refuse, respond } from './layout.tsx';
 import { fieldsOf, refill, submittedParameters } from './parameter-fields.ts';
 import { submitLaunch } from './submit-launch.ts';
 import { TemplateList } from './template-list.tsx';
@@ -41,7 +41,7 @@ export function addLaunchPages(app: Hono<WebEnv>, dependencies: LocalStacksDepen
         general: [...template.errors, 'Correct the file, and reload this page to submit your values again.'],
       });
     const review = await submitLaunch(state, submittedParameters(fields, form), dependencies);
-    return review.ok ? c.redirect(review.value, 303) : showForm(c, state, review.problem);
+    return review.ok ? redirect(c, review.value) : showForm(c, state, review.problem);
   }
 
   app.on(['GET', 'POST'], '/templates/:file', (c) =>

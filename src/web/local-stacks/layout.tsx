@@ -9,14 +9,20 @@ import { Frame, htmlOf } from '../parts.tsx';
 
 export type RequestContext = Context<WebEnv>;
 
-export const stackPath = (stackId: string): string => `/stacks/${uuidOf(stackId)}`;
+/** Like every link, this is relative to the home page, because the token's cookie applies only below its private path. */
+export const stackPath = (stackId: string): string => `stacks/${uuidOf(stackId)}`;
 
 export const reviewPath = (stackId: string, changeSet: string): string =>
   `${stackPath(stackId)}/changes/${encodeURIComponent(changeSet)}`;
 
 /** @param stack the stack to update, or null to launch one */
 export const templatePath = (file: string, stack: ApiStack | null): string =>
-  `/templates/${encodeURIComponent(file)}${stack ? `?stack=${uuidOf(stack.StackId)}` : ''}`;
+  `templates/${encodeURIComponent(file)}${stack ? `?stack=${uuidOf(stack.StackId)}` : ''}`;
+
+export const depthOf = (c: RequestContext): number => c.req.path.split('/').length - 2;
+
+/** @param path relative to the home page */
+export const redirect = (c: RequestContext, path: string): Response => c.redirect('../'.repeat(depthOf(c)) + path, 303);
 
 interface PageOptions {
   readonly title: string;
@@ -30,11 +36,11 @@ interface PageOptions {
 export function respond(c: RequestContext, options: PageOptions, content: Child): Response {
   const { title, live = false, parent, status = 200 } = options;
   const page = (
-    <Frame title={title} live={live} depth={c.req.path.split('/').length - 2}>
+    <Frame title={title} live={live} depth={depthOf(c)}>
       <div class="flow cloudformation">
         {c.req.path !== '/' && (
           <nav class="path" aria-label="Breadcrumb">
-            <a href="/">Local CloudFormation</a>
+            <a href="./">Local CloudFormation</a>
             {parent && <a href={stackPath(parent.StackId)}>{parent.StackName}</a>}
           </nav>
         )}

@@ -7,7 +7,7 @@ import { Parameters } from '../cloudformation/stack-parts.tsx';
 import type { WebEnv } from '../dependencies.ts';
 import { Panel } from '../table.tsx';
 import type { LocalStacksDependencies } from './dependencies.ts';
-import {
+import { redirect,
   Alert,
   Form,
   formOf,
@@ -33,12 +33,12 @@ export function addReviewPage(app: Hono<WebEnv>, { region, listTemplates }: Loca
     withChangeableStack(region, async (c, stack) => {
       try {
         const review = await readReview(stack, c.req.param('name') ?? '', region);
-        if (review === 'executed') return c.redirect(stackPath(stack.StackId), 303);
+        if (review === 'executed') return redirect(c, stackPath(stack.StackId));
         if (review !== 'outdated') return await handle(c, stack, review);
       } catch (error) {
         if (!isOvertaken(error)) throw error;
       }
-      return c.redirect(`${stackPath(stack.StackId)}?review=outdated`, 303);
+      return redirect(c, `${stackPath(stack.StackId)}?review=outdated`);
     });
 
   async function show(c: RequestContext, stack: ApiStack, review: Review, refusal?: string): Promise<Response> {
@@ -79,7 +79,7 @@ export function addReviewPage(app: Hono<WebEnv>, { region, listTemplates }: Loca
         ChangeSetName: review.id,
         DisableRollback: String(review.keepOnFailure),
       });
-      return c.redirect(stackPath(stack.StackId), 303);
+      return redirect(c, stackPath(stack.StackId));
     }),
   );
 
@@ -88,7 +88,7 @@ export function addReviewPage(app: Hono<WebEnv>, { region, listTemplates }: Loca
     withReview(async (c, { StackId }, { id, isLaunch }) => {
       await region.call('DeleteChangeSet', { ChangeSetName: id });
       if (isLaunch) await region.call('DeleteStack', { StackName: StackId });
-      return c.redirect(isLaunch ? '/' : stackPath(StackId), 303);
+      return redirect(c, isLaunch ? './' : stackPath(StackId));
     }),
   );
 }

@@ -8,7 +8,7 @@ import type { ResourceState } from '../../model/cloudformation/stack-details.ts'
 import { Events, Outputs, Parameters, Resources, StackFailure, StackTitle } from '../cloudformation/stack-parts.tsx';
 import type { WebEnv } from '../dependencies.ts';
 import type { LocalStacksDependencies } from './dependencies.ts';
-import { Alert, Form, respond, reviewPath, stackPath } from './layout.tsx';
+import { redirect, Alert, Form, respond, reviewPath, stackPath } from './layout.tsx';
 import { readOnlyReasonOf } from './read-only.ts';
 import { isDeleted, withChangeableStack, withStack } from './with-stack.ts';
 
@@ -66,7 +66,7 @@ export function addStackPage(app: Hono<WebEnv>, { region, clock }: LocalStacksDe
     withChangeableStack(region, async (c, stack) => {
       if (nextOperationOf(stack) === 'continue-rollback')
         await region.call('ContinueUpdateRollback', { StackName: stack.StackId });
-      return c.redirect(stackPath(stack.StackId), 303);
+      return redirect(c, stackPath(stack.StackId));
     }),
   );
 }

@@ -1,6 +1,6 @@
 import { findStackByUuid } from '../../local-aws/client/find-stack.ts';
 import { type ApiStack, isRefusal, type RegionClient } from '../../local-aws/client/region.ts';
-import { type RequestContext, refuse, stackPath } from './layout.tsx';
+import { redirect, type RequestContext, refuse, stackPath } from './layout.tsx';
 import { readOnlyReasonOf } from './read-only.ts';
 
 type StackHandler = (c: RequestContext, stack: ApiStack) => Promise<Response>;
@@ -24,7 +24,7 @@ export const withChangeableStack = (region: RegionClient, handle: StackHandler) 
   withStack(region, async (c, stack) => {
     const reason = readOnlyReasonOf(stack);
     if (reason !== null) return refuse(c, 403, reason, stack);
-    return isDeleted(stack) ? c.redirect(stackPath(stack.StackId), 303) : handle(c, stack);
+    return isDeleted(stack) ? redirect(c, stackPath(stack.StackId)) : handle(c, stack);
   });
 
 export const isDeleted = ({ StackStatus }: ApiStack): boolean =>
