@@ -3,7 +3,7 @@ import { expect, it } from 'vitest';
 import { resourceStateOf } from '../../../src/model/cloudformation/stack-details.ts';
 import { changeName, type DesiredStack } from '../../../src/providers/aws/cloudformation/desired-stack.ts';
 import type { DescribedStack } from '../../../src/providers/aws/cloudformation/stacks.ts';
-import { digestTag } from '../../../src/providers/aws/names.ts';
+import { digestTag, TAG } from '../../../src/providers/aws/names.ts';
 import { comparedParametersOf, stackRedactorOf } from '../../../src/providers/aws/stacks/redacted-details.ts';
 
 const tags = { [digestTag('Sourced')]: 'digest' };
@@ -57,6 +57,17 @@ it('hides the reasons of earlier operations, and of an update that the spec no l
     HIDDEN_REASON,
   ]);
   expect(reasonsOf(failedUpdate('bad reverted-secret', 'another change'))).toEqual([HIDDEN_REASON]);
+});
+
+it("hides the reason of a reverted update that may have added a custom template's first secret", () => {
+  const events = failedUpdate('bad reverted-secret', 'another change');
+  const reasonIn = (name: string) =>
+    stackRedactorOf(
+      { ...STACK, name, parameters: {}, tags: { [TAG.template]: 'hash', [TAG.cluster]: 'one' } },
+      null,
+      events,
+    ).state(resourceStateOf(events[0] ?? {})).reason;
+  expect(['skep-one-Base', 'skep-one-Balancer'].map(reasonIn)).toEqual([HIDDEN_REASON, 'bad reverted-secret']);
 });
 
 it('hides all text once the spec is gone', () => {

@@ -3,10 +3,11 @@ import { lastOperationIn } from '../../../model/cloudformation/first-failure.ts'
 import { HIDDEN, isSecretParameter, maskSecrets, secretsIn } from '../../../model/cloudformation/secret-parameters.ts';
 import type { ResourceState, StackParameter } from '../../../model/cloudformation/stack-details.ts';
 import { readTemplate } from '../../../model/cloudformation/template.ts';
+import type { ClusterName } from '../../../model/ids.ts';
 import { withoutUrlSecrets } from '../../../model/spec-changes.ts';
 import { changeName, type DesiredStack, isAsDesired } from '../cloudformation/desired-stack.ts';
 import type { DescribedStack } from '../cloudformation/stacks.ts';
-import { digestTag } from '../names.ts';
+import { baseStack, digestTag, TAG } from '../names.ts';
 import { redactStackMessage } from '../own-template/redact.ts';
 
 const HIDDEN_REASON = 'The reason is hidden, because it may contain a secret parameter. The AWS console shows it.';
@@ -46,13 +47,16 @@ export function stackRedactorOf(stack: DescribedStack, desired: DesiredStack | n
     ...secretsIn(stack.parameters, tags),
     ...secretsIn(desired?.parameters ?? {}, tags),
   ];
+  // An earlier version of a custom template may have had a secret, of which neither the stack nor the spec has a trace.
+  const isCustom = TAG.template in stack.tags && stack.name === baseStack(stack.tags[TAG.cluster] as ClusterName);
+  const mayHaveHadSecrets = isCustom || secrets.length > 0;
   const currentReasons = new Set(currentEventsOf(stack, desired, events).map((event) => event.ResourceStatusReason));
   const mayQuoteSecret = (text: string): boolean => isAnyUnknown || redactStackMessage(text, desired, stack) !== text;
   const clean = (text: string): string => withoutUrlSecrets(maskSecrets(text, secrets));
   const value = (text: string): string => text && (mayQuoteSecret(text) ? HIDDEN : clean(text));
 
   function reasonOf({ reason, status }: ResourceState): string {
-    const isSafe = !mayQuoteSecret(reason) && (secrets.length === 0 || currentReasons.has(reason));
+    const isSafe = !mayQuoteSecret(reason) && (!mayHaveHadSecrets || currentReasons.has(reason));
     if (isSafe || reason === '') return clean(reason);
     return /_FAILED$|ROLLBACK_IN_PROGRESS$/.test(status) ? HIDDEN_REASON : '';
   }
