@@ -17,16 +17,19 @@ const errors: string[] = [];
 beforeAll(async () => {
   browser = await launchBrowser();
 });
-afterEach(async () => {
+afterEach(async ({ task }) => {
   await Promise.all(browser.contexts().map((context) => context.close()));
   // Chromium logs the status of a refused form, and of the sign-in page.
-  expect(errors.splice(0).filter((error) => !/status of 40[013]/.test(error))).toEqual([]);
+  const unexpected = errors.splice(0).filter((error) => !/status of 40[013]/.test(error));
+  if (hasNetworkChanged && task.result?.state === 'fail') throw new Error('ERR_NETWORK_CHANGED');
+  expect(unexpected).toEqual([]);
 });
 afterAll(() => browser?.close());
 
 /** Chromium aborts its requests when another suite starts an engine. Only a test to which that happened runs again. */
 let hasNetworkChanged = false;
-const RETRY = { retry: { count: 2, condition: () => hasNetworkChanged } };
+// Vitest drops a condition that is a function, and then retries every failure.
+const RETRY = { retry: { count: 2, condition: /ERR_NETWORK_CHANGED/ } };
 
 async function open(url: string, options?: BrowserContextOptions): Promise<Page> {
   hasNetworkChanged = false;
@@ -120,6 +123,16 @@ it('a refused parameter is shown at its field, and the form keeps every value bu
   expect(await Promise.all(values)).toEqual(['outlet', '9', 'sku', `">${MARKUP}`, '']);
   expect(await page.getByLabel('Keep the resources').isChecked()).toBe(true);
   expect(await page.locator('input:invalid').getAttribute('name')).toBe('parameter-Password');
+});
+
+it('going back from a review keeps the values of the form', RETRY, async () => {
+  const page = await open((await startLocalStacks()).link);
+  await follow(page, 'Launch… shop.yaml');
+  await page.getByLabel('Size').fill('4');
+  await press(page, 'Review');
+  await page.waitForURL(/changes/);
+  await page.goBack();
+  expect(await page.getByLabel('Size').inputValue()).toBe('4');
 });
 
 /** Another server on 127.0.0.1, such as a stack's published port. It records the headers that it receives. */

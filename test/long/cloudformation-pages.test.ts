@@ -9,6 +9,8 @@ import { createWorkspace, startProgram } from '../support/real-cluster/controlle
 
 const file = (path: string): string => fileURLToPath(new URL(`../../${path}`, import.meta.url));
 
+const VIEWPORT = { width: 1_200, height: 860 };
+
 const MONITOR = `
   Monitor:
     Type: AWS::EC2::Instance
@@ -43,7 +45,7 @@ it('from the browser alone, a swarm is launched, grows, explains a failed update
   const [, url, tokenFile = ''] = /(http:\S+) \(the token is in (.+)\)/.exec(server.log()) ?? [];
   const token = (await readFile(tokenFile, 'utf8')).trim().split(' ').at(-1);
   const errors: string[] = [];
-  const page = await openPage(browser, `${url}?token=${token}`, errors, { viewport: { width: 1_200, height: 860 } });
+  const page = await openPage(browser, `${url}?token=${token}`, errors, { viewport: VIEWPORT });
   const follow = (name: string) => page.getByRole('link', { name }).click();
   const press = (name: string) => page.getByRole('button', { name }).click();
   async function execute(button: string, status: string): Promise<void> {
@@ -75,6 +77,8 @@ it('from the browser alone, a swarm is launched, grows, explains a failed update
   expect(await page.locator('#failure').textContent()).toMatch(
     /Monitor \(AWS::EC2::Instance\).*monitor.conf: No such file/s,
   );
+  const reason = await page.locator('#failure .reason').boundingBox();
+  expect(reason && reason.y + reason.height).toBeLessThan(VIEWPORT.height);
   if (process.env.UPDATE) await page.screenshot({ path: file('docs/guides/cloudformation.png') });
 
   await follow('Delete…');

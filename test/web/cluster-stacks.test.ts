@@ -80,11 +80,15 @@ it("a stack's page has its failure, parameters, drift, outputs, resources and ev
   expect(text).not.toContain('another group');
 });
 
-it('ten open pages send three reads a minute, as one page does', async () => {
-  const { read, clock } = await openUi();
+it.each([
+  [60, 'UPDATE_ROLLBACK_COMPLETE'],
+  [10, 'UPDATE_IN_PROGRESS'],
+])('ten open pages send three reads in %i seconds of %s, as one page does', async (seconds, status) => {
+  const stacks = infrastructure.stacks?.map((stack) => ({ ...stack, status }));
+  const { read, clock } = await openUi({ infrastructure: { ...infrastructure, stacks } });
   const refresh = () => Promise.all(Array.from({ length: 10 }, read));
   await refresh();
-  await clock.step(58_000);
+  await clock.step((seconds - 2) * 1_000);
   await refresh();
   expect(actions.toSorted()).toEqual(['DescribeStackEvents', 'DescribeStackResources', 'DescribeStacks']);
   await clock.step(2_000);

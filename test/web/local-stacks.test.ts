@@ -48,12 +48,16 @@ describe('the list of templates', () => {
       'syntax.yaml': 'Resources:\n  A: [\n',
       'type.yaml': 'Resources:\n  Db:\n    Type: AWS::RDS::DBInstance\n',
       'ref.yaml': SHOP.replace('!Ref Size', '!Ref Siz'),
+      'alias.yaml': `${TOPIC}Description: *.example.com\n`,
+      'comma.json': '{"Resources": {},\n"Metadata": [1,,2]\n\n}\n',
       'large.yaml': '#'.repeat(1_000_001),
     });
     const { text } = await request('/');
     expect(text).toMatch(/syntax.yaml:3:1: invalid YAML/);
     expect(text).toContain('type.yaml:3:11: AWS::RDS::DBInstance is not supported here');
     expect(text).toContain('ref.yaml:10:50: parameter or resource Siz is not defined');
+    expect.soft(text).toContain('alias.yaml:2:14: invalid YAML');
+    expect.soft(text).toContain('comma.json:2:16: invalid JSON');
     expect(text).toContain('large.yaml: a template may have at most 1 MB');
     expect(text.match(/Launch… \S+/g)).toEqual(['Launch… shop.yaml', 'Launch… swarm.yaml']);
     await server.write('syntax.yaml', TOPIC);
@@ -114,6 +118,16 @@ describe('a launch', () => {
     expect((await request('/templates/shop.yaml')).html).toContain('value="shop-2"');
   });
 
+  it('masks each item of a secret list, and a secret that a program prints as JSON', async () => {
+    const { request, launch } = await openPages({
+      'shop.yaml': SHOP.replace('String, NoEcho', 'CommaDelimitedList, NoEcho').replace(/, Encoded.*/, '}'),
+      Step: '#!/bin/sh\ncat >&2\nexit 1\n',
+    });
+    const fields = { keep: 'on', 'parameter-Password': `${SECRET}-a, ${SECRET}"b` };
+    const { path } = await launch(fields, 'shop.yaml', 'CREATE_FAILED');
+    expect((await request(path)).text).toContain('[&quot;****&quot;,&quot;****&quot;]');
+  });
+
   it('quotes no secret in a refusal', async () => {
     const { review } = await openPages({
       'import.yaml': SHOP.replace('!Ref Size', '!ImportValue {Ref: Password}'),
@@ -136,6 +150,13 @@ describe('an update', () => {
     expect(ResourceProperties).toMatchObject({ Size: '2', Password: `${SECRET}-own` });
     await server.write('shop.yaml', SHOP.replace(/NoEcho.*\}/, 'Default: public}'));
     expect((await post(form)).text).toContain('Password differs hidden public');
+  });
+
+  it('hides the current value of a parameter that becomes a secret', async () => {
+    const { server, post, launch } = await openPages({ 'shop.yaml': SHOP.replace(/NoEcho.*\}/, 'Default: public}') });
+    const { form } = await launch();
+    await server.write('shop.yaml', SHOP);
+    expect((await post(form, { 'parameter-Size': '2' })).text).toContain('Password hidden hidden');
   });
 
   it('that loses data needs the name of the stack, as a deletion does', async () => {
@@ -186,6 +207,21 @@ describe('a nested stack', () => {
     const { post, launch } = await openPages(files);
     const review = await post((await launch({}, 'parent.yaml')).form, { 'parameter-Key': 'sku' });
     expect(await post(review.path)).toMatchObject({ status: 400, text: expect.stringContaining('Child holds data') });
+  });
+
+  it.each([
+    ['a table', `Orders:${SHOP.split(/Orders:|Outputs:/)[1]}`, 'Orders (AWS::DynamoDB::Table) may be replaced'],
+    ['the table of another nested stack', files['parent.yaml'].split('Resources:\n  ')[1] ?? '', 'Child holds data'],
+  ])('whose output can replace %s changes only after that name is typed', async (_, dependent, warning) => {
+    const { post, launch } = await openPages({
+      ...files,
+      'schema.yaml': `Parameters: {Key: {Type: String}}\n${TOPIC}Outputs: {Key: {Value: !Ref Key}}`,
+      'parent.yaml': `${SHOP.split('Resources:')[0]}Resources:
+  Schema: {Type: AWS::CloudFormation::Stack, Properties: {TemplateURL: schema.yaml, Parameters: {Key: !Ref Key}}}
+  ${dependent.replaceAll('!Ref Key', '!GetAtt Schema.Outputs.Key')}`,
+    });
+    const review = await post((await launch({}, 'parent.yaml')).form, { 'parameter-Key': 'sku' });
+    expect(await post(review.path)).toMatchObject({ status: 400, text: expect.stringContaining(warning) });
   });
 
   it('that was never created does not prevent the deletion of its parent', async () => {

@@ -1,7 +1,7 @@
 import { pathToFileURL } from 'node:url';
 import { confirm } from '../../base/confirm.ts';
 import { badInput, CliError } from '../../base/exit.ts';
-import { changeLine, losesData } from '../../local-aws/client/changes.ts';
+import { changeLine, losesData, possibleLossesOf } from '../../local-aws/client/changes.ts';
 import { findStack } from '../../local-aws/client/find-stack.ts';
 import { needsOtherImage, nextOperationOf } from '../../local-aws/client/launch-rules.ts';
 import { locateRefusal } from '../../local-aws/client/nested-template-errors.ts';
@@ -69,8 +69,11 @@ export async function runStackUp(
     );
     if (hasNewImage) printStderr(context, existingInstancesWarning(StackName));
     for (const change of changes) printStderr(context, printable(changeLine(change)));
-    if (changes.some(losesData))
-      await confirmStackChange(options, context).catch(async (refusal) => {
+    const possibleLosses = await possibleLossesOf(changes, region);
+    for (const warning of possibleLosses) printStderr(context, printable(`  ${warning}`));
+    const isLossCertain = changes.some(losesData);
+    if (isLossCertain || possibleLosses.length > 0)
+      await confirmStackChange(options, context, isLossCertain).catch(async (refusal) => {
         await region.call('DeleteChangeSet', { ChangeSetName });
         throw refusal;
       });
@@ -117,11 +120,15 @@ async function deleteFailedStack(
   throw new CliError([message, ...(await retainResourcesHint(options.name, StackId, region))].join('\n'));
 }
 
-/** Rejects unless the operator confirms at the terminal or with `--yes`. */
-async function confirmStackChange({ name, isConfirmed }: UpOptions, context: CliContext): Promise<void> {
+/** Rejects unless the operator confirms at the terminal or with `--yes`. Only a certain loss stops a script. */
+async function confirmStackChange(
+  { name, isConfirmed }: UpOptions,
+  context: CliContext,
+  isLossCertain = true,
+): Promise<void> {
   if (isConfirmed) return;
   const answer = await confirm(context, `Apply these changes to ${name}? Type yes to continue`, 'yes');
-  if (answer === 'confirmed') return;
+  if (answer === 'confirmed' || (answer === 'no-terminal' && !isLossCertain)) return;
   throw new CliError(
     `You did not answer yes. Nothing was done.${answer === 'no-terminal' ? ' In a script, pass --yes.' : ''}`,
   );

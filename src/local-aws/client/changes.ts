@@ -1,3 +1,4 @@
+import { NESTED_STACK_TYPE } from '../template/bundle.ts';
 import { typeOf } from '../template/types.ts';
 import { resourcesOf } from './find-stack.ts';
 import type { ApiStackResource, RegionClient, ResourceChange } from './region.ts';
@@ -29,5 +30,25 @@ export const losesData = (change: ResourceChange): boolean =>
   (change.Action === 'Remove' || isReplaced(change)) &&
   holdsData(change.ResourceType) &&
   !change.PolicyAction?.endsWith('Retain');
+
+/** One warning for each loss of data that a change set can neither predict nor rule out. */
+export async function possibleLossesOf(
+  changes: readonly ResourceChange[],
+  region: RegionClient,
+): Promise<readonly string[]> {
+  const warnings: string[] = [];
+  for (const change of changes) {
+    const { Action, LogicalResourceId: name, PhysicalResourceId: id, Replacement, ResourceType: type } = change;
+    if (Replacement === 'Conditional' && losesData({ ...change, Replacement: 'True' }))
+      warnings.push(
+        `! ${name} (${type}) may be replaced and lose its data: it uses a value that is known only during the update`,
+      );
+    if (Action === 'Modify' && type === NESTED_STACK_TYPE && id && (await resourcesWithData(id, region)).length > 0)
+      warnings.push(
+        `! The nested stack ${name} holds data, which may be lost: a change set does not show the changes inside it`,
+      );
+  }
+  return warnings;
+}
 
 const isReplaced = ({ Replacement }: ResourceChange): boolean => Replacement === 'True';

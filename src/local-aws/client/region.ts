@@ -148,7 +148,7 @@ export interface ResourceChange {
   readonly LogicalResourceId: string;
   readonly ResourceType: string;
   readonly PhysicalResourceId?: string;
-  /** `True` if the resource is replaced. */
+  /** `True` if the resource is replaced, or `Conditional` if only the update will show that. */
   readonly Replacement?: string;
   readonly PolicyAction?: string;
 }

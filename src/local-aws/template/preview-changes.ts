@@ -24,6 +24,8 @@ export interface PreviewedChange {
   readonly before: StackResource | null;
   /** The new definition, or null if the resource is removed. */
   readonly after: AppliedDefinition | null;
+  /** The new definition could not be evaluated, so an update may turn out to be a replacement. */
+  readonly isGuess?: true;
 }
 
 interface Preview {
@@ -102,7 +104,7 @@ function guessRemainingChanges(
   return [
     ...remaining.map(({ name, type, properties, metadata }): PreviewedChange => {
       const before = resources.findLast((resource) => resource.name === name) ?? null;
-      return { name, type, act: before ? 'update' : 'create', before, after: { properties, metadata } };
+      return { name, type, act: before ? 'update' : 'create', before, after: { properties, metadata }, isGuess: true };
     }),
     ...surplus.map(
       (resource): PreviewedChange => ({

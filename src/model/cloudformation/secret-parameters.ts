@@ -14,10 +14,11 @@ export const isSecretParameter = (name: string, value: string | undefined, tags:
 /** A shorter secret is masked only as a whole word, because it occurs by chance within others. */
 const MIN_DISTINCTIVE_LENGTH = 6;
 
-/** Replaces each secret in a message, and also its Base64 form and each of its lines. */
+/** Replaces each secret in a message, and also its Base64 and JSON forms and each of its lines. */
 export function maskSecrets(text: string, secrets: readonly string[]): string {
   const patterns = secrets
     .flatMap((secret) => [Buffer.from(secret).toString('base64'), ...secret.split('\n').map((line) => line.trim())])
+    .flatMap((form) => [form, JSON.stringify(form).slice(1, -1)])
     .filter((form) => form !== '' && text.includes(form))
     .sort((a, b) => b.length - a.length)
     .map((form) => {

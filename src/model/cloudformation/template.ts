@@ -49,19 +49,38 @@ function fromJson(text: string): unknown {
     }
     // V8 may quote the source, which may contain a secret.
     const message = (error as Error).message.replace(/, (\.{3})?".*is not valid JSON$/s, '');
-    const [reason = '', offset = text.length] = message.split(/ (?:in JSON )?at position (\d+).*/s);
-    const precedingLines = text.slice(0, Number(offset)).split('\n');
-    throw new Error(
-      `invalid JSON: ${reason} at line ${precedingLines.length}, column ${(precedingLines.at(-1)?.length ?? 0) + 1}`,
-    );
+    const [reason = '', position] = message.split(/ (?:in JSON )?at position (\d+).*/s);
+    // V8 gives no position for an unexpected token.
+    const offset = position ?? parseDocument(text, YAML).errors[0]?.pos[0] ?? text.length;
+    throw new Error(`invalid JSON: ${reason} ${describePosition(text, Number(offset))}`);
   }
+}
+
+function describePosition(text: string, offset: number): string {
+  const lines = text.slice(0, offset).split('\n');
+  return `at line ${lines.length}, column ${(lines.at(-1)?.length ?? 0) + 1}`;
 }
 
 /** CloudFormation silently uses the last of duplicate keys. */
 const YAML = { schema: 'failsafe', uniqueKeys: false, logLevel: 'silent' } as const;
 
 /** Reads every scalar as a string. CloudFormation converts it to the property's type. */
-const fromYaml = (text: string): unknown => parseYaml(text).toJS();
+function fromYaml(text: string): unknown {
+  const document = parseYaml(text);
+  try {
+    return document.toJS();
+  } catch (error) {
+    // The library's error has no position, and quotes the value, which may be a secret.
+    visit(document, {
+      Alias(_, alias) {
+        if (alias.resolve(document)) return;
+        const position = describePosition(text, alias.range?.[0] ?? 0);
+        throw new Error(`invalid YAML: the alias ${position} has no anchor. Quote a value that starts with *`);
+      },
+    });
+    throw error;
+  }
+}
 
 /** The paths of empty values in a parseable template. CloudFormation reads them as `null` and rejects them. */
 export function emptyValuesIn(source: string): readonly string[] {

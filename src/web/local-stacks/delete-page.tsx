@@ -5,7 +5,7 @@ import { printable } from '../../report/printable.ts';
 import type { WebEnv } from '../dependencies.ts';
 import { Panel } from '../table.tsx';
 import type { LocalStacksDependencies } from './dependencies.ts';
-import { redirect, Alert, Form, formOf, respond, stackPath, TypedName, typedNameRefusal } from './layout.tsx';
+import { Alert, Form, formOf, redirect, respond, stackPath, TypedName, typedNameRefusal } from './layout.tsx';
 import { withChangeableStack } from './with-stack.ts';
 
 /** The confirmation that deletes a stack. */

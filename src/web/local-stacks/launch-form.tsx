@@ -130,5 +130,6 @@ function Control({ field, isInvalid }: { readonly field: ParameterField; readonl
     );
   // An input drops line breaks, and HTML drops the first one of a textarea.
   if (/[\r\n]/.test(value)) return <textarea {...attributes} rows={5}>{`\n${value}`}</textarea>;
-  return <input {...attributes} value={value} autocomplete="off" autocapitalize="off" />;
+  // With autocomplete="off", a browser would reset the field when the user returns from the review.
+  return <input {...attributes} value={value} autocapitalize="off" />;
 }

@@ -8,7 +8,7 @@ import { printable } from '../../report/printable.ts';
 import type { WebEnv } from '../dependencies.ts';
 import type { LocalStacksDependencies } from './dependencies.ts';
 import { type FormErrors, LaunchForm, type LaunchState } from './launch-form.tsx';
-import { redirect, formOf, type RequestContext, refuse, respond } from './layout.tsx';
+import { formOf, type RequestContext, redirect, refuse, respond } from './layout.tsx';
 import { fieldsOf, refill, submittedParameters } from './parameter-fields.ts';
 import { submitLaunch } from './submit-launch.ts';
 import { TemplateList } from './template-list.tsx';

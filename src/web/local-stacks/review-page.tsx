@@ -7,11 +7,12 @@ import { Parameters } from '../cloudformation/stack-parts.tsx';
 import type { WebEnv } from '../dependencies.ts';
 import { Panel } from '../table.tsx';
 import type { LocalStacksDependencies } from './dependencies.ts';
-import { redirect,
+import {
   Alert,
   Form,
   formOf,
   type RequestContext,
+  redirect,
   respond,
   reviewPath,
   stackPath,
@@ -93,13 +94,11 @@ export function addReviewPage(app: Hono<WebEnv>, { region, listTemplates }: Loca
   );
 }
 
-const Changes = ({ file, changes, nestedWithData }: Review) => (
+const Changes = ({ file, changes, possibleLosses }: Review) => (
   <Panel id="changes" title="Changes" summary={file && `from ${printable(file)}`}>
     <ul class="rows">
-      {nestedWithData.map((name) => (
-        <li class="bad">
-          ! The nested stack {name} holds data, which may be lost: a change set does not show the changes inside it
-        </li>
+      {possibleLosses.map((warning) => (
+        <li class="bad">{printable(warning)}</li>
       ))}
       {changes
         .toSorted((a, b) => Number(losesData(b)) - Number(losesData(a)))

@@ -1,8 +1,7 @@
-import { losesData, resourcesWithData } from '../../local-aws/client/changes.ts';
+import { losesData, possibleLossesOf } from '../../local-aws/client/changes.ts';
 import { changesOf } from '../../local-aws/client/propose.ts';
 import { type ApiStack, isRefusal, type RegionClient, type ResourceChange } from '../../local-aws/client/region.ts';
 import { shownParametersOf } from '../../local-aws/client/stack-details.ts';
-import { NESTED_STACK_TYPE } from '../../local-aws/template/bundle.ts';
 import type { StackParameter } from '../../model/cloudformation/stack-details.ts';
 import { decodeLaunchOptions } from './launch-options.ts';
 
@@ -14,8 +13,7 @@ export interface Review extends ReturnType<typeof decodeLaunchOptions> {
   readonly isLaunch: boolean;
   readonly changes: readonly ResourceChange[];
   readonly parameters: readonly StackParameter[];
-  /** The nested stacks that change and hold data. A change set does not show what happens inside them. */
-  readonly nestedWithData: readonly string[];
+  readonly possibleLosses: readonly string[];
   readonly mayLoseData: boolean;
 }
 
@@ -31,14 +29,14 @@ export async function readReview(
     return summary?.ExecutionStatus.startsWith('EXECUTE_') ? 'executed' : 'outdated';
   const changeSet = await region.call('DescribeChangeSet', { ChangeSetName: summary.ChangeSetId });
   const changes = await changesOf(changeSet, region);
-  const nestedWithData: string[] = [];
-  for (const change of changes)
-    if (await changesNestedData(change, region)) nestedWithData.push(change.LogicalResourceId);
+  const possibleLosses = await possibleLossesOf(changes, region);
   const isLaunch = stack.StackStatus === 'REVIEW_IN_PROGRESS';
   const current = shownParametersOf(stack);
   const proposed = shownParametersOf(changeSet);
   const parameters = [...new Set([...proposed.keys(), ...current.keys()])].map((key) => {
-    const [observed, declared] = [current.get(key), proposed.get(key)];
+    const declared = proposed.get(key);
+    // A parameter that becomes a secret may keep its value.
+    const observed = declared === null && current.has(key) ? null : current.get(key);
     return { name: key, observed, declared, differs: !isLaunch && observed !== declared };
   });
   return {
@@ -48,17 +46,9 @@ export async function readReview(
     isLaunch,
     changes,
     parameters,
-    nestedWithData,
-    mayLoseData: changes.some(losesData) || nestedWithData.length > 0,
+    possibleLosses,
+    mayLoseData: changes.some(losesData) || possibleLosses.length > 0,
   };
-}
-
-async function changesNestedData(
-  { Action, ResourceType, PhysicalResourceId }: ResourceChange,
-  region: RegionClient,
-): Promise<boolean> {
-  if (Action !== 'Modify' || ResourceType !== NESTED_STACK_TYPE || !PhysicalResourceId) return false;
-  return (await resourcesWithData(PhysicalResourceId, region)).length > 0;
 }
 
 /** Whether another client executed or removed the change set after `readReview` had listed it. */

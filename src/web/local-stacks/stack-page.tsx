@@ -8,7 +8,7 @@ import type { ResourceState } from '../../model/cloudformation/stack-details.ts'
 import { Events, Outputs, Parameters, Resources, StackFailure, StackTitle } from '../cloudformation/stack-parts.tsx';
 import type { WebEnv } from '../dependencies.ts';
 import type { LocalStacksDependencies } from './dependencies.ts';
-import { redirect, Alert, Form, respond, reviewPath, stackPath } from './layout.tsx';
+import { Alert, Form, redirect, respond, reviewPath, stackPath } from './layout.tsx';
 import { readOnlyReasonOf } from './read-only.ts';
 import { isDeleted, withChangeableStack, withStack } from './with-stack.ts';
 

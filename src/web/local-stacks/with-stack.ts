@@ -1,6 +1,6 @@
 import { findStackByUuid } from '../../local-aws/client/find-stack.ts';
 import { type ApiStack, isRefusal, type RegionClient } from '../../local-aws/client/region.ts';
-import { redirect, type RequestContext, refuse, stackPath } from './layout.tsx';
+import { type RequestContext, redirect, refuse, stackPath } from './layout.tsx';
 import { readOnlyReasonOf } from './read-only.ts';
 
 type StackHandler = (c: RequestContext, stack: ApiStack) => Promise<Response>;

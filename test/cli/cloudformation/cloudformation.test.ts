@@ -112,6 +112,30 @@ describe('skep cloudformation up', () => {
     expect(await harness.run('cfn', 'up', 'shop.yaml', 'Image=ami-3', '--yes')).toBe(0);
   });
 
+  it.each([
+    [
+      'a nested stack',
+      'Inner: {Type: AWS::CloudFormation::Stack, Properties: {TemplateURL: inner.yaml, Parameters: {Image: !Ref Image}}}',
+      '! The nested stack Inner holds data',
+    ],
+    [
+      'a value that is not known yet',
+      `First: {Type: AWS::EC2::Instance, UpdateReplacePolicy: Retain, Properties: {ImageId: !Ref Image}}
+  Second: {Type: AWS::EC2::Instance, Properties: {ImageId: !Ref Image, UserData: !Select [1, !Split [., !GetAtt First.PrivateIp]]}}`,
+      '! Second (AWS::EC2::Instance) may be replaced',
+    ],
+  ])('warns of a loss that %s may hide, and asks only on a terminal', async (_, resources, warning) => {
+    const answers = ['no'];
+    const harness = await createRegionHarness(
+      { 'shop.yaml': `${TEMPLATE.split('Resources:')[0]}Resources:\n  ${resources}`, 'inner.yaml': TEMPLATE },
+      { ask: async () => answers.shift() ?? null },
+    );
+    expect(await harness.run('cfn', 'up', 'shop.yaml')).toBe(0);
+    expect(await harness.run('cfn', 'up', 'shop.yaml', 'Image=ami-2')).toBe(1);
+    expect(harness.stderr.text()).toContain(warning);
+    expect(await harness.run('cfn', 'up', 'shop.yaml', 'Image=ami-2')).toBe(0);
+  });
+
   it('rolls back a failed stack, and recreates it on the next run', async () => {
     const harness = await createRegionHarness({ 'shop.yaml': TEMPLATE });
     expect(await harness.run('cfn', 'up', 'shop.yaml', 'Type=broken')).toBe(1);

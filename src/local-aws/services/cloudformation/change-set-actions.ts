@@ -8,6 +8,7 @@ import {
 } from '../../protocol/service.ts';
 import type { Collection, Store } from '../../store.ts';
 import { type JsonMap, listAt, textAt } from '../../template/json.ts';
+import { withPossibleChanges } from '../../template/possible-changes.ts';
 import { type ActionDeps, assertUnusedToken, assertUpdatable, createRecord, plan } from './action-deps.ts';
 import { type ChangeSetRecord, describeChange, executionStatus } from './change-set.ts';
 import { describeImport, withImports } from './imports.ts';
@@ -99,7 +100,7 @@ export function changeSetActions(store: Store, deps: ActionDeps): AwsService {
         wanted: revision,
         changes: imports
           ? withImports(stack, imports, records.list()).resources.map(describeImport)
-          : changes.map(describeChange),
+          : withPossibleChanges(stack, changes).map(describeChange),
         ...(imports && { imports }),
         isSame,
         isExecuted: false,

@@ -1,7 +1,7 @@
 import { isSameJson } from '../../../model/same-json.ts';
 import type { OutputMap } from '../../protocol/service.ts';
 import { type Json, ownProperty } from '../../template/json.ts';
-import type { PreviewedChange } from '../../template/preview-changes.ts';
+import { mayReplace, type PossibleChange } from '../../template/possible-changes.ts';
 import { typeOf } from '../../template/types.ts';
 import { type EmulatedStackRecord, statusOf } from './record.ts';
 import type { Revision } from './revision.ts';
@@ -37,11 +37,14 @@ export function executionStatus({ isSame, isExecuted, turn }: ChangeSetRecord, r
 
 const ACTIONS = { create: 'Add', update: 'Modify', replace: 'Modify', delete: 'Remove', retain: 'Remove' } as const;
 
-export function describeChange({ name, type, act, before, after }: PreviewedChange): OutputMap {
+export function describeChange(change: PossibleChange): OutputMap {
+  const { name, type, act, before, dynamic = [] } = change;
   const isReplaced = act === 'replace';
   const isModified = act === 'update' || isReplaced;
-  const details = isModified ? detailsOf(type, before?.definition, after) : [];
-  const replacePolicy = isReplaced ? (before?.stays.replaced ? 'ReplaceAndRetain' : 'ReplaceAndDelete') : undefined;
+  const details = isModified ? detailsOf(change) : [];
+  const replacement = isReplaced ? 'True' : mayReplace(change) ? 'Conditional' : 'False';
+  const replacePolicy =
+    replacement !== 'False' ? (before?.stays.replaced ? 'ReplaceAndRetain' : 'ReplaceAndDelete') : undefined;
   return {
     Type: 'Resource',
     ResourceChange: {
@@ -50,19 +53,23 @@ export function describeChange({ name, type, act, before, after }: PreviewedChan
       ResourceType: type,
       PhysicalResourceId: before?.returnValues.ref,
       PolicyAction: act === 'retain' ? 'Retain' : act === 'delete' ? 'Delete' : replacePolicy,
-      Replacement: isModified ? (isReplaced ? 'True' : 'False') : undefined,
+      Replacement: isModified ? replacement : undefined,
       Scope: [...new Set(details.map(({ Attribute }) => Attribute))],
-      Details: details.map((Target) => ({ Target, Evaluation: 'Static', ChangeSource: 'DirectModification' })),
+      Details: details.map((Target) =>
+        dynamic.includes(Target.Name ?? '')
+          ? { Target, Evaluation: 'Dynamic', ChangeSource: 'ResourceAttribute' }
+          : { Target, Evaluation: 'Static', ChangeSource: 'DirectModification' },
+      ),
     },
   };
 }
 
-function detailsOf(type: string, before: PreviewedChange['after'] | undefined, after: PreviewedChange['after']) {
-  const oldProperties = before?.properties ?? {};
+function detailsOf({ type, before, after, dynamic = [] }: PossibleChange) {
+  const oldProperties = before?.definition.properties ?? {};
   const newProperties = after?.properties ?? {};
   const names = [...new Set([...Object.keys(oldProperties), ...Object.keys(newProperties)])];
   const changed = names.filter(
-    (name) => !isSameJson(ownProperty(oldProperties, name), ownProperty(newProperties, name)),
+    (name) => dynamic.includes(name) || !isSameJson(ownProperty(oldProperties, name), ownProperty(newProperties, name)),
   );
   return [
     ...changed.map((Name) => ({
@@ -70,7 +77,7 @@ function detailsOf(type: string, before: PreviewedChange['after'] | undefined, a
       Name,
       RequiresRecreation: typeOf(type)?.createOnly.includes(Name) ? 'Always' : 'Never',
     })),
-    ...(isSameJson(before?.metadata, after?.metadata)
+    ...(isSameJson(before?.definition.metadata, after?.metadata)
       ? []
       : [{ Attribute: 'Metadata', Name: undefined, RequiresRecreation: 'Never' }]),
   ];

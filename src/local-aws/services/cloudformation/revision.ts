@@ -34,6 +34,8 @@ export function createRevision(request: Omit<Revision, 'description' | 'defaults
 
 export const parametersOf = ({ given, defaults }: Revision): StringMap => ({ ...defaults, ...given });
 
-/** The values of the parameters with `NoEcho`. */
+/** The values of the parameters with `NoEcho`. Any of them may be a list, whose items resources receive separately. */
 export const secretValuesOf = (revision: Revision | null): readonly string[] =>
-  revision?.secrets.map((name) => parametersOf(revision)[name] ?? '') ?? [];
+  revision?.secrets
+    .map((name) => parametersOf(revision)[name] ?? '')
+    .flatMap((value) => [value, ...value.split(',')]) ?? [];
