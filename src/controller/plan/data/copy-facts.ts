@@ -4,6 +4,7 @@ import { nodesRunning } from '../../../model/data/volume-locations.ts';
 import { copiesOfSources, type DatabaseContents, isCurrent, type VolumeCopy } from '../../../model/data/volumes.ts';
 import { splitImage } from '../../../model/image-reference.ts';
 import { isAwaitingRestore } from '../../../model/policy/pinned-node.ts';
+import { isSameJson } from '../../../model/same-json.ts';
 import { LABEL } from '../../../model/swarm/labels.ts';
 import type { ServiceView } from '../../../model/swarm/swarm-view.ts';
 import { pinOf } from '../backups/data-nodes.ts';
@@ -240,6 +241,8 @@ function writtenBy(
   const isRestored = operation?.kind === 'restore' && operation.service === server.name;
   const contents = contentsWrittenBy(user, isRestored ? undefined : imageEnvOf(server, situation));
   const hasWritten = hasRunOn(copy, server, situation) && !mayStillRefuse(copy, contents, server, situation);
+  const tentative = !isRestored && tentativeUpgradeOf(copy, contents, server, situation);
+  if (tentative && (hasWritten || hasFailed(server))) return tentative;
   if (copy.database && !hasWritten && !isRestored)
     return { database: copy.database, ...(copy.image && { image: copy.image }) };
   if (!contents) return {};
@@ -269,6 +272,31 @@ function hasRunOn({ disk }: VolumeCopy, server: ServiceView, situation: LiveSitu
 /** How long a database server may run before it exits because of data that it cannot open. */
 const REFUSAL_MS = 60_000;
 
+const hasFailed = ({ deployment }: ServiceView): boolean =>
+  deployment?.crashedAt !== undefined || deployment?.stopped === 'paused';
+
+/**
+ * What to record until a newer PostgreSQL has run on the data for `REFUSAL_MS`. Its image either converts the data at
+ * once, or refuses it. So the copy gets the new format, but retains the previous image, whose format returns if a task
+ * fails. Null if this is no such upgrade, or the previous image's tag has no version.
+ */
+function tentativeUpgradeOf(
+  { image, database }: VolumeCopy,
+  to: DatabaseContents | null,
+  server: ServiceView,
+  { now }: LiveSituation,
+): Pick<VolumeCopy, 'image' | 'database'> | null {
+  if (!image || database?.product !== 'PostgreSQL' || to?.product !== 'PostgreSQL' || !to.major) return null;
+  const from = contentsWrittenBy({ ...userOf(server), image });
+  if (!from?.major || majorChangeOf({ ...from, major: from.major }, { ...to, major: to.major }) !== 'upgrade')
+    return null;
+  // The failure of a third version says nothing about the one that may have converted the data.
+  const isRecorded = [from, to].some(({ major }) => isSameJson(major, database.major));
+  if (!isRecorded || !server.deployment || now - (server.deployment.startedAt ?? now) >= REFUSAL_MS) return null;
+  const { path: _, ...format } = hasFailed(server) ? from : to;
+  return { image, database: { ...database, ...format } };
+}
+
 /**
  * Whether the server has only just started on the data of a newer version, which it normally refuses. Until it exits,
  * Docker reports its task as running, which can outlast the monitoring period on any of its restarts. An upgrade gets
@@ -277,14 +305,13 @@ const REFUSAL_MS = 60_000;
 function mayStillRefuse(
   { database: from }: VolumeCopy,
   to: DatabaseContents | null,
-  { deployment }: ServiceView,
+  server: ServiceView,
   { now }: LiveSituation,
 ): boolean {
   if (!from?.major || !to?.major) return false;
   const change = majorChangeOf({ ...from, major: from.major }, { ...to, major: to.major });
-  const hasFailed = deployment?.crashedAt !== undefined || deployment?.stopped === 'paused';
-  const isRefused = change === 'downgrade' || (change !== null && to.product === 'PostgreSQL' && hasFailed);
-  return isRefused && now - (deployment?.startedAt ?? 0) < REFUSAL_MS;
+  const isRefused = change === 'downgrade' || (change !== null && to.product === 'PostgreSQL' && hasFailed(server));
+  return isRefused && now - (server.deployment?.startedAt ?? 0) < REFUSAL_MS;
 }
 
 /** The environment of the image that the server runs. Undefined unless skep has pulled the images of its stack's files. */

@@ -271,6 +271,12 @@ describe('a major version that is deployed without a conversion', () => {
       db: postgres('data', { image, volumes: [mount('data', /mysql/.test(image) ? '/var/lib/mysql' : PGDATA)] }),
     });
 
+  const crash = ({ sim }: Awaited<ReturnType<typeof aDataCluster>>) =>
+    sim.worlds.change(sim.cluster, null, new AbortController().signal, ({ world }) => {
+      const task = world?.swarms[0]?.tasks.find(({ state }) => state === 'running');
+      Object.assign(task ?? {}, { state: 'failed', desired: 'shutdown', crashedAt: world?.at });
+    });
+
   /** The new version runs for half a minute, which is longer than Docker monitors an update. */
   async function deployAsIs(from: string, to: string) {
     const cluster = await aDataCluster(files(from));
@@ -288,18 +294,25 @@ describe('a major version that is deployed without a conversion', () => {
     expect(await cluster.commit(files(from))).toMatchObject(HEALTHY);
   });
 
-  it('is not recorded as the writer if a newer PostgreSQL has exited, although its next task runs for a while', async () => {
-    const cluster = await aDataCluster(files('postgres:15'));
-    await cluster.ask('confirm-change', (await cluster.commit(files('postgres:17'), 6))?.alternativeChange, 0);
-    const { sim } = cluster;
-    while (!cluster.containers()[0]?.image.includes('17')) await cluster.reconcile(1);
-    await sim.worlds.change(sim.cluster, null, new AbortController().signal, ({ world }) => {
-      const task = world?.swarms[0]?.tasks.find(({ state }) => state === 'running');
-      Object.assign(task ?? {}, { state: 'failed', desired: 'shutdown', crashedAt: world?.at });
-    });
-    await cluster.reconcile(10);
-    expect(cluster.status().volumes).toMatchObject([{ contents: 'PostgreSQL 15' }]);
-    expect(await cluster.commit(files('postgres:15'))).toMatchObject(HEALTHY);
+  it.each([0, 8])(
+    'is not recorded as the writer if a newer PostgreSQL exits after %i reconciliations, although its next task runs for a while',
+    async (passes) => {
+      const cluster = await aDataCluster(files('postgres:15'));
+      await cluster.ask('confirm-change', (await cluster.commit(files('postgres:17'), 6))?.alternativeChange, 0);
+      while (!cluster.containers()[0]?.image.includes('17')) await cluster.reconcile(1);
+      await cluster.reconcile(passes);
+      await crash(cluster);
+      await cluster.reconcile(10);
+      expect(cluster.status().volumes).toMatchObject([{ contents: 'PostgreSQL 15' }]);
+      expect(await cluster.commit(files('postgres:15'))).toMatchObject(HEALTHY);
+    },
+  );
+
+  it('stays the writer if a newer PostgreSQL crashes after its first minute', async () => {
+    const cluster = await deployAsIs('postgres:15', 'postgres:17');
+    await cluster.reconcile(40);
+    await crash(cluster);
+    expect(await cluster.commit(files('postgres:15'), 3)).toMatchObject(held('cannot be downgraded'));
   });
 
   it('is recorded as the writer after a downgrade once it has kept running', async () => {
