@@ -24,9 +24,9 @@ export async function reportPorts(
   context: DeployContext,
 ): Promise<void> {
   const { httpChecks = [] } = (await readStatus(paths.status, request.cluster))?.status ?? {};
-  const isFailing = (host: string): boolean =>
-    httpChecks.some(({ url, state }) => url.startsWith(routeUrlOf(host)) && state === 'Failing');
-  const routes = (stack.routes ?? []).filter(({ host }) => isDeployed || isFailing(host));
+  const hasCheck = (host: string, wanted: 'Passing' | 'Failing'): boolean =>
+    httpChecks.some(({ url, state }) => url.startsWith(routeUrlOf(host)) && state === wanted);
+  const routes = (stack.routes ?? []).filter(({ host }) => isDeployed || hasCheck(host, 'Failing'));
   const services = Object.entries(rendered.file.services).flatMap(([key, { ports = [], deploy = {} }]) => {
     const published = ports.flatMap(({ target = 0, protocol = 'tcp' }) =>
       protocol === 'tcp' && isDeployed ? target : [],
@@ -41,7 +41,8 @@ export async function reportPorts(
       }),
     );
     const runs = deploy.replicas !== 0 && !isOneShot(deploy) && !isScheduled(deploy.labels ?? {});
-    return runs && expected.length > 0 ? { name: `${stack.name}_${key}`, expected } : [];
+    const hasResponded = isDeployed && routes.some(({ service, host }) => service === key && hasCheck(host, 'Passing'));
+    return runs && expected.length > 0 ? { name: `${stack.name}_${key}`, expected, hasResponded } : [];
   });
   if (services.length === 0 || context.signal.aborted || isSimulated(spec.spec.provider)) return;
   async function check(name: string, expected: readonly ExpectedListener[]): Promise<readonly string[]> {
@@ -52,10 +53,10 @@ export async function reportPorts(
     if (missed === null) throw new Error('cat did not run in its container');
     return missed.map((port) => describeMissedPort(name, port));
   }
-  const reports = await mapLimit(services, MAX_PARALLEL_SERVICES, ({ name, expected }) =>
-    check(name, expected).catch((error: Error) => [
-      `Whether ${name} listens on its ports is unknown: ${lastLine(error.message)}`,
-    ]),
+  const reports = await mapLimit(services, MAX_PARALLEL_SERVICES, ({ name, expected, hasResponded }) =>
+    check(name, expected).catch((error: Error) =>
+      hasResponded ? [] : [`Whether ${name} listens on its ports is unknown: ${lastLine(error.message)}`],
+    ),
   );
   if (!context.signal.aborted) context.warn(reports.flat());
 }
