@@ -11,6 +11,8 @@ export const CRASH_LOOP_MS = 120_000;
  * next crash, keeps crashing until it has run for that long. Docker's default history retains four exited tasks.
  */
 export const RECURRING_CRASHES = { count: 3, ms: 3_600_000 } as const;
+/** A service may still crash for this long after its dependency has returned. */
+export const RECOVERY_MS = 30_000;
 /** A process that exits with 0 may do so on purpose. It is a problem if the replica is then down for this share of the time. */
 const MAX_DOWN_SHARE = 0.1;
 export const SIGKILL_EXIT_CODE = 137;

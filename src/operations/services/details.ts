@@ -2,7 +2,6 @@ import { mapLimit } from '../../base/concurrency.ts';
 import { describeProblem } from '../../model/problem.ts';
 import { blockedCause, HANGING } from '../../model/service/blocked.ts';
 import { type Cause, diagnose } from '../../model/service/diagnosis.ts';
-import { failingTaskOf, recurringCrashOf } from '../../model/service/failure.ts';
 import { evaluateHealth, type ServiceHealth } from '../../model/service/health.ts';
 import { idleCauseOf } from '../../model/service/idle-cause.ts';
 import {
@@ -22,6 +21,7 @@ import type { ServiceChange } from '../../model/status/service-status.ts';
 import type { ClusterStatus } from '../../model/status/status.ts';
 import { withdrawnServicesOf } from '../../model/status/withdrawn-services.ts';
 import { clusterOf, type ServiceAccess } from './access.ts';
+import { currentFailureOf } from './current-failure.ts';
 import { inspectService } from './inspect.ts';
 import { dataWorkBlocking } from './restart.ts';
 
@@ -86,7 +86,8 @@ export async function readServiceDetails(
 ): Promise<ServiceDetails | null> {
   const { status } = access.file;
   const inspected = await inspectService(access, name, signal);
-  if (inspected.ok) return liveDetails(inspected.value, access);
+  if (inspected.ok)
+    return liveDetails(inspected.value, await currentFailureOf(access, inspected.value, signal), access);
   const known = detailsFromStatus(name, status);
   if (inspected.problem.kind === 'gone') {
     const restartRefusal = `${name} does not exist in the swarm`;
@@ -135,18 +136,23 @@ function detailsFromStatus(name: string, status: ClusterStatus, stackName?: stri
 
 function liveDetails(
   inspection: ServiceInspection,
+  failingTask: TaskDetail | null,
   { file: { status, metadata }, clock }: ServiceAccess,
 ): ServiceDetails {
   const { service, update, tasks, nodes, digest, ports, mounts } = inspection;
   const known = detailsFromStatus(service.name, status, service.labels[STACK_LABEL]);
-  const failingTask = failingTaskOf(inspection, clock.now()) ?? recurringCrashOf(inspection, clock.now());
+  // Only the controller can tell a server that Docker has stopped from a script that has finished.
+  const stopped = known.cause?.reason === 'Exited' ? known.cause : null;
   const serving = tasks.filter(isServing);
-  const counts = { running: new Set(serving.map(({ name }) => name)).size, desired: desiredTasksOf(inspection) };
+  const counts = {
+    running: new Set(serving.map(({ name }) => name)).size,
+    desired: desiredTasksOf(inspection, stopped !== null),
+  };
   const isJob = service.mode.endsWith('-job');
   const { downtime, isHanging = false, blockedBy } = status.services?.find(({ name }) => name === service.name) ?? {};
   const hasFailure = failingTask !== null || isHanging || (!isJob && (update === 'paused' || update === 'rolled-back'));
   const isUpdating = downtime === 'planned' || (service.updating && (downtime !== 'overdue' || counts.running > 0));
-  const idleCause = counts.running === 0 ? idleCauseOf(inspection, clock.now()) : null;
+  const idleCause = counts.running === 0 ? (idleCauseOf(inspection, clock.now()) ?? stopped) : null;
   const cause = failingTask ? diagnose(failingTask, nodes) : (idleCause ?? (isHanging ? HANGING : null));
   const restart = planRestart(metadata.name, inspection, status.services);
   const exited = newestFirst(tasks.filter(hasExited));
@@ -181,7 +187,10 @@ function liveDetails(
 }
 
 /** Excludes replicas that finished and are not meant to be restarted. */
-function desiredTasksOf({ service: { mode, replicas, restart, ports = [] }, tasks }: ServiceInspection): number {
+function desiredTasksOf(
+  { service: { mode, replicas, restart, ports = [] }, tasks }: ServiceInspection,
+  isServer: boolean,
+): number {
   const newest = [
     ...new Map(
       newestFirst(tasks)
@@ -192,7 +201,7 @@ function desiredTasksOf({ service: { mode, replicas, restart, ports = [] }, task
   const wanted = newest.filter(({ desired }) => desired !== 'shutdown' && desired !== 'remove');
   if (mode.endsWith('-job')) return wanted.filter((task) => !hasExited(task)).length;
   if (replicas === null) return wanted.length + newest.filter(({ state }) => state === 'failed').length;
-  const mayFinish = restart !== 'any' && ports.length === 0;
+  const mayFinish = restart !== 'any' && ports.length === 0 && !isServer;
   const finished = newest.filter(({ state, unhealthy }) => mayFinish && state === 'complete' && !unhealthy);
   return Math.max(0, replicas - finished.length);
 }

@@ -1,4 +1,5 @@
 import type { DeploymentRecord } from '../../../../model/deployment.ts';
+import { RECOVERY_MS } from '../../../../model/service/failure.ts';
 import type { StackRecord } from '../../../../model/stack-record.ts';
 import { LABEL } from '../../../../model/swarm/labels.ts';
 import type { ServiceView } from '../../../../model/swarm/swarm-view.ts';
@@ -21,7 +22,6 @@ import {
   NODE_DETECTION_MS,
   outageExplaining,
   prerequisitesOf,
-  RECOVERY_MS,
   type StackServices,
   UNNOTICED_OUTAGE_MS,
   watchOf,

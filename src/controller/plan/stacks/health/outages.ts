@@ -10,6 +10,7 @@ import {
 } from '../../../../model/deployment.ts';
 import { pinnedNodeFromLabels } from '../../../../model/policy/pinned-node.ts';
 import { requiredAmong } from '../../../../model/restart-risks.ts';
+import { RECOVERY_MS } from '../../../../model/service/failure.ts';
 import type { HealthyRelease, StackRecord } from '../../../../model/stack-record.ts';
 import type { Member, ServiceView, SwarmView } from '../../../../model/swarm/swarm-view.ts';
 import { isStoppedByMove } from '../../moves/move.ts';
@@ -25,8 +26,6 @@ import { taskCountsOf } from './health.ts';
 
 /** Outages extend the watch by at most this much. */
 const MAX_EXTENSION_MS = 30 * 60_000;
-/** A service may still crash for this long after its dependency has returned. */
-export const RECOVERY_MS = 30_000;
 /** A service crashes as soon as the node of its database fails, but Docker marks that node down only after 15 to 20 s. */
 export const NODE_DETECTION_MS = 25_000;
 /** Docker never notices a shorter outage, although it can crash every replica that needs the node. */
