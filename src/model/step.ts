@@ -350,6 +350,7 @@ export function describeStep(step: Step): string {
         ? `move service ${step.name} off ${step.hostname ?? step.node}`
         : `let service ${step.name} run on ${step.hostname ?? 'all nodes'} again`;
     case 'place-service':
+      if (Object.keys(step.to).length === 0) return `resume the update of service ${step.name}`;
       if (step.to.replicas === 0) return `stop service ${step.name}`;
       if (step.to.replicas === undefined && step.to.home === null) return `unpin service ${step.name}`;
       return `${step.to.replicas === undefined ? 'pin' : 'start'} service ${step.name}${step.to.home ? ` on ${step.to.home}` : ''}`;

@@ -11,7 +11,7 @@ import { startAcmeLab } from '../support/real-cluster/acme-lab.ts';
 import { CADDY } from '../support/real-cluster/routed-cluster.ts';
 
 /**
- * One server from `skep init`, with PostgreSQL, a migration, `web` behind a route, a worker and a seed, none of which has
+ * One server from `skep init`, with PostgreSQL, a migration, `web` behind a route, two workers and a seed, none of which has
  * `restart:`. A client writes rows throughout. Each failure must end with the site up, and without a command.
  */
 
@@ -58,6 +58,11 @@ async function deploy(
     seed: { ...common, ...afterJob, image: 'postgres:17', entrypoint: ['psql', '-c', 'insert into rows values (0)'] },
     web: { ...app(`httpd -p 8080 -h /www; ${web}`), volumes: ['./www:/www:ro'] },
     worker: app(worker),
+    // The row -1 makes it exit as it starts, once.
+    mail: {
+      ...app('psql -c "delete from rows where id = -1" | grep -q "DELETE 1" && exit 1; sleep 9999'),
+      ...{ image: imageOf(0), deploy: { ...common.deploy, update_config: { monitor: '15s' } } },
+    },
   };
   await docker('tag', imageOf(0), imageOf(version));
   site.write('compose.yaml', JSON.stringify({ name: 'shop', services, volumes: { db: {} } }));
@@ -132,16 +137,29 @@ afterAll(() => {
   return site?.down();
 });
 
-it('all servers return after dockerd is killed, and the seed does not run again', () =>
-  underClient(async () => {
-    const stopped = await containerOf('shop_worker');
-    await onServer('systemctl kill --kill-who=main --signal=KILL docker');
-    await eventually(
-      'the worker runs again',
-      180_000,
-      async () => !['', stopped].includes(await containerOf('shop_worker')),
-    );
-  }));
+it.each([
+  ['is killed', 'systemctl kill --kill-who=main --signal=KILL docker'],
+  ['restarts cleanly', 'systemctl restart docker'],
+])(
+  'all servers return after dockerd %s, even one whose first task exits, and the seed does not run again',
+  (_, command) =>
+    underClient(async () => {
+      const stopped = await containerOf('shop_worker');
+      await sql('insert into rows values (-1)');
+      await onServer(command);
+      await eventually(
+        'the worker runs again',
+        180_000,
+        async () => !['', stopped].includes(await containerOf('shop_worker')),
+      );
+      await eventually('the stack is healthy', 180_000, () => site.type('skep wait prod --for=Deployed --well-for=5s'));
+      console.log(
+        await docker('service', 'ps', 'shop_mail'),
+        await docker('service', 'inspect', '-f', '{{json .UpdateStatus}}', 'shop_mail'),
+      );
+      await sql('delete from rows where id = -1');
+    }),
+);
 
 it('web, which crashes after 20 s, and a worker, which exits with 255 after 10 s, return to their previous version', () =>
   underClient(async () => {

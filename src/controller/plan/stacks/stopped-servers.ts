@@ -2,6 +2,7 @@ import type { StackDeclaration } from '../../../model/cluster-spec/stacks-schema
 import { userOf } from '../../../model/data/data-users.ts';
 import { servicesInMove } from '../../../model/data/move.ts';
 import { pinnedNodeFromLabels } from '../../../model/policy/pinned-node.ts';
+import { traitsOf } from '../../../model/provider-traits.ts';
 import { dataMountsOf, versionedMountsOf } from '../../../model/restart-risks.ts';
 import { isStoppedServer } from '../../../model/service/stopped-server.ts';
 import { type ObservedStack, STACK_LABEL } from '../../../model/stack.ts';
@@ -28,27 +29,59 @@ const MAX_WAIT_MS = 120_000;
 
 const subjectOf = ({ name }: ServiceView): string => `tasks of ${name}`;
 
+const isPaused = ({ deployment }: ServiceView): boolean => deployment?.stopped === 'paused';
+
 /** @param otherSteps the steps of deployments and data operations in this batch */
 export function planStoppedServers(situation: Situation, otherSteps: readonly Step[]) {
   if (!isLive(situation)) return { steps: [], corrected: [], requeueAfterMs: null };
   const { swarm, record, now } = situation;
   const { stacks = [] } = situation.desired.spec.spec;
   const stopped = swarm.services.filter(
-    (service) => isStoppedServer(service, stacks, now) && keepsItsData(service, situation),
+    (service) =>
+      (isPaused(service) ? isPausedRestart(service, situation) : isStoppedServer(service, stacks, now)) &&
+      keepsItsData(service, situation),
   );
   const due = stopped.filter((service) => {
     const isOwn = ({ name }: { readonly name: string }): boolean => name === service.labels[STACK_LABEL];
     const [declared, observed] = [stacks.find(isOwn), situation.stacks.find(isOwn)];
     if (!declared || !observed || isBeingChanged(service, observed, situation, otherSteps)) return false;
     const isBackedOff = dueAt(record.corrections[subjectOf(service)], now) > now;
-    return !isBackedOff && !awaitsPrerequisites(service, declared, observed, situation);
+    if (isBackedOff) return false;
+    return isPaused(service)
+      ? mayResume(service, situation)
+      : !awaitsPrerequisites(service, declared, observed, situation);
   });
-  const why = 'it is meant to keep running, but Docker does not restart a task that exited with code 0';
   return {
-    steps: due.map(({ id, name, version }): Step => ({ kind: 'restart-service', service: id, name, version, why })),
+    steps: due.map(stepOf),
     corrected: due.map(subjectOf),
     requeueAfterMs: stopped.length > 0 ? STACK_RECHECK_MS : null,
   };
+}
+
+/** An update that changes nothing resumes a paused one, and replaces no task that has already been restarted. */
+function stepOf(service: ServiceView): Step {
+  const target = { service: service.id, name: service.name, version: service.version };
+  if (isPaused(service))
+    return { kind: 'place-service', ...target, to: {}, why: 'Docker paused its restart, because a new task exited' };
+  const why = 'it is meant to keep running, but Docker does not restart a task that exited with code 0';
+  return { kind: 'restart-service', ...target, why };
+}
+
+/**
+ * Whether the paused update is skep's own restart, as when a task exits because its database is still recovering. The
+ * stack would stay Failed, and the other replicas down. Agents cannot resume an update.
+ */
+function isPausedRestart(service: ServiceView, { record, desired }: LiveSituation): boolean {
+  const restart = record.corrections[subjectOf(service)];
+  const stack = record.deployments?.[service.labels[STACK_LABEL] ?? ''];
+  if (!restart || !stack || traitsOf(desired.spec).isObservedThroughAgents) return false;
+  return restart.at >= stack.at && stack.services[service.name] === service.deployment?.specHash;
+}
+
+/** The update would also replace the tasks that still serve, so it first needs a new one that keeps running. */
+function mayResume({ deployment }: ServiceView, { now }: LiveSituation): boolean {
+  const { startedAt = null, error } = deployment ?? {};
+  return startedAt === null || (startedAt > (error?.at ?? 0) && now - startedAt >= HEAD_START_MS);
 }
 
 /** Whether a forced update, which sets no pin and no order, starts the new tasks on the same data, one at a time. */
@@ -66,7 +99,7 @@ function keepsItsData(service: ServiceView, { swarm }: LiveSituation): boolean {
 
 /** Whether an update, a deployment, a backup, a restore or a move has or may have work to do on the service. */
 function isBeingChanged(
-  { name, updating, deployment }: ServiceView,
+  { name, updating }: ServiceView,
   stack: ObservedStack,
   situation: LiveSituation,
   otherSteps: readonly Step[],
@@ -82,7 +115,7 @@ function isBeingChanged(
       ? step.name === name
       : (step.kind === 'deploy' || step.kind === 'unpin-services') && step.stack === stack.name,
   );
-  const isUpdating = updating || deployment?.stopped === 'paused' || stack.inProgress?.kind === 'deploy';
+  const isUpdating = updating || stack.inProgress?.kind === 'deploy';
   return isUpdating || isPlanned || inDataWork.includes(name);
 }
 

@@ -1,4 +1,6 @@
 import { describe, expect, it } from 'vitest';
+import { readServiceDetails } from '../../../../src/operations/services/details.ts';
+import { failUpdate } from '../../../../src/providers/simulated/updates.ts';
 import { migration } from './release-cluster.ts';
 import { aSingleServer, POSTGRES as db } from './single-server.ts';
 
@@ -29,6 +31,17 @@ describe('after an engine was killed', () => {
     expect(await cluster.versions()).toMatchObject({ shop_seed, shop_migrate });
   });
 
+  it('all replicas return although the first exits as it starts, which pauses the update', async () => {
+    const cluster = await aSingleServer({ web: { image: 'web:1', deploy: { replicas: 2 } } }, { watch: '30s' });
+    await cluster.restartEngine('kill');
+    while (!(await cluster.service('shop_web')).updating) await cluster.reconcileFor(100, 100);
+    await cluster.change('web', failUpdate);
+    await cluster.reconcileFor(2_000);
+    await cluster.exit('web', 1);
+    await cluster.reconcileFor(40_000);
+    expect(cluster.stack()).toMatchObject({ state: 'Healthy', running: 2 });
+  });
+
   it.each([
     ['RolledBack', project('2', 'fails')],
     ['Held', { ...project('2', '2'), db: { ...db, image: 'postgres:16' } }],
@@ -49,6 +62,8 @@ describe('after an engine was killed', () => {
     await cluster.reconcileFor(20_000);
     expect([cluster.stack()?.state, runningIn(cluster)]).toEqual(['Degraded', []]);
     expect(cluster.status().services?.[0]?.cause?.nextStep).toContain('restart: unless-stopped');
+    const details = await readServiceDetails(cluster.access(), 'shop_notes', cluster.signal);
+    expect(details).toMatchObject({ health: 'Down', cause: { reason: 'Exited' } });
   });
 });
 
