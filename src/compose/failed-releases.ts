@@ -7,6 +7,7 @@ import { isOneShot } from '../model/jobs/one-shot.ts';
 import {
   hasSameMounts,
   isDeclaredCompatible,
+  mayBeScript,
   type RestartRisks,
   requiredAmong,
   restartRisksOf,
@@ -18,7 +19,7 @@ import { serviceFactsOf } from './service-data.ts';
 import { dependenciesOf } from './service-needs.ts';
 import { settingsOf } from './service-settings.ts';
 import type { StackFile } from './stack-file.ts';
-import { gapOf, isJob } from './translate/update-order.ts';
+import { gapOf } from './translate/update-order.ts';
 
 /** Predicts from the files alone what the planner does when a new image of a service fails. Pure. */
 
@@ -40,12 +41,22 @@ type Entry = Pick<StackDeclaration, 'name' | 'format' | 'order' | 'routes' | 'on
   readonly images?: StackDeclaration['images'] | undefined;
 };
 
+/** What only the cluster knows about the stack before this release. The lists have the keys of services. */
+export interface LiveStack {
+  /** The scripts that have run to completion. */
+  readonly finished: readonly string[];
+  readonly down: readonly string[];
+  /** Services were withdrawn or rolled back, so they have older versions than the previous files. */
+  readonly isRolledBack: boolean;
+}
+
 /** A release of one service. Without `previous`, it is any later one, with a new image and a new run of every job. */
 interface Release {
   readonly key: string;
   readonly file: StackFile;
   readonly stack: Entry;
   readonly previous: StackFile | undefined;
+  readonly live?: LiveStack | undefined;
 }
 
 const COMPATIBLE_ADVICE = `if every migration works with the previous version, add ${LABEL.backwardCompatible}: "true" under deploy.labels`;
@@ -92,12 +103,21 @@ function risksOf({ key, file, stack, previous }: Release, started: readonly stri
 
 const isOneShotIn = ({ services }: StackFile, key: string): boolean => isOneShot(services[key]?.deploy ?? {});
 
-/** Whether the file shows that the service runs to completion: it is a one-shot job, or is never restarted. */
-function runsOnce(file: StackFile, key: string): boolean {
-  const service = file.services[key] ?? {};
-  const { restart_policy: policy } = (service.deploy ?? {}) as { restart_policy?: { condition?: string } };
-  return isOneShotIn(file, key) || (policy?.condition === 'none' && !isJob(service));
-}
+const restartConditionIn = ({ services }: StackFile, key: string): string =>
+  ((services[key]?.deploy ?? {}) as { restart_policy?: { condition?: string } }).restart_policy?.condition ?? 'any';
+
+/** Whether the service publishes a port, or is a route's target. */
+export const isExposedIn = ({ services }: StackFile, key: string, { routes = [] }: Entry): boolean =>
+  (services[key]?.ports ?? []).length > 0 || routes.some(({ service }) => service === key);
+
+const mayBeScriptIn = (file: StackFile, key: string, stack: Entry): boolean =>
+  mayBeScript(serviceFactsOf(stack.name, key, file), restartConditionIn(file, key), isExposedIn(file, key, stack));
+
+/** Whether the service runs to completion: it is a one-shot job, has finished before, or is never restarted. */
+const runsOnce = (file: StackFile, key: string, { stack, live }: Release): boolean =>
+  isOneShotIn(file, key) ||
+  live?.finished.includes(key) ||
+  (restartConditionIn(file, key) === 'none' && mayBeScriptIn(file, key, stack));
 
 /**
  * What happens to a service in edition 2 if its new version fails to start (`early`), and if it keeps crashing within
@@ -109,21 +129,26 @@ export function failedReleaseOf(
   file: StackFile,
   stack: Entry,
   before?: StackFile,
+  live?: LiveStack,
 ): { readonly early: FailedRelease; readonly late: FailedRelease } {
   const settingsIn = (files: StackFile, other: string) => factsOf(files, stack.name).settings.get(other) ?? null;
   const isChanged = (other: string): boolean =>
     !isSameJson(before?.services[other] ?? null, file.services[other] ?? null) ||
     !isSameJson(settingsIn(before ?? file, other), settingsIn(file, other));
   const previous = before?.services[key] && isChanged(key) ? before : undefined;
-  const release = { key, file, stack, previous };
+  const release = { key, file, stack, previous, live };
+  const mayBeNewScript = (other: string) => previous && !previous.services[other] && mayBeScriptIn(file, other, stack);
+  // A later release need not change a finished script, such as a seed.
+  const runsNow = (other: string): boolean =>
+    previous ? isChanged(other) : runsOnce(file, other, { ...release, live: undefined });
   const jobs = Object.keys(file.services).filter(
-    (other) => other !== key && runsOnce(file, other) && (!previous || isChanged(other)),
+    (other) => other !== key && (runsOnce(file, other, release) || mayBeNewScript(other)) && runsNow(other),
   );
   const earlyJobs = jobs.filter((job) => !waitsFor(job, key, release));
   const early = gapOf(key, file, stack) === null ? ({ outcome: 'Keep' } as const) : restartOf(release, earlyJobs);
   const late = restartOf(release, jobs);
   const removed = Object.keys(previous?.services ?? {}).filter(
-    (other) => previous && !file.services[other] && !runsOnce(previous, other),
+    (other) => previous && !file.services[other] && !runsOnce(previous, other, release),
   );
   if (late.outcome === 'Down' || removed.length === 0) return { early, late };
   const because = `this release removes ${removed.join(', ')}, unless the whole stack can be rolled back without a risk`;
@@ -135,7 +160,7 @@ const waitsFor = (key: string, other: string, { file, stack }: Release): boolean
 
 /** Whether the previous version restarts, once these jobs have started. */
 function restartOf(release: Release, jobs: readonly string[]): FailedRelease {
-  const { key, file, stack, previous } = release;
+  const { key, file, stack, previous, live } = release;
   const risks = risksOf(release, jobs);
   const { mounts, database, restoresSecret, mayHaveMigrated, migrationJob } = risks;
   const userIn = (files: StackFile) => userOf(serviceFactsOf(stack.name, key, files));
@@ -147,6 +172,7 @@ function restartOf(release: Release, jobs: readonly string[]): FailedRelease {
   ];
   const causes = [
     ...(stack.onFailure === 'Rollback' ? [] : ["the stack's entry does not have onFailure: Rollback"]),
+    ...(previous && live?.down.includes(key) ? ['its present version is not running'] : []),
     ...(mounts.length > 0 ? [describeMounts(mounts, serviceFactsOf(stack.name, key, file), stack)] : changes),
     ...(database ? [describeMigration(release, risks, jobs)] : []),
   ];
@@ -155,6 +181,7 @@ function restartOf(release: Release, jobs: readonly string[]): FailedRelease {
   const earlier = stack.after?.join(' or ');
   const unless = [
     ...(hasSecrets && !previous ? ['the release changes one of its secrets'] : []),
+    ...(hasSecrets && previous && live?.isRolledBack ? ['the release that was undone changed one of its secrets'] : []),
     ...(earlier && mayHaveMigrated ? [`stack ${earlier} has a database`] : []),
   ].join(', or ');
   const needsJob = migrationJob !== undefined && (Boolean(earlier) || risksOf(release).database !== undefined);
@@ -184,6 +211,8 @@ function describeMigration(release: Release, { database = '', unawaitedJob }: Re
   const keyOf = (name: string): string => composeKeyOf(name, stack.name);
   if (unawaitedJob) {
     const job = keyOf(unawaitedJob);
+    if (!runsOnce(file, job, release))
+      return `the new service ${job} may be a script that changes the database: if it keeps running, set restart: unless-stopped on it`;
     if (waitsFor(job, key, release)) return `job ${job} runs after it, and may change the database`;
     const edit =
       orderOf(stack) === 'DependsOn'

@@ -1,7 +1,7 @@
 import { durationMs } from '../model/cluster-spec/duration.ts';
 import type { StackDeclaration } from '../model/cluster-spec/stacks-schema.ts';
 import { DEFAULT_WATCH } from '../model/deployment.ts';
-import { type FailedRelease, failedReleaseOf } from './failed-releases.ts';
+import { type FailedRelease, failedReleaseOf, isExposedIn, type LiveStack } from './failed-releases.ts';
 import { localSourcesIn, storageFactsOf } from './service-data.ts';
 import { dependenciesOf } from './service-needs.ts';
 import type { ComposeService, StackFile } from './stack-file.ts';
@@ -57,13 +57,17 @@ export function describeReleases(
   stack: StackDeclaration,
   file: StackFile,
   previous?: StackFile,
+  live?: LiveStack,
 ): readonly { readonly key: string; readonly text: string }[] {
   if ((stack.edition ?? 1) < 2) return [];
   return Object.entries(file.services).flatMap(([key, service]) => {
-    const isExposed = stack.routes?.some((route) => route.service === key) || (service.ports ?? []).length > 0;
-    if (isJob(service) || (!isExposed && isDeclaredDatabase(service, file))) return [];
-    const { early, late } = failedReleaseOf(key, file, stack, previous);
-    const kept = early.outcome === 'Keep' ? '; if that fails to start, the old task keeps serving' : '';
+    const isExposed = isExposedIn(file, key, stack);
+    if (isJob(service) || live?.finished.includes(key) || (!isExposed && isDeclaredDatabase(service, file))) return [];
+    const { early, late } = failedReleaseOf(key, file, stack, previous, live);
+    const kept =
+      early.outcome === 'Keep' && !live?.down.includes(key)
+        ? '; if that fails to start, the old task keeps serving'
+        : '';
     const gap = isExposed || answersRequests(key, file, stack) ? [`${describeGap(key, file, stack)}${kept}`] : [];
     return [...gap, describeFailure(early, late, stack)].map((text) => ({ key, text }));
   });
@@ -72,10 +76,11 @@ export function describeReleases(
 function describeGap(key: string, file: StackFile, stack: StackDeclaration): string {
   const gap = gapOf(key, file, stack);
   if (gap !== null) return `downtime in each release, because ${gap}`;
-  // Without a virtual IP, the service's address changes with its task.
+  // Without a virtual IP, the service's address changes with its task. skep's proxy resolves it again.
+  const isRouted = stack.routes?.some(({ service }) => service === key);
   const isDnsrr = file.services[key]?.deploy?.endpoint_mode === 'dnsrr';
   const clients = Object.entries(file.services).flatMap(([name, other]) =>
-    isDnsrr && dependenciesOf(other).includes(key) && !isJob(other) ? name : [],
+    isDnsrr && !isRouted && dependenciesOf(other).includes(key) && !isJob(other) ? name : [],
   );
   return clients.length === 0
     ? 'no downtime, because its new task starts first'
@@ -109,15 +114,11 @@ function describeRestart({ job, assumesNoDatabase, unless }: FailedRelease): str
  * For a cluster with agents, which cannot tell what has stopped a task: the services that stay down if Docker stops them
  * and they exit with 0. See `isStoppedServer`.
  */
-export function describeUnrestarted(
-  stack: StackDeclaration,
-  { services }: StackFile,
-): ReturnType<typeof describeReleases> {
+export function describeUnrestarted(stack: StackDeclaration, file: StackFile): ReturnType<typeof describeReleases> {
   const text = 'it may stay down after a restart of Docker: unless it is meant to finish, set restart: unless-stopped';
-  return Object.entries(services).flatMap(([key, service]) => {
-    const isExposed = stack.routes?.some((route) => route.service === key) || (service.ports ?? []).length > 0;
+  return Object.entries(file.services).flatMap(([key, service]) => {
     const { restart_policy: policy } = (service.deploy ?? {}) as Deploy;
-    return policy?.condition === 'on-failure' && !isExposed && !isJob(service) ? { key, text } : [];
+    return policy?.condition === 'on-failure' && !isExposedIn(file, key, stack) && !isJob(service) ? { key, text } : [];
   });
 }
 

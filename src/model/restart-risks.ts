@@ -67,6 +67,15 @@ export const isDeclaredCompatible = ({ labels }: Pick<Service, 'labels'>): boole
   labels[LABEL.backwardCompatible] === 'true';
 
 /**
+ * Whether a service that has never finished may still be a script, such as a new migration that is not declared as a
+ * job. Docker would not restart it after a clean exit, no client reaches it, and it has no database files.
+ */
+export function mayBeScript(service: Service, restartCondition: string, isExposed: boolean): boolean {
+  const { isJob, kinds } = userOf(service);
+  return !isJob && restartCondition !== 'any' && !isExposed && !Object.values(kinds).includes('exclusive');
+}
+
+/**
  * The services without which the named one may fail: those in its `depends_on`. Few files declare that for Swarm, so
  * the result also has the services with data, unless they depend on the named one. Excludes jobs.
  */

@@ -52,6 +52,9 @@ describe('a service of edition 2', () => {
   it('has no gap with dnsrr only if its clients resolve its name again', async () => {
     const { plan } = await rendered({ healthcheck, deploy: { endpoint_mode: 'dnsrr' } }, {}, nginx);
     expect(plan[0]).toMatch(/^web: no downtime only if nginx resolves .*resolver/);
+    const worker = { image: 'web', depends_on: ['web'] };
+    const routed = await rendered({ healthcheck, deploy: { endpoint_mode: 'dnsrr' } }, ROUTED, { worker });
+    expect(routed.plan[0]).toMatch(/^web: no downtime, because/);
   });
 
   const plain = (more: object) => ({ volumes, ...labelled({ ...PLAIN, ...more }) });
@@ -172,14 +175,34 @@ describe('the plan for a failed release', () => {
     expect(await lineOf(afterJob)).toMatch(/^worker: .*the previous version restarts/);
   });
 
+  const adding = (keys: object) => ({
+    old: { image: 'redis' },
+    migrate: { ...migrate, image: 'web:2' },
+    seed: { image: 'seed', ...keys },
+  });
   it.each<[string, object, object, RegExp]>([
     ['does not run the job', { image: 'web:2' }, { old: { image: 'redis' } }, /stays down .* may have migrated/],
     ['keeps the image', { command: ['serve'] }, { old: { image: 'redis' } }, /the previous version restarts$/],
+    ['adds what may be a script', { image: 'web:2' }, adding({}), /stays down .* new service seed may be a script/],
+    ['adds a server', { image: 'web:2' }, adding({ restart: 'unless-stopped' }), /restarts, assuming that job migrate/],
     ['removes a service', { command: ['serve'] }, {}, /restarts; after that, .* removes old/],
   ])('describes this release, which %s', async (_, keys, others, line) => {
     const before = await rendered(afterJob, fields, { db, migrate, old: { image: 'redis' } });
     const after = await rendered({ ...afterJob, ...keys }, fields, { db, migrate, ...others });
     expect(linesOf(describeReleases(after.entry, after.file, before.file))[0]).toMatch(line);
+  });
+
+  it('allows for a secret that an undone release has changed', async () => {
+    const [before, after] = await Promise.all([
+      rendered({ environment: { TOKEN: 'b' } }, fields),
+      rendered({ environment: { TOKEN: 'b' }, image: 'web:3' }, fields),
+    ]);
+    const lines = describeReleases(after.entry, after.file, before.file, {
+      finished: [],
+      down: [],
+      isRolledBack: true,
+    });
+    expect(linesOf(lines)).toEqual([expect.stringMatching(/unless the release that was undone changed/)]);
   });
 
   it('advises restart: for a service that agents could not tell from a script, until it has that', async () => {

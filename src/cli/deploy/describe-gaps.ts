@@ -1,7 +1,11 @@
 import { groupedBy } from '../../base/grouped-by.ts';
+import type { LiveStack } from '../../compose/failed-releases.ts';
+import type { StackFile } from '../../compose/stack-file.ts';
+import { isJob } from '../../compose/translate/update-order.ts';
 import { describeReleases, describeUnrestarted } from '../../compose/update-gaps.ts';
 import { traitsOf } from '../../model/provider-traits.ts';
 import { isSameJson } from '../../model/same-json.ts';
+import type { ServiceStatus } from '../../model/status/service-status.ts';
 import type { DeployPlan } from '../../operations/deploy/deploy-plan.ts';
 import type { StackPreview } from '../../operations/deploy/preview.ts';
 
@@ -13,8 +17,13 @@ export function describeGaps(
   { spec, status, stack, project, rendered, previous }: DeployPlan,
   preview: StackPreview | null,
 ): readonly string[] {
+  const { lateFailure, rollback } = status?.status.stacks?.find(({ name }) => name === stack.name) ?? {};
+  const live = {
+    ...idleServicesOf(stack.name, previous?.file, status?.status.services),
+    isRolledBack: Boolean(rollback),
+  };
   const describe: typeof describeReleases = (entry, file, before) => [
-    ...describeReleases(entry, file, before),
+    ...describeReleases(entry, file, before, live),
     ...(traitsOf(spec).isObservedThroughAgents ? describeUnrestarted(entry, file) : []),
   ];
   const known = previous && project.existing ? describe(project.existing, previous.file) : [];
@@ -23,7 +32,6 @@ export function describeGaps(
       preview?.changes.some(({ service, action }) => service === key && action === 'restart') ||
       !isSameJson(rendered.file.services[key] ?? null, previous?.file.services[key] ?? null),
   );
-  const { lateFailure } = status?.status.stacks?.find(({ name }) => name === stack.name) ?? {};
   const failed = lateFailure ? [`The previous release failed: ${lateFailure}`] : [];
   const news = describe(stack, rendered.file, previous?.file).filter(
     (line) => !known.some((other) => isSameJson(other, line)) || changed.includes(line.key),
@@ -34,4 +42,20 @@ export function describeGaps(
       ([text, all]) => `${all.map(({ key }) => key).join(', ')}: ${text}`,
     ),
   ];
+}
+
+/** The services that have replicas in the deployed file, but no running task. The status omits finished replicas. */
+function idleServicesOf(
+  stack: string,
+  deployed: StackFile | undefined,
+  reported: readonly ServiceStatus[] = [],
+): Pick<LiveStack, 'finished' | 'down'> {
+  const idle = Object.entries(deployed?.services ?? {}).flatMap(([key, service]) => {
+    const row = reported.find(({ name }) => name === `${stack}_${key}`);
+    return row?.running === 0 && service.deploy?.replicas !== 0 && !isJob(service) ? { ...row, key } : [];
+  });
+  return {
+    finished: idle.flatMap(({ key, declared }) => (declared === 0 ? key : [])),
+    down: idle.flatMap(({ key, cause }) => (cause ? key : [])),
+  };
 }

@@ -20,6 +20,10 @@ const MIN_RUN_MS = 60_000;
 const isRouted = ({ name }: ServiceView, stacks: Stacks): boolean =>
   stacks.some((stack) => stack.routes?.some(({ service }) => `${stack.name}_${service}` === name));
 
+/** Whether the service publishes a port, or is a route's target. */
+export const isExposed = (service: ServiceView, stacks: Stacks): boolean =>
+  (service.ports ?? []).length + service.hostPorts.length > 0 || isRouted(service, stacks);
+
 /** Counts the completed replicas of a route's target as given up. The reader of a swarm does not know the routes. */
 export function withRoutedServers(swarm: SwarmView, stacks: Stacks = []): SwarmView {
   const isAffected = (service: ServiceView) => service.deployment?.done && isRouted(service, stacks);
@@ -34,14 +38,13 @@ export function withRoutedServers(swarm: SwarmView, stacks: Stacks = []): SwarmV
 
 /** Whether replicas of the service have recently exited with 0, and each of them was certainly meant to keep running. */
 export function isStoppedServer(service: ServiceView, stacks: Stacks, now: number): boolean {
-  const { restart, restartMaxAttempts, ports = [], hostPorts } = service;
+  const { restart, restartMaxAttempts } = service;
   const { cleanExits = [], done } = service.deployment ?? {};
   if (cleanExits.length === 0 || done || restart !== 'on-failure' || restartMaxAttempts > 0) return false;
-  const isExposed = ports.length + hostPorts.length > 0 || isRouted(service, stacks);
   const hasDatabaseFiles = Object.values(userOf(service).kinds).includes('exclusive');
   const wasServer = ({ isInterrupted, ranMs, hasContainer }: CleanExit): boolean =>
     isInterrupted ||
-    (isExposed && ranMs >= MIN_RUN_MS) ||
+    (isExposed(service, stacks) && ranMs >= MIN_RUN_MS) ||
     (hasDatabaseFiles && hasContainer === true && ranMs > MAX_ONE_SHOT_MS);
   return cleanExits.every(wasServer) && cleanExits.some(({ at }) => now - at < MAX_EXIT_AGE_MS);
 }

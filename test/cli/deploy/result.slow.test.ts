@@ -42,6 +42,26 @@ describe('the result of skep deploy', () => {
     expect([again.code, again.output]).toEqual([1, expect.stringContaining('The previous release failed: tasks of')]);
   });
 
+  it('predicts a failure from what runs: a script that has finished, and a version that is down', async () => {
+    const labels = { 'skep.backward-compatible': 'true' };
+    const filesOf = (tag: string, script: string) => ({
+      'compose.yaml': JSON.stringify({
+        services: {
+          web: { image: `web:${tag}`, environment: { DB_HOST: 'rds' }, deploy: { labels } },
+          seed: { image: 'seed:finishes-1s', command: [script] },
+        },
+      }),
+    });
+    const { deploy, put } = await aProjectWithController(filesOf('1', 'a'));
+    await deploy();
+    await put('My.Shop', filesOf('fails', 'b'));
+    const { output } = await deploy();
+    expect(output).toMatch(/web: .*stays down .* does not wait for job seed/);
+    expect(output).not.toMatch(/seed: .*the previous version restarts/);
+    await put('My.Shop', filesOf('3', 'b'));
+    expect((await deploy()).output).toMatch(/web: .*stays down .* its present version is not running/);
+  });
+
   it('names the services that restart and why, without values, and only new ports and warnings', async () => {
     const loopback = '  db: {image: db, ports: ["127.0.0.1:5432:5432", "90:90"]}\n';
     const { deploy, put } = await aProjectWithController({

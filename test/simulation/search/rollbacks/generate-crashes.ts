@@ -25,6 +25,8 @@ interface Project {
   readonly migration: 'job' | 'start' | 'assets' | 'later job';
   /** The image of a script without `restart:`. */
   readonly seed: string | null;
+  /** The second release adds a slow script that converts the database and is no job, and the third changes it. */
+  readonly hasBackfill: boolean;
 }
 
 interface Release {
@@ -38,7 +40,7 @@ interface Release {
 /** `uses` fails on a newer schema. `converts` also writes one. `expands` writes one that the running version can use. */
 export type Effect = 'uses' | 'converts' | 'expands';
 
-function render({ database, migration, seed }: Project, { revision, web, worker, wiki }: Release): string {
+function render({ database, migration, seed, hasBackfill }: Project, { revision, web, worker, wiki }: Release): string {
   const deploy = { restart_policy: { condition: 'on-failure' } };
   const withVolume = (source: string, target: string, isReadOnly?: true) => ({
     volumes: [{ type: 'volume', source, target, read_only: isReadOnly }],
@@ -67,6 +69,7 @@ function render({ database, migration, seed }: Project, { revision, web, worker,
     worker: program('worker', worker, 'uses', needs),
     ...(migration === 'later job' && { contract: job('contract', 'ok', 'converts', ['web']) }),
     ...(seed && { seed: { image: seed, deploy } }),
+    ...(hasBackfill && revision > 1 && { backfill: program('backfill', 'finishes-45s', 'converts', onDb) }),
     ...(wiki && {
       wiki: {
         ...{ image: `wiki-${revision}:${wiki.tag}`, ...withVolume('wiki', '/files', wiki.isReadOnly) },
@@ -82,7 +85,8 @@ export function generateCrashScenario(seed: number): Scenario {
   const database = pick(['postgres', 'postgres', 'unlisted', 'external', 'none', 'none'] as const);
   const drawn = pick(['job', 'job', 'start', 'assets', 'later job'] as const);
   const migration = database === 'none' || (drawn === 'assets' && database !== 'postgres') ? 'start' : drawn;
-  const project = { database, migration, seed: pick([null, 'postgres:finishes-1s', 'seed:finishes-60s']) };
+  const hasBackfill = migration === 'job' && chance(0.3);
+  const project = { database, migration, hasBackfill, seed: pick([null, 'postgres:finishes-1s', 'seed:finishes-60s']) };
   const shop = { name: 'shop', format: 'Compose', edition: 2, onFailure: 'Rollback', timeout: '1m' };
   const documentOf = (release: Release): string =>
     JSON.stringify({

@@ -77,7 +77,11 @@ export const lateOutcomes: Invariant = (trace) =>
       return hasReturned && isAlone && !isDelayed ? violation('is undone for a crash after the watch') : [];
     }
     const key = service.name.slice('shop_'.length);
-    const { early, late } = failedReleaseOf(key, file, entry, renderedOf('shop', earlier.compose).file);
+    const finished = servicesIn(worldAt(trace, editedAt - 1)).flatMap((other) =>
+      ownExitOf(other)?.code === 0 ? other.name.slice('shop_'.length) : [],
+    );
+    const live = { finished, down: [], isRolledBack: false };
+    const { early, late } = failedReleaseOf(key, file, entry, renderedOf('shop', earlier.compose).file, live);
     const predicted = exit.afterMs < 5_000 ? early : late;
     // A job that never starts, and a removal that never happens, prevent nothing. Nor need a rollback be predicted.
     const isComplete = record?.releases?.[0]?.hash === desired.hash && !record.rollback;

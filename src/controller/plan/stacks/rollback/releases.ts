@@ -91,6 +91,8 @@ export function withEventsSince({ desired, liveServices }: StackSituation, recor
     const isRunning = release.hash === desired.hash && record.hash === desired.hash;
     const next = {
       ...rest,
+      // A slow script was still running when the release became healthy.
+      jobs: [...new Set([...release.jobs, ...running.filter(hasRunOnce).map(({ name }) => name)])],
       ...((knownImages || running.length > 0) && { images }),
       ...(!isRunning && jobsSince.length > 0 && { jobsSince }),
       ...(!isRunning && Object.keys(backups).length > 0 && { backups }),

@@ -19,6 +19,7 @@ import { migrationWaitOf } from '../health/slow-starts.ts';
 import {
   attemptOf,
   hasDesiredVersion,
+  hasSafeDefaults,
   isRetryRequested,
   remainingBackoffMs,
   STACK_RECHECK_MS,
@@ -26,6 +27,7 @@ import {
   type StackSituation,
 } from '../stack-plan.ts';
 import { releasesOf, withReleases } from './release-list.ts';
+import { changedSince } from './releases.ts';
 import { unpassedChecksOf } from './rollback-routes.ts';
 import { cancelStepsOf } from './rollback-targets.ts';
 import { failureOf, mayWithdraw, type Recorded, withoutReplacedVersions } from './withdrawable.ts';
@@ -60,7 +62,7 @@ export function withWithdrawals(
   if (running) return { ...withdrawing(running, stack, previous), awaitsWithdrawal: true, nextRecord: previous };
   const isSuperseded = previous.deployment?.hash !== stack.desired.hash;
   const record = isSuperseded
-    ? withoutWithdrawnRelease(previous)
+    ? withoutFailedRelease(stack, previous)
     : (isRetryRequested(previous, stack) && withWithdrawalsRetried(stack, previous)) || previous;
   const plan = advance(stack, record);
   return isRecorded(plan) ? withNextWithdrawal(stack, record, withWithdrawn(stack, plan)) : plan;
@@ -116,18 +118,18 @@ export function withWithdrawalsRetried(stack: StackSituation, record: StackRecor
   const attempt = attemptOf(stack, record) ?? { hash: stack.desired.hash };
   // Docker still lists the crashed tasks of the last attempt, which must not count against this one.
   const reopened = { ...deployment, phase: 'submit', startedAt: stack.situation.now } as const;
-  return { ...withoutWithdrawnRelease(record), hash: '', isClean: false, attempt, deployment: reopened };
+  return { ...withoutFailedRelease(stack, record), hash: '', isClean: false, attempt, deployment: reopened };
 }
 
 /**
- * Drops the release from which a service was withdrawn during its watch. If its files are deployed again, they would
- * otherwise count as a repair, which gets no watch and stays Failed.
+ * Drops the release of the current files if it failed during its watch, and services have left it since. Deploying them
+ * again would otherwise count as a repair, which gets no watch and stays Failed. For other files the release stays,
+ * because a revert to the one before it would then count as a repair.
  */
-function withoutWithdrawnRelease(record: StackRecord): StackRecord {
-  const { hash, services = {} } = record.deployment ?? {};
+function withoutFailedRelease(stack: StackSituation, record: StackRecord): StackRecord {
   const [latest, ...earlier] = releasesOf(record);
-  const isWithdrawn = latest?.hash === hash && Object.values(services).some(({ withdrawal }) => withdrawal);
-  return isWithdrawn && latest?.failure !== undefined ? withReleases(record, earlier) : record;
+  if (!hasSafeDefaults(stack) || latest?.hash !== stack.desired.hash || latest.failure === undefined) return record;
+  return changedSince(latest, stack.liveServices).length > 0 ? withReleases(record, earlier) : record;
 }
 
 /**

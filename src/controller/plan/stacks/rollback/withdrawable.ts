@@ -2,7 +2,8 @@ import { durationMs } from '../../../../model/cluster-spec/duration.ts';
 import { userOf } from '../../../../model/data/data-users.ts';
 import { type DeploymentRecord, mapChanges, type ServiceChangeRecord } from '../../../../model/deployment.ts';
 import { withDigest } from '../../../../model/image-reference.ts';
-import { versionedMountsOf } from '../../../../model/restart-risks.ts';
+import { mayBeScript, versionedMountsOf } from '../../../../model/restart-risks.ts';
+import { isExposed } from '../../../../model/service/stopped-server.ts';
 import type { StackRecord } from '../../../../model/stack-record.ts';
 import { LABEL } from '../../../../model/swarm/labels.ts';
 import type { ServiceView } from '../../../../model/swarm/swarm-view.ts';
@@ -77,6 +78,20 @@ function hasItsOldTasks(service: ServiceView, { servingState }: ServiceChangeRec
 }
 
 /**
+ * Whether a changed service has finished, now or in an earlier release, or may yet do so: it is never restarted, or no
+ * earlier version has shown that it keeps running.
+ */
+function countsAsScript(service: ServiceView, { declared }: StackSituation, record: Recorded): boolean {
+  const { name, restart } = service;
+  const releases = releasesOf(record);
+  if (hasRunOnce(service) || releases.some(({ jobs }) => jobs.includes(name))) return true;
+  const { isNew, servingState } = record.deployment.services[name] ?? {};
+  const isReleased = releases.some(({ hash, services }) => hash !== record.deployment.hash && name in services);
+  const hasKeptRunning = !isNew && (servingState?.mayRestart || isReleased);
+  return (restart === 'none' || !hasKeptRunning) && mayBeScript(service, restart, isExposed(service, [declared]));
+}
+
+/**
  * Whether the service can safely return to its previous version. It can if the old tasks still serve. Restarting that
  * version also needs `onFailure: Rollback`, and no risk to a mount, a database or a secret.
  */
@@ -93,9 +108,7 @@ export function mayWithdraw(service: ServiceView, stack: StackSituation, record:
   const startedJobs = stack.liveServices.flatMap((other) => {
     const { job } = record.deployment.services[other.name] ?? {};
     const isChanged = other.name in record.deployment.services && hasDesiredVersion(other, stack);
-    // A script that is still running, or has failed, is known from an earlier release.
-    const isScript = hasRunOnce(other) || releasesOf(record).some(({ jobs }) => jobs.includes(other.name));
-    return job || (isChanged && isScript) ? other.name : [];
+    return job || (isChanged && other.name !== name && countsAsScript(other, stack, record)) ? other.name : [];
   });
   const hasNewImage = oldImage !== withDigest(image, deployment?.spec?.digest);
   const risks = restartRisksIn(name, change.serving ?? '', stack, { hasNewImage, startedJobs, completedJobs });

@@ -1,4 +1,5 @@
 import { describe, expect, it } from 'vitest';
+import { readServiceDetails } from '../../../../../src/operations/services/details.ts';
 import { startServiceUpdate } from '../../../../../src/providers/simulated/updates.ts';
 import { migration } from '../release-cluster.ts';
 import { aSingleServer, POSTGRES as db } from '../single-server.ts';
@@ -63,6 +64,18 @@ describe('a version that crashes after its stack was healthy', () => {
     expect(cluster.stack()?.state).toBe('Held');
   });
 
+  it('returns beside a new worker that has restart: unless-stopped, and a revert is watched like any release', async () => {
+    const cluster = await aSingleServer(project('1'));
+    await cluster.deploy(
+      project('2', 'crashes-20s', '2', { mail: { image: 'mail:1', restart: 'unless-stopped' } }),
+      80_000,
+    );
+    expect(await cluster.imageOf('web')).toBe('web:1');
+    await cluster.clock.step(300_000);
+    await cluster.deploy(project('1'), 30_000);
+    expect(cluster.stack()).toMatchObject({ state: 'Healthy', deployment: { phase: 'watch' } });
+  });
+
   const script = (version: string) => ({ seed: { image: 'seed:finishes-1s', command: [version] } });
   const later = (tag: string) => ({ drop: migration(tag, { depends_on: ['web'] }) });
   it.each<[string, object, object, object?]>([
@@ -70,6 +83,12 @@ describe('a version that crashes after its stack was healthy', () => {
     ['a job has run after it', later('1'), later('2')],
     ['a changed script has run', script('1'), script('2')],
     ['a changed script is still running', script('1'), { seed: { image: 'seed:finishes-200s' } }],
+    ['a new script is still running', {}, { seed: { image: 'seed:finishes-200s' } }],
+    [
+      'a changed script is still running, and had finished only after its last release was healthy',
+      { seed: { image: 'seed:finishes-40s' } },
+      { seed: { image: 'seed:finishes-200s' } },
+    ],
     ['its job has no access to the database', { migrate: migration('1') }, { migrate: migration('2') }],
     ['the release has removed a service', { old: { image: 'old:1' } }, {}],
   ])('stays if %s', async (_, before, after, fields) => {
@@ -121,6 +140,11 @@ describe('a good version in its watch', () => {
     expect((await cluster.service('shop_web')).deployment?.crashedAt).toHaveLength(2);
     expect(cluster.stack()).toMatchObject({ state: 'Healthy', deployment: { phase: 'watch', result: 'Succeeded' } });
     expect(cluster.status().services?.filter(({ cause }) => cause)).toEqual([]);
+    const explain = () => readServiceDetails(cluster.access(), 'shop_web', cluster.signal);
+    expect(await explain()).toMatchObject({ health: 'Healthy', cause: null });
+    await cluster.exit('web', 1);
+    await cluster.clock.step(10_000);
+    expect(await explain(), 'a crash that the controller has not seen yet').toMatchObject({ health: 'Failing' });
   });
 
   it('is not blamed if the node with its data has left the swarm', async () => {
