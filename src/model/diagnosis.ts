@@ -62,6 +62,12 @@ export const withDetails = <T extends Diagnosis>(diagnosis: T, ...details: reado
   details: [...(diagnosis.details ?? []), ...details],
 });
 
+/** Puts words before the cause, such as its subject. */
+export const withContext = (prefix: string, diagnosis: Diagnosis): Diagnosis => ({
+  ...diagnosis,
+  cause: prefix + diagnosis.cause,
+});
+
 export const withNextSteps = <T extends Diagnosis>(diagnosis: T, ...advice: readonly Advice[]): T => ({
   ...diagnosis,
   nextSteps: safestFirst(...(diagnosis.nextSteps ?? []), ...advice),

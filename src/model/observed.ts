@@ -1,7 +1,7 @@
 import type { Result } from '../base/result.ts';
 import type { StackSummary } from './cloudformation/stack-details.ts';
 import type { ObservedData } from './data/data-work.ts';
-import type { NextStep } from './diagnosis.ts';
+import type { Diagnosis, NextStep } from './diagnosis.ts';
 import type { DiskUse } from './hosts/disk-use.ts';
 import type { HostCondition } from './hosts/host-conditions.ts';
 import type { HostCapacity } from './hosts/host-facts.ts';
@@ -218,6 +218,8 @@ export interface RefusedMachine {
   readonly id: MachineId;
   /** The reason, and what the operator can do. */
   readonly why: string;
+  /** The parts of `why`, if its advice has a command. */
+  readonly diagnosis?: Diagnosis;
   /** Set if the machine was refused because it is a manager of this swarm, which no skep manages yet. */
   readonly unkept?: SwarmId;
 }

@@ -1,5 +1,5 @@
 import type { BackupState } from './data/backups.ts';
-import type { NextStep } from './diagnosis.ts';
+import type { Diagnosis, NextStep } from './diagnosis.ts';
 import type { Hold } from './hold.ts';
 import type { JobState } from './jobs/job.ts';
 import type { NetworkFault } from './network.ts';
@@ -73,6 +73,8 @@ export interface Wait {
   readonly recheckMs: number;
   /** Set if the cluster is deleted after this wait: the time, in ms since the epoch. */
   readonly deletesAt?: number;
+  /** The parts of `what`, if it has advice. */
+  readonly diagnosis?: Diagnosis;
 }
 
 export interface Difference {

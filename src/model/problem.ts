@@ -1,4 +1,5 @@
 import { fail, type Result } from '../base/result.ts';
+import { type Diagnosis, sentenceOf } from './diagnosis.ts';
 import type { UnreachableCause } from './hosts/unreachable-cause.ts';
 
 /** Every failure that a provider or swarm can return. Providers use `unreachable` for anything not covered. */
@@ -33,16 +34,26 @@ export type Problem =
   | { readonly kind: 'unreadable'; readonly what: string; readonly detail: string }
   /**
    * The request was understood and rejected. Retrying does not help until `field` (a spec path) or something external
-   * changes.
+   * changes. `diagnosis`: the parts of `detail`, if it has advice.
    */
-  | { readonly kind: 'refused'; readonly field: string | null; readonly detail: string };
+  | {
+      readonly kind: 'refused';
+      readonly field: string | null;
+      readonly detail: string;
+      readonly diagnosis?: Diagnosis;
+    };
 
 /** The return type of provider and swarm calls. */
 export type AsyncResult<T = void> = Promise<Result<T, Problem>>;
 
 /** @param field see `Problem` */
-export const refused = (detail: string, field: string | null = null): Result<never, Problem> =>
-  fail({ kind: 'refused', field, detail });
+export const refusalProblem = (why: string | Diagnosis, field: string | null): Problem =>
+  typeof why === 'string'
+    ? { kind: 'refused', field, detail: why }
+    : { kind: 'refused', field, detail: sentenceOf(why), diagnosis: why };
+
+export const refused = (why: string | Diagnosis, field: string | null = null): Result<never, Problem> =>
+  fail(refusalProblem(why, field));
 
 export type Retry =
   | { readonly when: 'now' }

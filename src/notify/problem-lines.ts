@@ -1,8 +1,8 @@
 import { SKEP } from '../model/commands.ts';
 import { clusterUrl, type FleetName } from '../model/fleet-name.ts';
-import { MAX_DETAIL_LENGTH } from '../model/problems/alert-policy.ts';
 import { catalogRowOf, labelOf, STACKS_NOT_READY } from '../model/problems/catalog.ts';
 import { AWAITING_CONFIRMATION } from '../model/problems/node-problems.ts';
+import { MAX_DETAIL_LENGTH } from '../model/problems/steps-that-fit.ts';
 import type { Subject } from '../model/problems/subject.ts';
 import { nameInMessages } from '../model/status/alert-wording.ts';
 import type { AlertWording } from '../model/status/fleet-status.ts';

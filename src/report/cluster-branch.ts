@@ -212,21 +212,24 @@ const SINGULAR = { rows: 'row', files: 'file' } as const;
 
 /** Backup problems and services without backups are shown as notices instead. */
 const backupBranches = ({ backups = [] }: ClusterStatus, formatTime: (timestamp: number) => string): Branch[] =>
-  backups.flatMap(({ service, state, because, lastGoodAt, bytes, restore, restoreTestFailed }) => {
-    if (state === 'None') return [];
-    const { sign, tone } = styleOfBackup(state === 'Good' && restoreTestFailed !== undefined ? 'Unproved' : state);
-    const last = lastGoodAt === null ? [] : [`${formatTime(Date.parse(lastGoodAt))}, ${formatByteSize(bytes ?? 0)}`];
-    const reason = state === 'Old' || state === 'Shrank' || state === 'Unproved' ? '' : because;
-    const counted =
-      restore && `${restore.count.toLocaleString('en')} ${restore.count === 1 ? SINGULAR[restore.of] : restore.of}`;
-    const restoreTest = restore ? [`restore test passed ${formatTime(Date.parse(restore.at))}, ${counted}`] : [];
-    return branch(
-      sign,
-      `backup ${service}`,
-      [...last, ...restoreTest, reason].filter((part) => part !== '').join('; '),
-      tone,
-    );
-  });
+  backups.flatMap(
+    ({ service, state, because, cause = because, nextSteps, lastGoodAt, bytes, restore, restoreTestFailed }) => {
+      if (state === 'None') return [];
+      const { sign, tone } = styleOfBackup(state === 'Good' && restoreTestFailed !== undefined ? 'Unproved' : state);
+      const last = lastGoodAt === null ? [] : [`${formatTime(Date.parse(lastGoodAt))}, ${formatByteSize(bytes ?? 0)}`];
+      const reason = state === 'Old' || state === 'Shrank' || state === 'Unproved' ? '' : cause;
+      const counted =
+        restore && `${restore.count.toLocaleString('en')} ${restore.count === 1 ? SINGULAR[restore.of] : restore.of}`;
+      const restoreTest = restore ? [`restore test passed ${formatTime(Date.parse(restore.at))}, ${counted}`] : [];
+      return branch(
+        sign,
+        `backup ${service}`,
+        [...last, ...restoreTest, reason].filter((part) => part !== '').join('; '),
+        tone,
+        stepBranches('to resolve:', nextSteps),
+      );
+    },
+  );
 
 /** The move of a service and its data to another node. */
 export const moveBranches = ({ move }: ClusterStatus): Branch[] => {

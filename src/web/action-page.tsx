@@ -3,7 +3,6 @@ import type { StatusFile } from '../model/status/status.ts';
 import {
   type ActionKind,
   cautionsOf,
-  confirmationOf,
   isActionApplicable,
   releasedBy,
   retrySubjectOf,
@@ -16,6 +15,7 @@ import { badgeOfStatus } from './badge.ts';
 import { actionPath, asFullSentence } from './hold-card.tsx';
 import { Code } from './next-steps.tsx';
 import { Badge, Frame } from './parts.tsx';
+import { confirmationOf } from './shown-holds.ts';
 import { Timed } from './time.tsx';
 
 interface ActionPageProps {

@@ -1,5 +1,4 @@
 import { SKEP } from '../model/commands.ts';
-import { clearedBy, type NextStep, sentenceOf } from '../model/diagnosis.ts';
 import { HOLD_RELEASE_INTENTS, type HoldReleaseIntent, isSwarmWideHold } from '../model/hold.ts';
 import { usesExistingMachines } from '../model/provider-traits.ts';
 import type { Intent } from '../model/record.ts';
@@ -11,6 +10,7 @@ import type { ClusterStatus, StatusFile } from '../model/status/status.ts';
 import { describeDeletionImpact } from '../report/deletion-impact.ts';
 import { canRollBack, describeLastHealthy, revertAdvice, type StackStatus } from '../report/releases.ts';
 import { describeChanges, describeJobsSince, describeRisks } from '../report/rollback-preview.ts';
+import { isButtonDestructive, type ShownHold, shownHoldsOf } from './shown-holds.ts';
 
 /**
  * The actions available in the web UI. Recovery, backups, reboots and scaling need more than a click, so they are
@@ -20,38 +20,6 @@ export type ActionKind = Exclude<
   Intent['kind'],
   'recover' | 'backup' | 'scale' | 'reboot' | 'save' | 'restore' | 'move'
 >;
-type StatusHold = ClusterStatus['holds'][number];
-
-/** A hold of the cluster, or a held stack. */
-export interface ShownHold extends Omit<StatusHold, 'reason'> {
-  readonly reason: StatusHold['reason'] | 'StackHeld';
-  /** True if its confirmation upgrades a database. */
-  readonly isUpgrade?: boolean;
-}
-
-export const shownHoldsOf = ({ holds, stacks = [] }: ClusterStatus): readonly ShownHold[] => [
-  ...holds,
-  ...stacks.filter(({ state }) => state === 'Held').map(holdOfStack),
-];
-
-function holdOfStack(stack: StackStatus): ShownHold {
-  const { name, since, because, cause = because, details, nextSteps, change, alternativeChange } = stack;
-  return {
-    reason: 'StackHeld',
-    what: `stack ${name}`,
-    why: sentenceOf({ cause, details }),
-    since,
-    ...clearedBy(...(nextSteps ?? [])),
-    // Without steps, it is unknown whether the confirmation loses data.
-    ...(change && nextSteps && { change, ask: 'confirm-change', isUpgrade: alternativeChange !== undefined }),
-  };
-}
-
-/** The step that the hold's confirmation button performs. A confirmation's command ends with its digest. */
-export const confirmationOf = ({ ask, change, nextSteps }: ShownHold): NextStep | undefined =>
-  nextSteps?.find(({ command, losesData }) => (ask === 'confirm' ? losesData : change && command?.endsWith(change)));
-
-export const isButtonDestructive = (hold: ShownHold): boolean => confirmationOf(hold)?.losesData === true;
 
 interface WebAction {
   /** The button label. */
@@ -121,8 +89,9 @@ export const WEB_ACTIONS: { readonly [K in ActionKind]: WebAction } = {
         return [
           `skep deploys the same files of stack ${stack.name} again, for the services and jobs that have failed.`,
         ];
-      return retrySubjectOf(status)
-        ? [`skep ${CLUSTER_RETRIES.nodes}.`]
+      const subject = retrySubjectOf(status, change);
+      return subject === 'nodes' || subject === 'rollout'
+        ? [`skep ${CLUSTER_RETRIES[subject]}.`]
         : [
             'skep retries everything that has failed in the cluster.',
             ...RETRY_EFFECTS.map(([, text]) => `It ${text}.`),
@@ -199,15 +168,16 @@ export const stackRetryOf = (status: ClusterStatus, { name, isRetryable }: Stack
 export const stackToRetry = (status: ClusterStatus, change?: string): StackStatus | undefined =>
   status.stacks?.find((stack) => change !== undefined && stackRetryOf(status, stack) === change);
 
-/** The holds that offer a retry are all about nodes, and their button retries nothing else. */
+/** The button of a hold retries nothing else. A hold that names no subject is about nodes. */
 export function retrySubjectOf(status: ClusterStatus, change?: string): RetrySubject | undefined {
   const stack = stackToRetry(status, change);
   if (stack) return stackRetryOf(status, stack);
+  if (change === 'rollout') return releasedBy('retry', status, change).length > 0 ? change : undefined;
   return acceptsScopedRequests(status) && status.holds.some(({ ask }) => ask === 'retry') ? 'nodes' : undefined;
 }
 
 /** Whether releasing the hold takes the cluster over from another controller. */
-const isTakeover = ({ reason, ask }: StatusHold): boolean =>
+const isTakeover = ({ reason, ask }: ShownHold): boolean =>
   ['NewerWriter', 'ManagedElsewhere'].includes(reason) && ask === 'resume';
 
 export const isActionKind = (kind: string): kind is ActionKind => Object.hasOwn(WEB_ACTIONS, kind);
@@ -216,9 +186,9 @@ const isRelease = (kind: ActionKind): kind is HoldReleaseIntent =>
 
 /** The holds that this request would release. */
 export const releasedBy = (kind: ActionKind, status: ClusterStatus, change?: string): readonly ShownHold[] =>
-  stackToRetry(status, change)
-    ? []
-    : shownHoldsOf(status).filter((hold) => hold.ask === kind && (kind !== 'confirm-change' || hold.change === change));
+  shownHoldsOf(status).filter(
+    (hold) => hold.ask === kind && (hold.change === change || (kind !== 'confirm-change' && kind !== 'retry')),
+  );
 
 /** Whether the request starts the cluster's deletion grace period. */
 export const startsDeletion = (kind: ActionKind, { status }: StatusFile): boolean =>
@@ -244,9 +214,11 @@ export function otherActions({ phase, holds, nodes, lastProblem }: ClusterStatus
   ];
 }
 
+const isRetrySubject = (change = ''): boolean => change === 'rollout' || change.startsWith('stack/');
+
 /** Whether the action still has something to release. Other actions, except a rollback, are always allowed. */
 export const isActionApplicable = (kind: ActionKind, status: ClusterStatus, change?: string): boolean =>
   (kind === 'rollback' ? stackToRollBack(status, change) !== undefined : !isRelease(kind)) ||
-  (kind === 'retry' && (!change?.startsWith('stack/') || stackToRetry(status, change) !== undefined)) ||
+  (kind === 'retry' && (!isRetrySubject(change) || retrySubjectOf(status, change) === change)) ||
   (kind === 'confirm' && status.deletesAt !== undefined) ||
   (kind !== 'retry' && releasedBy(kind, status, change).length > 0);

@@ -14,6 +14,7 @@ import { ActionLink, capitalizeSentence, HoldCard } from './hold-card.tsx';
 import { Badge, Branches, Frame, Progress, type Viewer } from './parts.tsx';
 import { PendingDeletion, PendingDeletionBadge } from './pending-deletion.tsx';
 import type { SearchHit } from './search.ts';
+import { shownHoldsOf } from './shown-holds.ts';
 import { Time, Timed } from './time.tsx';
 
 export type FleetRow = IndexFile['clusters'][number];
@@ -197,13 +198,13 @@ const ClusterCard = ({
       </p>
     )}
     {file && describeLostQuorum(file.status) !== null && <p>{describeLostQuorum(file.status)}</p>}
-    {row.problem && row.phase !== 'Ready' && stateOf(row) !== 'QuorumLost' && (
-      <p>{capitalizeSentence(row.problem.message)}</p>
-    )}
+    {row.problem && !isProblemShownBelow(row, file) && <p>{capitalizeSentence(row.problem.message)}</p>}
     {row.deletesAt ? (
       <PendingDeletion name={row.name} at={row.deletesAt} why={untimedMessageOf(row)} viewer={viewer} />
-    ) : file && file.status.holds.length > 0 ? (
-      file.status.holds.slice(0, 3).map((hold) => <HoldCard name={row.name} hold={hold} viewer={viewer} isShort />)
+    ) : file && shownHoldsOf(file.status).length > 0 ? (
+      shownHoldsOf(file.status)
+        .slice(0, 3)
+        .map((hold) => <HoldCard name={row.name} hold={hold} viewer={viewer} isShort />)
     ) : row.phase === 'Updating' && row.outdated ? null : (
       <p>
         <Timed text={capitalizeSentence(untimedMessageOf(row))} />
@@ -216,6 +217,11 @@ const ClusterCard = ({
     )}
   </article>
 );
+
+/** The message of a Ready cluster is its problem, unless a held stack takes the place of that message. */
+const isProblemShownBelow = (row: FleetRow, file: StatusFile | undefined): boolean =>
+  stateOf(row) === 'QuorumLost' ||
+  (file && shownHoldsOf(file.status).length > 0 ? row.problem?.reason === 'StackHeld' : row.phase === 'Ready');
 
 /** The number of search matches shown per cluster. */
 const MAX_SHOWN_HITS = 3;

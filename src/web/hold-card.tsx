@@ -1,9 +1,10 @@
 import { stepsOrText } from '../model/diagnosis.ts';
 import { span } from '../report/time.ts';
-import { type ActionKind, isButtonDestructive, type ShownHold, WEB_ACTIONS } from './actions.ts';
+import { type ActionKind, WEB_ACTIONS } from './actions.ts';
 import { HoldHelp } from './hold-help.tsx';
 import { Steps } from './next-steps.tsx';
 import type { Viewer } from './parts.tsx';
+import { isButtonDestructive, type ShownHold } from './shown-holds.ts';
 import { Timed } from './time.tsx';
 
 interface HoldProps {
@@ -40,6 +41,11 @@ export const HoldCard = ({ name, hold, viewer, isShort = false }: HoldProps) => 
             <Timed text={asFullSentence(hold.why)} />
           </p>
         )}
+        {hold.failedStacks?.map((stack) => (
+          <p>
+            <a href={`clusters/${name}/cloudformation/${stack}`}>See the parameters and events of {stack}</a>
+          </p>
+        ))}
         <Steps
           of={stepsOrText(hold.nextSteps, hold.release)}
           label={hold.reason === 'Paused' ? 'To resume:' : 'Remediation:'}

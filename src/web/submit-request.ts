@@ -1,7 +1,7 @@
 import { sha256 } from '../model/hash.ts';
 import type { ClusterName } from '../model/ids.ts';
 import type { StatusFile } from '../model/status/status.ts';
-import { type ActionKind, cautionsOf, releasedBy, stackToRetry } from './actions.ts';
+import { type ActionKind, cautionsOf, releasedBy, retrySubjectOf } from './actions.ts';
 import type { WebDependencies } from './dependencies.ts';
 
 /** An operator's request. */
@@ -33,7 +33,7 @@ export async function submitRequest(
     at: dependencies.clock.now(),
     ...(isRolloutRequest && { specHash: status.specHash }),
     ...(change !== undefined &&
-      (request.kind === 'retry' && stackToRetry(status, change) ? { subject: change } : { change })),
+      (request.kind === 'retry' && retrySubjectOf(status, change) === change ? { subject: change } : { change })),
   };
   await dependencies.queueIntent({ cluster: metadata.name as ClusterName, intent });
 }

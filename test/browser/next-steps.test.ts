@@ -2,7 +2,16 @@ import { join } from 'node:path';
 import { expect, it, onTestFinished } from 'vitest';
 import { openWeb } from '../../src/web/open-web.ts';
 import { launchBrowser, openPage, violationsOf } from '../support/browser.ts';
-import { aDataHold, aHeldUpgrade, aLostDatabaseNode, aWithdrawnRelease } from '../web/support/situations.ts';
+import { aFailedAwsUpdate } from '../web/support/failed-aws-update.ts';
+import {
+  aCrashingService,
+  aDataHold,
+  aHeldUpgrade,
+  aLostDatabaseNode,
+  aPlainUpgrade,
+  aSiteThatIsDown,
+  aWithdrawnRelease,
+} from '../web/support/situations.ts';
 import { TOKENS } from '../web/support/web-harness.ts';
 
 /** A directory for pictures of the pages. `withdrawn-release-1366.png` is docs/guides/web.png. */
@@ -36,6 +45,20 @@ it.each([
     buttons: ['Upgrade the database'],
     collapsed: '--as-is',
   },
+  { name: 'plain-upgrade', create: aPlainUpgrade, buttons: [] },
+  {
+    name: 'crashing-service',
+    create: aCrashingService,
+    first: /^Next step:\s+read the last log lines/,
+    buttons: ['Roll back shop', 'Retry'],
+  },
+  { name: 'site-down', create: aSiteThatIsDown, first: /^Next step:\s+read the log/, buttons: [] },
+  {
+    name: 'failed-aws-update',
+    create: aFailedAwsUpdate,
+    first: /^Remediation:\s+if the spec is the cause, correct it/,
+    buttons: ['Retry'],
+  },
 ])('the page of a $name offers the safe action first', async ({ name, create, first, buttons, collapsed }) => {
   const server = await openWeb({ host: '127.0.0.1', port: 0 }, (await create()).web.needs, 'ada');
   // The virtual clock waits for child processes, so no browser may run while a situation is created.
@@ -50,10 +73,11 @@ it.each([
   for (const width of [1_366, 390]) {
     await page.setViewportSize({ width, height: 900 });
     if (PICTURES) await page.screenshot({ path: join(PICTURES, `${name}-${width}.png`) });
-    expect((await steps.boundingBox())?.y).toBeLessThan(800);
+    if (first) expect((await steps.boundingBox())?.y).toBeLessThan(800);
     expect(await page.evaluate('document.documentElement.scrollWidth')).toBe(width);
   }
-  expect(await steps.textContent()).toMatch(first);
+  if (first) expect(await steps.textContent()).toMatch(first);
+  else expect(await steps.isVisible()).toBe(false);
   const labels = await page.locator('main > :not(.title) a.button:visible').allTextContents();
   expect(labels.map((label) => label.split('…')[0])).toEqual(buttons);
   if (collapsed) {

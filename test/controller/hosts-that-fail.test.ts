@@ -202,7 +202,7 @@ describe('a host owned by someone else', () => {
     [
       'claimed for another cluster',
       { engine: IN_NONE, claim },
-      'another skep (owner you) manages it as cluster theirs. If that skep is yours, in another directory or on another computer, stop it and run this one as skep run --owner you',
+      'another skep (owner you) manages it as cluster theirs -> if that skep is yours, in another directory or on another computer, stop it and run this one as skep run --owner you',
     ],
     ['in another swarm', elsewhere, 'it is in another swarm, and skep only adds servers that are not in a swarm'],
     [
@@ -235,9 +235,8 @@ it('the plan reports a swarm that was not adopted before anything is written', (
   const facts = { owner: 'other', term: 1, writer: '0.4', listedAt: START, deletionsLastHour: 0, maxDeletions: 1 };
   const { holds, batches } = makeForecast(declared, observed, { ...facts, unreachableSince: null });
   expect(batches.flat().filter(({ kind }) => kind !== 'write-record')).toEqual([]);
-  expect(holds[0]?.why).toContain(
-    'm1: it is in a swarm that skep does not manage yet: to adopt that swarm unchanged, run skep adopt m1.example.com --name demo with a manager of that swarm',
-  );
+  expect(holds[0]?.why).toContain('m1, m2, m3: it is in a swarm that skep does not manage yet');
+  expect(holds[0]?.nextSteps[0]?.command).toBe('skep adopt m1.example.com --name demo');
 });
 
 it('when two entries point to one host, the second host is not changed based on the first', () => {

@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest';
 import { clearedBy, commandStep, losingData, storedDiagnosis } from '../../src/model/diagnosis.ts';
-import { MAX_DETAIL_LENGTH, withStepsThatFit } from '../../src/model/problems/alert-policy.ts';
+import { MAX_DETAIL_LENGTH, withStepsThatFit } from '../../src/model/problems/steps-that-fit.ts';
 
 const RESTORE = losingData(commandStep('or run ', 'skep restore prod shop_db', ', which discards later writes'));
 

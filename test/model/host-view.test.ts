@@ -1,5 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import type { ClusterOwnership } from '../../src/model/another-owner.ts';
+import { sentenceOf } from '../../src/model/diagnosis.ts';
 import { classifyHosts, ownershipOf, withRecordOwners } from '../../src/model/hosts/host-ownership.ts';
 import { SPEC_INVENTORY_MESSAGES } from '../../src/model/hosts/inventory.ts';
 import type { ObservedHosts } from '../../src/model/hosts/observed-host.ts';
@@ -41,7 +42,16 @@ function whose(
     recordOwner: keeper,
   } as unknown as Case['host'];
   const members = [member('id-m1', 'm1'), member('id-w1', 'w1')] as unknown as Case['members'];
-  return ownershipOf({ host, swarm: OURS, members, claim: null, owner: 'me', cluster: 'demo' as ClusterName, ...more });
+  const ownership = ownershipOf({
+    host,
+    swarm: OURS,
+    members,
+    claim: null,
+    owner: 'me',
+    cluster: 'demo' as ClusterName,
+    ...more,
+  });
+  return typeof ownership === 'string' ? ownership : sentenceOf(ownership);
 }
 
 const UNSURE = 'skep cannot determine which swarm the server is in while no manager is reachable';

@@ -101,7 +101,7 @@ describe("an existing swarm on the user's servers", () => {
     const one = startController(workspace, engine.dockerHost, { SKEP_RESYNC: '1s' });
     const told = await workspace.until('prod', 'refused', ({ status }) => status.because.includes('could not'), 30_000);
     advice = told.status.because;
-    expect(advice).toContain('is in a swarm that skep does not manage. To adopt it, run: skep adopt');
+    expect(advice).toContain('is in a swarm that skep does not manage; to adopt it, run: skep adopt');
     await one.stop();
     await workspace.uncommit('prod.yaml');
     expect({ hosts: await everything(), services: await services() }).toEqual(before);

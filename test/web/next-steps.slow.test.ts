@@ -1,13 +1,24 @@
 import { gzipSync } from 'node:zlib';
 import { describe, expect, it } from 'vitest';
 import { sha256 } from '../../src/model/hash.ts';
+import type { MachineId } from '../../src/model/ids.ts';
 import { problemsOf } from '../../src/model/problems/collect.ts';
 import { statusFileSchema } from '../../src/model/status/status.ts';
+import { aStatus } from '../cli/support/status-builder.ts';
+import { aDataCluster, app, BACKUPS, HOME, labelled, postgres, shop } from '../controller/plan/data/data-cluster.ts';
 import { formOf } from '../simulation/search/operator/page.ts';
 import type { SimulatedController } from '../support/planner/healing.ts';
+import { aFailedAwsUpdate } from './support/failed-aws-update.ts';
 import { copiedIn } from './support/offers.ts';
 import { textOf } from './support/service-harness.ts';
-import { aDataHold, aHeldUpgrade, aLostDatabaseNode, aRenamedVolume, aWithdrawnRelease } from './support/situations.ts';
+import {
+  aCrashingService,
+  aDataHold,
+  aHeldUpgrade,
+  aLostDatabaseNode,
+  aRenamedVolume,
+  aWithdrawnRelease,
+} from './support/situations.ts';
 import type { WebHarness } from './support/web-harness.ts';
 
 const ADA = { as: 'ada' } as const;
@@ -115,6 +126,14 @@ describe('a held stack', () => {
     expect(cluster.status().volumes).toMatchObject([{ contents: 'PostgreSQL 17' }]);
   });
 
+  it('has its harmful command collapsed in the list of clusters too', async () => {
+    const { cluster, web } = await aHeldUpgrade();
+    await web.show(cluster.sim.status(), aStatus('other'));
+    const page = uncollapsed(await web.text('/', ADA));
+    expect(page).toMatch(/id="cluster-demo".*Upgrade the database/s);
+    expect(page).not.toContain('--as-is');
+  });
+
   it('collapses a confirmation that leaves data behind, and asks to accept that', async () => {
     const { cluster, web } = await aRenamedVolume();
     expect(uncollapsed(await web.text('/', ADA))).not.toContain('Confirm the change');
@@ -123,4 +142,54 @@ describe('a held stack', () => {
     await cluster.reconcile();
     expect(cluster.stack()?.state).toBe('Healthy');
   });
+});
+
+it('a failed AWS update links to its stack, and its button retries nothing else', async () => {
+  const { sim, web } = await aFailedAwsUpdate();
+  expect(await web.text('/', ADA)).toContain('cloudformation/skep-demo-Pool-web">See the parameters and events');
+  await press(web, sim, 'Retry');
+  expect(sim.intents).toMatchObject([{ kind: 'retry', subject: 'rollout' }]);
+});
+
+it('a failed release offers no rollback that skep would refuse', async () => {
+  const { cluster, web } = await aCrashingService();
+  const file = cluster.sim.status();
+  Object.assign(file.status.stacks?.[0]?.rollbackTargets?.[0]?.steps[0] ?? {}, { refusal: 'its image is lost' });
+  await web.show(file);
+  const [card] = /id="release-shop".*?<\/section>/s.exec(await web.text('/', ADA)) ?? [];
+  expect(card).not.toContain('do/rollback');
+});
+
+it("a service's problem has the steps of its stack, if no release is blamed", async () => {
+  const { cluster, web } = await aCrashingService();
+  const file = cluster.sim.status();
+  await web.show({ ...file, status: { ...file.status, deployments: [] } });
+  expect(copiedIn(await web.text('/', ADA))).toContain('skep retry demo --stack shop');
+});
+
+it('a data hold advises no move of a directory, which skep would refuse', async () => {
+  const spec: Record<string, unknown> = {};
+  const files = shop({ app: { image: 'app:1', volumes: [{ type: 'bind', source: '/srv/app', target: '/data' }] } });
+  const cluster = await aDataCluster(files, spec);
+  spec.engine = { config: { debug: true } };
+  await cluster.commit(files, 1);
+  for (let i = 0; i < 200 && cluster.status().holds.length === 0; i++) await cluster.reconcile(1);
+  expect(cluster.status().holds[0]?.nextSteps?.[0]).toEqual({ text: 'copy the data to another node' });
+});
+
+it('a service on a lost node is not advised to restore the backup of another', async () => {
+  const onWorker = (backup: string) =>
+    labelled({ ...HOME, 'skep.backup': backup }, { placement: { constraints: ['node.role==worker'] } });
+  const cluster = await aDataCluster(
+    shop({ db: postgres('data', onWorker('postgres')), files: app('files', onWorker('none')) }),
+    BACKUPS,
+  );
+  for (const node of new Set([cluster.nodeOf('shop_db'), cluster.nodeOf('shop_files')]))
+    await cluster.sim.acts.removeMachine(cluster.sim.cluster, node as MachineId);
+  await cluster.reconcile(30);
+  const { nextSteps } = problemsOf(cluster.status()).find(({ subject }) => subject?.name === 'shop_files') ?? {};
+  expect(nextSteps).toEqual([
+    { text: expect.stringContaining('back') },
+    { text: expect.stringContaining('empty volume'), losesData: true },
+  ]);
 });

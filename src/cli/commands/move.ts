@@ -71,7 +71,7 @@ export const addMove: AddCommand = ({ register, context, action }) => {
         }
         if (!record.spec.spec.backups)
           throw badInput(
-            `${name} has no spec.backups, and a move copies the data through that repository. See docs/guides/moves.md`,
+            `${name} has no spec.backups, and a move copies the data through that repository. To set one up, run ${SKEP.firstBackup(name, 'REPOSITORY')}. See docs/guides/moves.md`,
           );
         // A busy manager may have missed the first request.
         const { swarm } = view.swarm.ok ? view : await observe();

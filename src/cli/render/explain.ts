@@ -132,7 +132,8 @@ function remediationLines({ metadata: { name }, status }: StatusFile, { alive }:
     status.complaints.length === 0
       ? []
       : [`correct the file${status.observedSpecHash ? '; until then the last valid version stays in effect' : ''}`];
-  const awaitingData = problemsOf(status).filter(({ awaitsDataNode }) => awaitsDataNode);
+  const problems = problemsOf(status);
+  const awaitingData = problems.filter(({ awaitsDataNode }) => awaitsDataNode);
   const remediations = [
     ...new Set([
       ...specFixes,
@@ -146,6 +147,10 @@ function remediationLines({ metadata: { name }, status }: StatusFile, { alive }:
       ),
       ...(status.stacks ?? []).flatMap((stack) =>
         stack.nextSteps ? stepLines(stack.nextSteps, `stack ${stack.name}: `) : legacyStackAdvice(name, stack, status),
+      ),
+      ...[...(status.backups ?? []), ...(status.jobs ?? [])].flatMap(({ nextSteps = [] }) => stepLines(nextSteps)),
+      ...problems.flatMap(({ source, subject, nextSteps = [] }) =>
+        source === 'site' ? stepLines(nextSteps, `${subject?.name}: `) : [],
       ),
       ...(status.notices ?? []).flatMap(({ cure, nextSteps }) => stepLines(stepsOrText(nextSteps, cure))),
     ]),

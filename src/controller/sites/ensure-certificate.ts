@@ -3,6 +3,7 @@ import type { EventSink } from '../../base/events.ts';
 import { withTimeout } from '../../base/limit.ts';
 import { fail, type Result } from '../../base/result.ts';
 import { SKEP } from '../../model/commands.ts';
+import { commandStep, type NextStep, safestFirst, sentenceOf } from '../../model/diagnosis.ts';
 import { formatUtcTime } from '../../model/iso-time.ts';
 import { type RetryIntent, retriedAt } from '../../model/retry.ts';
 import type { Route } from '../../model/sites/route.ts';
@@ -31,6 +32,7 @@ export interface OrderDeps {
 /** Why a host has no new certificate yet. */
 export interface Delay {
   readonly message: string;
+  readonly nextSteps?: readonly NextStep[] | undefined;
   /** Omitted while nothing is wrong. */
   readonly fault?: 'dns' | 'other';
   /** True: nothing was tried. */
@@ -63,6 +65,7 @@ export async function ensureCertificate(
   if (obstacle && !deps.isUrgent)
     return {
       message: obstacle.message,
+      nextSteps: obstacle.nextSteps,
       fault: obstacle.isDns ? 'dns' : 'other',
       mayBeRedirected: obstacle.isRedirected,
       until: clock.now() + SELF_CHECK_INTERVAL_MS,
@@ -91,7 +94,9 @@ export async function ensureCertificate(
     }
     failure = { message: `the authority's response ${parsed.problem}` };
   } else failure = result.problem;
-  const error = obstacle ? `${failure.message}; ${obstacle.message}` : failure.message;
+  const error = obstacle
+    ? `${failure.message}; ${sentenceOf({ ...obstacle, cause: obstacle.message })}`
+    : failure.message;
   sink.emit('SKP333', { host, what: `${host}: ${error}` });
   const failed = { ...order, error, notBefore: notBeforeOf(failure.retryAfter, clock.now()) };
   await store.updateOrder(failed);
@@ -110,8 +115,10 @@ function pauseAfter(
   const { error, notBefore } = orders[0] ?? {};
   if (error === undefined)
     return { message: `to stay within the rate limits, ${next}`, until, ...(orders.length > 1 && { fault: 'other' }) };
-  const retry = notBefore === undefined ? `, or sooner after ${SKEP.retry(cluster, `stack/${stack}`)}` : '';
-  return { message: `the order failed: ${error}; ${next}${retry}`, fault: 'other', until };
+  const retry =
+    notBefore === undefined &&
+    commandStep('to order sooner, correct the cause, and run ', SKEP.retry(cluster, `stack/${stack}`));
+  return { message: `the order failed: ${error}; ${next}`, nextSteps: safestFirst(retry), fault: 'other', until };
 }
 
 function notBeforeOf(retryAfter: string | undefined, now: number): number | undefined {

@@ -1,3 +1,4 @@
+import { type Advice, diagnosed, storedDiagnosis } from '../../model/diagnosis.ts';
 import { formatUtcTime, isoTime } from '../../model/iso-time.ts';
 import { CERTIFICATE_WARNING_MS } from '../../model/sites/http-check.ts';
 import { PROXY_SERVICE, type Route, type RouteStatus } from '../../model/sites/route.ts';
@@ -26,11 +27,11 @@ export const pending = (route: Route, because: string): RouteStatus => ({
   because,
 });
 
-export const refused = (route: Route, because: string): RouteStatus => ({
+export const refused = (route: Route, cause: string, advice?: Advice): RouteStatus => ({
   ...namesOf(route),
   state: 'Failed',
   problem: 'RouteRefused',
-  because,
+  ...storedDiagnosis(diagnosed(cause, advice)),
 });
 
 /** @param isSettled whether the proxy has every change that may restart it now */
@@ -47,7 +48,7 @@ export function statusOf(route: RouteWork, state: ProxyState, isSettled: boolean
       ...names,
       state: 'Failed',
       problem: delay.fault === 'dns' ? 'DnsRecordMissing' : 'CertificateMissing',
-      because,
+      ...storedDiagnosis({ cause: because, nextSteps: delay.nextSteps }),
     };
   }
   const served = (isSettled && servedCertificateOf(state, host)) || certificate;
@@ -80,15 +81,18 @@ function certificateVerdict(
   { host, issuer, validTo }: StoredObject<'certificate'>,
   delay: Delay | undefined,
   now: number,
-): Pick<RouteStatus, 'because' | 'problem'> {
+): Pick<RouteStatus, 'because' | 'cause' | 'nextSteps' | 'problem'> {
   const validity = `the certificate of ${host} ${validTo > now ? 'is valid until' : 'expired at'} ${formatUtcTime(validTo)}`;
   const isExpiring = validTo - now < CERTIFICATE_WARNING_MS;
   if (delay?.fault)
     return {
       problem: isExpiring ? 'SiteCertificateExpires' : 'CertificateRenewalFailed',
-      because: `${validity}, and skep cannot replace it: ${delay.message}`,
+      ...storedDiagnosis({
+        cause: `${validity}, and skep cannot replace it: ${delay.message}`,
+        nextSteps: delay.nextSteps,
+      }),
     };
   if (isExpiring && issuer === null && !delay)
-    return { problem: 'SiteCertificateExpires', because: `${validity}: replace its file` };
+    return { problem: 'SiteCertificateExpires', ...storedDiagnosis(diagnosed(validity, 'replace its file')) };
   return { because: validity };
 }

@@ -195,6 +195,8 @@ export function createRoutes(options: BackupStoresOptions, clock: Clock, load = 
       const failure = {
         problem: 'RouteRefused',
         because: `skep cannot update the proxy: ${describeError(error)}`,
+        cause: undefined,
+        nextSteps: undefined,
       } as const;
       if (state.failures >= FAILURES_UNTIL_REPORTED) {
         state.statuses = routesOf(spec).map((route) => ({ ...statusIn(before, route), state: 'Failed', ...failure }));

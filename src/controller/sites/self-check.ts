@@ -6,6 +6,7 @@ import { get as getOverTls } from 'node:https';
 import { isIPv6 } from 'node:net';
 import type { Clock } from '../../base/clock.ts';
 import { RequestTimeoutError, withTimeout } from '../../base/limit.ts';
+import { type NextStep, safestFirst } from '../../model/diagnosis.ts';
 import { CHALLENGE_PATH } from './caddy-config.ts';
 import { CHECK_USER_AGENT, describeRequestError, startOfBody } from './probe.ts';
 
@@ -17,6 +18,7 @@ export interface Obstacle {
   /** True: the wrong answer came after a redirect to HTTPS. */
   readonly isRedirected?: boolean;
   readonly message: string;
+  readonly nextSteps?: readonly NextStep[];
 }
 
 interface SelfCheckOptions {
@@ -49,10 +51,10 @@ export async function selfCheck(
     const code = lookups
       .map((lookup) => (lookup.status === 'rejected' ? lookup.reason.code : 'ENODATA'))
       .find((one) => !NO_RECORD.includes(one));
-    const message = code
-      ? `the DNS lookup of ${host} failed (${code})`
-      : `${host} has no DNS record: create an A record with the address of a node or of your load balancer. Resolvers may take up to an hour to see it`;
-    return { isDns: true, message };
+    if (code) return { isDns: true, message: `the DNS lookup of ${host} failed (${code})` };
+    const create =
+      'create an A record with the address of a node or of your load balancer. Resolvers may take up to an hour to see it';
+    return { isDns: true, message: `${host} has no DNS record`, nextSteps: safestFirst(create) };
   }
   const ask = (address: string) =>
     withTimeout(options.clock, TIMEOUT_MS, signal, (inner) => answerOf(address, host, options.thumbprint, inner)).catch(
@@ -79,22 +81,28 @@ function obstacleOf(host: string, answers: readonly Answer[]): Obstacle | null {
     some.map(({ address, detail }) => `${address} (${detail})`).join(', ');
   const foreign = ofKind('foreign');
   const dead = ofKind('dead');
-  const optOut = 'If only the controller cannot reach it, set spec.https.acme.selfCheck: false';
+  const optOut = 'if only the controller cannot reach it, set spec.https.acme.selfCheck: false';
   if (foreign.length > 0)
     return {
       isDns: true,
       isRedirected: foreign.some(({ isRedirected }) => isRedirected),
-      message: `${host} leads to ${list(foreign)}, where another server than this cluster's proxy answers: correct the DNS record, or let your CDN or load balancer pass ${CHALLENGE_PATH} on to the nodes. If your CDN refuses only the controller, set spec.https.acme.selfCheck: false`,
+      message: `${host} leads to ${list(foreign)}, where another server than this cluster's proxy answers`,
+      nextSteps: safestFirst(
+        `correct the DNS record, or let your CDN or load balancer pass ${CHALLENGE_PATH} on to the nodes`,
+        'if your CDN refuses only the controller, set spec.https.acme.selfCheck: false',
+      ),
     };
   if (ofKind('proxy').length === 0)
     return {
       isDns: false,
-      message: `the controller cannot reach port 80 of ${host} at ${list(answers)}: open the port, or correct the DNS record. ${optOut}`,
+      message: `the controller cannot reach port 80 of ${host} at ${list(answers)}`,
+      nextSteps: safestFirst('open the port, or correct the DNS record', optOut),
     };
   if (dead.length === 0) return null;
   return {
     isDns: true,
-    message: `${host} also leads to ${list(dead)}, and the authority may try only that address: repair that server, or remove its DNS record. ${optOut}`,
+    message: `${host} also leads to ${list(dead)}, and the authority may try only that address`,
+    nextSteps: safestFirst('repair that server, or remove its DNS record', optOut),
   };
 }
 

@@ -66,7 +66,7 @@ export async function syncRoutes(deps: SyncDeps, signal: AbortSignal): Promise<R
     const verdictOf = (route: Route): RouteStatus =>
       isTemporary
         ? pending(route, conflict.because)
-        : refused(route, `${conflict.because}; change that service, or remove the routes`);
+        : refused(route, conflict.because, 'change that service, or remove the routes');
     return { routes: deps.routes.map(verdictOf), served: [], nextAt: NEVER };
   }
 

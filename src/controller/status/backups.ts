@@ -138,12 +138,12 @@ const serviceNotices = (
     ...(backup.warnings ?? [])
       .filter(({ reason }) => reason !== 'RepositoryFull')
       .map(
-        ({ reason, message }): Notice => ({
+        ({ reason, message, cause = message, nextSteps = [] }): Notice => ({
           kind: reason === 'RowsLost' ? 'BackupShrank' : 'BackupWarning',
           ...(reason === 'AnonymousVolume' && { kind: reason }),
           subject: serviceSubject(backup.service),
-          what: message,
-          ...remediedBy(`see ${reason} in docs/guides/backups.md#warnings`),
+          what: cause,
+          ...remediedBy(...nextSteps, `see ${reason} in docs/guides/backups.md#warnings`),
         }),
       ),
   ]);

@@ -1,5 +1,6 @@
 import { SKEP } from '../../model/commands.ts';
 import { expand } from '../../model/desired.ts';
+import { commandStep, type Diagnosis, diagnosed, losingData } from '../../model/diagnosis.ts';
 import type { Observed } from '../../model/observed.ts';
 import { traitsOf, usesExistingMachines } from '../../model/provider-traits.ts';
 import type { ClusterRecord } from '../../model/record.ts';
@@ -8,18 +9,20 @@ import type { ClusterRecord } from '../../model/record.ts';
  * Describes a cluster that is retained without a spec: what still runs, what may incur costs, and how to delete or
  * release it.
  */
-export function describeRetained(
+export function diagnoseRetained(
   { cluster, spec }: ClusterRecord,
   { infrastructure }: Pick<Observed, 'infrastructure'>,
-): string {
+): Diagnosis {
   const summary =
     'the cluster spec was removed and deletionPolicy is Retain: the cluster is retained but no longer managed';
   const isUserProvided = usesExistingMachines(spec.spec.provider);
   const nextStep = isUserProvided
-    ? `to release the swarm unchanged: ${SKEP.release(cluster)}`
-    : 'to delete the cluster, restore its spec with deletionPolicy Delete, wait until it is Ready, then remove the spec';
+    ? commandStep('to release the swarm unchanged: ', SKEP.release(cluster))
+    : losingData(
+        'to delete the cluster, restore its spec with deletionPolicy Delete, wait until it is Ready, then remove the spec',
+      );
   if (!infrastructure.ok)
-    return `${summary}; skep cannot currently tell which resources are still running; ${nextStep}`;
+    return diagnosed(`${summary}; skep cannot currently tell which resources are still running`, nextStep);
   const { machines } = infrastructure.value;
   const pools = expand(spec, { path: '', line: 1, commit: null }).pools;
   const types = new Map<string, number>();
@@ -30,5 +33,8 @@ export function describeRetained(
   }
   const breakdown = [...types].map(([type, count]) => `${count} ${type}`).join(', ');
   const heading = isBilled ? 'Still billed' : 'Still running';
-  return `${summary}. ${heading}: ${machines.length} ${isUserProvided ? 'server' : 'machine'}(s)${breakdown && ` (${breakdown})`}, which skep neither heals nor upgrades; ${nextStep}`;
+  return diagnosed(
+    `${summary}. ${heading}: ${machines.length} ${isUserProvided ? 'server' : 'machine'}(s)${breakdown && ` (${breakdown})`}, which skep neither heals nor upgrades`,
+    nextStep,
+  );
 }

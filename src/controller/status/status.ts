@@ -123,6 +123,7 @@ function statusFileOf(input: StatusInput): StatusFile {
       ...(isSimulated(provider) ? { simulated: true as const } : {}),
       phase: verdict.phase,
       ...messagesOf(verdict, notices, input),
+      ...(verdict.diagnosis && { cause: verdict.diagnosis.cause, nextSteps: verdict.diagnosis.nextSteps }),
       ...(verdict.released && { released: true as const }),
       conditions: conditionsOf(verdict, stacks, problems, notices, input),
       holds: holdsOf(input),

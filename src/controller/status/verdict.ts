@@ -1,5 +1,6 @@
 import { SKEP } from '../../model/commands.ts';
 import type { Declared } from '../../model/declared.ts';
+import { commandStep, type Diagnosis, diagnosed, sentenceOf, withContext } from '../../model/diagnosis.ts';
 import type { Hold } from '../../model/hold.ts';
 import { formatUtcTime } from '../../model/iso-time.ts';
 import type { Observed } from '../../model/observed.ts';
@@ -13,7 +14,7 @@ import type { ClusterStatus, Phase } from '../../model/status/status.ts';
 import { describeInvalidSpec, isReleased } from '../../model/status/summary.ts';
 import { describeStep, describeStepProgressive, type Step } from '../../model/step.ts';
 import { ALL_CHANGES } from '../plan/lifecycle/effective-spec.ts';
-import { describeRetained } from './retained.ts';
+import { diagnoseRetained } from './retained.ts';
 
 /** The evaluated state of a cluster after a reconciliation, from which the conditions and messages are derived. */
 export interface ClusterVerdict {
@@ -22,6 +23,8 @@ export interface ClusterVerdict {
   readonly reason: string;
   /** What skep is doing or waiting for, or the hold and how to clear it. */
   readonly message: string;
+  /** The parts of `message`, if it has advice that belongs to no hold or other problem. */
+  readonly diagnosis?: Diagnosis | undefined;
   readonly ready: boolean;
   readonly reconciling: boolean;
   readonly stalled: boolean;
@@ -60,16 +63,22 @@ export function evaluateCluster(
     record?.spec.spec.deletionPolicy === 'Retain' &&
     plan.holds.length === 0
   ) {
+    const diagnosis = diagnoseRetained(record, observed);
     return {
       ...NO_CONDITIONS,
       phase: 'Orphaned',
       reason: 'Retained',
-      message: describeRetained(record, observed),
+      message: sentenceOf(diagnosis),
+      diagnosis,
       ready: true,
     };
   }
   const pendingDeletion = plan.waits.find(({ deletesAt }) => deletesAt !== undefined);
-  if (pendingDeletion) return reconcilingVerdict('Deleting', DOCUMENT_MISSING, pendingDeletion.what);
+  if (pendingDeletion)
+    return {
+      ...reconcilingVerdict('Deleting', DOCUMENT_MISSING, pendingDeletion.what),
+      diagnosis: pendingDeletion.diagnosis,
+    };
   if (validationErrors.length > 0) {
     const firstError = `${validationErrors[0]?.path}:${validationErrors[0]?.line}:${validationErrors[0]?.column}: ${validationErrors[0]?.message}`;
     const message = describeInvalidSpec(validationErrors.length, record !== null, firstError);
@@ -86,6 +95,7 @@ export function evaluateCluster(
       phase: record?.firstReadyAt == null ? 'Creating' : 'Degraded',
       reason: 'StepRefused',
       message,
+      diagnosis: diagnosisOf(refused.problem, `could not ${describeStep(refused.step)}: `),
       stalled: true,
     };
   }
@@ -137,12 +147,16 @@ function unreadableRecordVerdict(input: VerdictInput, previousPhase: Phase | nul
   const phase = previousPhase === null ? 'Pending' : previousPhase === 'Deleting' ? previousPhase : 'Degraded';
   const description = describeActivity(input) ?? 'the cluster record cannot be read';
   const isLocal = input.declared.kind === 'document' && traitsOf(input.declared.desired.spec).usesLocalEngine;
-  return reconcilingVerdict(
-    phase,
-    'LookFailed',
-    isLocal ? `${description}; to check Docker on this host: ${SKEP.doctor()}` : description,
-  );
+  const { record } = input.observed;
+  const ofLocal = isLocal
+    ? diagnosed(description, commandStep('to check Docker on this host: ', SKEP.doctor()))
+    : undefined;
+  const diagnosis = (!record.ok && diagnosisOf(record.problem, 'observation failed: ')) || ofLocal;
+  return { ...reconcilingVerdict(phase, 'LookFailed', ofLocal ? sentenceOf(ofLocal) : description), diagnosis };
 }
+
+const diagnosisOf = (problem: Problem, context: string): Diagnosis | undefined =>
+  problem.kind === 'refused' && problem.diagnosis ? withContext(context, problem.diagnosis) : undefined;
 
 const NO_CONDITIONS = { ready: false, reconciling: false, stalled: false } as const;
 const reconcilingVerdict = (phase: Phase, reason: string, message: string): ClusterVerdict => ({

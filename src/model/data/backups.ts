@@ -1,4 +1,5 @@
 import { z } from 'zod';
+import type { StoredDiagnosis } from '../diagnosis.ts';
 import type { RestoreTestCounts } from './data-work.ts';
 import { moveSchema } from './move.ts';
 import { operationSchema, requestResultSchema } from './operation.ts';
@@ -156,11 +157,10 @@ export type RecordedSnapshot = Readonly<z.output<typeof recordedSnapshotSchema>>
 export const lastGoodOf = ({ swappedIn, good }: ServiceBackupRecord): RecordedSnapshot | undefined => swappedIn ?? good;
 
 /** The state of one service's backups, as the planner evaluates it. `backup-status.ts` describes the fields. */
-export interface BackupState {
+export interface BackupState extends StoredDiagnosis {
   readonly service: string;
   readonly way: BackupMethodName | null;
   readonly state: (typeof BACKUP_STATES)[number];
-  readonly because: string;
   /** The last good backup. */
   readonly snapshot: Pick<Snapshot, 'id' | 'at' | 'bytes' | 'way'> | null;
   /** The backup of data that the service started without. */
@@ -215,7 +215,7 @@ export const BACKUP_WARNINGS = [
   'AnonymousVolume',
 ] as const;
 
-export interface BackupWarning {
+export interface BackupWarning extends Omit<StoredDiagnosis, 'because'> {
   readonly reason: (typeof BACKUP_WARNINGS)[number];
   readonly message: string;
 }

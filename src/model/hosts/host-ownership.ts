@@ -1,6 +1,15 @@
-import { type ClusterOwnership, otherOwnerMessage } from '../another-owner.ts';
+import { type ClusterOwnership, managedByOther } from '../another-owner.ts';
 import type { ClusterSpec } from '../cluster-spec/schema.ts';
 import { manualJoinHint, ON_SERVER, REMEDIATION_COMMANDS, SKEP } from '../commands.ts';
+import {
+  commandStep,
+  type Diagnosis,
+  diagnosed,
+  losingData,
+  type NextStep,
+  sentenceOf,
+  withNextSteps,
+} from '../diagnosis.ts';
 import { type ClusterName, MANAGERS, type SwarmId } from '../ids.ts';
 import type { RefusedMachine, UnmanagedResource } from '../observed.ts';
 import { majority } from '../swarm/quorum.ts';
@@ -36,7 +45,14 @@ interface OwnershipEvidence {
  * Returns `ours` if the host belongs to this cluster, `nobody` if it is available, and otherwise the reason why it
  * belongs elsewhere. skep never modifies a host that is not its own.
  */
-export function ownershipOf({ host, swarm, members, claim, owner, cluster }: OwnershipEvidence): string {
+export function ownershipOf({
+  host,
+  swarm,
+  members,
+  claim,
+  owner,
+  cluster,
+}: OwnershipEvidence): 'ours' | 'nobody' | Diagnosis {
   const { engine, id, sshMachine } = host;
   const isClaimed = claim?.owner === owner && claim.cluster === cluster;
   if (engine === null) {
@@ -48,7 +64,10 @@ export function ownershipOf({ host, swarm, members, claim, owner, cluster }: Own
   }
   if (engine.nodeId === null) {
     if (claim && !isClaimed)
-      return `${otherOwnerMessage(claim)}; if that controller is permanently gone, run ${ON_SERVER.removeVolume('skep-host')} on ${id}`;
+      return withNextSteps(
+        managedByOther(claim),
+        commandStep('if that controller is permanently gone, run ', ON_SERVER.removeVolume('skep-host'), ` on ${id}`),
+      );
     // The engine is locked, or its certificate expired. If the swarm is unreachable too, only the spec is available.
     const isListed = members === null ? sshMachine.line.pool !== null : members.some((m) => m.hostname === id);
     const hasInactiveSwarmState = engine.holdsSwarm === true || (engine.swarm !== 'inactive' && isListed);
@@ -57,10 +76,10 @@ export function ownershipOf({ host, swarm, members, claim, owner, cluster }: Own
   // skep has just initialized this swarm, and the record does not name it yet.
   if (swarm === null) return isClaimed ? 'ours' : unmanagedSwarmReason(host, cluster);
   const otherSwarmReason = host.recordOwner
-    ? `it is in another swarm: ${otherOwnerMessage(host.recordOwner)}`
+    ? managedByOther(host.recordOwner, 'it is in another swarm: ')
     : engine.swarm === 'active'
-      ? 'it is in another swarm, and skep only adds servers that are not in a swarm'
-      : `it is in another swarm, which is unreachable: if that swarm is permanently gone, run ${ON_SERVER.forceLeaveSwarm()} on ${id}`;
+      ? diagnosed('it is in another swarm, and skep only adds servers that are not in a swarm')
+      : diagnosed('it is in another swarm, which is unreachable', leaveSwarmStep(id));
   if (host.swarm !== null && host.swarm !== swarm) return otherSwarmReason;
   if (members === null) {
     // A worker cannot report its swarm. Rely on having seen it in this one, or having just claimed it.
@@ -70,21 +89,34 @@ export function ownershipOf({ host, swarm, members, claim, owner, cluster }: Own
     // The host may have rejoined this swarm.
     return host.recordOwner
       ? otherSwarmReason
-      : 'skep cannot determine which swarm the server is in while no manager is reachable';
+      : diagnosed('skep cannot determine which swarm the server is in while no manager is reachable');
   }
   const isListed = members.some((m) => m.id === engine.nodeId);
   const wasMember = host.managers.some((manager) => members.some((m) => m.id === manager));
   return isListed || wasMember ? 'ours' : otherSwarmReason;
 }
 
+const leaveSwarmStep = (host: string): NextStep =>
+  losingData(
+    commandStep(
+      'if that swarm is permanently gone, run ',
+      ON_SERVER.forceLeaveSwarm(),
+      ` on ${host}, which deletes the swarm's state there`,
+    ),
+  );
+
 /**
  * Why a host in a swarm that this skep does not manage is left alone. Never suggests leaving that swarm, which may be
  * in use.
  */
-function unmanagedSwarmReason({ recordOwner, sshMachine }: ObservedHost, cluster: ClusterName): string {
-  if (recordOwner) return `it is in a swarm: ${otherOwnerMessage(recordOwner)}`;
+function unmanagedSwarmReason({ recordOwner, sshMachine }: ObservedHost, cluster: ClusterName): Diagnosis {
+  if (recordOwner) return managedByOther(recordOwner, 'it is in a swarm: ');
   const withManager = recordOwner === null ? '' : ' with a manager of that swarm';
-  return `it is in a swarm that skep does not manage yet: to adopt that swarm unchanged, run ${SKEP.adopt(sshMachine.line.ssh, cluster, sshMachine.ssh)}${withManager}`;
+  const adopt = SKEP.adopt(sshMachine.line.ssh, cluster, sshMachine.ssh);
+  return diagnosed(
+    'it is in a swarm that skep does not manage yet',
+    commandStep('to adopt that swarm unchanged, run ', adopt, withManager),
+  );
 }
 
 /**
@@ -129,7 +161,7 @@ function reasonUnusable(
   host: ObservedHost,
   { metadata, spec }: ClusterSpec,
   messages: InventoryMessages,
-): string | null {
+): Diagnosis | string | null {
   const { containers = 0, id, engine, detail } = host;
   if (host.isBare)
     return spec.engine.version === null
@@ -141,7 +173,10 @@ function reasonUnusable(
   if (engine.swarm === 'locked')
     return `it is in a locked swarm, which cannot be identified until the server is unlocked: ${REMEDIATION_COMMANDS.unlock(id, 'hosts')}`;
   if (engine.swarm !== 'inactive')
-    return `it is in a swarm that cannot be identified (${engine.error ?? engine.swarm}): if that swarm is permanently gone, run ${ON_SERVER.forceLeaveSwarm()} on ${id}`;
+    return diagnosed(
+      `it is in a swarm that cannot be identified (${engine.error ?? engine.swarm})`,
+      leaveSwarmStep(id),
+    );
   return containers === 0
     ? hostnameMismatchOf(host, messages)
     : `${containers} containers are running on the host, and skep only adds unused hosts: stop them, or ${manualJoinHint(id, metadata.name)}`;
@@ -170,12 +205,16 @@ export function classifyHosts(observed: ObservedHosts): ClassifiedHosts {
       const machine = machineOf(host, claim, observed);
       return [{ host, machine: isForgotten(host, members) ? { ...machine, isForgotten: true as const } : machine }];
     }
-    if (ownership !== 'nobody') unmanaged.push({ what: `host ${id}`, why: ownership });
+    if (ownership !== 'nobody') unmanaged.push({ what: `host ${id}`, why: sentenceOf(ownership) });
     const reason = ownership === 'nobody' ? reasonUnusable(host, spec, messages) : ownership;
     const isUnmanagedSwarm =
       swarm === null && ownership !== 'nobody' && host.recordOwner === null && host.swarm !== null;
     if (reason !== null && sshMachine.isDeclared && sshMachine.benchedAt === undefined)
-      refused.push({ id, why: reason, ...(isUnmanagedSwarm && host.swarm && { unkept: host.swarm }) });
+      refused.push({
+        id,
+        ...(typeof reason === 'string' ? { why: reason } : { why: sentenceOf(reason), diagnosis: reason }),
+        ...(isUnmanagedSwarm && host.swarm && { unkept: host.swarm }),
+      });
     return [];
   });
   return { owned, unmanaged: unmanaged, refused };

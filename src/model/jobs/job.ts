@@ -1,4 +1,5 @@
 import { z } from 'zod';
+import type { StoredDiagnosis } from '../diagnosis.ts';
 
 /** The persisted state of a scheduled job. Times are in ms since the epoch. */
 
@@ -31,7 +32,7 @@ export type JobRecord = Readonly<z.output<typeof jobRecordSchema>>;
 export const JOB_STATES = ['Waiting', 'Running', 'Done', 'Failed', 'Missed'] as const;
 
 /** A scheduled job's state, as evaluated by the planner. */
-export interface JobState {
+export interface JobState extends StoredDiagnosis {
   readonly service: string;
   readonly schedule: string;
   readonly state: (typeof JOB_STATES)[number];

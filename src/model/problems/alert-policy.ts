@@ -1,6 +1,6 @@
-import { describeSteps, type NextStep } from '../diagnosis.ts';
 import { type AlertPolicy, catalogRowOf, isProblemReason } from './catalog.ts';
 import type { ClusterProblem } from './cluster-problem.ts';
+import { withStepsThatFit } from './steps-that-fit.ts';
 
 /** skep repairs most problems faster than this, and then sends no alert. */
 export const DEFAULT_ALERT_DELAY_MS = 120_000;
@@ -23,13 +23,3 @@ export function alertPolicyOf({ reason, notification, isRequested }: ClusterProb
 /** The reason code and the sentence with which a problem is notified. */
 export const notificationOf = ({ reason, message, nextSteps, notification }: ClusterProblem) =>
   notification ?? { reason, text: withStepsThatFit(message, nextSteps) };
-
-/** Generous, so that a notification is rarely truncated. */
-export const MAX_DETAIL_LENGTH = 600;
-
-/** Omits the last steps of a long notification whole, because truncation could cut a command short, or remove its warning. */
-export function withStepsThatFit(text: string, steps: readonly NextStep[] = [], separator = '; to resolve: '): string {
-  if (steps.length === 0) return text;
-  const whole = `${text}${separator}${describeSteps(steps)}`;
-  return whole.length <= MAX_DETAIL_LENGTH ? whole : withStepsThatFit(text, steps.slice(0, -1), separator);
-}

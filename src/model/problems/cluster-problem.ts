@@ -1,5 +1,6 @@
-import type { Diagnosis } from '../diagnosis.ts';
+import type { Diagnosis, StoredDiagnosis } from '../diagnosis.ts';
 import { catalogRowOf, type ProblemReason, type Severity } from './catalog.ts';
+import { withStepsThatFit } from './steps-that-fit.ts';
 import type { Subject } from './subject.ts';
 
 /** Something in a cluster that is wrong, changing, or worth a recommendation. */
@@ -64,3 +65,14 @@ export const clusterProblem = (reason: ProblemReason, details: Details): Cluster
 /** The message and the cause of a problem, from a summary that names its subject. */
 export const described = (summary: string, cause = ''): Pick<ClusterProblem, 'message' | 'cause'> =>
   cause === '' ? { message: summary, cause: summary } : { message: `${summary}: ${cause}`, cause };
+
+/** As `described`, for a part of the status whose sentence may end with next steps. */
+export function describedWithSteps(
+  reason: string,
+  summary: string,
+  { because, cause, nextSteps }: StoredDiagnosis,
+): Pick<ClusterProblem, 'message' | 'cause' | 'nextSteps' | 'notification'> {
+  if (cause === undefined) return described(summary, because);
+  const text = withStepsThatFit(`${summary}: ${cause}`, nextSteps, '; ');
+  return { ...described(summary, because), cause, nextSteps, notification: { reason, text } };
+}

@@ -2,7 +2,6 @@ import { stepsOrText } from '../diagnosis.ts';
 import { isSwarmWideHold } from '../hold.ts';
 import { DOCUMENT_MISSING } from '../status/pending-deletion.ts';
 import type { ClusterStatus, Notice } from '../status/status.ts';
-import { withStepsThatFit } from './alert-policy.ts';
 import { isProblemReason, PROBLEM_REASONS, SEVERITIES } from './catalog.ts';
 import { type ClusterProblem, clusterProblem } from './cluster-problem.ts';
 import { type DataInputs, dataProblemsOf } from './data-problems.ts';
@@ -10,6 +9,7 @@ import { type DataNodeInputs, withLostDataNode } from './lost-data-node.ts';
 import { nodeProblemsOf } from './node-problems.ts';
 import { type ServiceInputs, serviceProblemsOf, tasksProblemId } from './service-problems.ts';
 import { type SiteInputs, siteProblemsOf } from './site-problems.ts';
+import { withStepsThatFit } from './steps-that-fit.ts';
 
 /**
  * Every problem and recommendation of a cluster, worst first. It reads only the status, so it also evaluates files that

@@ -1,6 +1,8 @@
+import type { StoredDiagnosis } from '../diagnosis.ts';
 import type { ClusterStatus } from '../status/status.ts';
 import type { NoticeKind, ProblemReason } from './catalog.ts';
-import { type ClusterProblem, clusterProblem, described } from './cluster-problem.ts';
+import { type ClusterProblem, clusterProblem, describedWithSteps } from './cluster-problem.ts';
+import { withStepsThatFit } from './steps-that-fit.ts';
 import { serviceSubject } from './subject.ts';
 
 export type DataInputs = Pick<ClusterStatus, 'backups' | 'jobs'>;
@@ -11,23 +13,34 @@ export type DataProblem = readonly [problem: ClusterProblem, notice?: NoticeKind
 
 export const dataProblemsOf = ({ backups = [], jobs = [] }: DataInputs): readonly DataProblem[] => [
   ...backups.flatMap((backup) => [...stateProblems(backup), ...dataLossProblems(backup)]),
-  ...jobs.flatMap(({ service, state, because }): DataProblem[] => {
+  ...jobs.flatMap((job): DataProblem[] => {
+    const { service, state } = job;
     const problem = (reason: ProblemReason, outcome: string): ClusterProblem =>
       clusterProblem(reason, {
         source: 'job',
         subject: serviceSubject(service),
-        ...described(`job ${service} ${outcome}`, because),
+        ...describedWithSteps(reason, `job ${service} ${outcome}`, job),
       });
     if (state === 'Failed') return [[problem('JobFailed', 'failed')]];
     return state === 'Missed' ? [[problem('JobMissed', 'missed a run'), 'JobMissed']] : [];
   }),
 ];
 
-const backupProblem = (reason: ProblemReason, service: string, summary: string, cause?: string): ClusterProblem =>
-  clusterProblem(reason, { source: 'backup', subject: serviceSubject(service), ...described(summary, cause) });
+const backupProblem = (
+  reason: ProblemReason,
+  service: string,
+  summary: string,
+  why: StoredDiagnosis = { because: '' },
+): ClusterProblem =>
+  clusterProblem(reason, {
+    source: 'backup',
+    subject: serviceSubject(service),
+    ...describedWithSteps(reason, summary, why),
+  });
 
-function stateProblems({ service, state, because, restoreTestFailed }: Backup): readonly DataProblem[] {
-  const problem = (reason: ProblemReason, summary: string) => backupProblem(reason, service, summary, because);
+function stateProblems(backup: Backup): readonly DataProblem[] {
+  const { service, state, restoreTestFailed } = backup;
+  const problem = (reason: ProblemReason, summary: string) => backupProblem(reason, service, summary, backup);
   const restoreTest = `the restore test of ${service} failed`;
   switch (state) {
     case 'None':
@@ -36,7 +49,7 @@ function stateProblems({ service, state, because, restoreTestFailed }: Backup): 
     case 'Waiting':
     case 'Running':
       if (restoreTestFailed === undefined) return [];
-      return [[backupProblem('RestoreTestFailed', service, restoreTest, restoreTestFailed)]];
+      return [[backupProblem('RestoreTestFailed', service, restoreTest, { because: restoreTestFailed })]];
     case 'Unproved':
       return [[problem('RestoreTestFailed', restoreTest), 'RestoreOld']];
     case 'Old':
@@ -57,10 +70,11 @@ function stateProblems({ service, state, because, restoreTestFailed }: Backup): 
 
 /** The backup warnings that mean that the live service may lack data. */
 const dataLossProblems = ({ service, warnings = [] }: Backup): readonly DataProblem[] =>
-  warnings.flatMap(({ reason, message }): DataProblem[] => {
+  warnings.flatMap(({ reason, message, cause = message, nextSteps }): DataProblem[] => {
     if (reason === 'RowsLost')
       return [[backupProblem('BackupShrank', service, `tables of ${service} lost most of their rows`), 'BackupShrank']];
     if (reason !== 'NotRestored') return [];
     const problem = backupProblem(reason, service, `service ${service} started without its backed-up data`);
-    return [[{ ...problem, cause: message, notification: { reason, text: `${problem.message}: ${message}` } }]];
+    const text = withStepsThatFit(`${problem.message}: ${cause}`, nextSteps, '; ');
+    return [[{ ...problem, cause, nextSteps, notification: { reason, text } }]];
   });

@@ -1,5 +1,6 @@
-import { safestFirst, stepsOrText } from '../diagnosis.ts';
+import { losingData, type NextStep, safestFirst, stepsOrText } from '../diagnosis.ts';
 import type { ClusterStatus } from '../status/status.ts';
+import { LABEL } from '../swarm/labels.ts';
 import { type ClusterProblem, described } from './cluster-problem.ts';
 import { hasFailingTasks } from './service-problems.ts';
 
@@ -14,14 +15,21 @@ export function withLostDataNode(problem: ClusterProblem, status: DataNodeInputs
   const service = status.services?.find(({ name }) => name === problem.subject?.name);
   if (!service || hasFailingTasks(service)) return problem;
   const { name } = service;
-  const volume = status.volumes?.find(({ state, users }) => state === 'Unreachable' && users.includes(name));
+  const lostVolumeOf = (user: string) =>
+    status.volumes?.find(({ state, users }) => state === 'Unreachable' && users.includes(user));
+  const volume = lostVolumeOf(name);
   if (!volume) return problem;
   const notice = status.notices?.find(({ kind, subject }) => kind === 'DataNodeLost' && subject?.name === name);
   // Without a backup there is no notice. A stack has steps that lose data while Degraded only for a lost node.
   const ofStack = status.stacks?.find((stack) => stack.name === service.stack && stack.state === 'Degraded')?.nextSteps;
-  const withoutBackup = ofStack?.some(({ losesData }) => losesData)
-    ? ofStack
-    : safestFirst(`bring ${volume.node} back`);
+  // Those steps are for one of its services, and another may have no backup, or be on another node.
+  const isAlone = status.services?.every(
+    (other) => other === service || other.stack !== service.stack || !lostVolumeOf(other.name),
+  );
+  const withoutBackup =
+    isAlone && ofStack?.some(({ losesData }) => losesData)
+      ? ofStack
+      : safestFirst(`bring ${volume.node} back`, startEmptyStep('if that node and its disk are permanently lost'));
   return {
     ...problem,
     ...described(`service ${name} is down`, `its data is on ${volume.node}, which is down or has left the swarm`),
@@ -29,3 +37,9 @@ export function withLostDataNode(problem: ClusterProblem, status: DataNodeInputs
     awaitsDataNode: true,
   };
 }
+
+/** Gives up the data of a service whose node is lost. */
+export const startEmptyStep = (condition: string): NextStep =>
+  losingData(
+    `${condition}, start with an empty volume on another: set node.hostname==NODE under deploy.placement.constraints in the compose file; for a cache, add ${LABEL.data}: discard under deploy.labels instead`,
+  );

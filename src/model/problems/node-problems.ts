@@ -21,8 +21,16 @@ export function nodeProblemsOf(status: ClusterStatus): readonly ClusterProblem[]
 function deletionProblem(status: ClusterStatus): readonly ClusterProblem[] {
   if (!status.deletesAt) return [];
   const message = pendingDeletionMessage({ status }) ?? status.because;
-  return [clusterProblem(DOCUMENT_MISSING, { source: 'cluster', message })];
+  return [clusterProblem(DOCUMENT_MISSING, ofPhase(DOCUMENT_MISSING, status, message))];
 }
+
+/** The message of a phase already has its steps, so its notification does not append them. */
+const ofPhase = (reason: string, { because, cause, nextSteps }: ClusterStatus, message = because) =>
+  ({
+    source: 'cluster',
+    message,
+    ...(cause && { cause, nextSteps, notification: { reason, text: message } }),
+  }) as const;
 
 function holdProblem({
   reason,
@@ -86,18 +94,19 @@ function networkProblem(fault: NonNullable<ClusterStatus['unreached']>[number]):
 }
 
 function phaseProblem(
-  { phase, because, conditions, holds }: ClusterStatus,
+  status: ClusterStatus,
   nodes: readonly ClusterProblem[],
   faults: readonly ClusterProblem[],
 ): readonly ClusterProblem[] {
+  const { phase, conditions, holds } = status;
   if (phase === 'Degraded') {
     const isOfFaults = conditions.some(({ type, reason }) => type === 'Ready' && reason === 'Unreached');
     const explainedBy = (isOfFaults ? faults : nodes)[0]?.id;
     const isSummary = isOfFaults && explainedBy !== undefined;
-    return [clusterProblem(phase, { source: 'cluster', message: because, explainedBy, isSummary })];
+    return [clusterProblem(phase, { ...ofPhase(phase, status), explainedBy, isSummary })];
   }
   // A cluster that was never ready has no hold when a step is refused, or when its spec is invalid.
   const stalled = conditions.find(({ type, status }) => type === 'Stalled' && status === 'True');
   if (!stalled || holds.length > 0) return [];
-  return [clusterProblem(stalled.reason as ProblemReason, { source: 'cluster', message: because })];
+  return [clusterProblem(stalled.reason as ProblemReason, ofPhase(stalled.reason, status))];
 }

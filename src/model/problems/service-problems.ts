@@ -1,5 +1,6 @@
 import { safestFirst, stepsOrText } from '../diagnosis.ts';
 import { blockedRemedy } from '../service/blocked.ts';
+import { stepOfCause } from '../service/diagnosis.ts';
 import { SLOW_START_ADVICE } from '../service/idle-cause.ts';
 import { PROXY_SERVICE } from '../sites/route.ts';
 import { withFirstCause } from '../status/service-causes.ts';
@@ -108,7 +109,7 @@ function shortfallProblem(
       ...tasksOf(name),
       message: `service ${name} is ${running === 0 ? 'down' : 'degraded'}: ${count}${why ? `; ${why}` : ''}`,
       cause: cause?.message ?? `${running} of ${declared} tasks are running${waiting ? `: ${waiting}` : ''}`,
-      nextSteps: safestFirst(cause?.nextStep ?? (why === STILL_STARTING && SLOW_START_ADVICE)),
+      nextSteps: safestFirst(cause ? stepOfCause(cause) : why === STILL_STARTING && SLOW_START_ADVICE),
       isIntermittent: service !== undefined && hasFailingTasks(service),
       isOverdue,
     }),
@@ -121,14 +122,14 @@ function failureProblem(service: ServiceStatus, { jobs = [] }: ServiceInputs): r
   // A scheduled job has its own state.
   if (!cause || downtime === 'planned' || jobs.some((scheduled) => scheduled.service === name)) return [];
   if (job) {
-    const failed = { ...described(`job ${name} failed`, cause.message), nextSteps: safestFirst(cause.nextStep) };
+    const failed = { ...described(`job ${name} failed`, cause.message), nextSteps: [stepOfCause(cause)] };
     return [clusterProblem('JobFailed', { source: 'job', subject: serviceSubject(name), ...failed })];
   }
   return [
     clusterProblem('ServiceDegraded', {
       ...tasksOf(name),
       ...described(`service ${name} is failing`, cause.message),
-      nextSteps: safestFirst(cause.nextStep),
+      nextSteps: [stepOfCause(cause)],
       isIntermittent: hasFailingTasks(service),
     }),
   ];

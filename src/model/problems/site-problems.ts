@@ -3,7 +3,7 @@ import { formatUtcTime, fromIsoTime } from '../iso-time.ts';
 import { CERTIFICATE_WARNING_MS, type HttpCheck, isCheckDown } from '../sites/http-check.ts';
 import { PROXY_SERVICE } from '../sites/route.ts';
 import type { ClusterStatus } from '../status/status.ts';
-import { type ClusterProblem, clusterProblem, described } from './cluster-problem.ts';
+import { type ClusterProblem, clusterProblem, described, describedWithSteps } from './cluster-problem.ts';
 import type { Subject } from './subject.ts';
 
 export type SiteInputs = Pick<ClusterStatus, 'httpChecks' | 'routes' | 'stacks' | 'services'>;
@@ -24,12 +24,12 @@ export function siteProblemsOf(status: SiteInputs, ofServices: readonly ClusterP
   );
   const problems = [
     ...httpChecks.filter(isCheckDown).map((check) => outageProblem(check, status, ofServices)),
-    ...routes.flatMap(({ host, problem, because }) =>
+    ...routes.flatMap(({ host, problem, ...route }) =>
       problem
         ? clusterProblem(problem, {
             source: 'site',
             subject: siteSubject(host),
-            ...described(`route ${host}`, because),
+            ...describedWithSteps(problem, `route ${host}`, route),
             explainedBy: problem === 'RouteRefused' ? proxyFault?.id : undefined,
           })
         : [],
@@ -69,6 +69,7 @@ function outageProblem(
     subject: siteSubject(check.url),
     ...described(`${check.url} is down`, check.because),
     explainedBy: explanation?.id,
+    ...(!explanation && { nextSteps: safestFirst(unexplainedAdvice(check)) }),
     ...(isUpstreamSuspect && {
       nextSteps: safestFirst(
         `check that the route has the right port, and that ${check.upstream} accepts plain HTTP/1.1 from other containers, not TLS or h2c`,
@@ -78,6 +79,12 @@ function outageProblem(
   });
   return isExpected ? { ...problem, severity: 'progress' } : problem;
 }
+
+/** For a site whose services have all their tasks. */
+const unexplainedAdvice = ({ state, stack }: HttpCheck): string =>
+  state === 'Failing'
+    ? `read the logs of the services of stack ${stack}`
+    : "check the site's DNS record, firewall and certificate from another computer";
 
 /** From the certificate that clients get, so it is reported even while skep may not change the cluster. */
 function overdueProblem({

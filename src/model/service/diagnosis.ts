@@ -1,9 +1,11 @@
+import { SKEP } from '../commands.ts';
+import type { NextStep } from '../diagnosis.ts';
 import { isAwaitingRestore, pinnedNodeFromConstraints } from '../policy/pinned-node.ts';
 import { isShippedImage } from '../shipped-images.ts';
 import { type ConstrainedNode, meetsConstraints } from '../swarm/constraints.ts';
 import type { Member } from '../swarm/swarm-view.ts';
 import { SIGKILL_EXIT_CODE } from './failure.ts';
-import { PULL_DENIED, REGISTRY_UNREACHABLE, SHIPPED_IMAGE_ADVICE } from './image-errors.ts';
+import { PULL_DENIED, REGISTRY_UNREACHABLE } from './image-errors.ts';
 import { isContainerLost, REBOOT_EXIT_CODE, type TaskFailure } from './task-failure.ts';
 
 export const CAUSE_REASONS = [
@@ -30,7 +32,11 @@ export interface Cause {
   readonly message: string;
   /** An imperative sentence, in lower case and without a final period. */
   readonly nextStep: string;
+  /** Occurs in `nextStep`. */
+  readonly command?: string | undefined;
 }
+
+export const stepOfCause = ({ nextStep: text, command }: Cause): NextStep => ({ text, ...(command && { command }) });
 
 type Candidate = ConstrainedNode & Pick<Member, 'state' | 'availability'>;
 
@@ -134,8 +140,11 @@ function diagnoseStart({ error, image, node, state }: TaskFailure): Cause {
       `Docker cannot start a task, because a disk of ${node ?? 'its node'} is full: ${text}`,
       `free up disk space on ${node ?? 'the node'}`,
     );
-  if (isShippedImage(image) && (PULL_DENIED.test(text) || REGISTRY_UNREACHABLE.test(text)))
-    return cause('ImageUnavailable', `${node ?? 'the node'} lacks the built image ${image}`, SHIPPED_IMAGE_ADVICE);
+  if (isShippedImage(image) && (PULL_DENIED.test(text) || REGISTRY_UNREACHABLE.test(text))) {
+    const command = SKEP.deploy();
+    const nextStep = `skep copies it from another node; if no node has it, run ${command} in the project's directory`;
+    return { ...cause('ImageUnavailable', `${node ?? 'the node'} lacks the built image ${image}`, nextStep), command };
+  }
   if (REGISTRY_UNREACHABLE.test(text))
     return cause(
       'RegistryUnreachable',

@@ -1,5 +1,3 @@
-import { SKEP } from '../commands.ts';
-
 /**
  * Matches a missing image or a denied pull. Until Docker 29.5, a task reports only "No such image". Later versions
  * include the registry's error (moby, daemon/cluster/executor/container/controller.go), as worded by moby
@@ -14,6 +12,3 @@ export const REGISTRY_UNREACHABLE =
 
 /** Matches the response of a registry that accepted the request, and does not have the tag or digest. */
 export const TAG_MISSING = /manifest( for \S+)? (not found|unknown)|failed to resolve reference.*: not found/i;
-
-/** For a task whose node lacks an image that no registry has. */
-export const SHIPPED_IMAGE_ADVICE = `skep copies it from another node; if no node has it, run ${SKEP.deploy()} in the project's directory`;

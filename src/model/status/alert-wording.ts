@@ -1,11 +1,12 @@
 import { SKEP } from '../commands.ts';
 import { sentenceOf } from '../diagnosis.ts';
 import { shortCommit } from '../image-names.ts';
-import { notificationOf, withStepsThatFit } from '../problems/alert-policy.ts';
+import { notificationOf } from '../problems/alert-policy.ts';
 import { causingDeployment, isRollingBackNow } from '../problems/blame.ts';
 import { catalogRowOf, type ProblemReason } from '../problems/catalog.ts';
 import type { ClusterProblem } from '../problems/cluster-problem.ts';
 import { isWithdrawal } from '../problems/service-problems.ts';
+import { withStepsThatFit } from '../problems/steps-that-fit.ts';
 import type { Subject } from '../problems/subject.ts';
 import { PROXY_SERVICE } from '../sites/route.ts';
 import type { AlertWording } from './fleet-status.ts';

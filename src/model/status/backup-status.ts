@@ -1,6 +1,7 @@
 import { z } from 'zod';
 import { BACKUP_STATES, BACKUP_WARNINGS } from '../data/backups.ts';
 import { BACKUP_METHODS } from '../data/snapshot.ts';
+import { diagnosisFields, nextStepsSchema } from './next-steps-schema.ts';
 import { time } from './time.ts';
 
 const snapshotSchema = () =>
@@ -17,6 +18,7 @@ export const backupSchema = z.strictObject({
   way: z.enum(BACKUP_METHODS).optional().describe('Backup method: how its data is copied; if absent: not specified'),
   state: z.enum(BACKUP_STATES).describe('Backup state: see docs/guides/backups.md'),
   because: z.string().describe('The cause of a problem and what to do about it. Empty if there is no problem'),
+  ...diagnosisFields,
   lastGoodAt: time('When the last good backup started').nullable().describe('Null: there is none'),
   bytes: z.int().nullable().describe('Size of the last good backup; if null: there is none'),
   restore: z
@@ -71,6 +73,8 @@ export const backupSchema = z.strictObject({
       z.strictObject({
         reason: z.enum(BACKUP_WARNINGS).describe('See docs/guides/backups.md'),
         message: z.string().describe('What was observed, and what to do'),
+        cause: z.string().optional().describe('`message` without its advice; if absent: see `message`'),
+        nextSteps: nextStepsSchema,
       }),
     )
     .optional()

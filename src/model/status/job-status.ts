@@ -1,5 +1,6 @@
 import { z } from 'zod';
 import { JOB_STATES } from '../jobs/job.ts';
+import { diagnosisFields } from './next-steps-schema.ts';
 import { time } from './time.ts';
 
 /** The status of a scheduled job. */
@@ -8,6 +9,7 @@ export const jobSchema = z.strictObject({
   schedule: z.string().describe('The schedule, from the service label'),
   state: z.enum(JOB_STATES).describe('State of the last run'),
   because: z.string().describe('The cause of a problem and what to do about it. Empty if there is no problem'),
+  ...diagnosisFields,
   skipped: z.string().optional().describe('For the state Missed: which runs were skipped, and why'),
   last: z
     .strictObject({ at: time('Scheduled time of the run'), endedAt: time('When the run finished') })

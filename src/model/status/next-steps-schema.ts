@@ -11,3 +11,9 @@ export const nextStepsSchema = z
   .readonly()
   .optional()
   .describe('What an operator can do, safest first; if absent: there is no advice, or only as text');
+
+/** The parts of the sentence `because`, which precedes them in a status. */
+export const diagnosisFields = {
+  cause: z.string().optional().describe('`because` without its advice; if absent: see `because`'),
+  nextSteps: nextStepsSchema,
+};

@@ -7,6 +7,7 @@ const causeSchema = z.strictObject({
   reason: z.enum(CAUSE_REASONS).describe('Machine-readable cause: see docs/guides/services.md'),
   message: z.string().describe('What was observed; never log text'),
   nextStep: z.string().describe('What to do about it'),
+  command: z.string().optional().describe('The command in `nextStep`; if absent: it has none'),
 });
 
 export const serviceStatusSchema = z.strictObject({

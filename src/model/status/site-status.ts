@@ -1,4 +1,5 @@
 import { z } from 'zod';
+import { diagnosisFields } from './next-steps-schema.ts';
 import { time } from './time.ts';
 
 export const httpCheckStatusSchema = z.strictObject({
@@ -50,6 +51,7 @@ export const routeStatusSchema = z.strictObject({
     .enum(['Pending', 'Configured', 'Failed'])
     .describe('Configured: the proxy has it, with a certificate. Its entry in `httpChecks` says whether it works'),
   because: z.string().describe('What it waits for, or what is wrong'),
+  ...diagnosisFields,
   isUpdating: z
     .literal(true)
     .optional()

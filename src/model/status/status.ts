@@ -12,7 +12,7 @@ import { backupRequestSchema, backupSchema } from './backup-status.ts';
 import { deploymentStatusSchema } from './deployment-status.ts';
 import { doneSchema, MAX_RECENT_ACTIONS, upcomingSchema } from './done-and-upcoming.ts';
 import { jobSchema } from './job-status.ts';
-import { nextStepsSchema } from './next-steps-schema.ts';
+import { diagnosisFields, nextStepsSchema } from './next-steps-schema.ts';
 import { managersStatusSchema, nodeStatusSchema, poolStatusSchema } from './node-status.ts';
 import { rollbackRequestSchema, rollbackStatusSchema, rollbackTargetSchema } from './rollback-status.ts';
 import { declaredServiceSchema, serviceStatusSchema } from './service-status.ts';
@@ -261,6 +261,7 @@ const clusterStatus = z.strictObject({
   because: z
     .string()
     .describe('What skep is doing or waiting for, since when, how to resolve it, and the time of the next check'),
+  ...diagnosisFields,
   summary: z.string().optional().describe('`because` without its timestamps; if absent: it has none'),
   released: z
     .literal(true)

@@ -9,7 +9,7 @@ import type { ClusterRef } from '../refs.ts';
 import type { ClaimStore } from './claim-store.ts';
 import type { Cloud } from './cloud.ts';
 import { isDeletionSettled } from './machine-claim.ts';
-import { otherOwnerMessage } from './machines.ts';
+import { nameTakenInAccount } from './machines.ts';
 import type { Observe } from './observe.ts';
 import { deletable, type TrackedMachine, updatedClaims } from './track-machines.ts';
 import type { Tracker } from './tracker.ts';
@@ -42,7 +42,7 @@ export function createClaimReconciler(options: ClaimReconcilerOptions): Pick<Inf
     const { tracked, listing, stored } = observed.value;
     const [other] = tracked.others;
     if (stored === null && other !== undefined && tracked.machines.length === 0)
-      return refused(otherOwnerMessage(cluster, other), 'spec.cloud');
+      return refused(nameTakenInAccount(cluster, other), 'spec.cloud');
     const discarded = tracked.doubt === null ? await discardAll(ref, tracked.duplicates) : ok(undefined);
     failpoint('ensure-infrastructure:during');
     const observation = {

@@ -5,6 +5,7 @@ import { tryEngineCall } from '../../docker/problems.ts';
 import { type CloudBlock, choicesOf } from '../../model/cluster-spec/cloud-schema.ts';
 import { SKEP } from '../../model/commands.ts';
 import { expand } from '../../model/desired.ts';
+import { commandStep, type Diagnosis, diagnosed } from '../../model/diagnosis.ts';
 import type { ClusterName, MachineId } from '../../model/ids.ts';
 import { type AsyncResult, type Problem, refused } from '../../model/problem.ts';
 import type { MachineRequest } from '../../model/step.ts';
@@ -170,7 +171,7 @@ export function createMachines(options: CloudMachinesOptions): Machines {
     const { machines, doubt, others, listedCount } = observed.value.tracked;
     const [other] = others;
     if (doubt !== null) return refused(doubt, FIELD);
-    if (other !== undefined && machines.length === 0) return refused(otherOwnerMessage(cluster, other), FIELD);
+    if (other !== undefined && machines.length === 0) return refused(nameTakenInAccount(cluster, other), FIELD);
     const existing = new Set(machines.filter(({ listed }) => listed).map((tracked) => tracked.claim.name));
     const missing = requests.filter(({ id }) => !existing.has(id));
     if (missing.some(({ address }) => address !== undefined))
@@ -274,5 +275,8 @@ const zonesOf = ({ spec }: ClusterRef, name: string): readonly string[] =>
 const peakMachineCount = (spec: ClusterRef['spec']): number =>
   poolsOf(spec).reduce((sum, { count, range, rollout }) => sum + (range?.max ?? count) + rollout.maxSurge, 0);
 
-export const otherOwnerMessage = (cluster: ClusterName, owner: string): string =>
-  `${owner} already has machines for a cluster named ${cluster} in this account: continue with ${SKEP.runAs(owner)}, or choose another name`;
+export const nameTakenInAccount = (cluster: ClusterName, owner: string): Diagnosis =>
+  diagnosed(
+    `${owner} already has machines for a cluster named ${cluster} in this account`,
+    commandStep('continue with ', SKEP.runAs(owner), ', or choose another name'),
+  );

@@ -1,11 +1,11 @@
 import { fail, ok, type Result } from '../../base/result.ts';
 import type { SshMachines } from '../../model/hosts/ssh-machines.ts';
 import type { ClusterName } from '../../model/ids.ts';
-import type { Problem } from '../../model/problem.ts';
+import { type Problem, refusalProblem } from '../../model/problem.ts';
 import type { ClusterRecord } from '../../model/record.ts';
 import type { Records } from '../records.ts';
 import type { ClusterDocument } from '../refs.ts';
-import { otherOwnerMessage } from './machines.ts';
+import { nameTakenInAccount } from './machines.ts';
 import type { SshList } from './ssh-list.ts';
 import type { Tracker } from './tracker.ts';
 
@@ -53,7 +53,7 @@ export function createCloudRecords({
     const { machines, others } = observed.value.tracked;
     const [other] = others;
     if (other === undefined || machines.length > 0) return null;
-    return { kind: 'refused', field: 'spec.cloud', detail: otherOwnerMessage(cluster, other) };
+    return refusalProblem(nameTakenInAccount(cluster, other), 'spec.cloud');
   }
 
   return {

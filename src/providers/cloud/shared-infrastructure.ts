@@ -1,4 +1,5 @@
 import { SKEP } from '../../model/commands.ts';
+import { clearedBy, commandStep, losingData } from '../../model/diagnosis.ts';
 import type { MachineId } from '../../model/ids.ts';
 import type { SharedInfrastructure } from '../../model/observed.ts';
 import type { ClusterRef } from '../refs.ts';
@@ -52,7 +53,10 @@ export function sharedInfrastructureOf(
   const remediation = isDifferentAccount(stored, listing)
     ? `give the plugin credentials for account ${stored?.account}`
     : 'correct the credentials of the cloud plugin';
-  const release = `${remediation}; or if all of its machines were deleted: ${SKEP.retry(cluster, 'deleted-machines')}`;
+  const advice = clearedBy(
+    remediation,
+    losingData(commandStep('or if all of its machines were deleted: ', SKEP.retry(cluster, 'deleted-machines'))),
+  );
   return {
     state: stored === null ? 'absent' : differences.length > 0 ? 'partial' : 'ready',
     differences,
@@ -60,7 +64,7 @@ export function sharedInfrastructureOf(
     leftovers: listedCount + undeleted.length + (stored === null ? 0 : 1),
     images: {},
     ...(doubt !== null && { growable: [] }),
-    ...(doubt !== null && stored?.emptySince !== undefined && { stuck: { why: doubt, release } }),
+    ...(doubt !== null && stored?.emptySince !== undefined && { stuck: { why: doubt, ...advice } }),
   };
 }
 

@@ -1,7 +1,8 @@
 import type { Engine } from '../../docker/engine.ts';
 import { claimVolume, type LabelledVolume, listVolumes, removeVolume } from '../../docker/label-volume.ts';
-import { otherOwnerMessage } from '../../model/another-owner.ts';
+import { managedByOther } from '../../model/another-owner.ts';
 import { ON_SERVER } from '../../model/commands.ts';
+import { sentenceOf } from '../../model/diagnosis.ts';
 import type { ClusterName, MachineId } from '../../model/ids.ts';
 import { readRecord } from '../../model/read-record.ts';
 import { compareRecordVersions, type RecordVersion } from '../../model/record.ts';
@@ -85,7 +86,7 @@ export class ForeignRecordError extends Error {}
 /** Describes the conflicting record and how to remove it. */
 async function describeForeignRecord(engine: Engine, machine: MachineId, other: LabelledVolume, signal: AbortSignal) {
   const { [LABEL.owner]: owner = 'nobody', [LABEL.cluster]: cluster = '' } = other.Labels ?? {};
-  const message = `${machine} stores the record of ${cluster}: ${otherOwnerMessage({ owner, cluster })}`;
+  const message = `${machine} stores the record of ${cluster}: ${sentenceOf(managedByOther({ owner, cluster }))}`;
   // Recovering a leaderless swarm needs this copy, and such a manager may not even report that it is in a swarm.
   const info = await engine.call<Info>({ method: 'GET', path: '/info' }, signal).catch(() => null);
   const isLeftover = info?.Swarm.LocalNodeState === 'inactive';

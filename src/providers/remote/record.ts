@@ -7,8 +7,9 @@ import { fail, ok, type Result } from '../../base/result.ts';
 import { ignoreStatus } from '../../docker/containers.ts';
 import type { Engine } from '../../docker/engine.ts';
 import { isInNoSwarm, tryEngineCall } from '../../docker/problems.ts';
-import { otherOwnerMessage } from '../../model/another-owner.ts';
+import { managedByOther } from '../../model/another-owner.ts';
 import { SKEP } from '../../model/commands.ts';
+import { commandStep, type Diagnosis, diagnosed } from '../../model/diagnosis.ts';
 import { lostManagersIn } from '../../model/hosts/lost.ts';
 import { parseSshMachines, type SshMachines } from '../../model/hosts/ssh-machines.ts';
 import { type ClusterName, MANAGERS, type MachineId } from '../../model/ids.ts';
@@ -149,9 +150,9 @@ export function createRecords(options: RecordsOptions): HostRecords {
   const isOwnConfig = (config: Config | null, cluster: ClusterName): boolean =>
     labelsOf(config)[LABEL.owner] === owner && labelsOf(config)[LABEL.cluster] === cluster;
 
-  function describeForeignSwarm({ machine, config }: RecordConfig): string {
+  function describeForeignSwarm({ machine, config }: RecordConfig): Diagnosis {
     const { [LABEL.owner]: otherOwner = 'nobody', [LABEL.cluster]: name = '' } = labelsOf(config);
-    return `${machine} is in a swarm: ${otherOwnerMessage({ owner: otherOwner, cluster: name })}`;
+    return managedByOther({ owner: otherOwner, cluster: name }, `${machine} is in a swarm: `);
   }
 
   /** The current record, from any source. `recordConfig` is the swarm config that stores it, or null. */
@@ -179,7 +180,7 @@ export function createRecords(options: RecordsOptions): HostRecords {
     if (copy === null) {
       const other =
         recordConfig.ok || recordConfig.problem.kind === 'refused' ? null : await copies.otherOwner(cluster);
-      return other ? refused(otherOwnerMessage(other), sshMachines.messages.field) : recordConfig;
+      return other ? refused(managedByOther(other), sshMachines.messages.field) : recordConfig;
     }
     if (!recordConfig.ok || recordConfig.value === null) return ok({ ...copy, recordConfig: null });
     // This swarm has no record. It is the cluster's own if skep has just initialized it on the founder that the copy
@@ -228,13 +229,16 @@ export function createRecords(options: RecordsOptions): HostRecords {
     cluster: ClusterName,
     next: ClusterRecord | null,
     signal: AbortSignal,
-  ): Promise<string | null> {
+  ): Promise<Diagnosis | null> {
     if (config !== null && !isOwnConfig(config, cluster)) return describeForeignSwarm({ machine, engine, config });
     if (next === null || config !== null) return null;
     const { Swarm } = await engine.call<Info>({ method: 'GET', path: '/info' }, signal);
     if (next.swarmId === Swarm.Cluster?.ID) return null;
     const { line, ssh } = sshMachines.find(cluster, machine) ?? {};
-    return `${machine} is in a swarm that skep does not manage. To adopt it, run: ${SKEP.adopt(line?.ssh ?? machine, cluster, ssh)}`;
+    return diagnosed(
+      `${machine} is in a swarm that skep does not manage`,
+      commandStep('to adopt it, run: ', SKEP.adopt(line?.ssh ?? machine, cluster, ssh)),
+    );
   }
 
   async function write(

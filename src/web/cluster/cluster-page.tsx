@@ -7,13 +7,15 @@ import { moveBranches, nodesReady } from '../../report/cluster-branch.ts';
 import { describeLostQuorum, describeServiceImpact } from '../../report/lost-quorum.ts';
 import { isRolloutProgressing } from '../../report/rollout.ts';
 import { serviceRowsOf } from '../../report/services.ts';
-import { otherActions, shownHoldsOf } from '../actions.ts';
+import { otherActions } from '../actions.ts';
 import { badgeOfStatus } from '../badge.ts';
 import type { LoggedEvent } from '../dependencies.ts';
 import { EndpointList } from '../endpoints.tsx';
 import { ActionLink, capitalizeSentence, HoldCard } from '../hold-card.tsx';
+import { Steps } from '../next-steps.tsx';
 import { Badge, Branches, Frame, type Viewer } from '../parts.tsx';
 import { PendingDeletion, PendingDeletionBadge } from '../pending-deletion.tsx';
+import { shownHoldsOf } from '../shown-holds.ts';
 import { Panel } from '../table.tsx';
 import { Timed } from '../time.tsx';
 import { ActivityPanels } from './activity.tsx';
@@ -176,9 +178,12 @@ const Headline = ({ status, hasProblems }: { readonly status: ClusterStatus; rea
     <>
       {lead !== null && <p class="lead">{lead}</p>}
       {lead === null && !isListed && !isSaidElsewhere && (
-        <p class={isProblem ? 'lead' : 'because'}>
-          <Timed text={capitalizeSentence(untimedSummaryOf(status))} />
-        </p>
+        <>
+          <p class={isProblem ? 'lead' : 'because'}>
+            <Timed text={capitalizeSentence(status.cause ?? untimedSummaryOf(status))} />
+          </p>
+          <Steps of={status.nextSteps ?? []} />
+        </>
       )}
     </>
   );

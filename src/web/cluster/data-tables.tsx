@@ -79,8 +79,8 @@ export const Backups = ({ file: { metadata, status }, now }: TableProps) => {
           },
           { title: 'Restore test', kind: 'wide number', cell: (backup) => <RestoreTest backup={backup} now={now} /> },
         ]}
-        noteOf={({ because, restoreTestFailed = '' }) =>
-          (because || restoreTestFailed) && <Timed text={capitalizeSentence(because || restoreTestFailed)} />
+        noteOf={({ because, cause = because, restoreTestFailed = '' }) =>
+          (cause || restoreTestFailed) && <Timed text={capitalizeSentence(cause || restoreTestFailed)} />
         }
       />
     </Panel>
@@ -109,7 +109,7 @@ export const Jobs = ({ file: { metadata, status }, now }: TableProps) =>
             cell: ({ nextAt }) => nextAt && <Relative at={nextAt} now={now} />,
           },
         ]}
-        noteOf={({ because }) => because && <Timed text={capitalizeSentence(because)} />}
+        noteOf={({ because, cause = because }) => cause && <Timed text={capitalizeSentence(cause)} />}
       />
     </Panel>
   ) : null;

@@ -1,5 +1,5 @@
 import { shortCommit } from '../../model/image-names.ts';
-import { risksOf } from '../../model/rollback-risks.ts';
+import { refusalOf, risksOf } from '../../model/rollback-risks.ts';
 import type { ClusterStatus } from '../../model/status/status.ts';
 import { withdrawnServicesOf } from '../../model/status/withdrawn-services.ts';
 import { canRollBack, needsRollback } from '../../report/releases.ts';
@@ -23,7 +23,9 @@ export const FailedReleaseCard = ({ cluster, status, stack, deployment, mayAct }
   const { commit, isDirty, subject, author, summary, services = [] } = deployment;
   const withdrawn = withdrawnServicesOf(stack);
   const failed = new Set([...withdrawn, ...services.flatMap((service) => (service.failure ? service.name : []))]);
-  const offersRollback = needsRollback(stack) && canRollBack(stack);
+  const wouldRollBack = needsRollback(stack) && canRollBack(stack);
+  const refusal = wouldRollBack && target && refusalOf(target);
+  const offersRollback = wouldRollBack && !refusal;
   // After a withdrawal the previous version serves, so a rollback is urgent only if another service fails.
   const isUrgent = withdrawn.length === 0 || stack.running < stack.declared;
   const rollback = offersRollback && (

@@ -66,18 +66,26 @@ export function problemItemsOf(status: ClusterStatus, rows: readonly ServiceRow[
     (source === 'stack' && failed.some(({ stack }) => stack.name === subject?.name)) ||
     (reason === 'DataNodeLost' &&
       problems.some((other) => other.awaitsDataNode && other.subject?.name === subject?.name));
+  /** A stack that its service explains has no row, so the service gets its steps. A lost node already has them. */
+  function stepsOf({ id, nextSteps = [], awaitsDataNode }: ClusterProblem): readonly NextStep[] {
+    const stack = problems.find((other) => other.source === 'stack' && other.explainedBy === id);
+    const isOfLostNode = awaitsDataNode || stack?.nextSteps?.some(({ losesData }) => losesData);
+    return !stack || isOfLostNode || isShownElsewhere(stack)
+      ? nextSteps
+      : safestFirst(...nextSteps, ...(stack.nextSteps ?? []));
+  }
   const items = [...new Set(problems.flatMap((problem) => [rootOf(problem, problems), problem]))]
     .filter((problem) => !isShownElsewhere(problem))
     .filter(({ severity }) => severity === 'error' || severity === 'warning')
     .filter(({ source, isSummary }) => source !== 'hold' && source !== 'cluster' && !isSummary)
     .map((problem): ProblemItem => {
       const { label, change = null, ...heading } = headingOf(problem, status, rows);
-      const { severity, cause, details, nextSteps, isMuted } = problem;
+      const { severity, cause, details, isMuted } = problem;
       const blame = change && causingDeployment(status, problem, rootOf(problem, problems)) && { change };
       return {
         state: { ...SEVERITY_STYLE[severity], label },
         cause: sentenceOf({ cause, details }),
-        nextSteps,
+        nextSteps: stepsOf(problem),
         isMuted,
         ...heading,
         ...blame,

@@ -110,6 +110,7 @@ export const serviceSchema = z.strictObject({
       reason: z.enum(CAUSE_REASONS).describe('Machine-readable cause'),
       message: z.string().describe('What was observed; never log text'),
       nextStep: z.string().describe('What to do about it'),
+      command: z.string().optional().describe('The command in `nextStep`; if absent: it has none'),
     })
     .nullable()
     .describe('Why its tasks fail or cannot be scheduled'),

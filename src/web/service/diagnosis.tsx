@@ -1,6 +1,7 @@
 import type { Child } from 'hono/jsx';
 import { diagnosed } from '../../model/diagnosis.ts';
 import { problemsOf } from '../../model/problems/collect.ts';
+import { stepOfCause } from '../../model/service/diagnosis.ts';
 import { isUnhealthy } from '../../model/service/health.ts';
 import type { ClusterStatus } from '../../model/status/status.ts';
 import { withdrawnServicesOf } from '../../model/status/withdrawn-services.ts';
@@ -23,7 +24,7 @@ interface DiagnosisProps {
 function explain({ name, cause, stack: own, health }: ServiceDetails, status: ClusterStatus) {
   const ofLostNode = problemsOf(status).find(({ awaitsDataNode, subject }) => awaitsDataNode && subject?.name === name);
   if (ofLostNode && isUnhealthy(health)) return ofLostNode;
-  if (cause) return diagnosed(cause.message, cause.nextStep);
+  if (cause) return diagnosed(cause.message, stepOfCause(cause));
   // Without a failed task, only the stack can explain a problem, such as a port that Docker refuses to publish.
   const stack = status.stacks?.find((candidate) => candidate.name === own?.name && candidate.state !== 'Healthy');
   if (!stack || !(isUnhealthy(health) || withdrawnServicesOf(stack).includes(name))) return null;

@@ -61,7 +61,11 @@ describe('a route', () => {
     await run(5 * MINUTE, MINUTE);
     const order = async () => fail({ message: 'refused' });
     expect(await run(61 * DAY, DAY, { order })).toMatchObject([
-      { state: 'Configured', problem: 'CertificateRenewalFailed' },
+      {
+        state: 'Configured',
+        problem: 'CertificateRenewalFailed',
+        nextSteps: [{ command: expect.stringMatching(/^skep retry \S+ --stack /) }],
+      },
     ]);
     expect(await run(16 * DAY, DAY, { order })).toMatchObject([
       { state: 'Configured', problem: 'SiteCertificateExpires' },

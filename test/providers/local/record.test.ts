@@ -84,7 +84,7 @@ describe('createRecords', () => {
     const { open } = aWorld();
     await open().swap(cluster, null, record(1), signal);
     const moved = await open(noFailpoint, 'moved').swap(cluster, null, record(1), signal);
-    const [, owner = ''] = /skep run --owner (\S+)\./.exec(moved.ok ? '' : describeProblem(moved.problem)) ?? [];
+    const [, owner = ''] = /skep run --owner (\S+);/.exec(moved.ok ? '' : describeProblem(moved.problem)) ?? [];
     expect(await open(noFailpoint, owner).read(cluster, signal)).toEqual({ ok: true, value: record(1) });
   });
 

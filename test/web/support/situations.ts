@@ -4,6 +4,7 @@ import type { Services } from '../../../src/providers/services.ts';
 import { putController } from '../../cli/support/status-builder.ts';
 import { BACKUPS, createDataCluster, HOME, labelled, postgres, shop } from '../../controller/plan/data/data-cluster.ts';
 import { aReleaseCluster, migration } from '../../controller/plan/stacks/release-cluster.ts';
+import { aSiteCluster } from '../../controller/sites/site-cluster.ts';
 import type { SimulatedController } from '../../support/planner/healing.ts';
 import { createWebHarness } from './web-harness.ts';
 
@@ -16,7 +17,7 @@ function commitAs(sim: SimulatedController, subject: string): string {
   return commit.slice(0, 8);
 }
 
-async function webOf(sim: SimulatedController) {
+export async function webOf(sim: SimulatedController) {
   const web = await createWebHarness({ clock: sim.clock, services: async () => sim.provider.services as Services });
   await web.show(sim.status());
   await putController(web.dir, { beatAt: new Date(sim.clock.now()).toISOString() });
@@ -84,4 +85,36 @@ export async function aWithdrawnRelease() {
   const commit = commitAs(cluster.sim, 'Preload the catalog');
   await cluster.deploy(services('fails', '2'), 50_000);
   return { cluster, commit, web: await webOf(cluster.sim) };
+}
+
+/** Every node is being replaced, and nothing is wrong. */
+export async function aPlainUpgrade() {
+  const spec: Record<string, unknown> = {};
+  const cluster = createDataCluster(spec);
+  const files = shop({ web: { image: 'web:1', deploy: { replicas: 2 } } });
+  commitAs(cluster.sim, 'Add the shop');
+  await cluster.commit(files, 30);
+  spec.engine = { config: { debug: true } };
+  await cluster.commit(files, 12);
+  return { cluster, web: await webOf(cluster.sim) };
+}
+
+/** A release whose tasks exit, in a stack that skep does not roll back. */
+export async function aCrashingService() {
+  const cluster = await aReleaseCluster();
+  commitAs(cluster.sim, 'Add the shop');
+  await cluster.deploy({ web: { image: 'web:1' } });
+  commitAs(cluster.sim, 'Preload the catalog');
+  await cluster.deploy({ web: { image: 'web:fails' } });
+  return { cluster, web: await webOf(cluster.sim) };
+}
+
+/** The site responds with 503, long after its release. */
+export async function aSiteThatIsDown() {
+  const cluster = await aSiteCluster({ watch: '30s' });
+  commitAs(cluster.sim, 'Add the shop');
+  await cluster.deploy({ web: { image: 'web:1' } }, 120_000);
+  cluster.site.status = 503;
+  await cluster.reconcileFor(60_000);
+  return { cluster, web: await webOf(cluster.sim) };
 }

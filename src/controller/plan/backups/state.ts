@@ -12,6 +12,14 @@ import { dataDiskOf, describeMissingDisk } from '../../../model/data/data-disks.
 import { userOf } from '../../../model/data/data-users.ts';
 import type { Operation } from '../../../model/data/operation.ts';
 import { isRestorable, nodeOf } from '../../../model/data/snapshot.ts';
+import {
+  commandStep,
+  type Diagnosis,
+  diagnosed,
+  losingData,
+  type StoredDiagnosis,
+  storedDiagnosis,
+} from '../../../model/diagnosis.ts';
 import { formatUtcTime } from '../../../model/iso-time.ts';
 import { isAwaitingRestore } from '../../../model/policy/pinned-node.ts';
 import { LABEL } from '../../../model/swarm/labels.ts';
@@ -28,7 +36,7 @@ import { warningsOf } from './warnings.ts';
 
 /** The backup state of each service that has data. No text contains a time that changes with each reconciliation. */
 
-type StateSummary = Pick<BackupState, 'state' | 'because'>;
+type StateSummary = Pick<BackupState, 'state' | keyof StoredDiagnosis>;
 
 /** Matches the number of snapshots that the record lists. */
 const MAX_RESTORABLE = 60;
@@ -143,7 +151,7 @@ function summarizeState(
   if (availability)
     return {
       state: 'AwaitingRestore',
-      because: describeWait(service, entry, availability, situation),
+      ...storedDiagnosis(diagnoseWait(service, entry, availability, situation)),
     };
   const obstacle = backupMethodOf(service)?.mode === 'stop' ? reasonCannotStop(service, situation.swarm) : null;
   if (obstacle !== null)
@@ -192,39 +200,58 @@ function describeFirstBackup({ data, record }: LiveSituation): string {
 }
 
 /** Explains why a service awaits a restore, and what an operator can do about it. */
-function describeWait(
+function diagnoseWait(
   view: ServiceView,
   entry: ServiceBackupRecord,
   availability: BackupAvailability,
   { record: { cluster }, copies }: LiveSituation,
-): string {
+): Diagnosis {
   const service = view.name;
-  const restoreCommand = SKEP.restore(cluster, service);
+  const restore = (before = 'run ') => commandStep(before, SKEP.restore(cluster, service));
   if (entry.halfSwappedOn !== undefined)
-    return `a restore was interrupted on ${entry.halfSwappedOn}, and the data there may be a mix of old and new. Run ${restoreCommand}`;
+    return diagnosed(
+      `a restore was interrupted on ${entry.halfSwappedOn}, and the data there may be a mix of old and new`,
+      restore(),
+    );
   const recorded = dataDiskOf(view, copies);
   const missingDisk = recorded?.missing && recorded;
   const cause = missingDisk ? describeMissingDisk(missingDisk) : 'the volume is missing';
-  const startEmptyHint = `To start without the data, run ${SKEP.startEmpty(cluster, service)}`;
+  const startEmpty = (before = 'to start without the data, run ') =>
+    losingData(commandStep(before, SKEP.startEmpty(cluster, service)));
   switch (availability.kind) {
     case 'backup': {
       const { at, bytes, service: source } = availability.snapshot;
       const backup = `a backup of ${formatUtcTime(at)} (${formatByteSize(bytes)})`;
-      return source === service
-        ? `${cause}, and the repository has ${backup}. Run ${restoreCommand}. ${startEmptyHint}`
-        : `${cause}, and the service or its stack seems to be renamed: ${source} has ${backup}. To keep later changes, give it its old name again. Otherwise run ${restoreCommand}. If ${service} is a new service, run ${SKEP.startEmpty(cluster, service)}`;
+      if (source === service) return diagnosed(`${cause}, and the repository has ${backup}`, restore(), startEmpty());
+      return diagnosed(
+        `${cause}, and the service or its stack seems to be renamed: ${source} has ${backup}`,
+        'to keep later changes, give it its old name again',
+        losingData(restore('to continue without those changes, run ')),
+        startEmpty(`if ${service} is a new service, start it without that data: `),
+      );
     }
     case 'ambiguous':
-      return `${cause}, and the stack may be renamed: ${availability.formerNames.join(' and ')} have backups with the same volume names. To restore one of them, run ${SKEP.restoreFrom(cluster, service, 'SERVICE')}. ${startEmptyHint}`;
+      return diagnosed(
+        `${cause}, and the stack may be renamed: ${availability.formerNames.join(' and ')} have backups with the same volume names`,
+        commandStep('to restore one of them, run ', SKEP.restoreFrom(cluster, service, 'SERVICE')),
+        startEmpty(),
+      );
     case 'error':
-      return `${cause}, and the repository cannot be read: ${availability.problem}. Correct spec.backups or its env file, and check the result with ${SKEP.listBackups(cluster)}`;
+      return diagnosed(
+        `${cause}, and the repository cannot be read: ${availability.problem}`,
+        commandStep('correct spec.backups or its env file, and check the result with ', SKEP.listBackups(cluster)),
+      );
     case 'unknown':
-      return `${cause}, and skep is listing the backups in the repository`;
+      return diagnosed(`${cause}, and skep is listing the backups in the repository`);
     case 'none':
       if (isListingDoubtful(availability, entry))
-        return `${cause}, and spec.backups.to now has no ${availability.hasRepository ? 'backup of the service' : 'repository'}: check the address. ${startEmptyHint}`;
+        return diagnosed(
+          `${cause}, and spec.backups.to now has no ${availability.hasRepository ? 'backup of the service' : 'repository'}`,
+          'check the address',
+          startEmpty(),
+        );
       return missingDisk
-        ? `${cause}, and the repository has no backup of the service. ${startEmptyHint}`
-        : 'the service shares a volume with a service that waits for a restore';
+        ? diagnosed(`${cause}, and the repository has no backup of the service`, startEmpty())
+        : diagnosed('the service shares a volume with a service that waits for a restore');
   }
 }

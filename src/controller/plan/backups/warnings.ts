@@ -1,6 +1,7 @@
 import { describeDuration } from '../../../model/cluster-spec/duration.ts';
 import { SKEP } from '../../../model/commands.ts';
 import type { BackupWarning, ServiceBackupRecord } from '../../../model/data/backups.ts';
+import { commandStep, type Diagnosis, diagnosed, losingData, storedDiagnosis } from '../../../model/diagnosis.ts';
 import { formatUtcTime } from '../../../model/iso-time.ts';
 import { LABEL } from '../../../model/swarm/labels.ts';
 import type { ServiceView } from '../../../model/swarm/swarm-view.ts';
@@ -17,7 +18,7 @@ export function warningsOf(
   const { testCaveat, rowsLost, databaseFiles, caveat, usedLegacyPassword, unremoved, otherSwarm } = entry;
   const files =
     backupMethodOf(service)?.mode === 'live' && databaseFiles?.map((file) => `${file.engine} (${file.path})`);
-  const messages: Readonly<Record<BackupWarning['reason'], string | false | undefined>> = {
+  const messages: Readonly<Record<BackupWarning['reason'], Diagnosis | string | false | undefined>> = {
     VerificationIncomplete: testCaveat && `the last restore test of ${name} was incomplete: ${testCaveat}`,
     RowsLost:
       rowsLost &&
@@ -41,15 +42,34 @@ export function warningsOf(
       `another swarm (${otherSwarm}) also backs up ${name} as cluster ${cluster}. If this cluster replaced it, shut it down`,
     NotRestored:
       entry.notRestored !== undefined &&
-      `${name} started without being restored, and the repository has a backup of ${formatUtcTime(entry.notRestored.at)} of its earlier data. To restore that backup, run ${SKEP.restore(cluster, name)}. To keep the current data, ${entry.displacedFrom ? `constrain ${name} to the node that it runs on, and then ` : ''}run ${SKEP.backUp(cluster, name)}`,
+      diagnosed(
+        `${name} started without being restored, and the repository has a backup of ${formatUtcTime(entry.notRestored.at)} of its earlier data`,
+        commandStep('to compare its backups, run ', SKEP.listBackups(cluster, name)),
+        losingData(
+          commandStep('to restore that backup in place of the current data, run ', SKEP.restore(cluster, name)),
+        ),
+        losingData(
+          commandStep(
+            `to keep the current data, ${entry.displacedFrom ? `constrain ${name} to the node that it runs on, and then ` : ''}run `,
+            SKEP.backUp(cluster, name),
+            ', which lets that backup expire',
+          ),
+        ),
+      ),
     AnonymousVolume:
       entry.volatileDirectory &&
-      `${name} loses its data whenever its task is replaced, because ${entry.volatileDirectory} is on no named volume or bind mount. Run ${SKEP.backUp(cluster, name)}, mount a new named volume at exactly that path, and run ${SKEP.restore(cluster, name)}`,
+      diagnosed(
+        `${name} loses its data whenever its task is replaced, because ${entry.volatileDirectory} is on no named volume or bind mount`,
+        commandStep('run ', SKEP.backUp(cluster, name)),
+        commandStep('then mount a new named volume at exactly that path, and run ', SKEP.restore(cluster, name)),
+      ),
     IntervalAdjusted: describeInterval(service, entry),
   };
-  return Object.entries(messages).flatMap(([reason, message]) =>
-    message ? [{ reason: reason as BackupWarning['reason'], message }] : [],
-  );
+  return Object.entries(messages).flatMap(([reason, warning]) => {
+    if (!warning) return [];
+    const { because: message, ...parts } = storedDiagnosis(typeof warning === 'string' ? { cause: warning } : warning);
+    return { reason: reason as BackupWarning['reason'], message, ...parts };
+  });
 }
 
 /**

@@ -1,5 +1,6 @@
 import { AWS_CLI, REMEDIATION_COMMANDS, SKEP } from '../../../model/commands.ts';
 import { userOf } from '../../../model/data/data-users.ts';
+import { reasonUnmovable } from '../../../model/data/unmovable.ts';
 import { normalizeSource } from '../../../model/data/volumes.ts';
 import type { Desired } from '../../../model/desired.ts';
 import { type Advice, clearedBy, commandStep, losingData } from '../../../model/diagnosis.ts';
@@ -55,7 +56,10 @@ export function localDataHold(
   ];
   const ofInstance = instanceRemedy(machine);
   const or = ofInstance ? 'or ' : '';
-  const moves = (member?.state === 'ready' ? listed : []).map((service, i) =>
+  const movable = listed.filter((name) =>
+    swarm?.services.some((service) => service.name === name && reasonUnmovable(service, service) === null),
+  );
+  const moves = (member?.state === 'ready' ? movable : []).map((service, i) =>
     commandStep(i === 0 ? `${or}move the data: ` : 'and ', SKEP.move(cluster, service, 'NODE')),
   );
   const withoutMove = protectedData.length > 0 ? 'copy the data to another node' : 'the node responds again';
@@ -70,6 +74,7 @@ export function localDataHold(
     ...clearedBy(
       ofInstance,
       ...(moves.length > 0 ? moves : [or + withoutMove]),
+      moves.length > 0 && moves.length < listed.length && 'and copy the other data to another node',
       intent === 'remove' && 'or restore the previous node count',
       ...(discards.length > 0 ? discards : [`${DELETION}remove its machine manually`]).map(losingData),
     ),

@@ -1,4 +1,5 @@
 import { SKEP } from '../../../model/commands.ts';
+import { commandStep, diagnosed, storedDiagnosis } from '../../../model/diagnosis.ts';
 import { formatUtcTime } from '../../../model/iso-time.ts';
 import type { JobRecord, JobState } from '../../../model/jobs/job.ts';
 import { MAX_COUNTED_RUNS } from '../schedules/times.ts';
@@ -31,15 +32,14 @@ export function stateOf(
   }
   const { run, missed } = record;
   const last = record.last ? { due: record.last.due, endedAt: record.last.endedAt } : null;
-  const retryHint = `${SKEP.retry(cluster, `job/${serviceName}`)} runs it now`;
+  const withRetry = (cause: string) =>
+    storedDiagnosis(diagnosed(cause, commandStep('', SKEP.retry(cluster, `job/${serviceName}`), ' runs it now')));
   const skippedText = missed
     ? `${describeRunCount(missed.count)} skipped, most recently at ${formatUtcTime(missed.due)}: ${MISSED_REASONS[missed.why] ?? missed.why}`
     : '';
   if (run) return { ...common, last, state: 'Running', because: skippedText };
-  if (record.last?.why !== undefined)
-    return { ...common, last, state: 'Failed', because: `${record.last.why}; ${retryHint}` };
-  if (needsRerun(record))
-    return { ...common, last, state: 'Missed', because: `${skippedText}; ${retryHint}`, skipped: skippedText };
+  if (record.last?.why !== undefined) return { ...common, last, state: 'Failed', ...withRetry(record.last.why) };
+  if (needsRerun(record)) return { ...common, last, state: 'Missed', ...withRetry(skippedText), skipped: skippedText };
   const startedBySkep = schedule.isCronjobs ? 'skep starts it, because no swarm-cronjob runs in this swarm' : '';
   return {
     ...common,

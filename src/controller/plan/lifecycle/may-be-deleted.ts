@@ -1,6 +1,6 @@
 import { SKEP } from '../../../model/commands.ts';
 import type { Absence } from '../../../model/declared.ts';
-import { clearedBy, commandStep, losingData, type NextStep } from '../../../model/diagnosis.ts';
+import { clearedBy, commandStep, diagnosed, losingData, type NextStep, sentenceOf } from '../../../model/diagnosis.ts';
 import type { Hold } from '../../../model/hold.ts';
 import { formatUtcTime } from '../../../model/iso-time.ts';
 import type { Wait } from '../../../model/plan.ts';
@@ -83,9 +83,12 @@ function pendingDeletion(
   const isOverdue = now - deletesAt >= MAX_LISTING_DELAY_MS;
   const when = isOverdue ? 'in a moment' : `at ${formatUtcTime(deletesAt)}`;
   const since = commit ? ` (removed in commit ${commit.slice(0, 12)})` : '';
-  const what = `this cluster will be deleted ${when} unless its spec file is restored${since}; to retain it without a spec: ${SKEP.pause(cluster)}`;
+  const diagnosis = diagnosed(
+    `this cluster will be deleted ${when} unless its spec file is restored${since}`,
+    commandStep('to retain it without a spec: ', SKEP.pause(cluster)),
+  );
   const recheckMs = deletesAt > now ? Math.max(50, deletesAt - now) : LISTING_TOLERANCE_MS;
-  return { kind: 'wait', wait: { what, recheckMs, deletesAt } };
+  return { kind: 'wait', wait: { what: sentenceOf(diagnosis), diagnosis, recheckMs, deletesAt } };
 }
 
 /**

@@ -1,5 +1,6 @@
 import { fail, ok, type Result } from '../../../base/result.ts';
 import type { Move } from '../../../model/data/move.ts';
+import { reasonUnmovable } from '../../../model/data/unmovable.ts';
 import { describeDisplacement, nodesRunning } from '../../../model/data/volume-locations.ts';
 import { pinnedNodeFromConstraints, pinnedNodeFromLabels, withPinnedNode } from '../../../model/policy/pinned-node.ts';
 import { meetsConstraints } from '../../../model/swarm/constraints.ts';
@@ -64,23 +65,6 @@ function servicesSharingVolumes(service: ServiceView, swarm: SwarmView): readonl
       return [service, ...sharingServices.filter((candidate) => candidate !== service)];
     group = sharingServices;
   }
-}
-
-/** Why skep cannot move one service of the group. Null: it can. */
-function reasonUnmovable(
-  { name, mode, replicas, localData, pluginData }: ServiceView,
-  requestedService: ServiceView,
-): string | null {
-  const subject =
-    name === requestedService.name ? name : `${name}, which uses the same volume as ${requestedService.name},`;
-  if (mode === 'replicated-job' && name === requestedService.name)
-    return `${name} is a job; to move its data, move a service that shares its volume`;
-  if (mode.startsWith('global') || (mode === 'replicated' && (replicas ?? 0) > 1))
-    return `${subject} has more than one replica, or is a global service; skep moves only replicated services with one replica`;
-  const unsupportedSource = pluginData?.[0] ?? localData.find((source) => /^\/|\{\{/.test(source));
-  return unsupportedSource === undefined
-    ? null
-    : `${subject} stores data in ${unsupportedSource}; skep moves only named volumes with the local driver${unsupportedSource.startsWith('/') ? '. For a directory, see docs/guides/moves.md#requirements' : ''}`;
 }
 
 /** The node that the service is pinned to, else the node of its task. Null if it has neither. */

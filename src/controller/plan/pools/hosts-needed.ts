@@ -46,7 +46,10 @@ function hostNeededHold(pool: DesiredPool, presentCount: number, { desired, infr
   const { benched = [], refused = [] } = infrastructure;
   const listedIds = new Set(pool.listed.map(({ id }) => id));
   const quarantinedHosts = benched.filter((id) => listedIds.has(id));
-  const rejectedHosts = refused.filter(({ id }) => listedIds.has(id));
+  const rejectedHosts = refused
+    .filter(({ id }) => listedIds.has(id))
+    .map(({ id, why, diagnosis }) => ({ id, why: diagnosis?.cause ?? why, steps: diagnosis?.nextSteps ?? [] }));
+  const ofHosts = new Map(rejectedHosts.flatMap(({ steps }) => steps.map((step) => [step.text, step] as const)));
   const reasons = [...new Set(rejectedHosts.map((host) => host.why))];
   const namesFor = (reason: string): string =>
     rejectedHosts.flatMap((host) => (host.why === reason ? [host.id] : [])).join(', ');
@@ -58,7 +61,8 @@ function hostNeededHold(pool: DesiredPool, presentCount: number, { desired, infr
       : []),
   ];
   const remediations = safestFirst(
-    rejectedHosts.length > 0 && 'fix the problem',
+    ...ofHosts.values(),
+    rejectedHosts.some(({ steps }) => steps.every(({ losesData }) => losesData)) && 'fix the problem',
     quarantinedHosts.length > 0 &&
       commandStep('', SKEP.retry(desired.cluster, 'nodes'), ' makes the host eligible again'),
     `add an entry with pool: ${pool.name} to spec.hosts.machines`,

@@ -1,7 +1,7 @@
 import { fail, ok, type Result } from '../../../base/result.ts';
 import { nameTakenBy } from '../../../model/another-owner.ts';
 import type { ClusterName } from '../../../model/ids.ts';
-import type { Problem } from '../../../model/problem.ts';
+import { type Problem, refusalProblem } from '../../../model/problem.ts';
 import { createRecordReader } from '../../../model/record-reader.ts';
 import { decodeRecord, encodeRecord, TABLE_ITEM } from '../../../model/record-size.ts';
 import type { Records } from '../../records.ts';
@@ -54,7 +54,7 @@ export function createTableRecords(table: Table, owner: string): Records {
 
   function writeProblemOf(cluster: ClusterName, stored: Row | null): Problem {
     if (!stored || stored.columns.owner === owner) return { kind: 'conflict', what: describeRecord(cluster) };
-    const detail = nameTakenBy({ owner: String(stored.columns.owner), cluster }, 'in this account and region');
-    return { kind: 'refused', field: 'metadata.name', detail };
+    const taken = nameTakenBy({ owner: String(stored.columns.owner), cluster }, 'in this account and region');
+    return refusalProblem(taken, 'metadata.name');
   }
 }

@@ -1,4 +1,4 @@
-import { otherOwnerMessage } from '../../../model/another-owner.ts';
+import { managedByOther } from '../../../model/another-owner.ts';
 import type { SshMachines } from '../../../model/hosts/ssh-machines.ts';
 import { refused } from '../../../model/problem.ts';
 import type { ClusterRecord } from '../../../model/record.ts';
@@ -27,7 +27,7 @@ export function createHostRecords(options: SimulatedOptions, sshMachines: SshMac
       const world = worlds.read(cluster);
       // The swarm has another owner's record. This owner's record could still be on an unreachable host.
       const isInconclusive = world?.record && world.owner !== owner && !world.machines.every(isReached);
-      if (isInconclusive) return refused(`${cluster} is in a swarm: ${otherOwnerMessage(world)}`);
+      if (isInconclusive) return refused(managedByOther(world, `${cluster} is in a swarm: `));
       const storedMachines = world?.owner === owner && world.places;
       if (storedMachines) sshMachines.mergePersisted(cluster, storedMachines);
       if (record.ok) sshMachines.applyRetries(cluster, record.value?.intents ?? []);
@@ -35,8 +35,7 @@ export function createHostRecords(options: SimulatedOptions, sshMachines: SshMac
     },
     async swap(cluster, expectedRevision, next, signal) {
       const world = worlds.read(cluster);
-      if (world?.record && world.owner !== owner)
-        return refused(`${cluster} is in a swarm: ${otherOwnerMessage(world)}`);
+      if (world?.record && world.owner !== owner) return refused(managedByOther(world, `${cluster} is in a swarm: `));
       if (next?.spec.spec.hosts) sshMachines.declare(cluster, next.spec.spec.hosts);
       sshMachines.applyRetries(cluster, next?.intents ?? []);
       const written = await records.swap(cluster, expectedRevision, next, signal);

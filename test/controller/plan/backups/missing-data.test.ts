@@ -140,6 +140,10 @@ describe('a reinstalled server', () => {
     world.repository = [];
     world.repeat(3, {}, 2 * MINUTE);
     expect(world.state()).toMatchObject({ state: 'AwaitingRestore', because: expect.stringContaining('--empty') });
+    expect(world.state()?.nextSteps?.at(-1)).toMatchObject({
+      command: expect.stringContaining('--empty'),
+      losesData: true,
+    });
   });
 
   it('is not offered what a listing from before its last backup says', () => {

@@ -3,6 +3,7 @@ import { ok } from '../../../../src/base/result.ts';
 import { desiredFrom } from '../../../../src/compose/stack-file.ts';
 import { differencesOf } from '../../../../src/controller/plan/lifecycle/effective-spec.ts';
 import { situationOf } from '../../../../src/controller/plan/situation.ts';
+import { problemsOf } from '../../../../src/model/problems/collect.ts';
 import type { ClusterRecord } from '../../../../src/model/record.ts';
 import type { Provider } from '../../../../src/providers/provider.ts';
 import { runJob } from '../../../../src/providers/simulated/service-updates.ts';
@@ -125,6 +126,10 @@ describe('a job', () => {
     expect(job()).toMatchObject({
       state: 'Failed',
       because: 'task: non-zero exit (1); skep retry demo --job shop_job runs it now',
+    });
+    expect(problemsOf(sim.status().status).find(({ source }) => source === 'job')).toMatchObject({
+      cause: 'task: non-zero exit (1)',
+      nextSteps: [{ command: 'skep retry demo --job shop_job' }],
     });
     expect(stack()).toMatchObject({
       state: 'Degraded',

@@ -321,7 +321,7 @@ describe('a compose stack', () => {
       expect(first.stackRecord).toMatchObject({ ...STACK_RECORD, at: START, loginAt: START });
       const stackRecord = { ...STACK_RECORD, loginAt: START - 3_599_000 };
       expect(plan({ ...short, stackRecord })).toMatchObject({ state: 'Degraded', steps: [] });
-      expect(plan({ ...short, stackRecord }).because).toContain(
+      expect(plan({ ...short, stackRecord }).states[0]?.nextSteps?.find(({ command }) => command)?.text).toContain(
         'run docker login on the controller host (for an installed controller, push a login with --registry-auth-file), then skep retry demo --stack shop',
       );
       expect(kinds(plan({ ...short, stackRecord, record: { intents: [retry] } }))).toEqual(['renew-login']);

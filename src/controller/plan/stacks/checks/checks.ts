@@ -1,5 +1,5 @@
 import { SKEP } from '../../../../model/commands.ts';
-import { commandStep } from '../../../../model/diagnosis.ts';
+import { commandStep, safestFirst } from '../../../../model/diagnosis.ts';
 import { normalizeImage } from '../../../../model/image-reference.ts';
 import type { Difference } from '../../../../model/plan.ts';
 import { isShippedImage } from '../../../../model/shipped-images.ts';
@@ -11,7 +11,7 @@ import { opensKnownDatabase } from '../../data/contents.ts';
 import type { Stage } from '../../nodes.ts';
 import type { LiveSituation } from '../../situation.ts';
 import { changedServices, declaredStacksOf } from '../diff/differences.ts';
-import { explainTaskError } from '../health/health.ts';
+import { explainTaskError, loginAdvice } from '../health/health.ts';
 import {
   emptyRecord,
   hasStarted,
@@ -76,9 +76,11 @@ export function checkDeployment(
     state: 'Failed',
     cause: problem,
     details: ['no service was changed'],
-    nextSteps: [
+    // A recorded refusal quotes the registry's error.
+    nextSteps: safestFirst(
+      loginAdvice(stack, problem),
       commandStep('correct the files, or run ', SKEP.confirm(situation.record.cluster, change), ' to deploy anyway'),
-    ],
+    ),
     change,
   });
   const services = pulls.map(({ service }) => service);
@@ -181,7 +183,7 @@ function evaluatePulls(
       );
     const failed = serviceFailures.filter(({ isUnknown }) => !isUnknown);
     const unknown = serviceFailures.filter(({ isUnknown }) => isUnknown);
-    const cause = explainTaskError(failed[0]?.problem ?? '', stack);
+    const cause = explainTaskError(failed[0]?.problem ?? '');
     const canRun = successes.some(
       (success) => success.service === service && nodes.some(({ hostname }) => hostname === success.hostname),
     );

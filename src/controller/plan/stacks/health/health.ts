@@ -1,17 +1,19 @@
 import type { StackDeclaration } from '../../../../model/cluster-spec/stacks-schema.ts';
 import { SKEP } from '../../../../model/commands.ts';
-import { commandStep, type Diagnosis, diagnosed, losingData } from '../../../../model/diagnosis.ts';
+import {
+  type Advice,
+  commandStep,
+  type Diagnosis,
+  diagnosed,
+  losingData,
+  safestFirst,
+} from '../../../../model/diagnosis.ts';
 import { keptDiskAdvice } from '../../../../model/instance.ts';
 import { pinOf } from '../../../../model/policy/pin.ts';
 import { pinnedNodeFromLabels } from '../../../../model/policy/pinned-node.ts';
-import {
-  PULL_DENIED,
-  REGISTRY_UNREACHABLE,
-  SHIPPED_IMAGE_ADVICE,
-  TAG_MISSING,
-} from '../../../../model/service/image-errors.ts';
+import { startEmptyStep } from '../../../../model/problems/lost-data-node.ts';
+import { PULL_DENIED, REGISTRY_UNREACHABLE, TAG_MISSING } from '../../../../model/service/image-errors.ts';
 import { SHIPPED_IMAGE_HOST } from '../../../../model/shipped-images.ts';
-import { LABEL } from '../../../../model/swarm/labels.ts';
 import type { ServiceView, SwarmView, TaskView } from '../../../../model/swarm/swarm-view.ts';
 import { acceptsTasks, isJob, occupiesNode } from '../../drains/placement.ts';
 import type { LiveSituation } from '../../situation.ts';
@@ -33,20 +35,29 @@ export interface HealthContext {
 }
 
 /**
- * The message for a task's error. A failed image pull gets its likely cause or a remediation, which replaces Docker's
- * text if skep built the image, because no registry has such an image. Any other error is returned unchanged.
+ * The message for a task's error. A failed image pull gets its likely cause, which replaces Docker's text if skep built
+ * the image, because no registry has such an image. Any other error is returned unchanged.
  */
-export function explainTaskError(error: string, { declared, situation }: HealthContext): string {
+export function explainTaskError(error: string): string {
   if (error.includes(`${SHIPPED_IMAGE_HOST}/`) && (PULL_DENIED.test(error) || REGISTRY_UNREACHABLE.test(error)))
-    return `the node lacks the built image: ${SHIPPED_IMAGE_ADVICE}`;
+    return 'the node lacks the built image, which skep copies from another node that has it';
   if (REGISTRY_UNREACHABLE.test(error)) return `${error}: the node cannot reach the registry`;
   if (TAG_MISSING.test(error))
     return `${error.replace(/(: manifest unknown)+$/, '')}: check the tag, or push the image`;
-  if (!mayLackLogin(error)) return error;
-  const remediation = declared.registryAuth
-    ? `run docker login on the controller host (for an installed controller, push a login with --registry-auth-file), then ${SKEP.retry(situation.record.cluster, `stack/${declared.name}`)}`
-    : 'set registryAuth: true';
-  return `${error}: the image is not in the registry, or the nodes are denied access; for a private image, ${remediation}`;
+  return mayLackLogin(error) ? `${error}: the image is not in the registry, or the nodes are denied access` : error;
+}
+
+/** How to give the nodes a registry login, if one of these errors of Docker may mean that they lack it. */
+export function loginAdvice(
+  { declared, situation }: HealthContext,
+  ...errors: readonly (string | undefined)[]
+): Advice {
+  if (!errors.some((error = '') => mayLackLogin(error) && !TAG_MISSING.test(error))) return null;
+  if (!declared.registryAuth) return 'for a private image, set registryAuth: true';
+  return commandStep(
+    'for a private image, run docker login on the controller host (for an installed controller, push a login with --registry-auth-file), then ',
+    SKEP.retry(situation.record.cluster, `stack/${declared.name}`),
+  );
 }
 
 /**
@@ -66,8 +77,9 @@ export function firstHealthProblem(
   for (const service of services.filter(({ deployment }) => !deployment?.job)) {
     const { startedAt = null, monitorMs = 0, error } = service.deployment ?? {};
     // Ignore errors of tasks that were created from a different spec.
-    const failure = error && (error.at > since || error.isOfThis) ? explainTaskError(error.why, stack) : null;
-    if (isJob(service) && failure !== null) return { cause: `job ${service.name} failed (${failure})` };
+    const failure = error && (error.at > since || error.isOfThis) ? explainTaskError(error.why) : null;
+    const login = failure !== null && loginAdvice(stack, error?.why);
+    if (isJob(service) && failure !== null) return diagnosed(`job ${service.name} failed (${failure})`, login);
     if (isUnderReplicated(service, swarm)) {
       const { running, declared } = taskCountsOf([service], swarm);
       const pendingTask = swarm.tasks.find(
@@ -77,7 +89,7 @@ export function firstHealthProblem(
       const detail = pinnedWait?.cause ?? failure ?? withPinNamed(pendingTask, service);
       const suffix = service.deployment?.givenUp ? ', and Docker does not restart them' : '';
       return {
-        ...pinnedWait,
+        ...(pinnedWait ?? { nextSteps: safestFirst(login) }),
         cause: `${service.name} has ${running} of ${declared} tasks running${detail ? ` (${detail})` : ''}${suffix}`,
       };
     }
@@ -101,7 +113,7 @@ export function firstJobProblem(jobs: readonly ServiceView[], stack: HealthConte
       const isScheduledBySkep = jobRecord !== undefined && !jobRecord.byOthers;
       const remediation =
         isScheduledBySkep && !run?.open && commandStep('', SKEP.retry(record.cluster, `job/${name}`), ' runs it now');
-      return diagnosed(`job ${name} failed (${explainTaskError(failure, stack)})`, remediation);
+      return diagnosed(`job ${name} failed (${explainTaskError(failure)})`, loginAdvice(stack, failure), remediation);
     }
     const pendingTask = swarm.tasks.find(
       (task) => task.serviceId === id && occupiesNode(task) && task.state !== 'running',
@@ -147,9 +159,7 @@ function describePinnedWait(
     keptDisk ?? check,
     // The repository may have backups of an earlier swarm.
     entry && commandStep(`${ifLost}, look for a backup with `, SKEP.listBackups(record.cluster, name)),
-    losingData(
-      `${entry ? 'without one' : ifLost}, start with an empty volume on another: set node.hostname==NODE under deploy.placement.constraints in the compose file; for a cache, add ${LABEL.data}: discard under deploy.labels instead`,
-    ),
+    startEmptyStep(entry ? 'without one' : ifLost),
   );
 }
 

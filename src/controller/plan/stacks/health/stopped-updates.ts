@@ -1,7 +1,7 @@
 import { durationMs } from '../../../../model/cluster-spec/duration.ts';
 import { SKEP } from '../../../../model/commands.ts';
 import type { Withdrawal } from '../../../../model/deployment.ts';
-import { commandStep, type Diagnosis, type NextStep, withNextSteps } from '../../../../model/diagnosis.ts';
+import { commandStep, type Diagnosis, diagnosed, type NextStep, withNextSteps } from '../../../../model/diagnosis.ts';
 import type { StackRecord } from '../../../../model/stack-record.ts';
 import { isReleased } from '../../../../model/stack-source.ts';
 import { LABEL } from '../../../../model/swarm/labels.ts';
@@ -9,7 +9,7 @@ import type { ServiceView } from '../../../../model/swarm/swarm-view.ts';
 import { isJob } from '../../drains/placement.ts';
 import type { StackPlan, StackSituation } from '../stack-plan.ts';
 import { hasDesiredVersion } from '../stack-plan.ts';
-import { explainTaskError, isUnderReplicated, taskCountsOf } from './health.ts';
+import { explainTaskError, isUnderReplicated, loginAdvice, taskCountsOf } from './health.ts';
 import { runsOnlyOldTasks, unhealthyServices, withdrawalOf } from './old-tasks.ts';
 
 /** Updates that Docker paused or rolled back, or that skep withdrew. */
@@ -68,7 +68,7 @@ export function evaluateStoppedUpdates(
   const hasWithdrawals = services.some((service) => withdrawalOf(service, stack, current));
   if (paused.length === 0 && Object.keys(rolledBack).length === 0 && !hasWithdrawals) return null;
   const withCause = (summary: string, error = ''): string =>
-    error === '' ? summary : `${summary}: ${explainTaskError(error, stack)}`;
+    error === '' ? summary : `${summary}: ${explainTaskError(error)}`;
   const problems = services.flatMap((service) => {
     const { name, deployment } = service;
     const { running, declared: wanted } = taskCountsOf([service], swarm);
@@ -93,9 +93,14 @@ export function evaluateStoppedUpdates(
   const texts = [...problems.sort((a, b) => a.share - b.share).map(({ text }) => text), ...removed];
   const more = texts.length > MAX_NAMED_SERVICES ? [`${texts.length - MAX_NAMED_SERVICES} more affected`] : [];
   const clauses = [...texts.slice(0, MAX_NAMED_SERVICES), ...more];
+  const errors = [
+    ...Object.values(rolledBack),
+    ...paused.map(({ deployment }) => deployment?.error?.why),
+    ...services.map((service) => withdrawalOf(service, stack, current)?.why),
+  ];
   return {
     state: paused.length > 0 ? 'Failed' : 'RolledBack',
-    ...withRetry({ cause: clauses.join('; ') }, stack),
+    ...withRetry(diagnosed(clauses.join('; '), loginAdvice(stack, ...errors)), stack),
     failure: { reason: 'UpdateStopped' },
   };
 }

@@ -6,7 +6,7 @@ import { meetsConstraints } from '../../../../model/swarm/constraints.ts';
 import { LABEL } from '../../../../model/swarm/labels.ts';
 import type { ServiceView, SwarmView } from '../../../../model/swarm/swarm-view.ts';
 import { acceptsTasks, occupiesNode } from '../../drains/placement.ts';
-import { explainTaskError, type HealthContext } from '../health/health.ts';
+import { explainTaskError, type HealthContext, loginAdvice } from '../health/health.ts';
 import type { StackPlan } from '../stack-plan.ts';
 import { deploying, isOrdered, type StackSituation } from '../stack-plan.ts';
 
@@ -70,9 +70,13 @@ export function firstFailedJob(services: readonly ServiceView[], stack: HealthCo
   const { declared, situation } = stack;
   const failed = services.find(hasJobFailed);
   if (!failed) return null;
-  const cause = `job ${failed.name} failed (${explainTaskError(failed.deployment?.job?.why ?? '', stack)})`;
+  const cause = `job ${failed.name} failed (${explainTaskError(failed.deployment?.job?.why ?? '')})`;
   const retry = SKEP.retry(situation.record.cluster, `stack/${declared.name}`);
-  const diagnosis = diagnosed(cause, commandStep('a change to the job or ', retry, ' runs it again'));
+  const diagnosis = diagnosed(
+    cause,
+    loginAdvice(stack, failed.deployment?.job?.why),
+    commandStep('a change to the job or ', retry, ' runs it again'),
+  );
   return { state: 'Failed', ...diagnosis, isRetryable: true, failure: { reason: 'JobFailed' } };
 }
 
@@ -82,7 +86,11 @@ export function firstRunningJob(services: readonly ServiceView[], stack: HealthC
   const job = services.find((service) => isJobRunning(service, swarm));
   if (!job) return null;
   const why = job.deployment?.job?.why;
-  if (why) return { cause: `job ${job.name} failed (${explainTaskError(why, stack)}), and Docker is retrying it` };
+  if (why)
+    return diagnosed(
+      `job ${job.name} failed (${explainTaskError(why)}), and Docker is retrying it`,
+      loginAdvice(stack, why),
+    );
   const pending = swarm.tasks.find((task) => task.serviceId === job.id && occupiesNode(task) && task.nodeId === null);
   return { cause: `waiting for job ${job.name} to complete${pending?.detail ? ` (${pending.detail})` : ''}` };
 }

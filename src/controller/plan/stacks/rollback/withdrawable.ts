@@ -130,7 +130,7 @@ export function failureOf(service: ServiceView, stack: StackSituation, record: R
     return undefined;
   // The task counts in the message of a stopped update would be out of date after the withdrawal.
   if (service.deployment?.stopped === 'paused')
-    return explainTaskError(service.deployment.error?.why ?? 'its tasks failed', stack);
+    return explainTaskError(service.deployment.error?.why ?? 'its tasks failed');
   const obstacle = obstacleOf([service], stack, record);
   const own = obstacle && withSlowStarts({ ...stack, liveServices: [service] }, { ...obstacle, nextRecord: record });
   if (own?.failure) return own.cause;
