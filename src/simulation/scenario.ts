@@ -177,7 +177,7 @@ export type ScenarioEvent = { readonly cluster: number } & (
   /** A user rolls a stack back, cancels that, retries it, or runs a command that its status names. */
   | {
       readonly kind: 'rollback-command';
-      readonly command: 'rollback' | 'earlier' | 'service' | 'cancel' | 'retry' | 'advice';
+      readonly command: 'rollback' | 'earlier' | 'service' | 'cancel' | 'retry' | 'advice' | 'data-advice';
       readonly roll: number;
     }
   /** The node of a stack's database is partitioned from the network. */

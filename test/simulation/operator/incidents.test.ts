@@ -1,7 +1,10 @@
 import { expect, it } from 'vitest';
+import { seededRandom } from '../../../src/base/random.ts';
+import { diceOf } from '../../../src/simulation/dice.ts';
 import type { ScenarioResult } from '../../../src/simulation/run-schedule.ts';
 import type { EventKind, Scenario } from '../../../src/simulation/scenario.ts';
 import { reconcileEntriesOf } from '../../../src/simulation/trace.ts';
+import { drawDataIncident } from '../search/operator/data-incidents.ts';
 import { generateOperatorScenario } from '../search/operator/generate-schedule.ts';
 import { checkScenario } from '../search/run-schedule.ts';
 
@@ -102,4 +105,18 @@ it.each([
     }),
   );
   expect(phaseIn(ran)).toBe('Ready');
+});
+
+it.each([
+  ['new machines', /^skep move alpha shop_/],
+  ['lost node', /^skep restore alpha --lost-node /],
+  ['rebuilt swarm', /^skep restore alpha shop_\w+$/],
+  ['unsent image', /^skep deploy alpha$/],
+] as const)('the advice after this incident leads to a healthy cluster: %s', async (incident, command) => {
+  const ran = await checkScenario(drawDataIncident(1, diceOf(seededRandom(1)), incident));
+  expect(ran.broken).toEqual([]);
+  const followed = ran.trace.entries.filter(({ kind }) => kind === 'followed');
+  expect(followed).toContainEqual(expect.objectContaining({ command: expect.stringMatching(command), refusal: null }));
+  const [file] = ran.trace.end?.statuses.values() ?? [];
+  expect(file?.status.conditions.find(({ type }) => type === 'Healthy')).toMatchObject({ status: 'True' });
 });

@@ -1,20 +1,33 @@
 import { describe, expect, it } from 'vitest';
+import { ON_SERVER, REMEDIATION_COMMANDS, SKEP } from '../../../src/model/commands.ts';
+import { withAdvisedCommands } from '../search/operator/advised-commands.ts';
 import { offeredIn, withOption } from '../search/operator/offers.ts';
 import { effectsOf, firstButton, formOf } from '../search/operator/page.ts';
 
+async function offerAfter(print: () => string) {
+  const { text, advised } = await withAdvisedCommands(async () => ({ text: print() }));
+  return offeredIn(text, advised);
+}
+
 describe('the simulated operator runs', () => {
   it.each([
-    ['restore the cluster spec, then skep resume shop', 'skep resume shop', null],
-    ['run skep adopt ops@m1, or docker swarm leave on m1', 'skep adopt ops@m1', null],
-    ['if no swarm needs it, run docker swarm leave --force on m1.', 'docker swarm leave --force', 'm1'],
-  ])('the first command: %s', (text, command, on) => expect(offeredIn(text)).toEqual({ command, on }));
+    ['skep move shop db w2', null, () => `first run ${SKEP.move('shop', 'db', 'w2')} and then ${SKEP.resume('shop')}`],
+    ['skep restore shop db --undo', null, () => `${SKEP.undoRestore('shop', 'db')}, or ${SKEP.restore('shop', 'db')}`],
+    ['docker swarm leave --force', 'm1', () => `if no swarm needs it, run ${ON_SERVER.forceLeaveSwarm()} on m1.`],
+  ])('the first command of a refusal: %s', async (command, on, print) =>
+    expect(await offerAfter(print)).toEqual({ command, on }),
+  );
 
-  it('no command that is read-only, needs a file, or discards data', () =>
-    expect(
-      offeredIn(
-        'skep explain shop; skep recover shop --from BACKUP --key-file FILE; skep backup shop --to REPOSITORY; skep docker shop -- node update --label-add skep.data=discard m1',
-      ),
-    ).toBeNull());
+  it('no command that is read-only, needs a file, or discards data', async () => {
+    const print = () =>
+      [
+        SKEP.explain('shop'),
+        SKEP.recover('shop', { from: 'BACKUP', keyFile: 'FILE' }),
+        SKEP.firstBackup('shop', 'REPOSITORY'),
+        REMEDIATION_COMMANDS.discardNodeData('shop', 'm1'),
+      ].join('; ');
+    expect(await offerAfter(print)).toBeNull();
+  });
 
   it('the option that a rejection names, if it names no command', () => {
     const refusal = 'no manager is reachable: --from FILE restores a backup, and --start-over creates a new swarm';

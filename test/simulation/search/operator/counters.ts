@@ -21,7 +21,7 @@ export function addRan(counts: Counts, ran: ScenarioResult): void {
   const followed: Record<string, number> = {};
   for (const entry of ran.trace.entries) {
     if (entry.kind !== 'followed') continue;
-    const what = kindOf(entry.command);
+    const what = `${kindOf(entry.command)}${entry.refusal === null ? '' : ' (refused)'}`;
     followed[what] = (followed[what] ?? 0) + 1;
   }
   const isException = ran.trace.entries.some((entry) => entry.kind === 'act' && entry.what.startsWith('exception'));

@@ -6,6 +6,7 @@ import { STANDS_MS } from '../draw-arc.ts';
 import { generateScenario } from '../generate-schedule.ts';
 import { generateHostScenario } from '../hosts/generate-schedule.ts';
 import { generateStackScenario } from '../stacks/generate-schedule.ts';
+import { drawDataIncident } from './data-incidents.ts';
 
 /**
  * Draws schedules in which somebody does what skep says. They are those of the other searches, with troubles in which a
@@ -17,13 +18,14 @@ const MINUTE = 60_000;
 /** Keeps these draws apart from what the same seed draws elsewhere. */
 const STREAM = 0x0b3d;
 
-/** So many schedules are of stacks, whose services end by themselves. */
+/** So many schedules are of stacks, whose services end by themselves, and as many are of services with data. */
 const STACKS_IN = 8;
 
 export function generateOperatorScenario(seed: number): Scenario {
   const dice = diceOf(seededRandom(seed ^ STREAM));
   const { between, chance, pick } = dice;
   if (seed % STACKS_IN === 0) return drawEndingServices(seed, dice);
+  if (seed % STACKS_IN === 6) return drawDataIncident(seed, dice);
   const story = chance(0.5)
     ? generateHostScenario(seed)
     : chance(0.3)

@@ -1,7 +1,6 @@
 import { problemsOf } from '../../../../src/model/problems/collect.ts';
 import type { ClusterStatus } from '../../../../src/model/status/status.ts';
 import { STRANGER } from '../operators/host-acts.ts';
-import { commandsIn } from './printed-commands.ts';
 
 /** A command as people read it. */
 export interface Offer {
@@ -11,37 +10,39 @@ export interface Offer {
 }
 
 /**
- * Commands that change nothing, that give data up by their own words, or with words in capitals for what the operator
- * does not have.
+ * Commands that change nothing, that give the cluster or its data up by their own words, or with words in capitals for
+ * what the operator does not have.
  */
 const OF_NO_USE =
-  /^skep adopt$|^skep (status|explain|ps|backups|doctor|plan|events|validate)\b|^skep docker \S+ -- node ls| skep\.data=discard | (FILE|NODE|SERVICE|BACKUP|NAME|ID|REPOSITORY|HOST:PORT)\b/;
+  /^skep (status|explain|ps|backups|doctor|plan|events|validate|unmanage)\b|^skep docker \S+ -- node ls| skep\.data=discard | (FILE|NODE|SERVICE|BACKUP|NAME|ID|REPOSITORY|HOST:PORT)\b/;
 
 /** skep advises this only "if that skep is yours". */
 const TAKEOVER = `skep run --owner ${STRANGER}`;
 
-/** The first next step of the worst problem that the operator can type. A move gets another ready node as its destination. */
-export function offeredBy(status: ClusterStatus): Offer | null {
-  // The message of a pending deletion says how to prevent it, which is more urgent than any step.
-  if (status.deletesAt) return null;
+/** The next steps that the operator can type, in the order of the problems. A move goes to another ready worker. */
+export function offersOf(status: ClusterStatus): readonly Offer[] {
   const held = status.holds.map(({ machine }) => machine);
-  const destination = status.nodes.find(({ name, state }) => state === 'ready' && !held.includes(name))?.name;
+  const workers = status.nodes.filter(
+    ({ name, role, state }) => role === 'worker' && state === 'ready' && !held.includes(name),
+  );
   // A move needs a backup repository, which the operator cannot create.
-  const node = (status.backups && destination) ?? 'NODE';
-  const offers = problemsOf(status)
+  const node = (status.backups && (workers.find(({ outdated }) => !outdated) ?? workers[0])?.name) ?? 'NODE';
+  return [status, ...problemsOf(status)]
     .flatMap(({ nextSteps = [] }) => nextSteps)
     .flatMap(({ text, command }) =>
       command ? { ...offerOf(command, text), command: command.replace(/ NODE$/, ` ${node}`) } : [],
-    );
-  return offers.find(({ command }) => /^(skep|docker) /.test(command) && !OF_NO_USE.test(command)) ?? null;
+    )
+    .filter(isOfUse);
 }
 
-/** The first command in a text that can be typed as it stands. */
-export function offeredIn(text: string, last?: string): Offer | null {
-  const command = commandsIn(text).find((one) => one !== last && one !== TAKEOVER && !OF_NO_USE.test(one));
-  return command === undefined ? null : offerOf(command, text);
-}
+/** The first command that a refusal advises, and that can be typed as it stands. */
+export const offeredIn = (text: string, advised: readonly string[], last?: string): Offer | null =>
+  advised.map((command) => offerOf(command, text)).find((offer) => offer.command !== last && isOfUse(offer)) ?? null;
 
+const isOfUse = ({ command }: Offer): boolean =>
+  /^(skep|docker) /.test(command) && command !== TAKEOVER && !OF_NO_USE.test(command);
+
+/** A step has no field for its server, which follows the command. */
 function offerOf(command: string, text: string): Offer {
   const after = text.slice(text.indexOf(command) + command.length);
   return { command, on: /^ on ([\w.-]*\w)/.exec(after)?.[1] ?? null };

@@ -6,9 +6,11 @@ import type { OperatorOptions, ScenarioEvent } from '../../../../src/simulation/
 import { PATHS } from '../../../../src/simulation/simulation.ts';
 import { createHostActs } from '../operators/host-acts.ts';
 import { performOnHosts } from '../operators/hosts.ts';
+import { withAdvisedCommands } from './advised-commands.ts';
+import { shipImages } from './built-images.ts';
 import { createDesk } from './desk.ts';
 import { leaveSwarm, typeInSwarm } from './docker.ts';
-import { type Offer, offeredBy, offeredIn, withOption } from './offers.ts';
+import { type Offer, offeredIn, offersOf, withOption } from './offers.ts';
 import { effectsOf, firstButton, formOf } from './page.ts';
 import { type Answer, createScreen } from './screen.ts';
 
@@ -38,16 +40,12 @@ export async function createOperator(
   const now = (): number => sim.clock.monotonic();
   let isOver = false;
 
-  /** Reads until a command is offered. */
-  async function read(): Promise<Offer | null> {
+  /** The first step that a status offers. */
+  function read(): Offer | null {
     for (const name of clusters) {
       const file = sim.tree.text(`${PATHS.status}/${name}.json`);
-      const offer = file ? offeredBy(JSON.parse(file).status) : null;
-      if (offer !== null) return offer;
-    }
-    for (const ask of [['status'], ...clusters.map((name) => ['explain', name])]) {
-      const offer = offeredIn((await screen.type(ask)).text);
-      if (offer !== null) return offer;
+      const [offer] = file ? offersOf(JSON.parse(file).status) : [];
+      if (offer) return offer;
     }
     return null;
   }
@@ -55,9 +53,10 @@ export async function createOperator(
   async function follow(offer: Offer): Promise<void> {
     let next: Offer | null = offer;
     for (let tries = 0; next !== null && tries < MOST_REFUSALS; tries += 1) {
-      const { command }: Offer = next;
-      const { code, text } = await type(next);
-      next = code === 0 ? null : (offeredIn(text, command) ?? withOption(command, text));
+      const typed: Offer = next;
+      const { command } = typed;
+      const { code, text, advised } = await withAdvisedCommands(() => type(typed));
+      next = code === 0 ? null : (offeredIn(text, advised, command) ?? withOption(command, text));
       const refusal = code === 0 ? null : text.trim().replaceAll('\n', ' ');
       sim.record({
         kind: 'followed',
@@ -75,6 +74,7 @@ export async function createOperator(
     const [cluster] = clusters as ClusterName[];
     if (cluster && (await startsThose(cluster, command))) return { code: 0, text: '' };
     if (command.startsWith('docker swarm leave') && on && cluster) return leaveSwarm(sim, cluster, on as MachineId);
+    if (command.startsWith('skep deploy') && cluster) return shipImages({ sim, documents }, cluster);
     if (command.startsWith('skep adopt ') && cluster) {
       await performOnHosts(sim, documents, cluster, { cluster: 0, kind: 'adopt' });
       return { code: 0, text: '' };
@@ -115,7 +115,7 @@ export async function createOperator(
       // Where there was nothing to do, there is nothing until something changes.
       if (statuses() === idle) continue;
       const hasPressed = options.at === 'page' && (await press());
-      const offer = hasPressed ? null : await read();
+      const offer = hasPressed ? null : read();
       if (offer !== null) await follow(offer);
       if (hasPressed || offer !== null) deeds += 1;
       else idle = statuses();

@@ -42,7 +42,7 @@ export const DATA = 'orders';
 const PG_DIRECTORY = '/var/lib/postgresql/data';
 
 /** The simulation runs the other bad versions by their tag, which a built image does not have. */
-const BUILT_TAGS = ['1', '2', '3', '4', 'fails', 'reverts', 'crashes'];
+const BUILT_TAGS = ['1', '2', '3', '4', '5', 'fails', 'reverts', 'crashes'];
 /** By the name that the image would have in a registry. */
 const BUILT_IMAGES = new Map(
   ['web', 'api', 'worker', 'notes', 'migrate']

@@ -19,6 +19,11 @@ const killedIn = (phase: string): About[string] => ({
     }),
 });
 
+const follows = (command: string): About[string] => ({
+  least: 10,
+  isIn: ({ trace }) => trace.entries.some((entry) => entry.kind === 'followed' && entry.command.startsWith(command)),
+});
+
 const ABOUT: About = {
   'exception: a task overlaps its replacement after a partition that no controller could fence': {
     least: 0,
@@ -64,6 +69,12 @@ const ABOUT: About = {
   ),
   'an HTTP check fails a release': ever(10, ({ deployment }) =>
     deployment?.services?.some(({ failure }) => failure === 'CheckFailed'),
+  ),
+  ...Object.fromEntries(
+    ['move', 'restore', 'deploy', 'retry', 'confirm', 'rollback'].map((verb) => [
+      `the operator follows advice to ${verb}`,
+      follows(`skep ${verb} `),
+    ]),
   ),
   ...Object.fromEntries(
     [...DEPLOYMENT_PHASES, 'rollback'].map((phase) => [`the controller is killed in ${phase}`, killedIn(phase)]),

@@ -10,6 +10,7 @@ const STREAM = 0xbacc;
 const EDITION_STREAM = 0xed17;
 const FILES_STREAM = 0xf11e;
 const BUILD_STREAM = 0xb111;
+const INCIDENT_STREAM = 0x1c1d;
 const SECOND = 1_000;
 /** The first deployment is healthy by then. */
 const FIRST_RELEASE_MS = 100 * SECOND;
@@ -40,7 +41,7 @@ export function generateRollbackScenario(seed: number): Scenario {
     ...(rollsBack && { onFailure: 'Rollback' }),
     ...(hasCheck && { httpChecks: [{ url: SITE }] }),
   };
-  const documentOf = (current: Release): string =>
+  const documentOf = (current: Release, more: object = {}): string =>
     JSON.stringify({
       apiVersion: 'skep/v1alpha1',
       kind: 'ClusterSpec',
@@ -51,6 +52,7 @@ export function generateRollbackScenario(seed: number): Scenario {
         workers: [{ name: 'web', count: 2 }],
         simulated: { bootTime: '2s' },
         ...(hasBackups && { backups: { to: 'rest:http://store/', env: 'backup.env', at: '0 2 * * *' } }),
+        ...more,
         stacks: [
           { ...shop, compose: [render(current, edition)] },
           // No request for the other stack may run this job again.
@@ -106,6 +108,25 @@ export function generateRollbackScenario(seed: number): Scenario {
       at += between(2 * SECOND, 40 * SECOND);
     }
   }
+  // Some schedules end with an incident after which skep advises a move, a restore or a deployment.
+  const incidentDice = diceOf(seededRandom(seed ^ INCIDENT_STREAM));
+  const incident = incidentDice.pick(['move', 'restore', 'deploy', null] as const);
+  const afterIncident = (what: EventKind, advice: 'advice' | 'data-advice'): void => {
+    happen(at + 30 * SECOND, what);
+    at += 45 * SECOND;
+    for (const command of [advice, advice, incidentDice.pick(COMMANDS)]) {
+      at += incidentDice.between(15 * SECOND, 30 * SECOND);
+      happen(at, { kind: 'rollback-command', command, roll: incidentDice.roll() });
+    }
+  };
+  if (incident === 'move' && hasBackups)
+    afterIncident(
+      { kind: 'edit', text: documentOf(release, { workers: [{ name: 'next', count: 2 }] }) },
+      'data-advice',
+    );
+  if (incident === 'restore' && hasBackups) afterIncident({ kind: 'cut-database', ms: 120 * SECOND }, 'data-advice');
+  if (incident === 'deploy' && isBuilt)
+    afterIncident({ kind: 'edit', text: documentOf({ ...release, api: { tag: '5', revision: 5 } }) }, 'advice');
   events.sort((a, b) => a.at - b.at);
   const quietAt = Math.round(Math.max(at, events.at(-1)?.at ?? 0));
   return {

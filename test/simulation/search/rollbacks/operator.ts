@@ -1,7 +1,6 @@
 import { SKEP } from '../../../../src/model/commands.ts';
-import { describeSteps, type NextStep } from '../../../../src/model/diagnosis.ts';
+import type { NextStep } from '../../../../src/model/diagnosis.ts';
 import type { ClusterName } from '../../../../src/model/ids.ts';
-import { shippedImagesIn } from '../../../../src/model/image-names.ts';
 import type { ClusterStatus } from '../../../../src/model/status/status.ts';
 import type { EventOutcome } from '../../../../src/simulation/machine-failures.ts';
 import type { ScenarioContext } from '../../../../src/simulation/run-schedule.ts';
@@ -11,7 +10,9 @@ import { reconcileEntriesOf, type Trace, type Violation } from '../../../../src/
 import { createDesk as createAuthorDesk } from '../edits/desk.ts';
 import { noticesSince } from '../edits/exceptions.ts';
 import { createOracle } from '../edits/oracle.ts';
+import { shipImages } from '../operator/built-images.ts';
 import { createDesk } from '../operator/desk.ts';
+import { offersOf } from '../operator/offers.ts';
 import { createScreen } from '../operator/screen.ts';
 import { DATA, databaseNodeOf, exitingTasksOf, SITE } from './application.ts';
 import { ROLLBACK_INVARIANTS } from './invariants.ts';
@@ -28,7 +29,7 @@ const EXIT_INTERVAL_MS = 12_000;
 /** The exit of one hold can lead to another: of a rollback, of a failed version, and of a major version. */
 const MAX_EXITS = 4;
 /** The commands that ask for the cluster's name. */
-const ASKS_FIRST = / --as-is | --undo$| --lost-node /;
+const ASKS_FIRST = / --as-is | --undo$| --lost-node |^skep move /;
 
 const commandsOf = (steps: readonly NextStep[] = []): readonly string[] =>
   steps.flatMap(({ command }) => command ?? []);
@@ -76,18 +77,14 @@ export function createReleaseOperator(stage: ScenarioContext) {
       const confirms = ASKS_FIRST.test(command) ? ['--yes-i-know', CLUSTER] : [];
       const { code, text } =
         command === SKEP.deploy(CLUSTER)
-          ? await rebuild()
+          ? await shipImages(stage, CLUSTER)
           : await screen.type([...command.split(' ').slice(1), ...waits, ...confirms]);
       say(`${command} exits with ${code}: ${text.trim().replaceAll('\n', ' ')}`);
+      if (isAdvice && code === 0)
+        sim.record({ kind: 'followed', at: sim.clock.monotonic(), command, refusal: null, offersAlternative: false });
       if (isAdvice && /unknown (option|command)|missing required/.test(text)) report('R3', `${command}: ${text}`);
       pending -= 1;
     });
-  }
-
-  /** The simulation has no builder, so `skep deploy` only sends the images of the current files. */
-  async function rebuild() {
-    const { what } = await ship(shippedImagesIn(documents.text(`${CLUSTER}.yaml`) ?? ''));
-    return { code: 0, text: what };
   }
 
   function commandOf(
@@ -97,7 +94,10 @@ export function createReleaseOperator(stage: ScenarioContext) {
     const oneOf = <T>(items: readonly T[]): T | undefined => items[Math.floor(roll * items.length)];
     const accepts = (roll * 100) % 1 < 0.5 ? ` --yes-i-know ${CLUSTER}` : '';
     const service = oneOf(rollbackTargets[0]?.steps ?? [])?.service;
+    const current = status();
+    const ofData = (current ? offersOf(current) : []).filter((offer) => /^skep (move|restore) /.test(offer.command));
     return {
+      'data-advice': oneOf(ofData)?.command,
       rollback: SKEP.rollback(CLUSTER, 'shop') + accepts,
       earlier: SKEP.rollback(CLUSTER, 'shop', { to: oneOf(rollbackTargets)?.id }) + accepts,
       service: service && SKEP.rollback(CLUSTER, 'shop', { services: [service] }) + accepts,
@@ -108,14 +108,18 @@ export function createReleaseOperator(stage: ScenarioContext) {
   }
 
   /** Takes an exit that the hold names, and that loses no data. False if it names none. */
-  function takeSafeExit({ nextSteps = [], rollback }: Stack): boolean {
+  function takeSafeExit({ nextSteps = [], rollback, alternativeChange }: Stack): boolean {
     const safeSteps = nextSteps.filter(({ losesData }) => !losesData);
     const commands = commandsOf(safeSteps);
     // The other exit of a held rollback starts an older image on the data.
     const command = commands.find((one) => !rollback || one.endsWith(' --cancel'));
-    const [, major] = /return the image to PostgreSQL (\d+)/.exec(describeSteps(safeSteps)) ?? [];
+    // The safe step of a held major version that has no command is to return the files to the version of the data.
+    const mayReturn = alternativeChange !== undefined && safeSteps.length > commands.length;
+    const data = status()?.volumes?.find(({ users, state }) => users.includes('shop_db') && state !== 'Superseded');
+    const major = mayReturn ? data?.contents.split(' ')[1] : undefined;
     if (major && !rollback) {
-      say(`the files return to PostgreSQL ${major}`);
+      const what = `the files return to PostgreSQL ${major}`;
+      sim.record({ kind: 'act', at: sim.clock.monotonic(), action: 'edit', what });
       commit((documents.text(`${CLUSTER}.yaml`) ?? '').replace(/postgres:[\d.]+/, `postgres:${major}`));
     } else if (command) type(command, true);
     return command !== undefined || major !== undefined;
@@ -144,25 +148,15 @@ export function createReleaseOperator(stage: ScenarioContext) {
     if (isBroken() && !isReported) report('R4', 'shop_web responds with 500, and no check is failing');
   }
 
-  /** The manager is never partitioned. The controller copies the images from there to the workers. */
-  async function ship(images: readonly string[]): Promise<EventOutcome> {
-    await sim.worlds.change(CLUSTER, null, NEVER, ({ world: draft, now }) => {
-      const manager = draft?.machines.find(({ pool }) => pool === 'managers');
-      const received = Object.fromEntries(images.map((image) => [image, now]));
-      if (manager) manager.shippedImages = { ...manager.shippedImages, ...received };
-    });
-    return { what: `the manager receives ${images.length} built images` };
-  }
-
   return {
     async perform(
       event: RollbackCommand | Extract<ScenarioEvent, { kind: 'cut-database' | 'ship-images' | 'restart-engines' }>,
     ): Promise<EventOutcome> {
-      if (event.kind === 'ship-images') return ship(event.images);
+      if (event.kind === 'ship-images') return { what: (await shipImages(stage, CLUSTER, event.images)).text };
       const [current, stack] = [world(), shop()];
       if (event.kind === 'rollback-command') {
         const command = stack && commandOf(event, stack);
-        if (command) type(command, event.command === 'advice');
+        if (command) type(command, event.command.endsWith('advice'));
         return { what: `shop is ${stack?.state}, and the operator types ${command ?? 'nothing'}` };
       }
       if (event.kind === 'restart-engines') {
