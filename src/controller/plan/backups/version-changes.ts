@@ -93,8 +93,10 @@ function pendingChangeOf(
   const isRecorded = recorded?.hash === declared.hash;
   if (isRecorded && recorded.decision?.action === 'deploy' && service.labels[LABEL.deployed] === declared.hash)
     return null;
+  // A change that was deployed as it is ends once the new version has written the data, so it is detected again.
+  const isDeployed = service.labels[LABEL.deployed] === declared.hash && imageOf(service) === declared.image;
   const change =
-    isRecorded && recorded.image === imageOf(service)
+    isRecorded && recorded.image === imageOf(service) && (!isDeployed || recorded.decision || recorded.failure)
       ? recorded
       : detectVersionChange(service, declared, stack, isRecorded, situation);
   if (!change) return null;

@@ -153,10 +153,15 @@ function checkAndStart(
 ): StackPlan {
   const { observed, desired, liveServices, situation } = stack;
   const pairs = servicePairsOf(stack);
-  // The record may lack the images of a release that skep 0.7 saved, so the request could not be checked.
-  const [refusal] = pairs.flatMap(([{ image }, service]) => majorVersionRefusal(service, image, stack) ?? []);
-  if (refusal) return abandon(record, rollback, refusal);
   const names = changedServices(stack).map(({ name }) => name);
+  // The record may lack the images of a release that skep 0.7 saved, so the request could not be checked.
+  const [refusal] = pairs
+    .filter(
+      ([declared, service]) =>
+        names.includes(service.name) || imageDifference(declared, service, stack, release.verified[service.name]),
+    )
+    .flatMap(([{ image }, service]) => majorVersionRefusal(service, image, stack) ?? []);
+  if (refusal) return abandon(record, rollback, refusal);
   const target = describeTarget(record, rollback, release);
   const lost = lostImagesOf(stack, names);
   // An automatic rollback would start again at once, so it is held instead.
