@@ -26,11 +26,14 @@ export async function changesOf(
 ): Promise<BranchChanges | undefined> {
   const [base] = (await gitLines(root, ['merge-base', '--end-of-options', commit, other], caller)) ?? [];
   if (base === undefined || base === commit) return undefined;
-  const names = await runGit(root, ['diff-tree', '-r', '-z', '--name-only', base, commit], caller);
-  const paths = names.stdout.toString().split('\0').slice(0, -1);
-  if (names.code !== 0 || paths.length === 0 || paths.length > MAX_PATHS) return undefined;
-  const commits = await commitsIn(root, `${base}..${commit}`, paths, caller);
+  const commits = await commitsIn(root, `${base}..${commit}`, [], caller);
   if (commits.length > MAX_COMMITS) return undefined;
+  const names = await runGit(root, ['diff-tree', '--stdin', '-r', '-z', '--name-only', '--no-commit-id'], {
+    ...caller,
+    input: `${[`${commit} ${base}`, ...commits].join('\n')}\n`,
+  });
+  const paths = [...new Set(names.stdout.toString().split('\0').slice(0, -1))];
+  if (names.code !== 0 || paths.length === 0 || paths.length > MAX_PATHS) return undefined;
   const [[squashed], patches] = await Promise.all([
     patchIdsOf(root, [`${commit} ${base}`], paths, caller),
     patchIdsOf(root, commits, paths, caller),
@@ -44,7 +47,9 @@ export async function hasChanges(root: string, head: string, changes: BranchChan
   if (!(await isAncestor(root, base, head, caller))) return false;
   const commits = await commitsIn(root, `${base}..${head}`, paths, caller);
   const found = await patchIdsOf(root, commits.slice(0, MAX_COMMITS), paths, caller);
-  return found.includes(squashed) || (patches.length > 0 && patches.every((patch) => found.includes(patch)));
+  if (patches.length > 0 && patches.every((patch) => found.includes(patch))) return true;
+  // The squash omits a commit that the branch has reverted, and this history may have that commit without its revert.
+  return found.includes(squashed) && !patches.some((patch) => patch !== squashed && found.includes(patch));
 }
 
 /** False too if the clone lacks one of them. */

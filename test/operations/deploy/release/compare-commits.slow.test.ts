@@ -64,6 +64,12 @@ describe('the comparison with a hotfix that is', () => {
     expect(await verdictsAfter(onMain)).toEqual(verdicts);
   });
 
+  it('followed by a revert, which a checkout of the same branch lacks', async () => {
+    const onBranch = 'change 5 five; seq 2 >bad; git add bad; git commit -m bad; git revert --no-edit HEAD';
+    expect(await verdictsAfter('git merge hotfix~1', onBranch)).toEqual(['unavailable', 'lacks']);
+    expect(await verdictsAfter(`${SQUASH}; git commit -m fix`, onBranch)).toEqual(['contains', 'contains']);
+  });
+
   it('reverted on its branch, but not on main', async () => {
     const verdicts = await verdictsAfter('change 3 three; change 5 five', 'change 5 five; change five 5');
     expect(verdicts).toEqual(['unavailable', 'diverged']);
