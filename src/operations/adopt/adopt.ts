@@ -48,8 +48,8 @@ export interface AdoptOptions extends SurveyOptions {
   readonly includeStacks: boolean;
   /** The value of `--yes-i-know`. */
   readonly confirmation: string | undefined;
-  /** Returns changes to a generated spec, given its machines. */
-  readonly changesFor?: (machines: readonly { readonly name: string }[]) => readonly SpecEdit[];
+  /** Returns changes to a generated spec. */
+  readonly changesFor?: (spec: ClusterSpec) => Promise<readonly SpecEdit[]>;
 }
 
 /**
@@ -115,12 +115,12 @@ async function adoptWithProvider(
 
   const displayPath = existing?.file.shown ?? `${name}.yaml`;
   const path = existing?.file.path ?? join(paths.specs, displayPath);
-  function generate(): string {
+  async function generate(): Promise<string> {
     const described = describeSwarm(name, { ...survey, ssh: relativizeSshPaths(survey.ssh, path, context.cwd) });
-    const machines = checkSpec(displayPath, described, name).spec.hosts?.machines ?? [];
-    return changeText(described, name, options.changesFor?.(machines) ?? []).text;
+    const changes = await options.changesFor?.(checkSpec(displayPath, described, name));
+    return changeText(described, name, changes ?? []).text;
   }
-  const baseText = existing?.file.text ?? generate();
+  const baseText = existing?.file.text ?? (await generate());
   const baseSpec = declared ?? checkSpec(displayPath, baseText, name);
   const stacks = options.includeStacks
     ? await withStacks({ name, spec: baseSpec, path, text: baseText }, provider, context)

@@ -1,4 +1,7 @@
+import { join } from 'node:path';
 import { onEach, runOnServer, type ScriptName } from '../../install/managers/server-scripts.ts';
+import { surveyServers } from '../../install/managers/survey.ts';
+import type { ClusterSpec } from '../../model/cluster-spec/schema.ts';
 import { expand } from '../../model/desired.ts';
 import { preferredHostKey } from '../../model/hosts/host-key.ts';
 import { type ClusterName, MANAGERS, type MachineId } from '../../model/ids.ts';
@@ -91,17 +94,10 @@ export const joinServers = (run: InitRun, targets: readonly PlacedServer[]): Pro
   );
 
 /** Runs `skep adopt`, whose question the operator has already answered. With `isDryRun`, only prints the spec. */
-export async function adoptSwarm({ facts, plan, paths, context }: InitRun, isDryRun: boolean): Promise<void> {
+export async function adoptSwarm(run: InitRun, isDryRun: boolean): Promise<void> {
+  const { facts, paths, context } = run;
   const { name, ssh } = facts;
-  // The spec gets the host keys that the operator saw.
-  const changesFor = (machines: readonly { readonly name: string }[]): readonly SpecEdit[] => [
-    ...(plan.engine.isManaged ? [{ path: 'spec.engine.version', value: plan.engine.version }] : []),
-    ...machines.flatMap((machine, i) => {
-      const server = plan.servers.find((each) => each.name === machine.name);
-      const fields = server ? Object.entries(entryOf(server)) : [];
-      return fields.map(([field, value]) => ({ path: `spec.hosts.machines[${i}].${field}`, value }));
-    }),
-  ];
+  const changesFor = (spec: ClusterSpec) => editsOfAdoptedSpec(run, spec);
   const silent = { print() {}, printStderr() {}, async confirmSteps() {} };
   const destination = facts.manager.route.ssh;
   await adopt({ destination, ssh, name, isDryRun, includeStacks: false, confirmation: name, changesFor }, paths, {
@@ -109,6 +105,30 @@ export async function adoptSwarm({ facts, plan, paths, context }: InitRun, isDry
     ...(!isDryRun && silent),
     openProvider: () => Promise.reject(new Error('only --stacks opens a managed cluster')),
   });
+}
+
+/** Gives every server a host key: the one that the operator saw, or else the one that the server reports. */
+export async function editsOfAdoptedSpec(run: InitRun, generated: ClusterSpec): Promise<readonly SpecEdit[]> {
+  const { facts, plan, paths, context } = run;
+  const machines = generated.spec.hosts?.machines ?? [];
+  const entries = new Map<string, object>(plan.servers.map((server) => [server.name, entryOf(server)]));
+  // These members of an existing swarm are in known_hosts, and were not named in the command.
+  const others = machines.filter(({ name, hostKey }) => hostKey === null && !entries.has(name));
+  if (others.length > 0) {
+    const servers = await context.servers({ spec: generated, path: join(paths.specs, `${facts.name}.yaml`) });
+    const access = { cluster: facts.name, servers, signal: context.signal };
+    const { reached } = await surveyServers(access, others).finally(() => servers.close());
+    for (const { name, route } of reached) entries.set(name, { hostKey: preferredHostKey(route.hostKeys) });
+  }
+  return [
+    ...(plan.engine.isManaged ? [{ path: 'spec.engine.version', value: plan.engine.version }] : []),
+    ...machines.flatMap(({ name }, i) =>
+      Object.entries(entries.get(name) ?? {}).map(([field, value]) => ({
+        path: `spec.hosts.machines[${i}].${field}`,
+        value,
+      })),
+    ),
+  ];
 }
 
 const entryOf = ({ name, route, address, hostKey }: PlacedServer) => ({

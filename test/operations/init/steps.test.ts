@@ -3,7 +3,8 @@ import { join } from 'node:path';
 import { describe, expect, it } from 'vitest';
 import { parse } from 'yaml';
 import { pathsOf } from '../../../src/cli/files/paths.ts';
-import { declareServers, type InitRun } from '../../../src/operations/init/steps.ts';
+import { declareServers, editsOfAdoptedSpec, type InitRun } from '../../../src/operations/init/steps.ts';
+import { checkSpec } from '../../../src/spec-files/save-spec.ts';
 import { createCliHarness } from '../../cli/support/cli-context.ts';
 import { put } from '../../cli/support/status-builder.ts';
 
@@ -57,4 +58,14 @@ describe('adding servers to a spec', () => {
       pool: 'workers',
     });
   });
+});
+
+it('the spec of an existing swarm gets the host key of a member that the command did not name', async () => {
+  const survey = `connection=10.0.0.9 50000 10.0.0.1 22\nuser=root\nhostKey=${HOST_KEY}\n`;
+  const servers = async () => ({ run: async () => survey, close: async () => {} });
+  const context = { servers, signal: new AbortController().signal };
+  const run = { facts: { name: 'prod' }, plan: { engine: {}, servers: [] }, paths: { specs: '/clusters' }, context };
+  expect(await editsOfAdoptedSpec(run as unknown as InitRun, checkSpec('prod.yaml', SPEC, 'prod'))).toEqual([
+    { path: 'spec.hosts.machines[0].hostKey', value: HOST_KEY },
+  ]);
 });
