@@ -1,3 +1,4 @@
+import { missingEnvWarnings } from '../../operations/deploy/build/incomplete-checkout.ts';
 import type { DeploySession, PreparedDeployment } from '../../operations/deploy/deploy.ts';
 import type { DeployContext } from '../../operations/deploy/deploy-context.ts';
 import { gitAddOf } from '../../operations/deploy/git-add.ts';
@@ -29,7 +30,7 @@ export async function reportOutcome(
   await reportPorts(plan, isDeployed, context);
   if (isDeployed) context.print(await describeResult(plan, services));
   else {
-    context.warn(describeSecretResults(plan));
+    context.warn([...missingEnvWarnings(plan).map((warning) => `Warning: ${warning}`), ...describeSecretResults(plan)]);
     await reportFailure(plan, { result, file, services, timeoutMs }, redactor, cli);
   }
   return isDeployed;

@@ -14,6 +14,8 @@ export interface CopiedStack extends FileChoice {
   readonly origin: ProjectOrigin;
   /** Reads the project as the stack does. */
   readonly read: ReadEntry;
+  /** An operator has sent its secrets from this directory. */
+  readonly hasLocalSecrets: boolean;
 }
 
 export interface NameInputs {
@@ -48,6 +50,7 @@ export function chooseName({ found, named, origin, copies, read }: NameInputs): 
   // A second stack, such as one for staging, needs --name. Its files must not reach the first one if that is forgotten.
   const isDefault = (copy: CopiedStack): boolean =>
     copy.name === name &&
+    (copy.hasLocalSecrets || !meant.some((other) => other.hasLocalSecrets)) &&
     (named.env ?? copy.env) === copy.env &&
     (named.compose ?? []).every((path) => copy.compose.includes(path));
   return meant.some(isDefault) ? name : (onlyNameOf(meant) ?? name);

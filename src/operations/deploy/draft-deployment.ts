@@ -72,7 +72,7 @@ export async function draftDeployment(
   const others = allLocatedSpecs(await readSpecDirectory(paths.specs)).filter(
     ({ document }) => document.name !== cluster,
   );
-  const found = await findProject(request, local, controller, paths.specs, caller);
+  const found = await findProject(request, local, controller, paths, caller);
   const { name } = found;
   const whyNoReleases = await explainOlderController('0.10', cluster, paths.status);
   if (isReleased(found.entry) && whyNoReleases !== null)

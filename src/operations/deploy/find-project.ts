@@ -4,6 +4,7 @@ import type { Caller } from '../../base/caller.ts';
 import { badInput } from '../../base/exit.ts';
 import { diskEntries, isWithin, type ReadEntry } from '../../compose/project/entries.ts';
 import type { StackDeclaration } from '../../model/cluster-spec/stacks-schema.ts';
+import type { Paths } from '../../model/paths.ts';
 import { isReleased, releaseFilesIn, type StackSource } from '../../model/stack-source.ts';
 import { type FileChoice, findFiles } from '../../spec-files/default-files.ts';
 import type { ControllerFiles } from '../../spec-files/delivery/release-store.ts';
@@ -13,13 +14,14 @@ import { copyDirectoriesOf, type FoundProject, listedFilesOf, moved, type Projec
 import { MANIFEST, readManifest } from './project-copy.ts';
 import { originOf, remoteOf } from './project-origin.ts';
 import { type DeployedProject, recognizeProject } from './recognize-project.ts';
+import { readSentSecrets } from './release/sent-secrets.ts';
 
 /** Finds a project's files and name as Compose does, unless an earlier run has chosen them. */
 export async function findProject(
   request: ProjectRequest,
   located: LocatedSpec,
   controller: ControllerFiles,
-  specs: string,
+  paths: Paths,
   caller: Caller,
 ): Promise<FoundProject> {
   if (!existsSync(request.directory))
@@ -28,6 +30,7 @@ export async function findProject(
     throw badInput(
       `${request.directory} is a file. Name its directory, and add --file ${basename(request.directory)}.`,
     );
+  const { specs } = paths;
   const real = realpathSync(request.directory);
   const realSpecs = realpathSync(specs);
   const isInPlace = isWithin(realSpecs, real);
@@ -40,12 +43,16 @@ export async function findProject(
   const found = findFiles(source, named, read);
   const stacks = stacksOf(located, controller);
   const remote = isInPlace ? null : await remoteOf(source, caller);
-  const copies = isInPlace ? [] : await copiedStacksOf(stacks, located, controller, { source, read });
+  // A runner may keep one workspace for the jobs of all stacks.
+  const hasSecretsOf = async (stack: string) =>
+    caller.env.SKEP_PIPELINE !== 'true' &&
+    Object.keys((await readSentSecrets(paths, request.cluster, stack)).files).length > 0;
+  const copies = isInPlace ? [] : await copiedStacksOf(stacks, located, controller, { source, read }, hasSecretsOf);
   const inPlaceName = () => request.name ?? inPlaceNameOf(stacks, located, source, found) ?? projectNameOf(found, read);
   const checkout = { found, named, read, remote, copies, origin: originOf(source, specs, remote) };
   const { name, origin, isRenamed } = isInPlace
     ? { name: inPlaceName(), origin: {}, isRenamed: false }
-    : await recognizeProject(checkout, request.name, caller);
+    : await recognizeProject(checkout, request, caller);
   const leftover = stacks.some((stack) => stack.name === name) ? null : readableRelease(controller, name);
   return {
     name,
@@ -92,6 +99,7 @@ async function copiedStacksOf(
   located: LocatedSpec,
   controller: ControllerFiles,
   { source, read }: { readonly source: string; readonly read: ReadEntry },
+  hasSecretsOf: (stack: string) => Promise<boolean>,
 ): Promise<readonly DeployedProject[]> {
   const copies: DeployedProject[] = [];
   for (const stack of stacks) {
@@ -104,7 +112,8 @@ async function copiedStacksOf(
     // Production's env file may name the project, and this clone may have another one, or none.
     const env = release && listed.env && releaseFilesIn(dirname(located.file.path), release).get(listed.env);
     const withEnv: ReadEntry = (path) => (env && path === files.env ? { kind: 'file', bytes: env } : read(path));
-    copies.push({ name: stack.name, ...files, origin, home, release, read: withEnv });
+    const hasLocalSecrets = await hasSecretsOf(stack.name);
+    copies.push({ name: stack.name, ...files, origin, home, release, read: withEnv, hasLocalSecrets });
   }
   return copies;
 }

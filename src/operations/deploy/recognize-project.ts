@@ -4,6 +4,7 @@ import { runGit } from '../../base/git.ts';
 import type { StackSource } from '../../model/stack-source.ts';
 import { realPathOf, repositoryOf } from '../../spec-files/ask-git.ts';
 import { type CopiedStack, chooseName, declaredNameOf, type NameInputs } from './choose-name.ts';
+import type { ProjectRequest } from './locate-project.ts';
 import {
   digestsOf,
   isSameProject,
@@ -29,13 +30,12 @@ interface Checkout extends NameInputs {
 }
 
 /**
- * Chooses the stack. A fork has the same history as a renamed repository, so a checkout at a new address must also name
- * the stack, and have none of its own. Throws if only the history matches.
- * @param requested the value of `--name`
+ * Chooses the stack. A fork has the same history and files as a renamed repository, so only a flag gives a checkout at a new
+ * address the stack of the old one. Throws if it could be either.
  */
 export async function recognizeProject(
   checkout: Checkout,
-  requested: string | undefined,
+  { name: requested, isForced }: Pick<ProjectRequest, 'name' | 'isForced'>,
   caller: Caller,
 ): Promise<{ readonly name: string; readonly origin: ProjectOrigin; readonly isRenamed: boolean }> {
   const { remote, copies, named } = checkout;
@@ -46,6 +46,7 @@ export async function recognizeProject(
   const namesake = copies.find((stack) => stack.name === name);
   if (namesake) {
     if (!(await sharesHistory(origin, remote, namesake, caller))) return unchanged;
+    if (requested === undefined && !isForced) throw renameOrFork(name, 'pass another name');
     const renamed = withAlias(origin, namesake.origin);
     return { name: requested ?? chooseName({ ...checkout, origin: renamed }), origin: renamed, isRenamed: true };
   }
@@ -54,12 +55,15 @@ export async function recognizeProject(
     const declared = declaredNameOf({ ...stack, ...named }, stack.read);
     const isOwnName = (declaredNameOf(checkout.found, checkout.read) ?? declared) !== stack.origin.name;
     if (isOwnName || (await sharesHistory(origin, remote, stack, caller)) === false) continue;
-    throw badInput(
-      `Stack ${stack.name} was deployed from another git address, and skep cannot tell whether this is the same project. If the repository was renamed, run this command once with --name ${stack.name}. For a separate stack with empty volumes, add --name ${name}. Nothing was written.`,
-    );
+    throw renameOrFork(stack.name, `add --name ${name}`);
   }
   return unchanged;
 }
+
+const renameOrFork = (stack: string, toSeparate: string) =>
+  badInput(
+    `Stack ${stack} was deployed from another git address, and skep cannot tell whether this is the same project or a fork. If the repository was renamed, run this command once with --name ${stack}. For a separate stack with empty volumes, ${toSeparate}. Nothing was written.`,
+  );
 
 /** Gives a checkout the identity of the stack that knows its address as an alias, or that its SSH alias leads to. */
 async function withKnownAddress(
@@ -73,7 +77,8 @@ async function withKnownAddress(
   const find = (url: string) =>
     origins.find((other) => digestsOf(other).includes(repositoryDigestOf({ ...remote, url })));
   const known = find(remote.url) ?? find(await resolveSshAlias(remote.url, caller));
-  return known ? withAlias(origin, known) : origin;
+  // Only the stack that was first released from a new address has recorded it.
+  return origins.filter((other) => known && isSameProject(known, other)).reduce(withAlias, origin);
 }
 
 /**

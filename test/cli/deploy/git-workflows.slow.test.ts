@@ -2,7 +2,7 @@ import { execFileSync, execSync } from 'node:child_process';
 import { chmodSync, renameSync, rmSync, symlinkSync } from 'node:fs';
 import { delimiter, dirname, join } from 'node:path';
 import { describe, expect, it } from 'vitest';
-import { aReleasedTeam, aTeam, composeWith, PRODUCTION_ENV, type Team } from '../support/team.ts';
+import { aReleasedTeam, aTeam, composeWith, DEVELOPMENT_ENV, PRODUCTION_ENV, type Team } from '../support/team.ts';
 
 type Clone = Team['ana'];
 
@@ -47,11 +47,18 @@ describe('a checkout whose remote has another address', () => {
     ana.git('push');
     const staging = await atAddress(runner(), 'store').deploy({ name: 'shop-staging' });
     expect(staging).toMatchObject({ code: 0, output: expect.stringContaining('treats both as one project') });
+    expect((await runner().deploy({ name: 'shop-staging' })).code).toBe(0);
     for (const job of [atAddress(runner(), 'store'), runner()]) {
       const { code, output } = await job.deploy();
       expect([code, release().commit?.commit], output).toEqual([0, ana.head()]);
     }
     expect(namesOf(team)).toEqual(['shop', 'shop-staging']);
+  });
+
+  it('is accepted with --force, as in skep 0.10, and the old address keeps working', async () => {
+    const { runner } = await aReleasedTeam();
+    const moved = await atAddress(runner(), 'store').deploy({ isForced: true });
+    expect([moved.code, (await runner().deploy()).code], moved.output).toEqual([0, 0]);
   });
 
   it('is asked for --name once if only its history matches, unless ssh knows the address as an alias', async () => {
@@ -85,6 +92,7 @@ describe('a checkout whose remote has another address', () => {
     const before = team.release();
     const fork = atAddress(team.clone('ben'), 'fork');
     fork.write({ '.env': PRODUCTION_ENV });
+    expect(await fork.deploy()).toMatchObject({ code: 2, output: expect.stringMatching(/cannot tell.*--name shop\./) });
     expect((await fork.deploy({ name: 'outlet' })).code).toBe(0);
     expect(await fork.deploy()).toMatchObject({ code: 0, output: expect.stringContaining('outlet → demo') });
     expect((await fork.deploy({ name: 'shop' })).code).toBe(2);
@@ -103,6 +111,17 @@ describe('a checkout whose remote has another address', () => {
     });
     expect([namesOf(team), team.release()]).toEqual([['shop', 'outlet', 'kiosk'], before]);
   });
+});
+
+it("a clone that has sent only staging's secrets must name its stack, unless it is a runner's workspace", async () => {
+  const { clone, released } = await aReleasedTeam();
+  const staging = clone('ben');
+  staging.write({ '.env': DEVELOPMENT_ENV });
+  expect((await staging.deploy({ name: 'shop-staging' })).code).toBe(0);
+  const forgotten = await staging.deploy({ secrets: ['.env'] });
+  expect([forgotten.output, released('.env')]).toEqual([expect.stringContaining('with --name'), PRODUCTION_ENV]);
+  const job = await staging.deploy({ env: { SKEP_PIPELINE: 'true' } });
+  expect(job).toMatchObject({ code: 0, output: expect.stringContaining('shop → demo') });
 });
 
 describe('an incomplete checkout', () => {
@@ -138,6 +157,26 @@ describe('an incomplete checkout', () => {
     job.write({ '.dockerignore': `${job.read('.dockerignore')}static/logo.png\n` });
     const { code, output } = await job.deploy();
     expect([code, output.match(/previous build saw frontend\/\.env/g)?.length], output).toEqual([0, 2]);
+  });
+
+  it('is refused by the first job after ordinary files have moved into a nested repository or LFS', async () => {
+    const { ana, runner } = await aReleasedTeam({ 'theme/site.css': '*{}', 'logo.png': 'image'.repeat(300) });
+    ana.git('rm', '-r', '--cached', 'theme');
+    for (const args of [['init'], ['add', '.'], ['commit', '-m', 'Theme']]) ana.git('-C', 'theme', ...args);
+    await ana.commit('Give the theme a repository');
+    ana.git('push');
+    expect(await runner().deploy()).toMatchObject({ code: 2, output: expect.stringContaining('submodule at theme') });
+    await ana.commit('Use LFS', { '.gitattributes': '*.png filter=lfs\n', 'logo.png': POINTER });
+    ana.git('push');
+    expect(await runner().deploy()).toMatchObject({ code: 2, output: expect.stringContaining('pointer at logo.png') });
+  });
+
+  it('has its missing env file named in the result of a failed release too', async () => {
+    const { ana, runner } = await aReleasedTeam({ 'frontend/.env': 'VITE_API=/api' });
+    await ana.commit('Crash', { 'compose.yaml': composeWith(1, '    deploy: {labels: {skep.simulated: fails}}\n') });
+    ana.git('push');
+    const { code, output } = await runner().deploy();
+    expect([code, output.match(/previous build saw frontend\/\.env/g)?.length], output).toEqual([1, 2]);
   });
 });
 

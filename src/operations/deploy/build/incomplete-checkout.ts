@@ -11,9 +11,10 @@ type Draft = Pick<DeployDraft, 'builds' | 'release'>;
 export function assertCompleteCheckout({ builds: { checkout }, release }: Draft): void {
   const previous = release?.current?.buildInputs;
   if (!checkout || !previous) return;
+  const hadContent = new Set([...previous.submodules, ...previous.lfsFiles, ...checkout.converted]);
   const gaps = diagnoseGaps(
-    checkout.emptySubmodules.filter((name) => previous.submodules.includes(name)),
-    checkout.lfsPointers.filter((name) => previous.lfsFiles.includes(name)),
+    checkout.emptySubmodules.filter((name) => hadContent.has(name)),
+    checkout.lfsPointers.filter((name) => hadContent.has(name)),
   );
   if (gaps.length === 0) return;
   const lines = gaps.flatMap(({ cause, nextSteps = [] }) => [

@@ -7,6 +7,7 @@ import { askGit, realPathOf, repositoryOf } from '../../../spec-files/ask-git.ts
 import { LFS_POINTER_PREFIX } from '../../../spec-files/delivery/git/filters.ts';
 import { relativePath } from '../locate-project.ts';
 import type { ReleaseDraft } from '../release/release-draft.ts';
+import { fetchCommit } from '../release/work-tree.ts';
 
 /** Finds the parts of the build contexts that a plain `git clone` does not provide. */
 
@@ -15,6 +16,8 @@ export interface CheckoutScan {
   readonly present: BuildInputs;
   readonly emptySubmodules: readonly string[];
   readonly lfsPointers: readonly string[];
+  /** Those of both lists that were ordinary files or directories in the commit of the previous build. */
+  readonly converted: readonly string[];
   /** Whether the file does not exist, although a build would see it. */
   lacks(name: string): boolean;
 }
@@ -42,9 +45,8 @@ export async function scanCheckout(
 ): Promise<CheckoutScan> {
   const source = realPathOf(directory);
   const previous = release?.current?.buildInputs;
-  // Most repositories have neither file, and a routine release then starts no more git processes.
-  const isPlain =
-    release?.tree.root === source && ![...release.tree.tracked].some((path) => /\.git(modules|attributes)$/.test(path));
+  // Most repositories are plain, and a routine release then starts no more git processes.
+  const isPlain = release?.tree.root === source && ![...release.tree.tracked].some(suggestsIndirectFiles);
   const listed = () => (isPlain ? { submodules: [], lfsFiles: [] } : listIndirectFiles(source, caller));
   const pathsOf = (names: readonly string[] = []) => names.map((name) => join(source, name));
   const { submodules, lfsFiles, envFiles } =
@@ -57,16 +59,39 @@ export async function scanCheckout(
       : { ...(await listed()), envFiles: visible.untracked.filter(isEnvFileName) };
   const select = (paths: readonly string[], matches: (path: string) => boolean): string[] =>
     paths.flatMap((path) => (visible.includes(path) && matches(path) ? relativePath(source, path) : []));
+  const emptySubmodules = select(submodules, isEmpty);
+  const lfsPointers = select(lfsFiles, isPointer);
   return {
     present: {
       submodules: select(submodules, (path) => !isEmpty(path)),
       lfsFiles: select(lfsFiles, (path) => existsSync(path) && !isPointer(path)).slice(0, MAX_RECORDED_LFS_FILES),
       envFiles: select(envFiles, existsSync),
     },
-    emptySubmodules: select(submodules, isEmpty),
-    lfsPointers: select(lfsFiles, isPointer),
+    emptySubmodules,
+    lfsPointers,
+    converted: await findConverted(source, [...emptySubmodules, ...lfsPointers], release, caller),
     lacks: (name) => visible.includes(join(source, name)) && !existsSync(join(source, name)),
   };
+}
+
+/** `git add` of a directory that has its own repository creates a submodule without `.gitmodules`. */
+const suggestsIndirectFiles = (tracked: string): boolean =>
+  /\.git(modules|attributes)$/.test(tracked) || existsSync(`${tracked}/`);
+
+/** The commit that moves content into a submodule or LFS is usually built by a job first, so no release lists it yet. */
+async function findConverted(source: string, names: readonly string[], release: ReleaseDraft | null, caller: Caller) {
+  const { buildInputs, imageCommits = {} } = release?.current ?? {};
+  const [newest] = Object.values(imageCommits).sort((a, b) => (b.committedAt ?? 0) - (a.committedAt ?? 0));
+  if (names.length === 0 || !buildInputs || !newest || !release?.tree.root) return [];
+  if (!(await fetchCommit(source, newest.commit, caller))) return [];
+  const entries = await askGit(source, ['ls-tree', '-r', '-t', '-z', '--long', newest.commit], caller);
+  const withContent = new Set(
+    entries.flatMap((entry) => {
+      const [, type, size, name = ''] = /^\d+ (\w+) \w+ +(\S+)\t(.*)/s.exec(entry) ?? [];
+      return type === 'tree' || Number(size) >= MAX_POINTER_BYTES ? name : [];
+    }),
+  );
+  return names.filter((name) => withContent.has(name));
 }
 
 /** The submodules and LFS files under a directory, including those in its submodules. It does not need git-lfs. */
