@@ -110,7 +110,10 @@ export const SKEP = {
   pause: (cluster: string) => `skep pause ${cluster}`,
   plan: () => 'skep plan',
   ps: (cluster: string, service?: string) => line('skep ps', cluster, service),
-  push: (cluster: string, { force = false } = {}) => line('skep push', cluster, force && '--force'),
+  push: (
+    cluster: string,
+    { force = false, notifyFile }: { readonly force?: boolean; readonly notifyFile?: string } = {},
+  ) => line('skep push', cluster, force && '--force', option('--notify-file', notifyFile)),
   /** @param server if omitted, all servers that need a reboot */
   reboot: (cluster: string, server?: string) => line('skep reboot', cluster, server),
   recover: (cluster: string, options: RecoverArguments = {}) =>

@@ -57,7 +57,7 @@ const PRINTED: { readonly [Name in keyof typeof SKEP]: readonly string[] } = {
   forward: [SKEP.forward('shop', 'shop_db', '15432:5432')],
   init: [SKEP.init('root@SERVER')],
   install: [SKEP.install('shop')],
-  push: [SKEP.push('shop'), SKEP.push('shop', { force: true })],
+  push: [SKEP.push('shop'), SKEP.push('shop', { force: true }), SKEP.push('shop', { notifyFile: 'FILE' })],
   uninstall: [SKEP.uninstall('shop')],
   waitForWatch: [SKEP.waitForWatch('shop', '5m')],
   waitUntilDeployed: [SKEP.waitUntilDeployed('shop')],

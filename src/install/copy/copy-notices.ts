@@ -1,4 +1,4 @@
-import { ON_SERVER, withName } from '../../model/commands.ts';
+import { ON_SERVER, SKEP, withName } from '../../model/commands.ts';
 import { commandStep, type NextStep, remediedBy } from '../../model/diagnosis.ts';
 import type { InstalledConfig } from '../../model/installed/layout.ts';
 import { nodeSubject } from '../../model/problems/subject.ts';
@@ -41,13 +41,17 @@ export function copyNotices(
     const cure = `free space on that file system of ${name}, or make it writable. The copy then recovers by itself`;
     return [{ kind: 'ControllerDisk', subject: nodeSubject(name), what, ...remediedBy(cure) }];
   });
-  return [...disks, ...unavailable, ...(hasHeartbeat ? [] : [NO_HEARTBEAT])];
+  return [...disks, ...unavailable, ...(hasHeartbeat ? [] : [noHeartbeat(cluster)])];
 }
 
-const NO_HEARTBEAT: Notice = {
+const noHeartbeat = (cluster: string): Notice => ({
   kind: 'NoHeartbeat',
   what: 'skep runs on the managers, so nobody is notified if all of them fail',
   ...remediedBy(
-    'write "heartbeat URL" in a file, with the URL of a monitor such as Healthchecks, and send it with --notify-file: see docs/guides/monitoring.md#heartbeat',
+    commandStep(
+      'add "heartbeat URL" to the file with all your receivers, with the URL of a monitor such as Healthchecks, and run ',
+      SKEP.push(cluster, { notifyFile: 'FILE' }),
+      ' (see docs/guides/monitoring.md#heartbeat)',
+    ),
   ),
-};
+});

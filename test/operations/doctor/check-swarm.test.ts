@@ -193,6 +193,7 @@ describe('the swarm checks of skep doctor', () => {
       checkSwarm(...given).flatMap(({ check, level, saw }) => (check === 'data' ? `${level} ${saw}` : []));
     const none = ['warning skep does not back up the volumes of db'];
     expect([said(seen, START), said(seen, START, aSpec())]).toEqual([none, none]);
+    expect(JSON.stringify(checkSwarm(seen, START, aSpec()))).toMatch(/skep backup \w+ --to REPOSITORY/);
     const backups = { to: 'rest:https://backup.example.com/', env: 'backup.env' };
     expect(said(seen, START, aSpec({ spec: { backups } }))).toEqual([]);
     expect(said({ ...seen, managedBy: { owner: 'you', cluster: 'prod' } }, START)).toEqual([]);

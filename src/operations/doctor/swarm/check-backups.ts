@@ -1,5 +1,6 @@
 import { lacksRepository, servicesNeedingBackup } from '../../../controller/plan/backups/method.ts';
 import type { ClusterSpec } from '../../../model/cluster-spec/schema.ts';
+import { SKEP } from '../../../model/commands.ts';
 import type { SwarmInspection } from '../../../model/hosts/swarm-inspection.ts';
 import { formatList } from '../../../model/network/detect-faults.ts';
 import type { SwarmFinding } from './finding.ts';
@@ -22,7 +23,9 @@ export function checkBackups({ swarm, managedBy }: SwarmInspection, spec: Cluste
       effect: 'Unless something else backs them up, the volumes are lost if their server is lost.',
       remediations: [
         {
-          description: `configure a restic repository in spec.backups${spec ? '' : ', once skep manages the swarm'}: docs/guides/backups.md`,
+          description: spec
+            ? `take the first backup with ${SKEP.firstBackup(spec.metadata.name, 'REPOSITORY')} (see docs/guides/backups.md)`
+            : 'configure a restic repository in spec.backups, once skep manages the swarm: docs/guides/backups.md',
         },
         { description: 'or label a service skep.backup=none to opt out of skep backups' },
       ],
