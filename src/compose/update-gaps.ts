@@ -48,6 +48,13 @@ export function updateGapsIn(
   ];
 }
 
+interface ReleaseLine {
+  readonly key: string;
+  readonly text: string;
+  /** The service has downtime, or may stay down. */
+  readonly isWarning: boolean;
+}
+
 /**
  * For the plan of `skep deploy`: whether the releases of each service that answers requests have a gap, and what happens
  * if a release of such a service or of a worker fails. No text names its service, so that the plan can group them.
@@ -58,7 +65,7 @@ export function describeReleases(
   file: StackFile,
   previous?: StackFile,
   live?: LiveStack,
-): readonly { readonly key: string; readonly text: string }[] {
+): readonly ReleaseLine[] {
   if ((stack.edition ?? 1) < 2) return [];
   return Object.entries(file.services).flatMap(([key, service]) => {
     const isExposed = isExposedIn(file, key, stack);
@@ -69,7 +76,8 @@ export function describeReleases(
         ? '; if that fails to start, the old task keeps serving'
         : '';
     const gap = isExposed || answersRequests(key, file, stack) ? [`${describeGap(key, file, stack)}${kept}`] : [];
-    return [...gap, describeFailure(early, late, stack)].map((text) => ({ key, text }));
+    const isWarning = late.outcome !== 'Restart' || (gap.length > 0 && gapOf(key, file, stack) !== null);
+    return [...gap, describeFailure(early, late, stack)].map((text) => ({ key, text, isWarning }));
   });
 }
 
@@ -118,7 +126,9 @@ export function describeUnrestarted(stack: StackDeclaration, file: StackFile): R
   const text = 'it may stay down after a restart of Docker: unless it is meant to finish, set restart: unless-stopped';
   return Object.entries(file.services).flatMap(([key, service]) => {
     const { restart_policy: policy } = (service.deploy ?? {}) as Deploy;
-    return policy?.condition === 'on-failure' && !isExposedIn(file, key, stack) && !isJob(service) ? { key, text } : [];
+    return policy?.condition === 'on-failure' && !isExposedIn(file, key, stack) && !isJob(service)
+      ? { key, text, isWarning: true }
+      : [];
   });
 }
 

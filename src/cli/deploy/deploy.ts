@@ -39,7 +39,8 @@ export async function deploy(
           async showPlan(plan, preview) {
             const [{ describePlan }] = await loadReports();
             const domains = cli.resolveHost ? await describeStrayDomains(plan, cli.resolveHost) : [];
-            context.print([...describePlan(plan, preview, show), ...domains].map(redactor.redactCredentials));
+            const lines = describePlan(plan, preview, show, context.isTerminal);
+            context.print([...lines, ...domains].map(redactor.redactCredentials));
           },
         };
         const deployment = await runDeployment(request, paths, session, context);

@@ -11,11 +11,12 @@ import type { StackPreview } from '../../operations/deploy/preview.ts';
 
 /**
  * For the plan: whether the releases of each service have a gap, and what happens if one fails. A later run
- * repeats only the lines of the services that it changes. Pure.
+ * repeats only the lines of the services that it changes, and on a terminal only their warnings. Pure.
  */
 export function describeGaps(
   { spec, status, stack, project, rendered, previous }: DeployPlan,
   preview: StackPreview | null,
+  isTerminal: boolean,
 ): readonly string[] {
   const { lateFailure, rollback } = status?.status.stacks?.find(({ name }) => name === stack.name) ?? {};
   const live = {
@@ -34,7 +35,9 @@ export function describeGaps(
   );
   const failed = lateFailure ? [`The previous release failed: ${lateFailure}`] : [];
   const news = describe(stack, rendered.file, previous?.file).filter(
-    (line) => !known.some((other) => isSameJson(other, line)) || changed.includes(line.key),
+    (line) =>
+      !known.some((other) => isSameJson(other, line)) ||
+      (changed.includes(line.key) && (line.isWarning || !isTerminal)),
   );
   return [
     ...failed,

@@ -28,6 +28,7 @@ export function describePlan(
   plan: DeployPlan,
   preview: StackPreview | null,
   show: (path: string) => string,
+  isTerminal: boolean,
 ): readonly string[] {
   const { located, project, data } = plan;
   const isAboutPorts = plan.request.open.length > 0 || (plan.request.routes ?? []).length > 0;
@@ -46,7 +47,7 @@ export function describePlan(
     ),
     ...section(`Files in ${show(plan.release ? project.source : project.home)}:`, describeFiles(plan, preview)),
     ...section('Health checks:', plan.inspection?.healthChecks ?? []),
-    ...section('Releases:', describeGaps(plan, preview)),
+    ...section('Releases:', describeGaps(plan, preview, isTerminal)),
     ...section('On a swarm:', project.existing ? [] : swarmNotes(plan)),
     ...editionAdvice(plan),
     // What may change the operator's answer comes last, next to the question.
@@ -88,7 +89,8 @@ function describeServices({ project, services }: DeployPlan, preview: StackPrevi
   const changes = preview.changes.filter(({ action, reason }) => project.existing || action !== 'create' || reason);
   if (changes.length === 0) return [project.existing ? `${summary} None of them changes.` : summary];
   const lines = changes.map(({ service, action, reason }) => `${ACTIONS[action](service)}${reason && `: ${reason}`}`);
-  return [...(project.existing ? [] : [summary]), ...section('Changes:', lines)];
+  const title = preview.holds.length > 0 ? 'Changes, once the hold is cleared:' : 'Changes:';
+  return [...(project.existing ? [] : [summary]), ...section(title, lines)];
 }
 
 function describeEntry({ entry, release, project: { existing } }: DeployPlan): readonly string[] {

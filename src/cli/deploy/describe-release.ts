@@ -48,13 +48,13 @@ export function describeRelease(plan: DeployPlan, show: (path: string) => string
   const changesOlder = release.spec.kind === 'older' && text !== located.file.text;
   const local = show(release.spec.local.file.path);
   const outcome = editsLocalSpec(plan, release)
-    ? `This run replaces ${local} with the controller's spec, including the changes to the entry. Commit it.`
+    ? `This run replaces ${local} with the controller's newer spec, including the changes to the entry. Commit it.`
     : `Only the controller gets the changes to the entry, not ${local}.`;
   // The run that converts a stack sends the spec, and so says this once.
   const hasCopy = project.source !== project.home && existsSync(join(project.home, MANIFEST));
   const isConverted = sendsSpec(plan, release) || release.current?.releasedFrom === undefined;
   return [
-    ...release.spec.lines,
+    ...(changesOlder && editsLocalSpec(plan, release) ? [] : release.spec.lines),
     ...(changesOlder ? [outcome] : []),
     ...(secrets.length > 0 ? [`Secrets to send: ${secrets.join('; ')}`] : []),
     ...(request.isPrompted ? describeKeptSecrets(plan) : []),

@@ -26,8 +26,10 @@ export async function describeResult(plan: DeployPlan, services: readonly Servic
   const sites = routes.flatMap(({ stack, host, problem, because }) => {
     const fault = status?.httpChecks?.find(({ url, certificateFault }) => certificateFault && url === routeUrlOf(host));
     const cause = problem ? because : fault?.because;
-    return stack === project.name ? `${routeUrlOf(host)}${cause ? ` has a problem: ${cause}` : ''}` : [];
+    return stack === project.name ? { url: routeUrlOf(host), cause } : [];
   });
+  const working = sites.flatMap(({ url, cause }) => (cause ? [] : url)).join('  ');
+  const broken = sites.flatMap(({ url, cause }) => (cause ? `${url} has a problem: ${cause}` : []));
   const [before, after] = [plan.status?.status.stacks ?? [], stacks].map((list) =>
     list.find(({ name }) => name === project.name),
   );
@@ -39,14 +41,14 @@ export async function describeResult(plan: DeployPlan, services: readonly Servic
   // An operator who was asked about the override has decided.
   const override = project.existing || request.isPrompted ? undefined : overrideWarningOf(plan);
   return [
-    ...(!isUnchanged && after?.lastHealthy && after.deployment?.phase === 'watch' ? [describeWatch(plan)] : []),
     `${isUnchanged ? 'Nothing changed. ' : ''}Stack ${project.name} is running on ${request.cluster}${commit}.`,
     ...(isUnchanged ? [] : describeServiceResults(services)),
-    ...[...sites, ...own].map((endpoint) => `  ${endpoint}`),
+    ...[...(working ? [working] : []), ...broken, ...own].map((endpoint) => `  ${endpoint}`),
     ...describeRenewal(plan, status),
     ...(isUnchanged ? describeKeptTags(plan) : []),
     ...describeUnbuilt(plan),
     ...describeOlderImages(plan),
+    ...(!isUnchanged && after?.lastHealthy && after.deployment?.phase === 'watch' ? [describeWatch(plan)] : []),
     ...missingEnvWarnings(plan).map((warning) => `Warning: ${warning}`),
     ...describeUnsentImages(plan),
     ...describeSecretResults(plan),
@@ -55,7 +57,7 @@ export async function describeResult(plan: DeployPlan, services: readonly Servic
 }
 
 const describeWatch = ({ request, stack: { watch = DEFAULT_WATCH } }: DeployPlan): string =>
-  `The controller watches this release for ${watch}. To wait for its verdict: ${SKEP.waitForWatch(request.cluster, watch)}`;
+  `Next: to wait while the controller watches this release for ${watch}, run ${SKEP.waitForWatch(request.cluster, watch)}`;
 
 /** The plan shows this warning only once, but any later run may be meant to deploy new code. */
 function describeUnbuilt({ loaded, stack }: DeployPlan): readonly string[] {

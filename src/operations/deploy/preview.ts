@@ -74,8 +74,16 @@ function holdsOf({ holds, stacks }: Plan, stack: string): readonly string[] {
   return state.state === 'Held' || state.change !== undefined ? describeHold(state) : [];
 }
 
-/** A data hold's confirmation is left out, because its digest may change once the nodes have reported the new images. */
-function describeHold({ dataHold, because }: StackState): readonly string[] {
+/** The confirmation for data or a major version is left out, because its digest may change once the nodes have reported the new images. */
+function describeHold({
+  dataHold,
+  because,
+  cause = because,
+  details = [],
+  alternativeChange,
+}: StackState): readonly string[] {
+  if (alternativeChange)
+    return [cause, ...details, 'the current version keeps running until you choose an option that the hold prints'];
   if (!dataHold) return [because];
   const { problems, advice, outcome } = dataHold;
   const confirmation = `or deploy the files unchanged, and then confirm with the command that the hold prints, which ${outcome}`;

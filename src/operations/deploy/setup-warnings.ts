@@ -18,7 +18,7 @@ function hostKeyWarnings({ release, request }: DeployDraft): readonly string[] {
   ];
 }
 
-const RECIPE = 'docs/guides/https.md#paths-redirects-and-authentication';
+const RECIPE = 'docs/guides/nginx.md';
 
 function proxyWarnings({ loaded }: DeployDraft): readonly string[] {
   return [...loaded.services].flatMap(([key, { value }]) => {

@@ -1,5 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import { SKEP } from '../../../src/model/commands.ts';
+import { routesOf } from '../../../src/model/sites/route.ts';
 import { aProjectWithController } from '../support/deploy-controller.ts';
 import { aReleasedTeam, aTeam, composeWith } from '../support/team.ts';
 
@@ -35,14 +36,14 @@ describe('the last lines of skep deploy', () => {
     }
 
     const good = await release(composeOf(1));
-    expect(good.lines.slice(-4)).toEqual([
+    expect(good.lines.slice(-5)).toEqual([
       `Stack shop is running on demo at ${good.commit}.`,
       `  migrate  completed with the new version (${good.commit})`,
       `  web      runs the new version (${good.commit})`,
       `  worker   runs the new version (${good.commit})`,
+      expect.stringMatching(/^Next: .*skep wait demo/),
     ]);
     expect(good.progress).toContainEqual(expect.stringContaining('Deploying'));
-    expect(good.lines.filter((line) => !/^ {2}(run|restart) /.test(line)).length).toBeLessThanOrEqual(12);
 
     const crash = await release(composeOf(2, { web: FAILS }));
     expect([crash.code, ...crash.lines.slice(-2)]).toEqual([
@@ -59,6 +60,36 @@ describe('the last lines of skep deploy', () => {
       expect.stringContaining(`  migrate  failed with the new version (${migration.commit})`),
       'Next: correct migrate, and run this command again',
     ]);
+  });
+
+  it('are at most 12 on a terminal, apart from the build and the changes, for seven services and three routes', async () => {
+    function filesOf(code: number) {
+      const app = { build: { context: '.', args: { CODE: `${code}` } } };
+      const web = { ...app, healthcheck: { test: 'curl -f http://localhost' } };
+      const services = { web, api: web, a: app, b: app, c: app, d: app, e: app };
+      return { 'compose.yaml': JSON.stringify({ name: 'shop', services }) };
+    }
+    const { ana, sim, spec, reconcile } = await aTeam(filesOf(0));
+    const routes = ['shop.test=web:80', 'www.shop.test=web:80', 'api.shop.test=api:80'];
+    await ana.deploy({ routes, acmeEmail: 'ops@shop.test' });
+    // A simulated cluster has no proxy, and so reports no routes.
+    const served = routesOf(spec()).map(({ stack, host, service, port }) => ({
+      stack,
+      host,
+      service,
+      port,
+      state: 'Configured',
+      because: '',
+    }));
+    const { status } = sim;
+    Object.assign(sim, { status: () => ({ ...status(), status: { ...status().status, routes: served } }) });
+    await reconcile(5);
+    await ana.commit('Change', filesOf(1));
+    const { code, output } = await ana.deploy({ isTerminal: true, answers: ['y'], showProgress() {} });
+    const counted = linesOf(output).filter((line) => !/^(Not built|Changes:| {2}restart )/.test(line));
+    expect([code, output.match(/runs the new version/g)?.length], output).toEqual([0, 7]);
+    expect(output).toContain('https://api.shop.test/');
+    expect(counted.length, output).toBeLessThanOrEqual(12);
   });
 
   it('say that a service is down, and name only the rollback that restores it', async () => {

@@ -64,6 +64,7 @@ describe('the guide', () => {
     await ana.commit('Upgrade', { 'compose.yaml': upgraded });
     const { code, output } = await ana.deploy({ answers: ['y'] });
     expect([code, output]).toEqual([1, expect.stringMatching(/db +runs the previous version \(postgres:17\)/)]);
+    expect(output).toMatch(/once the hold is cleared.*will hold this.*major version of shop_db.*will hold it\?/s);
     expect(output.trim().split('\n').slice(-4)).toEqual([
       expect.stringMatching(/^Next: to retain the data/),
       'Other options:',

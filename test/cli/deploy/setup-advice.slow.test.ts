@@ -22,8 +22,8 @@ it('a first plan points to the nginx recipe, and to the edit that makes a health
   );
   await deploy();
   const first = output();
-  expect(first).toMatch(/\/app\/static of web.*https\.md#paths/);
-  expect(first).toMatch(/tls is certbot.*https\.md#paths/);
+  expect(first).toMatch(/\/app\/static of web.*nginx\.md/);
+  expect(first).toMatch(/tls is certbot.*nginx\.md/);
   expect(first).toContain('healthcheck with http://');
   await put('My.Shop', filesOf({ site: site('http://localhost') }));
   await deploy();

@@ -139,7 +139,7 @@ async function checkRun(world: World, clone: Clone, flag: string, n: number, mea
   const isDescendant = team.isAncestor(before.commit?.commit ?? '', clone);
   // A plan is not printed again if a lost race has not changed it.
   const lastPlan =
-    output.split('Checking this release again').findLast((part) => /Changes:|None of them/.test(part)) ?? '';
+    output.split('Checking this release again').findLast((part) => /Changes[:,]|None of them/.test(part)) ?? '';
   const isHeld = lastPlan.includes('will hold');
   if (code === null || (code !== 0 && sequence === production.sequence)) {
     expect([productionOf(team), runningImageOf(team)], output).toEqual([production, running]);

@@ -203,6 +203,7 @@ describe('a stack whose controller keeps its release', () => {
       '30m',
       'M clusters/demo.yaml',
     ]);
+    expect(kept.output.match(/This run replaces|Pull, or run/g)).toEqual(['This run replaces']);
     expect(ben.read('clusters/demo.yaml')).toMatch(/timeout: 30m.*registryAuth: true/s);
     ben.git('checkout', '--', '.');
     await expect(ben.push()).rejects.toThrow(/Nothing was sent.*\n {2}cp /s);

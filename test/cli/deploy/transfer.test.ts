@@ -100,6 +100,14 @@ it.each([
   expect([calls().match(/^buildx bake /gm)?.length, output().includes('Sent ')]).toEqual([builds, builds === 2]);
 });
 
+it('leaves no line for each node on a terminal', async () => {
+  const { deploy, harness, output } = await aProjectWithNodes();
+  Object.assign(harness.context.stderr, { isTTY: true });
+  await deploy('--yes', '--build');
+  expect(output()).toContain('\rSent the image of web');
+  expect(output()).not.toMatch(/Sent .*\n/);
+});
+
 it('builds identical sections once', async () => {
   const { deploy, put, calls, spec } = await aProjectWithNodes();
   const services = { web: { build: '.' }, worker: { build: { context: '.' } }, api: { build: { target: 'api' } } };

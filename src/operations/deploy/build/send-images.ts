@@ -70,7 +70,8 @@ async function sendImage(
         isCleanedAfterAbort: true,
       };
       const bytes = await shipImage(engine, shipment, context);
-      if (bytes > 0) context.print(`Sent ${subject} to ${machine} (${formatByteSize(bytes)}).`);
+      if (bytes > 0)
+        (context.showProgress ?? context.print)(`Sent ${subject} to ${machine} (${formatByteSize(bytes)}).`);
     } finally {
       activities.delete(machine);
       engine.close();

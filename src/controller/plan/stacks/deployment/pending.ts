@@ -103,7 +103,7 @@ function evaluateOutstanding(
     // A forecast ends with the check, so it asks now what would hold the deployment afterwards.
     const afterwards =
       situation.facts.isForecast && checked.plan.steps ? deploy(stack, names, reason, stackRecord) : null;
-    return afterwards?.dataHold ? afterwards : checked.plan;
+    return afterwards?.dataHold || afterwards?.alternativeChange ? afterwards : checked.plan;
   }
   const extras = [...unhealthyServices(stack), ...servicesTouchedByOperation(stack)].filter(isDeclared);
   return withBackoff(stack, withWarnings(deployNextWave(stack, names, reason, checked.record, extras), checked));
