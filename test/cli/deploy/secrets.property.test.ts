@@ -1,7 +1,8 @@
+import { execFileSync } from 'node:child_process';
 import { rmSync } from 'node:fs';
 import { join } from 'node:path';
 import fc from 'fast-check';
-import { describe, expect, it } from 'vitest';
+import { beforeAll, describe, expect, it, vi } from 'vitest';
 import { parse, stringify } from 'yaml';
 import { rollbackRequestOf } from '../../../src/model/stack.ts';
 import { decodeFile } from '../../../src/spec-files/delivery/cluster-files.ts';
@@ -228,6 +229,12 @@ const PINNED: readonly (readonly [title: string, Start['main'], Start['stored'],
 ];
 
 describe('the secrets of a released stack', () => {
+  // Leaves git on the PATH, but not the docker client, whose dry runs cost much of the time and decide nothing here.
+  beforeAll(() => {
+    vi.stubEnv('PATH', execFileSync('git', ['--exec-path'], { encoding: 'utf8' }).trim());
+    return () => void vi.unstubAllEnvs();
+  });
+
   for (const [title, main, stored, ...steps] of PINNED)
     it(`survive ${title}`, async () => void (await play({ main, stored }, steps)));
 

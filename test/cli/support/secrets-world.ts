@@ -66,7 +66,7 @@ async function aShop(files: Readonly<Record<string, string>>): Promise<Team> {
 
 /** Gives the release the keys that skep 0.10 stored for a run, or for a converted copy. */
 async function storeAsEarlier(team: Team, isConverted: boolean): Promise<void> {
-  const { secrets: _, ...release } = team.release();
+  const { secrets: _, branch, buildInputs, ...release } = team.release();
   const entry = {
     ...release.entry,
     privateFiles: release.entry.privateFiles?.filter((path) => path !== release.entry.env),

@@ -33,6 +33,9 @@ import { aController, put } from './status-builder.ts';
 export const PRODUCTION_ENV = 'DATABASE_URL=postgres://app:swordfish1@db/app\nSTRIPE_KEY=swordfish2\nLEVEL=info\n';
 export const DEVELOPMENT_ENV = 'DATABASE_URL=postgres://app:minnow1@db/app\nSTRIPE_KEY=minnow2\nLEVEL=info\n';
 
+/** Saves the processes for maintenance, and the sample hooks of each clone. */
+const GIT_CONFIG = '[maintenance]\nauto = false\n[receive]\nautogc = false\n[init]\ntemplateDir =\n';
+
 export const composeWith = (code: number | string, web = ''): string =>
   `name: shop\nservices:\n  web:\n    build: {context: ., args: {CODE: "${code}"}}\n    env_file: .env\n${web}`;
 
@@ -78,22 +81,33 @@ export async function aTeam(files: Readonly<Record<string, string>> = {}) {
     sim.clock,
   );
   const controllerFile = (path: string): string => decodeFile(stored ? filesOf(stored)[path] : undefined);
-  const spec = () => checkSpec('demo.yaml', controllerFile('project/demo.yaml'), 'demo');
+  const specs = new Map<string, ReturnType<typeof checkSpec>>();
+  function spec() {
+    const text = controllerFile('project/demo.yaml');
+    const parsed = specs.get(text) ?? checkSpec('demo.yaml', text, 'demo');
+    specs.set(text, parsed);
+    return parsed;
+  }
 
   async function reconcile(passes = 1): Promise<void> {
     for (let i = 0; i < passes; i++) {
       sim.say({ kind: 'document', desired: expand(spec(), { ...SOURCE, path: 'demo.yaml' }) });
       await sim.pass();
       await sim.clock.step(2_000);
-      await put(root, 'status/demo.json', sim.status());
-      const beatAt = new Date(sim.clock.now()).toISOString();
-      await put(root, 'status/_controller.json', aController({ version: '0.10.0', beatAt }));
     }
+    await put(root, 'status/demo.json', sim.status());
+    const beatAt = new Date(sim.clock.now()).toISOString();
+    await put(root, 'status/_controller.json', aController({ version: '0.10.0', beatAt }));
   }
 
   function git(directory: string, author: string, ...args: readonly string[]): string {
     const date = new Date(sim.clock.now()).toISOString();
-    const env = { PATH: process.env.PATH, GIT_AUTHOR_DATE: date, GIT_COMMITTER_DATE: date };
+    const env = {
+      PATH: process.env.PATH,
+      GIT_AUTHOR_DATE: date,
+      GIT_COMMITTER_DATE: date,
+      GIT_CONFIG_GLOBAL: join(root, 'gitconfig'),
+    };
     const identity = ['-c', `user.name=${author}`, '-c', 'user.email=team@shop.test'];
     return execFileSync('git', [...identity, ...args], { cwd: directory, env, encoding: 'utf8', stdio: 'pipe' }).trim();
   }
@@ -193,6 +207,7 @@ export async function aTeam(files: Readonly<Record<string, string>> = {}) {
     return { code, output: output.text() };
   }
 
+  writeTo(root, 'gitconfig', GIT_CONFIG);
   git(root, 'ana', 'init', '--bare', '--initial-branch=main', 'origin.git');
   const ana = clone('ana');
   ana.git('checkout', '-B', 'main');

@@ -9,7 +9,7 @@ import { startManagersSite } from './managers.ts';
 interface TeamSiteOptions {
   /** More Compose services, besides `web`. */
   readonly services?: object;
-  /** An earlier version that sets up the server. */
+  /** An earlier version that sets up the first server. */
   readonly release?: { readonly directory: string; readonly archive: string };
 }
 
@@ -29,10 +29,11 @@ export async function startTeamSite(
   }
 
   async function init(actor: Actor, server: string): Promise<void> {
-    const archive = release?.archive ?? (await site.archive());
+    const earlier = server === first ? release : undefined;
+    const archive = earlier?.archive ?? (await site.archive());
     await actor.type(
       `skep init root@${hosts.addressOf(server)} -F ${hosts.sshConfig} --archive ${archive} --yes-i-know prod`,
-      release && { SKEP: skepIn(release.directory) },
+      earlier && { SKEP: skepIn(earlier.directory) },
     );
   }
 
