@@ -118,7 +118,9 @@ export function localReleaseStore(cluster: string, paths: Paths): ReleaseStore {
     },
     async publish(base, { stack, source, deployments }) {
       const expected = base.releases.get(stack);
-      const text = releaseText(source, entryIn(base.located, stack), expected, deployments);
+      // A first release replaces the secrets of the stack's copy.
+      const earlier = expected ?? JSON.stringify(base.releaseOf(stack));
+      const text = releaseText(source, entryIn(base.located, stack), earlier, deployments);
       const isStored = await writeLocalRelease(paths, { cluster, stack, text }, (stored) => stored === expected);
       return isStored ? 'published' : 'conflict';
     },

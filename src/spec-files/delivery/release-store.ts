@@ -140,7 +140,7 @@ export function fileSetReleaseStore(options: FileSetStoreOptions, caller: Caller
     const next = project ? specIn(project, cluster, paths.specs) : base.located;
     const others = filterFiles(before, (path) => !project || !isProjectPath(path));
     const converted = project && next ? convertedReleases(set, next) : {};
-    const stored = decodeFile(converted[releasePath(stack)] ?? before[releasePath(stack)]);
+    const stored = copyTextOf(base, stack) ?? base.releases.get(stack);
     const layer = {
       ...others,
       ...(project && (await extra?.(before, next))),
@@ -194,6 +194,13 @@ export function fileSetReleaseStore(options: FileSetStoreOptions, caller: Caller
   }
 
   return { name: destination.name, read, publish, purge };
+}
+
+/** The copy that a stack runs with until its first release, whose secrets that release replaces. */
+function copyTextOf({ located, releaseOf }: ControllerFiles, stack: string): string | undefined {
+  const entry = entryIn(located, stack);
+  const copy = entry && !isReleased(entry) && releaseOf(stack);
+  return copy ? JSON.stringify(copy) : undefined;
 }
 
 /** Those of the sent files that came from this directory. */

@@ -78,6 +78,14 @@ describe('the store of releases', () => {
     expect((await store.read()).releaseOf('shop')).toEqual(aRelease(1));
   });
 
+  it('retains the secrets of a copy if the first release arrives before its entry, as it may with git', async () => {
+    const { install, publish, store } = await team({ 'prod.yaml': specWith(shopEntry(BUILT)), ...shopFiles(1) });
+    await install();
+    await publish(aRelease(2, { files: { ...aRelease(2).files, 'stacks/shop/.env': encodeFile('KEY=other\n') } }));
+    const { replaced } = JSON.parse((await store.read()).releases.get('shop') ?? '');
+    expect(replaced).toMatchObject([{ content: encodeFile('KEY=swordfish\n') }]);
+  });
+
   it('retains the origin of the spec through a release, and lists the earlier specs', async () => {
     const { install, store, publish, origin, located, paths, caller } = await team();
     await install();
