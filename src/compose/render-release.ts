@@ -4,6 +4,7 @@ import type { StackDeclaration } from '../model/cluster-spec/stacks-schema.ts';
 import { canonicalJson, sha256 } from '../model/hash.ts';
 import type { ObservedRelease, StackFilesResult } from '../model/stack.ts';
 import {
+  earlierSecretsOf,
   entryWithRelease,
   releaseFilesIn,
   type StackSource,
@@ -39,7 +40,7 @@ export async function renderRelease(
     decrypt: (path, inner) => decrypt(path, inner, files.get(path)),
   };
   const result = await renderProject(entryWithRelease(entry, source), access, signal);
-  const release = observedReleaseOf(source);
+  const release = observedReleaseOf(source, stored);
   // The advice for a missing file is to copy it to the controller's host, which would not help.
   if (!result.ok) return { ...fail(result.problem), ...(result.errors && { errors: result.errors }), release };
   const unknown = Object.keys(source.entry.built ?? {}).find(
@@ -53,10 +54,17 @@ export async function renderRelease(
   return { ok: true, value: { ...result.value, released, notices }, release };
 }
 
-function observedReleaseOf({ commit, releasedBy, releasedAt, entry, imageCommits }: StackSource): ObservedRelease {
-  const id = sha256(canonicalJson([releasedAt, entry.built ?? {}])).slice(0, 12);
+const idOf = ({ releasedAt, entry }: StackSource): string =>
+  sha256(canonicalJson([releasedAt, entry.built ?? {}])).slice(0, 12);
+
+/** @param source `stored` with the images of its entry */
+function observedReleaseOf(source: StackSource, stored: StackSource): ObservedRelease {
+  const { commit, releasedBy, entry, imageCommits, replaced = [] } = source;
   const images = Object.entries(entry.built ?? {}).map(([key, image]) => [image, imageCommits[key] ?? null]);
-  return { id, commit, releasedBy, images: Object.fromEntries(images) };
+  const earlier = new Set(replaced.flatMap(({ deployments }) => deployments));
+  const since = [...earlier].filter((hash) => earlierSecretsOf(stored, hash).length > 0);
+  const changedSecrets = since.length > 0 && { changedSecrets: { since, id: idOf(stored) } };
+  return { id: idOf(source), commit, releasedBy, images: Object.fromEntries(images), ...changedSecrets };
 }
 
 function leftoverNotices({ built = {} }: StackDeclaration, { entry }: StackSource): readonly string[] {

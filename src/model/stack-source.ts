@@ -109,6 +109,15 @@ export type StackSource = Readonly<z.infer<typeof stackSourceSchema>>;
 export const isReleased = (entry: Pick<StackDeclaration, 'released'> | null | undefined): boolean =>
   entry?.released === true;
 
+/** The secrets of an earlier deployment that the release has since changed or removed. */
+export const earlierSecretsOf = (
+  { replaced = [], files }: StackSource,
+  deployment: string,
+): readonly ReplacedSecret[] =>
+  replaced
+    .filter(({ deployments }) => deployments.includes(deployment))
+    .filter(({ path, content }, i, all) => all.findIndex((one) => one.path === path) === i && content !== files[path]);
+
 /** The fields of an entry that a release stores. */
 export const releasedFieldsOf = (entry: StackDeclaration): ReleasedFields => releasedFieldsSchema.parse(entry);
 

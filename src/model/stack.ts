@@ -193,6 +193,8 @@ export interface StackWork {
 export interface ObservedRelease {
   /** Changes with each release, and with `skep set-image`. */
   readonly id: string;
+  /** The earlier deployments that had other secrets, and the ID that the release has without `skep set-image`. */
+  readonly changedSecrets?: { readonly since: readonly string[]; readonly id: string };
   readonly commit: SourceCommit | null;
   readonly releasedBy: string;
   /** Its built images → the commit from which each was built, if that is known. */

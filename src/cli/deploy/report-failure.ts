@@ -87,9 +87,9 @@ async function readOutputs(
   const { request, paths } = plan;
   const log: string[] = [];
   const checks: string[] = [];
-  concealSecretsOf(plan, redactor);
   for (const [index, { name: service }] of failed.entries())
     await withService({ cluster: request.cluster, service, paths }, context, async (details, access) => {
+      await concealSecretsOf(plan, redactor);
       const output = await readStartingOutput(access, details, context.signal);
       if (output !== null) checks.push(`Last output of the health check of ${service}: ${redactor.redact(output)}`);
       // A pipeline stores its output, and a log can have more secrets than skep knows.

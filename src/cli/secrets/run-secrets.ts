@@ -2,6 +2,7 @@ import { resolve } from 'node:path';
 import { badInput, CliError, EXIT } from '../../base/exit.ts';
 import { SKEP } from '../../model/commands.ts';
 import type { Paths } from '../../model/paths.ts';
+import type { StatusFile } from '../../model/status/status.ts';
 import { rollbackOf } from '../../operations/deploy/release/rollback-guard.ts';
 import { REPLACED_DIRECTORY, saveSecrets } from '../../operations/secrets/save-secrets.ts';
 import { type StackSecrets, stackSecretsIn } from '../../operations/secrets/stack-secrets.ts';
@@ -46,7 +47,10 @@ export async function runSecrets(
   if (!located.document.spec) throw badInput(`the spec of ${cluster} has errors: ${SKEP.validate(located.file.path)}`);
   return withStore(located, paths, context, async (store) => {
     const base = await store.read();
-    const stacks = stackSecretsIn(base).filter((one) => one.stack === (stack ?? one.stack));
+    // The copy matters most when something is broken, so it does not depend on the status.
+    const status = await readStatus(paths.status, cluster).catch(() => null);
+    const all = stackSecretsIn(base, (name) => anyRollbackOf(name, status)?.to ?? undefined);
+    const stacks = all.filter((one) => one.stack === (stack ?? one.stack));
     const [first] = stacks;
     if (!first) {
       const message = `The controller of ${cluster} stores no release${stack ? ` of ${stack}` : ''}. Without released: true, a stack's secrets are files in the specs directory.`;
@@ -69,6 +73,10 @@ export async function runSecrets(
   });
 }
 
+/** Also a withdrawal. */
+const anyRollbackOf = (stack: string, file: StatusFile | null) =>
+  rollbackOf(stack, file) ?? file?.status.stacks?.find(({ name }) => name === stack)?.rollback;
+
 function describeStack(cluster: string, { stack, entry, problem, files, replaced }: StackSecrets): readonly string[] {
   const remarks = {
     released: '',
@@ -77,6 +85,8 @@ function describeStack(cluster: string, { stack, entry, problem, files, replaced
     none: ` (it has no entry; to delete its release: ${SKEP.purgeSecrets(cluster, stack)})`,
   };
   const namesOf = (variables: readonly string[]): string => (variables.length > 0 ? `: ${variables.join(', ')}` : '');
+  const restored = replaced.flatMap(({ path, age, isRestored }) => (isRestored ? `${path} (${age})` : []));
+  const warning = `  Warning: ${stack} is rolled back, so its services may run with ${restored.join(', ')} instead of the current version. For a rebuild with those values, use the earlier version.`;
   return [
     `Stack ${stack}${remarks[entry]}`,
     ...(files.length === 0 ? [`  ${problem ?? 'It has no secrets.'}`] : []),
@@ -86,6 +96,7 @@ function describeStack(cluster: string, { stack, entry, problem, files, replaced
       ({ path, age, by, at, variables }) =>
         `    ${path} (${age}), replaced by ${by}, ${dayAndTime(at)}${namesOf(variables)}`,
     ),
+    ...(restored.length > 0 ? [warning] : []),
     '',
   ];
 }
@@ -109,7 +120,7 @@ async function purge(
     const status = await readStatus(paths.status, cluster);
     if (!status || status.status.staleSince)
       throw refuse(`Whether ${stack} is rolled back is unknown, because ${cluster} has no current status.`);
-    if (rollbackOf(stack, status) || status.status.stacks?.some(({ name, rollback }) => name === stack && rollback))
+    if (anyRollbackOf(stack, status))
       throw refuse(`Stack ${stack} is rolled back, so it may run with an earlier version. Release it first.`);
   }
   if (problem && scope === 'replaced') throw refuse(problem);

@@ -1,9 +1,7 @@
-import { join } from 'node:path';
 import { runProgram } from '../../base/run-program.ts';
 import { createSopsDecryptor } from '../../compose/sops.ts';
-import { isInFileSet, releaseDirectoryOf } from '../../controller/store/release-files.ts';
+import { isInFileSet } from '../../controller/store/release-files.ts';
 import { SKEP } from '../../model/commands.ts';
-import { FILE_SET_PATHS } from '../../model/installed/layout.ts';
 import type { Paths } from '../../model/paths.ts';
 import { type StackRedactor, stackRedactorOf } from '../../operations/secrets/stack-redactor.ts';
 import type { ServiceDetails } from '../../operations/services/details.ts';
@@ -54,10 +52,10 @@ async function openRedactor(
     isOnManager || !local.located
       ? local
       : await withReleaseStore(local.located, paths, context, (store) => store.read());
-  const key = join(releaseDirectoryOf(paths, cluster), '..', FILE_SET_PATHS.sopsKey);
-  const decrypt = createSopsDecryptor(runProgram, { ...(isOnManager && { SOPS_AGE_KEY_FILE: key }), ...context.env });
+  const decrypt = createSopsDecryptor(runProgram, context.env);
   // A stack whose entry was removed may still run.
   const stack =
     service.stack?.name ?? [...controller.releases.keys()].find((name) => service.name.startsWith(`${name}_`));
-  return stackRedactorOf(controller, stack ?? '', (path, bytes) => decrypt(path, context.signal, bytes));
+  if (stack === undefined) return { redact: (text) => text, isComplete: true };
+  return stackRedactorOf(controller, stack, (path, bytes) => decrypt(path, context.signal, bytes));
 }

@@ -1,4 +1,5 @@
-import { dirname, relative, resolve } from 'node:path';
+import { existsSync } from 'node:fs';
+import { dirname, join, relative, resolve } from 'node:path';
 import type { Caller } from '../../base/caller.ts';
 import { badInput } from '../../base/exit.ts';
 import { withBuiltImages } from '../../compose/built-images.ts';
@@ -104,7 +105,11 @@ export async function draftDeployment(
   if (earlyChoice || isEligible) {
     const tree = await readWorkTree(place.source, caller);
     const sent = await readSentSecrets(paths, cluster, name);
-    const conceal: Operator['conceal'] = (values) => operator.conceal(withoutPublicValues(values, [cluster, name]));
+    // As in KEY_FILE=key.json. The plan and the advice of a refusal must be able to name that file.
+    const isPath = (value: string) =>
+      running?.files.has(join(place.home, value)) || existsSync(join(place.source, value));
+    const conceal: Operator['conceal'] = (values) =>
+      operator.conceal(withoutPublicValues(values, [cluster, name, ...Object.values(values).filter(isPath)]));
     const known = { request, place, tree, previous: running, sent, operator: { ...operator, conceal } };
     stored = { ...known, secrets: await readSecrets(known, caller) };
   }
@@ -243,7 +248,7 @@ function assertNoVariables(
   if (name === undefined) return;
   const advice = releaseAdvice(project.name, located, controller);
   throw badInput(
-    `--secret ${name}: the project has no such file, and a variable can be set only in a stack with released: true. Nothing was written.${advice}`,
+    `--secret ${name.replace(/=.*/s, '')}: the project has no such file, and a variable can be set only in a stack with released: true. Nothing was written.${advice}`,
   );
 }
 

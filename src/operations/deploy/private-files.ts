@@ -8,6 +8,7 @@ import { isSopsEncrypted } from '../../compose/sops.ts';
 import { hasPrivateKey, isEnvFileName } from '../../compose/translate/content.ts';
 import { ON_CONTROLLER_HOST } from '../../model/commands.ts';
 import { gitStatesOf, realPathOf, repositoryOf, stageableIn } from '../../spec-files/ask-git.ts';
+import { isSecretFile } from '../../spec-files/delivery/stored-secrets.ts';
 import { ignoredByGit, readIgnoreList } from '../../spec-files/ignored-files.ts';
 import type { DeployDraft, DeployPlan, GitPlan } from './deploy-plan.ts';
 import { isFromSource, type LocatedProject, pathsFrom, sourcePathOf } from './locate-project.ts';
@@ -143,24 +144,20 @@ export function secretReasonOf(path: string, bytes: Buffer, isUsedAsSecret: bool
   return isUsedAsSecret || isEnvFileName(path) ? 'secret or env file' : undefined;
 }
 
-/** Tells the redactor every value that the stack's services get from a private file, an env file or sops. */
-export function concealSecretsOf(
-  { git, project, stack, translate, rendered }: DeployPlan,
+/** Tells the redactor every value that the stack's services get from a private file, an env file or sops. Rejects without the sops key. */
+export async function concealSecretsOf(
+  { git, project, stack, translate, rendered, loaded, decrypt }: DeployPlan,
   { conceal }: Redactor,
-): void {
+): Promise<void> {
   const used = translate({ ...stack, ...pathsFrom(project.home, project), privateFiles: [] }).files;
   for (const { path, bytes, isPrivate } of git.files) {
     const role = used.get(path)?.role ?? 'content';
-    if (isSopsEncrypted(bytes))
-      for (const { environment } of Object.values(rendered.file.services)) conceal(stringsIn(environment));
-    else if (role === 'env' || role === 'secret' || (isPrivate && secretReasonOf(path, bytes, false)))
+    if (isSopsEncrypted(bytes)) conceal(secretValuesOf(path, { role, bytes: await decrypt(path) }));
+    else if (role === 'env' || role === 'secret' || (isPrivate && isSecretFile(path, { role, bytes }, true, loaded)))
       conceal(secretValuesOf(path, { role, bytes }));
   }
   conceal(rendered.values);
 }
-
-const stringsIn = (values: unknown) =>
-  Object.fromEntries(Object.entries(values ?? {}).map(([name, value]) => [name, String(value ?? '')]));
 
 /** With a strict umask, every file has such a mode, and it means nothing. */
 function modeReasonOf(path: string, project: LocatedProject): string | undefined {

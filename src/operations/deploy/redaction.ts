@@ -15,6 +15,19 @@ const isWord = (value: string): boolean => /^[a-z]{1,7}$/.test(value);
 /** A driver's error may print the password of a connection string by itself. */
 const passwordsIn = (value: string): readonly string[] => /:\/\/[^\s:/@]*:([^\s/]+)@/.exec(value)?.slice(1) ?? [];
 
+/** A shorter piece of a value occurs by chance. */
+const MIN_PIECE_LENGTH = 4;
+
+/** The output of a health check is shortened in its middle, which may leave the start or the end of a value. */
+function withoutPieces(text: string, value: string, name: string): string {
+  let rest = text;
+  for (let length = Math.min(value.length, text.length); length >= MIN_PIECE_LENGTH && rest.includes(' … '); length--)
+    rest = rest
+      .replace(`${value.slice(0, length)} … `, `\${${name}} … `)
+      .replace(` … ${value.slice(-length)}`, ` … \${${name}}`);
+  return rest;
+}
+
 export function createRedactor() {
   /** Each with the name that replaces it. Output arrives in lines, so each line of a value counts by itself. */
   const names = new Map<string, string>();
@@ -22,7 +35,7 @@ export function createRedactor() {
   const redactorOf = (known: ReadonlyMap<string, string>) => (text: string) =>
     [...known]
       .sort(([a], [b]) => b.length - a.length)
-      .reduce((rest, [value, name]) => redactVariableValues(rest, { [name]: value }), text);
+      .reduce((rest, [value, name]) => withoutPieces(redactVariableValues(rest, { [name]: value }), value, name), text);
   return {
     conceal(values: EnvValues): void {
       for (const [name, value] of Object.entries(values))
@@ -62,15 +75,17 @@ export function secretValuesOf(path: string, { role, bytes }: UsedFile): EnvValu
   return variables ?? { [basename(path)]: bytes.toString() };
 }
 
-/** The values of these files of a release, and of its replaced ones. An unread file has no role, so both are tried. */
-export function storedValuesOf({ files, replaced = [] }: StackSource, paths: readonly string[]): readonly EnvValues[] {
-  return [...replaced, ...paths.map((path) => ({ path, content: files[path] ?? '' }))].flatMap(({ path, content }) =>
-    (['secret', 'env'] as const).map((role) => {
-      const bytes = Buffer.from(content, 'base64');
-      const values = Object.entries(secretValuesOf(path, { role, bytes }));
-      // In any other file, what looks like a name may be half of the secret.
-      const hasNames = apparentValuesIn(path, bytes) !== null;
-      return hasNames ? Object.fromEntries(values) : { [basename(path)]: values.map(([, value]) => value).join('\n') };
-    }),
-  );
-}
+/** For a file whose role is unknown, such as one that nothing reads. It is tried both as a whole and as an env file. */
+export const possibleValuesOf = (path: string, bytes: Buffer): readonly EnvValues[] =>
+  (['secret', 'env'] as const).map((role) => {
+    const values = secretValuesOf(path, { role, bytes });
+    // In any other file, what looks like a name may be half of the secret.
+    return apparentValuesIn(path, bytes) ? values : { [basename(path)]: Object.values(values).join('\n') };
+  });
+
+/** The replaced secrets of a release, and these of its files. */
+export const storedFilesOf = ({ files, replaced = [] }: StackSource, paths: readonly string[]) =>
+  [...replaced, ...paths.map((path) => ({ path, content: files[path] ?? '' }))].map(({ path, content }) => ({
+    path,
+    bytes: Buffer.from(content, 'base64'),
+  }));

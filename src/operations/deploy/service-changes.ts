@@ -72,8 +72,10 @@ function taskHashOf({ file }: RenderedStack, key: string): string {
 const changedKeys = (a: object = {}, b: object = {}): readonly string[] =>
   Object.keys({ ...a, ...b }).filter((key) => !isSameJson(Reflect.get(a, key), Reflect.get(b, key)));
 
-/** Besides `environment`, these often interpolate a password. */
-const FIELDS_WITH_SECRETS = ['command', 'entrypoint'];
+/** Whether a field of a service, or of its `deploy`, may change although its text does not. The planner names the image. */
+const isInterpolated = (field: string, service: string, { written }: RenderedStack): boolean =>
+  !/^(image|build)$/.test(field) &&
+  (written?.[service] ?? []).some((one) => JSON.stringify([one[field], Object(one.deploy)[field]]).includes('$'));
 
 /** @param written the planner's description of what has changed in the text of the Compose files */
 function withValueChanges(
@@ -94,7 +96,7 @@ function withValueChanges(
   const fields =
     written === ONLY_VALUES_CHANGED
       ? keys
-      : [...keys.filter((key) => FIELDS_WITH_SECRETS.includes(key) && !written.includes(key)), written];
+      : [...keys.filter((key) => isInterpolated(key, service, rendered) && !written.includes(key)), written];
   const named = fields.flatMap((text) => /variables? (.*)/.exec(text)?.[1]?.split(/,? /) ?? []);
   const variables = changedKeys(from.environment, to.environment).filter((name) => !named.includes(name));
   const noun = named.length > 0 ? '' : variables.length > 1 ? 'variables ' : 'variable ';

@@ -1,20 +1,29 @@
 import { dirname } from 'node:path';
 import { memoryEntries } from '../../compose/project/entries.ts';
 import { isSopsEncrypted } from '../../compose/sops.ts';
-import { entryWithRelease, releaseFilesIn } from '../../model/stack-source.ts';
+import { entryWithRelease, releaseFilesIn, type StackSource } from '../../model/stack-source.ts';
 import type { ControllerFiles } from '../../spec-files/delivery/release-store.ts';
 import { entryIn } from '../../spec-files/delivery/releases.ts';
 import { secretPathsOf } from '../../spec-files/delivery/stored-secrets.ts';
 import { secretFilesOf } from '../../spec-files/secret-files.ts';
-import { createRedactor, secretValuesOf, storedValuesOf, withoutPublicValues } from '../deploy/redaction.ts';
+import {
+  createRedactor,
+  possibleValuesOf,
+  secretValuesOf,
+  storedFilesOf,
+  withoutPublicValues,
+} from '../deploy/redaction.ts';
 import type { EnvValues } from '../deploy/release/env-edit.ts';
 import { bytesIn } from '../deploy/release/env-files.ts';
 
 export interface StackRedactor {
   redact(text: string): string;
-  /** False if a file could not be decrypted. */
+  /** False if the stack's entry, its release or one of its secrets is missing here, or could not be decrypted. */
   readonly isComplete: boolean;
 }
+
+const encryptedIn = ({ files }: StackSource): readonly string[] =>
+  Object.entries(files).flatMap(([path, content]) => (isSopsEncrypted(Buffer.from(content, 'base64')) ? path : []));
 
 /** Knows the values in a stack's env files and secrets, including replaced ones. Throws if its release is damaged. */
 export async function stackRedactorOf(
@@ -26,21 +35,32 @@ export async function stackRedactorOf(
   const { located } = controller;
   const add = (values: EnvValues) => conceal(withoutPublicValues(values, [located?.document.name ?? '', stack]));
   const source = controller.releaseOf(stack);
-  for (const values of source ? storedValuesOf(source, secretPathsOf(source)) : []) add(values);
+  let isComplete = true;
+  const plainTexts = new Map<string, Buffer | null>();
+  async function plainTextOf(path: string, bytes: Buffer): Promise<Buffer> {
+    if (!isSopsEncrypted(bytes)) return bytes;
+    const key = bytes.toString('base64');
+    if (!plainTexts.has(key)) plainTexts.set(key, await decrypt(path, bytes).catch(() => null));
+    isComplete &&= plainTexts.get(key) !== null;
+    return plainTexts.get(key) ?? Buffer.alloc(0);
+  }
+  for (const { path, bytes } of source ? storedFilesOf(source, [...secretPathsOf(source), ...encryptedIn(source)]) : [])
+    for (const values of possibleValuesOf(path, await plainTextOf(path, bytes))) add(values);
   const entry = entryIn(located, stack);
   const spec = located?.document.spec;
-  if (!located || !entry || !spec) return { redact, isComplete: true };
+  if (!located || !entry || !spec || (entry.released && !source))
+    return { redact, isComplete: isComplete && source !== null };
 
   // These also include the files in git, and those of a stack that has no release.
   const read = source ? memoryEntries(releaseFilesIn(dirname(located.file.path), source)) : controller.read;
-  const stacks = [{ ...(source ? entryWithRelease(entry, source) : entry), released: false, privateFiles: [] }];
+  const stacks = [
+    { ...(source ? entryWithRelease(entry, source) : entry), released: false, privateFiles: [], routes: [] },
+  ];
   const { backups: _, ...rest } = spec.spec;
   const alone = { ...located, document: { ...located.document, spec: { ...spec, spec: { ...rest, stacks } } } };
-  let isComplete = true;
   for (const { path, isEnvFile } of secretFilesOf(alone, (file) => bytesIn({ read }, file).toString(), read)) {
-    const stored = bytesIn({ read }, path);
-    const bytes = isSopsEncrypted(stored) ? await decrypt(path, stored).catch(() => null) : stored;
-    isComplete &&= bytes !== null;
+    const bytes = await plainTextOf(path, bytesIn({ read }, path));
+    isComplete &&= read(path).kind === 'file';
     add(secretValuesOf(path, { role: isEnvFile ? 'env' : 'secret', bytes }));
   }
   return { redact, isComplete };

@@ -1,6 +1,6 @@
 import { posix } from 'node:path';
 import { CliError } from '../../base/exit.ts';
-import type { StackSource } from '../../model/stack-source.ts';
+import { earlierSecretsOf, type StackSource } from '../../model/stack-source.ts';
 import type { ControllerFiles } from '../../spec-files/delivery/release-store.ts';
 import { entryIn, parseRelease } from '../../spec-files/delivery/releases.ts';
 import { secretPathsOf } from '../../spec-files/delivery/stored-secrets.ts';
@@ -22,6 +22,8 @@ interface ReplacedFile extends SecretFile {
   /** In ms since the epoch. */
   readonly at: number;
   readonly by: string;
+  /** The stack is rolled back to a deployment with this version. */
+  readonly isRestored: boolean;
 }
 
 export interface StackSecrets {
@@ -35,13 +37,18 @@ export interface StackSecrets {
   readonly replaced: readonly ReplacedFile[];
 }
 
-export function stackSecretsIn({ located, releases }: ControllerFiles): readonly StackSecrets[] {
+/** @param rollbackTargetOf the deployment to which a stack is rolled back, if any */
+export function stackSecretsIn(
+  { located, releases }: ControllerFiles,
+  rollbackTargetOf: (stack: string) => string | undefined,
+): readonly StackSecrets[] {
   return [...releases.keys()].sort().map((stack): StackSecrets => {
     const declared = entryIn(located, stack);
     const absent = located?.document.spec ? 'none' : 'unknown';
     const entry = declared?.released ? 'released' : declared ? 'copied' : absent;
     try {
-      return { stack, entry, ...secretsOf(parseRelease(stack, releases.get(stack) ?? '', undefined)) };
+      const source = parseRelease(stack, releases.get(stack) ?? '', undefined);
+      return { stack, entry, ...secretsOf(source, rollbackTargetOf(stack)) };
     } catch (error) {
       if (error instanceof CliError) return { stack, entry, problem: error.message, files: [], replaced: [] };
       throw error;
@@ -49,7 +56,7 @@ export function stackSecretsIn({ located, releases }: ControllerFiles): readonly
   });
 }
 
-function secretsOf(source: StackSource): Pick<StackSecrets, 'files' | 'replaced'> {
+function secretsOf(source: StackSource, rollbackTarget = ''): Pick<StackSecrets, 'files' | 'replaced'> {
   const [compose = ''] = source.entry.compose;
   // A project in the specs directory need not be under `stacks`.
   const home = /^stacks\/[^/]+(?=\/)/.exec(compose)?.[0] ?? posix.dirname(compose);
@@ -61,11 +68,14 @@ function secretsOf(source: StackSource): Pick<StackSecrets, 'files' | 'replaced'
     const { file, values } = read(path, source.files[path]);
     return { ...file, variables: Object.keys(values) };
   });
-  const replaced = (source.replaced ?? []).map(({ path, content, at, by }, i, all) => {
+  const restored = earlierSecretsOf(source, rollbackTarget);
+  const replaced = (source.replaced ?? []).map((version, i, all) => {
+    const { path, content, at, by } = version;
     const later = all.slice(i + 1).filter((one) => one.path === path);
     const { file, values } = read(path, content);
     const next = read(path, later[0]?.content ?? source.files[path]);
-    return { ...file, at, by, age: later.length + 1, variables: differingNames(values, next.values) };
+    const variables = differingNames(values, next.values);
+    return { ...file, at, by, age: later.length + 1, variables, isRestored: restored.includes(version) };
   });
   return { files, replaced: replaced.reverse() };
 }

@@ -19,6 +19,13 @@ const shopWith = (services: object, rest = {}) => ({
 });
 const webOf = async ({ sim }: Pick<Team, 'sim'>) => (await runningServicesOf(sim, 'shop')).web?.environment;
 
+async function rollBack({ sim, stack, reconcile }: Team, options: { readonly cancel?: true } = {}): Promise<void> {
+  const change = rollbackRequestOf(stack() ?? { name: '', hash: '' });
+  const at = sim.clock.now();
+  sim.intents.push({ id: `r${at}`, kind: 'rollback', change, by: 'ana', at, reason: null, until: null, ...options });
+  await reconcile(15);
+}
+
 describe('--secret VARIABLE', () => {
   it("reaches a service's env file of any name and format, and never changes the entry", async () => {
     const web = { build: '.', env_file: [{ path: 'web.env', format: 'raw' }] };
@@ -68,35 +75,89 @@ describe('--secret VARIABLE', () => {
     expect(early.output).not.toContain('Secrets to send');
   });
 
+  it('refuses a blank value, and one on the command line without repeating it', async () => {
+    const { ana } = await aReleasedTeam();
+    expect.soft(await ana.deploy(setting({ STRIPE_KEY: '\n' }))).toEqual(outcome(2, 'would empty STRIPE_KEY'));
+    const assigned = await ana.deploy({ secrets: ['KEY=swordfish6'] });
+    expect([assigned, /swordfish/.test(assigned.output)]).toEqual([outcome(2, 'Pass --secret KEY, and export'), false]);
+  });
+
   it('repairs a value without a build, after a rollback that changed no image', async () => {
     const team = await aReleasedTeam();
-    const { ana, clone, sim, stack, reconcile, release } = team;
+    const { ana, clone, release } = team;
     const { releasedFrom } = release();
     const rotate = (value: string) => clone('ben').deploy({ ...setting({ STRIPE_KEY: value }), buildMode: 'none' });
     await rotate('swordfish9');
     expect(release().releasedFrom).toBe(releasedFrom);
     await ana.commit('Change 1', { 'compose.yaml': composeWith(1) });
-    async function rollBack(): Promise<void> {
-      const change = rollbackRequestOf(stack() ?? { name: '', hash: '' });
-      sim.intents.push({
-        id: 'r',
-        kind: 'rollback',
-        change,
-        by: 'ana',
-        at: sim.clock.now(),
-        reason: null,
-        until: null,
-      });
-      await reconcile(15);
-    }
-    const late = await ana.deploy({ answers: ['y'], beforeAnswer: rollBack });
+    const late = await ana.deploy({ answers: ['y'], beforeAnswer: () => rollBack(team) });
     expect(late).toEqual(outcome(1, 'STRIPE_KEY in .env, changed by ben'));
     expect(await rotate('swordfish8')).toEqual(outcome(0, 'restart web: variable STRIPE_KEY'));
     expect(await webOf(team)).toMatchObject({ STRIPE_KEY: 'swordfish8' });
   });
 });
 
+describe('a value that was rolled back', () => {
+  async function aRolledBackTeam(): Promise<Team> {
+    const team = await aReleasedTeam();
+    await team.ana.deploy(setting({ STRIPE_KEY: 'minnow9' }));
+    await rollBack(team);
+    return team;
+  }
+
+  it('does not return with skep set-image', async () => {
+    const team = await aRolledBackTeam();
+    const { ana, reconcile, stack } = team;
+    const text = ana
+      .read('clusters/demo.yaml')
+      .replace(/^( *)released: true\n/m, '$&$1built: {web: "example.com/web:2"}\n');
+    await ana.commit('Set the image', { 'clusters/demo.yaml': text });
+    await ana.push();
+    await reconcile(10);
+    expect([stack()?.state, (await webOf(team))?.STRIPE_KEY]).toEqual(['Held', 'swordfish2']);
+    expect(await ana.deploy()).toEqual(outcome(1, 'add --secret .env:STRIPE_KEY'));
+    expect(await ana.deploy(setting({ STRIPE_KEY: 'swordfish3' }))).toEqual(outcome(0, 'variable STRIPE_KEY'));
+  });
+
+  it('returns by the command that the plan names, if a run chooses it and changes nothing else', async () => {
+    const team = await aRolledBackTeam();
+    const { output } = await team.ana.deploy({ ...setting({ STRIPE_KEY: 'minnow9' }), answers: ['n'] });
+    expect(output).toContain(SKEP.rollback('demo', 'shop', { cancel: true }));
+    await rollBack(team, { cancel: true });
+    expect(await webOf(team)).toMatchObject({ STRIPE_KEY: 'minnow9' });
+  });
+
+  it('is not saved for a rebuild without a warning', async () => {
+    const { ana } = await aRolledBackTeam();
+    expect(await ana.secrets({ save: 'saved' })).toEqual(outcome(0, 'may run with .env (1)'));
+    expect(ana.read('saved/_replaced/shop/1/.env')).toBe(PRODUCTION_ENV);
+  });
+
+  it('is named by the plan that retries its withdrawal', async () => {
+    const { ana, reconcile } = await aReleasedTeam();
+    const labels = '    deploy: {labels: {skep.simulated: fails, skep.backward-compatible: "true"}}\n';
+    await ana.commit('Break it', { 'compose.yaml': composeWith(1, labels) });
+    await ana.deploy(setting({ LEVEL: 'debug' }));
+    await reconcile(5);
+    expect((await ana.deploy({ answers: ['n'] })).output).toMatch(/restart web: image .*variable LEVEL/);
+  });
+});
+
 describe('skep deploy', () => {
+  it('retains the secrets of the copy that a first release replaces, under a controller on this computer', async () => {
+    const compose = 'services: {web: {image: "web:1", env_file: .env}}';
+    const files = { 'compose.yaml': compose, 'compose.override.yaml': '{}', '.env': 'KEY=swordfish1\n' };
+    const { deploy, run, put, read } = await aProjectWithController(files, '0.10');
+    await deploy();
+    await put('clusters', {
+      'prod.yaml': read('prod.yaml').replace(/^( *)format: Compose\n/m, '$&$1released: true\n'),
+    });
+    await put('My.Shop', { '.env': 'KEY=swordfish2\n' });
+    expect(await deploy('--secret', '.env')).toEqual(outcome(0, 'with their previous values'));
+    await run('secrets', '--save', 'saved');
+    expect(read('../saved/_replaced/myshop/1/.env')).toBe('KEY=swordfish1\n');
+  });
+
   it('does not send a development .env beside --env unasked, and its advice works', async () => {
     const team = await aTeam({ ...IGNORED, '.env': DEVELOPMENT_ENV, 'prod.env': PRODUCTION_ENV });
     const { ana } = team;
@@ -144,7 +205,8 @@ describe('skep deploy', () => {
   });
 
   it('names the values that a clone without the ignored copy would replace, or says that it cannot', async () => {
-    const compose = (tag: number) => `services: {web: {image: "web:${tag}", env_file: .env, command: serve $KEY}}`;
+    const compose = (tag: number) =>
+      `services: {web: {image: "web:${tag}", env_file: .env, command: serve $KEY, user: u$KEY}}`;
     const files = { 'compose.yaml': compose(1), 'compose.override.yaml': '{}', '.env': 'KEY=swordfish1\nA=1\n' };
     const { deploy, run, put, path, harness, sim } = await aProjectWithController(files);
     await deploy();
@@ -152,7 +214,9 @@ describe('skep deploy', () => {
     await put('My.Shop', { 'compose.yaml': compose(2), '.env': 'KEY=minnow1\nA=1\n' });
     expect((await run('deploy', 'demo', 'My.Shop')).output).toContain('its values may change too');
     Object.assign(harness.context, { provider: async () => ({ ...sim.provider, close: async () => {} }) });
-    expect((await run('deploy', 'demo', 'My.Shop')).output).toContain('command, image web:1 → web:2, variable KEY\n');
+    expect((await run('deploy', 'demo', 'My.Shop')).output).toContain(
+      'command, user, image web:1 → web:2, variable KEY\n',
+    );
   });
 });
 
@@ -206,6 +270,20 @@ describe('skep explain', () => {
 });
 
 describe('a release after a change of the project', () => {
+  it("tells a colleague how to get production's version of a renamed env file", async () => {
+    const team = await aReleasedTeam({
+      ...IGNORED,
+      ...shopWith({ web: { build: '.', env_file: 'a.env' } }),
+      'a.env': 'KEY=swordfish7\n',
+    });
+    const ben = team.clone('ben');
+    ben.write(shopWith({ web: { build: '.', env_file: 'b.env' } }));
+    expect(await ben.deploy()).toEqual(outcome(2, SKEP.saveSecrets('demo', 'shop')));
+    await ben.secrets({ stack: 'shop', save: '../saved' });
+    ben.write({ 'b.env': ben.read('../saved/shop/a.env') });
+    expect([(await ben.deploy({ secrets: ['b.env'] })).code, await webOf(team)]).toEqual([0, { KEY: 'swordfish7' }]);
+  });
+
   it('retains the files of a directory that is mounted under /run/secrets', async () => {
     const { ana, runner, released } = await aReleasedTeam({
       '.gitignore': '.env\n/.skep/\n/secrets/\n',

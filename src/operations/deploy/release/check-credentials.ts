@@ -51,7 +51,7 @@ function describeEmptied(path: string, project: LocatedProject, used: ReadProjec
   const isUnset = (name: string) =>
     hasVariables && variables.has(name) && !values[name] && previous?.project.values[name] === before[name];
   const names = Object.keys(before).filter(
-    (name) => isCredential(name, before[name]) && (after[name] === '' || isUnset(name)),
+    (name) => isCredential(name, before[name]?.trim()) && (after[name]?.trim() === '' || isUnset(name)),
   );
   return names.length > 0 ? `${names.join(', ')} of ${file}` : null;
 }

@@ -6,6 +6,7 @@ import type { UsedFile } from '../../../compose/project/reader.ts';
 import type { ReadProject } from '../../../compose/read-project.ts';
 import { isCredential } from '../../../compose/service-settings.ts';
 import { isSopsEncrypted } from '../../../compose/sops.ts';
+import { SKEP } from '../../../model/commands.ts';
 import type { SourceCommit } from '../../../model/stack-source.ts';
 import { realPathOf } from '../../../spec-files/ask-git.ts';
 import { isSecretFile } from '../../../spec-files/delivery/stored-secrets.ts';
@@ -149,9 +150,13 @@ function assertNamed(
     .flatMap(({ paths }) => paths)
     .filter((path) => !secrets.fromProduction.has(path) && secrets.read(path).kind === 'file');
   const lacking = [...new Set([...local, ...partial])].filter((path) => !secrets.named.includes(path)).map(show);
+  const renameAdvice =
+    secrets.production.secrets.size > 0
+      ? `\nIf a file was renamed, get production's version with: ${SKEP.saveSecrets(draft.request.cluster, draft.project.name)}`
+      : leftoverAdvice(draft);
   if (lacking.length > 0 && !isNew)
     throw badInput(
-      `The stack needs ${lacking.join(', ')}, which the controller ${previous ? 'does not have' : 'lacks, because it has no release'}. To send production's version from this directory, add ${lacking.map((name) => `--secret ${name}`).join(' ')}. Nothing was written.${leftoverAdvice(draft)}`,
+      `The stack needs ${lacking.join(', ')}, which the controller ${previous ? 'does not have' : 'lacks, because it has no release'}. To send production's version from this directory, add ${lacking.map((name) => `--secret ${name}`).join(' ')}. Nothing was written.${renameAdvice}`,
     );
   // Only the release records a `.env` that appeared after the first run, and a rebuilt controller has no release.
   const credentials = [...draft.loaded.variables].filter((name) => isCredential(name, 'any value'));

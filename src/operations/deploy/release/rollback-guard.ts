@@ -3,6 +3,7 @@ import { CliError } from '../../../base/exit.ts';
 import { isSopsEncrypted } from '../../../compose/sops.ts';
 import { SKEP } from '../../../model/commands.ts';
 import { withoutDigest } from '../../../model/image-reference.ts';
+import { earlierSecretsOf } from '../../../model/stack-source.ts';
 import type { ServiceStep } from '../../../model/status/rollback-status.ts';
 import { isSameImage } from '../../../report/services.ts';
 import { dayAndTime } from '../../../report/time.ts';
@@ -67,14 +68,14 @@ const changesImage = ({ action, from, to }: ServiceStep): boolean =>
 function undoneSecretsOf({ release, running, project }: DeployDraft, target: string) {
   if (!release || !running) return [];
   const { replaced = [], files, secrets = [] } = running.source;
-  return [...new Set(replaced.map(({ path }) => path))].flatMap((key) => {
+  return earlierSecretsOf(running.source, target).flatMap((old) => {
+    const key = old.path;
     const all = replaced.filter(({ path }) => path === key);
-    const index = all.findIndex(({ deployments }) => deployments.includes(target));
     const path = resolve(running.directory, key);
     const chosen = release.chosen.filter((one) => one.path === path);
     const current = files[key];
-    const [old, last] = [all[index], all.at(-1)];
-    if (!old || !last || old.content === current || chosen.some(({ variables }) => variables.length === 0)) return [];
+    const last = all.at(-1) ?? old;
+    if (chosen.some(({ variables }) => variables.length === 0)) return [];
     // It was handed to git, so the commit chooses its content.
     if (current !== undefined && !secrets.includes(key)) return [];
 

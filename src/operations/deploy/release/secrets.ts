@@ -9,7 +9,7 @@ import { type ProjectPlace, relativePath } from '../locate-project.ts';
 import type { Operator } from '../operator.ts';
 import type { PreviousStack } from '../previous-stack.ts';
 import { secretReasonOf } from '../private-files.ts';
-import { secretValuesOf, storedValuesOf } from '../redaction.ts';
+import { possibleValuesOf, secretValuesOf, storedFilesOf } from '../redaction.ts';
 import { differingNames, valuesIn } from './env-edit.ts';
 import { isTrackedIn, type ProductionFiles, productionFilesOf } from './production-files.ts';
 import type { SecretDifference } from './release-draft.ts';
@@ -70,7 +70,8 @@ export async function readSecrets(inputs: SecretInputs, caller: Caller): Promise
   const edited: EditedSecret[] = [];
   if (previous) {
     const unread = previous.unread.map((path) => relativePath(previous.directory, path));
-    for (const values of storedValuesOf(previous.source, unread)) operator.conceal(values);
+    for (const { path, bytes } of storedFilesOf(previous.source, unread))
+      for (const values of possibleValuesOf(path, bytes)) operator.conceal(values);
   }
   for (const [path, { role, bytes }] of production.secrets) {
     operator.conceal(secretValuesOf(path, { role, bytes }));
@@ -128,10 +129,15 @@ function parseNames({ request, place, previous }: SecretInputs) {
     const path = pathOf(text);
     const isStored = previous?.files.has(path);
     const [, file, name] = /^(?:(.+):)?([A-Za-z_]\w*)$/.exec(text) ?? [];
+    const [assigned] = /^[\w./:-]+(?==)/.exec(text) ?? [];
     // A file that production has, and the project lacks, is removed on request. After a rollback, that is asked again.
     if (place.read(path).kind === 'file' || (request.isForced && (isStored || replaced.includes(path))))
       named.push(path);
     else if (name !== undefined && !isStored) variables.push({ name, ...(file && { path: pathOf(file) }) });
+    else if (assigned !== undefined)
+      throw badInput(
+        `--secret takes no value, because other processes can read a command's arguments. Pass --secret ${assigned}, and export the variable or enter it at the prompt. Nothing was written.`,
+      );
     else
       throw badInput(
         `--secret ${text}: ${place.source} has no such file. Create it, or correct the path. Nothing was written.`,

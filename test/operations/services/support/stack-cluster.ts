@@ -8,6 +8,7 @@ import type { StackDeclaration } from '../../../../src/model/cluster-spec/stacks
 import type { ServiceAccess } from '../../../../src/operations/services/access.ts';
 import type { Services } from '../../../../src/providers/services.ts';
 import { createCliHarness } from '../../../cli/support/cli-context.ts';
+import { specOf } from '../../../cli/support/compose-project.ts';
 import { aController, put } from '../../../cli/support/status-builder.ts';
 import { renderedProject } from '../../../compose/support/rendered-project.ts';
 import { createSimulatedController } from '../../../support/planner/simulated-controller.ts';
@@ -99,6 +100,13 @@ export async function aStackCluster(
     /** Runs a command line against the current status. */
     async skep(...argv: readonly string[]) {
       const harness = await createCliHarness({ provider: async () => ({ ...provider, services }), clock });
+      // Without the spec, these commands cannot know the stack's secrets, and omit the output of its tasks.
+      if (/^(explain|restart)$/.test(argv[0] ?? ''))
+        await put(
+          harness.dir,
+          'clusters/demo.yaml',
+          `${specOf('demo')}  stacks: [{name: shop, compose: [shop.yaml]}]\n`,
+        );
       await put(harness.dir, 'status/.next', sim.status());
       await rename(join(harness.dir, 'status/.next'), join(harness.dir, 'status/demo.json'));
       await put(harness.dir, 'status/_controller.json', aController({ beatAt: new Date(clock.now()).toISOString() }));

@@ -1,6 +1,6 @@
 import { SKEP } from '../../../../model/commands.ts';
 import { commandStep, diagnosed } from '../../../../model/diagnosis.ts';
-import type { ObservedStack } from '../../../../model/stack.ts';
+import type { ObservedRelease, ObservedStack } from '../../../../model/stack.ts';
 import type { StackRecord } from '../../../../model/stack-record.ts';
 import { confirmation } from '../../confirmation.ts';
 import type { StackPlan, StackSituation } from '../stack-plan.ts';
@@ -35,15 +35,21 @@ export function unusableFilesPlan(
     : { state: 'Failed', ...diagnosed(`invalid stack files: ${problem}`, `correct them to continue${suffix}`) };
 }
 
+/** `skep set-image` counts as a new release, unless it would bring back a secret that the rollback has undone. */
+const undoneIdOf = (
+  { id, changedSecrets }: ObservedRelease,
+  { to, withdraws }: NonNullable<StackRecord['rollback']>,
+) => (!withdraws && changedSecrets?.since.includes(to) ? changedSecrets.id : id);
+
 /**
  * Adds to the record's rollback the ID of the published release that it undoes, so that `undoneReleaseHold` can tell a
  * new release from an edit of the spec. Unchanged if there is no rollback or no release.
  */
 export function withUndoneRelease({ observed: { release } }: StackSituation, record: StackRecord): StackRecord {
   const { rollback } = record;
-  return rollback && release && rollback.source !== release.id
-    ? { ...record, rollback: { ...rollback, source: release.id } }
-    : record;
+  if (!rollback || !release) return record;
+  const source = undoneIdOf(release, rollback);
+  return rollback.source === source ? record : { ...record, rollback: { ...rollback, source } };
 }
 
 /**
@@ -52,7 +58,7 @@ export function withUndoneRelease({ observed: { release } }: StackSituation, rec
  */
 export function undoneReleaseHold(stack: StackSituation, { rollback }: StackRecord): StackPlan | null {
   const { observed, desired, situation } = stack;
-  if (rollback?.source === undefined || rollback.source !== observed.release?.id) return null;
+  if (!rollback || !observed.release || rollback.source !== undoneIdOf(observed.release, rollback)) return null;
   const { cluster } = situation.record;
   const { change, isConfirmed } = confirmation(situation, `deploy ${observed.name} ${desired.hash} after its rollback`);
   if (isConfirmed) return null;
