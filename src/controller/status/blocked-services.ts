@@ -4,6 +4,7 @@ import type { ClusterStatus } from '../../model/status/status.ts';
 import { servicesOf } from '../plan/stacks/diff/differences.ts';
 import { excusedUntil } from '../plan/stacks/health/crashes.ts';
 import { requiredBy, type StackServices } from '../plan/stacks/health/outages.ts';
+import { stoppedForDataOperation } from '../plan/stacks/stacks.ts';
 import type { StatusInput } from './status-input.ts';
 
 const isUnavailable = ({ running, declared, isHanging }: ServiceStatus): boolean =>
@@ -35,19 +36,29 @@ export function withoutStartupCrashes<T extends Pick<ClusterStatus, 'services'>>
 /** Names the unavailable service that a failing one needs, so that the failing one does not get the blame. */
 export function withBlockers<T extends Pick<ClusterStatus, 'services'>>(current: T, input: StatusInput): T {
   const { services } = current;
-  if (!services?.some(isUnavailable)) return current;
+  const { record, observed } = input;
+  const swarm = observed.swarm.ok ? observed.swarm.value : null;
+  // A service that skep has stopped has no replicas, and so no problem of its own.
+  const stopped = record && swarm && stoppedForDataOperation({ record, swarm });
+  if (!services || (!stopped && !services.some(isUnavailable))) return current;
 
-  const unavailableNeedsOf = ({ name, stack = '' }: ServiceStatus): readonly ServiceStatus[] => {
+  const needsOf = ({ name, stack }: ServiceStatus): readonly string[] => {
     const facts = stackOf(stack, input);
-    const required = facts ? requiredBy(name, facts).map((service) => service.name) : [];
+    return facts ? requiredBy(name, facts).map((service) => service.name) : [];
+  };
+  const unavailableNeedsOf = (service: ServiceStatus): readonly ServiceStatus[] => {
+    const required = needsOf(service);
     return services.filter((other) => required.includes(other.name) && isUnavailable(other));
   };
   const explained = services.map((service): ServiceStatus => {
     if (!isBlockable(service)) return service;
+    const { cause } = service;
+    const awaited = stopped && needsOf(service).find((name) => stopped.services.includes(name));
+    if (stopped && awaited && cause)
+      return { ...service, cause: { ...cause, nextStep: `wait, because it needs ${awaited}, which ${stopped.what}` } };
     // Two databases may each seem to need the other.
     const blocker = unavailableNeedsOf(service).find((other) => unavailableNeedsOf(other).length === 0);
     if (!blocker) return service;
-    const { cause } = service;
     return { ...service, blockedBy: blocker.name, ...(cause && { cause: blockedCause(cause, blocker.name) }) };
   });
   return { ...current, services: explained };

@@ -196,7 +196,7 @@ function evaluateStack(
 export function stoppedForDataOperation({
   record,
   swarm,
-}: LiveSituation): { readonly services: readonly string[]; readonly what: string } | null {
+}: Pick<LiveSituation, 'record' | 'swarm'>): { readonly services: readonly string[]; readonly what: string } | null {
   const { operation, work, move } = record.backups ?? {};
   const stopped = [...servicesStoppedBy(operation), ...(work?.still ? [work.service] : [])];
   if (stopped.length > 0 && operation?.kind === 'restore' && operation.upgrade)

@@ -212,4 +212,6 @@ it('a release is not blamed while skep has stopped its database in another stack
   }
   await cluster.reconcileFor(20_000);
   expect(await cluster.imageOf('web')).toBe('web:2');
+  const { cause } = cluster.status().services?.find(({ name }) => name === 'shop_web') ?? {};
+  expect(cause?.nextStep).toMatch(/^wait, because it needs data_db, which is moving/);
 });
