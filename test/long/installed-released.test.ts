@@ -10,7 +10,7 @@ import { removeFolder } from '../support/remove-folder.ts';
 
 const MANAGERS = ['m1', 'm2', 'm3'];
 /** The commit of the last release, or of an earlier one. */
-const RELEASE = process.env.SKEP_TEST_RELEASE ?? '4105110e';
+const RELEASE = process.env.SKEP_TEST_RELEASE ?? '91779550';
 const versionIn = (directory: string): string =>
   JSON.parse(readFileSync(join(directory, 'package.json'), 'utf8')).version;
 const VERSION = versionIn(join(import.meta.dirname, '../..'));
