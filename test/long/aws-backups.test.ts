@@ -68,7 +68,7 @@ describe('backups on AWS', { timeout: 3 * LIMIT_MS }, () => {
     await engine.docker('run', '-d', '--name', 'store', '--network', 'host', RESTIC_IMAGE, ...serve);
 
     const ssh = offerSsh(account);
-    env = { ...account.env, ...ssh.env };
+    env = { ...account.env, ...ssh.env, SKEP_TEST_LEASE_TIMES: '8' };
     await mkdir(join(workspace.specs, 'stacks'));
     await writeFile(join(workspace.specs, 'stacks/shop.yaml'), JSON.stringify(COMPOSE));
     await writeFile(join(workspace.specs, 'backup.env'), 'RESTIC_PASSWORD=secret\n');

@@ -9,6 +9,7 @@ import { mockInstanceConnect } from '../support/aws/instance-connect.ts';
 import { openLaunchAccount } from '../support/aws/launched.ts';
 import { eventually } from '../support/engine/docker-oracle.ts';
 import { SERVICE_IMAGE } from '../support/engine/real-engine.ts';
+import { BUSY } from '../support/real-cluster/busy.ts';
 import { launcher } from '../support/real-cluster/controller-process.ts';
 
 const LIMIT_MS = 420_000;
@@ -23,7 +24,7 @@ const SHOP = `services:
     deploy: {mode: global, update_config: {monitor: 1s}}
 `;
 
-describe('a cluster whose controller has its own instance, from a laptop', { timeout: LIMIT_MS }, () => {
+describe('a cluster whose controller has its own instance, from a laptop', { timeout: BUSY * LIMIT_MS }, () => {
   let aws: Awaited<ReturnType<typeof openLaunchAccount>>;
   let tunnel: ReturnType<typeof mockInstanceConnect>;
   let env: Readonly<Record<string, string>>;

@@ -5,6 +5,7 @@ import { type Account, openAccount } from '../support/aws/account.ts';
 import { groupOf } from '../support/aws/asked.ts';
 import { awsSpec } from '../support/aws/document.ts';
 import { offerSsh } from '../support/aws/ssh.ts';
+import { BUSY } from '../support/real-cluster/busy.ts';
 import {
   type ControllerProcess,
   createWorkspace,
@@ -17,7 +18,7 @@ const NAME = 'prod';
 const LIMIT_MS = 420_000;
 
 /** A controller with its state in the table, and commands in a directory that has nothing but the spec. */
-describe('a cluster on AWS, operated from another computer', { timeout: LIMIT_MS }, () => {
+describe('a cluster on AWS, operated from another computer', { timeout: BUSY * LIMIT_MS }, () => {
   let account: Account;
   let server: Workspace;
   let laptop: Workspace;
@@ -35,13 +36,14 @@ describe('a cluster on AWS, operated from another computer', { timeout: LIMIT_MS
   beforeAll(async () => {
     [account, server, laptop] = await Promise.all([openAccount('aws-recovery'), createWorkspace(), createWorkspace()]);
     const ssh = offerSsh(account);
-    env = { ...account.env, ...ssh.env, SKEP_STATE: 'dynamodb://skep', SKEP_OWNER: 'ops' };
+    // The table responds more slowly than a file, for which the tests' lease times are chosen.
+    env = { ...account.env, ...ssh.env, SKEP_STATE: 'dynamodb://skep', SKEP_OWNER: 'ops', SKEP_TEST_LEASE_TIMES: '8' };
     const health = { unhealthyAfter: '1m', startupTimeout: '10m' };
     const spec = awsSpec(NAME, account, { ...ssh.overrides, managers: 1, workers: { web: 1 }, spec: { health } });
     await Promise.all([server, laptop].map((each) => each.commit('prod.yaml', spec)));
     controller = start(server, ['run', '--resync', '5s']);
     await server.untilPhase(NAME, 'Ready', LIMIT_MS);
-  }, 2 * LIMIT_MS);
+  }, BUSY * LIMIT_MS);
   afterAll(async () => {
     await controller?.stop();
     const logs = process.env.SKEP_TEST_LOGS;

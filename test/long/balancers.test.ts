@@ -65,14 +65,14 @@ describe('a load balancer on a real engine', () => {
       for (let i = 0; i < 4; i++) all.push((await ask(`127.0.0.1:${PORT + 8_000}`)).trim());
       return all.sort().join();
     };
-    await expect.poll(heard, { timeout: 20_000 }).toBe('one,one,two,two');
+    await expect.poll(heard).toBe('one,one,two,two');
     const inside = String(made.value.attributes?.DNSName);
     expect(await engine.docker('exec', 'one', 'curl', '-fsS', `http://${inside}:${PORT}/`)).toMatch(/^(one|two)$/);
     members = [await serve('three')];
-    await expect.poll(heard, { timeout: 20_000 }).toBe('three,three,three,three');
+    await expect.poll(heard).toBe('three,three,three,three');
     members = [];
     await balancers.close();
-    await expect.poll(heard, { timeout: 20_000 }).toBe(',,,');
+    await expect.poll(heard).toBe(',,,');
     expect(await handler?.delete(balancer, signal, context)).toMatchObject({ ok: true });
     expect((await engine.docker('ps', '-a', '--format', '{{.Names}}')).split('\n').sort()).toEqual([
       'one',
@@ -110,8 +110,8 @@ describe('a load balancer on a real engine', () => {
     if (!made?.ok) throw new Error(made?.problem);
     const get = (path: string) =>
       engine.docker('exec', 'blue', 'curl', '-sS', `http://${made.value.attributes?.DNSName}${path}`).catch(() => '');
-    await expect.poll(() => get('/'), { timeout: 20_000 }).toBe('blue');
-    await expect.poll(() => get('/green.html'), { timeout: 20_000 }).toBe('green');
+    await expect.poll(() => get('/')).toBe('blue');
+    await expect.poll(() => get('/green.html')).toBe('green');
     await balancers.close();
     host.close();
   });

@@ -18,10 +18,12 @@ import { createHostEngine } from '../../src/providers/local/host.ts';
 import { dindHostConfig } from '../../src/providers/local/machine-options.ts';
 import { buildOnce } from '../support/engine/build-once.ts';
 import { NODE_FLAGS, type RealEngine, startEngine } from '../support/engine/real-engine.ts';
+import { BUSY } from '../support/real-cluster/busy.ts';
 import { removeFolder } from '../support/remove-folder.ts';
 
 const run = promisify(execFile);
 const context = { account: '123456789012', region: 'eu-west-1' };
+const WAIT_MS = BUSY * 60_000;
 
 /** What `cfn-init` finds in the template. */
 const INIT = {
@@ -107,7 +109,7 @@ it('an instance runs its user data, calls AWS, and is found again after a restar
     cfn-init --region eu-west-1 --stack shop --resource Manager
     docker swarm init
     cfn-signal -e $? --region eu-west-1 --stack shop --resource Manager`;
-  const waiting = { to: [signalAddressOf(context, 'shop/Manager')], from: () => ['i-1'], count: 1, limitMs: 60_000 };
+  const waiting = { to: [signalAddressOf(context, 'shop/Manager')], from: () => ['i-1'], count: 1, limitMs: WAIT_MS };
   await withInstances(async (instances, signal) => {
     await instances.start('i-1', { group: 'g', launch: 'l' }, overrides(userData), signal);
     expect(await instances.signals.wait(waiting, signal)).toMatchObject({ ok: true });
@@ -136,8 +138,8 @@ it('an instance runs its user data, calls AWS, and is found again after a restar
 
 it('failed user data reports the failing command, and its log is retained', async () => {
   const userData =
-    '#!/bin/bash -e\necho begins\ncurl -fsS http://get.docker.com/ | cat\ncurl -fsS http://get.docker.com/\n';
-  const waiting = { to: [signalAddressOf(context, 'shop/Workers')], from: () => ['i-2'], count: 1, limitMs: 60_000 };
+    '#!/bin/bash -e\necho begins\ncurl -fsS http://docker.invalid/ | cat\ncurl -fsS http://docker.invalid/\n';
+  const waiting = { to: [signalAddressOf(context, 'shop/Workers')], from: () => ['i-2'], count: 1, limitMs: WAIT_MS };
   const result = await withInstances(async (instances, signal) => {
     await instances.start('i-2', null, overrides(userData), signal);
     return instances.signals.wait(waiting, signal);
@@ -149,7 +151,7 @@ it('failed user data reports the failing command, and its log is retained', asyn
   });
   const log = join(directory, 'i-2.log');
   const command =
-    'exit code 6: line 4: curl -fsS http://get.docker.com/: curl: (6) Could not resolve host: get.docker.com';
+    'exit code 6: line 4: curl -fsS http://docker.invalid/: curl: (6) Could not resolve host: docker.invalid';
   expect(result).toEqual({ ok: false, problem: `i-2 failed: ${command} (its log: ${log})` });
   expect(said.filter((text) => text.includes('i-2'))).toEqual([
     `The user data of i-2 failed: ${command} (its log: ${log})`,
@@ -189,9 +191,9 @@ Resources:
           cfn-signal --stack \${AWS::StackName} --resource Workers
   Workers:
     Type: AWS::AutoScaling::AutoScalingGroup
-    CreationPolicy: {ResourceSignal: {Count: 2, Timeout: PT2M}}
+    CreationPolicy: {ResourceSignal: {Count: 2, Timeout: PT6M}}
     UpdatePolicy:
-      AutoScalingRollingUpdate: {MinInstancesInService: 2, PauseTime: PT2M, WaitOnResourceSignals: true}
+      AutoScalingRollingUpdate: {MinInstancesInService: 2, PauseTime: PT6M, WaitOnResourceSignals: true}
     Properties: {MinSize: 2, MaxSize: 3, LaunchConfigurationName: !Ref Launch, VPCZoneIdentifier: [!Ref Subnet]}
 Outputs:
   Manager: {Value: !Ref Manager}
@@ -208,7 +210,7 @@ ${attachment}
   Brought: {Type: AWS::EC2::Volume, Properties: {AvailabilityZone: eu-west-1a, Size: 1}}
   Other:
     Type: AWS::EC2::Instance
-    CreationPolicy: {ResourceSignal: {Timeout: PT2M}}
+    CreationPolicy: {ResourceSignal: {Timeout: PT6M}}
     Properties:
       ImageId: ami-1
       Volumes: [{Device: /dev/sdk, VolumeId: !Ref Brought}]
@@ -256,7 +258,7 @@ describe('a stack of instances', () => {
   }
   async function settled(): Promise<string> {
     const status = async () => /<StackStatus>(\w+)</.exec(await ask('DescribeStacks'))?.[1] ?? 'gone';
-    await expect.poll(status, { timeout: 150_000, interval: 200 }).not.toMatch(/IN_PROGRESS$/);
+    await expect.poll(status, { timeout: BUSY * 150_000, interval: 200 }).not.toMatch(/IN_PROGRESS$/);
     return status();
   }
   const workers = async (): Promise<readonly string[]> =>
@@ -300,7 +302,7 @@ describe('a stack of instances', () => {
     await engine.restart();
     await open();
     const files = (): Promise<string> => inMachine('cat /srv/file /mnt/jar').catch(String);
-    await expect.poll(files, { timeout: 60_000, interval: 500 }).toBe('own\nhoney');
+    await expect.poll(files, { timeout: WAIT_MS, interval: 500 }).toBe('own\nhoney');
 
     const lost = /<OutputValue>(i-\w+)</.exec(await ask('DescribeStacks'))?.[1] ?? '';
     await engine.docker('rm', '-fv', lost);
@@ -325,12 +327,12 @@ describe('a stack of instances', () => {
     await ask('UpdateStack', { TemplateBody: TEMPLATE.replace('sleep 0.2', 'sleep 0.1') });
     expect(await settled(), await ask('DescribeStackEvents')).toBe('UPDATE_COMPLETE');
     // The last one of the old is on its way out.
-    await expect.poll(workers, { timeout: 60_000 }).toHaveLength(first.length);
+    await expect.poll(workers, { timeout: WAIT_MS }).toHaveLength(first.length);
     expect((await workers()).filter((name) => first.includes(name))).toEqual([]);
     await ask('UpdateStack', { TemplateBody: TEMPLATE.replace('join --token', 'leave --token') });
     expect(await settled()).toBe('UPDATE_ROLLBACK_COMPLETE');
     expect(await ask('DescribeStackEvents')).toMatch(/i-\w+ failed: exit code 125: line 3: docker swarm leave /);
-    await expect.poll(workers, { timeout: 60_000 }).toHaveLength(first.length);
+    await expect.poll(workers, { timeout: WAIT_MS }).toHaveLength(first.length);
   });
 
   it('is a swarm again after a host restart, and leaves nothing behind', { timeout: 1_200_000 }, async () => {
@@ -340,13 +342,13 @@ describe('a stack of instances', () => {
       return nodes.split('\n').filter((node) => node.endsWith(' Ready'));
     };
     // Those that were replaced are seen as Down after some seconds.
-    await expect.poll(ready, { timeout: 60_000, interval: 500 }).toHaveLength(3);
+    await expect.poll(ready, { timeout: WAIT_MS, interval: 500 }).toHaveLength(3);
     const before = await ready();
     await close();
     await engine.restart();
     expect(await ready()).toEqual([]);
     await open();
-    await expect.poll(ready, { timeout: 60_000, interval: 500 }).toEqual(before);
+    await expect.poll(ready, { timeout: WAIT_MS, interval: 500 }).toEqual(before);
     await ask('DeleteStack');
     expect(await settled()).toBe('gone');
     expect(await engine.docker('ps', '-aq')).toBe('');
