@@ -49,7 +49,9 @@ export function emitReconcileEvents(
       });
     if (!result.ok || step.kind !== 'write-record') continue;
     if (step.why === REBUILT)
-      sink.emit('SKP214', { what: `${REBUILT}; any pause, pending request or confirmation was lost with it` });
+      sink.emit('SKP214', {
+        what: `${REBUILT}; any pause, rollback, pending request or confirmation was lost with it`,
+      });
     if (step.next.deletion && !before?.metadata.deletionTimestamp)
       sink.emit('SKP206', { what: step.next.deletion.because });
     else if (step.next.specHash !== before?.status.observedSpecHash)

@@ -75,6 +75,8 @@ export interface Hold {
   readonly isWished?: true;
   /** For `LocalDataHeld`: the machine that has the data. */
   readonly machine?: string;
+  /** For `StackNeedsHuman`: the Auto Scaling group that someone deleted. */
+  readonly group?: string;
   /** True if `skep release` paused the cluster. */
   readonly isReleasing?: true;
   /** For a deletion that awaits confirmation: how to cancel it and retain the cluster. */

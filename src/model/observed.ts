@@ -157,6 +157,8 @@ export interface InfrastructureView {
   readonly cloudFormationStacks?: readonly StackSummary[];
   /** Unmanaged resources that appear to belong to this cluster. They are reported and never modified. */
   readonly unmanaged: readonly UnmanagedResource[];
+  /** The instances of stacks that have lost skep's tags, which are not among `machines`. Omitted if there are none. */
+  readonly untaggedMachines?: readonly string[];
   /** Omitted if there is none. */
   readonly drift?: readonly ResourceDrift[];
   /** Omitted if every read succeeded. */
@@ -253,6 +255,8 @@ export interface Blocker {
   readonly release: string;
   /** Omitted in the observations that skep 0.10 saved. */
   readonly nextSteps?: readonly NextStep[];
+  /** See `Hold`. */
+  readonly group?: string;
 }
 
 export interface SharedInfrastructure {

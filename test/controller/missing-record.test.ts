@@ -42,6 +42,16 @@ describe('a cluster whose record is lost', () => {
     expect(rebuilds()).toMatchObject([{ data: { what: expect.stringContaining('pause') } }]);
   });
 
+  it('is not taken for a new cluster while one of its nodes is down', async () => {
+    const { sim } = await loseRecord();
+    for (const id of await namesOf(sim, 'web')) await sim.acts.removeMachine(sim.cluster, id);
+    await sim.pass();
+    await sim.pass();
+    expect(sim.status().status.phase).not.toBe('Creating');
+    await sim.keep();
+    await expectConverged(sim, 1, 1);
+  });
+
   it('is held while its swarm cannot be observed, and continues with its machines once a manager is started', async () => {
     const { sim, ref, machines } = await hold();
     for (const id of await namesOf(sim, 'managers'))

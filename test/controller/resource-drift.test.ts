@@ -1,16 +1,18 @@
 import { describe, expect, it } from 'vitest';
 import { fail, ok } from '../../src/base/result.ts';
-import { proposeNewSwarm } from '../../src/controller/plan/recovery/propose.ts';
-import { commandStep } from '../../src/model/diagnosis.ts';
+import { proposeNewSwarm, proposeSurvivor } from '../../src/controller/plan/recovery/propose.ts';
+import { commandStep, losingData } from '../../src/model/diagnosis.ts';
 import type { SwarmId } from '../../src/model/ids.ts';
 import type { InfrastructureView, SharedInfrastructure } from '../../src/model/observed.ts';
 import { problemsOf } from '../../src/model/problems/collect.ts';
-import type { ResourceDrift } from '../../src/model/resource-drift.ts';
+import { DRIFT_ALERTS, type ResourceDrift } from '../../src/model/resource-drift.ts';
 import { indexProblemsOf } from '../../src/model/status/index-problems.ts';
 import { isPending, type Planned } from '../../src/operations/preview/planned.ts';
+import { evaluateWait } from '../../src/operations/wait/evaluate-wait.ts';
 import { anInfrastructure } from '../support/planner/builders.ts';
 import { expectConverged, namesOf, reconcileFor, recordOf } from '../support/planner/healing.ts';
 import { createSimulatedController } from '../support/planner/simulated-controller.ts';
+import { createWebHarness } from '../web/support/web-harness.ts';
 
 /** A ready cluster whose provider also reports what the test puts into `extra`. */
 async function readyCluster() {
@@ -59,6 +61,7 @@ describe('reported drift', () => {
     await sim.keep();
     expect(conditions()).toMatchObject({ Ready: 'True', Healthy: 'False' });
     expect([sim.status().status.drift, alerts()]).toMatchObject([[rule(22)], []]);
+    expect(evaluateWait(sim.status(), { for: 'Deployed', specHash: null })).toEqual({ kind: 'done' });
     const forecast = sim.lastForecast();
     expect([forecast?.meanwhile, isPending({ forecast } as Planned)]).toEqual([
       [expect.stringContaining('revoke')],
@@ -70,9 +73,19 @@ describe('reported drift', () => {
     expect([conditions().Ready, (await sim.world()).swarm?.members.length]).toEqual(['True', 3]);
   });
 
-  it('has one alert for each port that is open to the world, through a pause and a failed observation', async () => {
+  it("is on the cluster's page, with its remedy and with what was not compared", async () => {
+    const { sim, extra } = await readyCluster();
+    extra.view = { drift: [rule(22), rule(5432)], notCompared: [{ what: 'lifecycle hooks', error: null }] };
+    await sim.keep();
+    const web = await createWebHarness();
+    await web.show(sim.status());
+    const page = await web.text('/clusters/demo', { as: 'eye' });
+    for (const text of ['22/tcp', '5432/tcp', 'revoke', 'Not compared: lifecycle hooks']) expect(page).toContain(text);
+  });
+
+  it.each(DRIFT_ALERTS)('has one %s alert for each port, through a pause and a failed observation', async (reason) => {
     const { sim, extra, alerts } = await readyCluster();
-    extra.view = { drift: [22, 5432].map((port) => ({ ...rule(port), reason: 'OpenToWorld' })) };
+    extra.view = { drift: [22, 5432].map((port) => ({ ...rule(port), reason })) };
     await sim.keep();
     const first = alerts();
     expect(new Set(first).size).toBe(2);
@@ -91,6 +104,7 @@ it('a cluster whose resources could not be read stays healthy, with a notice', a
   await sim.keep();
   expect([conditions().Healthy, alerts()]).toEqual(['True', []]);
   expect(sim.status().status.notices).toContainEqual(expect.objectContaining({ kind: 'NotCompared' }));
+  expect(JSON.stringify(sim.status())).not.toContain('everything is as declared');
 });
 
 const blocker = { why: 'its group does not exist', release: 'delete the stack' };
@@ -134,4 +148,29 @@ it("starting over changes no node while the managers' pool cannot grow", async (
   extra.shared = {};
   await sim.keep();
   await expectConverged(sim, 1, 1);
+});
+
+it("a recovery from a survivor is refused while the managers' pool cannot grow, unless the remedy would lose data", async () => {
+  const { sim } = await readyCluster();
+  const [record, view] = [await recordOf(sim), anInfrastructure((await sim.world()).machines)];
+  function propose(managersBlocked: NonNullable<SharedInfrastructure['managersBlocked']>) {
+    const infrastructure = { ...view, shared: { ...view.shared, managersBlocked } };
+    return proposeSurvivor({ record, infrastructure, swarm: ok(null) }, undefined, false);
+  }
+  expect(propose(blocker)).toEqual({ refusal: expect.stringContaining(blocker.release) });
+  expect(propose({ ...blocker, nextSteps: [losingData('terminate the managers')] })).toMatchObject({
+    steps: expect.arrayContaining([expect.stringContaining(blocker.why)]),
+  });
+});
+
+it('a deleted group has an alert of its own, which outlasts the hold of another stack', async () => {
+  const { sim, extra, alerts } = await readyCluster();
+  const deleted = { ...blocker, group: 'skep-demo-Pool-web' };
+  extra.shared = { stuck: blocker, alsoStuck: { web: deleted } };
+  await sim.pass();
+  const [other, own] = alerts();
+  expect(own).not.toBe(other);
+  extra.shared = { stuck: deleted };
+  await sim.pass();
+  expect(alerts()).toEqual([own]);
 });

@@ -1,14 +1,20 @@
 import { mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { describe, expect, it, vi } from 'vitest';
+import { CloudFormationClient, GetTemplateCommand } from '@aws-sdk/client-cloudformation';
+import { describe, expect, it, onTestFinished, vi } from 'vitest';
 import { CliError } from '../../src/base/exit.ts';
+import { ok } from '../../src/base/result.ts';
+import { comparisonNotices } from '../../src/controller/status/comparison-notices.ts';
 import { fileSetObject } from '../../src/install/aws/bucket-files.ts';
 import { templateOf } from '../../src/install/aws/stacks.ts';
 import { watchReleases } from '../../src/install/aws/watch-releases.ts';
 import { SKEP } from '../../src/model/commands.ts';
+import { expand } from '../../src/model/desired.ts';
 import { aStatus } from '../cli/support/status-builder.ts';
 import { clock, openEmptyAccount } from '../install/aws/empty-account.ts';
 import { anAwsSpec } from '../support/aws/an-aws-spec.ts';
+import { anInstanceDocument } from '../support/aws/an-instance-spec.ts';
+import { anInfrastructure, anObserved } from '../support/planner/builders.ts';
 import { runAdvice } from '../support/run-advice.ts';
 
 type Aws = Awaited<ReturnType<typeof openEmptyAccount>>;
@@ -338,4 +344,26 @@ describe('skep install repairs', () => {
     expect(await install(aws)).toEqual({ code: 0, text: expect.stringContaining('launch the controller') });
     expect((await aws.account.groups([CONTROLLER]))[0]?.instances).toHaveLength(1);
   });
+});
+
+it('the command in the notice NotCompared adds the read permissions, and replaces no instance', async () => {
+  const aws = await openEmptyAccount();
+  await create(aws);
+  const action = 'ec2:DescribeSecurityGroups';
+  const accountStack = async () => (await aws.account.stack('skep-account')) ?? expect.unreachable();
+  const older = templateOf('account')
+    .replace(`- "${action}"`, '')
+    .replace(/(Version:\s+Value: )"\d+"/, '$1"4"');
+  await aws.account.updateStack(await accountStack(), older, {});
+  await expect.poll(async () => (await accountStack()).outputs?.Version).toBe('4');
+  const groups = await aws.account.groups([CONTROLLER]);
+
+  const infrastructure = ok({ ...anInfrastructure([]), notCompared: [{ what: 'rules', error: null }] });
+  const desired = expand(anInstanceDocument().spec, { path: 'prod.yaml', line: 1, commit: null });
+  const [notice] = comparisonNotices(anObserved({ cluster: desired.cluster, infrastructure }), desired);
+  expect(await runAdvice(notice?.nextSteps ?? [], SKEP.install('prod'), () => install(aws))).toMatchObject({ code: 0 });
+  const client = new CloudFormationClient({});
+  onTestFinished(() => client.destroy());
+  expect((await client.send(new GetTemplateCommand({ StackName: 'skep-account' }))).TemplateBody).toContain(action);
+  expect(await aws.account.groups([CONTROLLER])).toEqual(groups);
 });

@@ -25,13 +25,15 @@ const CASES = Object.entries(DRIFT_TABLE).flatMap(([resource, row]) =>
   typeof row === 'string' ? [] : row.map(([title, ...rest]) => [`${resource} ${title}`, ...rest] as const),
 );
 
-it("every resource of a cluster's templates has a row", () => {
+it('every resource of the shipped templates has a row', () => {
   const balancer = awsBalancerSchema.parse({
     ...SETTINGS.balancer,
     dns: { name: 'a.example.com', zoneId: 'Z0123456789' },
   });
   const versions = Object.keys(BUILT_IN_TEMPLATES).map((version) => Number(version) as TemplateVersion);
   const templates = {
+    Account: [templateText('account')],
+    Controller: [templateText('controller')],
     Base: versions.map((version) => builtInTemplate(version, 'base')),
     Pool: versions.map((version) => builtInTemplate(version, 'pool')),
     Balancer: [
@@ -56,19 +58,18 @@ it('the manual lists every resource that is not compared', () => {
   for (const row of Object.values(DRIFT_TABLE)) if (typeof row === 'string') expect(column.join()).toContain(row);
 });
 
-/**
- * moto's CloudFormation cannot delete and create a stack that lacks a resource, or change only its tags. The edit of the load
- * balancer's template also fails there, with a listener that its stack's outputs no longer name.
- */
-const BEYOND_MOTO =
-  /^(Balancer\/(Balancer|Targets\w+) is deleted|Pool\/Group is deleted|Pool has its tags|Balancer has its template)/;
+/** moto refuses an update that changes only a stack's tags. */
+const CHANGE_BEYOND_MOTO = /has its tags/;
+/** These remedies change only tags, or delete and create a stack that lacks a resource, which moto cannot do either. */
+const REMEDY_BEYOND_MOTO =
+  /^(Balancer\/(Balancer|Targets\w+) is deleted|Pool\/Group is deleted|Balancer has its template)/;
 const isLong = process.env.SKEP_TEST_LONG !== undefined;
 /** Each remedy costs a second, and these rules have the same one as `Base/Joining`. */
 const ALIKE = /^\w+\/(Gossip|Overlay|FromBalancer)/;
 
 describe.each([
   ["skep's emulator", startRegion, CASES.filter(([title]) => isLong || !ALIKE.test(title))],
-  ['moto', cleanMoto, CASES.filter(([title]) => isLong && !BEYOND_MOTO.test(title))],
+  ['moto', cleanMoto, CASES.filter(([title]) => isLong && !CHANGE_BEYOND_MOTO.test(title))],
 ] as const)('on %s', (_, start, cases) => {
   let aws: Aws;
   let type: (line: string) => Promise<string>;
@@ -93,8 +94,9 @@ describe.each([
     expect(healthy.state.views.flatMap(({ drift = [] }) => drift)).toEqual([]);
   });
 
-  for (const [title, change, response, says, reason] of cases)
-    it(`${title}: that is ${response}, and the cluster ends as declared`, async () => {
+  for (const [title, change, response, says, reason] of cases) {
+    const isRemedied = start !== cleanMoto || !REMEDY_BEYOND_MOTO.test(title);
+    it(`${title}: that is ${response}${isRemedied ? ', and the cluster ends as declared' : ''}`, async () => {
       const cluster = await takeCluster();
       const worker = cluster.worker();
       await change(cluster);
@@ -108,12 +110,14 @@ describe.each([
       expect(said[response]).toMatch(says);
       expect(drift.map((entry) => entry.reason)).toEqual(response === 'reported' ? [reason] : []);
       if (response === 'reported') expect([shared.state, shared.stuck]).toEqual(['ready', undefined]);
+      if (!isRemedied) return;
       const command = (shared.stuck ?? drift[0])?.nextSteps?.find((step) => step.command)?.command;
       if (command) await type(command);
       await cluster.expectAsDeclared();
       if (response !== 'held') expect(cluster.worker()).toBe(worker);
       healthy = cluster;
     });
+  }
 });
 
 async function openRegion() {

@@ -300,5 +300,7 @@ function planCreation(declared: Declared, observed: Observed, facts: PlanFacts):
     return { ...EMPTY, differences, batch: [recordStep(record, ACCEPTED)] };
   // The swarm may not respond to the next observation, and only its ID in the record protects the machines then.
   const swarmId = (observed.swarm.ok && observed.swarm.value?.id) || null;
-  return { ...EMPTY, differences, batch: [recordStep({ ...record, swarmId }, REBUILT)] };
+  // A cluster that has never been ready deploys nothing, reports no lost node, and promotes its managers together.
+  const firstReadyAt = swarmId === null ? null : observed.now;
+  return { ...EMPTY, differences, batch: [recordStep({ ...record, swarmId, firstReadyAt }, REBUILT)] };
 }

@@ -33,15 +33,18 @@ export function conditionsOf(
   const readiness = readinessOf(stacks);
   if (readiness) conditions.push(withTransitionTime(readiness, input));
   conditions.push(withTransitionTime(healthyCondition(verdict, problems), input));
-  return conditions.map((condition) => ({ ...condition, message: withOtherEngine(condition.message, notices) }));
+  return conditions.map((condition) => ({ ...condition, message: withCaveats(condition.message, notices) }));
 }
 
 const otherEngineOf = (notices: readonly Notice[]): string | undefined =>
   notices.find(({ kind }) => kind === 'OtherEngine')?.what;
 
-/** An engine that differs from the declared one changes no condition, but the cluster is then not as declared. */
-const withOtherEngine = (message: string, notices: readonly Notice[]): string =>
-  message.replace(AS_DECLARED, () => otherEngineOf(notices) ?? AS_DECLARED);
+/** Another engine version or an unread resource changes no condition, but not everything is then known to be as declared. */
+function withCaveats(message: string, notices: readonly Notice[]): string {
+  const hasGaps = notices.some(({ kind }) => kind === 'NotCompared');
+  const claim = hasGaps ? 'everything that skep could compare is as declared' : AS_DECLARED;
+  return message.replace(AS_DECLARED, () => otherEngineOf(notices) ?? claim);
+}
 
 /** True only when the nodes are ready and no stack, service, backup or job has a problem. */
 function healthyCondition(
@@ -70,7 +73,7 @@ export function messagesOf(
   notices: readonly Notice[],
   input: StatusInput,
 ): Pick<ClusterStatus, 'because' | 'summary'> {
-  if (verdict.ready) return { because: `${withOtherEngine(verdict.message, notices)}.` };
+  if (verdict.ready) return { because: `${withCaveats(verdict.message, notices)}.` };
   const since = formatUtcTime(fromIsoTime(readyCondition(verdict, input).lastTransitionTime));
   const because = `${verdict.message}; not Ready since ${since}; next check ${describeNextReconcile(input)}.`;
   return { because, summary: verdict.message };

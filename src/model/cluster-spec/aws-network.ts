@@ -37,6 +37,10 @@ export const idOf = (kind: 'vpc' | 'subnet' | 'sg', description: string) =>
     .regex(new RegExp(`^${kind}-[0-9a-f]{8,17}$`), `${description} such as ${kind}-0123456789abcdef0`)
     .meta({ examples: [`${kind}-0123456789abcdef0`] });
 
+/** Anyone who reaches these ports can join the swarm or inject packets into its overlay networks. */
+export const isSwarmPort = (port: unknown, protocol: unknown, dataPathPort: unknown): boolean =>
+  port === 2377 || port === 7946 || (port === dataPathPort && protocol === 'udp');
+
 const allow = z.strictObject({
   port: z
     .int()

@@ -1,5 +1,5 @@
 import { bucketInUrl } from '../aws-controller.ts';
-import { CREATED_ZONE_COUNT, DEFAULT_CIDR, MAX_INGRESS, machinesPerZone } from './aws-network.ts';
+import { CREATED_ZONE_COUNT, DEFAULT_CIDR, isSwarmPort, MAX_INGRESS, machinesPerZone } from './aws-network.ts';
 import { bytesOf, MAX_PARAMETER_BYTES, USER_DATA_BUDGET_BYTES } from './aws-schema.ts';
 import { validateBalancer } from './cross-field-aws-balancer.ts';
 import { validateTags } from './cross-field-aws-tags.ts';
@@ -128,9 +128,8 @@ function validateIngress(root: Located, reportAt: ReportErrorAt): void {
   const dataPathPort = nodeAt(root, ['spec', 'swarm', 'dataPathPort'])?.value ?? DEFAULT_DATA_PATH_PORT;
   for (const rule of rules) {
     const [port, protocol] = ['port', 'protocol'].map((key) => nodeAt(root, [...rule, key])?.value);
-    const isSwarmPort = port === 2377 || port === 7946 || (port === dataPathPort && protocol === 'udp');
-    // Anyone who reaches these ports can join the swarm or inject packets into its overlay networks.
-    if (isSwarmPort) reportAt([...rule, 'port'], `port ${port} is reserved for swarm traffic`);
+    if (isSwarmPort(port, protocol, dataPathPort))
+      reportAt([...rule, 'port'], `port ${port} is reserved for swarm traffic`);
   }
   const count = [...rules.map((rule): Path => [...rule, 'from']), [...BLOCK, 'access', 'ssh', 'from']].reduce(
     (sum, path) => sum + textsAt(root, path).length,

@@ -40,11 +40,14 @@ function holdProblem({
   nextSteps,
   isWished,
   machine,
+  group,
 }: ClusterStatus['holds'][number]): ClusterProblem {
   const confirmation = `its spec was removed, and skep retains the cluster until an operator decides, because ${why}. What you can do: ${release}`;
   // `catalogRowOf` has a fallback for the reasons of other versions.
   return clusterProblem(reason as ProblemReason, {
     source: 'hold',
+    // Each deleted group is notified, also while another stack is held.
+    ...(group && { id: `${reason} ${group}` }),
     subject: machine === undefined ? undefined : nodeSubject(machine),
     message: `held: ${what}, because ${why}`,
     cause: why,

@@ -33,8 +33,8 @@ export function serviceProblemsOf(status: ServiceInputs): readonly ClusterProble
     ...drift.map(({ what, difference, answer, nextSteps, reason = 'Drifted' as const }) =>
       clusterProblem(reason, {
         source: 'drift',
-        // Each newly opened port is notified, also while another one is still open.
-        ...(reason === 'OpenToWorld' && { id: `${reason} ${what} ${difference}` }),
+        // Each opened port and each deleted resource is notified, also while an earlier one is unresolved.
+        ...(reason !== 'Drifted' && { id: `${reason} ${what} ${difference}` }),
         message: `${what} has drifted: ${difference}`,
         cause: `${what}: ${difference}`,
         nextSteps: stepsOrText(nextSteps, answer),

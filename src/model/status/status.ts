@@ -74,6 +74,7 @@ export const holdSchema = z.strictObject({
   isWished: z.literal(true).optional().describe('Present only if an operator requested the hold, e.g. with skep abort'),
   isReleasing: z.literal(true).optional().describe('Present only if skep release paused the cluster'),
   machine: z.string().optional().describe('For LocalDataHeld: the machine that has the data'),
+  group: z.string().optional().describe('For StackNeedsHuman: the Auto Scaling group that someone deleted'),
   toKeep: z
     .string()
     .optional()

@@ -13,6 +13,7 @@ import { balancerOf } from './balancer/view.ts';
 import { createProtectionReader } from './cloudformation/protection.ts';
 import { removeStack } from './cloudformation/remove.ts';
 import { actionForStatus, describeWait, isCreateFailed } from './cloudformation/stack-status.ts';
+import type { DescribedStack } from './cloudformation/stacks.ts';
 import { observeResources, type ResourceOptions } from './drift/observe.ts';
 import { type AwsMachinesOptions, createMachinesObserver } from './machines.ts';
 import { ACCOUNT_STACK, isPoolStack } from './names.ts';
@@ -29,7 +30,14 @@ import { planStacks } from './shipped/plan-stacks.ts';
 import type { AmiResolver } from './ssm/images.ts';
 import { imageOf } from './ssm/images.ts';
 import type { Refusal } from './stacks/blockers.ts';
-import { type ClusterStack, stacksInReview, stacksOf, unmanagedStacksOf } from './stacks/cluster-stacks.ts';
+import {
+  type ClusterStack,
+  isUntagged,
+  stacksInReview,
+  stacksOf,
+  unmanagedStacksOf,
+  untaggedMachinesOf,
+} from './stacks/cluster-stacks.ts';
 import { correctStack } from './stacks/correct.ts';
 import { createStackDetails } from './stacks/details.ts';
 import { previewStacks } from './stacks/preview.ts';
@@ -169,7 +177,7 @@ export function createAwsInfrastructure(options: AwsInfrastructureOptions): AwsI
   async function prepareChange(
     ref: ClusterRef,
     signal: AbortSignal,
-    heldStacks: readonly string[] = [],
+    isHeld?: (stack: DescribedStack) => boolean,
   ): AsyncResult<DesiredStacks & { readonly role: string; readonly sweep: Sweep }> {
     const found = await find(ref, signal);
     if (!found.ok) return found;
@@ -182,7 +190,7 @@ export function createAwsInfrastructure(options: AwsInfrastructureOptions): AwsI
       return refused(
         `the stack ${ACCOUNT_STACK} does not exist in this account and region: to create it, see docs/guides/aws-manual.md`,
       );
-    const [unmanaged] = unmanagedStacksOf(ref, sweep, owner, heldStacks);
+    const [unmanaged] = unmanagedStacksOf(ref, sweep, owner, isHeld);
     if (unmanaged) return refused(`${unmanaged.what}: ${unmanaged.why}`, 'metadata.name');
     const desired = await desiredStacks(ref, found.value, null, signal);
     return desired.ok ? ok({ ...desired.value, role, sweep }) : desired;
@@ -199,7 +207,9 @@ export function createAwsInfrastructure(options: AwsInfrastructureOptions): AwsI
       const desired = await desiredStacks(ref, found.value, machines.value, signal);
       if (!desired.ok) return desired;
       const { images } = desired.value;
-      const plans = desired.value.plans.map((plan) => (ref.swarm ? withLostTags(plan, sweep) : plan));
+      const untaggedMachines = untaggedMachinesOf(ref, sweep);
+      const isRunning = Boolean(ref.swarm) || untaggedMachines.length > 0;
+      const plans = desired.value.plans.map((plan) => (isRunning ? withLostTags(plan, sweep) : plan));
       const shared = await callAws('the stacks', signal, () => {
         const { cluster, retriedAt } = ref;
         const options = { cluster, client: cloudformation, now: clock.now(), retriedAt, images, refusals };
@@ -224,6 +234,7 @@ export function createAwsInfrastructure(options: AwsInfrastructureOptions): AwsI
         machines: machines.value,
         shared: { ...shared.value, leftovers },
         unmanaged,
+        ...(untaggedMachines.length > 0 && { untaggedMachines }),
         ...(zones.length > 0 && { zones }),
         ...resources,
         ...(cloudFormationStacks.length > 0 && { cloudFormationStacks }),
@@ -233,7 +244,7 @@ export function createAwsInfrastructure(options: AwsInfrastructureOptions): AwsI
     describeStack: details.describe,
 
     async ensure(ref, { confirmed = [], heldStacks = [] }, signal) {
-      const prepared = await prepareChange(ref, signal, heldStacks);
+      const prepared = await prepareChange(ref, signal, ({ name }) => heldStacks.includes(name));
       if (!prepared.ok) return prepared;
       const { role, plans } = prepared.value;
       const correctOptions = {
@@ -257,7 +268,7 @@ export function createAwsInfrastructure(options: AwsInfrastructureOptions): AwsI
     },
 
     async followPorts(ref, { ports }, signal) {
-      const prepared = await prepareChange(ref, signal);
+      const prepared = await prepareChange(ref, signal, isUntagged);
       return prepared.ok ? balancer.follow(ref, ports, prepared.value, signal) : prepared;
     },
 

@@ -28,7 +28,11 @@ export function createCloudRecords({
   tracker,
   sshList,
 }: CloudRecordsOptions): Records {
+  /** The clusters whose last read found no record because the cloud listed no machine. */
+  const seemedNew = new Set<ClusterName>();
+
   async function read(cluster: ClusterName, signal: AbortSignal): Promise<Result<ClusterRecord | null, Problem>> {
+    seemedNew.delete(cluster);
     const found = await records.read(cluster, signal);
     const document = documents.get(cluster);
     if (!found.ok || found.value !== null || !document || sshMachines.of(cluster).length > 0) return found;
@@ -36,7 +40,10 @@ export function createCloudRecords({
     // While the cloud is unreachable, it is unknown whether the cluster exists.
     if (!observed.ok) return observed;
     const { machines } = observed.value.tracked;
-    if (machines.length === 0) return ok(null);
+    if (machines.length === 0) {
+      seemedNew.add(cluster);
+      return ok(null);
+    }
     sshList.set({ ...document, cluster }, machines);
     const reread = await records.read(cluster, signal);
     const ambiguous = machines.find(({ isAmbiguous }) => isAmbiguous);
@@ -45,12 +52,14 @@ export function createCloudRecords({
     const detail = `the cloud has two machines named ${ambiguous.claim.name}, and neither has identified itself as the node yet`;
     return fail({ kind: 'unreachable', what: `the cluster record of ${cluster}`, detail });
   }
-  /** Another skep may already manage a cluster with this name. */
-  async function ownershipConflict(next: ClusterRecord, signal: AbortSignal): Promise<Problem | null> {
+  /** Another skep may already manage a cluster with this name, or the previous listing may have omitted its machines. */
+  async function creationConflict(next: ClusterRecord, signal: AbortSignal): Promise<Problem | null> {
     const { cluster, spec, source } = next;
     const observed = await tracker.read({ cluster, spec, path: source.path }, signal, true);
     if (!observed.ok) return observed.problem;
     const { machines, others } = observed.value.tracked;
+    if (machines.length > 0 && seemedNew.has(cluster))
+      return { kind: 'conflict', what: `the cluster record of ${cluster}` };
     const [other] = others;
     if (other === undefined || machines.length > 0) return null;
     return refusalProblem(nameTakenInAccount(cluster, other), 'spec.cloud');
@@ -60,7 +69,7 @@ export function createCloudRecords({
     ...records,
     read,
     async swap(cluster, expectedRevision, next, signal) {
-      const problem = expectedRevision === null && next !== null ? await ownershipConflict(next, signal) : null;
+      const problem = expectedRevision === null && next !== null ? await creationConflict(next, signal) : null;
       if (problem) return fail(problem);
       const result = await records.swap(cluster, expectedRevision, next, signal);
       if (result.ok && next === null) documents.delete(cluster);

@@ -1,15 +1,21 @@
 import { readFileSync } from 'node:fs';
-import { CreateStackCommand } from '@aws-sdk/client-cloudformation';
+import type { DescribeAutoScalingGroupsCommandOutput } from '@aws-sdk/client-auto-scaling';
+import { CreateStackCommand, type DescribeStacksCommandOutput, type Stack } from '@aws-sdk/client-cloudformation';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
+import { parse } from 'yaml';
+import { ok } from '../../../src/base/result.ts';
+import { missingRecordHold } from '../../../src/controller/plan/lifecycle/missing-record.ts';
+import type { MachineId } from '../../../src/model/ids.ts';
 import { listGroups } from '../../../src/providers/aws/autoscaling/groups.ts';
 import { readStack } from '../../../src/providers/aws/cloudformation/stacks.ts';
 import { desiredBase, desiredPools } from '../../../src/providers/aws/shipped/desired-stacks.ts';
-import { signal } from '../../conformance/subject.ts';
+import { must, signal } from '../../conformance/subject.ts';
 import { type Aws, startAws } from '../../support/aws/aws-provider.ts';
 import { parseTemplate } from '../../support/aws/cloudformation-template.ts';
-import { changeElb, changeGroup, changeRule, useManagersTemplate } from '../../support/aws/drift-table.ts';
-import { type DriftingCluster, driftingCluster } from '../../support/aws/drifting-cluster.ts';
+import { changeElb, changeGroup, changeRule, replaceTags, useManagersTemplate } from '../../support/aws/drift-table.ts';
+import { type DriftingCluster, driftingCluster, SETTINGS } from '../../support/aws/drifting-cluster.ts';
 import { namesOnly, startRegion } from '../../support/aws/region.ts';
+import { aDesired, anObserved } from '../../support/planner/builders.ts';
 import { isAllowed } from './policies.ts';
 
 const NEW_READS =
@@ -46,6 +52,28 @@ const everReported = () =>
 const groupOf = async (pool: string) =>
   [...(await listGroups(aws.autoscaling, [cluster.stack(`Pool-${pool}`)], signal)).values()][0];
 const stackOf = (part: string) => readStack(aws.cloudformation, cluster.stack(part), signal);
+const advisedEdits = async () =>
+  ((await cluster.observe()).drift ?? []).flatMap(({ nextSteps }) =>
+    nextSteps.flatMap(({ command, text }) => (command ? [] : text)),
+  );
+
+/** Changes what DescribeStacks says about one stack. */
+function describeAs(part: string, change: (stack: Stack) => void): void {
+  aws.cloudformation.middlewareStack.add((next) => async (input) => {
+    const result = await next(input);
+    for (const stack of (result.output as DescribeStacksCommandOutput).Stacks ?? [])
+      if (stack.StackName === cluster.stack(part)) change(stack);
+    return result;
+  });
+}
+
+async function expectPortToClose(): Promise<void> {
+  cluster.declare({ aws: { balancer: { follow: true } } });
+  expect(await cluster.infrastructure.followPorts?.(cluster.state.ref, { ports: [], forwardTo: [] }, signal)).toEqual({
+    ok: true,
+  });
+  await expect.poll(() => cluster.call('elasticloadbalancing', 'DescribeListeners', {})).not.toContain('<Port>443');
+}
 
 describe('no observation reports drift', () => {
   it.each([1, 2])(
@@ -79,11 +107,13 @@ describe('no observation reports drift', () => {
     },
   );
 
-  it('on the stacks of skep 0.3', async () => {
+  it('on the stacks of skep 0.3, until a template is edited', async () => {
     const { ref } = cluster.state;
     const options = { owner: 'me', table: 'skep', image: { id: 'ami-12c6146b', fault: null } };
+    const released = (file: string) =>
+      readFileSync(new URL(`../../fixtures/v0.3/${file}.yaml`, import.meta.url), 'utf8');
     async function create(file: string, { name, parameters, tags }: ReturnType<typeof desiredBase>) {
-      const TemplateBody = readFileSync(new URL(`../../fixtures/v0.3/${file}.yaml`, import.meta.url), 'utf8');
+      const TemplateBody = released(file);
       const Parameters = Object.keys(parseTemplate(TemplateBody).Parameters).map((ParameterKey) => ({
         ParameterKey,
         ParameterValue: parameters[ParameterKey] ?? '',
@@ -100,6 +130,11 @@ describe('no observation reports drift', () => {
     for (const pool of desiredPools(ref, (await stackOf('Base'))?.outputs ?? {}, options)) await create('pool', pool);
     await cluster.expectAsDeclared();
     expect(everReported()).toEqual([]);
+
+    await cluster.editTemplate('Base', 'EnableDnsHostnames: true', 'EnableDnsHostnames: false');
+    expect(await advisedEdits()).toEqual([expect.stringContaining('base.yaml of skep 0.3')]);
+    await cluster.update('Base', { TemplateBody: released('base') });
+    await cluster.expectAsDeclared();
   });
 });
 
@@ -144,9 +179,14 @@ describe('a running cluster', () => {
 
     respond = (action) =>
       NEW_READS.test(action) && error(action.startsWith('ec2') ? 'UnauthorizedOperation' : 'AccessDenied');
-    const upgraded = await driftingCluster(aws, 'one').observe();
+    const restarted = driftingCluster(aws, 'one');
+    const upgraded = await restarted.observe();
     expect([upgraded.shared.state, upgraded.drift]).toEqual(['ready', undefined]);
     expect(upgraded.notCompared?.map((gap) => gap.error)).toEqual(Array(5).fill(null));
+
+    respond = () => false;
+    const permitted = await restarted.observe();
+    expect([permitted.notCompared, permitted.drift]).toEqual([undefined, drift]);
   });
 
   it("calls the load balancer's rules not compared while its update has failed", async () => {
@@ -190,6 +230,95 @@ describe('a running cluster', () => {
 
     respond = (action) => NEW_READS.test(action) && error('AccessDenied');
     expect((await driftingCluster(aws, 'one').reconcile()).ports?.withoutTarget).toEqual([443]);
+  });
+
+  it('is as declared after the spec edits that keep added rules, which are offered only if the spec accepts them', async () => {
+    const rules = [
+      ['Base/Outside', 'tcp 5432 192.0.2.0/24'],
+      ['Base/Outside', 'tcp 8000-8100 192.0.2.0/24'],
+      ['Base/Managers', 'tcp 2377 192.0.2.0/24'],
+      ['Balancer/Outside', 'tcp 443 198.51.100.0/24'],
+    ] as const;
+    for (const [group, rule] of rules) await changeRule('Authorize', group, rule)(cluster);
+    const edits = (await advisedEdits()).map((text) => /add (.*) to spec\.aws\.([\w.]+)/.exec(text) ?? []);
+    expect(edits.map(([, , field]) => field)).toEqual(['network.allow', 'balancer.from']);
+    for (const [group, rule] of rules) await changeRule('Revoke', group, rule)(cluster);
+    const [allow, from] = edits.map(([, value = '']) => [parse(value)]);
+    cluster.declare({ aws: { network: { allow }, balancer: { ...SETTINGS.balancer, from } } });
+    await cluster.expectAsDeclared();
+    const groups = await cluster.call('ec2', 'DescribeSecurityGroups', {});
+    for (const kept of ['>5432<', '192.0.2.0/24', '198.51.100.0/24']) expect(groups).toContain(kept);
+  });
+
+  it("is as declared after the spec edit that keeps an instance's type, and the replacement of that instance", async () => {
+    const InstanceId = cluster.worker() as MachineId;
+    await cluster.call('ec2', 'StopInstances', { 'InstanceId.1': InstanceId });
+    await cluster.call('ec2', 'ModifyInstanceAttribute', { InstanceId, 'InstanceType.Value': 'm5.large' });
+    await cluster.call('ec2', 'StartInstances', { 'InstanceId.1': InstanceId });
+    const [, type = ''] = /machine.instanceType: (\S+) for pool web/.exec(`${await advisedEdits()}`) ?? [];
+    cluster.declare({ type });
+    await cluster.expectAsDeclared();
+    await expect
+      .poll(async () => {
+        must(await cluster.infrastructure.removeMachine(cluster.state.ref, InstanceId, signal));
+        return (await cluster.observe()).machines;
+      })
+      .toEqual([]);
+    await cluster.expectAsDeclared();
+    expect(await cluster.call('ec2', 'DescribeInstances', { 'InstanceId.1': cluster.worker() })).toContain('m5.large');
+  });
+
+  it('does not blame an instance for a parameter that someone edited in its stack', async () => {
+    // A real update would add a launch template version, and only an agent could then report the instance's hash.
+    describeAs('Pool-web', ({ Parameters = [] }) => {
+      for (const each of Parameters) if (each.ParameterKey === 'InstanceType') each.ParameterValue = 'm5.large';
+    });
+    const { shared, drift } = await cluster.observe();
+    expect([shared.state, drift]).toEqual(['partial', undefined]);
+  });
+
+  it('holds a group that is being deleted, sends it no correction, and expects no manager from it', async () => {
+    const group = cluster.stack('Pool-managers');
+    aws.autoscaling.middlewareStack.add((next) => async (input) => {
+      const result = await next(input);
+      for (const each of (result.output as DescribeAutoScalingGroupsCommandOutput).AutoScalingGroups ?? [])
+        if (each.AutoScalingGroupName === group) Object.assign(each, { Status: 'Delete in progress', MaxSize: 0 });
+      return result;
+    });
+    expect((await cluster.observe()).shared).toMatchObject({
+      differences: [],
+      stuck: { group },
+      managersBlocked: { group },
+      growable: ['web'],
+    });
+  });
+
+  it.each(['Pool-web', 'Base'])(
+    "closes a port of the load balancer, and reports an open one, while %s lacks skep's tags",
+    async (stack) => {
+      await changeRule('Authorize', 'Base/Outside', 'tcp 22 0.0.0.0/0')(cluster);
+      await replaceTags(stack)(cluster);
+      expect((await cluster.observe()).drift).toMatchObject([{ reason: 'OpenToWorld' }]);
+      await expectPortToClose();
+    },
+  );
+
+  it("closes a port of the load balancer while the base stack's rollback has failed", async () => {
+    describeAs('Base', (stack) => Object.assign(stack, { StackStatus: 'UPDATE_ROLLBACK_FAILED' }));
+    expect((await cluster.observe()).ports?.underWay).toBeUndefined();
+    await expectPortToClose();
+  });
+
+  it("gets no new record while its only machine is in a stack without skep's tags", async () => {
+    const worker = cluster.worker();
+    await replaceTags('Pool-web')(cluster);
+    const { swarm: _, ...withoutRecord } = cluster.state.ref;
+    cluster.state.ref = withoutRecord;
+    const hold = missingRecordHold(aDesired(), anObserved({ infrastructure: ok(await cluster.observe()) }));
+    expect([hold?.why, hold?.nextSteps[0]?.command]).toEqual([
+      expect.stringContaining(worker),
+      expect.stringContaining('update-stack'),
+    ]);
   });
 
   it.each(['a launch template', 'a failed update'])(

@@ -5,7 +5,10 @@ import { fileURLToPath } from 'node:url';
 import { afterEach, beforeAll, beforeEach, describe, expect, it } from 'vitest';
 import { type Failpoint, noFailpoint } from '../../../src/base/failpoint.ts';
 import { seededRandom } from '../../../src/base/random.ts';
+import { ok } from '../../../src/base/result.ts';
+import { missingRecordHold } from '../../../src/controller/plan/lifecycle/missing-record.ts';
 import { SKEP } from '../../../src/model/commands.ts';
+import { expand } from '../../../src/model/desired.ts';
 import type { ClusterName, MachineId } from '../../../src/model/ids.ts';
 import { detailOf } from '../../../src/model/problem.ts';
 import { createCloudProvider } from '../../../src/providers/cloud/provider.ts';
@@ -15,7 +18,7 @@ import { createDirectoryStore } from '../../../src/providers/remote/host-store.t
 import { kindOf, must, requestFor } from '../../conformance/subject.ts';
 import { createFakeClock, type FakeClock } from '../../support/fake-clock.ts';
 import { makeKey } from '../../support/hosts/sshd.ts';
-import { aRecord } from '../../support/planner/builders.ts';
+import { anObserved, aRecord } from '../../support/planner/builders.ts';
 import { removeFolder } from '../../support/remove-folder.ts';
 import { aCloudRef } from './a-cloud-ref.ts';
 
@@ -527,4 +530,20 @@ it('the record is deleted after the machines, although a restarted controller re
   must(await provider.infrastructure.destroy(its, signal));
   must(await provider.records.swap(its.cluster, 2, null, signal));
   expect(readdirSync(at('me', 'cloud'))).toEqual([]);
+});
+
+it('one empty listing after the loss of the state directory writes no new record, and the cluster is then held', async () => {
+  must(await grow(['one1']));
+  await provider.close();
+  rmSync(at('me'), { recursive: true });
+  provider = open();
+  provider.registerSpec?.(ref);
+  blame({ list: 'empty' });
+  expect(must(await provider.records.read(ref.cluster, signal))).toBeNull();
+  blame({});
+  await clock.step(2_000);
+  const record = aRecord({ cluster: ref.cluster, spec: ref.spec, revision: 1 });
+  expect(kindOf(await provider.records.swap(ref.cluster, null, record, signal))).toBe('conflict');
+  const observed = anObserved({ infrastructure: ok(await look()) });
+  expect(missingRecordHold(expand(ref.spec, record.source), observed)?.why).toContain(one);
 });

@@ -48,12 +48,17 @@ export const useManagersTemplate: Change = (cluster) =>
     'LaunchTemplate.Version': '1',
   })(cluster);
 
+export const replaceTags =
+  (stack: string): Change =>
+  (cluster) =>
+    cluster.update(stack, { UsePreviousTemplate: true, Tags: [{ Key: 'team', Value: 'a' }] });
+
 const HOOK = { LifecycleHookName: 'skep-terminate', LifecycleTransition: 'autoscaling:EC2_INSTANCE_TERMINATING' };
 const notCompared = (words: string, stack: string, ...ids: string[]) =>
   Object.fromEntries(ids.map((id) => [`${stack}/${id}`, words]));
 
 /**
- * Every resource of a cluster's templates: what can happen to it, or the words with which the manual lists it as not
+ * Every resource of the shipped templates: what can happen to it, or the words with which the manual lists it as not
  * compared. AWS refuses to delete a security group that is in use. A key without a resource is the stack itself.
  */
 export const DRIFT_TABLE: Readonly<Record<string, string | readonly Case[]>> = {
@@ -73,8 +78,23 @@ export const DRIFT_TABLE: Readonly<Record<string, string | readonly Case[]>> = {
   'Base/Logs': 'log group',
   'Balancer/Name': 'DNS record',
   'Pool/LaunchTemplate': 'Whether a launch template still exists',
-  account: '`skep-account`',
-  controller: "the controller's stack",
+  ...notCompared(
+    '`skep-account`',
+    'Account',
+    'Table',
+    'ControllerPolicy',
+    'ControllerRole',
+    'NodeBoundary',
+    'StackRole',
+  ),
+  ...notCompared(
+    "the controller's stack",
+    'Controller',
+    ...['Vpc', 'Internet', 'InternetOfVpc', 'Routes', 'RouteOut', 'S3Endpoint', 'InstanceConnectEndpoint'],
+    ...['SubnetA', 'SubnetB', 'SubnetC', 'SubnetARoutes', 'SubnetBRoutes', 'SubnetCRoutes'],
+    ...['EndpointSecurityGroup', 'ControllerSecurityGroup', 'NodeSecurityGroup'],
+    ...['Bucket', 'BucketPolicy', 'KeyPair', 'Role', 'InstanceProfile', 'LaunchTemplate', 'Group'],
+  ),
 
   'Base/Outside': [
     [
@@ -242,17 +262,14 @@ export const DRIFT_TABLE: Readonly<Record<string, string | readonly Case[]>> = {
       'reported',
       /template was edited/,
     ],
-    [
-      'has its tags replaced',
-      (c) => c.update('Pool-web', { UsePreviousTemplate: true, Tags: [{ Key: 'team', Value: 'a' }] }),
-      'held',
-      /lacks skep's tags/,
-    ],
+    ['has its tags replaced', replaceTags('Pool-web'), 'held', /lacks skep's tags/],
   ],
   Balancer: [
+    ['has its tags replaced', replaceTags('Balancer'), 'reported', /lacks skep's tags/],
     [
       'has its template edited',
-      (c) => c.editTemplate('Balancer', '"Value":"60"', '"Value":"5"'),
+      // moto cannot update a target group, and would drop it from the stack.
+      (c) => c.editTemplate('Balancer', '"Outputs":{', '"Outputs":{"Team":{"Value":"a"},'),
       'reported',
       /template was edited/,
     ],

@@ -55,7 +55,7 @@ export function driftingCluster(aws: Aws, name: string) {
   }
 
   /** Takes the step that the planner would take. Returns false if there is nothing to do or to wait for. */
-  async function step({ shared, ports, machines }: InfrastructureView): Promise<boolean> {
+  async function step({ shared, ports, machines, drift }: InfrastructureView): Promise<boolean> {
     const { ref } = state;
     const count = Number(ref.spec.spec.workers[0]?.count ?? 0);
     if (shared.underWay || ports?.underWay?.endsWith('PROGRESS')) await sleep(20);
@@ -64,11 +64,13 @@ export function driftingCluster(aws: Aws, name: string) {
     else if (shared.stuck) return false;
     else if (machines.length < count)
       must(await infrastructure.resize(ref, { pool: 'web', count, machines: [] }, signal));
-    else if (ports && (ports.difference || `${ports.open}` !== `${state.ports}`))
-      expect(await infrastructure.followPorts?.(ref, { ports: state.ports, forwardTo: [] }, signal)).toEqual({
-        ok: true,
-      });
-    else return false;
+    // skep refuses to change a load balancer's stack that lacks its tags.
+    else if (drift?.some(({ difference }) => difference.includes("lacks skep's tags"))) return false;
+    else if (ports && (ports.difference || `${ports.open}` !== `${state.ports}`)) {
+      const result = await infrastructure.followPorts?.(ref, { ports: state.ports, forwardTo: [] }, signal);
+      // A change that is repeated first deletes its executed change set, and the controller then tries again.
+      if (result?.ok !== false || result.problem.kind !== 'conflict') expect(result).toEqual({ ok: true });
+    } else return false;
     return true;
   }
 

@@ -2,7 +2,7 @@ import { ON_SERVER, REMEDIATION_COMMANDS, SKEP } from '../../../model/commands.t
 import { lostManagersIn } from '../../../model/hosts/lost.ts';
 import { describeUnreachableServers } from '../../../model/hosts/unreachable-cause.ts';
 import { MANAGERS, type MachineId, type SwarmId } from '../../../model/ids.ts';
-import type { ClusterView, EngineView } from '../../../model/observed.ts';
+import type { Blocker, ClusterView, EngineView } from '../../../model/observed.ts';
 import { traitsOf, usesExistingMachines } from '../../../model/provider-traits.ts';
 import type { Recovery } from '../../../model/recovery.ts';
 import { isExpired } from '../nodes.ts';
@@ -31,7 +31,7 @@ export interface BackupSummary {
 /**
  * Proposes a recovery in which one manager that has the swarm state, the survivor, becomes the only manager:
  * `requested`, or else the first candidate. Refuses if there is nothing to recover, no such manager exists, the unlock
- * key is missing, or another manager could cause a split brain.
+ * key is missing, the managers' pool cannot grow, or another manager could cause a split brain.
  * @param canUnlock the operator provided the unlock key
  * @param declaredLost servers that the operator declared permanently lost
  */
@@ -54,6 +54,10 @@ export function proposeSurvivor(
   const survivor = requested === undefined ? first : candidates.find((id) => id === requested);
   if (survivor === undefined)
     return { refusal: `${requested} is not a manager that responds (available: ${candidates.join(', ')}).` };
+  const { managersBlocked } = view.infrastructure.shared;
+  // The remedy for a half-deleted stack terminates the survivor, so the operator needs the swarm first, for backups.
+  if (managersBlocked && !managersBlocked.nextSteps?.some(({ losesData }) => losesData))
+    return { refusal: cannotGrowMessage(managersBlocked) };
   const others = candidates.filter((id) => id !== survivor);
   const choiceHint =
     requested === undefined && others.length > 0
@@ -275,15 +279,17 @@ function requireAllManagersLost(view: ClusterView): LostSwarm | string {
     return `${locked} is locked and has the swarm state: ${SKEP.recover(name, { unlockKeyFile: 'FILE' })} recovers the swarm. Only if that key, and therefore the swarm, is permanently lost: ${REMEDIATION_COMMANDS.leave(locked, view.record.spec.spec.provider)} abandons the swarm; then run this again.`;
   const [dormant] = lost.dormant;
   const { managersBlocked } = view.infrastructure.shared;
-  if (dormant === undefined)
-    return managersBlocked
-      ? `the managers' pool cannot grow, so nothing was changed. ${managersBlocked.why}. Resolve that, and run this again: ${managersBlocked.release}`
-      : lost;
+  if (dormant === undefined) return managersBlocked ? cannotGrowMessage(managersBlocked) : lost;
   const discardAdvice = usesExistingMachines(view.record.spec.spec.provider)
     ? `run on ${dormant}: ${ON_SERVER.setSwarmAside()}`
     : 'remove its machine';
   return `the disk of ${dormant} has the swarm state: ${SKEP.recover(name)} recovers the swarm. Only if that fails repeatedly: ${discardAdvice}, then run this again.`;
 }
 
-const replaceManagersStep = ({ record }: ClusterView): string =>
-  `skep creates new managers until there are ${record.spec.spec.managers.count}, as declared`;
+const cannotGrowMessage = ({ why, release }: Blocker): string =>
+  `the managers' pool cannot grow, so nothing was changed. ${why}. Resolve that, and run this again: ${release}`;
+
+const replaceManagersStep = ({ record, infrastructure: { shared } }: ClusterView): string =>
+  shared.managersBlocked
+    ? `skep may be unable to create further managers (${shared.managersBlocked.why})`
+    : `skep creates new managers until there are ${record.spec.spec.managers.count}, as declared`;

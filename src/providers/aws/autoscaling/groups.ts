@@ -23,6 +23,8 @@ export interface GroupSettings {
 export interface Group {
   readonly name: string;
   readonly desired: number;
+  /** A deleted group is listed until its instances are gone, and accepts no change meanwhile. */
+  readonly isDeleting?: true;
   /** Suspended scaling processes. */
   readonly suspended: readonly string[];
   /** The subset that Auto Scaling suspended itself (administrative suspension). */
@@ -94,6 +96,7 @@ export async function listGroups(
 const groupOf = (group: AutoScalingGroup): Group => ({
   name: group.AutoScalingGroupName ?? '',
   desired: group.DesiredCapacity ?? 0,
+  ...(group.Status === 'Delete in progress' && { isDeleting: true }),
   suspended: suspendedIn(group, () => true),
   autoSuspended: suspendedIn(group, isAdministrativeSuspension),
   settings: settingsOf(group),

@@ -57,6 +57,10 @@ export function isBalancerWanted(ref: ClusterRef, sweep: Sweep, publishedPorts: 
   return listenersOf(declared, publishedPorts).length > 0 || (declared.follow && balancerOf(ref, sweep) !== null);
 }
 
+/** A failed update deletes no subnet or security group, and must not keep a port of the load balancer open. */
+const networkOutputsOf = (base: DescribedStack | undefined): Outputs | null =>
+  base && /^UPDATE_.*FAILED$/.test(base.status) ? base.outputs : currentOutputsOf(base);
+
 /** The stack whose operation or outputs skep awaits before it changes the load balancer, or null. */
 export function awaitedStackOf(ref: ClusterRef, sweep: Sweep): DescribedStack | null {
   const stack = balancerOf(ref, sweep);
@@ -65,7 +69,7 @@ export function awaitedStackOf(ref: ClusterRef, sweep: Sweep): DescribedStack | 
   if (action === 'wait') return stack;
   if (!ref.spec.spec.aws?.balancer) return null;
   if (action === 'change' && stack?.outputs === null) return stack;
-  return base && currentOutputsOf(base) === null ? base : null;
+  return base && networkOutputsOf(base) === null ? base : null;
 }
 
 export interface DesiredBalancer extends DesiredStack {
@@ -89,7 +93,7 @@ export function desiredBalancer(
 ): DesiredBalancer | null {
   const declared = ref.spec.spec.aws?.balancer;
   const base = sweep.stacks.get(baseStack(ref.cluster));
-  const { Subnets, WorkerSecurityGroups } = currentOutputsOf(base) ?? {};
+  const { Subnets, WorkerSecurityGroups } = networkOutputsOf(base) ?? {};
   if (!declared || !Subnets || !WorkerSecurityGroups || !isBalancerWanted(ref, sweep, publishedPorts)) return null;
   const listeners = listenersOf(declared, publishedPorts);
   const [nodes = ''] = WorkerSecurityGroups.split(',');

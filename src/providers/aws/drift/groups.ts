@@ -14,9 +14,11 @@ const HOOK = {
 
 /** The groups from the built-in templates, except those that are being deleted. */
 export const builtInGroups = ({ plans }: ComparedCluster) =>
-  plans.flatMap(({ stack, groups }) =>
+  plans.flatMap(({ stack, desired, groups }) =>
     groups.flatMap(({ pool, group, bound }) =>
-      stack && !bound && !stack.status.startsWith('DELETE_') ? { pool, stack, group } : [],
+      stack && !bound && !group.isDeleting && !stack.status.startsWith('DELETE_')
+        ? { pool, stack, desired, group }
+        : [],
     ),
   );
 

@@ -8,7 +8,9 @@ import { builtInGroups } from './groups.ts';
 
 /** Omits outdated and leaving instances, which were launched from other parameters or are about to go. */
 export const instanceComparisons = (cluster: ComparedCluster): readonly Comparison[] =>
-  builtInGroups(cluster).map(({ pool, stack }) => {
+  builtInGroups(cluster).map(({ pool, stack, desired }) => {
+    // Someone may have edited the stack's parameters, which then describe neither the spec nor the instances.
+    const declared = desired && desired.parameters.MachineHash === stack.parameters.MachineHash ? desired : stack;
     const ids = cluster.machines
       .filter((machine) => machine.pool === pool && machine.hash === stack.parameters.MachineHash && !machine.leaving)
       .map(({ id }) => id);
@@ -18,11 +20,15 @@ export const instanceComparisons = (cluster: ComparedCluster): readonly Comparis
       isStable: isStable(stack),
       inputs: ids,
       compare: async ({ calls }, signal) =>
-        (await listInstances(calls, ids, signal)).flatMap((item) => compareInstance(item, pool, stack)),
+        (await listInstances(calls, ids, signal)).flatMap((item) => compareInstance(item, pool, declared)),
     };
   });
 
-function compareInstance(item: XmlElement, pool: string, { name, parameters }: DescribedStack): readonly Finding[] {
+function compareInstance(
+  item: XmlElement,
+  pool: string,
+  { name, parameters }: Pick<DescribedStack, 'name' | 'parameters'>,
+): readonly Finding[] {
   const id = textAt(item, 'instanceId') ?? '';
   const subject = { stack: name, what: `instance ${id}` };
   const modify = (options: Parameters<typeof AWS_CLI.call>[2]) =>
@@ -42,7 +48,7 @@ function compareInstance(item: XmlElement, pool: string, { name, parameters }: D
       nextSteps: [
         { text: `to keep that type, set machine.instanceType: ${type} for pool ${pool}, which replaces its nodes` },
         commandStep(
-          'or, while the cluster is paused, restart the instance with the declared type: ',
+          'or, while the cluster is paused, restart the instance with the declared type, which stops its tasks: ',
           resize.join(' && '),
         ),
       ],

@@ -1,8 +1,12 @@
+import { commandStep } from '../../../model/diagnosis.ts';
 import type { InfrastructureView } from '../../../model/observed.ts';
 import { type createTargetHealthReader, hasTargetNode } from '../balancer/target-health.ts';
 import { balancerOf, desiredBalancer, isOwnedBy, viewPorts } from '../balancer/view.ts';
-import { TAG } from '../names.ts';
-import type { ComparedCluster } from './comparison.ts';
+import { retagCommand } from '../cloudformation/retag.ts';
+import type { DescribedStack } from '../cloudformation/stacks.ts';
+import { TAG, tagsOf } from '../names.ts';
+import { isUntagged } from '../stacks/cluster-stacks.ts';
+import type { ComparedCluster, Finding } from './comparison.ts';
 import type { DriftReader } from './reader.ts';
 
 export interface ResourceOptions {
@@ -28,8 +32,9 @@ export async function observeResources(
   const desired = drift && stack ? desiredBalancer(ref, sweep, ports?.open ?? [], owner) : null;
   const isCurrent = desired?.tags[TAG.template] === stack?.tags[TAG.template];
   const balancer = stack && isOwnedBy(stack, ref, owner) ? { stack, desired: isCurrent ? desired : null } : null;
-  const { findings = [], gaps = [] } =
+  const { findings: read = [], gaps = [] } =
     (await drift?.read({ ...cluster, balancer, withoutTarget: unhealthy }, signal)) ?? {};
+  const findings = stack && ref.swarm && isUntagged(stack) ? [...read, lostTagsOf(stack, tagsOf(ref, owner))] : read;
   // The advice for a port without a target blames its service.
   const withoutTarget = unhealthy.filter((port) => !findings.some(({ outage }) => outage?.ports.includes(port)));
   const isDeleted = findings.some(({ outage }) => outage?.isDeleted);
@@ -41,3 +46,16 @@ export async function observeResources(
     ...(gaps.length > 0 && { notCompared: gaps }),
   };
 }
+
+/** The stack's template is unknown, so the restored tags have it sent again. */
+const lostTagsOf = (stack: DescribedStack, tags: DescribedStack['tags']): Finding => ({
+  stack: stack.name,
+  what: `CloudFormation stack ${stack.name}`,
+  difference: "it lacks skep's tags, so skep neither changes nor compares its load balancer",
+  nextSteps: [
+    commandStep(
+      "if it is this cluster's stack, restore them: ",
+      retagCommand(stack, { ...tags, [TAG.template]: 'edited' }),
+    ),
+  ],
+});

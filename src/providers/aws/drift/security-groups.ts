@@ -1,5 +1,7 @@
 import { controllerStack } from '../../../model/aws-controller.ts';
+import { isSwarmPort } from '../../../model/cluster-spec/aws-network.ts';
 import { commandStep } from '../../../model/diagnosis.ts';
+import { balancerOf } from '../balancer/view.ts';
 import { actionForStatus } from '../cloudformation/stack-status.ts';
 import type { DescribedStack } from '../cloudformation/stacks.ts';
 import { baseStack } from '../names.ts';
@@ -26,21 +28,24 @@ const onAllPorts = (source: string): readonly Rule[] =>
   ['tcp', 'udp'].map((protocol) => ({ protocol, ports: [0, LAST_PORT], source }));
 
 export function ruleComparisons({ ref, sweep, plans, balancer }: ComparedCluster): readonly Comparison[] {
-  const base = plans.find(({ name }) => name === baseStack(ref.cluster))?.stack;
+  const plan = plans.find(({ name }) => name === baseStack(ref.cluster));
+  const base = plan?.stack ?? plan?.untagged;
   if (!base || hasCustomTemplate(ref)) return [];
   const controller = sweep.stacks.get(controllerStack(ref.cluster));
+  // Its two rules in the nodes' group are declared, also if it has lost skep's tags.
+  const balancerStack = balancerOf(ref, sweep);
   const ofNodes: Comparison = {
     what: 'security group rules',
     stack: base,
-    isStable: isStable(base) && !(balancer && actionForStatus(balancer.stack.status) === 'wait'),
-    inputs: balancer?.stack,
+    isStable: isStable(base) && !(balancerStack && actionForStatus(balancerStack.status) === 'wait'),
+    inputs: balancerStack,
     async compare(clients, signal) {
       const source =
-        balancer &&
-        (isStable(balancer.stack) ? await clients.physicalId(balancer.stack, 'Outside', signal) : undefined);
+        balancerStack &&
+        (isStable(balancerStack) ? await clients.physicalId(balancerStack, 'Outside', signal) : undefined);
       return compareGroups(
         [...baseGroups(base, source), ...sshGroups(controller)],
-        'spec.aws.network.allow',
+        (rule) => allowEntryFor(rule, ref.spec.spec.swarm.dataPathPort),
         clients,
         signal,
       );
@@ -57,7 +62,7 @@ export function ruleComparisons({ ref, sweep, plans, balancer }: ComparedCluster
       const rules = ref.spec.spec.aws?.balancer?.from.flatMap(onAllPorts) ?? [];
       return compareGroups(
         [{ stack: stack.name, logicalId: 'Outside', id, rules }],
-        'spec.aws.balancer.from',
+        ({ source }) => `${source} to spec.aws.balancer.from, which admits it to every port of the load balancer`,
         clients,
         signal,
       );
@@ -102,10 +107,17 @@ function sshGroups(controller: DescribedStack | undefined): readonly DeclaredGro
   return id ? [{ stack: controller.name, logicalId: 'NodeSecurityGroup', id, rules: [], ignores: isFromGroup }] : [];
 }
 
-/** @param field where the spec declares rules for IPv4 networks */
+/** Null if the spec would reject the entry: it has neither port ranges nor the swarm's own ports. */
+function allowEntryFor({ protocol, ports, source }: Rule, dataPathPort: number): string | null {
+  const [port, last] = ports ?? [];
+  if (!port || port !== last || isSwarmPort(port, protocol, dataPathPort)) return null;
+  return `{port: ${port}, protocol: ${protocol}, from: [${source}]} to spec.aws.network.allow, which opens it on every node`;
+}
+
+/** @param additionFor what to add to the spec, and where, to declare a rule for an IPv4 network */
 async function compareGroups(
   groups: readonly DeclaredGroup[],
-  field: string,
+  additionFor: (rule: Rule) => string | null,
   { calls }: DriftClients,
   signal: AbortSignal,
 ): Promise<readonly Finding[]> {
@@ -117,18 +129,19 @@ async function compareGroups(
   return groups.flatMap(({ stack, logicalId, id, rules, ignores }) => {
     const subject = { stack, what: `security group ${id} (${logicalId})` };
     const actual = (observed.get(id) ?? []).filter((rule) => !ignores?.(rule));
-    const added = without(actual, rules).map(
-      (rule): Finding => ({
+    const added = without(actual, rules).map((rule): Finding => {
+      const addition = isDeclarable(rule) && additionFor(rule);
+      return {
         ...subject,
         difference: `it allows ${describeRule(rule)}, which is not declared`,
         nextSteps: [
           commandStep('to remove the rule: ', ruleCommand('revoke', id, rule)),
           // CloudFormation fails to add a rule that exists.
-          ...(isDeclarable(rule) ? [{ text: `if you need that access, then declare it in ${field}` }] : []),
+          ...(addition ? [{ text: `to keep that access, remove the rule first, and then add ${addition}` }] : []),
         ],
         ...(rule.source.endsWith('/0') && { reason: 'OpenToWorld' }),
-      }),
-    );
+      };
+    });
     const missing = without(rules, actual).map(
       (rule): Finding => ({
         ...subject,

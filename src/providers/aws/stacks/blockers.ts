@@ -164,13 +164,12 @@ function missingBoundaryRemediation(cause: string, { parameters: { NodeBoundary:
 /** CloudFormation does not create a deleted resource again, and a listing is no grounds for skep to delete the stack. */
 function missingGroupOf(plan: CloudFormationPlan): Blocker | null {
   const { name, desired, action, groups } = plan;
-  if (!isPoolStack(name) || !desired || action !== 'change' || groups.length > 0) return null;
+  if (!isPoolStack(name) || !desired || action !== 'change' || groups.some(({ group }) => !group.isDeleting))
+    return null;
   const command = `${AWS_CLI.unprotectStack(name)} && ${AWS_CLI.deleteStack(name)}`;
-  return blockerOf(
-    plan,
-    'its Auto Scaling group does not exist',
-    commandStep('delete the stack, and skep creates both again: ', command),
-  );
+  const [state, when] = groups.length > 0 ? ['is being deleted', 'once the group is gone, '] : ['does not exist', ''];
+  const step = commandStep(`${when}delete the stack, and skep creates both again: `, command);
+  return { ...blockerOf(plan, `its Auto Scaling group ${state}`, step), group: name };
 }
 
 /** Why a pool's group cannot launch instances as declared, or null. */
@@ -180,6 +179,7 @@ export function launchBlockerOf(
   isSuspended = isPaused(group),
 ): Blocker | null {
   const { desired, stack, action, changes } = plan;
+  if (group.isDeleting) return null;
   // A pending stack update will correct the launch template.
   const isStable = action === 'change' && desired !== null && changes.length === 0;
   if (bound === null && stack && isStable && launchTemplateDifference(group, stack)) {
@@ -200,7 +200,7 @@ export function managersBlockerOf(
 ): Blocker | null {
   const plan = plans.find(({ name, desired }) => name.endsWith(`-Pool-${MANAGERS}`) || desired?.customTemplate);
   const managers = plan?.groups.find(({ pool }) => pool === MANAGERS);
-  if (plan && managers && !plan.stack?.status.startsWith('DELETE_'))
+  if (plan && managers && !managers.group.isDeleting && !plan.stack?.status.startsWith('DELETE_'))
     return launchBlockerOf(plan, managers, manuallySuspended(managers.group).includes('Launch'));
   return (
     blocked.find((other) => !plan || other.plan === plan)?.blocker ?? {

@@ -46,15 +46,24 @@ export const stacksInReview = (ref: ClusterRef, sweep: Sweep, owner: string): re
     ({ status, tags }) => status === 'REVIEW_IN_PROGRESS' && (tags[TAG.owner] ?? owner) === owner,
   );
 
+/** Whether the stack has no owner, as after someone replaced its tags. */
+export const isUntagged = ({ tags, status }: DescribedStack): boolean =>
+  !(TAG.owner in tags) && actionForStatus(status) !== 'make';
+
+export const untaggedMachinesOf = (ref: ClusterRef, sweep: Sweep): readonly string[] =>
+  stacksNamedFor(ref, sweep)
+    .filter(isUntagged)
+    .flatMap(({ name }) => sweep.groups.get(name)?.instances.map(({ id }) => id) ?? []);
+
 /** Unmanaged stacks whose names collide with the cluster's. A stack in review has no owner yet. */
 export const unmanagedStacksOf = (
   ref: ClusterRef,
   sweep: Sweep,
   owner: string,
-  except: readonly string[] = [],
+  isSkipped: (stack: DescribedStack) => boolean = () => false,
 ): readonly UnmanagedResource[] =>
   stacksNamedFor(ref, sweep)
-    .filter(({ name }) => !except.includes(name) && !(hasCustomTemplate(ref) && isPoolStack(name)))
+    .filter((stack) => !isSkipped(stack) && !(hasCustomTemplate(ref) && isPoolStack(stack.name)))
     .filter((stack) => actionForStatus(stack.status) !== 'make' && !isManaged(ref, stack, owner))
     .map(({ name, tags }) => ({ what: `stack ${name}`, why: unmanagedReason(tags, owner) }));
 

@@ -47,7 +47,8 @@ function sizeOf({ pool, group, bound }: PoolGroup, { spec, hasAgent }: StackCont
 /** @param isStable false while CloudFormation is updating the stack and its groups */
 export function groupDifferences(poolGroup: PoolGroup, context: StackContext, isStable: boolean): readonly string[] {
   const { group, bound, lostTargets } = poolGroup;
-  const { name, desired } = group;
+  const { name, desired, isDeleting } = group;
+  if (isDeleting && bound === null) return [];
   const size = sizeOf(poolGroup, context);
   if (bound === null)
     return [

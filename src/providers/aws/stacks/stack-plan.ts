@@ -4,7 +4,7 @@ import { actionForStatus, isCreateFailed, type StackAction } from '../cloudforma
 import type { DescribedStack } from '../cloudformation/stacks.ts';
 import { TAG } from '../names.ts';
 import type { Sweep } from '../sweeps.ts';
-import type { ClusterStack } from './cluster-stacks.ts';
+import { type ClusterStack, isUntagged } from './cluster-stacks.ts';
 import { groupDifferences, type PoolGroup } from './pool-groups.ts';
 
 /**
@@ -85,6 +85,6 @@ export function withoutUpdate(plan: CloudFormationPlan): CloudFormationPlan {
 /** Corrects the plan of a running cluster's stack that only seems to be missing, because someone replaced its tags. */
 export function withLostTags(plan: CloudFormationPlan, { stacks }: Sweep): CloudFormationPlan {
   const untagged = stacks.get(plan.name);
-  if (plan.stack || !untagged || TAG.owner in untagged.tags || actionForStatus(untagged.status) === 'make') return plan;
+  if (plan.stack || !untagged || !isUntagged(untagged)) return plan;
   return { ...plan, untagged, differences: [`${plan.name}: tag ${TAG.owner} is missing`] };
 }

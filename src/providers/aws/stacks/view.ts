@@ -75,7 +75,9 @@ function viewBlocked(
     }),
     ...(differences.length > 0 && { correctable: { differences, heldStacks } }),
     growable: plans.flatMap((plan) =>
-      plan.groups.flatMap((group) => (isUpdating(plan) || launchBlockerOf(plan, group) ? [] : group.pool)),
+      plan.groups.flatMap((group) =>
+        isUpdating(plan) || group.group.isDeleting || launchBlockerOf(plan, group) ? [] : group.pool,
+      ),
     ),
   };
 }
