@@ -8,13 +8,14 @@ interface Failure {
   readonly services: readonly ServiceResult[];
   /** The command has printed the log of the failed service. */
   readonly hasLog: boolean;
+  readonly hasNewSecrets: boolean;
 }
 
 /**
  * The one step with which a failed `skep deploy` ends: first end an outage, then find the cause, then correct it. It
  * never loses data. Pure.
  */
-export function nextStepAfter({ cluster, stack, services, hasLog }: Failure): string {
+export function nextStepAfter({ cluster, stack, services, hasLog, hasNewSecrets }: Failure): string {
   const { name, state, nextSteps = [] } = stack;
   const safe = nextSteps.filter(({ losesData }) => !losesData);
   const failed = services.find(({ hasFailed }) => hasFailed);
@@ -28,7 +29,8 @@ export function nextStepAfter({ cluster, stack, services, hasLog }: Failure): st
 
   const { cause } = failed.live ?? {};
   if (cause && cause.reason !== 'Crashed' && cause.reason !== 'Exited') return cause.nextStep;
-  if (hasLog) return `correct ${failed.key}, and run this command again`;
+  const secrets = hasNewSecrets ? ' or the secrets that this run has stored' : '';
+  if (hasLog) return `correct ${failed.key}${secrets}, and run this command again`;
   // The running task is that of the old version.
   const previous = stack.rollback || failed.version === 'previous' ? ' --previous' : '';
   return `read the log of ${failed.key}: ${SKEP.logs(cluster, failed.name)}${previous}`;

@@ -6,7 +6,7 @@ import type { StatusFile } from '../../model/status/status.ts';
 import type { DeployPlan } from '../../operations/deploy/deploy-plan.ts';
 import { concealSecretsOf } from '../../operations/deploy/private-files.ts';
 import type { Redactor } from '../../operations/deploy/redaction.ts';
-import { editsLocalSpec } from '../../operations/deploy/release/publish.ts';
+import { changedSecretsOf, editsLocalSpec } from '../../operations/deploy/release/publish.ts';
 import { readFailureOutput, readStartingOutput } from '../../operations/services/logs.ts';
 import type { WaitResult } from '../../operations/wait/evaluate-wait.ts';
 import { printable } from '../../report/printable.ts';
@@ -55,7 +55,8 @@ export async function reportFailure(
     if (isUnfinished && isTimeout) return `to follow it, run ${followAdviceOf(plan)}`;
     if (!stack || (!diagnosis && failed.length === 0 && stack.state !== 'Held'))
       return `for details, run ${SKEP.explain(cluster)}`;
-    return nextStepAfter({ cluster, stack, services, hasLog: log.length > 0 });
+    const hasNewSecrets = plan.release !== null && changedSecretsOf(plan, plan.release).length > 0;
+    return nextStepAfter({ cluster, stack, services, hasLog: log.length > 0, hasNewSecrets });
   }
   const lines = [
     ...log,

@@ -31,13 +31,16 @@ export function serviceResultsOf(
   preview: StackPreview | null,
   file: StatusFile | null,
 ): readonly ServiceResult[] {
-  const { services, stacks = [], staleSince, imageLabels } = file?.status ?? {};
+  const { services, stacks = [], deployments = [], staleSince, imageLabels } = file?.status ?? {};
   if (!services || staleSince) return [];
   const { desired } = plan.rendered;
   // With another hash, the failures belong to other files.
   const stack = stacks.find(({ name, hash }) => name === plan.stack.name && hash === desired.hash);
+  // After a rollback of the whole stack, only the history has the services of the failed deployment.
+  const undone =
+    stack?.rollback && deployments.find((entry) => entry.stack === stack.name && entry.hash === stack.hash);
   const failed = [
-    ...(stack?.deployment?.services ?? []).flatMap(({ name, failure }) => (failure ? name : [])),
+    ...(stack?.deployment?.services ?? undone?.services ?? []).flatMap(({ name, failure }) => (failure ? name : [])),
     ...(stack?.rollback?.cancelSteps ?? []).flatMap(({ service, hasFailed }) => (hasFailed ? service : [])),
   ];
   const before = versionsIn(plan.status);

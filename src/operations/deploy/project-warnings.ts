@@ -34,9 +34,17 @@ export function projectWarnings(
       `docker compose would read ${show(found.env)}, but the stack does not. To use it, add --name ${name} --env ${show(found.env)}`,
     draft.project.isRenamed &&
       `stack ${name} was deployed from another git address with the same history, so skep treats both as one project. If this is a fork, choose another name with --name`,
+    namesakeWarningOf(draft),
     isFromElsewhere &&
       `stack ${name} was last deployed from another directory. If this is another project, choose another name with --name`,
   ].filter((warning) => typeof warning === 'string');
+}
+
+/** A renamed repository that creates a staging stack before it has released to production looks like a fork. */
+function namesakeWarningOf({ project: { name, origin }, request, current }: DeployDraft): string | undefined {
+  const other = current.spec.stacks?.find((stack) => stack.name === origin.name && stack.name !== name);
+  if (!other || request.name !== undefined || request.files.length > 0) return undefined;
+  return `this run deploys ${name}, although the project is named ${other.name}, because stack ${other.name} came from another git address or directory. If you meant that stack, add --name ${other.name}`;
 }
 
 /** Undefined unless the stack has an override that Compose reads by default, and that this run has not named. */

@@ -92,6 +92,26 @@ describe('the last lines of skep deploy', () => {
     expect(counted.length, output).toBeLessThanOrEqual(12);
   });
 
+  it('name the failed service after a rollback of the whole stack, and advise no wait that another stack would fail', async () => {
+    function filesOf(code: number, keys = {}) {
+      const worker = { build: { context: '.', args: { CODE: `${code}` } } };
+      const web = { ...worker, env_file: '.env', deploy: { replicas: 2 }, healthcheck: { test: 'true' }, ...keys };
+      return { 'compose.yaml': JSON.stringify({ name: 'shop', services: { web, worker } }), '.env': `LEVEL=${code}\n` };
+    }
+    const { ana, reconcile } = await aReleasedTeam(filesOf(0));
+    await ana.deploy({ name: 'staging' });
+    await reconcile(5);
+    await ana.commit('Crash', filesOf(1, { deploy: { replicas: 2, ...FAILS.deploy } }));
+    const { output } = await ana.deploy({ name: 'staging', isTerminal: true });
+    expect(linesOf(output).slice(-3), output).toEqual([
+      expect.stringMatching(/worker +runs the previous version/),
+      expect.stringMatching(/web +runs the previous version .*because the new one failed/),
+      'Next: correct web or the secrets that this run has stored, and run this command again',
+    ]);
+    await ana.commit('Correct it', filesOf(2));
+    expect((await ana.deploy()).output).toMatch(/^Next: .*skep status demo$/m);
+  });
+
   it('say that a service is down, and name only the rollback that restores it', async () => {
     const filesOf = (web: object) => ({
       'compose.yaml': JSON.stringify({ services: { web: { volumes: ['/data'], ...web } } }),

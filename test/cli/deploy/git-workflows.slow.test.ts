@@ -94,7 +94,10 @@ describe('a checkout whose remote has another address', () => {
     fork.write({ '.env': PRODUCTION_ENV });
     expect(await fork.deploy()).toMatchObject({ code: 2, output: expect.stringMatching(/cannot tell.*--name shop\./) });
     expect((await fork.deploy({ name: 'outlet' })).code).toBe(0);
-    expect(await fork.deploy()).toMatchObject({ code: 0, output: expect.stringContaining('outlet → demo') });
+    expect(await fork.deploy()).toMatchObject({
+      code: 0,
+      output: expect.stringMatching(/outlet → demo.*although the project is named shop/s),
+    });
     expect((await fork.deploy({ name: 'shop' })).code).toBe(2);
     const named = atAddress(team.clone('cyd'), 'other');
     named.write({ '.env': PRODUCTION_ENV, 'compose.yaml': composeWith(0).replace('shop', 'kiosk') });
