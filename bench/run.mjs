@@ -29,6 +29,7 @@ const NAMES = [
   'rebuild',
   'releases',
   'route',
+  'stack-pages',
   'stacks',
   'upgrade',
   'web',
