@@ -47,8 +47,9 @@ async function diagnoseService(cluster: string, service: string, paths: Paths, c
     ]);
   const { stdout, env, clock, signal } = context;
   return withService({ cluster, service, paths }, context, async (details, access) => {
-    const raw = details.failingTask
-      ? await readFailureOutput(access, details.failingTask, signal)
+    const failedTask = details.failingTask ?? details.withdrawnTask;
+    const raw = failedTask
+      ? await readFailureOutput(access, failedTask, signal)
       : { lines: [], hint: null, healthCheckOutput: await readStartingOutput(access, details, signal) };
     const output = await redactOutput(raw, { cluster, service: details, paths }, context);
     const layout = { now: clock.now(), width: widthOf(stdout, env), paint: paintFor(stdout, env) };

@@ -33,7 +33,8 @@ export function explainService(
   layout: Layout,
   labels?: ImageLabels,
 ): readonly string[] {
-  const { name, health, running, desired, update, cause, failingTask, tasks, unavailable } = details;
+  const { name, health, running, desired, update, cause, tasks, unavailable } = details;
+  const failingTask = details.failingTask ?? details.withdrawnTask;
   const { now, paint } = layout;
   const { sign, tone } = SERVICE_STYLE[health];
   const counts = desired === null || health === 'Missing' ? '' : `  ${running} of ${desired} tasks running`;

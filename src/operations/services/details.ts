@@ -38,7 +38,7 @@ export interface ServiceDetails {
   readonly cause: Cause | null;
   /** The task from which the cause was derived. */
   readonly failingTask: TaskDetail | null;
-  /** The last task that failed in a version which skep has withdrawn. */
+  /** The last task that failed in a version which skep has withdrawn or rolled back. */
   readonly withdrawnTask?: TaskDetail;
   readonly image: {
     /** Null if skep does not manage the service's stack. */
@@ -156,7 +156,11 @@ function liveDetails(
   const cause = failingTask ? diagnose(failingTask, nodes) : (idleCause ?? (isHanging ? HANGING : null));
   const restart = planRestart(metadata.name, inspection, status.services);
   const exited = newestFirst(tasks.filter(hasExited));
-  const isWithdrawn = status.stacks?.some((stack) => withdrawnServicesOf(stack).includes(service.name));
+  const isWithdrawn = status.stacks?.some(
+    (stack) =>
+      withdrawnServicesOf(stack).includes(service.name) ||
+      stack.rollback?.cancelSteps?.some((step) => step.service === service.name && step.hasFailed),
+  );
   const ofOtherVersions = isWithdrawn ? exited.filter(({ isCurrentSpec }) => !isCurrentSpec) : [];
   // Docker also retains the tasks of earlier releases, and stops the newest task before that has failed.
   const ofWithdrawn = ofOtherVersions.filter(({ image }) => image === ofOtherVersions[0]?.image);

@@ -6,7 +6,7 @@ import type { ServiceView } from '../../../../model/swarm/swarm-view.ts';
 import { recheckAfter, SLOW_RECHECK_MS } from '../../situation.ts';
 import { undeclaredServicesOf } from '../diff/differences.ts';
 import { evaluateDrift } from '../drift/drift.ts';
-import { evaluateCrashes } from '../health/crashes.ts';
+import { awaitSecondCrash, evaluateCrashes } from '../health/crashes.ts';
 import { firstHealthProblem, firstJobProblem, mayLackLogin, needsForceUpdate, taskCountsOf } from '../health/health.ts';
 import { awaitRoutes } from '../health/route-starts.ts';
 import { evaluateStoppedUpdates, rollbackReasonsOf, untilTimeout } from '../health/stopped-updates.ts';
@@ -100,7 +100,10 @@ function evaluateServices(stack: StackSituation, stackRecord: StackRecord): Stac
     const retry = commandStep('', SKEP.retry(situation.record.cluster, `stack/${observed.name}`), ' starts them');
     return { state: 'Degraded', ...withNextSteps(healthProblem, retry), recheckMs, isRetryable: true };
   }
-  const unfinished = replaceStaleTasks(stack, longRunning, stackRecord) ?? awaitRoutes(stack, stackRecord);
+  const unfinished =
+    replaceStaleTasks(stack, longRunning, stackRecord) ??
+    awaitRoutes(stack, stackRecord) ??
+    awaitSecondCrash(stack, stackRecord);
   if (unfinished !== null) return unfinished;
   const { running, declared: desiredCount } = taskCounts;
   const summary =

@@ -138,3 +138,24 @@ export function evaluateCrashes(
     ? { ...plan, state: 'Failed', failure: { reason: 'Crashed' } }
     : plan;
 }
+
+/** Long enough for the second crash of a version whose first one came before its stack was healthy. */
+const SECOND_CRASH_MS = 60_000;
+
+/**
+ * Keeps a deployment whose tasks all run from becoming healthy soon after an updated service has crashed, so that `skep
+ * deploy` does not succeed between the first crash and the second. Null if none has, or the deployment has been healthy.
+ */
+export function awaitSecondCrash(stack: StackSituation, record: StackRecord): StackPlan | null {
+  const { deployment } = record;
+  const { now } = stack.situation;
+  if (deployment?.hash !== stack.desired.hash || stack.observed.rollback || currentRelease(stack, record)) return null;
+  const crashed = stack.liveServices.find(
+    (service) =>
+      service.deployment?.crashedAt &&
+      countedCrashesOf(service, stack, record, deployment).some(({ at }) => Math.abs(now - at) < SECOND_CRASH_MS),
+  );
+  return crashed
+    ? deploying(`a task of ${crashed.name} has crashed; waiting to see whether the next one keeps running`)
+    : null;
+}

@@ -97,7 +97,7 @@ export function evaluateRollback(
   const checked = isComplete && stack.declared.routes?.length ? ({ ...rollback, isChecked: true } as const) : rollback;
   return {
     ...plan,
-    ...describeRollback(plan, rollback, target, saved),
+    ...describeRollback(plan, rollback, target, saved, Object.keys(failedVersions ?? {})),
     ...status,
     steps,
     nextRecord: withReleases({ ...nextRecord, ...retained, rollback: checked }, releases),
@@ -223,6 +223,7 @@ function describeRollback(
   { by, why, services }: Rollback,
   target: string,
   stack: StackSituation,
+  failedServices: readonly string[],
 ): Pick<StackPlan, 'state' | keyof Diagnosis> {
   const subject = services ? `${services.join(', ')} ` : '';
   if (state !== 'Healthy' && state !== 'Degraded' && state !== 'Drifted') {
@@ -230,10 +231,17 @@ function describeRollback(
     return { state, ...diagnosed(`rolling ${subject}back to ${target}: ${cause}`, ...nextSteps, exit), details };
   }
   const origin = by === null ? `automatically, because ${why}` : `at the request of ${by}`;
+  const failed = failedServices.find((name) => stack.liveServices.some(isNamed(name)));
+  const correction = failed
+    ? commandStep(
+        `deploy a correction of ${failed}; to see why it failed, run `,
+        SKEP.explain(stack.situation.record.cluster, failed),
+      )
+    : 'deploy a correction';
   return {
     state: 'RolledBack',
     cause: `returned ${subject}to ${target} ${origin}`,
     details: [cause, ...details, 'the stack stays there until its files change'],
-    nextSteps: safestFirst(...nextSteps, by === null && cancelStepOf(stack)),
+    nextSteps: safestFirst(...nextSteps, ...(by === null ? [correction, cancelStepOf(stack)] : [])),
   };
 }

@@ -1,4 +1,5 @@
 import { describe, expect, it } from 'vitest';
+import { SKEP } from '../../../../../src/model/commands.ts';
 import { readServiceDetails } from '../../../../../src/operations/services/details.ts';
 import { startServiceUpdate } from '../../../../../src/providers/simulated/updates.ts';
 import { migration } from '../release-cluster.ts';
@@ -60,6 +61,9 @@ describe('a version that crashes after its stack was healthy', () => {
     const cluster = await aSingleServer(app('1', '1'));
     await cluster.deploy(app('crashes-20s', '2'), 80_000);
     expect(await cluster.images()).toEqual(['api:1', 'web:1']);
+    const { command = '' } = cluster.stack()?.nextSteps?.[0] ?? {};
+    expect(command).toBe(SKEP.explain('demo', 'shop_web'));
+    expect((await cluster.skep(...command.split(' ').slice(1))).stdout).toMatch(/Last .*lines of/);
     await cluster.deploy(app('crashes-20s', '3'), 10_000);
     expect(cluster.stack()?.state).toBe('Held');
   });
@@ -214,4 +218,14 @@ it('a release is not blamed while skep has stopped its database in another stack
   expect(await cluster.imageOf('web')).toBe('web:2');
   const { cause } = cluster.status().services?.find(({ name }) => name === 'shop_web') ?? {};
   expect(cause?.nextStep).toMatch(/^wait, because it needs data_db, which is moving/);
+});
+
+it('a release that crashes once before it is healthy succeeds only after a minute without another crash', async () => {
+  const cluster = await aSingleServer({ web: { image: 'web:1' } });
+  await cluster.deploy({ web: { image: 'web:2' } }, 6_000);
+  await cluster.exit('web', 1);
+  await cluster.reconcileFor(30_000);
+  expect(cluster.stack()).toMatchObject({ state: 'Deploying', running: 1 });
+  await cluster.reconcileFor(40_000);
+  expect([cluster.stack()?.state, await cluster.imageOf('web')]).toEqual(['Healthy', 'web:2']);
 });
