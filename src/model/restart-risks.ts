@@ -68,12 +68,11 @@ export const isDeclaredCompatible = ({ labels }: Pick<Service, 'labels'>): boole
 
 /**
  * Whether a service that has never finished may still be a script, such as a new migration that is not declared as a
- * job. Docker would not restart it after a clean exit, no client reaches it, and it has no database files.
+ * job. Docker would not restart it after a clean exit, and no client reaches it. A volume proves nothing, because a
+ * script with the image of PostgreSQL gets one too.
  */
-export function mayBeScript(service: Service, restartCondition: string, isExposed: boolean): boolean {
-  const { isJob, kinds } = userOf(service);
-  return !isJob && restartCondition !== 'any' && !isExposed && !Object.values(kinds).includes('exclusive');
-}
+export const mayBeScript = (service: Service, restartCondition: string, isExposed: boolean): boolean =>
+  !userOf(service).isJob && restartCondition !== 'any' && !isExposed;
 
 /**
  * The services without which the named one may fail: those in its `depends_on`. Few files declare that for Swarm, so

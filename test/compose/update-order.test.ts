@@ -184,6 +184,12 @@ describe('the plan for a failed release', () => {
     ['does not run the job', { image: 'web:2' }, { old: { image: 'redis' } }, /stays down .* may have migrated/],
     ['keeps the image', { command: ['serve'] }, { old: { image: 'redis' } }, /the previous version restarts$/],
     ['adds what may be a script', { image: 'web:2' }, adding({}), /stays down .* new service seed may be a script/],
+    [
+      'adds a script with the image and volume of a database',
+      { image: 'web:2' },
+      adding({ ...db, volumes: ['/srv/seed:/var/lib/postgresql/data'] }),
+      /seed may be a script/,
+    ],
     ['adds a server', { image: 'web:2' }, adding({ restart: 'unless-stopped' }), /restarts, assuming that job migrate/],
     ['removes a service', { command: ['serve'] }, {}, /restarts; after that, .* removes old/],
   ])('describes this release, which %s', async (_, keys, others, line) => {

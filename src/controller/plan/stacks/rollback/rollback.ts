@@ -223,7 +223,7 @@ function describeRollback(
   { by, why, services }: Rollback,
   target: string,
   stack: StackSituation,
-  failedServices: readonly string[],
+  failedServices: readonly string[] = [],
 ): Pick<StackPlan, 'state' | keyof Diagnosis> {
   const subject = services ? `${services.join(', ')} ` : '';
   if (state !== 'Healthy' && state !== 'Degraded' && state !== 'Drifted') {
