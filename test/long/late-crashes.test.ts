@@ -58,7 +58,7 @@ async function deploy(
     seed: { ...common, ...afterJob, image: 'postgres:17', entrypoint: ['psql', '-c', 'insert into rows values (0)'] },
     web: { ...app(`httpd -p 8080 -h /www; ${web}`), volumes: ['./www:/www:ro'] },
     worker: app(worker),
-    // The row -1 makes it exit as it starts, once.
+    // The row -1 makes it exit as it starts, once, so that Docker pauses a restart by skep.
     mail: {
       ...app('psql -c "delete from rows where id = -1" | grep -q "DELETE 1" && exit 1; sleep 9999'),
       ...{ image: imageOf(0), deploy: { ...common.deploy, update_config: { monitor: '15s' } } },
@@ -140,25 +140,23 @@ afterAll(() => {
 it.each([
   ['is killed', 'systemctl kill --kill-who=main --signal=KILL docker'],
   ['restarts cleanly', 'systemctl restart docker'],
-])(
-  'all servers return after dockerd %s, even one whose first task exits, and the seed does not run again',
-  (_, command) =>
-    underClient(async () => {
-      const stopped = await containerOf('shop_worker');
-      await sql('insert into rows values (-1)');
-      await onServer(command);
-      await eventually(
-        'the worker runs again',
-        180_000,
-        async () => !['', stopped].includes(await containerOf('shop_worker')),
-      );
-      await eventually('the stack is healthy', 180_000, () => site.type('skep wait prod --for=Deployed --well-for=5s'));
-      console.log(
-        await docker('service', 'ps', 'shop_mail'),
-        await docker('service', 'inspect', '-f', '{{json .UpdateStatus}}', 'shop_mail'),
-      );
-      await sql('delete from rows where id = -1');
-    }),
+])('all servers return after dockerd %s, and the seed does not run again', (_, command) =>
+  underClient(async () => {
+    const stopped = await containerOf('shop_worker');
+    await sql('insert into rows values (-1)');
+    await onServer(command);
+    await eventually(
+      'the worker runs again',
+      180_000,
+      async () => !['', stopped].includes(await containerOf('shop_worker')),
+    );
+    await eventually('the stack is healthy', 180_000, () => site.type('skep wait prod --for=Deployed --well-for=5s'));
+    console.log(
+      await docker('service', 'ps', 'shop_mail'),
+      await docker('service', 'inspect', '-f', '{{json .UpdateStatus}}', 'shop_mail'),
+    );
+    await sql('delete from rows where id = -1');
+  }),
 );
 
 it('web, which crashes after 20 s, and a worker, which exits with 255 after 10 s, return to their previous version', () =>

@@ -34,14 +34,16 @@ async function disturbancesOfHealthyStack(fixture: string): Promise<readonly str
   const home = await mkdtemp(join(tmpdir(), 'skep-'));
   try {
     const world = await readFixture(`${fixture}/world.json`);
-    await (await openFileSets(home)).activate(fileSetSchema.parse(await readFixture(`${fixture}/file-set.json`)));
+    await (await openFileSets(join(home, 'files'))).activate(
+      fileSetSchema.parse(await readFixture(`${fixture}/file-set.json`)),
+    );
     const sim = createSimulatedController(1, { clock: createFakeClock(world.at + 3_600_000) });
     await sim.worlds.change(sim.cluster, null, sim.ports.signal, (draft) => {
       draft.world = world;
     });
     const problems: string[] = [];
     const stacks = createStacks({
-      specs: join(home, 'current/project'),
+      specs: join(home, 'files/current/project'),
       state: join(home, 'state'),
       env: {},
       run: runProgram,
