@@ -2,7 +2,8 @@ import { z } from 'zod';
 import { HOLD_REASONS } from '../hold.ts';
 import { PROVIDER_KINDS } from '../ids.ts';
 import { DATA_HOLD, MAJOR_UPGRADE_HOLD } from '../plan.ts';
-import { costSchema, forecastEstimate, forecastStep, holdSchema } from './status.ts';
+import { holdSchema } from './problem-status.ts';
+import { costSchema, forecastEstimate, forecastStep } from './status.ts';
 import { time } from './time.ts';
 
 const summary = z.strictObject({

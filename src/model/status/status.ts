@@ -1,24 +1,15 @@
 import { z } from 'zod';
-import { dataHoldSchema } from '../data/data-hold.ts';
-import { FORMER_HOLD_REASONS, HOLD_REASONS, HOLD_RELEASE_INTENTS } from '../hold.ts';
-import { HOST_CONDITIONS } from '../hosts/host-conditions.ts';
 import { PROVIDER_KINDS } from '../ids.ts';
-import { jobRunStatusSchema } from '../jobs/job-runs.ts';
 import { NETWORK_FAULTS } from '../network.ts';
-import { NOTICE_KINDS } from '../problems/catalog.ts';
-import { DRIFT_ALERTS } from '../resource-drift.ts';
-import { STACK_STATES } from '../stack.ts';
 import { backupRequestSchema, backupSchema } from './backup-status.ts';
-import { deploymentStatusSchema } from './deployment-status.ts';
 import { doneSchema, MAX_RECENT_ACTIONS, upcomingSchema } from './done-and-upcoming.ts';
 import { jobSchema } from './job-status.ts';
-import { diagnosisFields, nextStepsSchema } from './next-steps-schema.ts';
+import { diagnosisFields } from './next-steps-schema.ts';
 import { managersStatusSchema, nodeStatusSchema, poolStatusSchema } from './node-status.ts';
-import { rollbackRequestSchema, rollbackStatusSchema, rollbackTargetSchema } from './rollback-status.ts';
-import { declaredServiceSchema, serviceStatusSchema } from './service-status.ts';
+import { driftSchema, holdSchema, noticeSchema, unreachedSchema } from './problem-status.ts';
+import { serviceStatusSchema } from './service-status.ts';
 import { httpCheckStatusSchema, routeStatusSchema } from './site-status.ts';
-import { releaseStatusSchema } from './source-status.ts';
-import { subjectSchema } from './subject-schema.ts';
+import { stackStatusSchema } from './stack-status.ts';
 import { time } from './time.ts';
 import { backupRunSchema, deploymentSchema, taskHistorySchema } from './trends.ts';
 import { volumeSchema } from './volume-status.ts';
@@ -51,143 +42,6 @@ const condition = z.strictObject({
   lastTransitionTime: time('When its status last changed'),
 });
 export type Condition = z.output<typeof condition>;
-
-export const holdSchema = z.strictObject({
-  reason: z.enum([...HOLD_REASONS, ...FORMER_HOLD_REASONS]).describe('Reason code: see docs/holds.md'),
-  what: z.string().describe('What is held'),
-  why: z.string().describe('Human-readable reason'),
-  since: time('When the hold started'),
-  release: z.string().describe('The command, edit or event that clears the hold'),
-  nextSteps: nextStepsSchema,
-  change: z
-    .string()
-    .optional()
-    .describe('The value for skep confirm NAME --change; if absent: the hold is not for a change'),
-  ask: z
-    .enum(HOLD_RELEASE_INTENTS)
-    .optional()
-    .describe('Which request of an operator releases the hold; if absent: none'),
-  beginsDeletion: z
-    .literal(true)
-    .optional()
-    .describe('Present only if clearing the hold starts the grace period before skep deletes the cluster'),
-  isWished: z.literal(true).optional().describe('Present only if an operator requested the hold, e.g. with skep abort'),
-  isReleasing: z.literal(true).optional().describe('Present only if skep release paused the cluster'),
-  machine: z.string().optional().describe('For LocalDataHeld: the machine that has the data'),
-  group: z.string().optional().describe('For StackNeedsHuman: the Auto Scaling group that someone deleted'),
-  toKeep: z
-    .string()
-    .optional()
-    .describe('For a deletion that awaits confirmation: how to cancel it and retain the cluster'),
-});
-
-const drift = z.strictObject({
-  what: z.string().describe('What drifted, e.g. a node'),
-  difference: z.string().describe('How it differs from the spec'),
-  answer: z.string().describe('What skep does about it, or what the operator can do'),
-  nextSteps: nextStepsSchema,
-  stack: z.string().optional().describe('The CloudFormation stack of a resource whose drift skep only reports'),
-  reason: z
-    .enum(DRIFT_ALERTS)
-    .optional()
-    .describe('The problem as which it is notified; if absent: Drifted, which is not'),
-  count: z.int().describe('Consecutive earlier corrections by skep'),
-  since: time('When the drift was first observed'),
-});
-
-const notice = z.strictObject({
-  kind: z.enum(NOTICE_KINDS).describe('The type of potential problem: see docs/reference/problems.md'),
-  subject: subjectSchema.optional().describe('What it is about; if absent: the cluster, or several subjects'),
-  condition: z.enum(HOST_CONDITIONS).optional().describe('For HostSick: the host condition'),
-  what: z.string().describe('What was observed'),
-  cure: z.string().describe('How to prevent the problem'),
-  nextSteps: nextStepsSchema,
-  change: z
-    .string()
-    .optional()
-    .describe('For DiskKept: the value for skep confirm NAME --change, which deletes the disk'),
-});
-
-const unreached = z.strictObject({
-  kind: z.enum(NETWORK_FAULTS).describe('Fault type: see docs/guides/networks.md'),
-  nodes: z.array(z.string()).describe('Nodes that are affected by the fault, or that cause it'),
-  service: z.string().nullable().describe('The affected service; if null: not specific to one'),
-  what: z.string().describe('What was observed'),
-  answer: z.string().describe('What skep does about it, or what the operator can do'),
-  nextSteps: nextStepsSchema,
-  since: time('When the fault started'),
-});
-
-const stack = z.strictObject({
-  name: z.string().describe('As in `docker stack ls`'),
-  state: z.enum(STACK_STATES).describe('Stack state: see docs/guides/stacks.md'),
-  because: z.string().describe('Reason and suggested action'),
-  cause: z.string().optional().describe('`because` without `details` and `nextSteps`; if absent: see `because`'),
-  details: z
-    .array(z.string())
-    .readonly()
-    .optional()
-    .describe('Further facts, such as what still runs; if absent: none'),
-  nextSteps: nextStepsSchema,
-  notices: z
-    .array(z.string())
-    .optional()
-    .describe("Where Swarm's behavior differs from the files, and docker's warnings; if absent: none"),
-  rolledBack: z.array(z.string()).optional().describe('Services whose last update Docker rolled back; if absent: none'),
-  running: z.int().describe('Running tasks of its services'),
-  declared: z.int().describe('Desired tasks'),
-  hash: z.string().nullable().describe("Hash of the stack's current files; if null: they cannot be read"),
-  commit: z.string().nullable().describe('Git commit that was deployed; if null: not known'),
-  release: releaseStatusSchema.optional().describe('With `released: true`: its current release; if absent: none'),
-  since: time('When the state last changed'),
-  services: z.array(declaredServiceSchema).optional().describe('The services in its files; if absent: unknown'),
-  change: z.string().optional().describe('The value for skep confirm NAME --change; if absent: nothing to confirm'),
-  isRetryable: z.literal(true).optional().describe('A retry of the stack may help; if absent: it would not'),
-  dataHold: dataHoldSchema.optional().describe('Present if the stack is held because its files could lose data'),
-  alternativeChange: z
-    .string()
-    .optional()
-    .describe(
-      'The value for skep confirm NAME --as-is, which deploys a new major version of a database without an upgrade; if absent: none is held',
-    ),
-  deployment: deploymentStatusSchema.optional().describe('The deployment of its current files; if absent: unknown'),
-  lastHealthy: z
-    .strictObject({
-      at: time('When it became healthy'),
-      commit: z.string().nullable().describe('Git commit that was deployed; if null: not known'),
-      lastCommit: z
-        .string()
-        .optional()
-        .describe("Newest git commit at which the stack still had this deployment's files; if absent: `commit`"),
-      changedJobs: z
-        .array(z.string())
-        .optional()
-        .describe('Jobs that changed since, and that reverting the files would run again; if absent: none'),
-      isRunning: z
-        .literal(true)
-        .optional()
-        .describe('The current files failed before any service other than a job was changed; if absent: they did not'),
-    })
-    .optional()
-    .describe('The deployment to which `skep rollback` returns, or has returned; if absent: there is none'),
-  rollback: rollbackStatusSchema.optional().describe('The rollback that lasts until the files change; if absent: none'),
-  rollbackTargets: z
-    .array(rollbackTargetSchema)
-    .optional()
-    .describe('The healthy deployments to which the stack can return, newest first; if absent: none'),
-  rollbackRequest: rollbackRequestSchema
-    .optional()
-    .describe('The last rollback request that was handled; if absent: none'),
-  jobs: z.array(jobRunStatusSchema).optional().describe('The runs of its one-shot jobs; if absent: it has none'),
-  lateFailure: z
-    .string()
-    .optional()
-    .describe('How the current deployment failed within `watch` after it became healthy; if absent: it did not'),
-  waitsFor: z
-    .enum(['Cluster', 'Stacks'])
-    .optional()
-    .describe('The dependency that delays the deployment: the cluster, or the stacks in `after`; if absent: none'),
-});
 
 const move = z.strictObject({
   service: z.string().describe('The Docker service name'),
@@ -271,7 +125,7 @@ const clusterStatus = z.strictObject({
   conditions: z.array(condition).describe('Machine-readable cluster state: see kstatus'),
   holds: z.array(holdSchema).describe('Steps that are blocked until an operator confirms or something changes'),
   warnings: z.array(z.string()).describe('Spec settings that are valid but discouraged'),
-  notices: z.array(notice).optional().describe('Potential problems; absent if there are none'),
+  notices: z.array(noticeSchema).optional().describe('Potential problems; absent if there are none'),
   alerts: z
     .strictObject({
       delayMs: z.int().describe('How long a problem must last before it is notified, ms'),
@@ -330,7 +184,7 @@ const clusterStatus = z.strictObject({
     })
     .nullable()
     .describe('Null: no swarm exists, or it has not been observed yet'),
-  drift: z.array(drift).describe('Differences that no spec change requested'),
+  drift: z.array(driftSchema).describe('Differences that no spec change requested'),
   strangers: z
     .array(
       z.strictObject({
@@ -357,7 +211,7 @@ const clusterStatus = z.strictObject({
       }),
     )
     .describe('Tasks that should be running but are not; the first 20'),
-  stacks: z.array(stack).optional().describe('Compose stacks that skep manages; if absent: there are none'),
+  stacks: z.array(stackStatusSchema).optional().describe('Compose stacks that skep manages; if absent: there are none'),
   httpChecks: z
     .array(httpCheckStatusSchema)
     .optional()
@@ -375,7 +229,7 @@ const clusterStatus = z.strictObject({
     .describe('Requested backups and restores that are queued, running, or ended within a day; if absent: none'),
   move: move.optional().describe('The service move in progress, or one from the last day; if absent: none'),
   unreached: z
-    .array(unreached)
+    .array(unreachedSchema)
     .optional()
     .describe('Connectivity faults on the swarm networks; if absent: none, or unknown'),
   plan: z
