@@ -187,8 +187,8 @@ export function nodesReady({ pools }: ClusterStatus): string {
   return `${countReadyNodes(pools)} of ${plural(declared, 'node')} ready`;
 }
 
-/** A stack's branch has its hold in full. */
-const withoutStackHolds = (reason: string, { stacks = [] }: ClusterStatus): string =>
+/** For a view that shows each stack's hold in full elsewhere. */
+export const withoutStackHolds = (reason: string, { stacks = [] }: ClusterStatus): string =>
   stacks.reduce((text, { state, because }) => (state === 'Held' ? text.replace(`: ${because}`, '') : text), reason);
 
 /** @param formatTime formats a past time */

@@ -74,6 +74,8 @@ it.each([
     await page.setViewportSize({ width, height: 900 });
     if (PICTURES) await page.screenshot({ path: join(PICTURES, `${name}-${width}.png`) });
     if (first) expect((await steps.boundingBox())?.y).toBeLessThan(800);
+    if (buttons.length > 0)
+      expect((await page.locator('main > :not(.title) a.button:visible').first().boundingBox())?.y).toBeLessThan(800);
     expect(await page.evaluate('document.documentElement.scrollWidth')).toBe(width);
   }
   if (first) expect(await steps.textContent()).toMatch(first);

@@ -420,7 +420,11 @@ describe('a site', () => {
 
   it('that is down while all tasks run is notified', () => {
     expect(messagesFor([200, checked({})])).toMatchObject([
-      { second: 120, title: 'shop.test in prod is down', lines: ['status 500', 'Details: skep explain prod'] },
+      {
+        second: 120,
+        title: 'shop.test in prod is down',
+        lines: ['status 500; to resolve: read the logs of the services of stack shop', 'Details: skep explain prod'],
+      },
     ]);
   });
 

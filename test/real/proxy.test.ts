@@ -248,7 +248,7 @@ it('the check before an order names itself, and a refusal names the setting that
     OTHER,
     80,
   );
-  expect([(await obstacleOf(OTHER))?.message, agents]).toEqual([
+  expect([(await obstacleOf(OTHER))?.nextSteps?.at(-1)?.text, agents]).toEqual([
     expect.stringContaining('selfCheck: false'),
     ['skep-check'],
   ]);

@@ -1,7 +1,9 @@
 import { gzipSync } from 'node:zlib';
 import { describe, expect, it } from 'vitest';
+import { explainText } from '../../src/cli/render/explain.ts';
 import { sha256 } from '../../src/model/hash.ts';
 import type { MachineId } from '../../src/model/ids.ts';
+import { causingDeployment } from '../../src/model/problems/blame.ts';
 import { problemsOf } from '../../src/model/problems/collect.ts';
 import { statusFileSchema } from '../../src/model/status/status.ts';
 import { aStatus } from '../cli/support/status-builder.ts';
@@ -132,6 +134,21 @@ describe('a held stack', () => {
     const page = uncollapsed(await web.text('/', ADA));
     expect(page).toMatch(/id="cluster-demo".*Upgrade the database/s);
     expect(page).not.toContain('--as-is');
+  });
+
+  it('is explained once, is blamed for nothing, and follows an outage on the page', async () => {
+    const { cluster, web } = await aHeldUpgrade();
+    const file = cluster.sim.status();
+    const explained = explainText(file, { now: 0, alive: true }, 1_000, (_, text) => text);
+    expect(explained.filter((line) => line.includes('--as-is'))).toEqual([expect.stringContaining('can lose data')]);
+    expect(
+      problemsOf(file.status).flatMap((problem) => causingDeployment(file.status, problem, problem) ?? []),
+    ).toEqual([]);
+    const servicesBelowStrength = [{ name: 'blog_web', declared: 1, running: 0 }];
+    await web.show({ ...file, status: { ...file.status, servicesBelowStrength } });
+    const page = await web.text('/', ADA);
+    expect(page).toMatch(/id="problems".*Upgrade the database/s);
+    expect(page).not.toContain('Rebalance');
   });
 
   it('collapses a confirmation that leaves data behind, and asks to accept that', async () => {

@@ -1,14 +1,15 @@
 import { clusterOfOwner } from '../../model/aws-controller.ts';
 import { SKEP } from '../../model/commands.ts';
-import { describeSteps, type NextStep, stepsOrText } from '../../model/diagnosis.ts';
+import { describeSteps, type NextStep, sentenceOf, stepsOrText } from '../../model/diagnosis.ts';
 import { holdPage } from '../../model/hold.ts';
+import type { ClusterProblem } from '../../model/problems/cluster-problem.ts';
 import { problemsOf, withoutDismissedAdvice } from '../../model/problems/collect.ts';
 import { isSimulated, TRAITS, usesExistingMachines } from '../../model/provider-traits.ts';
 import { parseConvergence } from '../../model/status/history-change.ts';
 import { legacyRetryAdvice } from '../../model/status/legacy-text.ts';
 import type { StatusFile } from '../../model/status/status.ts';
 import { phaseLabelOf } from '../../model/status/summary.ts';
-import { holdsOf, nodesReady, SIMULATED, statusReasonOf } from '../../report/cluster-branch.ts';
+import { holdsOf, nodesReady, SIMULATED, statusReasonOf, withoutStackHolds } from '../../report/cluster-branch.ts';
 import { headlineOf } from '../../report/headline.ts';
 import { describeLostQuorum } from '../../report/lost-quorum.ts';
 import type { Paint, Tone } from '../../report/paint.ts';
@@ -68,7 +69,7 @@ function headlineLines({ metadata, status }: StatusFile, { alive }: ExplainFacts
   const badge = isSimulated(status.provider) ? ` ${SIMULATED}` : '';
   const { label, tone } = headlineOf(status);
   const state = label === phaseLabelOf(status) ? ` is ${label}` : `: ${label}`;
-  const reason = describeLostQuorum(status) ?? statusReasonOf(status);
+  const reason = describeLostQuorum(status) ?? withoutStackHolds(statusReasonOf(status), status);
   const lines = [line(`${metadata.name}${badge}${state}, ${nodesReady(status)}.`, tone), line(reason)];
   if (!alive)
     lines.push(line('No controller is running: skep changes nothing, and this is the last known state.', 'warn'));
@@ -94,15 +95,18 @@ function problemLines({ status }: StatusFile): string[] {
           `quorum is lost: ${managers.reachable} of ${managers.members} managers are reachable, ${managers.quorum} are required`,
         ]
       : []),
-    ...problems.map(
-      ({ message, source, nextSteps = [], isMuted }) =>
-        `${message}${source === 'drift' ? `; ${describeSteps(nextSteps)}` : ''}${isMuted ? ' (notifications are muted)' : ''}`,
-    ),
+    ...problems.map((problem) => `${describeProblem(problem)}${problem.isMuted ? ' (notifications are muted)' : ''}`),
     ...unknown.map((node) => `node ${node.name} is ${node.state}${node.message ? `: ${node.message}` : ''}`),
     ...new Set(pending.map(({ service, detail }) => `service ${service} has pending tasks: ${detail}`)),
     ...status.strangers.map(({ what, why }) => `unmanaged resource, ignored: ${what} (${why})`),
     ...(status.lastProblem && describeLostQuorum(status) === null ? [`last error: ${status.lastProblem}`] : []),
   ];
+}
+
+/** The steps of a held stack have their own section, which marks those that can lose data. */
+function describeProblem({ reason, source, subject, message, cause, details, nextSteps = [] }: ClusterProblem): string {
+  if (reason === 'StackHeld') return `stack ${subject?.name} is held: ${sentenceOf({ cause, details })}`;
+  return source === 'drift' ? `${message}; ${describeSteps(nextSteps)}` : message;
 }
 
 const noticeLines = ({ status }: StatusFile): string[] => [

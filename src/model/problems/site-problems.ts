@@ -69,7 +69,7 @@ function outageProblem(
     subject: siteSubject(check.url),
     ...described(`${check.url} is down`, check.because),
     explainedBy: explanation?.id,
-    ...(!explanation && { nextSteps: safestFirst(unexplainedAdvice(check)) }),
+    ...(!explanation && stack?.state === 'Healthy' && { nextSteps: safestFirst(unexplainedAdvice(check)) }),
     ...(isUpstreamSuspect && {
       nextSteps: safestFirst(
         `check that the route has the right port, and that ${check.upstream} accepts plain HTTP/1.1 from other containers, not TLS or h2c`,
@@ -80,7 +80,7 @@ function outageProblem(
   return isExpected ? { ...problem, severity: 'progress' } : problem;
 }
 
-/** For a site whose services have all their tasks. */
+/** For a site whose stack is healthy. */
 const unexplainedAdvice = ({ state, stack }: HttpCheck): string =>
   state === 'Failing'
     ? `read the logs of the services of stack ${stack}`

@@ -7,7 +7,7 @@ import { moveBranches, nodesReady } from '../../report/cluster-branch.ts';
 import { describeLostQuorum, describeServiceImpact } from '../../report/lost-quorum.ts';
 import { isRolloutProgressing } from '../../report/rollout.ts';
 import { serviceRowsOf } from '../../report/services.ts';
-import { otherActions } from '../actions.ts';
+import { type ActionKind, otherActions } from '../actions.ts';
 import { badgeOfStatus } from '../badge.ts';
 import type { LoggedEvent } from '../dependencies.ts';
 import { EndpointList } from '../endpoints.tsx';
@@ -15,7 +15,7 @@ import { ActionLink, capitalizeSentence, HoldCard } from '../hold-card.tsx';
 import { Steps } from '../next-steps.tsx';
 import { Badge, Branches, Frame, type Viewer } from '../parts.tsx';
 import { PendingDeletion, PendingDeletionBadge } from '../pending-deletion.tsx';
-import { shownHoldsOf } from '../shown-holds.ts';
+import { type ShownHold, shownHoldsOf } from '../shown-holds.ts';
 import { Panel } from '../table.tsx';
 import { Timed } from '../time.tsx';
 import { ActivityPanels } from './activity.tsx';
@@ -59,11 +59,17 @@ export const ClusterPage = (props: ClusterProps) => {
   const here = first ? '' : `clusters/${name}`;
   const badge = badgeOfStatus(status);
   const tabSign = badge.tone === 'bad' || badge.tone === 'warn' ? `${badge.sign} ` : '';
-  const actions = viewer.mayAct ? otherActions(status) : [];
   const rows = serviceRowsOf(status);
   const problems = problemItemsOf(status, rows);
   const holds = shownHoldsOf(status);
   const failedReleases = failedReleasesOf(status);
+  const isFailing = failedReleases.length > 0 || problems.some(({ state }) => state.tone === 'bad');
+  // A rebalance restarts services, so it must not be the first button above a failure.
+  const isOffered = (kind: ActionKind): boolean => kind !== 'rebalance' || (!isFailing && holds.length === 0);
+  const actions = viewer.mayAct ? otherActions(status).filter(isOffered) : [];
+  // A held stack keeps running as it is, so a failure comes first.
+  const laterHolds = isFailing && filter === '' ? holds.filter(({ reason }) => reason === 'StackHeld') : [];
+  const cardOf = (hold: ShownHold) => <HoldCard name={name} hold={hold} viewer={viewer} />;
   const services = <Services file={file} rows={rows} filter={filter} showsAll={showsAllServices} now={now} />;
   return (
     <Frame
@@ -111,9 +117,7 @@ export const ClusterPage = (props: ClusterProps) => {
       {status.deletesAt && (
         <PendingDeletion name={name} at={status.deletesAt} why={untimedMessageOf(status)} viewer={viewer} />
       )}
-      {holds.map((hold) => (
-        <HoldCard name={name} hold={hold} viewer={viewer} />
-      ))}
+      {holds.filter((hold) => !laterHolds.includes(hold)).map(cardOf)}
       {filter !== '' ? (
         <>
           {services}
@@ -125,6 +129,7 @@ export const ClusterPage = (props: ClusterProps) => {
           {failedReleases.map((release) => (
             <FailedReleaseCard {...release} cluster={name} status={status} mayAct={viewer.mayAct} />
           ))}
+          {laterHolds.map(cardOf)}
           <RolloutProgress status={status} />
           <NextSteps status={status} />
           {status.move && (

@@ -58,9 +58,9 @@ export const FailedReleaseCard = ({ cluster, status, stack, deployment, mayAct }
             <a href={servicePath(cluster, service)}>See why {service} failed, with its last log lines</a>
           </p>
         ))}
-        <Steps of={nextSteps} />
         {offersRollback && target && risksOf(target).map((risk) => <p class="warn">Risk of a rollback: {risk}.</p>)}
         {mayAct && (retry || rollback) && <div class="acts">{isUrgent ? [rollback, retry] : [retry, rollback]}</div>}
+        <Steps of={nextSteps} />
       </div>
     </section>
   );

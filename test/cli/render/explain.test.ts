@@ -33,7 +33,7 @@ it('skep explain shows the remediation for an unhealthy stack, and does not repo
   const unhealthy = aStatus('demo', { because: 'everything is as declared.', stacks });
   const text = explainText(unhealthy, { now: Date.parse(at), alive: true }, 200, noPaint).join('\n');
   expect(text).toContain(
-    'demo: Stack held, 3 of 3 nodes ready.\nstack hand is held: others deployed it (and 1 more problem).',
+    'demo: Stack held, 3 of 3 nodes ready.\nstack hand is held (and 1 more problem).\n\nProblems:\n  * stack hand is held: others deployed it',
   );
   expect(text).toContain('  * approve the held change to stack hand: skep confirm demo --change a1b2');
   expect(text).toContain('  * retry stack shop: skep retry demo');

@@ -311,7 +311,14 @@ describe('the machine list', () => {
       must(await ensure());
       await clock.step(60_000);
     }
-    expect((await look()).shared.stuck).toEqual({ why, release: expect.stringContaining(release) });
+    expect((await look()).shared.stuck).toEqual({
+      why,
+      release: expect.stringContaining(release),
+      nextSteps: [
+        { text: expect.any(String) },
+        expect.objectContaining({ command: 'skep retry prod --deleted-machines', losesData: true }),
+      ],
+    });
     expect(kindOf(await grow(['thr3']))).toBe('refused');
     expect(kindOf(await provider.infrastructure.removeMachine(ref, one, signal))).toBe('refused');
     blame({});

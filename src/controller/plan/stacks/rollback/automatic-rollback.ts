@@ -151,11 +151,11 @@ function adviceOf(target: RollbackTarget, release: string, stack: StackSituation
   const command = SKEP.rollback(stack.situation.record.cluster, stack.observed.name, { services: refusal?.others });
   const goal = `to return ${refusal ? 'the other services ' : ''}to ${release}`;
   if (risks === '') return { details, step: commandStep(`${goal}, run `, command) };
-  const warning =
+  const step =
     isDue && !refusal
-      ? `not rolled back automatically, because ${risks}: ${goal} despite that`
-      : `${goal}, although ${risks}`;
-  return { details, step: commandStep(`${warning}, run `, command) };
+      ? commandStep(`${goal}, run `, command, ` (the stack was not rolled back automatically, because ${risks})`)
+      : commandStep(`${goal}, although ${risks}, run `, command);
+  return { details, step };
 }
 
 const describeBackups = ({ backups }: RollbackTarget): readonly string[] =>
