@@ -3,14 +3,11 @@ import { ok } from '../../base/result.ts';
 import { runProgram } from '../../base/run-program.ts';
 import type { Renderer } from '../../compose/render.ts';
 import { planCluster } from '../../controller/plan/plan-cluster.ts';
-import { changedFields } from '../../controller/plan/stacks/diff/changed-fields.ts';
 import { createStacks } from '../../controller/stacks/stacks.ts';
 import { SKEP } from '../../model/commands.ts';
 import { expand } from '../../model/desired.ts';
-import type { Difference, Plan } from '../../model/plan.ts';
+import type { Plan } from '../../model/plan.ts';
 import type { StackState } from '../../model/stack.ts';
-import { LABEL } from '../../model/swarm/labels.ts';
-import type { ServiceView } from '../../model/swarm/swarm-view.ts';
 import { readObserved, recordOf } from '../preview/observe-cluster.ts';
 import type { DeployContext } from './deploy-context.ts';
 import type { DeployPlan } from './deploy-plan.ts';
@@ -59,27 +56,18 @@ export async function previewStack(plan: DeployPlan, context: DeployContext): Pr
       isForecast: true,
     },
   );
-  const live = saved.observed.swarm.value?.services ?? [];
-  const changesOf = async (differences: readonly Difference[]) =>
-    serviceChangesOf(plan, differences, live, await readRunningVersions(plan, live, context));
   if (observedStacks[0]?.rollback) {
     const { rollback, isRetryable } = saved.file.status.stacks?.find(({ name }) => name === stack.name) ?? {};
     // The command requests another attempt at a version that the controller has withdrawn.
-    if (rollback?.by === null && isRetryable) return { changes: await changesOf(retriedIn(plan, live)), holds: [] };
+    if (rollback?.by === null && isRetryable) return { changes: [], holds: [] };
     const cancel = SKEP.rollback(request.cluster, stack.name, { cancel: true });
     const hold = `the stack is rolled back from these files, which lasts until they change. To deploy them again: ${cancel}`;
     return { changes: [], holds: [hold] };
   }
-  return { changes: await changesOf(result.differences), holds: holdsOf(result, stack.name) };
+  const live = saved.observed.swarm.value?.services ?? [];
+  const versions = await readRunningVersions(plan, live, context);
+  return { changes: serviceChangesOf(plan, result.differences, live, versions), holds: holdsOf(result, stack.name) };
 }
-
-/** The planner has no differences for the services of a withdrawn version. */
-const retriedIn = ({ rendered }: DeployPlan, live: readonly ServiceView[]): readonly Difference[] =>
-  rendered.desired.services.flatMap((desired) => {
-    const running = live.find(({ name }) => name === desired.name);
-    if (!running || running.labels[LABEL.deployed] === desired.hash) return [];
-    return { sign: '~', subject: `service ${desired.name}`, change: changedFields(running, desired) ?? '' };
-  });
 
 function holdsOf({ holds, stacks }: Plan, stack: string): readonly string[] {
   const state = stacks?.find(({ name }) => name === stack);

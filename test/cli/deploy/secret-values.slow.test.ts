@@ -133,12 +133,13 @@ describe('a value that was rolled back', () => {
     expect(ana.read('saved/_replaced/shop/1/.env')).toBe(PRODUCTION_ENV);
   });
 
-  it('is named by the plan that retries its withdrawal', async () => {
+  it('is named by skep secrets and by the next plan, also after a withdrawal', async () => {
     const { ana, reconcile } = await aReleasedTeam();
     const labels = '    deploy: {labels: {skep.simulated: fails, skep.backward-compatible: "true"}}\n';
     await ana.commit('Break it', { 'compose.yaml': composeWith(1, labels) });
     await ana.deploy(setting({ LEVEL: 'debug' }));
     await reconcile(5);
+    expect(await ana.secrets()).toEqual(outcome(0, 'may run with .env (1)'));
     expect((await ana.deploy({ answers: ['n'] })).output).toMatch(/restart web: image .*variable LEVEL/);
   });
 });
