@@ -159,6 +159,8 @@ export interface InfrastructureView {
   readonly unmanaged: readonly UnmanagedResource[];
   /** The instances of stacks that have lost skep's tags, which are not among `machines`. Omitted if there are none. */
   readonly untaggedMachines?: readonly string[];
+  /** While no swarm is recorded, and the managers' pool has a stack: the steps that delete all pools. */
+  readonly poolsDeletion?: readonly NextStep[];
   /** Omitted if there is none. */
   readonly drift?: readonly ResourceDrift[];
   /** Omitted if every read succeeded. */

@@ -1,6 +1,7 @@
 import { readFileSync } from 'node:fs';
 import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vitest';
 import { ok } from '../../src/base/result.ts';
+import { missingRecordHold } from '../../src/controller/plan/lifecycle/missing-record.ts';
 import { comparisonNotices } from '../../src/controller/status/comparison-notices.ts';
 import { awsBalancerSchema } from '../../src/model/cluster-spec/aws-balancer.ts';
 import { AWS_CLI } from '../../src/model/commands.ts';
@@ -176,4 +177,17 @@ it('the advised command adds the read permissions to an older account stack', as
   const [notice] = comparisonNotices(anObserved({ infrastructure }), aDesired());
   await runAdvice(notice?.cure ?? '', AWS_CLI.updateAccountStack(), type);
   expect(await cluster.call('cloudformation', 'GetTemplate', stack)).toContain(action);
+});
+
+it("a cluster without a record is held by its managers' stack alone, until the advice has deleted its pools", async () => {
+  const { cluster, type } = await openRegion();
+  await cluster.expectAsDeclared();
+  cluster.state.ref = { ...cluster.state.ref, swarm: null };
+  const hold = async (view = {}) =>
+    missingRecordHold(aDesired(), anObserved({ infrastructure: ok({ ...(await cluster.observe()), ...view }) }));
+  const steps = (await hold({ machines: [] }))?.nextSteps.filter(({ command }) => command) ?? [];
+  expect(steps.map(({ losesData }) => losesData)).toEqual([true, true]);
+  for (const { command = '' } of steps) await type(command);
+  await expect.poll(() => hold()).toBeNull();
+  await cluster.expectAsDeclared();
 });

@@ -33,6 +33,7 @@ import type { Refusal } from './stacks/blockers.ts';
 import {
   type ClusterStack,
   isUntagged,
+  poolsDeletionOf,
   stacksInReview,
   stacksOf,
   unmanagedStacksOf,
@@ -225,6 +226,7 @@ export function createAwsInfrastructure(options: AwsInfrastructureOptions): AwsI
       if (!leftoverItems.ok) return leftoverItems;
       const leftovers = shared.value.leftovers + leftoverItems.value + (balancerOf(ref, sweep) ? 1 : 0);
       const unmanaged = unmanagedStacksOf(ref, sweep, owner);
+      const poolsDeletion = ref.swarm ? null : poolsDeletionOf(ref, stacks);
       const zones = [
         ...new Set(stacks.flatMap(({ groups }) => groups.flatMap(({ group }) => group.zones ?? []))),
       ].sort();
@@ -235,6 +237,7 @@ export function createAwsInfrastructure(options: AwsInfrastructureOptions): AwsI
         shared: { ...shared.value, leftovers },
         unmanaged,
         ...(untaggedMachines.length > 0 && { untaggedMachines }),
+        ...(poolsDeletion && { poolsDeletion }),
         ...(zones.length > 0 && { zones }),
         ...resources,
         ...(cloudFormationStacks.length > 0 && { cloudFormationStacks }),

@@ -34,7 +34,8 @@ export async function observeResources(
   const balancer = stack && isOwnedBy(stack, ref, owner) ? { stack, desired: isCurrent ? desired : null } : null;
   const { findings: read = [], gaps = [] } =
     (await drift?.read({ ...cluster, balancer, withoutTarget: unhealthy }, signal)) ?? {};
-  const findings = stack && ref.swarm && isUntagged(stack) ? [...read, lostTagsOf(stack, tagsOf(ref, owner))] : read;
+  const findings =
+    stack && machines.length > 0 && isUntagged(stack) ? [...read, lostTagsOf(stack, tagsOf(ref, owner))] : read;
   // The advice for a port without a target blames its service.
   const withoutTarget = unhealthy.filter((port) => !findings.some(({ outage }) => outage?.ports.includes(port)));
   const isDeleted = findings.some(({ outage }) => outage?.isDeleted);

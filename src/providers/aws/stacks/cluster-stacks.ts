@@ -1,3 +1,6 @@
+import { AWS_CLI } from '../../../model/commands.ts';
+import { commandStep, losingData, type NextStep } from '../../../model/diagnosis.ts';
+import { MANAGERS } from '../../../model/ids.ts';
 import type { UnmanagedResource } from '../../../model/observed.ts';
 import type { ClusterRef } from '../../refs.ts';
 import { deletedTargetGroups } from '../balancer/view.ts';
@@ -54,6 +57,20 @@ export const untaggedMachinesOf = (ref: ClusterRef, sweep: Sweep): readonly stri
   stacksNamedFor(ref, sweep)
     .filter(isUntagged)
     .flatMap(({ name }) => sweep.groups.get(name)?.instances.map(({ id }) => id) ?? []);
+
+/** How an operator gives up the cluster's machines. Their groups would replace terminated instances. Null without a managers' stack. */
+export function poolsDeletionOf({ cluster }: ClusterRef, stacks: readonly ClusterStack[]): readonly NextStep[] | null {
+  if (stacks.every(({ stack }) => poolOf(cluster, stack.name) !== MANAGERS)) return null;
+  const commands = stacks
+    .filter(({ stack }) => isPoolStack(stack.name) && stack.status !== 'DELETE_IN_PROGRESS')
+    .map(({ stack: { name }, groups }) =>
+      [...groups.map(() => AWS_CLI.deleteGroup(name)), AWS_CLI.unprotectStack(name), AWS_CLI.deleteStack(name)].join(
+        ' && ',
+      ),
+    );
+  const purpose = 'or, to have the cluster created again, delete its pools, which loses the swarm and their volumes: ';
+  return commands.map((command, i) => losingData(commandStep(i === 0 ? purpose : 'then ', command)));
+}
 
 /** Unmanaged stacks whose names collide with the cluster's. A stack in review has no owner yet. */
 export const unmanagedStacksOf = (
