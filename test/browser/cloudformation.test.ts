@@ -111,6 +111,8 @@ it(
 it('a refused parameter is shown at its field, and the form keeps every value but the secret', RETRY, async () => {
   const page = await open((await startLocalStacks()).link);
   await follow(page, 'Launch… shop.yaml');
+  await page.getByLabel('Stack name').fill('my_outlet');
+  expect(await page.locator('#stack-name:invalid').count()).toBe(1);
   await page.getByLabel('Stack name').fill('outlet');
   await page.getByLabel('Size').fill('9');
   await page.getByLabel('Key').selectOption('sku');

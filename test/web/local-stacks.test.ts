@@ -50,6 +50,7 @@ describe('the list of templates', () => {
       'ref.yaml': SHOP.replace('!Ref Size', '!Ref Siz'),
       'alias.yaml': `${TOPIC}Description: *.example.com\n`,
       'comma.json': '{"Resources": {},\n"Metadata": [1,,2]\n\n}\n',
+      'case.yaml': TOPIC.replace('SNS', 'Sns'),
       'large.yaml': '#'.repeat(1_000_001),
     });
     const { text } = await request('/');
@@ -58,6 +59,8 @@ describe('the list of templates', () => {
     expect(text).toContain('ref.yaml:10:50: parameter or resource Siz is not defined');
     expect.soft(text).toContain('alias.yaml:2:14: invalid YAML');
     expect.soft(text).toContain('comma.json:2:16: invalid JSON');
+    expect.soft(text).not.toContain('at line');
+    expect.soft(text).toContain('AWS::Sns::Topic is not supported here. Did you mean AWS::SNS::Topic?');
     expect(text).toContain('large.yaml: a template may have at most 1 MB');
     expect(text.match(/Launch… \S+/g)).toEqual(['Launch… shop.yaml', 'Launch… swarm.yaml']);
     await server.write('syntax.yaml', TOPIC);
@@ -150,6 +153,17 @@ describe('an update', () => {
     expect(ResourceProperties).toMatchObject({ Size: '2', Password: `${SECRET}-own` });
     await server.write('shop.yaml', SHOP.replace(/NoEcho.*\}/, 'Default: public}'));
     expect((await post(form)).text).toContain('Password differs hidden public');
+  });
+
+  it('offers the template that was used last first, whatever the name of the stack', async () => {
+    const { request, launch } = await openPages({ 'store (1).yaml': SHOP });
+    const { path } = await launch({}, 'store (1).yaml');
+    expect((await request(`${path}/update`)).text).toMatch(/last used store \(1\).yaml.* Templates 3 store/);
+  });
+
+  it('ignores spaces around a number', async () => {
+    const { post, launch } = await openPages();
+    expect((await post((await launch()).form, { 'parameter-Size': '1 ' })).text).toContain('shop is up to date');
   });
 
   it('hides the current value of a parameter that becomes a secret', async () => {

@@ -5,6 +5,7 @@ import { describeError } from '../../base/events.ts';
 import { decodeText } from '../../base/text-file.ts';
 import { MAX_STORED_BYTES } from '../../model/cloudformation/template.ts';
 import { unresolvedIn } from '../template/summary.ts';
+import { spellingHintFor } from '../template/types.ts';
 import { needsOtherImage, unsupportedTypesIn } from './launch-rules.ts';
 import { locateRefusal } from './nested-template-errors.ts';
 import type { RegionClient, TemplateParameter } from './region.ts';
@@ -97,7 +98,7 @@ async function inspect(file: string, path: string, { call }: RegionClient): Prom
     const { Description: description = '', Parameters: parameters, ResourceTypes } = summary;
     const errors = [
       ...unsupportedTypesIn(ResourceTypes).map((type) =>
-        locateMention(type, `${type} is not supported here`, file, text),
+        locateMention(type, `${type} is not supported here${spellingHintFor(type)}`, file, text),
       ),
       ...unresolvedIn(text).map((name) =>
         locateMention(name, `parameter or resource ${name} is not defined`, file, text),

@@ -49,8 +49,8 @@ export function locateTemplateErrors(
   }
 
   const located = errors.map((message) => {
-    const [, line, column] = /at line (\d+), column (\d+)/.exec(message) ?? [];
-    if (line) return { line: Number(line), column: Number(column), message };
+    const [position = '', line, column] = / at line (\d+), column (\d+):?/.exec(message) ?? [];
+    if (line) return { line: Number(line), column: Number(column), message: message.replace(position, '') };
     const offset = offsetOf(message);
     const { line: lineNumber, col } = lines.linePos(offset ?? 0);
     return { line: offset === null ? 0 : lineNumber, column: col, message };

@@ -10,7 +10,7 @@ import type { ResolvedTemplate, ResourceDefinition, TemplateOutput } from './res
 import { FUNCTION, type StackContext } from './resource-type.ts';
 import { closedSwarmPorts } from './swarm-ports.ts';
 import { DELETION_POLICIES, type ParsedTemplate, parseTemplateStructure } from './template-schema.ts';
-import { typeOf } from './types.ts';
+import { spellingHintFor, typeOf } from './types.ts';
 import { unknownPolicyWarning } from './unknown-policies.ts';
 
 interface Resolution {
@@ -195,7 +195,8 @@ function reportUnsupportedTypes(
   const unknown = new Map<string, string[]>();
   for (const [name, { Type }] of enabledResources)
     if (!isSupported(Type, hasHandler)) unknown.set(Type, [...(unknown.get(Type) ?? []), name]);
-  for (const [type, names] of unknown) reportError(`${type} is not supported here (${names.join(', ')})`);
+  for (const [type, names] of unknown)
+    reportError(`${type} is not supported here (${names.join(', ')})${spellingHintFor(type)}`);
 }
 
 /** A dynamic reference to the parameter store, with or without a version. */

@@ -328,6 +328,12 @@ export function typeOf(name: string): ResourceType | null {
   return STUBBED_SERVICES.test(name) ? STUB_TYPE : null;
 }
 
+/** Ends the error about an unsupported type. Only the case may differ, because a similar name is often another real type. */
+export function spellingHintFor(name: string): string {
+  const match = Object.keys(TYPES).find((shortName) => `AWS::${shortName}`.toLowerCase() === name.toLowerCase());
+  return match && typeOf(name) === null ? `. Did you mean AWS::${match}?` : '';
+}
+
 /**
  * Returns a globally unique resource key. `serial` is the resource's sequence number in its stack, and is never reused.
  */

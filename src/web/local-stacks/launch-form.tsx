@@ -1,5 +1,6 @@
 import { nextOperationOf } from '../../local-aws/client/launch-rules.ts';
 import type { ApiStack } from '../../local-aws/client/region.ts';
+import { STACK_NAME_PATTERN, STACK_NAME_RULE } from '../../local-aws/client/stack-name.ts';
 import type { ListedTemplate } from '../../local-aws/client/template-catalog.ts';
 import { printable } from '../../report/printable.ts';
 import { Text } from '../cloudformation/stack-parts.tsx';
@@ -71,6 +72,8 @@ const NameField = ({ name, errors: { name: error, existing } }: LaunchFormProps)
       name="stack-name"
       value={name}
       required
+      pattern={STACK_NAME_PATTERN}
+      title={`A stack name has ${STACK_NAME_RULE}.`}
       aria-invalid={error ? 'true' : undefined}
       aria-describedby="stack-name-help"
     />

@@ -8,6 +8,7 @@ import { printable } from '../../report/printable.ts';
 import type { WebEnv } from '../dependencies.ts';
 import type { LocalStacksDependencies } from './dependencies.ts';
 import { type FormErrors, LaunchForm, type LaunchState } from './launch-form.tsx';
+import { decodeLaunchOptions } from './launch-options.ts';
 import { formOf, type RequestContext, redirect, refuse, respond } from './layout.tsx';
 import { fieldsOf, refill, submittedParameters } from './parameter-fields.ts';
 import { submitLaunch } from './submit-launch.ts';
@@ -52,14 +53,23 @@ export function addLaunchPages(app: Hono<WebEnv>, dependencies: LocalStacksDepen
     '/stacks/:stack/update',
     withChangeableStack(region, async (c, stack) => {
       const { templates, warnings } = await listTemplates();
-      const sorted = templates.toSorted((a, b) => resemblance(b, stack) - resemblance(a, stack));
+      const lastFile = await lastFileOf(stack, region);
+      const sorted = templates.toSorted(
+        (a, b) =>
+          Number(b.file === lastFile) - Number(a.file === lastFile) || resemblance(b, stack) - resemblance(a, stack),
+      );
       const title = `Update ${stack.StackName}`;
       return respond(
         c,
         { title, parent: stack },
         <>
           <h1>{title}</h1>
-          <p>Select the template. The ones that resemble this stack come first.</p>
+          <p>
+            Select the template.{' '}
+            {lastFile
+              ? printable(`These pages last used ${lastFile} for this stack.`)
+              : 'The ones that resemble this stack come first.'}
+          </p>
           <TemplateList templates={sorted} warnings={warnings} stack={stack} />
         </>,
       );
@@ -87,6 +97,14 @@ async function unusedNameFor(file: string, region: RegionClient): Promise<string
     const name = number === 1 ? base : `${base}-${number}`;
     if (!launched.some(({ StackName }) => StackName === name)) return name;
   }
+}
+
+/** Empty unless these pages created the change set that was executed last, which is the only executed one that a stack retains. */
+async function lastFileOf({ StackId }: ApiStack, { call }: RegionClient): Promise<string> {
+  const { Summaries } = await call('ListChangeSets', { StackName: StackId });
+  return decodeLaunchOptions(
+    Summaries.find(({ ExecutionStatus }) => ExecutionStatus.startsWith('EXECUTE_'))?.Description,
+  ).file;
 }
 
 /** CloudFormation does not report the file that a stack came from. */

@@ -54,7 +54,7 @@ const withLineFeeds = (text: string): string => text.replace(/\r\n?/g, '\n');
 function enteredValueOf(field: ParameterField, form: URLSearchParams): string | undefined {
   const text = form.get(inputNameOf(field));
   if (text === null) return undefined;
-  const value = withLineFeeds(text);
+  const value = field.type === 'Number' ? text.trim() : withLineFeeds(text);
   // As in the AWS console, an empty field is a value for a string without a default.
   const isEmptyAValue = field.fallback === null && !field.isSecret && /^(String|CommaDelimitedList)$/.test(field.type);
   return value !== withLineFeeds(field.value) || isEmptyAValue ? value : undefined;

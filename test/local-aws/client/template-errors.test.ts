@@ -22,7 +22,6 @@ it.each([
   ['output Address: Manager has no attribute Adress (allowed: PrivateIp)', '11:28: '],
   ['AWS::EC2::VPC is not supported here (Vpc)', '6:15: '],
   ['circular dependency: Vpc → Manager → Vpc', '6:3: '],
-  ['not YAML: a mistake at line 3, column 7', '3:7: '],
   ['Export shared cannot be updated as it is in use by user', ''],
 ])('%s', (complaint, place) => {
   const [line = ''] = locateTemplateErrors([complaint], 'shop.yaml', TEMPLATE);
@@ -40,4 +39,10 @@ two"
   expect(locateTemplateErrors(['Resources.Manager: Unrecognized key: "Propertys"'], 'a', template)[0]).toMatch(
     /^a:6:13: /,
   );
+});
+
+it("moves the parser's position to the start of its error", () => {
+  expect(locateTemplateErrors(['invalid YAML: a mistake at line 3, column 7:'], 'a.yaml', '')).toEqual([
+    'a.yaml:3:7: invalid YAML: a mistake',
+  ]);
 });
