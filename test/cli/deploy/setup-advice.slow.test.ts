@@ -48,7 +48,8 @@ it("a copy in the project's repository follows a rename, and not another directo
   sh(`git init -q && git remote add origin ${join(harness.dir, 'shop.git')}`);
   await deploy('--yes');
   sh(`git remote set-url origin ${join(harness.dir, 'store.git')}`);
-  expect(await harness.run('deploy', 'prod', 'other/My.Shop', '--yes')).toBe(2);
-  expect([await deploy('--yes'), await deploy('--yes')]).toEqual([WRITTEN, WRITTEN]);
+  expect(await harness.run('deploy', 'prod', 'other/My.Shop', '--yes', '--name', 'myshop')).toBe(2);
+  expect(await deploy('--yes')).toBe(2);
+  expect([await deploy('--yes', '--name', 'myshop'), await deploy('--yes')]).toEqual([WRITTEN, WRITTEN]);
   expect(output().match(/treats both as one project/g)).toHaveLength(1);
 });
