@@ -14,7 +14,7 @@ import { openGroups } from './services/autoscaling/open-groups.ts';
 import { missingPrograms } from './services/cloudformation/custom/find-program.ts';
 import { customHandlers } from './services/cloudformation/custom/handler.ts';
 import { functionProviders } from './services/cloudformation/custom/invoke-function.ts';
-import { openRecords, ownersOf } from './services/cloudformation/records.ts';
+import { openRecords, ownersOf, withoutSecretsOf } from './services/cloudformation/records.ts';
 import type { Fetch } from './services/cloudformation/requests.ts';
 import { openStacks } from './services/cloudformation/stacks.ts';
 import { tableHandlers } from './services/dynamodb/handler.ts';
@@ -79,10 +79,13 @@ export interface Region {
 export function openRegion(options: RegionOptions): Region {
   const { store, engine, clock, random, strict } = options;
   const recordsOf = openRecords(store, clock);
+  const allStacks = () => ownersOf(store).flatMap((owner) => recordsOf(owner).list());
   const closing = new AbortController();
   setMaxListeners(0, closing.signal); // each instance adds several listeners
   const instances = createInstances({
     ...options,
+    // A failure of user data quotes its command.
+    notify: (text) => options.notify(withoutSecretsOf(allStacks(), text)),
     owner: persistentIdOf('name', store, random),
     closed: closing.signal,
     imageOf: (image, resource) => taggedImage(image, tagsOf(resource)) ?? options.imageOf(image),
@@ -93,11 +96,9 @@ export function openRegion(options: RegionOptions): Region {
   });
   /** The tags of the stack that contains the resource with this key or `Ref`. */
   const tagsOf = (resource: string): Readonly<Record<string, string>> =>
-    ownersOf(store)
-      .flatMap((owner) => recordsOf(owner).list())
-      .find(({ stack }) =>
-        stack?.resources.some(({ key, returnValues }) => key === resource || returnValues.ref === resource),
-      )?.wanted.tags ?? {};
+    allStacks().find(({ stack }) =>
+      stack?.resources.some(({ key, returnValues }) => key === resource || returnValues.ref === resource),
+    )?.wanted.tags ?? {};
   const resourcesIn = (owner: AwsCaller): readonly StackResource[] =>
     recordsOf(owner)
       .list()

@@ -2,19 +2,24 @@ import { appendFile, readFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { pathToFileURL } from 'node:url';
 import { describe, expect, it } from 'vitest';
+import { EngineError } from '../../src/docker/engine-error.ts';
 import { listStacks, uuidOf } from '../../src/local-aws/client/find-stack.ts';
 import { controllerStack } from '../../src/model/aws-controller.ts';
 import type { ClusterName } from '../../src/model/ids.ts';
 import { ACCOUNT_STACK, balancerStack, baseStack, digestTag, poolStack, TAG } from '../../src/providers/aws/names.ts';
+import { engineOfNames } from '../support/aws/region.ts';
 import { ANY_SECRET, MARKUP, SECRET, SHOP, startLocalStacks } from './support/local-stacks.ts';
 
 type Fields = Readonly<Record<string, string>>;
 
 const TOPIC = 'Resources: {Topic: {Type: AWS::SNS::Topic}}\n';
 
+const instanceWith = (properties: string): string =>
+  `${SHOP.split('Resources:')[0]}Resources: {Web: {Type: AWS::EC2::Instance, Properties: {${properties}}}}`;
+
 /** A client that follows redirects, and checks every response for secrets and markup. */
-async function openPages(files?: Fields) {
-  const server = await startLocalStacks(files);
+async function openPages(...args: Parameters<typeof startLocalStacks>) {
+  const server = await startLocalStacks(...args);
   const ownToken = new URL(server.link).searchParams.get('token');
   async function request(path: string, init: RequestInit = {}, token = ownToken) {
     const headers = token ? { authorization: `Bearer ${token}` } : {};
@@ -131,6 +136,19 @@ describe('a launch', () => {
     expect((await request(path)).text).toContain('[&quot;****&quot;,&quot;****&quot;]');
   });
 
+  it("masks secrets in the server's own output", async () => {
+    const lines: string[] = [];
+    const engine = engineOfNames();
+    const call: typeof engine.call = (request, signal) =>
+      request.path.includes(SECRET) ? Promise.reject(new EngineError(404, 'no image')) : engine.call(request, signal);
+    const { launch } = await openPages(
+      { 'shop.yaml': instanceWith('ImageId: !Ref Password') },
+      { engine: { ...engine, call }, notify: (line) => void lines.push(line) },
+    );
+    await launch({ keep: 'on' }, 'shop.yaml', 'CREATE_FAILED');
+    expect(lines).toContain('Pulling ****.');
+  });
+
   it('quotes no secret in a refusal', async () => {
     const { review } = await openPages({
       'import.yaml': SHOP.replace('!Ref Size', '!ImportValue {Ref: Password}'),
@@ -159,6 +177,19 @@ describe('an update', () => {
     const { request, launch } = await openPages({ 'store (1).yaml': SHOP });
     const { path } = await launch({}, 'store (1).yaml');
     expect((await request(`${path}/update`)).text).toMatch(/last used store \(1\).yaml.* Templates 3 store/);
+  });
+
+  it('names the changed properties and entered secrets, and says that user data does not run again', async () => {
+    const { post, launch } = await openPages({
+      'shop.yaml': instanceWith('ImageId: ami-1, UserData: !Base64 {Ref: Size}'),
+    });
+    const { form } = await launch();
+    const { text } = await post(form, { 'parameter-Size': '2' });
+    expect.soft(text).toContain('Web (AWS::EC2::Instance) is changed: UserData. User data does not run again');
+    expect(text).not.toContain('that you entered');
+    expect((await post(form, { 'parameter-Size': '2', 'parameter-Password': SECRET })).text).toContain(
+      'that you entered: Password.',
+    );
   });
 
   it('ignores spaces around a number', async () => {
@@ -264,6 +295,12 @@ describe('the pages', () => {
     for (const file of ['..%2Foutside.yaml', 'Step']) expect((await review({}, file)).status).toBe(404);
     expect((await post(path, { typed: 'é'.repeat(3_000) })).status).toBe(413);
     expect(await statuses()).toEqual(['REVIEW_IN_PROGRESS']);
+  });
+
+  it('report no bug for a request that a shutdown interrupts', async () => {
+    const { server, request } = await openPages();
+    server.interruption.abort();
+    expect([(await request('/')).status, server.errors]).toEqual([500, []]);
   });
 
   it("do not take the name of a controller's stack", async () => {

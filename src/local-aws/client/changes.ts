@@ -10,7 +10,14 @@ export function changeLine(change: ResourceChange): string {
   if (PolicyAction === 'Retain') return `  ${name} is retained, but no longer belongs to the stack`;
   const verb = isReplaced(change) ? 'replaced' : (ACTION_VERBS[Action] ?? 'changed');
   const loss = losesData(change) ? ': its data will be lost' : '';
-  return `  ${loss && '! '}${name} is ${verb}${loss}`;
+  return `  ${loss && '! '}${name} is ${verb}${loss || describeProperties(change)}`;
+}
+
+function describeProperties(change: ResourceChange): string {
+  const names = (change.Details ?? []).map(({ Target }) => Target.Name ?? Target.Attribute);
+  if (names.length === 0 || isReplaced(change)) return '';
+  const isIgnored = change.ResourceType === 'AWS::EC2::Instance' && names.includes('UserData');
+  return `: ${names.join(', ')}${isIgnored ? '. User data does not run again on an existing instance' : ''}`;
 }
 
 const ACTION_VERBS: Readonly<Record<string, string>> = { Add: 'created', Remove: 'removed' };

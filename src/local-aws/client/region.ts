@@ -151,4 +151,5 @@ export interface ResourceChange {
   /** `True` if the resource is replaced, or `Conditional` if only the update will show that. */
   readonly Replacement?: string;
   readonly PolicyAction?: string;
+  readonly Details?: readonly { readonly Target: { readonly Attribute: string; readonly Name?: string } }[];
 }

@@ -29,7 +29,10 @@ export async function openLocalStackPages(options: PagesOptions): Promise<Web & 
   const token = await firstToken(file, user);
   const listTemplates = createTemplateCatalog(templates ? [templates, EXAMPLES] : [EXAMPLES], options.region);
   const app = createLocalStacksApp({ ...dependencies, listTemplates }, file, {
-    emit: (code, data) => log(describeEvent(code, data)),
+    emit(code, data) {
+      // A shutdown aborts the requests in progress.
+      if (!options.signal.aborted) log(describeEvent(code, data));
+    },
   });
   const server = await listen(app, address, (error) => log(describeError(error)));
   return { ...server, link: linkWithToken(server.url, token), tokenFile: file };

@@ -64,6 +64,9 @@ export function addReviewPage(app: Hono<WebEnv>, { region, listTemplates }: Loca
                 ]
           }
         />
+        {review.enteredSecrets && (
+          <p>These secrets get the values that you entered: {printable(review.enteredSecrets)}.</p>
+        )}
         <Decision stack={stack} review={review} formKey={c.get('asker').formKey} />
       </>,
     );

@@ -28,12 +28,13 @@ export async function submitLaunch(
   if (errors) return fail(errors);
   if (stack && nextOperationOf(stack) !== 'update')
     return fail({ general: [`${name} cannot be updated while its status is ${stack.StackStatus}.`] });
+  const enteredSecrets = state.fields.flatMap((field) => (field.wasCleared ? field.name : [])).join(', ');
   const change = {
     StackName: stack?.StackId ?? name,
     ChangeSetType: stack ? 'UPDATE' : 'CREATE',
     // Nested templates and the programs of custom resources are found next to the file.
     TemplateURL: pathToFileURL(template.path).href,
-    Description: encodeLaunchOptions({ file: template.file, keepOnFailure }),
+    Description: encodeLaunchOptions({ file: template.file, keepOnFailure, enteredSecrets }),
     Parameters,
   } as const;
   try {

@@ -5,7 +5,7 @@ import { expect, onTestFinished } from 'vitest';
 import { systemClock as clock } from '../../../src/base/clock.ts';
 import { systemRandom as random } from '../../../src/base/random.ts';
 import type { RegionClient } from '../../../src/local-aws/client/region.ts';
-import { openRegion } from '../../../src/local-aws/region.ts';
+import { openRegion, type RegionOptions } from '../../../src/local-aws/region.ts';
 import { openStore } from '../../../src/local-aws/store.ts';
 import { cloudFormationCaller } from '../../../src/main/call-region.ts';
 import { openLocalStackPages } from '../../../src/web/local-stacks/open-pages.ts';
@@ -54,21 +54,37 @@ echo '{"PhysicalResourceId": "step"}'
 `;
 
 /** The pages of `skep cloudformation serve`, on a region without Docker. They stop when the test finishes. */
-export async function startLocalStacks(files: Readonly<Record<string, string>> = {}) {
+export async function startLocalStacks(
+  files: Readonly<Record<string, string>> = {},
+  options: Partial<RegionOptions> = {},
+) {
   const directory = await mkdtemp(join(tmpdir(), 'skep-pages-'));
   const templates = join(directory, 'templates');
   const write = (name: string, text: string) => writeFile(join(templates, name), text);
   await mkdir(templates);
   await writeFile(join(templates, 'Step'), STEP, { mode: 0o755 });
   for (const [name, text] of Object.entries({ fail: '', 'shop.yaml': SHOP, ...files })) await write(name, text);
+  const interruption = new AbortController();
   const errors: unknown[] = [];
   const report = (error: unknown): void => void errors.push(error);
 
   async function start() {
     const store = openStore(join(directory, 'store.sqlite'));
     if (!store) throw new Error('the region is still open');
-    const { app, close } = openRegion({ ...namesOnly(), store, clock, random, logs: directory, notify() {}, report });
-    const call = cloudFormationCaller(async (request) => app.request('/', request), 'us-east-1');
+    const { app, close } = openRegion({
+      ...namesOnly(),
+      store,
+      clock,
+      random,
+      logs: directory,
+      notify() {},
+      report,
+      ...options,
+    });
+    const call = cloudFormationCaller(async (request) => {
+      interruption.signal.throwIfAborted();
+      return app.request('/', request);
+    }, 'us-east-1');
     const region: RegionClient = {
       url: `http://127.0.0.1:1/${SECRET}`,
       accessKey: 'skep',
@@ -77,7 +93,7 @@ export async function startLocalStacks(files: Readonly<Record<string, string>> =
       close,
     };
     const pages = await openLocalStackPages({
-      ...{ region, regionName: 'us-east-1', clock, random, signal: new AbortController().signal },
+      ...{ region, regionName: 'us-east-1', clock, random, signal: interruption.signal },
       ...{ address: { host: '127.0.0.1', port: 0 }, directory, templates, user: 'ada', log: report },
     });
     async function stop(): Promise<void> {
@@ -92,6 +108,8 @@ export async function startLocalStacks(files: Readonly<Record<string, string>> =
     ...(await start()),
     templates,
     write,
+    errors,
+    interruption,
     async restart(): Promise<void> {
       await server.stop();
       Object.assign(server, await start());

@@ -60,6 +60,12 @@ export const hasResources = (store: Store): boolean =>
       .some(({ stack }) => stack !== null && stack.things.length > 0),
   );
 
+export const withoutSecretsOf = (records: readonly EmulatedStackRecord[], text: string): string =>
+  maskSecrets(
+    text,
+    records.flatMap(({ wanted, reached }) => [wanted, reached].flatMap(secretValuesOf)),
+  );
+
 export function openRecords(store: Store, clock: Clock): (owner: AwsCaller) => EmulatedStackStore {
   const cache = new Map<string, EmulatedStackStore>();
   return ({ account, region }) => {
@@ -82,10 +88,7 @@ function recordsOf(store: Store, clock: Clock, owner: AwsCaller): EmulatedStackS
     const records = [record, ...byId.values()];
     const root = rootOf(record, records);
     const family = records.filter((other) => rootOf(other, records) === root);
-    return maskSecrets(
-      reason,
-      family.flatMap(({ wanted, reached }) => [wanted, reached].flatMap(secretValuesOf)),
-    );
+    return withoutSecretsOf(family, reason);
   }
 
   const addEvent: EmulatedStackStore['addEvent'] = (record, event) => {
