@@ -41,3 +41,13 @@ it('a bastion that refuses the login is retried for one host only, and all hosts
     0, 0, 0, 15, 16, 16,
   ]);
 });
+
+it('a host with ufw limit, which counts the connections that it rejects, is reached again within a minute', async () => {
+  const counted = [0, 0, 0, 0, 0];
+  const tried = await attempts(['w1'], 120, (at) => {
+    counted.push(at);
+    const isLimited = counted.filter((earlier) => at - earlier <= 30).length > 5;
+    return isLimited ? Promise.reject(new Error('Connection refused')) : login();
+  });
+  expect(tried.at(-1)).toBeLessThan(60);
+});

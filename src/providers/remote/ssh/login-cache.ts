@@ -3,6 +3,12 @@ import type { Clock } from '../../../base/clock.ts';
 /** How long a failed login is cached, so that all requests of one observation share one attempt. */
 const RETRY_MS = 3_000;
 /**
+ * `ufw limit ssh` rejects the sixth connection within 30 s, and counts rejected ones too, so quick retries would never
+ * get in again. They slow down after this many refused connections in a row.
+ */
+const MAX_QUICK_RETRIES = 4;
+const SLOW_RETRY_MS = 10_000;
+/**
  * Initial and maximum backoff after a denied login. OpenSSH 9.8 adds a 5 s penalty per failed login, and at 15 s blocks
  * the source address for all its users (sshd_config: PerSourcePenalties).
  */
@@ -22,6 +28,8 @@ interface CachedLogin<T> {
   expiresAt: number;
   /** The `user@host` whose login was denied, at the host or at a bastion. Null if none was. */
   refusedBy: string | null;
+  /** How many TCP connections in a row were refused, including this one. */
+  refusedConnections: number;
 }
 
 /**
@@ -66,7 +74,8 @@ export function createLoginCache<T extends OpenLogin>(clock: Clock): LoginCache<
       const refusal = previousDenial === null ? undefined : refusals.get(previousDenial);
       // All other logins that were denied there wait for the result of this attempt.
       if (refusal) refusal.until = Number.POSITIVE_INFINITY;
-      const entry: CachedLogin<T> = { login, hasFailed: false, expiresAt: 0, refusedBy: null };
+      const refusedBefore = entries.get(key)?.refusedConnections ?? 0;
+      const entry: CachedLogin<T> = { login, hasFailed: false, expiresAt: 0, refusedBy: null, refusedConnections: 0 };
       entries.set(key, entry);
       login.then(
         ({ ended }) => {
@@ -75,7 +84,9 @@ export function createLoginCache<T extends OpenLogin>(clock: Clock): LoginCache<
         },
         (error: Error) => {
           entry.hasFailed = true;
-          entry.expiresAt = clock.monotonic() + RETRY_MS;
+          if (error.message.includes('Connection refused')) entry.refusedConnections = refusedBefore + 1;
+          entry.expiresAt =
+            clock.monotonic() + (entry.refusedConnections > MAX_QUICK_RETRIES ? SLOW_RETRY_MS : RETRY_MS);
           entry.refusedBy = deniedLoginIn(error.message, previousDenial);
           if (previousDenial !== null && previousDenial !== entry.refusedBy) refusals.delete(previousDenial);
           // Concurrent denials count as one.
