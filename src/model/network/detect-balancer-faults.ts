@@ -4,7 +4,9 @@ import type { NetworkFault, NetworkRemediation, NetworkService } from '../networ
 import type { LoadBalancer } from './data-plane.ts';
 import { formatList } from './detect-faults.ts';
 import {
+  conflictingPortOf,
   type InspectedServer,
+  ingressOf,
   inspectedServers,
   type ProbeRound,
   settledTasks,
@@ -31,10 +33,13 @@ export function detectBalancerFaults(round: ProbeRound, isExplained: IsExplained
   return servers.flatMap((server) => {
     // Without gossip, Docker does not learn of any backend.
     const knowsTasks = isResponsive(server.id, round) && !isExplained(server.id, null, server.id);
-    const lacksIpvs = knowsTasks && isIpvsUnused(server);
+    const lacksIpvs =
+      knowsTasks &&
+      isIpvsUnused(server) &&
+      balancedServices(server, round).some((entry) => !portConflictOf(server, entry, round));
     return [
       ...hostNotForwarding(server, round),
-      ...(willNeedIpvs(server) || (needsIpvs(server) && lacksIpvs)
+      ...(willNeedIpvs(server) || lacksIpvs
         ? [ipvsUnavailable(server, round)]
         : [...namespacesNotForwarding(server, round), ...backendFaults(server, round, isExplained)]),
     ];
@@ -229,10 +234,28 @@ function backendFaults(server: InspectedServer, round: ProbeRound, isExplained: 
         effect: hasOtherTasks
           ? 'The other tasks get all connections through this server, which fail if those tasks stop.'
           : `All connections to ${service.name} through ${server.name} fail.`,
+        ...portConflictOf(server, { balancer, service }, round),
       });
     }
     return faults;
   });
+}
+
+/** The cause and the fix if a port in use keeps the service out of this load balancer. Restarting Docker does not help. */
+function portConflictOf(
+  server: InspectedServer,
+  { balancer, service }: BalancedService,
+  round: ProbeRound,
+): Pick<NetworkFault, 'saw' | 'effect' | 'fixes'> | undefined {
+  const port = conflictingPortOf(server, service, round);
+  if (port === undefined || balancer.network !== ingressOf(round.swarm)) return undefined;
+  return {
+    saw: `a process on ${server.name} listens on port ${port}, so Docker has not published ${service.name} there`,
+    effect: `Clients of that port reach the process, and no port of the routing mesh on ${server.name} leads to ${service.name}.`,
+    fixes: [
+      { description: `publish another port for ${service.name}, or stop that process and then restart the service` },
+    ],
+  };
 }
 
 function isResponsive(server: NodeId, { findings }: ProbeRound): boolean {

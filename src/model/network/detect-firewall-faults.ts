@@ -7,6 +7,7 @@ import {
   ingressOf,
   inspectedServers,
   type ProbeRound,
+  proxiesMeshPorts,
   settledTasks,
   trustedFirewall,
   virtualServiceOf,
@@ -82,7 +83,9 @@ function missingPortRules(server: InspectedServer, round: ProbeRound): readonly 
       servers: [server.id],
       ports: broken.map(({ port }) => port),
       saw: `Docker's iptables rules for ${broken.length === 1 ? 'port' : 'ports'} ${formatList(broken.map(({ port, name }) => `${port} (${name})`))} are missing on ${server.name}, as after a firewall reload`,
-      effect: `Requests to ${server.name} hang, even if the connection is accepted.`,
+      effect: proxiesMeshPorts(server)
+        ? `Requests to ${server.name} fail, or arrive through docker-proxy, which bypasses the rules in DOCKER-USER.`
+        : `Requests to ${server.name} hang, even if the connection is accepted.`,
       fixes: [restoreRules(server)],
     },
   ];

@@ -9,7 +9,7 @@ import type {
   SwarmNetworks,
 } from '../network.ts';
 import { formatList } from './detect-faults.ts';
-import { type ProbeRound, settledTasks, trustedFirewall } from './server-state.ts';
+import { conflictingPortOf, type ProbeRound, proxiesMeshPorts, settledTasks, trustedFirewall } from './server-state.ts';
 
 /** Limits the packets for a service that publishes a large range. */
 const MAX_PROBED_PORTS_PER_SERVICE = 32;
@@ -70,14 +70,16 @@ export function evaluatePorts(
 ): { readonly ports: readonly PortStatus[]; readonly notices: readonly NetworkFault[] } {
   const { swarm, findings, now, answeredPorts } = round;
   const outcomesOf = portOutcomesIn(round);
-  const ports = swarm.servers.flatMap(({ id: server }) =>
-    portsToProbe(server, swarm).flatMap(({ service, ...published }): readonly PortStatus[] => {
+  const ports = swarm.servers.flatMap((host) =>
+    portsToProbe(host.id, swarm).flatMap(({ service, ...published }): readonly PortStatus[] => {
+      const server = host.id;
       const dataPlane = findings.get(server)?.dataPlane;
       const outcomes = outcomesOf(server, published);
       const status = { ...published, service: { id: service.id, name: service.name }, server };
       if (outcomes.includes('answered')) return [{ ...status, isAnswering: true }];
       const explanation = outcomes.length > 0 ? explanationFor(server, published) : undefined;
-      if (!explanation && outcomes.every((outcome) => outcome === 'unknown')) return [];
+      const mayBeProxied = explanation?.kind === 'FirewallRulesMissing' && proxiesMeshPorts(host);
+      if ((!explanation || mayBeProxied) && outcomes.every((outcome) => outcome === 'unknown')) return [];
       const tasks = settledTasks(service, now).filter((task) => published.mode === 'ingress' || task.server === server);
       const kind = outcomes.includes('refused') ? 'PortNotListening' : 'PortFiltered';
       const cause = explanation?.key ?? `${kind} ${service.id} ${published.port}`;
@@ -113,11 +115,15 @@ export const answeredPortsAfter = ({ swarm, answeredPorts = [] }: ProbeRound, re
     .sort();
 };
 
-/** Docker publishes an ingress port even if it is in use on a server, and then diverts that port's clients. Pure. */
-export const detectShadowedPorts = ({ swarm, findings }: ProbeRound): readonly NetworkFault[] =>
-  swarm.services.flatMap(({ id, name, ports = [] }) =>
-    ports.flatMap(({ port, mode }): readonly NetworkFault[] => {
-      const servers = swarm.servers.filter((server) => findings.get(server.id)?.hostListeners?.includes(port));
+/** Before 29.8, Docker publishes an ingress port even if it is in use on a server, and then diverts its clients. Pure. */
+export const detectShadowedPorts = (round: ProbeRound): readonly NetworkFault[] =>
+  round.swarm.services.flatMap((service) =>
+    (service.ports ?? []).flatMap(({ port, mode }): readonly NetworkFault[] => {
+      const { id, name } = service;
+      const servers = round.swarm.servers.filter(
+        (server) =>
+          round.findings.get(server.id)?.hostListeners?.includes(port) && !conflictingPortOf(server, service, round),
+      );
       if (mode !== 'ingress' || servers.length === 0) return [];
       const names = formatList(servers.map((server) => server.name).sort());
       return [

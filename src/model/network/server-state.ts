@@ -1,5 +1,6 @@
 import type { NodeId } from '../ids.ts';
 import type { NetworkFindings, NetworkServer, NetworkService, SwarmNetworks } from '../network.ts';
+import { compareVersions } from '../swarm/engine-bugs.ts';
 import type { DataPlane, HostFirewall, VirtualService } from './data-plane.ts';
 
 /** Time for a new task to propagate to all servers. Measured: all knew of it after 12 s. */
@@ -27,6 +28,22 @@ export const inspectedServers = ({ swarm, findings }: ProbeRound): readonly Insp
     const dataPlane = findings.get(server.id)?.dataPlane;
     return dataPlane ? [{ ...server, dataPlane }] : [];
   });
+
+/** Since 29.8, Docker publishes a port of the routing mesh like a container's: it must be free, and gets a docker-proxy. */
+export const proxiesMeshPorts = ({ engineVersion }: NetworkServer): boolean =>
+  !!engineVersion && compareVersions(engineVersion, '29.8.0') >= 0;
+
+/** The port in use for which Docker has left the whole service out of the server's routing mesh, if there is one. */
+export function conflictingPortOf(
+  server: NetworkServer,
+  service: NetworkService,
+  { swarm, findings }: ProbeRound,
+): number | undefined {
+  const { dataPlane, hostListeners } = findings.get(server.id) ?? {};
+  const { port } = service.ports?.find((each) => each.mode === 'ingress' && hostListeners?.includes(each.port)) ?? {};
+  if (port === undefined || !dataPlane?.hasIpvs || !proxiesMeshPorts(server)) return undefined;
+  return virtualServiceOf(dataPlane, ingressOf(swarm) ?? '', service) ? undefined : port;
+}
 
 /** The tasks that every server should know by now. None while the service is being updated. */
 export const settledTasks = ({ isUpdating, tasks }: NetworkService, now: number): NetworkService['tasks'] =>

@@ -7,6 +7,12 @@ import { readRecording, replay } from '../../support/vm-lab/recordings.ts';
 
 type Replacement = readonly [RegExp, string];
 
+const RECORDINGS = readdirSync(new URL('../../support/vm-lab/recorded', import.meta.url)).map((file) =>
+  file.replace(/\.json$/, ''),
+);
+const NO_REPLY: Replacement = [/reply \S+ 8080 .*/g, ''];
+const HOST_REPLIES: Replacement = [/(reply \S+ 8080) .*/g, '$1 accepted 64'];
+
 /** Diagnoses an edited recording, as if every server ran this version. */
 function diagnose(name: string, engineVersion: string, ...edits: readonly Replacement[]) {
   const recording = readRecording(name);
@@ -15,7 +21,7 @@ function diagnose(name: string, engineVersion: string, ...edits: readonly Replac
   const servers = round.swarm.servers.map((server) => ({ ...server, engineVersion }));
   const { faults, ports } = diagnoseNetwork({ ...round, swarm: { ...round.swarm, servers } });
   const kinds = faults.map(({ kind, isUnverified }) => (isUnverified ? `${kind}?` : kind));
-  return { kinds: [...new Set(kinds)].sort(), ports };
+  return { kinds: [...new Set(kinds)].sort(), faults, ports };
 }
 
 describe('a port of the routing mesh on one server', () => {
@@ -56,14 +62,50 @@ describe('a port of the routing mesh on one server', () => {
   ])('is reported on Docker 29.8 if %s', (_, edit) => expect(kindsWith(edit)).toEqual(['FirewallRulesMissing']));
 });
 
+describe('a port of the routing mesh that another process holds', () => {
+  // `addLBBackend` in Docker 29.8 returns before it creates the rules and the IPVS service.
+  const UNPUBLISHED: Replacement = [/.*--dport 8080.*|state ingress_sbox (FWM| {2}-> 0A|-A INPUT).*/g, ''];
+
+  it.each<[string, readonly Replacement[]]>([
+    ['other load balancers', []],
+    ['no other load balancer', [[/state lb_.*/g, '']]],
+  ])('is named as the cause on Docker 29.8, on a server with %s', (_, edits) => {
+    const { faults } = diagnose('one-server-29.8', '29.8.1', UNPUBLISHED, ...edits);
+    expect(faults).toMatchObject([{ kind: 'MissingBackend', saw: expect.stringContaining('listens on port 8080') }]);
+    expect(faults[0]?.fixes).toEqual([{ description: expect.stringContaining('publish another port') }]);
+  });
+});
+
+describe('a port without rules that the host accepts', () => {
+  it.each([
+    ['28.5.2', 3],
+    ['29.8.1', 0],
+  ])('on Docker %s counts as failed on %i servers, because only docker-proxy forwards it', (version, count) => {
+    const { kinds, faults, ports } = diagnose('healthy', version, [/.*DOCKER-INGRESS.*/g, ''], HOST_REPLIES);
+    expect(kinds).toEqual(['FirewallRulesMissing']);
+    expect(ports.filter(({ isAnswering }) => !isAnswering)).toHaveLength(count);
+    expect(faults.filter(({ effect }) => effect.includes('hang'))).toHaveLength(count);
+  });
+});
+
+describe.each([
+  ['healthy', []],
+  ['forwarding', ['ForwardingDisabled', 'PortFiltered']],
+  ['backends', ['BackendsIncomplete', 'LeftoverEntry', 'StaleBackend']],
+  ['flushed', ['FirewallFlushesRules', 'FirewallRulesMissing', 'TrafficUnencrypted']],
+  ['no-ipvs', ['IpvsUnavailable']],
+])('the recordings of the case %s', (prefix, kinds) => {
+  it.each(RECORDINGS.filter((name) => name.startsWith(prefix)))('have the planted faults: %s', (name) => {
+    const { faults } = diagnoseNetwork(replay(readRecording(name)));
+    expect([...new Set(faults.map(({ kind }) => kind))].sort()).toEqual(kinds);
+  });
+});
+
 describe('an engine that is newer than every recording', () => {
   const NEWER = '99.0.0';
-  const NO_REPLY: Replacement = [/reply \S+ 8080 .*/g, ''];
-  const HOST_REPLIES: Replacement = [/(reply \S+ 8080) .*/g, '$1 accepted 64'];
 
   it('starts right after the newest one', () => {
-    const [newest = ''] = readdirSync(new URL('../../support/vm-lab/recorded', import.meta.url))
-      .flatMap((file) => readRecording(file.replace(/\.json$/, '')).servers)
+    const [newest = ''] = RECORDINGS.flatMap((name) => readRecording(name).servers)
       .flatMap(({ versions }) => /^[\d.]+/.exec(versions)?.[0] ?? [])
       .sort((a, b) => compareVersions(b, a));
     const next = newest.replace(/\d+$/, (patch) => `${Number(patch) + 1}`);

@@ -166,17 +166,22 @@ describe('the network check script', () => {
     expect(ask(files).hostListeners).toBeUndefined();
   });
 
-  it("counts the sockets of docker-proxy as Docker's", () => {
+  it("counts the sockets of docker-proxy as Docker's, unless it serves a container", () => {
+    const proxyFor = (address: string) => `docker-proxy\0-container-ip\0${address}\0-container-port\0`;
     const files = {
       '../var/run/docker.pid': '7',
       '../proc/7/task/7/children': '',
       '../proc/7/task/8/children': '20 21 ',
+      '../proc/20/cmdline': proxyFor('172.18.0.25'),
+      '../proc/21/cmdline': proxyFor('172.18.0.2'),
       '../proc/net/tcp': ['sl', ...[7, 20, 21, 22].map((n) => `0: 00000000:00${n} 0:0 0A 0:0 0:0 0 0 0 ${n} 1`)].join(
         '\n',
       ),
     };
     const ls = 'shift; for each; do echo "9 -> socket:[$(basename "$(dirname "$each")")]"; done';
-    expect(ask(files, QUESTION, { ...SERVER, ls }).hostListeners).toEqual([0x22]);
+    const listenersWith = (ip: string) => ask(files, QUESTION, { ...SERVER, ls, ip }).hostListeners;
+    expect(listenersWith("echo '6: eth1    inet 172.18.0.25/16 scope global eth1'")).toEqual([0x21, 0x22]);
+    expect(listenersWith('false'), "without the mesh's address").toEqual([0x22]);
   });
 
   it("reads the rules that limit the swarm's ports, which must cover IPv6 if the server has it", () => {

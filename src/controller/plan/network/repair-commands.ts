@@ -19,6 +19,8 @@ const isBackendFault = ({ kind }: TrackedFault): boolean => kind === 'StaleBacke
  */
 export function isRepairable(fault: TrackedFault, { infrastructure, swarm }: LiveSituation): boolean {
   if (!fault.repair || fault.isUnheard) return false;
+  // If skep misreads the tables, the repair would remove a healthy backend, or add one to another service.
+  if (fault.isUnverified && isBackendFault(fault)) return false;
   if (fault.kind !== 'ForwardingDisabled' && infrastructure.network?.faults.some(isPathFault)) return false;
   return !swarm.members.some((member) => fault.servers.includes(member.id) && holdLabelOf(member) !== null);
 }

@@ -74,7 +74,8 @@ conntrack_or_exit() {
  * a file that it keeps open. Prints `data` alone if the node has no separate address, and nothing if the file cannot be read.
  *
  * Also prints the port, in hexadecimal, of each listening socket that is neither Docker's nor bound to loopback. Since
- * Docker 29.8, dockerd hands the sockets of the routing mesh to its children, the docker-proxy processes. The
+ * Docker 29.8, dockerd hands the sockets of the routing mesh to its children, the docker-proxy processes. One that
+ * forwards to an address outside `ingress_sbox` belongs to a container, and is printed too. The
  * kernel lists listening sockets first, so the connections are not read.
  */
 const ENGINE_FILES = String.raw`
@@ -82,7 +83,15 @@ engine_files() {
   read -r pid 2>/dev/null </var/run/docker.pid
   set --
   children=$(cat "/proc/$pid/task/"*/children 2>/dev/null)
-  for each in $pid $children; do set -- "$@" "/proc/$each/fd"; done
+  mesh=$([ -z "$children" ] || inside ingress_sbox ip -o addr show 2>/dev/null)
+  for each in $pid $children; do
+    # read drops the NUL bytes between the arguments.
+    line=
+    read -r line 2>/dev/null <"/proc/$each/cmdline"
+    target=${'$'}{line#*-container-ip}
+    case $mesh in '' | *" ${'$'}{target%%-*}/"*) ;; *) [ "$target" = "$line" ] || continue ;; esac
+    set -- "$@" "/proc/$each/fd"
+  done
   files=$([ $# = 0 ] || ls -l "$@" 2>/dev/null)
   swarm=$(echo "$files" | sed -n 's|.* -> \(.*\)/worker/tasks.db$|\1|p' | head -n 1)
   [ -n "$swarm" ] || swarm=/var/lib/docker/swarm

@@ -56,3 +56,14 @@ describe('the list of outages', () => {
     ]);
   });
 });
+
+describe('a backend fault on an engine whose tables skep may misread', () => {
+  it.each(['StaleBackend', 'MissingBackend'] as const)('is repaired only once a request has failed: %s', (kind) => {
+    const stepsFor = (changes: Partial<TrackedFault>) =>
+      planWith(threeServers({ care: { network: 'Mend' } }), {
+        faults: [aFault(kind, [W1], { repair: ['true'], since: START - 120_000, ...changes })],
+      }).batch.map((step) => step.kind);
+    expect(stepsFor({})).toContain('repair-network');
+    expect(stepsFor({ isUnverified: true })).not.toContain('repair-network');
+  });
+});

@@ -102,8 +102,8 @@ describe('an unverified fault', () => {
 
 describe('a rollout that skep 0.10 stopped because it misread the rules of Docker 29.8', () => {
   const stored = { asked: [], faults: [aFault('FirewallRulesMissing', [W1])] };
-  const halfway = () =>
-    inRollout(withMachine(threeServers(), W2, { stale: { what: 'its engine is 28', hindrance: null } }));
+  const halfway = (spec = {}) =>
+    inRollout(withMachine(threeServers(spec), W2, { stale: { what: 'its engine is 28', hindrance: null } }));
   const labels = { ...ADMITTED('web'), 'skep.intent': 'replace:1' };
 
   /** The faults after the first probe of a new controller, in which the upgraded server replays the recording. */
@@ -132,6 +132,14 @@ describe('a rollout that skep 0.10 stopped because it misread the rules of Docke
     const network = await probeAgain();
     expect(changes(drained, network)).toEqual([`${W1} active`]);
     expect(changes(halfway(), network)).toEqual([`${W2} drain`]);
+  });
+
+  it('returns its drained server outside the maintenance window, but drains no other', async () => {
+    const closed = halfway({ maintenance: { windows: [{ start: '0 0 29 2 *', duration: '1m' }] } });
+    const network = await probeAgain();
+    expect(changes(withMember(closed, W1, { availability: 'drain', labels }), network)).toEqual([`${W1} active`]);
+    expect(changes(closed, network)).toEqual([]);
+    expect(planWith(closed, network).holds).toMatchObject([{ reason: 'OutsideWindow' }]);
   });
 
   it.each(['abort', 'pause'])('does not continue after skep %s', async (kind) => {
