@@ -3,6 +3,7 @@
 # firewalls and real reboots. The guests run Debian 13 with systemd, sshd and Docker 26.1, under KVM, or else QEMU's software emulation.
 #
 # Usage: vm-lab.sh up [N]             Start vm1 to vmN (default 3, at most 9) at 10.77.0.11 and up, and wait until they have booted
+#        vm-lab.sh docker VERSION     Replace each guest's Docker and its data with 28, 29 or none, and offer both as docker-ce
 #        vm-lab.sh swarm              Create a swarm with sample services: see vm-lab-swarm.sh
 #        vm-lab.sh down               Stop the guests, and delete their disks and their network
 #        vm-lab.sh exec COMMAND...    Run a command on the guests' network, with an `ssh` on the PATH that logs in as root:
@@ -13,6 +14,7 @@
 #        vm-lab.sh off|on vmN         Cut the power; power on and wait for the boot
 #        vm-lab.sh freeze|thaw vmN    Pause or resume the guest's CPU
 #        vm-lab.sh save|restore NAME  Snapshot all disks, or restore a snapshot. Both power-cycle the guests
+#        vm-lab.sh dir vmN            Print the guest's directory, which `down` deletes
 #        vm-lab.sh accelerator        Print kvm, or tcg for software emulation
 #        vm-lab.sh image              Only build the disk image and unpack the emulator
 #
@@ -195,6 +197,8 @@ create_network() {
     for n in {1..9}; do printf 'Host vm%s\n  HostName %s\n' "$n" "$subnet.1$n"; done
     printf '%s\n' 'Host *' '  User root' "  IdentityFile $image/key" '  IdentitiesOnly yes' "  UserKnownHostsFile $dir/known_hosts" \
       '  StrictHostKeyChecking accept-new' '  KexAlgorithms curve25519-sha256' '  LogLevel ERROR'
+    # Ends a session whose guest has rebooted without closing it.
+    printf '%s\n' '  ServerAliveInterval 30' '  ServerAliveCountMax 20'
   } >"$dir/ssh_config"
   printf '#!/bin/sh\nexec %s -F %s "$@"\n' "$(PATH=/usr/bin:/bin command -v ssh)" "$dir/ssh_config" >"$dir/bin/ssh"
   chmod 755 "$dir/bin/ssh"
@@ -263,6 +267,37 @@ install_packages() (
   tar -c ./*.deb | guest_ssh "$name" 'debs=$(mktemp -d) && tar -x -C "$debs" && DEBIAN_FRONTEND=noninteractive dpkg -i "$debs"/*.deb && rm -r "$debs"'
 )
 
+serve_packages() {
+  local packages
+  ! pid_of packages >/dev/null || return 0
+  packages=$("$(dirname "${BASH_SOURCE[0]}")/vm-packages.sh")
+  mkdir -p "$dir/packages"
+  # The realm is unused. It lets pid_of recognize the process.
+  nohup ip netns exec "$lab" busybox httpd -f -p "$subnet.1:8000" -h "$packages" -r "$dir/packages/pid" &>"$dir/packages/log" </dev/null &
+  echo $! >"$dir/packages/pid"
+}
+
+replace_docker() { # NAME VERSION
+  guest_ssh "$1" sh -es "$2" "http://$subnet.1:8000/" <<'SCRIPT'
+{
+  export DEBIAN_FRONTEND=noninteractive
+  systemctl stop docker.socket docker containerd
+  dpkg --purge docker.io docker-cli containerd runc
+  rm -rf /var/lib/docker /var/lib/containerd /etc/docker /run/docker.sock
+  systemctl daemon-reload
+  nft flush ruleset
+  ip link delete docker0 || true
+  # Docker drops forwarded packets by default only if it has to enable forwarding itself.
+  sysctl -w net.ipv4.ip_forward=0
+  echo "deb [trusted=yes] $2 ./" >/etc/apt/sources.list
+  [ "$1" != none ] || exit 0
+  apt-get -qq update
+  apt-get -qq -y install "docker-ce=5:$1.*" "docker-ce-cli=5:$1.*"
+  systemctl enable --now docker
+} </dev/null >&2
+SCRIPT
+}
+
 command=${1-}
 shift || true
 mapfile -t guests < <(list_guests)
@@ -280,9 +315,21 @@ case $command in
     done
     wait_for_boot "${guests[@]}"
     ;;
+  dir) require_guest "${1-}"; echo "$dir/$1" ;;
+  docker)
+    [[ ${1-} =~ ^(28|29|none)$ ]] || usage
+    require_guest vm1
+    serve_packages
+    jobs=()
+    for name in "${guests[@]}"; do
+      replace_docker "$name" "$1" &
+      jobs+=($!)
+    done
+    for job in "${jobs[@]}"; do wait "$job"; done
+    ;;
   swarm) require_guest vm1; PATH=$dir/bin:$PATH in_lab "$(dirname "${BASH_SOURCE[0]}")/vm-lab-swarm.sh" "${guests[@]}" ;;
   down)
-    for name in "${guests[@]}"; do power_off "$name"; rm -rf "${dir:?}/${name:?}"; done
+    for name in "${guests[@]}" packages; do power_off "$name"; rm -rf "${dir:?}/${name:?}"; done
     ip netns del "$lab" 2>/dev/null || true
     rm -rf "${dir:?}"/{bin,ssh_config,known_hosts}
     rmdir "$dir" 2>/dev/null || true

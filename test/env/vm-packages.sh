@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
-# Prints an apt repository with the Docker of host-packages-29.sh for a virtual machine. Builds it on first use. Its systemd
-# units are those of moby and containerd, whose limits differ from Debian's.
+# Prints an apt repository with the Dockers of host-packages and host-packages-29.sh for virtual machines. Builds it on first use.
+# Its systemd units are those of moby and containerd, whose limits differ from Debian's.
 #
 #   SKEP_TEST_CACHE   Default: ~/.cache/skep-test
 set -euo pipefail
@@ -8,7 +8,8 @@ shopt -s inherit_errexit
 
 here=$(cd "$(dirname "${BASH_SOURCE[0]}")" && pwd)
 packages=$("$here/host-packages-29.sh")
-root=$packages-vm
+older=$("$here/host-packages")
+root=$packages-vm-2 # Increment when the contents change.
 
 source_of() { # MODULE: prints the directory of the version that dockerd was built with
   local version
@@ -16,10 +17,11 @@ source_of() { # MODULE: prints the directory of the version that dockerd was bui
   "$here/go.sh" mod download -json "$1@$version" | sed -n 's/.*"Dir": "\(.*\)",$/\1/p'
 }
 
-repack() { # PACKAGE UNIT…: replaces the package's units
-  local name=$1 units=$work/$1/usr/lib/systemd/system
+repack() { # DEB UNIT…: replaces the package's units
+  local name=${1##*/}
+  local units=$work/$name/usr/lib/systemd/system
+  dpkg-deb --raw-extract "$1" "$work/$name"
   shift
-  dpkg-deb --raw-extract "$packages/$name"_*.deb "$work/$name"
   rm -r "${work:?}/$name/lib"
   install -D -m 644 -t "$units" "$@"
   sed -i 's|=/usr/bin/dockerd|=/usr/sbin/dockerd|; s|=/usr/local/bin/containerd|=/usr/bin/containerd|' "$units"/*
@@ -34,9 +36,11 @@ if [ ! -d "$root" ]; then
   mkdir -m 755 "$work/repository"
   moby=$(source_of github.com/moby/moby/v2)
   containerd=$(source_of github.com/containerd/containerd/v2)
-  ln "$packages"/docker-ce-cli_*.deb "$work/repository"
-  repack docker-ce "$moby"/contrib/init/systemd/docker.{service,socket}
-  repack containerd.io "$containerd/containerd.service"
+  for each in "$older" "$packages"; do
+    ln "$each"/docker-ce-cli_*.deb "$work/repository"
+    repack "$each"/docker-ce_*.deb "$moby"/contrib/init/systemd/docker.{service,socket}
+  done
+  repack "$packages"/containerd.io_*.deb "$containerd/containerd.service"
   (cd "$work/repository" && dpkg-scanpackages --multiversion . >Packages 2>/dev/null)
   mv "$work/repository" "$root"
 fi

@@ -8,11 +8,12 @@ import { DATA_PLANE_PROBE } from '../../src/providers/swarm/network/data-plane-s
 import { eventually } from '../support/engine/docker-oracle.ts';
 import { createWorkspace, type Workspace } from '../support/real-cluster/controller-process.ts';
 import { runAdvice } from '../support/run-advice.ts';
-import { record } from '../support/vm-lab/recordings.ts';
+import { recordIfAsked } from '../support/vm-lab/recordings.ts';
 import {
   addressOf,
   GUESTS,
   type Guest,
+  LAB_DOCKER,
   on,
   openLab,
   PORT_RULE,
@@ -26,6 +27,7 @@ import {
 /**
  * Plants faults in real kernels, and fixes each with the command that skep prints. Attaches to a running lab, so `-t`
  * runs a single case in minutes. SKEP_TEST_RECORD=1 also replaces the recordings in test/support/vm-lab/recorded.
+ * VM_DOCKER=29 runs the cases that read Docker's rules and tables on that version.
  */
 
 const TIMEOUT_MS = 120_000;
@@ -36,7 +38,7 @@ let closeLab: () => Promise<void>;
 let controller: ReturnType<typeof startSkepInLab> | undefined;
 
 const log = (text: string) => process.stdout.write(`${new Date().toISOString().slice(11, 19)} ${text}\n`);
-const recordIfAsked = async (name: string) => process.env.SKEP_TEST_RECORD === '1' && record(name);
+const record = (name: string) => recordIfAsked(LAB_DOCKER ? `${name}-${LAB_DOCKER}` : name);
 
 /** All faults and network notices, as `kind nodes`. */
 const alarmsOf = ({ unreached = [], notices = [] }: ClusterStatus): readonly string[] =>
@@ -124,7 +126,7 @@ beforeAll(async () => {
   expect(adopted).toMatchObject({ code: 0 });
   controller = startSkepInLab(workspace, 'run');
   await untilHealthy();
-}, 1_800_000);
+}, 3_600_000);
 
 afterAll(async () => {
   if (controller) {
@@ -150,7 +152,7 @@ describe('skep on real kernels', () => {
     const [acceptedAfter, segmentsAfter = 0] = (await counters()).split(' ').map(Number);
     expect(segmentsAfter).toBeGreaterThan(segments ?? 0);
     expect(acceptedAfter).toBe(accepted);
-    await recordIfAsked('healthy');
+    await record('healthy');
   });
 
   it('names disabled forwarding, and a port that DOCKER-USER blocks', async () => {
@@ -159,7 +161,7 @@ describe('skep on real kernels', () => {
     const { status, advice } = await reported('PortLost vm1', 'ForwardingDisabled vm2', 'ForwardingDisabled vm3');
     expect(status.endpoints).toContain('8080 (web) not answering on 10.77.0.11, 10.77.0.12, 10.77.0.13');
     expect(await Promise.all(GUESTS.map((guest) => responds(guest)))).toEqual([false, false, false]);
-    await recordIfAsked('forwarding');
+    await record('forwarding');
     await runAdvice(advice, ON_SERVER.enableForwarding(), on('vm2'));
     await runAdvice(advice, ON_SERVER.enableForwarding('ingress_sbox'), on('vm3'));
 
@@ -192,7 +194,7 @@ describe('skep on real kernels', () => {
       reported('StaleBackend vm2', 'BackendsIncomplete vm3', 'LeftoverEntry vm1'),
     ]);
     expect(code).toBe(1);
-    await recordIfAsked('backends');
+    await record('backends');
     await runAdvice(output, ON_SERVER.removeBackend('ingress_sbox', stale.mark, '10.0.0.250'), on('vm2'));
     await runAdvice(output, ON_SERVER.addBackend('ingress_sbox', missing.mark, missing.backend), on('vm3'));
     await runAdvice(output, ON_SERVER.removeEntry(namespace, '10.0.0.251'), on('vm1'));
@@ -204,7 +206,7 @@ describe('skep on real kernels', () => {
     const undo = `mv /etc/nftables.conf.lab /etc/nftables.conf
       mkdir -p /etc/systemd/system/nftables.service.d; printf '[Service]\\nExecStop=\\n' >/etc/systemd/system/nftables.service.d/keep-rules.conf
       systemctl daemon-reload; systemctl stop nftables; rm -r /etc/systemd/system/nftables.service.d; systemctl daemon-reload
-      iptables -t nat -S DOCKER-INGRESS || systemctl restart docker`;
+      iptables -t nat -S | grep -q 'dport 8080 ' || systemctl restart docker`;
     await Promise.all(
       flushed.map((guest) =>
         plant(guest, 'cp /etc/nftables.conf /etc/nftables.conf.lab; systemctl restart nftables', undo),
@@ -220,8 +222,8 @@ describe('skep on real kernels', () => {
     log(`cleartext reported after ${Math.round((Date.now() - started) / 1_000)} s`);
     const kinds = ['TrafficUnencrypted', 'FirewallRulesMissing', 'FirewallFlushesRules'];
     const { advice } = await reported(...flushed.flatMap((guest) => kinds.map((kind) => `${kind} ${guest}`)));
-    expect(await responds('vm2')).toBe(false);
-    await recordIfAsked('flushed');
+    await record('flushed');
+    expect.soft(await responds('vm2'), 'only docker-proxy forwards without rules').toBe(LAB_DOCKER === '29');
     await Promise.all(
       flushed.map(async (guest) => {
         await runAdvice(advice, ON_SERVER.flushOwnTablesOnly('/etc/nftables.conf', ['inet filter']), on(guest));
@@ -236,7 +238,7 @@ describe('skep on real kernels', () => {
     }
   });
 
-  it('names dropped ESP packets', async () => {
+  it.skipIf(LAB_DOCKER)('names dropped ESP packets', async () => {
     const peers = [addressOf('vm1'), addressOf('vm3')];
     await plant(
       'vm2',
@@ -252,7 +254,7 @@ describe('skep on real kernels', () => {
     await untilHealthy();
   });
 
-  it('names an MTU mismatch', async () => {
+  it.skipIf(LAB_DOCKER)('names an MTU mismatch', async () => {
     const setMtu = (bytes: number) => vmLab(['exec', 'ip', 'link', 'set', 'tap2', 'mtu', `${bytes}`]);
     onTestFinished(async () => void (await setMtu(1500)));
     await setMtu(1400);
@@ -272,7 +274,7 @@ describe('skep on real kernels', () => {
     await on('vm2')('systemctl reboot').catch(() => {});
     const { advice } = await reported('IpvsUnavailable vm2');
     expect(await responds('vm2')).toBe(false);
-    await recordIfAsked('no-ipvs');
+    await record('no-ipvs');
     const canLoadIpvs = async () =>
       (await on('vm2')(`has() { false; }${DATA_PLANE_PROBE}host_state`)).includes('ipvs-loadable');
     expect(await canLoadIpvs()).toBe(false);

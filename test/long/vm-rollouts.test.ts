@@ -1,18 +1,22 @@
 import { afterAll, beforeAll, describe, expect, it, onTestFinished, type TestContext } from 'vitest';
 import { ON_SERVER } from '../../src/model/commands.ts';
 import type { ClusterStatus } from '../../src/model/status/status.ts';
+import { DEFAULT_DOCKER_VERSION } from '../../src/model/swarm/engine-releases.ts';
 import { runAdvice } from '../support/run-advice.ts';
 import type { LoadResult } from '../support/vm-lab/load.ts';
 import { type ManagedLab, manageLab } from '../support/vm-lab/managed-lab.ts';
-import { bootIdOf, engineOf, SETTLE_SECONDS, underLoad } from '../support/vm-lab/rollouts.ts';
-import { GUESTS, on, openLab, responds } from '../support/vm-lab/vm-lab.ts';
+import { recordIfAsked } from '../support/vm-lab/recordings.ts';
+import { bootIdOf, SETTLE_SECONDS, underLoad } from '../support/vm-lab/rollouts.ts';
+import { dockerVersionOn, GUESTS, LAB_DOCKER, on, openLab, responds } from '../support/vm-lab/vm-lab.ts';
 
 /**
  * Reboots and upgrades real kernels under load. Attaches to a running lab, so `-t` runs a single case. The upgrade
  * leaves Docker 28 on the guests. `npm run bench -- vm-runbook` does the same work by hand.
+ * VM_DOCKER=28 runs only the upgrade, from that version to the default one.
  */
 
 const STEP_TIMEOUT_MS = 600_000;
+const [FROM, TO] = LAB_DOCKER ? [LAB_DOCKER, DEFAULT_DOCKER_VERSION] : ['26', '28.5.2'];
 
 let closeLab: () => Promise<void>;
 
@@ -34,11 +38,11 @@ async function startSkep(): Promise<ManagedLab> {
 
 beforeAll(async () => {
   closeLab = await openLab();
-}, 1_800_000);
+}, 3_600_000);
 
 afterAll(() => closeLab?.());
 
-describe('a rolling reboot', { timeout: 3_600_000 }, () => {
+describe.skipIf(LAB_DOCKER)('a rolling reboot', { timeout: 3_600_000 }, () => {
   it('stops at a kernel without IPVS, continues after the printed fix, and fails no request through HAProxy', async (context) => {
     const lab = await startSkep();
     const file = '/etc/modprobe.d/no-ipvs.conf';
@@ -72,15 +76,22 @@ describe('a rolling reboot', { timeout: 3_600_000 }, () => {
   });
 });
 
-describe('a Docker upgrade from 26 to 28', { timeout: 3_600_000 }, () => {
+describe(`a Docker upgrade from ${FROM} to ${TO}`, { timeout: 3_600_000 }, () => {
   it('upgrades every node, and fails no request through HAProxy', async (context) => {
-    expect(await engineOf('vm1')).toMatch(/^26\./);
+    expect((await dockerVersionOn('vm1')).split('.')[0]).toBe(FROM);
     const lab = await startSkep();
     const { balancer } = await underLoad('upgrade by skep', async () => {
-      await lab.set('engine', { version: '28.5.2' });
-      const isUpgraded = (status: ClusterStatus) => status.nodes.every(({ engine }) => engine?.startsWith('28.'));
+      await lab.set('engine', { version: TO });
+      const isUpgraded = (status: ClusterStatus) => status.nodes.every(({ engine }) => engine?.startsWith(TO));
       await lab.until('upgraded', (status) => isReady(status) && isUpgraded(status), 2_400_000);
     });
+    const { notices = [] } = await lab.until(
+      'the published port answers on every node',
+      (status) =>
+        isReady(status) && status.ports?.find(({ port }) => port === 8080)?.answering.length === GUESTS.length,
+    );
+    if (LAB_DOCKER) await recordIfAsked('healthy-upgraded');
+    expect(notices.map(({ kind }) => kind)).not.toContain('PortShadowed');
     expectNoFailure(balancer, context);
   });
 });

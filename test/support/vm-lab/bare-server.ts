@@ -1,6 +1,6 @@
 import { execFile } from 'node:child_process';
 import { once } from 'node:events';
-import { mkdirSync, mkdtempSync, readFileSync, writeFileSync } from 'node:fs';
+import { appendFileSync, mkdirSync, mkdtempSync, readFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { createInterface } from 'node:readline';
@@ -11,7 +11,7 @@ import { startEngine } from '../engine/real-engine.ts';
 import type { startAcmeLab } from '../real-cluster/acme-lab.ts';
 import { removeFolder } from '../remove-folder.ts';
 import { log } from './load.ts';
-import { addressOf, on, startInLab, vmLab } from './vm-lab.ts';
+import { addressOf, isLabRunning, KEEPS_LAB, on, startInLab, stopLabUnlessKept, vmLab } from './vm-lab.ts';
 
 const pathOf = (relative: string): string => fileURLToPath(new URL(relative, import.meta.url));
 
@@ -20,15 +20,16 @@ export const DOMAIN = 'shop.test';
 /** Both are reserved for documentation, and exist only on the lab's network. */
 export const PUBLIC_ADDRESS = { ipv4: '203.0.113.11', ipv6: '2001:db8:77::11' } as const;
 
-const MAKE_BARE = `set -e
-systemctl stop docker.socket docker containerd
-dpkg --purge docker.io docker-cli containerd runc >/dev/null
-rm -rf /var/lib/docker /var/lib/containerd /etc/docker /run/docker.sock
-nft flush ruleset
-echo 'deb [trusted=yes] http://${GATEWAY}:8000/ ./' >/etc/apt/sources.list
-printf 'Address=%s\\n' ${PUBLIC_ADDRESS.ipv4}/32 ${PUBLIC_ADDRESS.ipv6}/64 >>/etc/systemd/network/vm1.network
-systemctl daemon-reload
-networkctl reload`;
+async function createGuest(): Promise<void> {
+  await vmLab(['up', '1']);
+  await vmLab(['exec', 'sysctl', '-w', 'net.ipv6.conf.br0.disable_ipv6=0']);
+  await vmLab(['exec', 'ip', 'address', 'add', '2001:db8:77::1/64', 'dev', 'br0', 'nodad']);
+  await vmLab(['exec', 'ip', 'route', 'add', PUBLIC_ADDRESS.ipv4, 'dev', 'br0']);
+  await vmLab(['docker', 'none']);
+  await on('vm1')(`set -e
+    printf 'Address=%s\\n' ${PUBLIC_ADDRESS.ipv4}/32 ${PUBLIC_ADDRESS.ipv6}/64 >>/etc/systemd/network/vm1.network
+    networkctl reload`);
+}
 
 type Authority = Pick<Awaited<ReturnType<typeof startAcmeLab>>, 'acme' | 'roots' | 'proxyTar' | 'controllerEnv'>;
 type Defer = (cleanUp: () => unknown) => void;
@@ -47,36 +48,27 @@ async function startAuthority(defer: Defer): Promise<Authority> {
 
 /**
  * Starts vm1 without Docker, with a package repository and a certificate authority in place of the internet. The laptop has an
- * empty project, a release of skep and a builder.
+ * empty project, a release of skep and a builder. With VM_KEEP=1, continues with the guest and the project of an earlier run.
  * @param defer receives what must be undone, in reverse order, also if this rejects
  */
 export async function startBareServer(defer: Defer) {
-  const isRunning = await vmLab(['exec', 'true']).then(
-    () => true,
-    () => false,
-  );
-  if (isRunning) throw new Error('this test needs a new guest: run test/env/vm-lab.sh down');
+  const isResumed = await isLabRunning();
+  if (isResumed && !KEEPS_LAB) throw new Error('this test needs a new guest: run test/env/vm-lab.sh down');
   const work = mkdtempSync(join(tmpdir(), 'skep-laptop-'));
   defer(() => removeFolder(work));
-  const [project, roots] = [join(work, 'shop'), join(work, 'roots.pem')];
-  mkdirSync(project);
   await promisify(execFile)(process.execPath, [pathOf('../../env/stage-release.mjs'), work]);
-  const packages = await buildOnce('vm-packages.sh');
   const builder = await startEngine('vm-readme', ['--version', '28.5', '--containerd-store']);
   defer(builder.down);
 
-  defer(() => vmLab(['down']));
-  await vmLab(['up', '1']);
-  await vmLab(['exec', 'sysctl', '-w', 'net.ipv6.conf.br0.disable_ipv6=0']);
-  await vmLab(['exec', 'ip', 'address', 'add', '2001:db8:77::1/64', 'dev', 'br0', 'nodad']);
-  await vmLab(['exec', 'ip', 'route', 'add', PUBLIC_ADDRESS.ipv4, 'dev', 'br0']);
-  const repository = startInLab('busybox', 'httpd', '-f', '-p', `${GATEWAY}:8000`, '-h', packages);
-  defer(() => repository.kill());
+  defer(stopLabUnlessKept);
+  if (!isResumed) await createGuest();
+  const home = await vmLab(['dir', 'vm1']);
+  const [project, roots] = [join(home, 'shop'), join(home, 'roots.pem')];
+  mkdirSync(project, { recursive: true });
   const { acme, proxyTar, controllerEnv, ...authority } = await startAuthority(defer);
-  writeFileSync(roots, authority.roots.join('\n'));
+  appendFileSync(roots, authority.roots.join('\n'));
   const certificate = readFileSync(controllerEnv.NODE_EXTRA_CA_CERTS);
   await vmLab(['ssh', 'vm1', 'cat >>/etc/ssl/certs/ca-certificates.crt'], certificate);
-  await on('vm1')(MAKE_BARE);
 
   const programs = `${work}/skep:${await buildOnce('docker-29.sh')}`;
   const env = {
@@ -116,6 +108,13 @@ export async function startBareServer(defer: Defer) {
     acme,
     proxyTar,
     attempt,
+    /** Imports an image on the laptop, and loads it on the server, where compressing it would take minutes. */
+    async sendImage(tar: string, name: string, changes: readonly string[]): Promise<void> {
+      const archive = join(work, 'image.tar');
+      await builder.docker('import', ...changes.flatMap((change) => ['--change', change]), tar, name);
+      await builder.docker('save', '--output', archive, name);
+      await vmLab(['ssh', 'vm1', 'docker', 'load'], readFileSync(archive));
+    },
     /** Like `attempt`, but returns the output, and rejects if the command fails. */
     async type(line: string): Promise<string> {
       const { code, text } = await attempt(line);

@@ -37,8 +37,9 @@ export function replay(
   return { now, swarm, findings: new Map(findings) };
 }
 
-/** Probes the lab, and replaces the recording. */
-export async function record(name: string): Promise<void> {
+/** With SKEP_TEST_RECORD=1, probes the lab, and replaces the recording. */
+export async function recordIfAsked(name: string): Promise<void> {
+  if (process.env.SKEP_TEST_RECORD !== '1') return;
   const get = async (path: string) =>
     JSON.parse(await on('vm1')(`curl -gsS --unix-socket /var/run/docker.sock 'http://docker/${path}'`));
   const swarm = viewNetworks(

@@ -64,19 +64,37 @@ export const responds = (
     () => false,
   );
 
+/** The series that replaces the guests' Docker 26 in a new lab: `28` or `29`. */
+export const LAB_DOCKER = process.env.VM_DOCKER;
+/** The guests outlive the test, for inspection and for a rerun of single cases. */
+export const KEEPS_LAB = process.env.VM_KEEP === '1';
+
+export const isLabRunning = (): Promise<boolean> =>
+  vmLab(['exec', 'true']).then(
+    () => true,
+    () => false,
+  );
+
+export async function stopLabUnlessKept(): Promise<void> {
+  if (!KEEPS_LAB) await vmLab(['down']);
+}
+
+export const dockerVersionOn = (guest: Guest) => on(guest)("docker version --format '{{.Server.Version}}'");
+
 /**
  * Attaches to a running lab, or starts one with the sample swarm.
  * @returns a function that stops the lab if this call started it
  */
 export async function openLab(): Promise<() => Promise<void>> {
-  const isRunning = await vmLab(['exec', 'true']).then(
-    () => true,
-    () => false,
-  );
-  if (isRunning) return async () => {};
+  if (await isLabRunning()) {
+    if (LAB_DOCKER && !(await dockerVersionOn('vm1')).startsWith(`${LAB_DOCKER}.`))
+      throw new Error(`the running lab does not have Docker ${LAB_DOCKER}: run test/env/vm-lab.sh down`);
+    return async () => {};
+  }
   await vmLab(['up', `${GUESTS.length}`]);
+  if (LAB_DOCKER) await vmLab(['docker', LAB_DOCKER]);
   await vmLab(['swarm']);
-  return async () => void (await vmLab(['down']));
+  return stopLabUnlessKept;
 }
 
 /** Starts a process on the lab's network. */
