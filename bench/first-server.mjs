@@ -67,7 +67,7 @@ async function measureIdle() {
   for (const [i, title] of Object.keys(PROCESSES).entries()) {
     const percent = (100 * (after[i].ticks - before[i].ticks)) / TICKS_PER_SECOND / seconds;
     console.log(
-      `${title}, idle for ${minutes} min: ${percent.toFixed(2)}% of a core, ${after[i].megabytes} MB resident`,
+      `${title}, idle for ${minutes} min: ${percent.toFixed(2)}% of a core, ${after[i].megabytes} MB resident, ${after[i].proportional} MB PSS`,
     );
   }
 }
@@ -77,5 +77,9 @@ async function usage(selection) {
   const script = `for pid in $(pgrep ${selection}); do sed "s/.*) //" /proc/$pid/stat; done; true`;
   const rows = (await hosts.on('s1', 'sh', '-c', script)).split('\n').map((line) => line.split(' ').map(Number));
   const sum = (...fields) => rows.flatMap((row) => fields.map((field) => row[field - 3])).reduce((a, b) => a + b, 0);
-  return { ticks: sum(14, 15, 16, 17), megabytes: Math.round(sum(24) / 256) };
+  // The proportional set size counts a page once, however many processes share it.
+  const rollups = `for pid in $(pgrep ${selection}); do grep ^Pss: /proc/$pid/smaps_rollup; done; true`;
+  const kilobytes = (await hosts.on('s1', 'sh', '-c', rollups)).match(/\d+(?= kB)/g) ?? [];
+  const proportional = Math.round(kilobytes.reduce((total, each) => total + Number(each), 0) / 1_024);
+  return { ticks: sum(14, 15, 16, 17), megabytes: Math.round(sum(24) / 256), proportional };
 }
