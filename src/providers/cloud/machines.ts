@@ -55,6 +55,12 @@ export interface CloudMachinesOptions {
 }
 
 const FIELD = 'spec.cloud';
+/**
+ * A cloud may accept a start and leave the machine off, as during the outage of a zone. Each finished request triggers a
+ * reconciliation, so a recovery would repeat it without a pause.
+ */
+const START_LIMIT = { count: 3, withinMs: 10_000 };
+
 interface MachineInListing extends TrackedMachine {
   /** Machines absent from the listing that contains this one. */
   readonly missing: readonly MachineId[];
@@ -73,6 +79,7 @@ export function createMachines(options: CloudMachinesOptions): Machines {
    * request.
    */
   const failedLate = new Map<string, Result<void, Problem>>();
+  let recentStarts: readonly { readonly id: string; readonly at: number }[] = [];
 
   async function runOperation(
     ref: ClusterRef,
@@ -212,6 +219,10 @@ export function createMachines(options: CloudMachinesOptions): Machines {
     failpoint('start-machine:during');
     const block = ref.spec.spec.cloud as CloudBlock;
     const { id, name } = listed;
+    recentStarts = recentStarts.filter(({ at }) => clock.monotonic() - at < START_LIMIT.withinMs);
+    if (recentStarts.filter((recent) => recent.id === id).length >= START_LIMIT.count)
+      return fail({ kind: 'throttled', retryAfterMs: START_LIMIT.withinMs, what: `the cloud has not started ${name}` });
+    recentStarts = [...recentStarts, { id, at: clock.monotonic() }];
     const work = async (): AsyncResult => {
       const result = await cloud.mutate(block, { do: 'start', machine: { id, name } });
       return result.ok ? ok(undefined) : result;
