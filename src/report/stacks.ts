@@ -16,10 +16,12 @@ export interface ShownStack extends Stack {
  * service, the state of its stack is Healthy.
  */
 export function shownStacksOf(status: ClusterStatus): readonly ShownStack[] {
-  const { stacks = [], services = [], staleSince } = status;
+  const { stacks = [], services = [], staleSince, swarm } = status;
+  // If no engine responds, the observation succeeds, and finds no swarm.
+  const isLastKnown = staleSince !== undefined || swarm === null;
   const problems = problemsOf(status).filter(({ source, severity }) => source === 'service' && severity !== 'progress');
   return stacks.map((stack) => {
-    if (staleSince !== undefined && stack.state === 'Healthy') return { ...stack, sign: '?', tone: 'warn' };
+    if (isLastKnown && stack.state === 'Healthy') return { ...stack, sign: '?', tone: 'warn' };
     const own = { ...stack, ...styleOfStack(stack.state) };
     const names = services.flatMap((service) => (service.stack === stack.name ? service.name : []));
     const worst = problems.find(({ subject }) => names.includes(subject?.name ?? ''));

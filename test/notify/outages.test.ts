@@ -326,6 +326,16 @@ describe('a failed deployment', () => {
     expect(linesOf('2999-01-01T00:00:00.000Z')).not.toContain('Deployed from commit');
   });
 
+  it('is not named for a crash during its watch that an outage explains', () => {
+    const linesOf = (more: object) =>
+      messagesFor([
+        200,
+        { ...crashing, ...deployed({ deployment: { hash: 'h', phase: 'watch', ...more } }, 'Succeeded') },
+      ])[0]?.lines.join();
+    expect(linesOf({})).toContain('Deployed from commit');
+    expect(linesOf({ outage: 'shop_db went down' })).not.toContain('Deployed from commit');
+  });
+
   it('is resolved when the stack is healthy, not when the next deployment starts', () => {
     const deploying = { stacks: [stack('shop', 'Deploying')] };
     expect(told([200, { stacks: [stack('shop', 'Failed')] }], [600, deploying], [200, {}])).toEqual([

@@ -37,8 +37,10 @@ function suspectOf(status: ClusterStatus, { subject, source }: ClusterProblem): 
   );
   const deployment = status.deployments?.find((candidate) => candidate.stack === stack?.name);
   if (!stack || !deployment || deployment.hash !== stack.hash) return undefined;
-  // A held commit has not been deployed, except to a service that an earlier wave has changed.
-  if (stack.state === 'Held' && deployment.isHeld && source !== 'service') return undefined;
+  // A held commit has not been deployed.
+  if (stack.state === 'Held' && deployment.isHeld) return undefined;
+  // The planner has found another cause, such as a database that went down.
+  if (stack.deployment?.outage && deployment.result === 'Succeeded') return undefined;
   // The alert for a site may precede the verdict on its deployment.
   const { startedAt, endedAt = startedAt } = deployment;
   const blamedUntil = stack.rollback && stack.rollback.at < endedAt ? stack.rollback.at : endedAt;
