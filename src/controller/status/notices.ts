@@ -136,12 +136,8 @@ function newerImageNotices({ infrastructure }: Observed, record: ClusterRecord |
   return Object.entries(record?.images ?? {}).flatMap(([name, recordedId]): Notice[] => {
     const latestId = ids[name];
     if (!record || latestId === undefined || latestId === recordedId) return [];
-    return [
-      {
-        kind: 'NewerImage',
-        ...traitsOf(record.spec).newerImage(name, { recordedId, latestId }, record.spec),
-      },
-    ];
+    const { what, cure } = traitsOf(record.spec).newerImage(name, { recordedId, latestId }, record.spec);
+    return [{ kind: 'NewerImage', what, ...remediedBy(cure) }];
   });
 }
 

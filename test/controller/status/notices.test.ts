@@ -105,7 +105,11 @@ describe('notices', () => {
     const { spec } = aDesired({});
     const onAws = { ...spec, spec: { ...spec.spec, provider: 'aws' as const } };
     const [notice] = noticesOf(observed, null, aRecord({ spec: onAws, images: { '/aws/x': 'ami-1' } }));
-    expect(notice).toMatchObject({ kind: 'NewerImage', cure: expect.stringContaining('{id: ami-2}') });
+    expect(notice).toMatchObject({
+      kind: 'NewerImage',
+      cure: expect.stringContaining('{id: ami-2}'),
+      nextSteps: [{ text: notice?.cure }],
+    });
     expect(notice?.what).toContain('still creates nodes from ami-1');
   });
 

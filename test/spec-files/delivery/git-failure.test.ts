@@ -25,3 +25,8 @@ it.each([
   expect(problem.message.slice(-cause.length)).toBe(cause);
   expect(problem.remedy).toContain(remedy);
 });
+
+it('the remedy for a changed host key has its command', () => {
+  const { command } = diagnose('REMOTE HOST IDENTIFICATION HAS CHANGED', SOURCE, installedRemedies('INSTALL'));
+  expect(command).toMatch(/^ssh-keygen -R .+; INSTALL$/);
+});

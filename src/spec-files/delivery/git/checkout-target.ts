@@ -9,6 +9,7 @@ import { decodeText } from '../../../base/text-file.ts';
 import { diskEntries, withFallback } from '../../../compose/project/entries.ts';
 import { releaseFileOf } from '../../../controller/store/release-files.ts';
 import { ON_CONTROLLER_HOST } from '../../../model/commands.ts';
+import { commandStep } from '../../../model/diagnosis.ts';
 import { FILE_SET_PATHS } from '../../../model/installed/layout.ts';
 import type { Paths } from '../../../model/paths.ts';
 import type { FollowedBranch } from '../../../model/run-options.ts';
@@ -27,7 +28,10 @@ const SSH = 'ssh -o BatchMode=yes -o ConnectTimeout=10 -o ServerAliveInterval=15
 
 const REMEDIES: Remedies = {
   acceptHostKey: (host, file) =>
-    `run on the controller's server, as the controller's user: ${ON_CONTROLLER_HOST.forgetGitHostKey(host, file)}`,
+    commandStep(
+      "run on the controller's server, as the controller's user: ",
+      ON_CONTROLLER_HOST.forgetGitHostKey(host, file),
+    ),
   grantAccess: "give the SSH key or the git credentials of the controller's user read access to the repository",
   changeBranch: 'restart the controller with another --branch (SKEP_BRANCH)',
 };

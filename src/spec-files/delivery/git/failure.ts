@@ -1,15 +1,19 @@
 import { ON_CONTROLLER_HOST } from '../../../model/commands.ts';
+import { commandStep, type NextStep } from '../../../model/diagnosis.ts';
 import type { GitSource } from '../../../model/installed/routes.ts';
 import { sshHostOf } from './source.ts';
 
 /** A reason why a commit was not applied, with the action that resolves it. */
 export class GitProblem extends Error {
   readonly remedy: string;
+  /** Occurs in `remedy`. */
+  readonly command: string | undefined;
 
-  constructor(message: string, remedy: string) {
+  constructor(message: string, remedy: string, command?: string) {
     super(message);
     this.name = 'GitProblem';
     this.remedy = remedy;
+    this.command = command;
   }
 }
 
@@ -19,7 +23,7 @@ export class UnusableCommit extends GitProblem {}
 /** The remedies that depend on where the controller runs. */
 export interface Remedies {
   /** How to make the controller accept the git server's new host key. `file` has the old one. */
-  acceptHostKey(host: string, file: string | undefined): string;
+  acceptHostKey(host: string, file: string | undefined): NextStep;
   readonly grantAccess: string;
   readonly changeBranch: string;
 }
@@ -49,7 +53,8 @@ export function diagnose(stderr: string, { url, branch }: GitSource, remedies: R
     const accept = remedies.acceptHostKey(sshHostOf(url) ?? url, file);
     return new GitProblem(
       cause,
-      `compare that fingerprint with the one that the git host publishes. If they match, ${accept}`,
+      `compare that fingerprint with the one that the git host publishes. If they match, ${accept.text}`,
+      accept.command,
     );
   }
   if (DISK_ERROR.test(cause)) return new GitProblem(cause, "free space on the controller's disk, or make it writable");
@@ -64,7 +69,8 @@ export function diagnose(stderr: string, { url, branch }: GitSource, remedies: R
 
 /** For a controller whose repository, key and host keys were sent by `skep install`. */
 export const installedRemedies = (install: string): Remedies => ({
-  acceptHostKey: (host) => `run in your clone: ${ON_CONTROLLER_HOST.forgetGitHostKey(host)}; ${install}`,
+  acceptHostKey: (host) =>
+    commandStep('run in your clone: ', `${ON_CONTROLLER_HOST.forgetGitHostKey(host)}; ${install}`),
   grantAccess: 'add the deploy key to the repository, or install again with another key in --git-key-file',
   changeBranch: 'install again with another --branch',
 });

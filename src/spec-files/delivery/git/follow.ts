@@ -68,7 +68,7 @@ export function createGitFollower({ target, cluster, clock, sink }: GitFollowerO
       return {
         kind: 'ControllerTask',
         what: `${failed}: ${problem.message}${consequence}`,
-        ...remediedBy(problem.remedy),
+        ...remediedBy({ text: problem.remedy, command: problem.command }),
       };
     };
     let failed = `skep cannot fetch the branch ${branch}`;
