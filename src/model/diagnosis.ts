@@ -45,6 +45,12 @@ export function safestFirst(...advice: readonly Advice[]): NextStep[] {
 export const prefixed = (prefix: string, steps: readonly NextStep[]): NextStep[] =>
   steps.map((step, i) => (i === 0 ? { ...step, text: prefix + step.text } : step));
 
+/** The AWS CLI commands among the steps. Their ARNs and IDs are too long to be typed again. */
+export const awsCommandsOf = (items: readonly Pick<Diagnosis, 'nextSteps'>[]): readonly string[] =>
+  items.flatMap(({ nextSteps = [] }) =>
+    nextSteps.flatMap(({ command }) => (command?.startsWith('aws ') ? command : [])),
+  );
+
 export const describeSteps = (steps: readonly NextStep[]): string => steps.map(({ text }) => text).join('; ');
 
 export const sentenceOf = ({ cause, details = [], nextSteps = [] }: Diagnosis): string =>

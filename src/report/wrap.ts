@@ -41,6 +41,16 @@ export function wrap(text: string, width: number): readonly string[] {
   return lines;
 }
 
+/** As `wrap`, but each of these commands gets one line of its own, however long, so that it can be pasted. */
+export function wrapAround(commands: readonly string[], text: string, width: number): readonly string[] {
+  const [command] = commands.filter((each) => text.includes(each)).sort((a, b) => b.length - a.length);
+  if (!command) return wrap(text, width);
+  return text.split(command).flatMap((part, i) => {
+    const prose = part.replace(/^[;,]/, '').trim();
+    return [...(i > 0 ? [`  ${command}`] : []), ...(prose ? wrapAround(commands, prose, width) : [])];
+  });
+}
+
 function splitWord(word: string, width: number): string[] {
   if (columnsOf(word) <= width) return [word];
   const parts: string[] = [''];

@@ -113,7 +113,9 @@ describe.each([
       if (response === 'reported') expect([shared.state, shared.stuck]).toEqual(['ready', undefined]);
       if (!isRemedied) return;
       const command = (shared.stuck ?? drift[0])?.nextSteps?.find((step) => step.command)?.command;
-      if (command) await type(command);
+      // A reported command names the cluster's region.
+      const elsewhere = response === 'reported' ? 'AWS_REGION=eu-west-3 AWS_DEFAULT_REGION=eu-west-3; ' : '';
+      if (command) await type(elsewhere + command);
       await cluster.expectAsDeclared();
       if (response !== 'held') expect(cluster.worker()).toBe(worker);
       healthy = cluster;

@@ -1,6 +1,6 @@
 import { clusterOfOwner } from '../../model/aws-controller.ts';
 import { SKEP } from '../../model/commands.ts';
-import { describeSteps, type NextStep, sentenceOf, stepsOrText } from '../../model/diagnosis.ts';
+import { awsCommandsOf, describeSteps, type NextStep, sentenceOf, stepsOrText } from '../../model/diagnosis.ts';
 import { holdPage } from '../../model/hold.ts';
 import type { ClusterProblem } from '../../model/problems/cluster-problem.ts';
 import { problemsOf, withoutDismissedAdvice } from '../../model/problems/collect.ts';
@@ -18,7 +18,7 @@ import { isBookkeepingStep } from '../../report/shown-forecast.ts';
 import { stepBranches } from '../../report/step-branches.ts';
 import { ago, span } from '../../report/time.ts';
 import { nameList } from '../../report/words.ts';
-import { wrap } from '../../report/wrap.ts';
+import { wrapAround } from '../../report/wrap.ts';
 import { describeEstimate } from './forecast-impact.ts';
 
 export interface ExplainFacts {
@@ -40,9 +40,10 @@ export function explainText(raw: StatusFile, facts: ExplainFacts, width: number,
     section('What you can do', remediationLines(file, facts)),
     section('Recent changes', historyLines(file, facts)),
   ];
+  const commands = awsCommandsOf(problemsOf(file.status));
   return sections
     .filter((lines) => lines.length > 0)
-    .flatMap((lines, i) => [...(i > 0 ? [''] : []), ...render(lines, width, paint)]);
+    .flatMap((lines, i) => [...(i > 0 ? [''] : []), ...render(lines, commands, width, paint)]);
 }
 
 interface Line {
@@ -51,9 +52,9 @@ interface Line {
   readonly tone: Tone;
 }
 
-function render(lines: readonly Line[], width: number, paint: Paint): string[] {
+function render(lines: readonly Line[], commands: readonly string[], width: number, paint: Paint): string[] {
   return lines.flatMap(({ indent, text, tone }) =>
-    wrap(text, width - indent.length).map(
+    wrapAround(commands, text, width - indent.length).map(
       (part, i) => (i === 0 ? indent : ' '.repeat(indent.length)) + paint(tone, part),
     ),
   );

@@ -9,7 +9,7 @@ import type { Paint, Tone } from '../../report/paint.ts';
 import { printable } from '../../report/printable.ts';
 import { visibleForecast } from '../../report/shown-forecast.ts';
 import { dayAndTime } from '../../report/time.ts';
-import { columnsOf, wrap } from '../../report/wrap.ts';
+import { columnsOf, wrap, wrapAround } from '../../report/wrap.ts';
 import { describeBatch, describeEstimate, describeLength, describeRemaining, deviationsOf } from './forecast-impact.ts';
 import { describeOutcome, describePartialOutcome, isAsDeclared, NO_CHANGES } from './summary.ts';
 
@@ -36,7 +36,7 @@ export function planText(plans: readonly Planned[], width: number, paint: Paint,
 function clusterText(plan: Planned, width: number, paint: Paint): string[] {
   const forecast = visibleForecast(plan.forecast);
   const fold = (prefix: string, text: string, tone: Tone = 'plain'): string[] =>
-    wrap(printable(text), width - columnsOf(prefix)).map((line, i) =>
+    wrapAround(plan.awsCommands ?? [], printable(text), width - columnsOf(prefix)).map((line, i) =>
       i === 0 ? paint(tone, prefix) + line : ' '.repeat(columnsOf(prefix)) + line,
     );
   const providerLabel = isSimulated(plan.provider) ? SIMULATED : plan.provider;

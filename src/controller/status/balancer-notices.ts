@@ -16,8 +16,12 @@ export function balancerNotices(
     balancer.pools.length > 0
       ? `a pool in spec.aws.balancer.pools (${balancer.pools.join(', ')}) has a ready node, and that `
       : '';
-  const inHostMode = ((swarm.ok && swarm.value?.services) || []).find(({ hostPorts }) =>
-    withoutTarget.some((port) => hostPorts.includes(`${port}/tcp`)),
+  const { services = [], tasks = [] } = (swarm.ok && swarm.value) || {};
+  // A service without a running task has no target in any pool.
+  const inHostMode = services.find(
+    ({ id, hostPorts }) =>
+      withoutTarget.some((port) => hostPorts.includes(`${port}/tcp`)) &&
+      tasks.some(({ serviceId, state }) => serviceId === id && state === 'running'),
   );
   const hostMode = inHostMode
     ? `${inHostMode.name} uses host mode, so add the pool of its node to spec.aws.balancer.pools, which defaults to the workers. Also `

@@ -3,6 +3,7 @@ import { badInput } from '../../base/exit.ts';
 import type { PlanFacts } from '../../controller/plan/situation.ts';
 import { SKEP } from '../../model/commands.ts';
 import type { Declared } from '../../model/declared.ts';
+import { awsCommandsOf } from '../../model/diagnosis.ts';
 import type { ClusterName } from '../../model/ids.ts';
 import type { Observed } from '../../model/observed.ts';
 import type { Paths } from '../../model/paths.ts';
@@ -209,6 +210,7 @@ async function planOne(
       ...((infrastructure.ok && infrastructure.value.notCompared) || []).map(describeGap),
       ...unverifiedStacks(observed, reportedStacks),
     ],
+    awsCommands: awsCommandsOf([...((infrastructure.ok && infrastructure.value.drift) || []), ...forecast.holds]),
     ...(hasUnreadStack(observed) && { hasUnreadStack: true }),
     warnings: [
       ...(adopted ? [notAdoptedWarning(observed)] : []),

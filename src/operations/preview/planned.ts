@@ -15,6 +15,8 @@ export interface Planned {
   readonly notCompared: readonly string[];
   /** The files of a stack are not available here. The forecast's differences name the stack. */
   readonly hasUnreadStack?: true;
+  /** The commands that the forecast's drift and holds advise. */
+  readonly awsCommands?: readonly string[];
   readonly warnings: readonly string[];
   readonly forecast: Forecast;
   /** The provider's own preview of its changes. Undefined if not requested. */

@@ -2,6 +2,7 @@ import { writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { describe, expect, it, vi } from 'vitest';
 import { fail, ok } from '../../../src/base/result.ts';
+import { commandStep } from '../../../src/model/diagnosis.ts';
 import type { Observed } from '../../../src/model/observed.ts';
 import { planListSchema } from '../../../src/model/status/plan-list.ts';
 import type { ClusterStatus } from '../../../src/model/status/status.ts';
@@ -455,3 +456,25 @@ describe('skep plan', () => {
     expect(await harness.run('plan', '--change-sets', '--observed', 'status')).toBe(2);
   });
 });
+
+it.each(['plan', 'explain'])(
+  'skep %s prints the remedy for drift on one line, so that it can be pasted',
+  async (name) => {
+    const command = `aws elbv2 delete-listener --listener-arn arn:aws:${'a'.repeat(100)}`;
+    const nextSteps = [commandStep('to delete it: ', command), { text: 'or declare it' }];
+    const drift = {
+      stack: 'skep-demo-Balancer',
+      what: 'load balancer',
+      difference: 'it has another listener',
+      nextSteps,
+    };
+    const infrastructure = ok({ ...anInfrastructure([]), drift: [drift] });
+    const harness = await createCliHarness({
+      provider: async () => showing(anObserved({ record: ok(aRecord()), infrastructure })),
+    });
+    await put(harness.dir, 'clusters/demo.yaml', DEMO);
+    await putStatus(harness.dir, aStatus('demo', { drift: [{ ...drift, answer: '', count: 0, since: held.since }] }));
+    await harness.run(name, 'demo');
+    expect(harness.stdout.text()).toContain(`\n      ${command}\n    or declare it\n`);
+  },
+);

@@ -3,12 +3,12 @@ import { ok } from '../../../src/base/result.ts';
 import { balancerNotices } from '../../../src/controller/status/balancer-notices.ts';
 import type { Desired } from '../../../src/model/desired.ts';
 import type { Observed } from '../../../src/model/observed.ts';
-import { aService, aSwarm } from '../../support/planner/builders.ts';
+import { aService, aSwarm, aTask } from '../../support/planner/builders.ts';
 
 describe('a load balancer without a healthy target', () => {
-  function cureWith(hostPorts: readonly string[]) {
+  function cureWith(hostPorts: readonly string[], tasks = [aTask('shop_web', 'm1')]) {
     const infrastructure = ok({ ports: { at: 'lb.test', withoutTarget: [8080] } });
-    const swarm = ok(aSwarm({ services: [aService('shop_web', { ports: ['8080/tcp'], hostPorts })] }));
+    const swarm = ok(aSwarm({ tasks, services: [aService('shop_web', { ports: ['8080/tcp'], hostPorts })] }));
     const desired = { spec: { spec: { aws: { balancer: { pools: [], crossZone: true } } } } };
     return balancerNotices(
       { cluster: 'prod', infrastructure, swarm } as unknown as Observed,
@@ -20,4 +20,7 @@ describe('a load balancer without a healthy target', () => {
     expect(cureWith(['8080/tcp'])).toMatch(/shop_web .*host mode.*spec\.aws\.balancer\.pools/);
     expect(cureWith([])).not.toContain('host mode');
   });
+
+  it('does not blame the pools if the service has no running task', () =>
+    expect(cureWith(['8080/tcp'], [])).not.toContain('host mode'));
 });

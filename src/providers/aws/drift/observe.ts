@@ -1,4 +1,4 @@
-import { commandStep } from '../../../model/diagnosis.ts';
+import { commandStep, type NextStep } from '../../../model/diagnosis.ts';
 import type { InfrastructureView } from '../../../model/observed.ts';
 import { type createTargetHealthReader, hasTargetNode } from '../balancer/target-health.ts';
 import { balancerOf, desiredBalancer, isOwnedBy, viewPorts } from '../balancer/view.ts';
@@ -43,7 +43,12 @@ export async function observeResources(
     ...(ports && {
       ports: { ...ports, ...(withoutTarget.length > 0 && { withoutTarget }), ...(isDeleted && { isDeleted }) },
     }),
-    ...(findings.length > 0 && { drift: findings.map(({ outage: _, ...finding }) => finding) }),
+    ...(findings.length > 0 && {
+      drift: findings.map(({ outage: _, ...finding }) => ({
+        ...finding,
+        nextSteps: finding.nextSteps.map((step) => inRegion(step, ref.spec.spec.aws?.region)),
+      })),
+    }),
     ...(gaps.length > 0 && { notCompared: gaps }),
   };
 }
@@ -60,3 +65,10 @@ const lostTagsOf = (stack: DescribedStack, tags: DescribedStack['tags']): Findin
     ),
   ],
 });
+
+/** The operator's default region may be another one, which may have a cluster with the same name. */
+function inRegion(step: NextStep, region: string | undefined): NextStep {
+  if (!step.command || !region) return step;
+  const command = step.command.replace(/(?= && aws )|$/g, ` --region ${region}`);
+  return { ...step, command, text: step.text.replace(step.command, () => command) };
+}
