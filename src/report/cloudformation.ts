@@ -20,10 +20,11 @@ export const differencesOfStack = ({ name, differences }: CloudFormationStackSta
   differences.map((difference) => difference.replace(`${name}: `, ''));
 
 /** A cluster's CloudFormation stacks, as `skep status` and the web UI list them. */
-export function cloudFormationRowsOf({ infrastructure, drift }: ClusterStatus) {
+export function cloudFormationRowsOf({ infrastructure, drift, holds }: ClusterStatus) {
   return (infrastructure?.stacks ?? []).map((stack) => {
     const drifted = drift.filter((entry) => entry.stack === stack.name).map(({ what }) => `${what} has drifted`);
-    const notes = [...differencesOfStack(stack), ...new Set(drifted)];
+    const deleted = holds.some(({ group }) => group === stack.name) ? ['its Auto Scaling group was deleted'] : [];
+    const notes = [...deleted, ...differencesOfStack(stack), ...new Set(drifted)];
     const own = cloudFormationSignOf(stack.status);
     // A stack keeps this status after the spec is reverted.
     const isHistory = stack.status === 'UPDATE_ROLLBACK_COMPLETE' && notes.length === 0;

@@ -9,6 +9,7 @@ import { DRIFT_ALERTS, type ResourceDrift } from '../../src/model/resource-drift
 import { indexProblemsOf } from '../../src/model/status/index-problems.ts';
 import { isPending, type Planned } from '../../src/operations/preview/planned.ts';
 import { evaluateWait } from '../../src/operations/wait/evaluate-wait.ts';
+import { cloudFormationRowsOf } from '../../src/report/cloudformation.ts';
 import { anInfrastructure } from '../support/planner/builders.ts';
 import { expectConverged, namesOf, reconcileFor, recordOf } from '../support/planner/healing.ts';
 import { createSimulatedController } from '../support/planner/simulated-controller.ts';
@@ -173,4 +174,16 @@ it('a deleted group has an alert of its own, which outlasts the hold of another 
   extra.shared = { stuck: deleted };
   await sim.pass();
   expect(alerts()).toEqual([own]);
+});
+
+it('the stack of a deleted group has no check mark', async () => {
+  const { sim, extra } = await readyCluster();
+  const name = 'skep-demo-Pool-web';
+  extra.shared = { stuck: { ...blocker, group: name } };
+  await sim.pass();
+  const { status } = sim.status();
+  const stacks = [{ name, status: 'CREATE_COMPLETE', changedAt: '2026-12-20T18:00:00Z', differences: [] }];
+  expect(cloudFormationRowsOf({ ...status, infrastructure: { ...status.infrastructure, stacks } })).toMatchObject([
+    { sign: '!' },
+  ]);
 });
