@@ -84,6 +84,8 @@ export interface Difference {
   readonly subject: string;
   /** The old and new values, e.g. `2 → 3 nodes`. */
   readonly change: string;
+  /** For a service that is created or run again: `change` without the words that say so. Not published. */
+  readonly detail?: string;
 }
 
 export type ForecastStep = Step & { readonly impact: StepImpact };

@@ -19,7 +19,7 @@ export function planJson(plans: readonly Planned[]): PlanList {
       pending: isPending(plan),
       summary: summarize(plan.forecast),
       specChanges: [...plan.specChanges],
-      differences: [...plan.forecast.differences],
+      differences: plan.forecast.differences.map(({ sign, subject, change }) => ({ sign, subject, change })),
       batches: plan.forecast.batches.map((batch) =>
         batch.map((step) => ({
           kind: publishedKindOf(step),

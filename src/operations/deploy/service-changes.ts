@@ -32,7 +32,7 @@ export function serviceChangesOf(
   versions: ReadonlyMap<string, RenderedStack>,
 ): readonly PlannedServiceChange[] {
   const { stack, rendered, previous } = plan;
-  return differences.flatMap(({ sign, subject, change }): PlannedServiceChange | [] => {
+  return differences.flatMap(({ sign, subject, change, detail }): PlannedServiceChange | [] => {
     const desired = rendered.desired.services.find(({ name }) => subject === `service ${name}`);
     const running = live.find(
       ({ name, labels }) => subject === `service ${name}` && labels[STACK_LABEL] === stack.name,
@@ -41,8 +41,7 @@ export function serviceChangesOf(
     if (!changed) return [];
     const service = composeKeyOf(changed.name, stack.name);
     if (!desired) return { service, action: 'remove', reason: running ? describeRetainedData(running) : '' };
-    // The planner's text starts with what the action says already, and then has its remarks.
-    if (sign === '+') return { service, action: 'create', reason: change.split('; ').slice(1).join('; ') };
+    if (sign === '+') return { service, action: 'create', reason: detail ?? '' };
     const isPreviousLive = previous?.desired.services.some(({ hash }) => hash === running?.labels[LABEL.deployed]);
     const keepsTasks =
       desired.job || (previous && isPreviousLive && taskHashOf(previous, service) === taskHashOf(rendered, service));
@@ -50,7 +49,7 @@ export function serviceChangesOf(
     return {
       service,
       action,
-      reason: withValueChanges(change.split('; ')[0] ?? '', service, versions.get(desired.name), plan),
+      reason: withValueChanges(detail ?? change, service, versions.get(desired.name), plan),
     };
   });
 }

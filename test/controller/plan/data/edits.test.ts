@@ -504,6 +504,7 @@ describe('the plan of a renamed service', () => {
     await cluster.commit(shop({ pg: postgres() }), 1);
     const forecast = cluster.sim.lastForecast();
     expect(forecast?.differences[0]?.change).toContain('takes over shop_data from shop_db');
+    expect(forecast?.differences[0]?.detail).toBe('takes over shop_data from shop_db, which stops first');
     expect(forecast && summarize(forecast)).toEqual({ make: 1, change: 0, takeAway: 1 });
   });
 });

@@ -174,9 +174,9 @@ function describeHandOver(next: DataUser, removed: readonly ServiceView[]): stri
   const handOvers = removed.map(userOf).flatMap((old) => {
     const sources = old.writes.filter((source) => next.writes.includes(source));
     if (sources.length === 0 || !isWriter(old) || !isWriter(next)) return [];
-    return `; takes over ${sources.join(', ')} from ${old.name}, which stops first`;
+    return `takes over ${sources.join(', ')} from ${old.name}, which stops first`;
   });
-  return handOvers.join('');
+  return handOvers.join('; ');
 }
 
 /**
@@ -202,19 +202,15 @@ export function serviceDifferences(
       ({ name: service }): Difference => {
         const liveService = stackServices.find((candidate) => candidate.name === service);
         const declared = services.find((candidate) => candidate.name === service);
-        return liveService && declared
-          ? {
-              sign: '~',
-              subject: `service ${service}`,
-              change:
-                describeServiceChange(liveService, declared, desired?.value.followed) +
-                rerunSuffix(liveService, declared),
-            }
-          : {
-              sign: '+',
-              subject: `service ${service}`,
-              change: `new in stack ${name}${declared ? describeJobSchedule(declared, swarm) + describeHandOver(declaredUserOf(name, declared), removed) : ''}`,
-            };
+        const subject = `service ${service}`;
+        if (liveService && declared) {
+          const detail = describeServiceChange(liveService, declared, desired?.value.followed);
+          const rerun = rerunSuffix(liveService, declared);
+          return { sign: '~', subject, change: detail + rerun, ...(rerun && { detail }) };
+        }
+        const created = `new in stack ${name}${declared ? describeJobSchedule(declared, swarm) : ''}`;
+        const detail = declared && describeHandOver(declaredUserOf(name, declared), removed);
+        return { sign: '+', subject, ...(detail ? { change: `${created}; ${detail}`, detail } : { change: created }) };
       },
     );
     return [
