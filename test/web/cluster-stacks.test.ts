@@ -78,6 +78,9 @@ it("a stack's page has its failure, parameters, drift, outputs, resources and ev
   expect(text).toContain('InstanceType differs t3.large t3.medium');
   expect(text).toContain('UserDataBefore hidden hidden');
   expect(text).not.toContain('another group');
+  expect.soft(text).toMatch(/This stack has drifted: its own hook.* Parameters /);
+  expect.soft(text).not.toContain('empty empty');
+  expect(text).toMatch(/Empty: \w+/);
 });
 
 it.each([

@@ -3,6 +3,7 @@ import type { StackDetails } from '../../model/cloudformation/stack-details.ts';
 import type { ClusterStatus } from '../../model/status/status.ts';
 import { type CloudFormationStackStatus, differencesOfStack } from '../../report/cloudformation.ts';
 import { printable } from '../../report/printable.ts';
+import { nameList } from '../../report/words.ts';
 import { Frame, type Viewer } from '../parts.tsx';
 import { Panel } from '../table.tsx';
 import { Relative } from '../time.tsx';
@@ -26,7 +27,7 @@ interface ClusterStackProps {
 const MAX_DESCRIBED_RESOURCES = 100;
 
 export function ClusterStackPage(props: ClusterStackProps) {
-  const { cluster, summary, isHeld, reading, viewer } = props;
+  const { cluster, summary, drift, isHeld, reading, viewer } = props;
   const details = reading?.ok ? reading.value : null;
   const { status, changedAt } = details ?? summary;
   const here = `clusters/${cluster}/cloudformation/${summary.name}`;
@@ -52,6 +53,12 @@ export function ClusterStackPage(props: ClusterStackProps) {
                 {isHeld && <a href={`clusters/${cluster}`}>The holds of {cluster} have the next steps.</a>}
               </p>
             </StackFailure>
+            {drift.length > 0 && (
+              <p class="banner warn">
+                This stack has drifted: {nameList([...new Set(drift.map(({ what }) => what))])}.{' '}
+                <a href={`clusters/${cluster}`}>The page of {cluster} has the next steps.</a>
+              </p>
+            )}
             <ComparedParameters {...details} />
             <Drift {...props} />
             <Outputs details={details} />
@@ -89,7 +96,16 @@ function whyNoDetails({ reading, viewer }: ClusterStackProps, here: string) {
 function ComparedParameters({ parameters }: StackDetails) {
   const isDeclared = parameters.some(({ declared }) => declared !== undefined);
   const observed = ['observed', 'Observed'] as const;
-  return <Parameters of={parameters} columns={isDeclared ? [['declared', 'Declared'], observed] : [observed]} />;
+  // The built-in templates have dozens of unused slots.
+  const empty = parameters.filter((parameter) => parameter.observed === '' && !parameter.differs);
+  return (
+    <Parameters
+      of={parameters.filter((parameter) => !empty.includes(parameter))}
+      columns={isDeclared ? [['declared', 'Declared'], observed] : [observed]}
+    >
+      {empty.length > 0 && <p class="more quiet">Empty: {empty.map(({ name }) => name).join(', ')}</p>}
+    </Parameters>
+  );
 }
 
 const Drift = ({ summary, drift }: ClusterStackProps) =>

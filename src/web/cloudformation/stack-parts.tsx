@@ -105,11 +105,12 @@ interface ParametersProps {
   readonly of: readonly StackParameter[];
   /** The columns to show, with their titles. */
   readonly columns: readonly (readonly ['declared' | 'observed', string])[];
+  readonly children?: Child;
 }
 
 /** Differences come first. */
-export const Parameters = ({ of, columns }: ParametersProps) =>
-  of.length === 0 ? null : (
+export const Parameters = ({ of, columns, children }: ParametersProps) =>
+  of.length === 0 && !children ? null : (
     <Panel id="parameters" title="Parameters">
       <Table
         label="Parameters"
@@ -128,6 +129,7 @@ export const Parameters = ({ of, columns }: ParametersProps) =>
           ...columns.map(([key, title]) => ({ title, cell: (row: StackParameter) => shownValue(row[key]) })),
         ]}
       />
+      {children}
     </Panel>
   );
 
