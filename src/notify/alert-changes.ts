@@ -1,6 +1,6 @@
 import { groupedBy } from '../base/grouped-by.ts';
 import { STACKS_NOT_READY } from '../model/problems/catalog.ts';
-import { idOf, isDeletion, isResolved, type TrackedAlert } from './tracked-alerts.ts';
+import { idOf, isDeletion, isOfCloudResource, isResolved, type TrackedAlert } from './tracked-alerts.ts';
 
 /** Decides what the next message to a receiver reports. Pure. */
 
@@ -66,7 +66,8 @@ const OUTAGE_REASONS: readonly string[] = ['ServiceDown', 'ServiceDegraded', 'Si
 const SITE_CAUSES: readonly string[] = [...OUTAGE_REASONS, 'NodeDown', 'JobFailed', STACKS_NOT_READY];
 
 /** Whether the end of the problem gets a line of its own while the cluster has other alerts. */
-export const isAnnounced = ({ subject, isSummary }: TrackedAlert): boolean => subject !== undefined && !isSummary;
+export const isAnnounced = (alert: TrackedAlert): boolean =>
+  (alert.subject !== undefined || isOfCloudResource(alert)) && !alert.isSummary;
 
 /** How a receiver knows an alert. The problems of a stack share one reason, so one may follow another under this name. */
 export const alertKeyOf = ({ cluster, reason, subject }: TrackedAlert): string =>

@@ -18,7 +18,7 @@ import {
   resolvedTitle,
   truncate,
 } from './problem-lines.ts';
-import { isDeletion, type TrackedAlert } from './tracked-alerts.ts';
+import { isDeletion, isOfCloudResource, type TrackedAlert } from './tracked-alerts.ts';
 
 /** A notification, before it is formatted for a receiver. */
 export interface Message {
@@ -127,9 +127,11 @@ function buildMessage(
   const resolutions = [...outcomes, ...partial];
   if (names.length === 0) {
     const title = resolutions.map(({ title }) => title).join('; ') + stillDown;
+    // After a partial recovery, the cluster's other alerts may be clearing, but they are not resolved yet.
+    const isAllClear = unresolvedLines.length === 0 && !stillDown && partial.length === 0;
     const lines = [
       ...resolutions.flatMap(({ line }) => line),
-      ...(unresolvedLines.length > 0 || stillDown ? unresolvedLines : ['No cluster has an active alert.']),
+      ...(isAllClear ? ['No cluster has an active alert.'] : unresolvedLines),
     ];
     const [only = '', ...additional] = [...resolved, ...namesOf(recovered)];
     const url = additional.length === 0 ? clusterUrl(fleet, only) : fleet.url;
@@ -247,11 +249,13 @@ function resolutionsOf(
   const ended = alerts.filter(({ cluster, toldAt }) => cluster === recovered[0] && toldAt !== null);
   const resolution = () =>
     recovered.length === 1 ? resolvedTitle(subject(recovered), ended) : `Resolved: the alerts of ${subject(recovered)}`;
+  const details =
+    recovered.length === 1 ? recoveryLines(describeRecoveries(ended.filter(isOfCloudResource))) : nameLines(recovered);
   return [
     ...outcomes.flatMap(([names, outcome, line]) =>
       names.length === 0 ? [] : { title: `${subject(names)} ${outcome}`, line },
     ),
-    ...(recovered.length === 0 ? [] : [{ title: resolution(), line: nameLines(recovered) }]),
+    ...(recovered.length === 0 ? [] : [{ title: resolution(), line: details }]),
   ];
 }
 

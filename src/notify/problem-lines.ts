@@ -147,7 +147,7 @@ const OUTAGES: readonly string[] = [
 /** One sentence for each subject that works again, sites first, and one for each problem of another subject. */
 export function describeRecoveries(recovered: readonly TrackedAlert[]): readonly string[] {
   const placeOf = ({ cluster, subject }: TrackedAlert): string =>
-    `${subject ? printable(nameInMessages(subject)) : ''} in ${cluster}`;
+    subject ? `${printable(nameInMessages(subject))} in ${cluster}` : cluster;
   const working = recovered.filter(({ reason }) => OUTAGES.includes(reason));
   const places = unique([...working.filter(isSiteDown), ...working].map(placeOf));
   return unique([

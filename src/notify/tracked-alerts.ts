@@ -1,5 +1,6 @@
 import { fromIsoTime } from '../model/iso-time.ts';
 import { DEFAULT_ALERT_DELAY_MS } from '../model/problems/alert-policy.ts';
+import { DRIFT_ALERTS } from '../model/resource-drift.ts';
 import { lacksCertificate, routeUrlOf } from '../model/sites/route.ts';
 import { alertDelayOf } from '../model/status/alert-reasons.ts';
 import type { IndexFile, IndexProblem, SentAlert } from '../model/status/fleet-status.ts';
@@ -209,3 +210,6 @@ const isDeletionPostponed = (current: TrackedAlert, announced: TrackedAlert): bo
 
 /** Whether the alert announces a deletion. It is reported immediately, and so is its resolution. */
 export const isDeletion = ({ reason }: Pick<TrackedAlert, 'reason'>): boolean => reason === DOCUMENT_MISSING;
+
+/** Whether the alert is about a load balancer or a security group. It has no subject that could name it. */
+export const isOfCloudResource = ({ reason }: TrackedAlert): boolean => DRIFT_ALERTS.some((each) => each === reason);

@@ -655,3 +655,40 @@ describe('problems of hosts, certificates and data', () => {
     expect(indexRowOf(aStatus('prod', withDisks('w1'))).troubles).toEqual([]);
   });
 });
+
+describe('drift of a load balancer and a security group', () => {
+  const drift = (['NoHealthyTarget', 'OpenToWorld'] as const).map((reason) => ({
+    reason,
+    what: 'a resource',
+    difference: 'it differs',
+    answer: 'to restore it: aws',
+    count: 0,
+    since: '2027-01-01T00:00:00.000Z',
+  }));
+  const down = withServices(service('db'), service('web'));
+
+  it('has one lead-in before its remedy', () =>
+    expect(messagesFor([600, { drift }])[0]?.lines).toContain(
+      'a resource has drifted: it differs; to restore it: aws',
+    ));
+
+  it.each([
+    ['with the other alerts', {}],
+    ['before the other alerts', down],
+  ])('is named when it is resolved %s', (_, after) => {
+    const last = JSON.stringify(messagesFor([600, { ...down, drift }], [600, after]).at(-1));
+    expect(last).toContain('Resolved for prod: Load balancer port is down');
+    expect(last).toContain('Resolved for prod: An undeclared security group rule');
+  });
+
+  it('prevents an all-clear until it is resolved', () => {
+    const [first, second] = [{ drift: drift.slice(0, 1) }, { drift }];
+    const messages = messagesFor([600, { ...down, drift }], [100, second], [100, first], [600, {}]);
+    expect(
+      messages.slice(-2).map(({ type, lines }) => [type, lines.includes('No cluster has an active alert.')]),
+    ).toEqual([
+      ['trouble', false],
+      ['over', true],
+    ]);
+  });
+});

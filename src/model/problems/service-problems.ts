@@ -9,6 +9,7 @@ import type { ClusterStatus } from '../status/status.ts';
 import { withdrawnServicesOf } from '../status/withdrawn-services.ts';
 import { type ProblemReason, STACKS_NOT_READY } from './catalog.ts';
 import { type ClusterProblem, clusterProblem, described, problemId } from './cluster-problem.ts';
+import { withStepsThatFit } from './steps-that-fit.ts';
 import { serviceSubject, stackSubject } from './subject.ts';
 
 export type ServiceInputs = Pick<ClusterStatus, 'stacks' | 'services' | 'servicesBelowStrength' | 'drift'> &
@@ -30,17 +31,22 @@ export function serviceProblemsOf(status: ServiceInputs): readonly ClusterProble
   return [
     ...stacks.flatMap((stack) => stackProblem(stack, ofServices, status)),
     ...ofServices,
-    ...drift.map(({ what, difference, answer, nextSteps, reason = 'Drifted' as const }) =>
-      clusterProblem(reason, {
+    ...drift.map(({ what, difference, answer, nextSteps, reason = 'Drifted' as const }) => {
+      const message = `${what} has drifted: ${difference}`;
+      return clusterProblem(reason, {
         source: 'drift',
         // Each opened port and each deleted resource is notified, also while an earlier one is unresolved.
         ...(reason !== 'Drifted' && { id: `${reason} ${what} ${difference}` }),
-        message: `${what} has drifted: ${difference}`,
+        message,
+        // These steps have lead-ins of their own.
+        ...(reason !== 'Drifted' && {
+          notification: { reason, text: withStepsThatFit(message, stepsOrText(nextSteps, answer), '; ') },
+        }),
         cause: `${what}: ${difference}`,
         nextSteps: stepsOrText(nextSteps, answer),
         isSummary: stacks.some(({ name, state }) => state !== 'Healthy' && what === `stack ${name}`),
-      }),
-    ),
+      });
+    }),
   ];
 }
 
