@@ -1,5 +1,5 @@
 import type { Paint, Tone } from './paint.ts';
-import { columnsOf, wrap } from './wrap.ts';
+import { columnsOf, wrapAround } from './wrap.ts';
 
 /**
  * One entry of a tree. `sign` and `head` are coloured by the tone, and `tail` is plain. All text must already be
@@ -19,9 +19,17 @@ export function branch(sign: string, head: string, tail = '', tone: Tone = 'plai
   return { sign, head, tail, tone, children };
 }
 
-/** Renders lines of at most `width` columns, wrapping with an indent. */
-export function drawTree(roots: readonly Branch[], width: number, paint: Paint): readonly string[] {
-  return roots.flatMap((root) => drawBranch(root, { lead: '', rest: '' }, width, paint));
+/**
+ * Renders lines of at most `width` columns, wrapping with an indent.
+ * @param commands each gets one line, however long and without the tree's lines, so that it can be pasted
+ */
+export function drawTree(
+  roots: readonly Branch[],
+  width: number,
+  paint: Paint,
+  commands: readonly string[] = [],
+): readonly string[] {
+  return roots.flatMap((root) => drawBranch(root, { lead: '', rest: '' }, width, paint, commands));
 }
 
 interface Indent {
@@ -31,14 +39,21 @@ interface Indent {
   readonly rest: string;
 }
 
-function drawBranch(entry: Branch, { lead, rest }: Indent, width: number, paint: Paint): string[] {
+function drawBranch(
+  entry: Branch,
+  { lead, rest }: Indent,
+  width: number,
+  paint: Paint,
+  commands: readonly string[],
+): string[] {
   const sign = entry.sign === '' ? '' : `${entry.sign} `;
   const continuation = `${rest}${entry.children.length > 0 ? '│' : ' '}`.padEnd(
     rest.length + Math.max(1, columnsOf(sign)),
   );
   const text = [entry.head, entry.tail].filter((part) => part !== '').join(entry.head.endsWith(':') ? ' ' : '  ');
   const available = Math.max(10, width - columnsOf(lead) - columnsOf(sign));
-  const lines = wrap(text, available).map((line, i) => {
+  const lines = wrapAround(commands, text, available).map((line, i) => {
+    if (commands.includes(line.trim())) return ' '.repeat(rest.length) + line;
     if (i > 0) return paint('dim', continuation) + colourHead(line, i, entry, paint);
     return paint('dim', lead) + paint(entry.tone, sign) + colourHead(line, i, entry, paint);
   });
@@ -49,6 +64,7 @@ function drawBranch(entry: Branch, { lead, rest }: Indent, width: number, paint:
       { lead: `${rest}${i === last ? '└─ ' : '├─ '}`, rest: `${rest}${i === last ? '   ' : '│  '}` },
       width,
       paint,
+      commands,
     ),
   );
   return [...lines, ...children];

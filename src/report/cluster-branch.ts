@@ -113,12 +113,15 @@ function warningBranch(warning: string): Branch {
   return branch('!', text, field, 'warn');
 }
 
+const DRIFT_RECHECK = 'corrected drift stays listed until the next routine reconciliation';
+
 /** Remarks other than nodes and holds. */
 const remarkBranches = (status: ClusterStatus): Branch[] => [
   ...serviceBranches(status),
   ...outageBranches(status),
   ...infrastructureBranch(status),
   ...status.drift.map((drift) => branch('!', describeDrift(drift), '', 'warn')),
+  ...(status.drift.some(({ stack }) => stack) ? [branch('·', DRIFT_RECHECK, '', 'dim')] : []),
   ...status.strangers.map(({ what, why }) => branch('?', `unmanaged: ${what}`, why, 'warn')),
   ...status.warnings.map(warningBranch),
   ...(status.notices ?? []).map(noticeBranch),

@@ -1,5 +1,6 @@
 import { badInput, EXIT } from '../../base/exit.ts';
 import { SKEP } from '../../model/commands.ts';
+import { awsCommandsOf } from '../../model/diagnosis.ts';
 import type { Paths } from '../../model/paths.ts';
 import { branch, drawTree } from '../../report/branch.ts';
 import { assertFleetComplete } from '../../report/complete-fleet.ts';
@@ -38,7 +39,7 @@ export const addStatus: AddCommand = ({ register, context, action }) => {
         return watchStatus({ statusDir: status, name: name ?? null, all, isControllerUnknown }, context);
       }
       const fleet = await readFleet(status);
-      const shown = name === undefined ? fleet : filterToCluster(fleet, name, status);
+      const shown = name === undefined ? fleet : filterToCluster(fleet, name, paths);
       await printFleet(shown, flags, { name: name ?? null, statusDir: status }, context);
       if (flags.output === 'tree' || flags.output === 'wide') await warnOfUnsentEdits(shown, paths, context);
       if (name === undefined) assertFleetComplete(fleet, status);
@@ -59,12 +60,17 @@ async function warnOfUnsentEdits(fleet: Fleet, paths: Paths, context: CliContext
 }
 
 /** Narrows the fleet to one cluster. Throws if that cluster has no status. */
-function filterToCluster(fleet: Fleet, name: string, statusDir: string): Fleet {
+function filterToCluster(fleet: Fleet, name: string, { status: statusDir, statusCopy, table }: Paths): Fleet {
   const clusters = fleet.clusters.filter((file) => file.metadata.name === name);
   if (clusters.length > 0) return { ...fleet, clusters, source: null, unreadable: [] };
   assertFleetComplete(fleet, statusDir);
   const clusterNames = fleet.clusters.map((file) => file.metadata.name).join(', ') || 'none';
-  throw badInput(`no status for ${name} in ${statusDir} (found: ${clusterNames})`);
+  if (statusCopy === undefined) throw badInput(`no status for ${name} in ${statusDir} (found: ${clusterNames})`);
+  // The directory is only a temporary mirror.
+  const place = table === undefined ? 'on its managers' : `in the DynamoDB table ${table}`;
+  throw badInput(
+    `no status for ${name} ${place} (found: ${clusterNames}). If the cluster is declared and its controller is running, try again in a minute.`,
+  );
 }
 
 async function printFleet(
@@ -86,7 +92,11 @@ async function printFleet(
       `to set up a cluster: ${SKEP.init('root@SERVER')}`,
     );
     const starting = branch('', 'the controller has not reported on any cluster yet', '');
-    return print(context, drawTree(isEmpty ? [...tree, hint] : tree.length === 0 ? [starting] : tree, width, paint));
+    const roots = isEmpty ? [...tree, hint] : tree.length === 0 ? [starting] : tree;
+    const commands = awsCommandsOf(
+      fleet.clusters.flatMap(({ status }) => [...status.drift, ...status.holds, ...(status.notices ?? [])]),
+    );
+    return print(context, drawTree(roots, width, paint, commands));
   }
   if (flags.output === 'wide') return print(context, wideTables(fleet.clusters, tableWidthOf(stdout, env)));
   const list = { apiVersion: 'skep/v1alpha1', kind: 'ClusterStatusList', items: fleet.clusters };

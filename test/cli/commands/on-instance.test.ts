@@ -104,3 +104,9 @@ it('a command with state in a table warns at once if it has no owner', async () 
   expect(stderr.text()).toMatch(/^Warning: .* Set SKEP_OWNER/);
   expect([...opened]).toEqual([]);
 });
+
+it('skep status names the table, not its temporary mirror, if the table has no status for the cluster', async () => {
+  const { run, stderr } = await laptop('ops', { SKEP_STATE: 'dynamodb://skep', SKEP_OWNER: 'ops' });
+  expect(await run('status', 'shop')).toBe(2);
+  expect(stderr.text()).toMatch(/no status for shop in the DynamoDB table skep .*try again/);
+});

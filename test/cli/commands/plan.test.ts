@@ -2,7 +2,7 @@ import { writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { describe, expect, it, vi } from 'vitest';
 import { fail, ok } from '../../../src/base/result.ts';
-import { commandStep } from '../../../src/model/diagnosis.ts';
+import { commandStep, describeSteps } from '../../../src/model/diagnosis.ts';
 import type { Observed } from '../../../src/model/observed.ts';
 import { planListSchema } from '../../../src/model/status/plan-list.ts';
 import type { ClusterStatus } from '../../../src/model/status/status.ts';
@@ -457,7 +457,7 @@ describe('skep plan', () => {
   });
 });
 
-it.each(['plan', 'explain'])(
+it.each(['plan', 'explain', 'status'])(
   'skep %s prints the remedy for drift on one line, so that it can be pasted',
   async (name) => {
     const command = `aws elbv2 delete-listener --listener-arn arn:aws:${'a'.repeat(100)}`;
@@ -473,8 +473,13 @@ it.each(['plan', 'explain'])(
       provider: async () => showing(anObserved({ record: ok(aRecord()), infrastructure })),
     });
     await put(harness.dir, 'clusters/demo.yaml', DEMO);
-    await putStatus(harness.dir, aStatus('demo', { drift: [{ ...drift, answer: '', count: 0, since: held.since }] }));
+    await putStatus(
+      harness.dir,
+      aStatus('demo', { drift: [{ ...drift, answer: describeSteps(nextSteps), count: 0, since: held.since }] }),
+    );
     await harness.run(name, 'demo');
-    expect(harness.stdout.text()).toContain(`\n      ${command}\n    or declare it\n`);
+    expect(harness.stdout.text()).toMatch(new RegExp(`\n +${command}\n[ │]+or declare it\n`));
+    if (name === 'status')
+      expect(harness.stdout.text()).toContain('stays listed until the next routine reconciliation');
   },
 );
