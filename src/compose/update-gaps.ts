@@ -77,7 +77,10 @@ export function describeReleases(
         : '';
     const gap = isExposed || answersRequests(key, file, stack) ? [`${describeGap(key, file, stack)}${kept}`] : [];
     const isWarning = late.outcome !== 'Restart' || (gap.length > 0 && gapOf(key, file, stack) !== null);
-    return [...gap, describeFailure(early, late, stack)].map((text) => ({ key, text, isWarning }));
+    const isAdded = previous !== undefined && previous.services[key] === undefined;
+    const scope =
+      isAdded && [early, late].some(({ outcome }) => outcome === 'Restart') ? 'after this first release, ' : '';
+    return [...gap, scope + describeFailure(early, late, stack)].map((text) => ({ key, text, isWarning }));
   });
 }
 

@@ -51,3 +51,11 @@ it('a later plan repeats that a failed release stays down only for a service tha
   await edit({ lite: { ...lite, image: 'lite:2' }, other: { image: 'other:2' } });
   expect(await run('--yes')).toMatch(/lite: .*stays down/);
 });
+
+it('the plan promises no previous version for the first release of an added service', async () => {
+  const web = { image: 'web:1', ports: ['8000:80'] };
+  const { run, edit } = await aBuiltProject({ web });
+  await run('--yes');
+  await edit({ web, worker: { image: 'worker:1' } });
+  expect(await run('--yes')).toMatch(/worker: after this first release, .*the previous version restarts/);
+});
