@@ -123,7 +123,7 @@ const NOTICE_ROWS = {
   InstanceUnprotected: { ...QUIET_WARNING, title: 'No termination protection' },
   DiskKept: { ...WARNING, title: 'Disk of a terminated instance' },
   ZoneMajority: { ...QUIET_WARNING, title: 'Most managers are in one zone' },
-  NoHealthyTarget: { ...ERROR, title: 'Load balancer has no target' },
+  NoHealthyTarget: { ...ERROR, title: 'Load balancer port is down' },
   NotCompared: { ...ADVICE, title: 'Resources not compared' },
   CrossZoneOff: { ...ADVICE, title: 'No cross-zone load balancing' },
   OtherEngine: { ...ADVICE, title: 'Docker version differs from the spec' },

@@ -3,6 +3,7 @@ import type { NextStep } from '../diagnosis.ts';
 import { isAwaitingRestore, pinnedNodeFromConstraints } from '../policy/pinned-node.ts';
 import { isShippedImage } from '../shipped-images.ts';
 import { type ConstrainedNode, meetsConstraints } from '../swarm/constraints.ts';
+import { LABEL } from '../swarm/labels.ts';
 import type { Member } from '../swarm/swarm-view.ts';
 import { SIGKILL_EXIT_CODE } from './failure.ts';
 import { PULL_DENIED, REGISTRY_UNREACHABLE } from './image-errors.ts';
@@ -75,6 +76,11 @@ const diagnoseOomKill = ({ memoryLimitBytes }: TaskFailure): Cause =>
         'raise deploy.resources.limits.memory, or reduce the memory that the application uses',
       );
 
+function selectsPool(constraint: string): boolean {
+  const text = constraint.replace(/\s/g, '').toLowerCase();
+  return /^node\.role(==worker|!=manager)$/.test(text) || text.startsWith(`node.labels.${LABEL.pool}==`);
+}
+
 /** The texts are those of swarmkit, manager/scheduler/filter.go. */
 function diagnoseScheduling({ error, constraints }: TaskFailure, nodes: readonly Candidate[]): Cause {
   const text = error ?? 'no suitable node';
@@ -104,10 +110,13 @@ function diagnoseScheduling({ error, constraints }: TaskFailure, nodes: readonly
     // The constraint may be skep's pin, which is in no file.
     const gone = pinnedNodeFromConstraints({ constraints: unmet });
     const data = gone === null ? '' : `if the service has data on ${gone}, follow the stack's advice; otherwise `;
+    const pool = unmet.some(selectsPool)
+      ? "if the spec declares a pool of such nodes, check in the cluster's status why that pool is empty; otherwise "
+      : '';
     return cause(
       'ConstraintUnsatisfied',
       `no node satisfies the placement constraint ${list}`,
-      `${data}correct deploy.placement.constraints${label}`,
+      `${data || pool}correct deploy.placement.constraints${label}`,
     );
   }
   const eligible = nodes.filter((node) => meetsConstraints(constraints, node));

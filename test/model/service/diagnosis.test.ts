@@ -248,3 +248,13 @@ describe('the failing task', () => {
     expect(idOf(anInspection([done, aTask(3, CRASHED)], job))).toBe('t3');
   });
 });
+
+it.each([
+  ['node.role == worker', true],
+  ['node.labels.skep.pool==web', true],
+  ['node.role==wroker', false],
+  ['node.labels.gpu==true', false],
+])('the advice for the unmet constraint %s suspects an empty pool: %s', (constraint, isOfPool) => {
+  const { nextStep } = diagnose(aTask(1, pending(UNSATISFIED, constraint)), []);
+  expect(nextStep.includes('why that pool is empty')).toBe(isOfPool);
+});

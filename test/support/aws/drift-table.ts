@@ -118,7 +118,7 @@ export const DRIFT_TABLE: Readonly<Record<string, string | readonly Case[]>> = {
   'Base/Managers': [
     ['admits an office', changeRule('Authorize', 'Base/Managers', 'tcp 22 192.0.2.0/24'), 'reported', /allows 22\/tcp/],
   ],
-  'Base/Joining': [revoked('Base/Managers', 'tcp 2377 Base/Nodes', /2377\/tcp from sg-/)],
+  'Base/Joining': [revoked('Base/Managers', 'tcp 2377 Base/Nodes', /2377\/tcp from sg-.*unable to reach the managers/)],
   'Base/GossipTcp': [revoked('Base/Nodes', 'tcp 7946 Base/Nodes', /7946\/tcp/)],
   'Base/GossipUdp': [revoked('Base/Nodes', 'udp 7946 Base/Nodes', /7946\/udp/)],
   'Base/Overlay': [revoked('Base/Nodes', 'udp 4789 Base/Nodes', /4789\/udp/)],

@@ -217,7 +217,7 @@ export function planMachines(situation: Situation, counts: MachineCounts): Parti
     steps: [...(underWay || !mayCorrect ? [] : planInfrastructure(situation)), ...growSteps],
     holds: [
       ...hostsNeeded(situation, counts.counted, growSteps),
-      ...(stuck ? [holdForBlocker('change the shared infrastructure', stuck)] : []),
+      ...(stuck ? [holdForBlocker('changes to the shared infrastructure', stuck)] : []),
       ...Object.entries(alsoStuck).map(([stack, blocker]) => holdForBlocker(`change the stack ${stack}`, blocker)),
       ...pendingChanges.map((change) => holdForChange(change, situation.record)),
     ],

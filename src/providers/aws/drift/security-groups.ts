@@ -14,6 +14,8 @@ interface DeclaredGroup {
   readonly logicalId: string;
   readonly id: string;
   readonly rules: readonly Rule[];
+  /** What happens without one of the rules. */
+  readonly effect?: string;
   /** Selects the rules of which skep cannot tell whether they are declared. */
   readonly ignores?: (rule: Rule) => boolean;
 }
@@ -97,7 +99,13 @@ function baseGroups(
   return [
     { stack, logicalId: 'Nodes', id: nodes, rules, ignores },
     { stack, logicalId: 'Outside', id: outside, rules: allowed },
-    { stack, logicalId: 'Managers', id: managers, rules: [onPort('tcp', 2377, nodes)] },
+    {
+      stack,
+      logicalId: 'Managers',
+      id: managers,
+      rules: [onPort('tcp', 2377, nodes)],
+      effect: 'other nodes may be unable to reach the managers',
+    },
   ];
 }
 
@@ -126,7 +134,7 @@ async function compareGroups(
     groups.map(({ id }) => id),
     signal,
   );
-  return groups.flatMap(({ stack, logicalId, id, rules, ignores }) => {
+  return groups.flatMap(({ stack, logicalId, id, rules, ignores, effect }) => {
     const subject = { stack, what: `security group ${id} (${logicalId})` };
     const actual = (observed.get(id) ?? []).filter((rule) => !ignores?.(rule));
     const added = without(actual, rules).map((rule): Finding => {
@@ -145,7 +153,7 @@ async function compareGroups(
     const missing = without(rules, actual).map(
       (rule): Finding => ({
         ...subject,
-        difference: `the rule for ${describeRule(rule)} is missing`,
+        difference: `the rule for ${describeRule(rule)} is missing${effect ? `, so ${effect}` : ''}`,
         nextSteps: [commandStep('to restore it: ', ruleCommand('authorize', id, rule))],
       }),
     );

@@ -77,7 +77,7 @@ describe('a cluster whose provider names the machines', () => {
     expect(kinds(stuck)).toEqual(['grow-pool', 'grow-pool']);
     expect(plan(stuck).holds).toContainEqual({
       reason: 'StackNeedsHuman',
-      what: 'change the shared infrastructure',
+      what: 'changes to the shared infrastructure',
       why: 'it says so',
       ...clearedBy('do this'),
     });
