@@ -227,11 +227,11 @@ function startWithdrawal(
     const isAgain = change.withdrawal !== undefined;
     return { ...withdrawing(service.name, stack, nextRecord), steps, isAgain, nextRecord };
   }
-  // During a rollback the withdrawal is recorded, because the proxy then restores the service's previous routes.
-  if (previous.rollback) return { ...plan, steps, isAgain: true, nextRecord };
-  // The deployment on the record has not submitted this service yet. A withdrawal there would mark its files as tried.
   // The baseline is that of the failed version, so the service would seem to have been changed by hand.
   const { [service.name]: _, ...baseline } = plan.nextRecord.services;
+  // During a rollback the withdrawal is recorded, because the proxy then restores the service's previous routes.
+  if (previous.rollback) return { ...plan, steps, isAgain: true, nextRecord: { ...nextRecord, services: baseline } };
+  // The deployment on the record has not submitted this service yet. A withdrawal there would mark its files as tried.
   return { ...plan, steps, isAgain: true, nextRecord: { ...plan.nextRecord, services: baseline } };
 }
 
