@@ -128,3 +128,24 @@ it.runIf(LONG)('a version without a health check may start slowly', async () => 
   expect([code, output]).toEqual([0, expect.stringContaining('may still be starting')]);
   expect(await site.post('shop.test')).toBe('6');
 });
+
+it.runIf(LONG).each(['start-first', 'stop-first'])(
+  'a %s version that fails during the rollback of another service is withdrawn',
+  async (order) => {
+    const [answer, tasks] = [await site.post('shop.test'), await tasksOf('shop_web')];
+    const web = {
+      healthcheck: { test: ['CMD', 'false'], start_period: '2m' },
+      deploy: { endpoint_mode: 'dnsrr', labels: { 'skep.plain-files': 'true' }, update_config: { order } },
+    };
+    await deploy(`echo ${order}; sleep 40; exit 3`, { notes: order, web, flags: ['--timeout', '5s'] });
+    const script = () =>
+      site.cluster.swarm('service', 'inspect', '-f', '{{.Spec.TaskTemplate.ContainerSpec.Command}}', 'shop_web');
+    await eventually('web is submitted', 120_000, async () => (await script()).includes('exit 3'));
+    await site.skep(['rollback', 'safe', '--service', 'notes', '--yes-i-know', 'safe', '--timeout', '5s']);
+    expect(await script()).toContain('exit 3');
+    await eventually('web is withdrawn', 120_000, async () => !(await script()).includes('exit 3'));
+    expect((await site.stack())?.rollback?.services).toEqual(['shop_notes']);
+    expect(await eventually('the site responds', 60_000, () => site.post('shop.test'))).toBe(answer);
+    expect((await tasksOf('shop_web')) === tasks).toBe(order === 'start-first');
+  },
+);
