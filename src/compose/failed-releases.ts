@@ -93,8 +93,12 @@ function risksOf({ key, file, stack, previous }: Release, started: readonly stri
   const { services, settings } = factsOf(file, stack.name);
   const service = services.find(({ name }) => name === nameOf(key));
   const completed = orderOf(stack) === 'DependsOn' ? started.filter((other) => isOneShotIn(file, other)) : [];
+  // A service that the release removes runs until the stack is healthy, so the new version may still migrate its data.
+  const removed = factsOf(previous ?? file, stack.name).services.filter(
+    ({ name }) => !file.services[composeKeyOf(name, stack.name)],
+  );
   return restartRisksOf(service, {
-    ...{ services, dependenciesOf, required: requiredAmong(services, nameOf(key), dependenciesOf) },
+    ...{ services, dependenciesOf, required: requiredAmong([...services, ...removed], nameOf(key), dependenciesOf) },
     hasNewImage: stack.images === 'Follow' || previous?.services[key]?.image !== service?.image,
     ...{ startedJobs: started.map(nameOf), completedJobs: completed.map(nameOf) },
     settings: { older: factsOf(previous ?? file, stack.name).settings.get(key), newer: settings.get(key) },

@@ -97,8 +97,10 @@ export function baselineDuring(
   changed: readonly string[],
   isRetry: boolean,
 ): Baseline {
+  // A service that Docker has already rolled back still has the baseline of its failed version.
+  const reverted = stack.observed.rollback ? names.filter((name) => previous?.rolledBack?.[name] !== undefined) : [];
   const unchanged = <T>(entries: Readonly<Record<string, T>> = {}) =>
-    Object.entries(entries).filter(([name]) => !changed.includes(name));
+    Object.entries(entries).filter(([name]) => !changed.includes(name) && !reverted.includes(name));
   const verified = { ...previous?.verified };
   for (const declared of stack.desired.services.filter(({ name }) => names.includes(name))) {
     const exists = stack.liveServices.some(({ name }) => name === declared.name);
