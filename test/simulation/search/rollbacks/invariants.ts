@@ -46,8 +46,13 @@ const rollbackOfOtherServices: Invariant = (trace) => {
     const [was, allowed] = [versionsIn(before), requests.flatMap(({ services = [] }) => services)];
     // A deployment of the files may still arrive after the rollback has started.
     const release = releasesOf(shopIn(before)).find(({ hash }) => hash === rollback.to);
+    // A failed service is still withdrawn, as test/real/safe-releases shows. R1, I2 and I4 check that.
+    const isWithdrawn = (name: string, hash: string | undefined): boolean => {
+      const { withdrawal, serving } = shopIn(before)?.deployment?.services[name] ?? {};
+      return withdrawal !== undefined && withdrawal.at >= rollback.at && serving === hash;
+    };
     return [...versionsIn(after)].flatMap(([name, hash]) =>
-      hash !== was.get(name) && hash === release?.services[name] && !allowed.includes(name)
+      hash !== was.get(name) && hash === release?.services[name] && !allowed.includes(name) && !isWithdrawn(name, hash)
         ? { invariant: 'R2', at, why: `${name} is rolled back, but only ${allowed.join(', ')} was asked for` }
         : [],
     );
