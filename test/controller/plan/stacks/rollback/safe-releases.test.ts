@@ -335,7 +335,9 @@ describe('a version that crashes after its old task has stopped', () => {
     const cluster = await withRelease(app('1', '1', uploads));
     await cluster.deploy(app('fails', '1', uploads), 70_000);
     const because = cluster.stack()?.because ?? '';
-    expect(because).toMatch(/; shop_web is down; not rolled back .*skep rollback demo shop; .*retries the deployment$/);
+    expect(because).toMatch(
+      /; shop_web is down; .*skep rollback demo shop \(.*not rolled back .*; .*retries the deployment$/,
+    );
     await runAdvice(because, SKEP.rollback('demo', 'shop'), (line) => cluster.typeIn(`${line} --yes-i-know demo`));
     expect((await cluster.service('shop_web')).image).toBe('web:1');
   });
