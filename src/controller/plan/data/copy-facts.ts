@@ -240,9 +240,13 @@ function writtenBy(
   const { operation } = situation.record.backups ?? {};
   const isRestored = operation?.kind === 'restore' && operation.service === server.name;
   const contents = contentsWrittenBy(user, isRestored ? undefined : imageEnvOf(server, situation));
-  const hasWritten = hasRunOn(copy, server, situation) && !mayStillRefuse(copy, contents, server, situation);
+  const hasWritten =
+    hasSettled(server, situation) &&
+    runsOn(copy, server, situation) &&
+    !mayStillRefuse(copy, contents, server, situation);
   const tentative = !isRestored && tentativeUpgradeOf(copy, contents, server, situation);
-  if (tentative && (hasWritten || hasFailed(server))) return tentative;
+  // Its node may become unreachable before the update has settled.
+  if (tentative && (runsOn(copy, server, situation) || hasFailed(server))) return tentative;
   if (copy.database && !hasWritten && !isRestored)
     return { database: copy.database, ...(copy.image && { image: copy.image }) };
   if (!contents) return {};
@@ -259,14 +263,12 @@ function writtenBy(
 }
 
 /**
- * Whether the server's present image has run on the copy: its update has outlasted the monitoring period, no task has
- * another image, and a task runs on the copy's node, or on any node for remote storage.
+ * Whether the server's present image runs on the copy: no task has another image, and a task runs on the copy's node, or
+ * on any node for remote storage.
  */
-function hasRunOn({ disk }: VolumeCopy, server: ServiceView, situation: LiveSituation): boolean {
+function runsOn({ disk }: VolumeCopy, server: ServiceView, situation: LiveSituation): boolean {
   const running = nodesRunning(server, situation.swarm);
-  return (
-    hasSettled(server, situation) && !server.runningImages && (disk ? running.includes(disk.node) : running.length > 0)
-  );
+  return !server.runningImages && (disk ? running.includes(disk.node) : running.length > 0);
 }
 
 /** How long a database server may run before it exits because of data that it cannot open. */
