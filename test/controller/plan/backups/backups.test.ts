@@ -199,7 +199,14 @@ describe('a database whose data directory is on an anonymous volume', () => {
     const world = aBackupWorld();
     world.settle({ backup: { volatileDirectory: '/var/lib/postgresql/data' } });
     expect(world.state()?.warnings).toEqual([
-      { reason: 'AnonymousVolume', message: expect.stringContaining('/var/lib/postgresql/data is on no named volume') },
+      {
+        reason: 'AnonymousVolume',
+        message: expect.stringContaining('/var/lib/postgresql/data is on no named volume'),
+        cause: expect.stringMatching(/or bind mount$/),
+        nextSteps: ['backup', 'restore'].map((verb) =>
+          expect.objectContaining({ command: `skep ${verb} demo shop_db` }),
+        ),
+      },
     ]);
     world.repeat(1);
     expect(world.state()?.warnings).toEqual([]);
