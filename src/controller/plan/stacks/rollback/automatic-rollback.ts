@@ -153,7 +153,7 @@ function adviceOf(target: RollbackTarget, release: string, stack: StackSituation
   if (risks === '') return { details, step: commandStep(`${goal}, run `, command) };
   const step =
     isDue && !refusal
-      ? commandStep(`${goal}, run `, command, ` (the stack was not rolled back automatically, because ${risks})`)
+      ? commandStep(`${goal} (the stack was not rolled back automatically, because ${risks}), run `, command)
       : commandStep(`${goal}, although ${risks}, run `, command);
   return { details, step };
 }

@@ -336,7 +336,7 @@ describe('a version that crashes after its old task has stopped', () => {
     await cluster.deploy(app('fails', '1', uploads), 70_000);
     const because = cluster.stack()?.because ?? '';
     expect(because).toMatch(
-      /; shop_web is down; .*skep rollback demo shop \(.*not rolled back .*; .*retries the deployment$/,
+      /; shop_web is down; to return .*not rolled back .*skep rollback demo shop; .*retries the deployment$/,
     );
     await runAdvice(because, SKEP.rollback('demo', 'shop'), (line) => cluster.typeIn(`${line} --yes-i-know demo`));
     expect((await cluster.service('shop_web')).image).toBe('web:1');
