@@ -49,6 +49,10 @@ const serviceChangeSchema = z.object({
   ),
   /** In edition 2: its routes with this deployment's version, which may never belong to a release. */
   routes: optional(routesSchema),
+  /** The end of the watch, while the service would return to `serving` if it kept crashing. */
+  withdrawableUntil: optional(z.number()),
+  /** Set if an earlier deployment changed the service, and this one only continues its watch: when that one started. */
+  inheritedFrom: optional(z.number()),
   /** Written before skep returns the service to `serving`. It counts only while the service has that version. */
   withdrawal: optional(z.object({ at: z.number(), why: z.string() })),
   /** Set once Docker has this version of a one-shot job. */
@@ -78,6 +82,12 @@ export const deploymentRecordSchema = z.object({
   result: optional(z.enum(DEPLOYMENT_RESULTS)),
 });
 export type DeploymentRecord = Stored<typeof deploymentRecordSchema>;
+
+export const isInherited = (change: ServiceChangeRecord | undefined): boolean => change?.inheritedFrom !== undefined;
+
+/** Whether the deployment itself changes the service. */
+export const isChangedBy = ({ services }: DeploymentRecord, name: string): boolean =>
+  name in services && !isInherited(services[name]);
 
 /** The deployment with the entry of each changed service replaced by the result of `map`. */
 export function mapChanges(

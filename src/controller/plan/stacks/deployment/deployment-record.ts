@@ -3,6 +3,7 @@ import type { Rollback, StackRecord } from '../../../../model/stack-record.ts';
 import type { DeploymentStatus } from '../../../../model/status/deployment-status.ts';
 import { LABEL } from '../../../../model/swarm/labels.ts';
 import { isSameImage, servicePairsOf } from '../diff/comparison.ts';
+import { endedWatchesOf, inheritedWatchesOf } from '../health/inherited-watches.ts';
 import { servingOf } from '../health/old-tasks.ts';
 import { watchOf } from '../health/outages.ts';
 import { releasesOf } from '../rollback/release-list.ts';
@@ -23,8 +24,25 @@ type Phase = DeploymentRecord['phase'];
  * record has none for these files: they have changed, the stack is new, or skep 0.7 wrote the record.
  */
 export function deploymentOf(stack: StackSituation, record: StackRecord | undefined): DeploymentRecord {
-  const { desired, liveServices, situation } = stack;
-  if (record?.deployment?.hash === desired.hash) return withServingVersions(stack, record, record.deployment);
+  const { desired, situation } = stack;
+  if (record?.deployment?.hash === desired.hash) {
+    const ended = endedWatchesOf(stack, record.deployment);
+    return withServingVersions(stack, record, withoutInherited(ended, stack, record, record.deployment));
+  }
+  const isSubmitted = record?.hash === desired.hash;
+  const deployment = {
+    hash: desired.hash,
+    phase: 'check',
+    startedAt: isSubmitted ? record.at : situation.now,
+    services: { ...changesOf(stack, record), ...inheritedWatchesOf(stack, record) },
+    ...(isSubmitted && record.isClean && ({ result: 'Succeeded' } as const)),
+  } as const;
+  return record ? { ...deployment, phase: phaseOf(stack, record, deployment) } : deployment;
+}
+
+/** The entries of the services that differ from what runs, or from the last release that has not failed. */
+function changesOf(stack: StackSituation, record: StackRecord | undefined): DeploymentRecord['services'] {
+  const { desired, liveServices } = stack;
   const isSubmitted = record?.hash === desired.hash;
   const earlierReleases = releasesOf(record).filter(({ hash }) => !isSubmitted || hash !== desired.hash);
   const previousRelease = earlierReleases.find(({ failure }) => failure === undefined) ?? earlierReleases[0];
@@ -37,14 +55,22 @@ export function deploymentOf(stack: StackSituation, record: StackRecord | undefi
     const serving = servingOf(declared, live, stack, record);
     return [[name, { ...(isOtherImage && { image: { from: live.image, to: image } }), ...serving }]];
   });
-  const deployment = {
-    hash: desired.hash,
-    phase: 'check',
-    startedAt: isSubmitted ? record.at : situation.now,
-    services: Object.fromEntries(changes),
-    ...(isSubmitted && record.isClean && ({ result: 'Succeeded' } as const)),
-  } as const;
-  return record ? { ...deployment, phase: phaseOf(stack, record, deployment) } : deployment;
+  return Object.fromEntries(changes);
+}
+
+/**
+ * Ends the inherited watch of the named services. If their release has failed, they and its jobs become changes of this
+ * deployment, as they would with new files.
+ */
+export function withoutInherited(
+  names: readonly string[],
+  stack: StackSituation,
+  record: StackRecord,
+  deployment: DeploymentRecord,
+): DeploymentRecord {
+  if (names.length === 0) return deployment;
+  const others = Object.entries(deployment.services).filter(([name]) => !names.includes(name));
+  return { ...deployment, services: { ...changesOf(stack, record), ...Object.fromEntries(others) } };
 }
 
 /**

@@ -6,6 +6,7 @@ import { changedServices } from '../diff/differences.ts';
 import { refreshBaseline } from '../drift/baseline.ts';
 import { withCurrentOutage, withEarlyFailure, withLateFailure } from '../health/blame.ts';
 import { withCheckVerdict, withPassingChecks } from '../health/http-checks.ts';
+import { withInheritedFailures } from '../health/inherited-watches.ts';
 import { withOutages } from '../health/outages.ts';
 import { withSlowStarts } from '../health/slow-starts.ts';
 import { withForcedReruns, withJobRuns } from '../jobs/job-runs.ts';
@@ -60,7 +61,10 @@ export function advanceDeployment(
   return {
     ...plan,
     notices,
-    nextRecord: withoutSettledVersions(stack, { ...plan.nextRecord, deployment: nextDeployment }),
+    nextRecord: withoutSettledVersions(
+      stack,
+      withInheritedFailures(stack, { ...plan.nextRecord, deployment: nextDeployment }),
+    ),
   };
 }
 

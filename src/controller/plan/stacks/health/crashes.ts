@@ -78,13 +78,13 @@ function countedCrashesOf(
   record: StackRecord,
   deployment: DeploymentRecord,
 ) {
-  const { serving, failure, withdrawal } = deployment.services[service.name] ?? {};
+  const { serving, failure, withdrawal, inheritedFrom } = deployment.services[service.name] ?? {};
   const release = currentRelease(stack, record);
   const healthyAt = release?.at ?? Infinity;
   // A first start may crash for many reasons, and has the stack's timeout to become healthy.
   const isUpdate = serving !== undefined && serving !== service.labels[LABEL.deployed];
   const from = Math.max(
-    isUpdate ? deployment.startedAt : healthyAt,
+    isUpdate ? (inheritedFrom ?? deployment.startedAt) : healthyAt,
     retryRequestedAt(stack),
     excusedUntil(service, stack),
     endOfJobs(service, stack, deployment, healthyAt),

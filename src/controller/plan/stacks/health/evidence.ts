@@ -1,4 +1,4 @@
-import type { FailureReason } from '../../../../model/deployment.ts';
+import { type FailureReason, isChangedBy } from '../../../../model/deployment.ts';
 import { hasJobFailed, isJobRunning } from '../jobs/one-shot.ts';
 import type { DeploymentPlan, StackSituation } from '../stack-plan.ts';
 import { dependenciesOf, hasDesiredVersion, hasSafeDefaults } from '../stack-plan.ts';
@@ -118,7 +118,7 @@ const timeouts: Source = (stack, { failure, nextRecord, deployment }) => {
       (service) => isJobRunning(service, situation.swarm) || firstHealthProblem([service], nextRecord?.at ?? 0, stack),
     )
     .flatMap(({ name }) => {
-      if (name in deployment.services) return [name];
+      if (isChangedBy(deployment, name)) return [name];
       const isNodeDown = downNodesOf(situation.swarm).length > 0;
       return isNodeDown ? [] : dependenciesOf(name, desired.services).map((dependency) => dependency.name);
     })
@@ -136,7 +136,11 @@ const SOURCES = {
 
 /**
  * The signs of failure in the services that the deployment changed: `early` before it has been healthy, and `late`
- * during the watch period afterwards.
+ * during the watch period afterwards. Against a service with an inherited watch, only crashes count.
  */
 export const evidenceOf = (when: keyof typeof SOURCES, stack: StackSituation, plan: DeploymentPlan): Evidence[] =>
-  SOURCES[when].flatMap((source) => source(stack, plan)).filter(({ service }) => service in plan.deployment.services);
+  SOURCES[when]
+    .flatMap((source) => source(stack, plan))
+    .filter(({ service, reason }) =>
+      reason === 'Crashed' ? service in plan.deployment.services : isChangedBy(plan.deployment, service),
+    );

@@ -1,4 +1,4 @@
-import type { DeploymentRecord } from '../../../../model/deployment.ts';
+import { type DeploymentRecord, isChangedBy } from '../../../../model/deployment.ts';
 import { fromIsoTime } from '../../../../model/iso-time.ts';
 import { type HttpCheck, isCheckDown, withoutCertificateFaults } from '../../../../model/sites/http-check.ts';
 import { isBehindPendingRoute, PROXY_SERVICE, routeUrlOf } from '../../../../model/sites/route.ts';
@@ -51,7 +51,7 @@ export function failedChecks(stack: StackSituation, { nextRecord, deployment }: 
   const proxy = swarm.services.filter(({ name }) => name === PROXY_SERVICE && routes.length > 0);
   const services = [...stack.liveServices.filter((service) => !isJob(service)), ...proxy];
   const unchangedServiceLacksTasks = services.some(
-    (service) => isUnderReplicated(service, swarm) && !(service.name in deployment.services),
+    (service) => isUnderReplicated(service, swarm) && !isChangedBy(deployment, service.name),
   );
   const steadySince = Math.max(
     (nextRecord && currentRelease(stack, nextRecord)?.at) ?? Number.POSITIVE_INFINITY,

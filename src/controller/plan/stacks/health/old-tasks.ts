@@ -1,5 +1,10 @@
 import { declaredUserOf, userOf } from '../../../../model/data/data-users.ts';
-import type { DeploymentRecord, ServiceChangeRecord, Withdrawal } from '../../../../model/deployment.ts';
+import {
+  type DeploymentRecord,
+  isInherited,
+  type ServiceChangeRecord,
+  type Withdrawal,
+} from '../../../../model/deployment.ts';
 import { withDigest } from '../../../../model/image-reference.ts';
 import { isScheduled } from '../../../../model/jobs/schedule.ts';
 import { pinnedNodeFromLabels } from '../../../../model/policy/pinned-node.ts';
@@ -21,15 +26,16 @@ export const runsOnlyOldTasks = (service: ServiceView, stack: StackSituation): b
   hasSafeDefaults(stack) && service.deployment?.runsOnlyOldTasks === true;
 
 /**
- * Whether the recorded deployment has been healthy with the service's live version. No task of the previous version is
- * left then: if old tasks run, they are those of this version, during a restart or a manual update.
+ * Whether the recorded deployment, or the one whose watch it has inherited, has been healthy with the service's live
+ * version. No task of the previous version is left then: if old tasks run, they are those of this version, during a
+ * restart or a manual update.
  */
 export const hasBeenHealthy = (
   { name, labels }: ServiceView,
   { releases: [latest] = [], deployment, rollback }: StackRecord,
 ): boolean =>
   latest !== undefined &&
-  latest.hash === (rollback?.from ?? deployment?.hash) &&
+  (latest.hash === (rollback?.from ?? deployment?.hash) || isInherited(deployment?.services[name])) &&
   latest.services[name] === labels[LABEL.deployed];
 
 type Serving = Pick<ServiceChangeRecord, 'serving' | 'servingState'>;

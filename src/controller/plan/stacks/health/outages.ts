@@ -5,6 +5,7 @@ import { isDatabase } from '../../../../model/data/plain-files.ts';
 import {
   DEFAULT_WATCH,
   type DeploymentRecord,
+  isChangedBy,
   mapChanges,
   type ServiceChangeRecord,
 } from '../../../../model/deployment.ts';
@@ -119,7 +120,7 @@ export function withOutages(
 export function currentOutageOf(name: string, stack: StackSituation, deployment: DeploymentRecord): string | null {
   const { swarm } = stack.situation;
   const required = requiredBy(name, stack);
-  const unchanged = required.filter((service) => !(service.name in deployment.services));
+  const unchanged = required.filter((service) => !isChangedBy(deployment, service.name));
   const own = stack.liveServices.filter((service) => service.name === name);
   for (const service of [...required.filter((one) => isDown(one, swarm)), ...own]) {
     const nodes = nodesMissedBy(service, swarm).map(({ hostname }) => hostname);
@@ -145,7 +146,7 @@ function outageOf(name: string, stack: StackSituation, deployment: DeploymentRec
   const { now } = stack.situation;
   const cause = currentOutageOf(name, stack, deployment);
   if (cause !== null) return { cause };
-  const unchanged = requiredBy(name, stack).filter((service) => !(service.name in deployment.services));
+  const unchanged = requiredBy(name, stack).filter((service) => !isChangedBy(deployment, service.name));
   const previous = deployment.services[name]?.outage;
   if (previous && previous.endedAt === undefined) return { ...previous, endedAt: now };
   // A restart may have fallen between two observations.

@@ -1,5 +1,5 @@
 import { durationMs } from '../../../../model/cluster-spec/duration.ts';
-import { mapChanges, type ServiceChangeRecord } from '../../../../model/deployment.ts';
+import { isInherited, mapChanges, type ServiceChangeRecord } from '../../../../model/deployment.ts';
 import { diagnosed, withDetails, withNextSteps } from '../../../../model/diagnosis.ts';
 import { hasDigest, withDigest } from '../../../../model/image-reference.ts';
 import { isoTime } from '../../../../model/iso-time.ts';
@@ -11,6 +11,7 @@ import type { StackStep } from '../../../../model/step.ts';
 import { LABEL } from '../../../../model/swarm/labels.ts';
 import type { ServiceView } from '../../../../model/swarm/swarm-view.ts';
 import { preservedSettingsOf } from '../deployment/deploying.ts';
+import { withoutInherited } from '../deployment/deployment-record.ts';
 import { MAX_REPORT_DELAY_MS } from '../deployment/pending.ts';
 import { undeclaredServicesOf } from '../diff/differences.ts';
 import { firstHealthProblem } from '../health/health.ts';
@@ -30,7 +31,7 @@ import { releasesOf, withReleases } from './release-list.ts';
 import { changedSince } from './releases.ts';
 import { unpassedChecksOf } from './rollback-routes.ts';
 import { cancelStepsOf } from './rollback-targets.ts';
-import { failureOf, mayWithdraw, type Recorded, withoutReplacedVersions } from './withdrawable.ts';
+import { failureOf, mayWithdraw, type Recorded, withoutReplacedVersions, withWatchEnds } from './withdrawable.ts';
 
 /**
  * A withdrawal returns one service whose new version fails before the end of the watch to the version that was serving,
@@ -110,11 +111,11 @@ function withdrawing(name: string, { observed, situation }: StackSituation, { de
  */
 export function withWithdrawalsRetried(stack: StackSituation, record: StackRecord): StackRecord | null {
   if (!record.deployment || !stack.liveServices.some((one) => withdrawalOf(one, stack, record.deployment))) return null;
-  const {
-    result: _,
-    failure: __,
-    ...deployment
-  } = mapChanges(record.deployment, ({ withdrawal, failure, ...change }) => change);
+  const inherited = Object.entries(record.deployment.services).flatMap(([name, change]) =>
+    isInherited(change) && change.withdrawal ? name : [],
+  );
+  const own = withoutInherited(inherited, stack, record, record.deployment);
+  const { result: _, failure: __, ...deployment } = mapChanges(own, ({ withdrawal, failure, ...change }) => change);
   const attempt = attemptOf(stack, record) ?? { hash: stack.desired.hash };
   // Docker still lists the crashed tasks of the last attempt, which must not count against this one.
   const reopened = { ...deployment, phase: 'submit', startedAt: stack.situation.now } as const;
@@ -179,7 +180,7 @@ function candidatesOf(stack: StackSituation, { rollback }: StackRecord, plan: Re
  */
 function withNextWithdrawal(stack: StackSituation, previous: StackRecord, evaluated: RecordedPlan): StackPlan {
   const { observed, situation } = stack;
-  const record = withoutReplacedVersions(stack, evaluated.nextRecord);
+  const record = withWatchEnds(stack, withoutReplacedVersions(stack, evaluated.nextRecord));
   const plan = { ...evaluated, nextRecord: record };
   const candidates = candidatesOf(stack, previous, plan);
   if (candidates.length === 0) return plan;

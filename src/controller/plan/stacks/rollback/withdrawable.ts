@@ -1,6 +1,12 @@
 import { durationMs } from '../../../../model/cluster-spec/duration.ts';
 import { userOf } from '../../../../model/data/data-users.ts';
-import { type DeploymentRecord, mapChanges, type ServiceChangeRecord } from '../../../../model/deployment.ts';
+import {
+  type DeploymentRecord,
+  isChangedBy,
+  isInherited,
+  mapChanges,
+  type ServiceChangeRecord,
+} from '../../../../model/deployment.ts';
 import { withDigest } from '../../../../model/image-reference.ts';
 import { mayBeScript, versionedMountsOf } from '../../../../model/restart-risks.ts';
 import { isExposed } from '../../../../model/service/stopped-server.ts';
@@ -12,12 +18,12 @@ import { undeclaredServicesOf } from '../diff/differences.ts';
 import { crashVerdictsOf } from '../health/crashes.ts';
 import { explainTaskError } from '../health/health.ts';
 import { hasBeenHealthy, runsOnlyOldTasks } from '../health/old-tasks.ts';
-import { outageExplaining } from '../health/outages.ts';
+import { outageExplaining, watchOf } from '../health/outages.ts';
 import { awaitRoutes } from '../health/route-starts.ts';
 import { withSlowStarts } from '../health/slow-starts.ts';
 import { hasDesiredVersion, isOrdered, type StackSituation } from '../stack-plan.ts';
 import { releasesOf } from './release-list.ts';
-import { hasRunOnce } from './releases.ts';
+import { currentRelease, hasRunOnce } from './releases.ts';
 import { restartRisksIn } from './rollback-steps.ts';
 
 /** Whether a service has failed, and whether and for how long it may return to the version that was serving. */
@@ -50,6 +56,21 @@ export function withoutReplacedVersions(stack: StackSituation, record: Recorded)
     }
     const isUpdated = !service.updating && service.deployment?.stopped !== 'paused';
     return isLate && isUpdated && !isCrashing && observed.inProgress === null ? forgotten : change;
+  });
+  return { ...record, deployment };
+}
+
+/**
+ * Records during the watch which services may be withdrawn, for the next deployment to inherit. Its files no longer say
+ * which jobs a service has waited for. An inherited entry retains its own end.
+ */
+export function withWatchEnds(stack: StackSituation, record: Recorded): Recorded {
+  const release = record.deployment.phase === 'watch' && currentRelease(stack, record);
+  const ownEnd = release && watchOf(stack, release, record.deployment).endsAt;
+  const deployment = mapChanges(record.deployment, ({ withdrawableUntil, ...change }, name) => {
+    const end = isInherited(change) ? withdrawableUntil : ownEnd;
+    const service = stack.liveServices.find((one) => one.name === name);
+    return end && service && mayWithdraw(service, stack, record) ? { ...change, withdrawableUntil: end } : change;
   });
   return { ...record, deployment };
 }
@@ -107,9 +128,11 @@ export function mayWithdraw(service: ServiceView, stack: StackSituation, record:
   );
   const startedJobs = stack.liveServices.flatMap((other) => {
     const { job } = record.deployment.services[other.name] ?? {};
-    const isChanged = other.name in record.deployment.services && hasDesiredVersion(other, stack);
+    const isChanged = isChangedBy(record.deployment, other.name) && hasDesiredVersion(other, stack);
     return job || (isChanged && other.name !== name && countsAsScript(other, stack, record)) ? other.name : [];
   });
+  // The earlier deployment has ruled out the other risks.
+  if (isInherited(change) && startedJobs.length === 0) return true;
   const hasNewImage = oldImage !== withDigest(image, deployment?.spec?.digest);
   const risks = restartRisksIn(name, change.serving ?? '', stack, { hasNewImage, startedJobs, completedJobs });
   return risks.mounts.length === 0 && risks.database === undefined && !risks.restoresSecret;

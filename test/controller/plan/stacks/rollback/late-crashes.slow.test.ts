@@ -129,6 +129,73 @@ describe('a version that crashes after its stack was healthy', () => {
   });
 });
 
+describe('a version that new files leave unchanged during its watch', () => {
+  const WEB = 'crashes-50s';
+  async function aWatchedCluster(fields?: object) {
+    const cluster = await aSingleServer(project('1'), fields);
+    await cluster.deploy(project('2', WEB, '2'), 28_000);
+    expect(cluster.stack()).toMatchObject({ state: 'Healthy', deployment: { phase: 'watch' } });
+    return cluster;
+  }
+
+  it('still returns to the one that was serving, also after a retry, and its releases are no rollback targets', async () => {
+    const cluster = await aWatchedCluster();
+    const targets = () => cluster.stack()?.rollbackTargets?.map(({ id }) => id);
+    const before = targets();
+    await cluster.deploy(project('2', WEB, '3'), 16_000);
+    cluster.restartController();
+    await cluster.deploy(project('2', WEB, '4'), 100_000);
+    expect(await cluster.images()).toEqual(['migrate:2', 'postgres:17', 'web:1', 'worker:4']);
+    expect(targets()).toEqual(before);
+    await cluster.reconcileFor(400_000, 20_000);
+    expect(cluster.stack()).toMatchObject({ state: 'RolledBack', rollback: { services: ['shop_web'] } });
+
+    await cluster.operate('retry', 'demo', '--stack', 'shop');
+    await cluster.reconcileFor(14_000);
+    expect(await cluster.imageOf('web')).toBe(`web:${WEB}`);
+    await cluster.reconcileFor(130_000, 5_000);
+    expect(await cluster.imageOf('web')).toBe('web:1');
+  });
+
+  const stats = { image: 'postgres:17', volumes: ['/srv/stats:/var/lib/postgresql/data'], depends_on: ['web'] };
+  it.each<[string, object, string]>([
+    ['fail', { worker: { image: 'worker:fails', ...afterJob } }, 'Failed'],
+    ['are held', { stats: { ...stats, image: 'postgres:16' } }, 'Held'],
+  ])('still returns if those files %s', async (_, change, state) => {
+    const cluster = await aSingleServer(project('1', '1', '1', { stats }));
+    await cluster.deploy(project('2', WEB, '2', { stats }), 28_000);
+    await cluster.deploy(project('2', WEB, '2', { stats, ...change }), 130_000);
+    expect([await cluster.imageOf('web'), cluster.stack()?.state]).toEqual(['web:1', state]);
+  });
+
+  it('is undone by a whole rollback past its own release, if that has no risk', async () => {
+    const app = (web: string, api: string) => ({ web: { image: `web:${web}` }, api: { image: `api:${api}` } });
+    const cluster = await aSingleServer(app('1', '1'));
+    await cluster.deploy(app(WEB, '1'), 20_000);
+    await cluster.deploy(app(WEB, '2'), 130_000);
+    expect(await cluster.images()).toEqual(['api:1', 'web:1']);
+  });
+
+  it.each<[string, object, object?]>([
+    ['its own watch has ended', project('2', WEB, '3'), { watch: '85s' }],
+    ['those files run another migration', project('3', WEB, '2')],
+    ['those files run a script', project('2', WEB, '2', { seed: { image: 'seed:finishes-1s' } })],
+    ['those files change its database', project('2', WEB, '2', { db: { ...db, image: 'postgres:17.1' } })],
+  ])('stays if %s', async (_, services, fields) => {
+    const cluster = await aWatchedCluster(fields);
+    await cluster.deploy(services, 20_000);
+    await cluster.reconcileFor(180_000, 5_000);
+    expect(await cluster.imageOf('web')).toBe(`web:${WEB}`);
+  });
+
+  it('stays if it had not waited for its job, although those files now make it wait', async () => {
+    const cluster = await aSingleServer(project('1'));
+    await cluster.deploy({ ...project('2'), web: { image: `web:${WEB}` } }, 28_000);
+    await cluster.deploy(project('2', WEB, '3'), 130_000);
+    expect(await cluster.imageOf('web')).toBe(`web:${WEB}`);
+  });
+});
+
 describe('a good version in its watch', () => {
   it('survives two reboots, in which it exits until its database is up, and is not reported as crashing', async () => {
     const cluster = await aSingleServer(project('1'));
