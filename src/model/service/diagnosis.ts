@@ -7,7 +7,7 @@ import { LABEL } from '../swarm/labels.ts';
 import type { Member } from '../swarm/swarm-view.ts';
 import { SIGKILL_EXIT_CODE } from './failure.ts';
 import { PULL_DENIED, REGISTRY_UNREACHABLE } from './image-errors.ts';
-import { isContainerLost, REBOOT_EXIT_CODE, type TaskFailure } from './task-failure.ts';
+import { isContainerLost, isHostPortInUse, REBOOT_EXIT_CODE, type TaskFailure } from './task-failure.ts';
 
 export const CAUSE_REASONS = [
   'OutOfMemory',
@@ -90,7 +90,7 @@ function diagnoseScheduling({ error, constraints }: TaskFailure, nodes: readonly
       'skep keeps it from starting until it has its data',
       "follow the service's backup state or hold in the status, and do not remove the placement constraint",
     );
-  if (/host-mode port already in use/.test(text))
+  if (isHostPortInUse({ error }))
     return cause(
       'PortInUse',
       'its host-mode port is in use by another task on every eligible node',

@@ -2,7 +2,7 @@ import { groupedBy } from '../../base/grouped-by.ts';
 import { meetsConstraints } from '../swarm/constraints.ts';
 import type { ServiceView } from '../swarm/swarm-view.ts';
 import { hasExited, isServing, newestFirst, type ServiceInspection, type TaskDetail } from './inspection.ts';
-import { isContainerLost, REBOOT_EXIT_CODE, type TaskFailure } from './task-failure.ts';
+import { isContainerLost, isHostPortInUse, REBOOT_EXIT_CODE, type TaskFailure } from './task-failure.ts';
 
 /** A replica that failed twice within this time is in a crash loop, until it has not failed for this long. */
 export const CRASH_LOOP_MS = 120_000;
@@ -131,10 +131,23 @@ export function recurringCrashOf(
 
 const isDesired = (task: TaskDetail): boolean => task.desired !== 'shutdown' && !hasExited(task);
 
+/** In a stop-first update, Docker cannot schedule the new task until the old one has released its host-mode port. */
+const awaitsOwnPort = ({ name, error }: TaskDetail, { tasks, nodes }: Subject): boolean =>
+  isHostPortInUse({ error }) &&
+  tasks.some(
+    (old) =>
+      old.name === name &&
+      old.state === 'running' &&
+      old.desired === 'shutdown' &&
+      nodes.some(({ hostname, state }) => hostname === old.node && state === 'ready'),
+  );
+
 function lastFailureOf(subject: Subject, now: number | undefined): TaskDetail | null {
   const { service, update, tasks } = subject;
   const all = newestFirst(tasks).filter(({ desired }) => desired !== 'remove');
-  const unscheduled = all.find(({ state, desired, error }) => state === 'pending' && desired !== 'shutdown' && error);
+  const unscheduled = all.find(
+    (task) => task.state === 'pending' && task.desired !== 'shutdown' && task.error && !awaitsOwnPort(task, subject),
+  );
   if (unscheduled) return unscheduled;
   if (isJobService(service)) {
     const last = all.find(hasExited);

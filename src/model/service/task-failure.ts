@@ -17,3 +17,7 @@ export const REBOOT_EXIT_CODE = 255;
 /** Docker's error for a task whose container is gone after a restart of the engine or the node. */
 export const isContainerLost = ({ error }: Pick<TaskFailure, 'error'>): boolean =>
   error?.startsWith('No such container') ?? false;
+
+/** Docker's error for a pending task whose host-mode port another task has. */
+export const isHostPortInUse = ({ error }: Pick<TaskFailure, 'error'>): boolean =>
+  error?.includes('host-mode port already in use') ?? false;

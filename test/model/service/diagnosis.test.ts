@@ -166,6 +166,14 @@ describe('the failing task', () => {
   it('is the last failure of a replica that is not running', () =>
     expect(idOf(anInspection([aTask(1, CRASHED), aTask(2, CRASHED), aTask(3, WAITING)]))).toBe('t2'));
 
+  it('is none while a task waits for the host-mode port of a predecessor that is stopping', () => {
+    const blocked = aTask(2, pending('host-mode port already in use on 1 node'));
+    expect(idOf(anInspection([aTask(1, { desired: 'shutdown' }), blocked]))).toBeUndefined();
+    expect(idOf(anInspection([aTask(1), blocked]))).toBe('t2');
+    expect(idOf(anInspection([aTask(1, { desired: 'shutdown', state: 'shutdown' }), blocked]))).toBe('t2');
+    expect(idOf(anInspection([aTask(1, { desired: 'shutdown', node: 'lost' }), blocked]))).toBe('t2');
+  });
+
   it('is none once the replica has recovered, or while a later task is being replaced', () => {
     expect(idOf(anInspection([aTask(1, CRASHED), aTask(2)]), 3)).toBeUndefined();
     const drained = aTask(2, { desired: 'shutdown', state: 'shutdown' });
