@@ -35,10 +35,16 @@ const manifestSchema = z.object({ config: descriptorSchema, layers: z.array(desc
 
 /** Exporting less than this takes no longer than a cached build. */
 const MIN_SKIPPED_BYTES = 50_000_000;
+/**
+ * The last unchanged layers are exported again, up to this size. After a declined plan or an interrupted transfer, the
+ * nodes lack them, which would otherwise cost a whole export.
+ */
+const MAX_REPEATED_BYTES = 20_000_000;
 /** A build that takes longer has probably missed its cache, and would yield another image. */
 const EXPORT_TIMEOUT_MS = 15_000;
 
 const pathOf = (digest: string): string => `blobs/${digest.replace(':', '/')}`;
+const sizeOf = (layers: RecordedLayers): number => layers.reduce((sum, { size }) => sum + size, 0);
 
 /**
  * Null if that would save little, or has failed for any reason: the caller then exports the whole image.
@@ -50,13 +56,14 @@ export async function exportChangedLayers(
   { clock, signal }: TimedCaller,
 ): Promise<{ readonly archive: ImageArchive; readonly absentLayers: number } | null> {
   const recorded = parseJson(recordSchema, await readFile(source.record, 'utf8').catch(() => '')) ?? [];
-  const absentLayers = [...source.layers, null].findIndex((layer, index) => layer !== recorded[index]?.layer);
-  const unchanged = recorded.slice(0, absentLayers);
+  const firstChange = [...source.layers, null].findIndex((layer, index) => layer !== recorded[index]?.layer);
+  const unchanged = recorded.slice(0, firstChange);
+  const absentLayers = unchanged.findLastIndex((_, index) => sizeOf(unchanged.slice(index)) > MAX_REPEATED_BYTES) + 1;
   // A layer can recur, as the empty one does.
   const skipped = unchanged.filter(({ layer }) => !source.layers.includes(layer, absentLayers));
   // The classic image store has no compressed blobs, and its BuildKit cannot write an OCI layout.
   const isClassic = recorded.every(({ layer, path }) => path === pathOf(layer));
-  if (isClassic || skipped.reduce((sum, { size }) => sum + size, 0) < MIN_SKIPPED_BYTES) return null;
+  if (isClassic || sizeOf(skipped) < MIN_SKIPPED_BYTES) return null;
   const directory = await mkdtemp(join(tmpdir(), 'skep-layers-'));
   try {
     await mkdir(join(directory, 'blobs/sha256'), { recursive: true });

@@ -23,12 +23,12 @@ const layoutOf = (layers: readonly string[]) => async (directory: string) => {
   writeFileSync(join(directory, 'index.json'), JSON.stringify({ manifests: [{ ...manifest, annotations }] }));
 };
 
-/** After an export of the layers `large`, `empty` and `v1`. @param blobOf the form in which the engine stores a layer */
+/** After an export of the layers `empty`, `large` and `v1`. @param blobOf the form in which the engine stores a layer */
 function anExporter(blobOf = compress) {
   const directory = mkdtempSync(join(tmpdir(), 'skep-layers-test-'));
   onTestFinished(() => rmSync(directory, { recursive: true }));
   const record = join(directory, 'record.json');
-  const recorded = Object.entries({ large: 1e9, empty: 32, v1: 100 }).map(([layer, size]) => ({
+  const recorded = Object.entries({ empty: 32, large: 1e9, v1: 100 }).map(([layer, size]) => ({
     layer: digestOf(layer),
     path: pathOf(blobOf(layer)),
     size,
@@ -47,15 +47,21 @@ function anExporter(blobOf = compress) {
 describe('the export of changed layers', () => {
   it("omits the image's name and the layers of the last export, unless they recur above a change", async () => {
     const exported = anExporter();
-    expect(await exported(['large', 'empty', 'v2'])).toEqual([2, ['<v2>']]);
-    expect(await exported(['large', 'empty', 'v2', 'v3', 'empty'])).toEqual([3, ['<empty>', '<v3>']]);
+    expect(await exported(['empty', 'large', 'v2'])).toEqual([2, ['<v2>']]);
+    expect(await exported(['empty', 'large', 'v3', 'empty'])).toEqual([2, ['<empty>', '<v3>']]);
+  });
+
+  it('repeats the small last layers, which the nodes lack after a declined plan or an interrupted transfer', async () => {
+    const exported = anExporter();
+    await exported(['empty', 'large', 'v2']);
+    expect(await exported(['empty', 'large', 'v2'])).toEqual([2, ['<v2>']]);
   });
 
   it('gives way to a whole export if it saves little, fails, yields another image, or the store is classic', async () => {
-    const layers = ['large', 'v2'];
+    const layers = ['empty', 'large', 'v2'];
     expect(await anExporter()(['other', 'v2'])).toBeNull();
     expect(await anExporter()(layers, () => Promise.reject(new Error('not supported')))).toBeNull();
-    expect(await anExporter()(layers, layoutOf(['large', 'edited']))).toBeNull();
+    expect(await anExporter()(layers, layoutOf(['empty', 'large', 'edited']))).toBeNull();
     expect(await anExporter((layer) => layer)(layers)).toBeNull();
   });
 });
