@@ -93,7 +93,7 @@ export async function bake(request: Bake, builder: Builder): Promise<Readonly<Re
 
 /** Repeats a build without any output, and writes the image of its only target into an OCI layout. */
 export async function bakeLayout(request: Bake, layout: string, builder: Builder): Promise<void> {
-  const quiet = { ...builder, warn() {}, stderr: { write: () => true, isTTY: false } };
+  const quiet = { ...builder, warn() {}, showProgress() {}, stderr: { write: () => true, isTTY: false } };
   const privileges = [...request.privileges, `fs.write=${layout}`];
   const flags = [
     '--file',

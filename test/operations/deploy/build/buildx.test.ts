@@ -1,8 +1,8 @@
 import { existsSync } from 'node:fs';
 import { chmod } from 'node:fs/promises';
 import { delimiter, join } from 'node:path';
-import { expect, it } from 'vitest';
-import { bake } from '../../../../src/operations/deploy/build/buildx.ts';
+import { expect, it, vi } from 'vitest';
+import { bake, bakeLayout } from '../../../../src/operations/deploy/build/buildx.ts';
 import { createCliHarness } from '../../../cli/support/cli-context.ts';
 import { put } from '../../../cli/support/status-builder.ts';
 
@@ -64,4 +64,22 @@ it.each([
     { ...context, env, stderr: { ...context.stderr, isTTY: true }, warn() {}, isTerminal: true },
   );
   expect(await Promise.allSettled([building])).toMatchObject([{ status }]);
+});
+
+it('the repeated build of an export shows no progress on a terminal', async () => {
+  const { dir, context } = await createCliHarness();
+  await put(dir, 'bin/docker', '#!/bin/sh\n');
+  await chmod(join(dir, 'bin/docker'), 0o755);
+  let now = 0;
+  /** Only the first sleep ends. */
+  async function sleep(ms: number): Promise<void> {
+    if (now > 0) await new Promise(() => {});
+    now += ms;
+  }
+  const clock = { ...context.clock, monotonic: () => now, sleep };
+  const showProgress = vi.fn();
+  const file = { text: '{}', env: {}, networks: null };
+  const builder = { ...context, env: { PATH: join(dir, 'bin') }, clock, warn() {}, isTerminal: true, showProgress };
+  await bakeLayout({ file, targets: ['web'], directory: dir, privileges: [], hasEntitlements: false }, dir, builder);
+  expect(showProgress).not.toHaveBeenCalled();
 });
