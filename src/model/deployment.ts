@@ -51,7 +51,7 @@ const serviceChangeSchema = z.object({
   routes: optional(routesSchema),
   /** The end of the watch, while the service would return to `serving` if it kept crashing. */
   withdrawableUntil: optional(z.number()),
-  /** Set if an earlier deployment changed the service, and this one only continues its watch: when that one started. */
+  /** Set if this deployment only continues the watch of an earlier one: the time from which crashes count. */
   inheritedFrom: optional(z.number()),
   /** Written before skep returns the service to `serving`. It counts only while the service has that version. */
   withdrawal: optional(z.object({ at: z.number(), why: z.string() })),

@@ -10,7 +10,9 @@ export async function aSingleServer(services: object, fields: object = {}, worke
   const cluster = await aReleaseCluster();
   const { sim } = cluster;
   const entry = { name: 'shop', compose: ['shop.yaml'], format: 'Compose', edition: 2, onFailure: 'Rollback' };
-  sim.declare({ managers: 1, workers: workers ? { web: workers } : {}, spec: { stacks: [{ ...entry, ...fields }] } });
+  const declare = (more: object) =>
+    sim.declare({ managers: 1, workers: workers ? { web: workers } : {}, spec: { stacks: [{ ...entry, ...more }] } });
+  declare(fields);
   await cluster.deploy(services, 70_000);
   expect(cluster.stack()).toMatchObject({ state: 'Healthy' });
 
@@ -23,6 +25,7 @@ export async function aSingleServer(services: object, fields: object = {}, worke
   return {
     ...cluster,
     change,
+    declare,
     imageOf: async (key: string) => (await cluster.service(`shop_${key}`)).image,
     async restartEngine(how: 'reboot' | 'kill'): Promise<void> {
       for (const { id } of sim.worlds.read(sim.cluster)?.machines ?? [])

@@ -1,4 +1,4 @@
-import type { DeploymentRecord, ServiceChangeRecord } from '../../../../model/deployment.ts';
+import { type DeploymentRecord, isChangedBy, type ServiceChangeRecord } from '../../../../model/deployment.ts';
 import type { Rollback, StackRecord } from '../../../../model/stack-record.ts';
 import type { DeploymentStatus } from '../../../../model/status/deployment-status.ts';
 import { LABEL } from '../../../../model/swarm/labels.ts';
@@ -30,11 +30,14 @@ export function deploymentOf(stack: StackSituation, record: StackRecord | undefi
     return withServingVersions(stack, record, withoutInherited(ended, stack, record, record.deployment));
   }
   const isSubmitted = record?.hash === desired.hash;
+  const inherited = inheritedWatchesOf(stack, record);
+  const downNodes = Object.keys(inherited).length > 0 && record?.deployment?.downNodes;
   const deployment = {
     hash: desired.hash,
     phase: 'check',
     startedAt: isSubmitted ? record.at : situation.now,
-    services: { ...changesOf(stack, record), ...inheritedWatchesOf(stack, record) },
+    services: { ...changesOf(stack, record), ...inherited },
+    ...(downNodes && { downNodes }),
     ...(isSubmitted && record.isClean && ({ result: 'Succeeded' } as const)),
   } as const;
   return record ? { ...deployment, phase: phaseOf(stack, record, deployment) } : deployment;
@@ -163,7 +166,7 @@ export function deploymentStatusOf(deployment: DeploymentRecord, outage: string 
   const { hash, phase, result } = deployment;
   const services = Object.entries(deployment.services).flatMap(([name, { image, job, failure }]) => {
     const facts = {
-      ...(image && { image }),
+      ...(image && isChangedBy(deployment, name) && { image }),
       ...(job && { job }),
       ...(failure && deployment.failure !== undefined && { failure: failure.reason }),
     };

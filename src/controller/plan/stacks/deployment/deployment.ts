@@ -6,7 +6,7 @@ import { changedServices } from '../diff/differences.ts';
 import { refreshBaseline } from '../drift/baseline.ts';
 import { withCurrentOutage, withEarlyFailure, withLateFailure } from '../health/blame.ts';
 import { withCheckVerdict, withPassingChecks } from '../health/http-checks.ts';
-import { withInheritedFailures } from '../health/inherited-watches.ts';
+import { withInheritedCrashes, withInheritedFailures } from '../health/inherited-watches.ts';
 import { withOutages } from '../health/outages.ts';
 import { withSlowStarts } from '../health/slow-starts.ts';
 import { withForcedReruns, withJobRuns } from '../jobs/job-runs.ts';
@@ -83,7 +83,7 @@ function planPhase(
   if (!record) return planPending();
   switch (deployment.phase) {
     case 'check':
-      return planPending();
+      return { ...planPending(), deployment: withInheritedCrashes(stack, record, deployment) };
     case 'submit':
       return withEarlyFailure(stack, withSlowStarts(stack, planPending()));
     case 'settle':

@@ -61,7 +61,12 @@ export const excusedUntil = (service: ServiceView, stack: StackServices): number
  * When the last job of the deployment that may have run beside the service completed. Infinity while one runs.
  * @param healthyAt stands in for a time that Docker has lost, or that an older agent does not report
  */
-function endOfJobs({ name }: ServiceView, stack: StackSituation, { services }: DeploymentRecord, healthyAt: number) {
+export function endOfJobs(
+  { name }: ServiceView,
+  stack: StackSituation,
+  { services }: DeploymentRecord,
+  healthyAt: number,
+) {
   const awaited = isOrdered(stack) ? dependencyNamesIn(stack)(name) : [];
   const ends = stack.liveServices.flatMap((job) => {
     const state = awaited.includes(job.name) ? undefined : services[job.name]?.job;

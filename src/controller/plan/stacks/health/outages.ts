@@ -6,6 +6,7 @@ import {
   DEFAULT_WATCH,
   type DeploymentRecord,
   isChangedBy,
+  isInherited,
   mapChanges,
   type ServiceChangeRecord,
 } from '../../../../model/deployment.ts';
@@ -89,7 +90,8 @@ export const downNodesOf = ({ members }: SwarmView): readonly Member[] =>
 
 /**
  * Records on the deployment the down nodes and each changed service's outage, or when they ended, so that failures
- * during them are not blamed on it. Does nothing before the first submission or after the watch period.
+ * during them are not blamed on it. Does nothing after the watch period, and covers only inherited watches before the
+ * first submission.
  */
 export function withOutages(
   stack: StackSituation,
@@ -97,7 +99,9 @@ export function withOutages(
   deployment: DeploymentRecord,
 ): DeploymentRecord {
   const { swarm, now } = stack.situation;
-  if (!record || deployment.phase === 'check' || deployment.phase === 'done') return deployment;
+  const isChecking = deployment.phase === 'check';
+  if (!record || deployment.phase === 'done') return deployment;
+  if (isChecking && !Object.values(deployment.services).some(isInherited)) return deployment;
   const release = currentRelease(stack, record);
   // A move or restore suspends the stack's planning, so the outage that it caused may be seen only after the watch.
   if (release && now > watchOf(stack, release, deployment).bound) return deployment;
@@ -106,6 +110,7 @@ export function withOutages(
     ...Object.fromEntries(downNodesOf(swarm).map(({ id }) => [id, null])),
   };
   const { services } = mapChanges(deployment, (change, name) => {
+    if (isChecking && !isInherited(change)) return change;
     const outage = outageOf(name, stack, deployment);
     return outage ? { ...change, outage } : change;
   });

@@ -1,3 +1,4 @@
+import type { ServiceChangeRecord } from '../../../../model/deployment.ts';
 import { fromIsoTime } from '../../../../model/iso-time.ts';
 import { NO_SERVICE, unservedHostsOf } from '../../../../model/rollback-risks.ts';
 import { isSameJson } from '../../../../model/same-json.ts';
@@ -6,6 +7,7 @@ import { routeUrlOf, unreadyRouteOf } from '../../../../model/sites/route.ts';
 import type { HealthyRelease, Rollback, StackRecord } from '../../../../model/stack-record.ts';
 import type { RollbackTarget } from '../../../../model/status/rollback-status.ts';
 import { STACK_RECHECK_MS, type StackPlan, type StackSituation } from '../stack-plan.ts';
+import { releasesOf } from './release-list.ts';
 import { currentRelease, mapReleases } from './releases.ts';
 
 /** A stack's routes are part of its releases. See `model/sites/restored-routes.ts` for how the proxy follows a rollback. */
@@ -33,6 +35,19 @@ export function withRoutesRecorded(stack: StackSituation, record: StackRecord, {
   );
   if (isSameJson(routes, current.routes ?? {})) return record;
   return mapReleases(record, (release) => (release === current ? { ...release, routes } : release));
+}
+
+/** Whether a route of the service in the latest release led elsewhere with the version that was serving. */
+export function needsOtherRoutes(
+  name: string,
+  { serving, servingState }: ServiceChangeRecord,
+  record: StackRecord,
+): boolean {
+  const releases = releasesOf(record);
+  const previous = releases.find(({ services }) => services[name] === serving)?.routes ?? servingState?.routes;
+  return Object.entries(releases[0]?.routes ?? {}).some(
+    ([host, route]) => route.service === name && !isSameJson(route, previous?.[host] ?? route),
+  );
 }
 
 /** The routes that a rollback to the release would point at another service or port, or leave without a service. */

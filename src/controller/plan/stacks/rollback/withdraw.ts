@@ -29,7 +29,7 @@ import {
 } from '../stack-plan.ts';
 import { releasesOf, withReleases } from './release-list.ts';
 import { changedSince } from './releases.ts';
-import { unpassedChecksOf } from './rollback-routes.ts';
+import { needsOtherRoutes, unpassedChecksOf } from './rollback-routes.ts';
 import { cancelStepsOf } from './rollback-targets.ts';
 import { failureOf, mayWithdraw, type Recorded, withoutReplacedVersions, withWatchEnds } from './withdrawable.ts';
 
@@ -168,6 +168,8 @@ function candidatesOf(stack: StackSituation, { rollback }: StackRecord, plan: Re
     if (!service || !change.serving || change.serving === service.labels[LABEL.deployed]) return [];
     if (isScheduled(service.labels) || (rolledBack && (rolledBack.services?.includes(name) ?? true))) return [];
     const isFromCurrentDeployment = !rollback && deployment.phase !== 'check' && hasDesiredVersion(service, stack);
+    // Such a withdrawal is not recorded, so the proxy would not follow it.
+    if (!isFromCurrentDeployment && isInherited(change) && needsOtherRoutes(name, change, plan.nextRecord)) return [];
     return (isFromCurrentDeployment ? hasFailed : isIdle) && mayWithdraw(service, stack, plan.nextRecord)
       ? { service, change, isFromCurrentDeployment }
       : [];

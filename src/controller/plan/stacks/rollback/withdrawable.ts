@@ -102,7 +102,7 @@ function hasItsOldTasks(service: ServiceView, { servingState }: ServiceChangeRec
  * Whether a changed service has finished, now or in an earlier release, or may yet do so: it is never restarted, or no
  * earlier version has shown that it keeps running.
  */
-function countsAsScript(service: ServiceView, { declared }: StackSituation, record: Recorded): boolean {
+export function countsAsScript(service: ServiceView, { declared }: StackSituation, record: Recorded): boolean {
   const { name, restart } = service;
   const releases = releasesOf(record);
   if (hasRunOnce(service) || releases.some(({ jobs }) => jobs.includes(name))) return true;

@@ -168,6 +168,85 @@ describe('a version that new files leave unchanged during its watch', () => {
     expect([await cluster.imageOf('web'), cluster.stack()?.state]).toEqual(['web:1', state]);
   });
 
+  const held = { stats: { ...stats, image: 'postgres:16' } };
+  it('still returns on several nodes while those files are held', async () => {
+    const cluster = await aSingleServer(project('1', '1', '1', { stats }), {}, 1);
+    await cluster.deploy(project('2', WEB, '2', { stats }), 28_000);
+    await cluster.deploy(project('2', WEB, '2', held), 160_000);
+    expect([await cluster.imageOf('web'), cluster.stack()?.state]).toEqual(['web:1', 'Held']);
+  });
+
+  it.each([
+    [8080, 'web:1'],
+    [3000, `web:${WEB}`],
+  ])('returns while those files are held only if its route still fits: port %i', async (port, image) => {
+    const routeTo = (to: number) => ({ routes: [{ host: 'shop.test', service: 'web', port: to }] });
+    const cluster = await aSingleServer(project('1', '1', '1', { stats }), routeTo(8080));
+    cluster.declare(routeTo(port));
+    await cluster.deploy(project('2', WEB, '2', { stats }), 28_000);
+    await cluster.deploy(project('2', WEB, '2', held), 130_000);
+    expect(await cluster.imageOf('web')).toBe(image);
+    await cluster.deploy(project('2', WEB, '3', { stats }), 130_000);
+    expect(await cluster.imageOf('web')).toBe('web:1');
+  });
+
+  const mssql = (tag: string) => ({ db: { image: `mssql/server:${tag}`, volumes: ['data:/var/opt/mssql'] } });
+  it.each<[string, object]>([
+    ['those files update it', mssql('2')],
+    ['it restarts while those files are held', held],
+  ])('may crash without a database that skep does not know, if %s', async (_, change) => {
+    const app = (tag: string) => ({
+      ...{ ...mssql('1'), stats },
+      web: { image: `web:${tag}`, deploy: { labels: { 'skep.backward-compatible': 'true' } } },
+    });
+    const cluster = await aSingleServer(app('1'));
+    await cluster.deploy(app('2'), 28_000);
+    await cluster.deploy({ ...app('2'), ...change }, 4_000);
+    if (change === held) await cluster.exit('db', 1);
+    for (const ms of [8_000, 30_000]) {
+      await cluster.exit('web', 1);
+      await cluster.reconcileFor(ms);
+    }
+    expect(await cluster.imageOf('web')).toBe('web:2');
+  });
+
+  it.each(['a job', 'the outage of its node'])('is not blamed for earlier crashes that %s explains', async (cause) => {
+    const app = (tag: string, job: string) => ({ web: { image: `web:${tag}` }, migrate: migration(job) });
+    const cluster = await aSingleServer(app('1', '1'));
+    const second = app('2', cause === 'a job' ? 'finishes-40s' : '2');
+    await cluster.deploy(second, 16_000);
+    if (cause !== 'a job')
+      await cluster.sim.worlds.change(cluster.sim.cluster, null, cluster.signal, ({ world }) => {
+        const downNodes = { [world?.swarms[0]?.members[0]?.id ?? '']: cluster.clock.now() };
+        Object.assign(world?.record?.deployments?.shop?.deployment ?? {}, { downNodes });
+      });
+    for (const ms of [8_000, 40_000]) {
+      await cluster.exit('web', 1);
+      await cluster.reconcileFor(ms);
+    }
+    expect(cluster.stack()?.state).toBe('Healthy');
+    await cluster.deploy({ ...second, api: { image: 'api:1', restart: 'always' } }, 30_000);
+    expect([cluster.stack()?.state, await cluster.imageOf('web')]).toEqual(['Healthy', 'web:2']);
+  });
+
+  it('stays after a script whose files were replaced before the controller saw it run', async () => {
+    const cluster = await aWatchedCluster();
+    await cluster.deploy(project('2', WEB, '2', { seed: { image: 'seed:finishes-1s' } }), 0);
+    while (!(await cluster.images()).includes('seed:finishes-1s')) await cluster.reconcileFor(1, 1);
+    await cluster.clock.step(10_000);
+    cluster.restartController();
+    await cluster.deploy(project('2', WEB, '3'), 130_000);
+    expect(await cluster.imageOf('web')).toBe(`web:${WEB}`);
+  });
+
+  it('retains its previous image for the nodes, but is not listed as a change', async () => {
+    const { sim, deploy, stack } = await aWatchedCluster();
+    await deploy(project('2', WEB, '3'), 16_000);
+    const { deployment } = sim.worlds.read(sim.cluster)?.record?.deployments?.shop ?? {};
+    expect(deployment?.services.shop_web?.image?.from).toBe('web:1');
+    expect(stack()?.deployment?.services?.map(({ name }) => name)).toEqual(['shop_worker']);
+  });
+
   it('is undone by a whole rollback past its own release, if that has no risk', async () => {
     const app = (web: string, api: string) => ({ web: { image: `web:${web}` }, api: { image: `api:${api}` } });
     const cluster = await aSingleServer(app('1', '1'));
