@@ -2,7 +2,13 @@ import { groupedBy } from '../../base/grouped-by.ts';
 import { meetsConstraints } from '../swarm/constraints.ts';
 import type { ServiceView } from '../swarm/swarm-view.ts';
 import { hasExited, isServing, newestFirst, type ServiceInspection, type TaskDetail } from './inspection.ts';
-import { isContainerLost, isHostPortInUse, REBOOT_EXIT_CODE, type TaskFailure } from './task-failure.ts';
+import {
+  isContainerLost,
+  isHostPortInUse,
+  isStartCanceled,
+  REBOOT_EXIT_CODE,
+  type TaskFailure,
+} from './task-failure.ts';
 
 /** A replica that failed twice within this time is in a crash loop, until it has not failed for this long. */
 export const CRASH_LOOP_MS = 120_000;
@@ -29,11 +35,22 @@ type Subject = Pick<ServiceInspection, 'update' | 'tasks' | 'nodes'> & {
  * @param now if omitted, a replica with a running task counts as recovered
  */
 export function failingTaskOf(subject: Subject, now?: number): TaskDetail | null {
-  const last = lastFailureOf(subject, now);
+  const latest = lastFailureOf(subject, now);
+  const last = (latest && isStartCanceled(latest) && failureBefore(latest, subject)) || latest;
   if (last?.exitCode !== SIGKILL_EXIT_CODE || last.oomKilled || last.unhealthy) return last;
   // Docker misses an out-of-memory kill if the container exits before the kernel's event is handled.
   return exitedLike(last, subject.tasks).find(({ oomKilled }) => oomKilled) ?? last;
 }
+
+/** The latest failure of the same version that was not a canceled start. */
+const failureBefore = ({ isCurrentSpec, image }: TaskDetail, { service, tasks }: Subject): TaskDetail | undefined =>
+  newestFirst(tasks).find(
+    (task) =>
+      task.isCurrentSpec === isCurrentSpec &&
+      task.image === image &&
+      hasFailed(service, task) &&
+      !isStartCanceled(task),
+  );
 
 /** The latest tasks of the same version that exited like this one, newest first. */
 export const exitedLike = (

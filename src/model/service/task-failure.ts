@@ -21,3 +21,7 @@ export const isContainerLost = ({ error }: Pick<TaskFailure, 'error'>): boolean 
 /** Docker's error for a pending task whose host-mode port another task has. */
 export const isHostPortInUse = ({ error }: Pick<TaskFailure, 'error'>): boolean =>
   error?.includes('host-mode port already in use') ?? false;
+
+/** Docker 29 can reject a task because it has canceled its own start of that task. That says nothing about the version. */
+export const isStartCanceled = ({ error }: Pick<TaskFailure, 'error'>): boolean =>
+  error?.endsWith('context canceled') ?? false;

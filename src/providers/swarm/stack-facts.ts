@@ -8,6 +8,7 @@ import { withoutPinnedNode } from '../../model/policy/pinned-node.ts';
 import { withoutStopFirst } from '../../model/policy/stop-first.ts';
 import { excludedNodesOf, withSurge } from '../../model/policy/surge.ts';
 import { crashedTasksOf } from '../../model/service/failure.ts';
+import { isStartCanceled } from '../../model/service/task-failure.ts';
 import { STACK_LABEL } from '../../model/stack.ts';
 import { LABEL } from '../../model/swarm/labels.ts';
 import { digestOf, specFieldsOf } from '../../model/swarm/spec-fields.ts';
@@ -223,7 +224,10 @@ function lastError(
       ? [{ why: reason, at: Date.parse(task.Status.Timestamp), ...(isOfCurrentSpec && { isOfThis: isOfCurrentSpec }) }]
       : [];
   });
-  return errors.sort((a, b) => a.at - b.at).at(-1) ?? null;
+  const last = errors.sort((a, b) => a.at - b.at).at(-1) ?? null;
+  if (!last?.isOfThis) return last;
+  const { why } = errors.findLast((one) => one.isOfThis && !isStartCanceled({ error: one.why })) ?? last;
+  return { ...last, why };
 }
 
 /** Why a task exited. Docker reports no error when a long-running process exits cleanly. */

@@ -166,6 +166,13 @@ describe('the failing task', () => {
   it('is the last failure of a replica that is not running', () =>
     expect(idOf(anInspection([aTask(1, CRASHED), aTask(2, CRASHED), aTask(3, WAITING)]))).toBe('t2'));
 
+  it("is the same version's crash, and not a later start that Docker 29 has canceled", () => {
+    const error = 'failed to read config content: rpc error: code = Canceled desc = context canceled';
+    const later = [aTask(2, { state: 'rejected', desired: 'shutdown', error }), aTask(3, WAITING)];
+    expect(idOf(anInspection([aTask(1, CRASHED), ...later]))).toBe('t1');
+    expect(idOf(anInspection([aTask(1, { ...CRASHED, isCurrentSpec: false }), ...later]))).toBe('t2');
+  });
+
   it('is none while a task waits for the host-mode port of a predecessor that is stopping', () => {
     const blocked = aTask(2, pending('host-mode port already in use on 1 node'));
     expect(idOf(anInspection([aTask(1, { desired: 'shutdown' }), blocked]))).toBeUndefined();

@@ -80,6 +80,16 @@ describe("the facts about a stack's exited tasks", () => {
     expect(hashWith(1) === hashWith(0)).toBe(isSame);
   });
 
+  it("a start that Docker 29 has canceled does not hide the same version's crash", () => {
+    const one = service(LIMITED);
+    const Spec = one.Spec.TaskTemplate;
+    const Err = 'failed to read config content: rpc error: code = Canceled desc = context canceled';
+    const canceled = task('rejected', { Spec, Status: { State: 'rejected', Timestamp: again.CreatedAt, Err } });
+    expect(facts(one, [task('failed', { Spec }, 'exit 1'), canceled]).why).toBe('exit 1');
+    const older = { ...Spec, ContainerSpec: { Image: 'web:0' } };
+    expect(facts(one, [task('failed', { Spec: older }, 'exit 1'), canceled]).why).toBe(Err);
+  });
+
   it('a job reports its error until it completes', () => {
     const job = service(ONCE, { ReplicatedJob: { TotalCompletions: 1 } });
     const failed = task('failed', {}, 'exit 1');
