@@ -75,6 +75,11 @@ describe('the swarm checks of skep doctor', () => {
     expect(wrongIn({ ...well, faults })).toMatchObject([{ check: 'network', level: 'warning' }]);
   });
 
+  it('list servers by name, whatever the order of their node IDs', () => {
+    const seen = withServers({ hasUnlimitedLogs: true }, ['w1', 'w2']);
+    expect(wrongIn({ ...seen, servers: [...seen.servers].reverse() })[0]?.saw).toContain('on w1 and w2');
+  });
+
   it("advise a managed cluster with skep 0.9's Docker to upgrade, the controller first", () => {
     const findings = checkSwarm(
       withMembers(() => ({ engineVersion: '28.5.2' })),

@@ -54,26 +54,24 @@ function passedFindings(inspection: SwarmInspection): readonly SwarmFinding[] {
   const names = HOST_CHECKS.flatMap(([check, name]) => (skipped.includes(check) ? [] : [name]));
   if (reached.length === 0 || names.length === 0) return [];
   const checks = names.join(', ').replace(/, (\w+)$/, ' and $1');
-  const scope =
-    reached.length < inspection.servers.length
-      ? ` of ${formatList(reached.map(({ node }) => nameOf(node, inspection)))}`
-      : '';
+  const scope = reached.length < inspection.servers.length ? ` of ${listNames(reached, inspection)}` : '';
   return [{ check: 'servers', level: 'ok', saw: `${checks}${scope}` }];
 }
 
 const nameOf = (node: NodeId, { swarm }: SwarmInspection): string =>
   swarm.members.find(({ id }) => id === node)?.hostname ?? node;
 
+const listNames = (servers: readonly CheckedServer[], inspection: SwarmInspection): string =>
+  formatList(servers.map(({ node }) => nameOf(node, inspection)).sort());
+
 function unlimitedLogs(inspection: SwarmInspection): readonly SwarmFinding[] {
-  const names = inspection.servers.flatMap(({ node, hasUnlimitedLogs }) =>
-    hasUnlimitedLogs ? nameOf(node, inspection) : [],
-  );
-  if (names.length === 0) return [];
+  const unlimited = inspection.servers.filter(({ hasUnlimitedLogs }) => hasUnlimitedLogs);
+  if (unlimited.length === 0) return [];
   return [
     {
       check: 'servers',
       level: 'warning',
-      saw: `Docker does not limit the size of container logs on ${formatList(names)}`,
+      saw: `Docker does not limit the size of container logs on ${listNames(unlimited, inspection)}`,
       effect: 'The log of a service without its own logging options grows until the disk is full.',
       remediations: [
         {
