@@ -1,5 +1,6 @@
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
+import { setTimeout as sleep } from 'node:timers/promises';
 import { afterAll, beforeAll, beforeEach, describe, expect, it, onTestFinished } from 'vitest';
 import { parseDocument } from 'yaml';
 import { ON_SERVER, REMEDIATION_COMMANDS } from '../../src/model/commands.ts';
@@ -31,6 +32,8 @@ import {
  */
 
 const TIMEOUT_MS = 120_000;
+/** The probes ignore younger tasks. */
+const TASK_GRACE_MS = 30_000;
 const INGRESS = 'nsenter --net=/var/run/docker/netns/ingress_sbox';
 
 let workspace: Workspace;
@@ -238,6 +241,27 @@ describe('skep on real kernels', () => {
     }
   });
 
+  it.runIf(LAB_DOCKER === '29')('names the process that keeps Docker from publishing a port', async () => {
+    const stopProcess = 'systemctl stop squatter';
+    await plant('vm2', 'systemd-run --collect --unit squatter busybox httpd -f -p 8090 -h /srv', stopProcess);
+    await plant(
+      'vm1',
+      'docker service create --quiet --no-resolve-image --name late --publish 8090:8080 skep-test/service:lab',
+      'docker service rm late',
+    );
+    await sleep(TASK_GRACE_MS);
+    expect(await Promise.all(GUESTS.map((guest) => responds(guest, '/', 8090)))).toEqual([true, false, true]);
+    const { code, output } = await doctor();
+    await record('port-in-use');
+    expect.soft(code).toBe(1);
+    expect.soft(output).toContain('a process on vm2 listens on port 8090, so Docker has not published late there');
+    expect.soft(output).toContain('stop that process and then restart the service');
+    expect.soft(output).not.toContain(ON_SERVER.restartEngine());
+    await on('vm2')(stopProcess);
+    await on('vm1')('docker service update --quiet --force late');
+    await eventually('the service answers through vm2', 30_000, () => responds('vm2', '/', 8090));
+  });
+
   it.skipIf(LAB_DOCKER)('names dropped ESP packets', async () => {
     const peers = [addressOf('vm1'), addressOf('vm3')];
     await plant(
@@ -303,5 +327,23 @@ describe('skep on real kernels', () => {
     expect(await tasks()).toBe(before);
     await on('vm1')(ON_SERVER.deleteUserRule(PORT_RULE));
     await on('vm2')(ON_SERVER.enableForwarding());
+  });
+});
+
+describe('a server with `ufw limit ssh`', () => {
+  it("rejects a manager's sixth connection, and none after the manual's exemption", async () => {
+    const manual = readFileSync(new URL('../../docs/requirements.md', import.meta.url), 'utf8');
+    const exemption = /`(ufw prepend .*?)`/.exec(manual)?.[1] ?? 'false';
+    const acceptedOfEight = () =>
+      on('vm1')(`for i in $(seq 8); do bash -c 'head -n 1 </dev/tcp/${addressOf('vm3')}/22'; done | wc -l`);
+    await plant(
+      'vm3',
+      `echo 'PerSourcePenalties no' >/etc/ssh/sshd_config.d/ufw.conf; systemctl reload ssh
+      ufw default allow incoming; ufw allow from 10.77.0.1; ufw limit ssh; ufw --force enable`,
+      'ufw --force reset; iptables -P FORWARD DROP; rm /etc/ssh/sshd_config.d/ufw.conf; systemctl reload ssh',
+    );
+    expect(await acceptedOfEight()).toBe('5');
+    await on('vm3')(exemption.replace('MANAGER_ADDRESS', addressOf('vm1')));
+    expect(await acceptedOfEight()).toBe('8');
   });
 });

@@ -94,6 +94,7 @@ describe.each([
   ['backends', ['BackendsIncomplete', 'LeftoverEntry', 'StaleBackend']],
   ['flushed', ['FirewallFlushesRules', 'FirewallRulesMissing', 'TrafficUnencrypted']],
   ['no-ipvs', ['IpvsUnavailable']],
+  ['port-in-use', ['MissingBackend']],
 ])('the recordings of the case %s', (prefix, kinds) => {
   it.each(RECORDINGS.filter((name) => name.startsWith(prefix)))('have the planted faults: %s', (name) => {
     const { faults } = diagnoseNetwork(replay(readRecording(name)));
