@@ -10,6 +10,8 @@ import { type LoadSeen, startLoad } from '../support/real-cluster/request-load.t
 
 /** A whole roll took 60–135 s on two cores, with others at work beside it; the longer ones die at every effect. */
 const ROLL_MS = 400_000;
+/** The limit for replacing one node. */
+const NODE_MS = 100_000;
 const WORKERS = 2;
 const overrides = (image: string) => ({
   managers: 3 as const,
@@ -19,7 +21,7 @@ const overrides = (image: string) => ({
 });
 /** Failpoints of one roll, in their order: in a drain, before the promotion's answer, between demotion and termination. */
 const THREE = ['drain:after', 'promote:during', 'demote:after'];
-/** Every effect of an upgrade. Each comes again after the kills before it. */
+/** Every effect of an upgrade. */
 const EFFECTS = [
   'write-record',
   'grow-pool',
@@ -135,11 +137,10 @@ describe('3 managers and 2 workers replaced by another engine version', () => {
       const made = followContainers(`kept-${c.name}`, c.name, 'create');
       const gone = followContainers(`kept-${c.name}`, c.name, 'destroy');
       await begin();
-      for (const point of points) {
-        await c.controller.kill();
-        c.restart({ SKEP_TEST_FAILPOINTS: `${point}@1` });
-        await eventually(`it dies at ${point}`, ROLL_MS, async () => c.controller.child.signalCode === 'SIGKILL');
-      }
+      // The longer lists hit the replacement of the managers, which risks the quorum.
+      if (points !== THREE)
+        await c.until('past the canary', (f) => before.some((old) => f.status.nodes.every(({ name }) => name !== old)));
+      await crashAtEach(points);
       c.restart();
       const standby = points === THREE ? await takeOver() : null;
       try {
@@ -153,6 +154,23 @@ describe('3 managers and 2 workers replaced by another engine version', () => {
       }
     },
   );
+
+  /**
+   * Kills a controller once at each point, in whichever order they are reached. Steps run concurrently, so a kill can
+   * skip another point of that node, and a fixed order could run out of managers to replace.
+   */
+  async function crashAtEach(points: readonly string[]): Promise<void> {
+    const pending = new Set(points);
+    await c.controller.kill();
+    while (pending.size > 0) {
+      const armed = [...pending].join();
+      c.restart({ SKEP_TEST_FAILPOINTS: armed });
+      await eventually(`it dies at one of ${armed}`, NODE_MS, async () => c.controller.child.signalCode === 'SIGKILL');
+      await c.controller.ended;
+      const [, reached = ''] = /^failpoint (\S+)$/m.exec(c.controller.log()) ?? [];
+      expect(pending.delete(reached), c.controller.log()).toBe(true);
+    }
+  }
 
   /** A second controller stands by; the first dies while machines are on their way. */
   async function takeOver(): Promise<ControllerProcess> {
