@@ -60,11 +60,10 @@ describe('a manager that Auto Scaling terminates', { timeout: BUSY * LIMIT_MS },
   const seen = async (machine: MachineId) => (await membersOf(engine, HERE)).find((m) => m.hostname === machine);
   const promote = async (machine: MachineId): Promise<void> => {
     must(await swarm.promote(ref, HERE, await memberOf(machine), signal));
-    // Not asked of the manager that goes: it may be demoted in the same moment.
-    await eventually('it is in raft', 60_000, async () => {
-      const listed = await membersOf(engine, HERE);
-      return listed.find(({ hostname }) => hostname === machine)?.manager === 'reachable';
-    });
+    // The terminating leader may be demoted in the same moment, and any manager may succeed it, including this one.
+    await eventually('it is in raft', 60_000, async () =>
+      ['reachable', 'leader'].includes((await seen(machine))?.manager ?? ''),
+    );
   };
   const actions = (): readonly string[] => scaling.asked.map(({ Action = '' }) => Action);
 
