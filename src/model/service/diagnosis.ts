@@ -7,7 +7,13 @@ import { LABEL } from '../swarm/labels.ts';
 import type { Member } from '../swarm/swarm-view.ts';
 import { SIGKILL_EXIT_CODE } from './failure.ts';
 import { PULL_DENIED, REGISTRY_UNREACHABLE } from './image-errors.ts';
-import { isContainerLost, isHostPortInUse, REBOOT_EXIT_CODE, type TaskFailure } from './task-failure.ts';
+import {
+  isContainerLost,
+  isHostPortInUse,
+  isStartCanceled,
+  REBOOT_EXIT_CODE,
+  type TaskFailure,
+} from './task-failure.ts';
 
 export const CAUSE_REASONS = [
   'OutOfMemory',
@@ -193,6 +199,12 @@ function diagnoseStart({ error, image, node, state }: TaskFailure): Cause {
       'Killed',
       `a container disappeared from ${node ?? 'its node'}, as happens when Docker or the node restarts`,
       'if the node was not restarted, find the program that removes containers there',
+    );
+  if (isStartCanceled({ error }))
+    return cause(
+      'StartFailed',
+      `Docker canceled its own start of a task, as Docker 29 sometimes does on a busy node: ${text}`,
+      'if this stopped an update, retry it unchanged; if it recurs, reduce the load on the node',
     );
   return cause('StartFailed', `Docker cannot start a task: ${text}`, "check the service's settings and the node");
 }

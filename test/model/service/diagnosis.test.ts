@@ -66,6 +66,8 @@ describe('the diagnosis', () => {
       '"serv"',
     ],
     [notStarted('No such container: web.1.n5xp215uj8rk'), 'Killed', 'disappeared from w1'],
+    [notStarted('failed to read config content: Canceled: context canceled'), 'StartFailed', 'retry it unchanged'],
+    [notStarted('starting container failed: Canceled: context canceled'), 'StartFailed', 'canceled its own start'],
     [notStarted('network sandbox join failed'), 'StartFailed', 'network sandbox join failed'],
     [pending('host-mode port already in use on 2 nodes'), 'PortInUse', 'another task'],
     [pending('insufficient resources on 2 nodes'), 'InsufficientResources', 'reservations'],
