@@ -18,7 +18,8 @@ ip -o -4 route show 2>/dev/null | awk '$1 != "default" { print "route=" $1 }'
 # The marker remains until an installation by skep has started a container.
 [ ! -e /run/skep-engine/new ] || echo installing=yes
 config=$(tr -d ' \t\n' 2>/dev/null </etc/docker/daemon.json) || true
-[ ! -e /etc/docker/daemon.json ] || echo daemonConfig=yes
+if [ -e /etc/docker/daemon.json ] || [ -L /etc/docker/daemon.json ]; then echo daemonConfig=yes; fi
+grep -Eohrs -e '--[a-z-]+' /etc/systemd/system/docker.service* /etc/default/docker | sed 's/^/daemonFlag=/'
 echo "overlayMtu=$(echo "$config" | sed -n 's/.*"overlay":{[^}]*"com.docker.network.driver.mtu":"\([0-9]*\)".*/\1/p')"
 if command -v dockerd >/dev/null; then
   echo dockerd=yes

@@ -82,7 +82,9 @@ async function aSite(servers: Readonly<Record<string, Server>>, answers: readonl
     const { addresses = [], lines = [], hostname = name, user = 'root', role = 'unknown' } = servers[name] ?? {};
     const { processor = 'x86_64', client = '10.0.0.200', installed } = servers[name] ?? {};
     if (script.endsWith(scriptText('set-mtu'))) {
-      changes.push(`${script.split('\n')[0]} on ${name}`);
+      changes.push(
+        `${script.split('\n')[0]}${script.includes('max-size') ? '' : ', without log rotation,'} on ${name}`,
+      );
       return [];
     }
     if (script.endsWith(scriptText('inspect')))
@@ -230,6 +232,23 @@ describe('skep init', () => {
     await site.init(...Object.keys(servers));
     expect(site.changes.slice(0, 2)).toEqual([expect.stringMatching(/^MTU='?1450'? on s1$/), '29.8.1 on s1']);
     expect(site.stdout.text()).toMatch(/MTU of 1450, .* on s2, s4,/);
+  });
+
+  it("neither announces nor writes a setting that one of Docker's flags already has", async () => {
+    const servers = {
+      s1: at(1, { lines: ['mtu=10.0.0.1 1450', 'daemonFlag=--log-level'] }),
+      s2: at(2, { lines: ['daemonFlag=--log-opt'] }),
+      s3: at(3, { lines: ['daemonFlag=--log-driver', 'daemonFlag=--default-network-opt'] }),
+    };
+    const site = await aSite(servers, ['yes']);
+    await site.init(...Object.keys(servers));
+    expect(site.changes.slice(0, 3)).toEqual([
+      expect.stringMatching(/^MTU='?1450'? on s1$/),
+      expect.stringMatching(/^MTU='?1450'?, without log rotation, on s2$/),
+      expect.stringMatching(/^29\./),
+    ]);
+    expect(site.stdout.text()).toContain('daemon.json on s1 limits');
+    expect(site.stdout.text()).toMatch(/MTU of 1450, .* on s3,/);
   });
 
   it('says how far it came when it is interrupted', async () => {

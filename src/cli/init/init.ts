@@ -12,7 +12,7 @@ import { describeEngineBug } from '../../model/swarm/engine-bugs.ts';
 import { DEFAULT_DOCKER_VERSION, isDefaultVersion } from '../../model/swarm/engine-releases.ts';
 import { LOG_LIMIT } from '../../model/swarm/log-rotation.ts';
 import { assertMayPush, keepsOtherSpec } from '../../operations/init/controller-files.ts';
-import { getsDaemonConfig, type PlacedServer } from '../../operations/init/facts.ts';
+import { getsLogRotation, type PlacedServer } from '../../operations/init/facts.ts';
 import { type InitRequest, inspect } from '../../operations/init/inspect.ts';
 import { planInit } from '../../operations/init/plan.ts';
 import * as steps from '../../operations/init/steps.ts';
@@ -108,7 +108,7 @@ function describeServers({ facts, plan }: steps.InitRun): readonly string[] {
   // An existing cluster leaves no choice.
   const isUntested = plan.servers.every(({ needsEngine }) => needsEngine) && !isDefaultVersion(plan.engine.version);
   const { bytes, unconfigured } = plan.mtu;
-  const withoutConfig = plan.servers.filter(getsDaemonConfig);
+  const withRotation = plan.servers.filter(getsLogRotation);
   const spec = facts.located?.document.spec;
   const restartsProxy =
     spec && routesOf(spec).length > 0 && facts.manager.members.length === 1 && plan.added.length > 0;
@@ -133,8 +133,8 @@ function describeServers({ facts, plan }: steps.InitRun): readonly string[] {
           `Warning: the network between the servers has an MTU of ${bytes}, so overlay networks will drop large packets. First set that MTU in Docker's configuration on ${namesOf(unconfigured)}, which Docker reads only when it starts: see docs/guides/networks.md#fix-an-mtu-mismatch.`,
         ]
       : []),
-    ...(withoutConfig.length > 0
-      ? [`A new /etc/docker/daemon.json on ${namesOf(withoutConfig)} limits each container's log to ${LOG_LIMIT}.`]
+    ...(withRotation.length > 0
+      ? [`A new /etc/docker/daemon.json on ${namesOf(withRotation)} limits each container's log to ${LOG_LIMIT}.`]
       : []),
     ...(facts.located || plan.engine.isManaged
       ? []

@@ -15,6 +15,8 @@ export interface CandidateServer extends ServerFacts {
   /** The MTU of the interface of each address. */
   readonly mtus: ReadonlyMap<string, number>;
   readonly hasDaemonConfig: boolean;
+  /** The names of the flags in Docker's systemd drop-ins and /etc/default/docker. daemon.json must not repeat one. */
+  readonly daemonFlags: readonly string[];
   /** The default MTU of overlay networks in daemon.json. Null if it has none. */
   readonly overlayMtu: number | null;
   readonly hasApt: boolean;
@@ -84,6 +86,7 @@ export async function inspectServer(
     networks: values('route'),
     mtus: new Map(mtus.flatMap(([own = '', mtu]) => (mtu ? [[own, Number(mtu)]] : []))),
     hasDaemonConfig: value('daemonConfig') === 'yes',
+    daemonFlags: values('daemonFlag'),
     overlayMtu: Number(value('overlayMtu')) || null,
     hasOwnEngine: value('ownEngine') === 'yes',
     oldData: directory

@@ -11,7 +11,7 @@ export interface MtuPlan {
   readonly bytes: number;
   /** These servers get the setting before Docker is installed. */
   readonly configured: readonly PlacedServer[];
-  /** These need it too, but skep neither restarts an engine nor edits an existing daemon.json. */
+  /** These need it too, but skep neither restarts an engine nor edits its existing configuration. */
   readonly unconfigured: readonly PlacedServer[];
 }
 
@@ -25,7 +25,9 @@ export function chooseMtu(servers: readonly PlacedServer[], version: string): Mt
     ({ engine, overlayMtu }) => (engine?.swarm ?? 'inactive') === 'inactive' && (overlayMtu ?? DOCKER_MTU) > bytes,
   );
   const canConfigure = (server: PlacedServer): boolean =>
-    getsDaemonConfig(server) && Number(seriesOf(version)) >= MIN_SERIES;
+    getsDaemonConfig(server) &&
+    !server.daemonFlags.includes('--default-network-opt') &&
+    Number(seriesOf(version)) >= MIN_SERIES;
   return {
     bytes,
     configured: affected.filter(canConfigure),

@@ -2,6 +2,7 @@ import { CliError } from '../../base/exit.ts';
 import type { CandidateServer } from '../../install/managers/inspect-server.ts';
 import type { SshSettings } from '../../model/cluster-spec/ssh-schema.ts';
 import type { FileSet, Files } from '../../model/installed/file-set.ts';
+import { LOG_FLAGS } from '../../model/swarm/log-rotation.ts';
 import type { EngineOffers } from '../../providers/provider.ts';
 import { printable } from '../../report/printable.ts';
 import type { LocatedSpec } from '../../spec-files/spec-files.ts';
@@ -39,6 +40,9 @@ export interface PlacedServer extends CandidateServer {
 /** skep writes daemon.json only where it installs Docker and finds none. */
 export const getsDaemonConfig = ({ needsEngine, engine, hasDaemonConfig }: CandidateServer): boolean =>
   needsEngine && engine === null && !hasDaemonConfig;
+
+export const getsLogRotation = (server: CandidateServer): boolean =>
+  getsDaemonConfig(server) && !server.daemonFlags.some((flag) => LOG_FLAGS.includes(flag));
 
 export const refusal = (problems: readonly string[]): CliError =>
   new CliError(

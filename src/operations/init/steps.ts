@@ -14,7 +14,7 @@ import { findClusterSpec } from '../../spec-files/find-spec.ts';
 import { checkSpec, saveSpec } from '../../spec-files/save-spec.ts';
 import { adopt } from '../adopt/adopt.ts';
 import { valueOrThrow } from '../adopt/swarm-labels.ts';
-import type { InitFacts, PlacedServer } from './facts.ts';
+import { getsLogRotation, type InitFacts, type PlacedServer } from './facts.ts';
 import { documentFor, type InitDeps } from './inspect.ts';
 import { type InitPlan, WORKERS } from './plan.ts';
 
@@ -62,9 +62,9 @@ export const allowDocker = (run: InitRun, targets: readonly PlacedServer[]): Pro
   runOnEach(run, targets, 'allow-docker', ({ route }) => ({ LOGIN: route.user }));
 
 export const setOverlayMtu = (run: InitRun): Promise<void> =>
-  runOnEach(run, run.plan.mtu.configured, 'set-mtu', () => ({
+  runOnEach(run, run.plan.mtu.configured, 'set-mtu', (server) => ({
     MTU: String(run.plan.mtu.bytes),
-    LOG_OPTIONS: JSON.stringify(LOG_ROTATION),
+    LOG_OPTIONS: getsLogRotation(server) ? JSON.stringify(LOG_ROTATION) : '',
   }));
 
 export const installEngines = (run: InitRun, targets: readonly PlacedServer[]): Promise<void> =>

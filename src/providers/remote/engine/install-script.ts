@@ -1,5 +1,5 @@
 import { LABEL } from '../../../model/swarm/labels.ts';
-import { LOG_ROTATION } from '../../../model/swarm/log-rotation.ts';
+import { LOG_FLAGS, LOG_ROTATION } from '../../../model/swarm/log-rotation.ts';
 import { INSTALL_MARKER } from '../ssh/ssh-args.ts';
 import { FIND_PACKAGE, UNVERIFIED_ENGINE_VOLUME } from './check-script.ts';
 import { RECORD_STANDALONE, START_STANDALONE } from './standalone-containers.ts';
@@ -169,7 +169,7 @@ touch ${INSTALL_MARKER}
 const ROTATE_LOGS = `
 config=/etc/docker/daemon.json
 if ! has "$package" && [ ! -e $config ] && [ ! -L $config ] &&
-  ! grep -Eqrs -e '--log-(driver|opt)' /etc/systemd/system/docker.service* /etc/default/docker; then
+  ! grep -Eqrs -e '${LOG_FLAGS.join('|')}' /etc/systemd/system/docker.service* /etc/default/docker; then
   { mkdir -p /etc/docker && echo '${JSON.stringify({ 'log-opts': LOG_ROTATION })}' >$config.new && mv $config.new $config; } ||
     no "cannot write $config"
 fi
