@@ -10,4 +10,4 @@ const BUILD = { name: 'build', program: 'node', args: [TYPE_CHECK.args[0], '-p',
 const tests = process.argv.includes('--lint') || runCheck(TESTS);
 const isBuilt = await runCheck(BUILD);
 const results = await Promise.all([tests, isBuilt, ...[TYPE_CHECK, ...linters()].map(runCheck)]);
-process.exit(results.every(Boolean) ? 0 : 1);
+process.exitCode = results.every(Boolean) ? 0 : 1;
