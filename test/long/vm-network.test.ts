@@ -34,6 +34,8 @@ import {
 const TIMEOUT_MS = 120_000;
 /** The probes ignore younger tasks. */
 const TASK_GRACE_MS = 30_000;
+/** A probe continues in the guest after its controller has stopped. */
+const PROBE_LIMIT_MS = 30_000;
 const INGRESS = 'nsenter --net=/var/run/docker/netns/ingress_sbox';
 
 let workspace: Workspace;
@@ -88,6 +90,26 @@ async function doctor() {
   const { code, output } = await startSkepInLab(workspace, 'doctor', `root@${addressOf('vm1')}`).result;
   log(output);
   return { code, output: output.replace(/\s+/g, ' ') };
+}
+
+/** Beside the controller's probes, those of doctor can time out on emulated guests. */
+async function doctorAlone() {
+  controller?.child.kill('SIGTERM');
+  await controller?.result;
+  await sleep(PROBE_LIMIT_MS);
+  const result = await doctor();
+  controller = startSkepInLab(workspace, 'run');
+  return result;
+}
+
+/** Waits for Docker too, which can take five minutes under emulation. */
+async function reboot(guest: Guest): Promise<void> {
+  await on(guest)('touch /run/before-reboot');
+  await on(guest)('systemctl reboot').catch(() => {});
+  await eventually(`Docker runs on ${guest} after its reboot`, 2 * TIMEOUT_MS, async () => {
+    const state = await on(guest)('[ -e /run/before-reboot ] || systemctl is-active docker').catch(() => '');
+    return state === 'active';
+  });
 }
 
 async function setCare(network: 'Report' | 'Mend'): Promise<void> {
@@ -148,7 +170,7 @@ describe('skep on real kernels', () => {
     const pid = await on('vm2')(`docker inspect -f '{{.State.Pid}}' ${container}`);
     const counters = () => on('vm2')(`awk '/^Tcp: [0-9]/ { print $7, $11 }' /proc/${pid}/net/snmp`);
     const [accepted, segments] = (await counters()).split(' ').map(Number);
-    expect(await doctor()).toEqual({
+    expect(await doctorAlone()).toEqual({
       code: 0,
       output: expect.stringContaining('✓ published ports 8080 (web) and 8081 (edge) answer on vm1, vm2 and vm3'),
     });
@@ -295,7 +317,7 @@ describe('skep on real kernels', () => {
       `echo 'install ip_vs /bin/false' >${file}`,
       `rm ${file}; [ -e /proc/net/ip_vs ] || { modprobe ip_vs; systemctl restart docker; }`,
     );
-    await on('vm2')('systemctl reboot').catch(() => {});
+    await reboot('vm2');
     const { advice } = await reported('IpvsUnavailable vm2');
     expect(await responds('vm2')).toBe(false);
     await record('no-ipvs');

@@ -31,7 +31,7 @@ export const on =
 
 /** Runs a script in a guest, and the second one when the test ends, so that a failure leaves the lab healthy. */
 export async function plant(guest: Guest, script: string, undo: string): Promise<void> {
-  onTestFinished(async () => void (await on(guest)(`${undo}\ntrue`)), 120_000);
+  onTestFinished(async () => void (await on(guest)(`${undo}\ntrue`)), 360_000);
   await on(guest)(`set -e\n${script}`);
 }
 
