@@ -4,10 +4,11 @@ import { join, resolve } from 'node:path';
 import { badInput, CliError, EXIT } from '../../base/exit.ts';
 import { type Launched, launch } from '../../install/aws/launch.ts';
 import type { Launcher } from '../../install/aws/launcher.ts';
-import { agentVersionOf, type LaunchRequest, planLaunch } from '../../install/aws/plan-launch.ts';
+import { type LaunchRequest, planLaunch } from '../../install/aws/plan-launch.ts';
 import { agentReleaseOf, releaseFault } from '../../install/aws/releases.ts';
 import { awaitFetch } from '../../install/aws/start-controller.ts';
 import { versionOfRelease } from '../../install/managers/release-source.ts';
+import { agentVersionOf } from '../../model/agent-version.ts';
 import { SKEP } from '../../model/commands.ts';
 import { minorOf } from '../../model/installed/writer-version.ts';
 import type { Paths } from '../../model/paths.ts';
@@ -83,7 +84,7 @@ export function installController(
     if (agents !== null && minorOf(agents) !== minorOf(versionOfRelease(release)))
       print(
         context,
-        `The nodes run the agent of skep ${agents}. To upgrade it, which replaces the nodes one at a time: ${SKEP.updateAgent(cluster, agent)}`,
+        `The nodes run the agent of skep ${agents}, which this controller supports. To upgrade it anyway, which replaces the nodes one at a time: ${SKEP.updateAgent(cluster, agent)}`,
       );
     return EXIT.success;
   });

@@ -23,7 +23,7 @@ export async function withLauncher<T>(
   context: CliContext,
   use: (launcher: Launcher) => Promise<T>,
 ): Promise<T> {
-  const { env, signal, clock, random } = context;
+  const { env, signal, clock, random, version } = context;
   const account = await context.awsAccount(region);
   let lastLine = '';
   function report(text: string): void {
@@ -32,7 +32,7 @@ export async function withLauncher<T>(
   }
   try {
     if (spec) await assertSameAccount(spec, account);
-    return await use({ cluster, account, paths, env, signal, clock, random, by: operatorOf(context), report });
+    return await use({ cluster, account, paths, env, signal, clock, random, version, by: operatorOf(context), report });
   } finally {
     account.close();
   }

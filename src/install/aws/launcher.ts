@@ -14,6 +14,8 @@ export interface Launcher extends Caller {
   readonly paths: Paths;
   readonly clock: Clock;
   readonly random: Random;
+  /** The version of the skep that runs the command. */
+  readonly version: string;
   /** The operator's name. */
   readonly by: string;
   /** Reports progress. Consecutive identical lines are shown once. */

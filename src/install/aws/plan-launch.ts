@@ -1,4 +1,5 @@
 import { CliError } from '../../base/exit.ts';
+import { agentVersionOf, newestControllerFor } from '../../model/agent-version.ts';
 import { controllerStack, FILE_SET_KEY } from '../../model/aws-controller.ts';
 import { parseFile } from '../../model/cluster-spec/parse.ts';
 import type { ClusterSpec } from '../../model/cluster-spec/schema.ts';
@@ -123,7 +124,7 @@ export async function planLaunch(request: LaunchRequest, launcher: Launcher): Pr
   if (!isInstalled) assertKnownSizes(nodesOf(spec));
   const version = isInstalled && !request.upgrades ? null : await findVersion(request, platform, launcher);
   const lastRelease = installed ?? (remains?.stack.parameters.Release || null);
-  if (version) assertCompatible(version.release, lastRelease, record?.text ?? null, spec);
+  if (version) assertCompatible(version.release, lastRelease, record?.text ?? null, spec, launcher.version);
   const controller = { count: 1, type: platform.controllerType, diskGiB: CONTROLLER_DISK_GIB };
   const isNew = installed === null && record === null;
   const chosen = (isCreated(own) && own.parameters.Zones && [...new Set(own.parameters.Zones.split(','))]) || null;
@@ -241,26 +242,22 @@ function upgradeStep({ parameters }: AwsStack, { release, image }: NonNullable<L
   return changes.length === 0 ? null : `replace the controller's instance (${changes.join(', ')}); no node is replaced`;
 }
 
-/** The version of the agent in a spec, if it comes from a release that skep uploaded. */
-export const agentVersionOf = ({ spec }: ClusterSpec): string | null =>
-  /\/releases\/([^/]+)-[0-9a-f]{12}\.tgz$/.exec(spec.aws?.agent?.source ?? '')?.[1] ?? null;
-
 /** @param record the text of the cluster's record, whose spec is the one that the nodes run */
 function assertCompatible(
   { version }: SkepRelease,
   installed: string | null,
   record: string | null,
   local: ClusterSpec,
+  ownVersion: string,
 ) {
   if (installed !== null && isNewerMinor(versionOfRelease(installed), version))
     throw new CliError(
       `The controller runs skep ${versionOfRelease(installed)}, and skep ${version} cannot use the state that it wrote. Use skep ${minorOf(installed)} or later.`,
     );
   const agent = agentVersionOf(record === null ? local : (JSON.parse(record) as { spec: ClusterSpec }).spec);
-  const [major = 0, minor = 0] = agent?.split('.').map(Number) ?? [];
-  const next = `${major}.${minor + 1}`;
-  if (agent !== null && isNewerMinor(version, next))
+  const newest = agent && newestControllerFor(agent, minorOf(ownVersion));
+  if (newest && isNewerMinor(version, newest))
     throw new CliError(
-      `The nodes run the agent of skep ${agent}, and the controller may be only one minor version ahead of them. Install skep ${next} first, and then run the command that it prints, which upgrades the agents by replacing the nodes one at a time.`,
+      `The nodes run the agent of skep ${agent}, which is known to work only with controllers up to ${newest}. Install skep ${newest} first, and then run the command that it prints, which upgrades the agents by replacing the nodes one at a time.`,
     );
 }

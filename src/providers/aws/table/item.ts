@@ -8,9 +8,9 @@ import type { Row } from './row.ts';
 import type { Table } from './table.ts';
 
 /**
- * The format of one kind of item. Agent and controller may differ by one minor release, in either direction. A release
- * may therefore add fields: the previous release ignores them, and the new one treats them as optional, with a defined
- * default. Any other change needs a new format, which one release learns to read before the next release writes it.
+ * The format of one kind of item. The agent may be as old as `OLDEST_SUPPORTED_AGENT`, or one minor release ahead. A
+ * release may therefore add fields: earlier releases ignore them, and the new one treats them as optional, with a defined
+ * default. Any other change needs a new format, which every supported agent must read before a release writes it.
  */
 export interface ItemFormat<T> {
   /** Describes the item in messages. */

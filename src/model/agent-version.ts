@@ -1,0 +1,38 @@
+import { z } from 'zod';
+import type { ClusterSpec } from './cluster-spec/schema.ts';
+import { isNewerMinor } from './installed/writer-version.ts';
+
+/**
+ * The oldest minor version of the AWS agent that this controller works with. Raise it when the controller needs a field
+ * or a behavior that this agent lacks, even if no item format changes. Clusters must then replace their nodes first.
+ */
+export const OLDEST_SUPPORTED_AGENT = '0.10';
+
+export const isSupportedAgent = (version: string): boolean => !isNewerMinor(OLDEST_SUPPORTED_AGENT, version);
+
+/** The name of a release that skep uploaded, or of an archive from `npm run build:agent`. */
+const ARCHIVE_NAME = /\/(?:releases\/([^/]+)-[0-9a-f]{12}|skep-agent-([^/]+)-linux-\w+)\.tgz$/;
+const withAgentSchema = z.object({ agent: z.object({ source: z.string() }) });
+
+/**
+ * Null if there is no agent, or if the name of its archive has no version.
+ * @param settings `spec.aws`, or a machine's entry in the record's `hashInputs`
+ */
+export function agentVersionIn(settings: unknown): string | null {
+  const [, uploaded, built] = ARCHIVE_NAME.exec(withAgentSchema.safeParse(settings).data?.agent.source ?? '') ?? [];
+  return uploaded ?? built ?? null;
+}
+
+/** The version of the agent that new nodes get. */
+export const agentVersionOf = ({ spec }: ClusterSpec): string | null => agentVersionIn(spec.aws);
+
+/**
+ * The newest minor version of the controller that is known to work with this agent. Every version supports the agent of
+ * the previous one, but what a later skep supports beyond that is unknown here.
+ * @param own the minor version of this skep
+ */
+export function newestControllerFor(agent: string, own: string): string {
+  const [major = 0, minor = 0] = agent.split('.').map(Number);
+  const next = `${major}.${minor + 1}`;
+  return isSupportedAgent(agent) && isNewerMinor(own, next) ? own : next;
+}
