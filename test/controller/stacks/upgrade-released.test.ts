@@ -55,9 +55,9 @@ async function anUpgradedController(path: string) {
   return { home, clock, sim, stored, expectUnchanged };
 }
 
-describe('a released stack of skep 0.10, with a database and secrets', () => {
+describe.each(['0.10', '0.11'])('a released stack of skep %s, with a database and secrets', (version) => {
   it('restarts nothing at the upgrade, and keeps its release', async () => {
-    const { sim, stored, expectUnchanged } = await anUpgradedController('v0.10/released-stack');
+    const { sim, stored, expectUnchanged } = await anUpgradedController(`v${version}/released-stack`);
     await expectUnchanged(stored);
     expect(sim.status().status.stacks?.[0]?.release).toMatchObject({ releasedBy: 'ana' });
   });
