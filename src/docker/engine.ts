@@ -9,9 +9,8 @@ import { withTimeout } from '../base/limit.ts';
 import { EngineError } from './engine-error.ts';
 
 /**
- * The supported API versions. The highest is that of Docker 29.0: with a lower one, Docker 29 erases a service's
- * `SwapBytes` and `MemorySwappiness` on every update. The lowest is that of Docker 20.10, because skep needs
- * `CgroupnsMode` and swarm jobs.
+ * The API versions that skep negotiates. The highest is that of Docker 29.0: a later one may omit a field that skep
+ * reads. The lowest is that of Docker 20.10, because skep needs `CgroupnsMode` and swarm jobs.
  */
 export const SUPPORTED_API = { lowest: '1.41', highest: '1.52' } as const;
 /** Reads and small writes take 2–50 ms. The rest is headroom for a busy machine. */
@@ -27,6 +26,11 @@ export interface EngineCall {
   /** Registry credentials, for the header `X-Registry-Auth`. */
   readonly registryAuth?: object;
   readonly limitMs?: number;
+  /**
+   * Uses the engine's own API version, however new. Required for a service's update and the read before it, because an
+   * engine erases the fields that the request's version lacks (moby, server/router/swarm/helpers.go).
+   */
+  readonly usesEngineApi?: true;
 }
 
 /**
@@ -89,8 +93,8 @@ export function createEngine({ clock, connect, poolSize, limitMs = DEFAULT_TIMEO
     return client;
   }
 
-  /** All callers share one negotiation, so it must not be cancelled with the first caller. */
-  function negotiatedVersion(Client: typeof Docker): Promise<string> {
+  /** All callers share one ping, so it must not be cancelled with the first caller. */
+  function engineVersion(Client: typeof Docker): Promise<string> {
     if (version === null) {
       const negotiation = withTimeout(clock, limitMs, closed.signal, (signal) =>
         ping(clientOf(Client, pooled), signal),
@@ -107,7 +111,7 @@ export function createEngine({ clock, connect, poolSize, limitMs = DEFAULT_TIMEO
     const Client = loadedClient ?? (await loadClient());
     const attempt = (): Promise<T> =>
       withTimeout(clock, call.limitMs ?? limitMs, signal, async (attemptSignal) =>
-        dial<T>(clientOf(Client, agent), call, flags, `/v${await negotiatedVersion(Client)}`, attemptSignal),
+        dial<T>(clientOf(Client, agent), call, flags, prefixOf(call, await engineVersion(Client)), attemptSignal),
       );
     try {
       return await attempt();
@@ -169,6 +173,7 @@ function dial<T>(docker: Docker, call: EngineCall, flags: DialFlags, prefix: str
   });
 }
 
+/** Returns the engine's highest API version. */
 async function ping(docker: Docker, signal: AbortSignal): Promise<string> {
   const response = await dial<IncomingMessage>(
     docker,
@@ -180,13 +185,14 @@ async function ping(docker: Docker, signal: AbortSignal): Promise<string> {
   // The connection returns to the pool only at the end of the response. The next request would open another.
   await finished(response.resume()).catch(() => {});
   const engineVersion = response.headers['api-version'];
-  return typeof engineVersion === 'string' && isOlderApi(engineVersion, SUPPORTED_API.highest)
-    ? engineVersion
-    : SUPPORTED_API.highest;
+  return typeof engineVersion === 'string' ? engineVersion : SUPPORTED_API.highest;
 }
 
+const prefixOf = ({ usesEngineApi }: EngineCall, engineVersion: string): string =>
+  `/v${usesEngineApi || isOlderApi(engineVersion, SUPPORTED_API.highest) ? engineVersion : SUPPORTED_API.highest}`;
+
 /** All versions are 1.x. */
-export const isOlderApi = (a: string, b: string): boolean => minor(a) < minor(b);
+const isOlderApi = (a: string, b: string): boolean => minor(a) < minor(b);
 const minor = (version: string): number => Number(version.split('.')[1] ?? 0);
 
 function toEngineError(error: unknown): unknown {

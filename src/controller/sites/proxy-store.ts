@@ -4,6 +4,7 @@ import { ignoreStatus } from '../../docker/containers.ts';
 import type { Engine } from '../../docker/engine.ts';
 import { EngineError } from '../../docker/engine-error.ts';
 import { pullImage } from '../../docker/pull.ts';
+import { listServicesCall, updateServiceCall } from '../../docker/service-calls.ts';
 import { sha256 } from '../../model/hash.ts';
 import { digestAmong, hasDigest } from '../../model/image-reference.ts';
 import { PROXY_KIND, PROXY_SERVICE } from '../../model/sites/route.ts';
@@ -130,7 +131,7 @@ export function createProxyStore(engine: Engine, mayWrite: () => boolean, signal
     async read(): Promise<ProxyState> {
       const own = { label: [`${LABEL.kind}=${PROXY_KIND.object}`] };
       const [services, networks, ...lists] = await Promise.all([
-        get<readonly ProxyApiService[]>('/services'),
+        engine.call<readonly ProxyApiService[]>(listServicesCall(), signal),
         get<readonly ProxyApiNetwork[]>('/networks', { driver: ['overlay'] }),
         get<readonly ApiObject[]>('/configs', own),
         get<readonly ApiObject[]>('/secrets', own),
@@ -196,12 +197,7 @@ export function createProxyStore(engine: Engine, mayWrite: () => boolean, signal
     /** Docker rejects the update if the service has changed since it was read. */
     submitProxy: (body: Readonly<Record<string, unknown>>, existing: ProxyApiService | undefined): Promise<unknown> =>
       existing
-        ? write({
-            method: 'POST',
-            path: `/services/${existing.ID}/update`,
-            query: { version: existing.Version.Index },
-            body,
-          })
+        ? write(updateServiceCall(existing.ID, existing.Version.Index, body))
         : write({ method: 'POST', path: '/services/create', body }),
     removeProxy: ({ ID }: ProxyApiService): Promise<void> =>
       write<void>({ method: 'DELETE', path: `/services/${ID}` }).catch(ignoreStatus(404)),

@@ -1,8 +1,9 @@
-import { type Engine, segment } from '../../docker/engine.ts';
+import type { Engine } from '../../docker/engine.ts';
+import { listServicesCall, updateServiceCall } from '../../docker/service-calls.ts';
 import { pinOf, withPin } from '../../model/policy/pin.ts';
 import { withoutStopFirst } from '../../model/policy/stop-first.ts';
+import { STACK_LABEL } from '../../model/stack.ts';
 import type { StackStep } from '../../model/step.ts';
-import { listStackResources } from './clean.ts';
 
 interface Service {
   readonly ID: string;
@@ -14,6 +15,9 @@ interface Service {
   };
 }
 
+const servicesOf = (engine: Engine, stack: string, signal: AbortSignal): Promise<readonly Service[]> =>
+  engine.call(listServicesCall({ label: [`${STACK_LABEL}=${stack}`] }), signal);
+
 /** Pins the running version of these services before their update, so that a rollback also stays with the data. */
 export async function pinBeforeUpdate(
   engine: Engine,
@@ -21,7 +25,7 @@ export async function pinBeforeUpdate(
   signal: AbortSignal,
 ): Promise<void> {
   if (pinFirst.length === 0) return;
-  for (const service of await listStackResources<Service>(engine, 'services', stack, signal)) {
+  for (const service of await servicesOf(engine, stack, signal)) {
     const { Name } = service.Spec;
     if (pinFirst.includes(Name)) await setPin(engine, service, pinOf(kept[Name]?.labels ?? {}), signal);
   }
@@ -33,7 +37,7 @@ export async function unpinServices(
   { stack, versions }: Extract<StackStep, { readonly kind: 'unpin-services' }>,
   signal: AbortSignal,
 ): Promise<void> {
-  for (const service of await listStackResources<Service>(engine, 'services', stack, signal))
+  for (const service of await servicesOf(engine, stack, signal))
     if (versions[service.Spec.Name] === service.Version.Index)
       await setPin(engine, { ...service, Spec: withoutStopFirst(service.Spec) }, [], signal);
 }
@@ -46,7 +50,5 @@ async function setPin(engine: Engine, { ID, Version, Spec }: Service, pin: reado
     pin,
   );
   const TaskTemplate = { ...Spec.TaskTemplate, Placement: { ...Placement, Constraints: constraints } };
-  const query = { version: Version.Index, registryAuthFrom: 'spec' };
-  const body = { ...Spec, Labels: labels, TaskTemplate };
-  await engine.call({ method: 'POST', path: `/services/${segment(ID)}/update`, query, body }, signal);
+  await engine.call(updateServiceCall(ID, Version.Index, { ...Spec, Labels: labels, TaskTemplate }), signal);
 }

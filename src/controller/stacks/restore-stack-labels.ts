@@ -1,5 +1,6 @@
 import { ignoreStatus } from '../../docker/containers.ts';
-import { type Engine, segment } from '../../docker/engine.ts';
+import type { Engine } from '../../docker/engine.ts';
+import { readServiceCall, updateServiceCall } from '../../docker/service-calls.ts';
 import { type DesiredService, STACK_LABEL } from '../../model/stack.ts';
 import { LABEL } from '../../model/swarm/labels.ts';
 
@@ -19,12 +20,10 @@ export async function restoreStackLabels(
   signal: AbortSignal,
 ): Promise<void> {
   for (const { name, hash } of missing) {
-    const path = `/services/${segment(name)}`;
-    const service = await engine.call<Service>({ method: 'GET', path }, signal).catch(ignoreStatus(404));
+    const service = await engine.call<Service>(readServiceCall(name), signal).catch(ignoreStatus(404));
     const labels = service?.Spec.Labels ?? {};
     if (!service || labels[LABEL.deployed] !== hash || labels[STACK_LABEL] === stack) continue;
-    const query = { version: service.Version.Index, registryAuthFrom: 'spec' };
     const body = { ...service.Spec, Labels: { ...labels, [STACK_LABEL]: stack } };
-    await engine.call({ method: 'POST', path: `${path}/update`, query, body }, signal);
+    await engine.call(updateServiceCall(name, service.Version.Index, body), signal);
   }
 }

@@ -1,6 +1,7 @@
 import { fail, type Result } from '../../base/result.ts';
-import { type Engine, isOlderApi } from '../../docker/engine.ts';
+import type { Engine } from '../../docker/engine.ts';
 import { tryEngineCall } from '../../docker/problems.ts';
+import { readServiceCall, updateServiceCall } from '../../docker/service-calls.ts';
 import type { ClusterName, MachineId } from '../../model/ids.ts';
 import { withPin } from '../../model/policy/pin.ts';
 import { type Placement, type PlacementRules, withPinnedNode } from '../../model/policy/pinned-node.ts';
@@ -17,12 +18,6 @@ import type { SwarmOptions } from './swarm-options.ts';
 
 /** Same as for node updates. The leader responds in 0.05 s. */
 const UPDATE_TIMEOUT_MS = 5_000;
-/**
- * The newest API version whose changes skep knows. When updating a service, an engine strips all fields that the
- * request's API version lacks (moby, server/router/swarm/helpers.go). Up to this version, no service field is newer
- * than `SUPPORTED_API.highest`. Node and swarm updates are never stripped.
- */
-const NEWEST_KNOWN_API = '1.56';
 
 export function createServiceUpdates({
   engineOf,
@@ -64,8 +59,7 @@ interface UpdateRequest extends Pick<SwarmOptions, 'failpoint'> {
 
 /**
  * An update replaces the whole service spec, so the current spec is read first, at the version that the caller saw.
- * The registry credentials are preserved (`registryAuthFrom`). Docker saves the previous spec, which a manual
- * rollback restores.
+ * Docker saves the previous spec, which a manual rollback restores.
  */
 export async function updateService(
   { engine, failpoint, kind, limitMs }: UpdateRequest,
@@ -74,19 +68,11 @@ export async function updateService(
   signal: AbortSignal,
 ): Promise<Result<void, Problem>> {
   const what = `service ${id}`;
-  const path = `/services/${id}`;
-  const get = <T>(from: string): Promise<T> => engine.call({ method: 'GET', path: from, limitMs }, signal);
-  const seen = await tryEngineCall(what, signal, async () => {
-    const { ApiVersion } = await get<{ ApiVersion: string }>('/version');
-    return { api: ApiVersion, service: await get<ApiService>(path) };
-  });
+  const read = { ...readServiceCall(id), limitMs };
+  const seen = await tryEngineCall(what, signal, () => engine.call<ApiService>(read, signal));
   if (!seen.ok) return seen;
-  const { api, service } = seen.value;
-  if (service.Version.Index !== version) return fail({ kind: 'conflict', what });
-  if (isOlderApi(NEWEST_KNOWN_API, api)) return fail(apiTooNewProblem(service.Spec.Name, api));
-  const body = { ...change(service.Spec) };
-  const query = { version, registryAuthFrom: 'spec' };
-  const call = { method: 'POST', path: `${path}/update`, query, body, limitMs } as const;
+  if (seen.value.Version.Index !== version) return fail({ kind: 'conflict', what });
+  const call = { ...updateServiceCall(id, version, change(seen.value.Spec)), limitMs };
   const updated = await tryEngineCall(what, signal, () => send<unknown>(failpoint, kind, engine, call, signal));
   return updated.ok ? { ok: true, value: undefined } : updated; // the response contains only warnings for interactive use
 }
@@ -95,12 +81,6 @@ export function withRestartUpdate(spec: ApiServiceSpec, { pin, stopFirst, force 
   const pinned = pin === undefined ? spec : withPlacementRules(spec, (before) => withPin(before, pin));
   const ordered = stopFirst === undefined ? pinned : (stopFirst ? withStopFirst : withoutStopFirst)(pinned);
   return force ? withForceUpdate(ordered) : ordered;
-}
-
-function apiTooNewProblem(service: string, api: string): Problem {
-  const reason = `the engine uses API ${api}, but this version of skep supports only up to ${NEWEST_KNOWN_API}`;
-  const detail = `cannot update service ${service}: ${reason}, so service settings could be lost. Use a newer skep`;
-  return { kind: 'refused', field: null, detail };
 }
 
 const withSurgeConstraint = (
@@ -113,7 +93,8 @@ function withPlacementApplied(spec: ApiServiceSpec, { home, replicas, database }
   const ContainerSpec = database && withDatabaseSetup(spec.TaskTemplate?.ContainerSpec ?? {}, database);
   const changed = ContainerSpec ? { ...spec, TaskTemplate: { ...spec.TaskTemplate, ContainerSpec } } : spec;
   const pinned = home === undefined ? changed : withPlacementRules(changed, (rules) => withPinnedNode(rules, home));
-  return replicas === undefined ? pinned : { ...pinned, Mode: { Replicated: { Replicas: replicas } } };
+  if (replicas === undefined) return pinned;
+  return { ...pinned, Mode: { Replicated: { ...spec.Mode.Replicated, Replicas: replicas } } };
 }
 
 function withPlacementRules(spec: ApiServiceSpec, change: (rules: PlacementRules) => PlacementRules): ApiServiceSpec {
@@ -134,8 +115,8 @@ function withForceUpdate(spec: ApiServiceSpec): ApiServiceSpec {
 function withJobRun(spec: ApiServiceSpec, { due, replicas }: Parameters<Swarm['runJob']>[3]): ApiServiceSpec {
   const { Mode, Labels } = spec;
   const replicatedMode = Mode.ReplicatedJob
-    ? { ReplicatedJob: { TotalCompletions: replicas, MaxConcurrent: replicas } }
-    : { Replicated: { Replicas: replicas } };
+    ? { ReplicatedJob: { ...Mode.ReplicatedJob, TotalCompletions: replicas, MaxConcurrent: replicas } }
+    : { Replicated: { ...Mode.Replicated, Replicas: replicas } };
   const mode = Mode.Global || Mode.GlobalJob ? Mode : replicatedMode;
   return { ...withForceUpdate(spec), Labels: { ...Labels, [LABEL.run]: due }, Mode: mode };
 }

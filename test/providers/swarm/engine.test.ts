@@ -6,9 +6,11 @@ import { join } from 'node:path';
 import { inspect } from 'node:util';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import { systemClock } from '../../../src/base/clock.ts';
+import { noFailpoint } from '../../../src/base/failpoint.ts';
 import { RequestTimeoutError } from '../../../src/base/limit.ts';
 import { createEngine, type Engine } from '../../../src/docker/engine.ts';
 import { EngineError } from '../../../src/docker/engine-error.ts';
+import { updateService } from '../../../src/providers/swarm/service-updates.ts';
 
 const signal = new AbortController().signal;
 
@@ -38,6 +40,7 @@ describe('createEngine', () => {
         response.writeHead(400, { 'Content-Type': 'application/json' });
         return void response.end(`{"message":"client version 1.${version} is too old. Minimum supported …"}`);
       }
+      if (path.endsWith('/services/s1')) return void response.end('{"Version":{"Index":7},"Spec":{"Name":"web"}}');
       if (path.includes('/hangs')) return;
       if (path.includes('/missing')) {
         response.writeHead(404, { 'Content-Type': 'application/json' });
@@ -76,6 +79,18 @@ describe('createEngine', () => {
     api = allowed;
     expect(await get('/info')).toEqual({ fine: true });
     expect(asked).toEqual(['GET /_ping', `GET /v${spoken}/info`]);
+  });
+
+  it.each([41, 57, 100])("updates a service with the engine's own API version, 1.%i", async (max) => {
+    api = { min: 24, max };
+    const request = { engine, failpoint: noFailpoint, kind: 'restart', limitMs: 5_000 };
+    expect(await updateService(request, { id: 's1', version: 7 }, (spec) => spec, signal)).toMatchObject({ ok: true });
+    await get('/info');
+    expect(asked.slice(1)).toEqual([
+      `GET /v1.${max}/services/s1`,
+      `POST /v1.${max}/services/s1/update?version=7&registryAuthFrom=spec`,
+      `GET /v1.${Math.min(max, 52)}/info`,
+    ]);
   });
 
   it('renegotiates the API version after the engine is replaced', async () => {

@@ -25,9 +25,8 @@ const SPEC = {
   EndpointSpec: { Mode: 'vip' },
 };
 
-function aService(spec: object = SPEC, update: () => unknown = () => ({ Warnings: null }), ApiVersion = '1.55') {
+function aService(spec: object = SPEC, update: () => unknown = () => ({ Warnings: null })) {
   const { engine, changes } = aHostEngine({
-    'GET /version': () => ({ ApiVersion }),
     'GET /services/s1': () => ({ ID: 's1', Version: { Index: 41 }, Spec: spec }),
     'POST /services/s1/update': update,
     'GET /services/': () => {
@@ -90,14 +89,6 @@ describe('constrain and rebalance', () => {
     const stale = { id: 's1', version: 40 };
     expect(await constrain(true, stale)).toMatchObject({ problem: { kind: 'conflict' } });
     expect(await rebalance(stale)).toMatchObject({ problem: { kind: 'conflict' } });
-    expect(changes).toEqual([]);
-  });
-
-  it('refuse an engine with a newer API, because unknown fields could be erased', async () => {
-    const { constrain, rebalance, changes } = aService(SPEC, undefined, '1.57');
-    const detail = expect.stringMatching(/^cannot update service web: .*1\.57.*newer skep$/);
-    for (const answer of [await constrain(true), await rebalance()])
-      expect(answer).toEqual({ ok: false, problem: { kind: 'refused', field: null, detail } });
     expect(changes).toEqual([]);
   });
 
