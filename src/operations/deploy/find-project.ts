@@ -8,11 +8,12 @@ import type { Paths } from '../../model/paths.ts';
 import { isReleased, releaseFilesIn, type StackSource } from '../../model/stack-source.ts';
 import { type FileChoice, findFiles } from '../../spec-files/default-files.ts';
 import type { ControllerFiles } from '../../spec-files/delivery/release-store.ts';
+import { remoteOf } from '../../spec-files/git-remote.ts';
 import type { LocatedSpec } from '../../spec-files/spec-files.ts';
 import { onlyNameOf, projectNameOf } from './choose-name.ts';
 import { copyDirectoriesOf, type FoundProject, listedFilesOf, moved, type ProjectRequest } from './locate-project.ts';
 import { MANIFEST, readManifest } from './project-copy.ts';
-import { originOf, remoteOf } from './project-origin.ts';
+import { originOf } from './project-origin.ts';
 import { type DeployedProject, recognizeProject } from './recognize-project.ts';
 import { readSentSecrets } from './release/sent-secrets.ts';
 

@@ -3,18 +3,11 @@ import { badInput } from '../../base/exit.ts';
 import { runGit } from '../../base/git.ts';
 import type { StackSource } from '../../model/stack-source.ts';
 import { realPathOf, repositoryOf } from '../../spec-files/ask-git.ts';
+import { fetchCommit, hasCommit, searchHistory } from '../../spec-files/git-history.ts';
+import { type Remote, repositoryDigestOf, resolveSshAlias } from '../../spec-files/git-remote.ts';
 import { type CopiedStack, chooseName, declaredNameOf, type NameInputs } from './choose-name.ts';
 import type { ProjectRequest } from './locate-project.ts';
-import {
-  digestsOf,
-  isSameProject,
-  type ProjectOrigin,
-  type Remote,
-  repositoryDigestOf,
-  resolveSshAlias,
-  withAlias,
-} from './project-origin.ts';
-import { fetchCommit, hasCommit, searchHistory } from './release/work-tree.ts';
+import { digestsOf, isSameProject, type ProjectOrigin, withAlias } from './project-origin.ts';
 
 /** Recognizes a project whose git remote has another address than the one from which its stack was deployed. */
 

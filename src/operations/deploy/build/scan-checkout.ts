@@ -5,9 +5,9 @@ import { isEnvFileName } from '../../../compose/translate/content.ts';
 import type { BuildInputs } from '../../../model/stack-source.ts';
 import { askGit, realPathOf, repositoryOf } from '../../../spec-files/ask-git.ts';
 import { LFS_POINTER_PREFIX } from '../../../spec-files/delivery/git/filters.ts';
+import { fetchCommit } from '../../../spec-files/git-history.ts';
 import { relativePath } from '../locate-project.ts';
 import type { ReleaseDraft } from '../release/release-draft.ts';
-import { fetchCommit } from '../release/work-tree.ts';
 
 /** Finds the parts of the build contexts that a plain `git clone` does not provide. */
 

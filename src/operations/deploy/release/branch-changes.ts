@@ -1,7 +1,7 @@
 import type { Caller } from '../../../base/caller.ts';
 import { runGit } from '../../../base/git.ts';
 import type { BranchChanges } from '../../../model/stack-source.ts';
-import { gitLines } from './work-tree.ts';
+import { gitLines } from '../../../spec-files/git-history.ts';
 
 /** Recognizes the changes of a branch by their patch IDs, which survive a squash, a rebase and a cherry-pick. */
 

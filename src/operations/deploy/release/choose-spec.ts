@@ -18,10 +18,10 @@ import { digestOf, readLastPush } from '../../../spec-files/delivery/last-push.t
 import type { ControllerFiles } from '../../../spec-files/delivery/release-store.ts';
 import { entryIn } from '../../../spec-files/delivery/releases.ts';
 import { type SpecOrigin, specDigestOf } from '../../../spec-files/delivery/spec-origin.ts';
+import { gitLines, searchHistory } from '../../../spec-files/git-history.ts';
 import type { LocatedSpec } from '../../../spec-files/spec-files.ts';
 import { documentSpans, valueIn } from '../../../spec-files/yaml-edit/yaml-text.ts';
 import { withoutResults } from './result-fields.ts';
-import { gitLines, searchHistory } from './work-tree.ts';
 
 /** Decides whether a release goes with the local spec or with the controller's. */
 

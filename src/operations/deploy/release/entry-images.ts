@@ -6,9 +6,9 @@ import { encodeFile, projectPath } from '../../../spec-files/delivery/cluster-fi
 import { unseenPaths } from '../../../spec-files/delivery/overwrite-check.ts';
 import type { ControllerFiles } from '../../../spec-files/delivery/release-store.ts';
 import { entryIn } from '../../../spec-files/delivery/releases.ts';
+import { searchHistory } from '../../../spec-files/git-history.ts';
 import type { LocatedSpec } from '../../../spec-files/spec-files.ts';
 import type { SpecChoice } from './choose-spec.ts';
-import { searchHistory } from './work-tree.ts';
 
 /** The images that `skep set-image` has written under `built` of a released stack, for a run that builds nothing. */
 

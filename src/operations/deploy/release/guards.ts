@@ -4,11 +4,11 @@ import { describeSourceCommit, shortCommit } from '../../../model/image-names.ts
 import type { SourceCommit } from '../../../model/stack-source.ts';
 import { ago } from '../../../report/time.ts';
 import { plural } from '../../../report/words.ts';
+import { gitLines } from '../../../spec-files/git-history.ts';
 import type { DeployContext } from '../deploy-context.ts';
 import type { DeployDraft } from '../deploy-plan.ts';
 import { type Comparison, compareCommits } from './compare-commits.ts';
 import { assertKeepsRollback, rollbackOf } from './rollback-guard.ts';
-import { gitLines } from './work-tree.ts';
 
 /** The checks that keep a release from undoing another one. They run before the build, and again after a lost race. */
 
