@@ -75,8 +75,13 @@ export function assertRoutable(routes: Routes, { services }: StackFile): void {
       ports: ports.map(({ published, protocol = 'tcp' }) => `${published}/${protocol}`),
     })),
   );
-  if (conflict)
+  if (!conflict) return;
+  // A route speaks plain HTTP, so it cannot lead to the port that serves the project's own HTTPS.
+  if (conflict.publisher.ports.includes('443/tcp'))
     throw badInput(
-      `${conflict.because}. Route a host to that port's target with --route, or list the service's other ports under "ports: !override" in compose.skep.yaml. Nothing was written.`,
+      `${conflict.because}. To keep the project's own HTTPS, leave out --route, and remove the stack's earlier routes with --remove-route. To let skep serve HTTPS instead, remove the TLS settings of ${conflict.publisher.name} and any certbot service, route the host to its HTTP port, and list only its other ports under "ports: !override" in compose.skep.yaml: see docs/guides/nginx.md. Nothing was written.`,
     );
+  throw badInput(
+    `${conflict.because}. Route a host to that port's target with --route, or list the service's other ports under "ports: !override" in compose.skep.yaml. Nothing was written.`,
+  );
 }

@@ -100,6 +100,12 @@ const CASES: readonly Case[] = [
     entry: { routes: [{ port: 3000 }] },
   },
   {
+    advice: "To keep the project's own HTTPS, leave out --route",
+    web: { ...IMAGE, ports: ['80:80', '443:443'] },
+    flags: [...ROUTE, 'shop.test=web:80'],
+    fix: {},
+  },
+  {
     advice: '"ports: !override" in compose.skep.yaml',
     web: { ...IMAGE, ports: ['80:80', '443:443', '22:22'] },
     flags: [...ROUTE, 'shop.test=web:80'],
