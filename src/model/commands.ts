@@ -88,6 +88,7 @@ export const SKEP = {
   /** @param from the spec file to copy */
   create: (cluster: string, from: string) => `skep create ${cluster} --from ${quoteShellWord(from)}`,
   deploy: (cluster?: string) => line('skep deploy', cluster),
+  deployWith: (args: readonly string[]) => line('skep deploy', ...args.map(quoteShellWord)),
   /** @param command a Docker command, run on any reachable manager */
   docker: (cluster: string, command: string) => `skep docker ${cluster} -- ${command}`,
   doctor: (file?: string) => line('skep doctor', file),

@@ -31,13 +31,22 @@ export interface FileChoice {
 
 /** The Compose files and the variables file that `docker compose` would read in a directory, with these flags. */
 export function findFiles(directory: string, named: Partial<FileChoice>, read: ReadEntry): FileChoice {
-  const env = named.env ?? join(directory, '.env');
-  const dialect = { inherited: () => undefined, earlier: {} };
-  const values = named.compose ? {} : createReader({ directory, read }).env(env, '', dialect);
-  const listed = values.COMPOSE_FILE ? values.COMPOSE_FILE.split(values.COMPOSE_PATH_SEPARATOR || delimiter) : null;
-  if (listed) return { compose: listed.map((file) => resolve(directory, file)), env };
+  const listed = named.compose ? null : listedComposeFiles(directory, named.env, read);
+  if (listed) return { compose: listed, env: named.env ?? join(directory, '.env') };
   const compose = named.compose ?? defaultFilesIn(directory, read);
   return { compose, env: named.env ?? defaultEnvOf(compose, read) };
+}
+
+/** The files in `COMPOSE_FILE` of the variables file, which defaults to `.env`. Null if it is not set. */
+export function listedComposeFiles(
+  directory: string,
+  env: string | null | undefined,
+  read: ReadEntry,
+): readonly string[] | null {
+  const dialect = { inherited: () => undefined, earlier: {} };
+  const values = createReader({ directory, read }).env(env ?? join(directory, '.env'), '', dialect);
+  if (!values.COMPOSE_FILE) return null;
+  return values.COMPOSE_FILE.split(values.COMPOSE_PATH_SEPARATOR || delimiter).map((file) => resolve(directory, file));
 }
 
 /** The `.env` next to the first Compose file. A directory of that name is a Python environment. */

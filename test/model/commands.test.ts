@@ -45,6 +45,7 @@ const PRINTED: { readonly [Name in keyof typeof SKEP]: readonly string[] } = {
   connect: [SKEP.connect('shop')],
   create: [SKEP.create('shop', 'my clusters/old.yaml')],
   deploy: [SKEP.deploy('shop')],
+  deployWith: [SKEP.deployWith(['shop', 'my shop', '--file', 'compose.prod.yaml'])],
   docker: [
     SKEP.docker('shop', 'node ls'),
     ...Object.values(REMEDIATION_COMMANDS).map((cure) => cure('shop', 'aws', 'm1')),

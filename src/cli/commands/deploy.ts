@@ -127,6 +127,7 @@ export const addDeploy: AddCommand = ({ register, context, action }) => {
         isForced: flags.force === true,
         secrets: secretsOf(flags),
         isReplacing: flags.replace === true,
+        typedArguments: command.parent?.args.slice(1),
         releasedBy: operatorOf(context),
       };
       return withBusyLine(context, async (cli) => {

@@ -40,6 +40,8 @@ export interface DeployRequest extends ProjectRequest {
   readonly secrets?: readonly string[] | undefined;
   /** Undo a release that this checkout does not have. */
   readonly isReplacing?: boolean;
+  /** The command line after `deploy`, for advice that repeats it. */
+  readonly typedArguments?: readonly string[] | undefined;
   /** Who runs the command. */
   readonly releasedBy?: string;
 }

@@ -22,6 +22,7 @@ import { planData } from './data-directories.ts';
 import type { DeployDraft, DeployRequest } from './deploy-plan.ts';
 import { findProject } from './find-project.ts';
 import { chooseFiles, type LocatedProject, pathsFrom, placeProject } from './locate-project.ts';
+import { findOfferedProject } from './offer-production.ts';
 import { ABSENT_OPERATOR, type Operator } from './operator.ts';
 import { loadPreviousStack } from './previous-stack.ts';
 import { isEnvTracked } from './private-files.ts';
@@ -62,18 +63,23 @@ function specOf({ file, document }: LocatedSpec) {
  * @param start defaults to a controller on this computer, and to no questions
  */
 export async function draftDeployment(
-  request: DeployRequest,
+  typed: DeployRequest,
   paths: Paths,
   caller: Caller,
   start?: DraftStart,
 ): Promise<DeployDraft> {
-  const { cluster } = request;
+  const { cluster } = typed;
   const local = await findValidSpec(cluster, paths);
   const { controller, operator } = start ?? (await localStart(cluster, paths));
   const others = allLocatedSpecs(await readSpecDirectory(paths.specs)).filter(
     ({ document }) => document.name !== cluster,
   );
-  const found = await findProject(request, local, controller, paths, caller);
+  const { request, found } = await findOfferedProject(typed, {
+    operator,
+    others,
+    find: (variant) => findProject(variant, local, controller, paths, caller),
+    isNew: ({ name, entry }) => !entry && !entryIn(controller.located, name) && !controller.releases.has(name),
+  });
   const { name } = found;
   const whyNoReleases = await explainOlderController('0.10', cluster, paths.status);
   if (isReleased(found.entry) && whyNoReleases !== null)

@@ -13,7 +13,7 @@ import type { LocatedSpec } from '../../spec-files/spec-files.ts';
 import { onlyNameOf, projectNameOf } from './choose-name.ts';
 import { copyDirectoriesOf, type FoundProject, listedFilesOf, moved, type ProjectRequest } from './locate-project.ts';
 import { MANIFEST, readManifest } from './project-copy.ts';
-import { originOf } from './project-origin.ts';
+import { isSameProject, originOf } from './project-origin.ts';
 import { type DeployedProject, recognizeProject } from './recognize-project.ts';
 import { readSentSecrets } from './release/sent-secrets.ts';
 
@@ -55,8 +55,13 @@ export async function findProject(
     ? { name: inPlaceName(), origin: {}, isRenamed: false }
     : await recognizeProject(checkout, request, caller);
   const leftover = stacks.some((stack) => stack.name === name) ? null : readableRelease(controller, name);
+  // Without a git remote, a clone in another place shows only by its name that it is the same project.
+  const siblings = isInPlace
+    ? stacks.filter((stack) => isWithin(source, listedFilesOf(located, stack).compose[0] ?? ''))
+    : copies.filter((copy) => isSameProject(origin, copy.origin) ?? copy.name === projectNameOf(copy, copy.read));
   return {
     name,
+    hasOtherStack: siblings.some((stack) => stack.name !== name),
     source,
     isInPlace,
     read,

@@ -50,6 +50,8 @@ export interface FoundProject {
   readonly origin: ProjectOrigin;
   /** The stack does not know the address of this checkout's remote, and was recognized by its name and history. */
   readonly isRenamed: boolean;
+  /** The cluster has another stack of this project. */
+  readonly hasOtherStack: boolean;
   /** Of the stack's copy or release. */
   readonly earlierOrigin: ProjectOrigin | undefined;
   /** The local entry of this name, or else the controller's released one. */

@@ -4,10 +4,26 @@ import type { EnvValues } from './release/env-edit.ts';
 export interface Operator {
   /** Asks a yes-or-no question. Null with `--yes`, or without a terminal. */
   confirm(question: string): Promise<boolean | null>;
+  /** Returns the index of the answer, which is `preferred` for an empty line. Null like `confirm`. */
+  choose(question: string, choices: readonly string[], preferred: number): Promise<number | null>;
+  /** Names a choice that could not be offered as a question. */
+  suggest(suggestion: Suggestion): void;
   /** Asks for a variable's value, without echo. Null without a terminal. */
   askSecret(name: string): Promise<string | null>;
   /** Keeps these values out of errors and of the output of builds. */
   conceal(values: EnvValues): void;
 }
 
-export const ABSENT_OPERATOR: Operator = { confirm: async () => null, askSecret: async () => null, conceal() {} };
+/** Whole sentences, which end with a command. */
+export interface Suggestion {
+  readonly afterPlan: string;
+  readonly afterRefusal: string;
+}
+
+export const ABSENT_OPERATOR: Operator = {
+  choose: async () => null,
+  suggest() {},
+  confirm: async () => null,
+  askSecret: async () => null,
+  conceal() {},
+};

@@ -1,0 +1,106 @@
+import { basename, join, relative } from 'node:path';
+import { SKEP } from '../../model/commands.ts';
+import { nameList } from '../../report/words.ts';
+import { defaultEnvOf, type FileChoice, listedComposeFiles } from '../../spec-files/default-files.ts';
+import type { LocatedSpec } from '../../spec-files/spec-files.ts';
+import { projectNameOf } from './choose-name.ts';
+import type { DeployRequest } from './deploy-plan.ts';
+import type { FoundProject } from './locate-project.ts';
+import type { Operator } from './operator.ts';
+import { envFilesOf, isProductionEnv, productionComposeFiles, productionEnvOf } from './production-choices.ts';
+
+/** Compose's default files are often those for development, so a stack's first run offers the production files. */
+
+interface OfferInputs {
+  readonly operator: Operator;
+  /** The specs of all other clusters. */
+  readonly others: readonly LocatedSpec[];
+  find(request: DeployRequest): Promise<FoundProject>;
+  /** Whether a stack has neither an entry nor a release. */
+  isNew(project: FoundProject): boolean;
+}
+
+/** Finds the project. The returned request has the operator's choice, as if `--file` and `--env` had named it. */
+export async function findOfferedProject(
+  request: DeployRequest,
+  inputs: OfferInputs,
+): Promise<{ readonly request: DeployRequest; readonly found: FoundProject }> {
+  const { find, isNew } = inputs;
+  const found = await find(request);
+  const choice = isNew(found) && (await askForFiles(request, found, inputs));
+  if (!choice) return { request, found };
+  const chosen = { ...request, ...choice };
+  const renamed = await find(chosen);
+  if (isNew(renamed)) return { request: chosen, found: renamed };
+  // The production files name a stack that exists, which keeps its own files.
+  const existing = { ...request, name: renamed.name };
+  return { request: existing, found: await find(existing) };
+}
+
+/** Null keeps the default files. If no question can be asked, the operator gets the command for the other choice. */
+async function askForFiles(request: DeployRequest, project: FoundProject, { operator, others }: OfferInputs) {
+  const { source, read, named, found } = project;
+  const show = (path: string): string => relative(source, path);
+  const isSecond = project.hasOtherStack || hasProductionElsewhere(project, others);
+  const listed = named.compose ? null : listedComposeFiles(source, named.env, read);
+  const options = (named.compose || listed ? [] : productionComposeFiles(project)).filter(
+    (paths) => !(isSecond && envFilesOf(paths, project).some(isProductionEnv)),
+  );
+  let isAsked = true;
+  async function choose(question: string, choices: readonly string[], preferred = 0): Promise<number> {
+    const answer = await operator.choose(question, choices, preferred);
+    isAsked &&= answer !== null;
+    return answer ?? preferred;
+  }
+
+  const describe = (paths: readonly string[]): string => paths.map(show).toReversed().join(' on top of ');
+  const choices = [...options.map(describe), found.compose[0] ? show(found.compose[0]) : 'another file'];
+  const compose = options[0] && options[await choose(`Which Compose files should ${request.cluster} run?`, choices)];
+  const files = compose ? { compose, env: named.env ?? defaultEnvOf(compose, read) } : found;
+
+  const offer = named.env || isSecond || files.compose.length === 0 ? undefined : productionEnvOf(files, project);
+  let env: string | undefined;
+  if (offer) {
+    const lacks = offer.lacking.length > 0 ? `, which lacks ${nameList(offer.lacking)}` : '';
+    const question = `Which file has the variables for ${request.cluster}?`;
+    const usual = files.env === null ? 'none' : show(files.env);
+    if ((await choose(question, [show(offer.path) + lacks, usual], offer.isLikely ? 0 : 1)) === 0) env = offer.path;
+  }
+  if (!compose && !env) return null;
+
+  // Another variables file would drop the COMPOSE_FILE of the default one.
+  const paths = (compose ?? listed ?? []).map(show);
+  if (isAsked) return { ...(paths.length > 0 && { files: paths }), ...(env && { envFile: show(env) }) };
+  const flags = [...paths.flatMap((path) => ['--file', path]), ...(env ? ['--env', show(env)] : [])];
+  const unused = [compose?.at(-1), env].flatMap((path) => (path ? show(path) : []));
+  operator.suggest(suggestionOf(request, project, { ...files, env: env ?? files.env }, unused, flags));
+  return null;
+}
+
+function suggestionOf(
+  { cluster, name, typedArguments = [cluster] }: DeployRequest,
+  project: FoundProject,
+  files: FileChoice,
+  unused: readonly string[],
+  flags: readonly string[],
+) {
+  const sentence = (...more: readonly string[]): string =>
+    `This run does not use ${unused.join(' and ')}. To deploy the project's production setup, run: ${SKEP.deployWith([...typedArguments, ...flags, ...more])}`;
+  // Once this run has created its stack, files with another project name would create a second one.
+  const isRenamed = name === undefined && projectNameOf(files, project.read) !== project.name;
+  return { afterRefusal: sentence(), afterPlan: isRenamed ? sentence('--name', project.name) : sentence() };
+}
+
+/** A staging cluster has a second stack of the project too. Another cluster's entry shows only its name and files. */
+function hasProductionElsewhere(project: FoundProject, others: readonly LocatedSpec[]): boolean {
+  const { source, read } = project;
+  const stacks = others.flatMap(({ document }) => document.spec?.spec.stacks ?? []);
+  return stacks.some((stack) => {
+    const here = (path: string): string => join(source, basename(path));
+    const files = { compose: stack.compose.map(here), env: stack.env && here(stack.env) };
+    return (
+      [files.env ?? '', ...envFilesOf(files.compose, project)].some(isProductionEnv) &&
+      [project.name, projectNameOf(files, read)].includes(stack.name)
+    );
+  });
+}

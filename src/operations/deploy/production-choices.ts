@@ -1,0 +1,117 @@
+import { basename, join } from 'node:path';
+import { decodeText } from '../../base/text-file.ts';
+import type { ReadEntry } from '../../compose/project/entries.ts';
+import { loadProject, type Project } from '../../compose/project/load-project.ts';
+import { createReader } from '../../compose/project/reader.ts';
+import { defaultFilesIn, type FileChoice } from '../../spec-files/default-files.ts';
+import { valuesIn } from './release/env-edit.ts';
+
+/** Finds the files that a project has for production, next to those that Compose reads by default. Pure. Paths are absolute. */
+
+const COMPOSE_FILE = /^((docker-)?compose[._-])?prod(uction)?([._-](docker-)?compose)?\.ya?ml$/;
+/** Frameworks keep secrets in the `.local` file, and commit the other one. */
+const ENV_FILES = [
+  '.env.production.local',
+  '.env.prod.local',
+  '.env.production',
+  '.env.prod',
+  'production.env',
+  'prod.env',
+  '.production.env',
+  '.prod.env',
+];
+
+interface ProjectDirectory {
+  readonly source: string;
+  readonly read: ReadEntry;
+}
+
+export const isProductionEnv = (path: string): boolean => ENV_FILES.includes(basename(path));
+
+/** Each production file alone, and on top of the default file, as far as that is a whole project. The likelier use comes first. */
+export function productionComposeFiles(directory: ProjectDirectory): readonly (readonly string[])[] {
+  const { source, read } = directory;
+  const listing = read(source);
+  const names = listing.kind === 'directory' ? listing.names.filter((name) => COMPOSE_FILE.test(name)) : [];
+  const [main] = defaultFilesIn(source, read);
+  return names.flatMap((name) => {
+    const path = join(source, name);
+    const text = textOf(path, read);
+    if (!/^["']?(services|include)["']?\s*:/m.test(text)) return [];
+    if (main === undefined) return [[path]];
+    // One of the two is a link to the other, or a copy of it.
+    if (text === textOf(main, read)) return [];
+    const { project } = load({ compose: [path], env: null }, directory);
+    if (!isSelfContained(project)) return [[main, path]];
+    return isOverride(project, text, basename(main)) ? [[main, path], [path]] : [[path], [main, path]];
+  });
+}
+
+/** Whether every service has an image, and the file declares everything that its services refer to. */
+function isSelfContained({ services, inactiveServices, volumes, networks }: Project): boolean {
+  const all = new Map([...services, ...inactiveServices]);
+  return [...all.values()].every(
+    ({ value }) =>
+      (value.image !== undefined || value.build !== undefined) &&
+      Object.keys(value.depends_on ?? {}).every((name) => all.has(name)) &&
+      Object.keys(value.networks ?? {}).every((name) => name === 'default' || networks.has(name)) &&
+      (value.volumes ?? []).every(({ type, source }) => type !== 'volume' || !source || volumes.has(source)),
+  );
+}
+
+/** A file that loads alone is still an override if its comments or merge tags say so, or if no client could reach its services. */
+function isOverride({ services }: Project, text: string, main: string): boolean {
+  if (text.includes(`-f ${main} `) || /:\s+!(reset|override)\b/.test(text)) return true;
+  return [...services.values()].every(({ value: { ports, expose, networks, labels, network_mode: mode } }) =>
+    [ports, expose, networks, labels, mode].every((setting) => Object.keys(setting ?? {}).length === 0),
+  );
+}
+
+export interface ProductionEnv {
+  readonly path: string;
+  /** The variables that the Compose files use, and that only the default file sets. */
+  readonly lacking: readonly string[];
+  /** False if it lacks more of these variables than it sets, as the file of a frontend's build does. */
+  readonly isLikely: boolean;
+}
+
+/** The production file that could replace `files.env`. One that has nothing for the Compose files belongs to the application. */
+export function productionEnvOf(files: FileChoice, directory: ProjectDirectory): ProductionEnv | undefined {
+  const { source, read } = directory;
+  const paths = ENV_FILES.map((name) => join(source, name)).filter((path) => read(path).kind === 'file');
+  const defaults = files.env === null ? [] : variablesIn(files.env, read);
+  const candidates = paths.flatMap((path) => {
+    const { variables } = load({ ...files, env: path }, directory).project;
+    const envFiles = envFilesOf(files.compose, directory);
+    const isUsed = (name: string): boolean =>
+      variables.has(name) || (envFiles.includes(files.env ?? '') && defaults.includes(name));
+    const set = variablesIn(path, read).filter(isUsed);
+    const lacking = defaults.filter((name) => variables.has(name) && !set.includes(name));
+    return set.length > 0 || envFiles.includes(path) ? { path, lacking, isLikely: lacking.length <= set.length } : [];
+  });
+  return candidates.find(({ isLikely }) => isLikely) ?? candidates[0];
+}
+
+/** The other files that loading these Compose files reads or misses, which are mostly those of `env_file`. */
+export const envFilesOf = (compose: readonly string[], directory: ProjectDirectory): readonly string[] =>
+  load({ compose, env: null }, directory).paths.filter((path) => !compose.includes(path));
+
+function load({ compose, env }: FileChoice, { source, read }: ProjectDirectory) {
+  const paths: string[] = [];
+  const record: ReadEntry = (path) => {
+    paths.push(path);
+    return read(path);
+  };
+  const reader = createReader({ directory: source, read: record });
+  return { project: loadProject({ name: 'project', compose: [...compose], env }, source, reader), paths };
+}
+
+function textOf(path: string, read: ReadEntry): string {
+  const entry = read(path);
+  return entry.kind === 'file' ? decodeText(entry.bytes) : '';
+}
+
+function variablesIn(path: string, read: ReadEntry): readonly string[] {
+  const entry = read(path);
+  return Object.keys((entry.kind === 'file' && valuesIn(entry.bytes)) || {});
+}

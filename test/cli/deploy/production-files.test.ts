@@ -1,0 +1,122 @@
+import { describe, expect, it } from 'vitest';
+import { runCli } from '../../../src/cli/run-cli.ts';
+import { SKEP } from '../../../src/model/commands.ts';
+import { runAdvice } from '../../support/run-advice.ts';
+import { aProject, specOf, WRITTEN } from '../support/compose-project.ts';
+import { aTeam, composeWith } from '../support/team.ts';
+
+const web = (more = '') => `services: {web: {image: "web:$TAG", expose: [80]${more}}}`;
+const FILES = {
+  'compose.yaml': web(', command: debug'),
+  'compose.prod.yaml': web(),
+  '.env': 'TAG=dev',
+  '.env.production': 'TAG=1',
+};
+
+async function aShop(files: Readonly<Record<string, string>> = FILES) {
+  const project = await aProject();
+  const { harness } = project;
+  await project.put('shop', files);
+  return {
+    ...project,
+    type: (line: string) => harness.run(...line.split(' ').slice(1)),
+    /** Confirms the plan, and fails unless there is one answer for each choice. */
+    async onTerminal(answers: readonly string[], ...args: string[]) {
+      const left = [...answers];
+      const ask = async (question: string) =>
+        question.startsWith('Enter a number') ? (left.shift() ?? expect.unreachable(project.output())) : 'y';
+      const argv = ['deploy', ...(args.length > 0 ? args : ['prod']), 'shop'];
+      expect(await runCli(argv, { ...harness.context, isStdinTTY: true, ask }), project.output()).toBe(WRITTEN);
+      expect(left).toEqual([]);
+    },
+    files: (cluster = 'prod') =>
+      project
+        .spec(cluster)
+        .stacks.map(({ compose, env }: { compose: string[]; env: string }) =>
+          [...compose, env].join(' ').replace(/stacks\/[^/]+\//g, ''),
+        ),
+  };
+}
+
+describe('a first skep deploy on a terminal', () => {
+  it.each([
+    [['', ''], 'compose.prod.yaml .env.production'],
+    [['y', '9', '2', '2'], 'compose.yaml compose.prod.yaml .env'],
+    [['3', '2'], 'compose.yaml .env'],
+  ])('takes the answers %j, and a later run keeps them', async (answers, chosen) => {
+    const { onTerminal, files } = await aShop();
+    await onTerminal(answers);
+    await onTerminal([]);
+    expect(files()).toEqual([chosen]);
+  });
+
+  it('takes the name from the production file, also without a default file', async () => {
+    const { onTerminal, spec } = await aShop({ 'compose.prod.yaml': `name: live\n${web()}`, '.env': 'TAG=1' });
+    await onTerminal(['']);
+    await onTerminal([]);
+    expect(spec().stacks).toMatchObject([{ name: 'live', compose: ['stacks/live/compose.prod.yaml'] }]);
+  });
+
+  it.each([
+    ['--file', {}, ['--file', 'compose.yaml'], 'compose.yaml .env.production'],
+    ['--env', {}, ['--env', '.env'], 'compose.prod.yaml .env'],
+    ['COMPOSE_FILE', { '.env': 'COMPOSE_FILE=a.yaml', 'a.yaml': web() }, [], 'a.yaml .env.production'],
+  ])('does not ask what %s has chosen', async (_, more, flags, chosen) => {
+    const { onTerminal, files } = await aShop({ ...FILES, ...more });
+    await onTerminal([''], 'prod', ...flags);
+    expect(files()).toEqual([chosen]);
+  });
+
+  it.each([
+    ['interpolates', web(), [''], 'compose.prod.yaml .env'],
+    ['names', web(', env_file: .env.production'), [], 'compose.yaml .env'],
+  ])('offers no second stack the env file that production %s', async (_, production, answers, chosen) => {
+    const { onTerminal, files, put } = await aShop({ ...FILES, 'compose.prod.yaml': production });
+    await put('clusters', { 'test.yaml': specOf('test') });
+    await onTerminal(['', '']);
+    await onTerminal(answers, 'prod', '--name', 'staging');
+    await onTerminal(answers, 'test');
+    expect([files()[1], ...files('test')]).toEqual([chosen, chosen]);
+  });
+
+  it('gives a pipeline the same files, without their secrets', async () => {
+    const team = await aTeam({
+      'compose.prod.yaml': composeWith(1, '    ports: ["80:80"]\n').replace('.env', '.env.prod'),
+      '.gitignore': '.env*\n/.skep/\n',
+      '.dockerignore': '/clusters\n/.*\n',
+      '.env.prod': 'STRIPE_KEY=swordfish3\n',
+    });
+    expect(await team.ana.deploy({ answers: ['', '', 'y'] })).toMatchObject({ code: 0 });
+    expect(await team.runner().deploy()).toMatchObject({ code: 0 });
+    expect(Object.keys(team.release().files).sort()).toEqual([
+      'stacks/shop/.env.prod',
+      'stacks/shop/compose.prod.yaml',
+    ]);
+  });
+});
+
+describe('a first skep deploy --yes', () => {
+  const TYPED = ['prod', 'shop', '--yes', '--timeout', '1m'];
+  const OTHER = [...TYPED, '--file', 'compose.prod.yaml', '--env', '.env.production'];
+
+  it.each([
+    ['the same', '', []],
+    ['another', 'name: live\n', ['--name', 'shop']],
+  ])('takes the default files, and prints the command for production files with %s name', async (_, name, flags) => {
+    const { harness, output, type, files } = await aShop({ ...FILES, 'compose.prod.yaml': name + web() });
+    await harness.run('deploy', ...TYPED);
+    expect(files()).toEqual(['compose.yaml .env']);
+    await runAdvice(output(), SKEP.deployWith([...OTHER, ...flags]), type);
+    expect(files()).toEqual(['compose.prod.yaml .env.production']);
+  });
+
+  it.each([
+    ['is incomplete', { ...FILES, 'compose.yaml': web(', env_file: .env.dev') }],
+    ['is missing', { 'compose.prod.yaml': web(), '.env.production': 'TAG=1' }],
+  ])('prints that command if the default file %s', async (_, layout) => {
+    const { harness, output, type, files } = await aShop(layout);
+    expect(await harness.run('deploy', ...TYPED)).toBe(2);
+    await runAdvice(output(), SKEP.deployWith(OTHER), type);
+    expect(files()).toEqual(['compose.prod.yaml .env.production']);
+  });
+});
