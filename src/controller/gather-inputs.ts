@@ -64,6 +64,7 @@ export async function gatherInputs(
     path: desired.source.path,
     term: reconciliation.term,
     images: currentRecord?.images ?? {},
+    resized: currentRecord?.resized,
     swarm: currentRecord?.swarmId ?? null,
     isGoing: currentRecord?.deletion != null,
     lost: currentRecord ? lostManagersIn(currentRecord) : [],

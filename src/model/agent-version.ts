@@ -1,6 +1,9 @@
 import { z } from 'zod';
 import type { ClusterSpec } from './cluster-spec/schema.ts';
+import { SKEP } from './commands.ts';
+import { commandStep, type NextStep } from './diagnosis.ts';
 import { isNewerMinor } from './installed/writer-version.ts';
+import { compareVersions } from './swarm/engine-bugs.ts';
 
 /**
  * The oldest minor version of the AWS agent that this controller works with. Raise it when the controller needs a field
@@ -36,3 +39,32 @@ export function newestControllerFor(agent: string, own: string): string {
   const next = `${major}.${minor + 1}`;
   return isSupportedAgent(agent) && isNewerMinor(own, next) ? own : next;
 }
+
+/** A value of `spec.aws.agent`. */
+export interface AgentArchive {
+  readonly source: string;
+  readonly sha256: string;
+}
+
+/** Agents before this version refuse to update services through Docker's API 1.57, which came with this engine. */
+const API_LIMIT = { agent: '0.12', engine: '29.10.0' } as const;
+
+/** Whether the agent has that limit. False if its version is unknown. */
+export const hasApiLimit = (agent: string | null): boolean => agent !== null && isNewerMinor(API_LIMIT.agent, agent);
+
+/** @param engine a version of Docker. False if it is unknown */
+export const exceedsApiLimit = (engine: string): boolean =>
+  /^\d/.test(engine) && compareVersions(engine, API_LIMIT.engine) >= 0;
+
+/** The operations that go through a manager's agent. Deployments, restores and moves use SSH. */
+export const API_LIMIT_EFFECT =
+  'refuses to update services on Docker 29.10 and later, which stops scheduled jobs, rebalancing and surge drains';
+
+/** @param available the controller's own release, if the nodes can download it */
+export const upgradeAgentStep = (cluster: string, available: AgentArchive | undefined): NextStep =>
+  available && !hasApiLimit(agentVersionIn({ agent: available }))
+    ? commandStep('upgrade the agent, which replaces each node once: ', SKEP.updateAgent(cluster, available))
+    : commandStep(
+        `upload the agent of skep ${API_LIMIT.agent} or later, and declare it, which replaces each node once: `,
+        SKEP.updateAgent(cluster, { source: 'URL', sha256: 'CHECKSUM' }),
+      );

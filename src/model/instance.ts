@@ -5,6 +5,8 @@ import type { MachineId } from './ids.ts';
 export interface InstanceView {
   /** `unknown`: EC2 did not respond, or skep may not ask. An instance that EC2 has stopped listing is `terminated`. */
   readonly state: 'pending' | 'running' | 'stopping' | 'stopped' | 'shutting-down' | 'terminated' | 'unknown';
+  /** The current instance type, which an operator may have changed since the launch. */
+  readonly type?: string;
   /** The status check that fails. `system` means AWS's hardware or network. */
   readonly failedCheck?: 'system' | 'instance';
   /** The next scheduled event. `notBefore` is in ms since the epoch. */

@@ -5,6 +5,7 @@ import { settingsOf } from './cluster-spec/cloud-schema.ts';
 import type { ClusterSpec } from './cluster-spec/schema.ts';
 import { canonicalJson, sha256 } from './hash.ts';
 import { MANAGERS, type ProviderKind } from './ids.ts';
+import type { InstanceView } from './instance.ts';
 import { type FieldTree, withoutNewDefaults } from './policy/new-defaults.ts';
 
 /** A pool's `machine`, with every default filled in. */
@@ -98,6 +99,8 @@ export function machineHashOf(spec: ClusterSpec, pool: string): string {
 }
 
 interface HashedMachine {
+  readonly id?: string;
+  readonly instance?: Pick<InstanceView, 'type'>;
   /** The machine hash, from any version of the formula. */
   readonly hash: string;
 }
@@ -107,6 +110,7 @@ interface PoolHash {
 interface RecordedHashes {
   /** Machine hash → its inputs. */
   readonly hashInputs: Readonly<Record<string, unknown>>;
+  readonly resized?: Readonly<Record<string, string>>;
 }
 
 /**
@@ -115,7 +119,30 @@ interface RecordedHashes {
  */
 export function isOutdated(machine: HashedMachine, pool: PoolHash, record: RecordedHashes | null): boolean {
   const hash = currentFormulaHash(machine, pool, record);
-  return hash !== null && hash !== pool.machineHash;
+  return hash !== null && hash !== pool.machineHash && !isResizedFor(pool, machine, record);
+}
+
+/** Whether EC2 reports the pool's instance type, and the machine differs from the pool in nothing else. */
+function isResizedFor(pool: PoolHash, { hash, instance }: HashedMachine, record: RecordedHashes | null): boolean {
+  const inputs = record?.hashInputs[hash];
+  if (!instance?.type || !inputs) return false;
+  return machineHashV1({ ...inputs, instanceType: instance.type }) === pool.machineHash;
+}
+
+/** The record's next `resized`. It is stored so that a failed read of EC2 does not make a resized machine outdated again. */
+export function resizedAfter(
+  record: RecordedHashes,
+  machines: readonly (HashedMachine & { readonly id: string; readonly pool: string })[],
+  pools: readonly (PoolHash & { readonly name: string })[],
+): Readonly<Record<string, string>> {
+  const resized: Record<string, string> = {};
+  for (const machine of machines) {
+    const known = record.resized?.[machine.id] ?? machine.hash;
+    const pool = pools.find(({ name }) => name === machine.pool);
+    const hash = pool && pool.machineHash !== known && isResizedFor(pool, machine, record) ? pool.machineHash : known;
+    if (hash !== machine.hash) resized[machine.id] = hash;
+  }
+  return resized;
 }
 
 /**
@@ -126,7 +153,8 @@ export const unknownHash = (machine: HashedMachine, pool: PoolHash, record: Reco
   currentFormulaHash(machine, pool, record) === null;
 
 /** The machine's hash under the current formula. Null if unknown. */
-function currentFormulaHash({ hash }: HashedMachine, pool: PoolHash, record: RecordedHashes | null): string | null {
+function currentFormulaHash(machine: HashedMachine, pool: PoolHash, record: RecordedHashes | null): string | null {
+  const hash = record?.resized?.[machine.id ?? ''] ?? machine.hash;
   if (versionOf(hash) === versionOf(pool.machineHash)) return hash;
   const inputs = record?.hashInputs[hash];
   return inputs === undefined ? null : machineHashV1(inputs);

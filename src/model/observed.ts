@@ -1,4 +1,5 @@
 import type { Result } from '../base/result.ts';
+import type { AgentArchive } from './agent-version.ts';
 import type { StackSummary } from './cloudformation/stack-details.ts';
 import type { ObservedData } from './data/data-work.ts';
 import type { Diagnosis, NextStep } from './diagnosis.ts';
@@ -163,6 +164,8 @@ export interface InfrastructureView {
   readonly poolsDeletion?: readonly NextStep[];
   /** Omitted if there is none. */
   readonly drift?: readonly ResourceDrift[];
+  /** The release of a controller on its own instance, which the nodes can use as their agent. */
+  readonly controllerAgent?: AgentArchive;
   /** Omitted if every read succeeded. */
   readonly notCompared?: readonly ComparisonGap[];
   /** Disks left by manually removed machines, if any. */

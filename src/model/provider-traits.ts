@@ -140,7 +140,7 @@ const aws: ProviderTraits = {
   hasPreflightChecks: false,
   onMachine: (machine, command) => `docker ${command} on ${machine}`,
   newerImage: (name, { recordedId, latestId }) => ({
-    what: `${name} now resolves to another image, ${latestId}; skep still creates nodes from ${recordedId}, which it resolved to when this cluster first used it`,
+    what: `${name} now resolves to another image, ${latestId}; skep still creates nodes from ${recordedId}`,
     cure: `to use the newer image, set spec.aws.image {id: ${latestId}}`,
   }),
 };

@@ -247,6 +247,10 @@ export const recordSchema = z.object({
   security: optional(knownSecuritySchema),
   /** Image reference → image id, resolved once. */
   images: z.record(z.string(), z.string()),
+  /** The SSM parameter that `spec.aws.image` had before it named an ID. */
+  imageParameter: optional(z.string()),
+  /** Machine ID → the hash that replaces its own, because its instance was resized to the declared type. */
+  resized: optional(z.record(z.string(), z.string())),
   /** Machine hash → its inputs (S14). */
   hashInputs: z.record(z.string(), z.unknown()),
   intents: z.array(intentSchema),

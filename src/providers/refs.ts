@@ -26,6 +26,8 @@ export interface ClusterRef extends SwarmRef {
   readonly path: string;
   /** From the record: previously resolved image references and their IDs. */
   readonly images?: ClusterRecord['images'];
+  /** From the record: the hashes of the instances that were resized to their declared type. */
+  readonly resized?: ClusterRecord['resized'];
   /** The swarm on the cluster's record, if any. */
   readonly swarm?: SwarmId | null;
   /** True while the cluster is being deleted, so that all its remaining resources are included, wherever they are. */

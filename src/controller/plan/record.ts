@@ -5,7 +5,9 @@ import { packCopies, type VolumeCopy } from '../../model/data/volumes.ts';
 import type { Desired } from '../../model/desired.ts';
 import type { HealthMarker } from '../../model/health-marker.ts';
 import { MANAGERS, type MachineId } from '../../model/ids.ts';
+import { imageParameterAfter } from '../../model/image-parameter.ts';
 import { deletionDigestOf } from '../../model/instance.ts';
+import { resizedAfter } from '../../model/machine-hash.ts';
 import type { InfrastructureView } from '../../model/observed.ts';
 import { type DurationSample, durationsAfter } from '../../model/policy/durations.ts';
 import type { PoolSizes } from '../../model/policy/pool-size.ts';
@@ -215,10 +217,14 @@ export function nextRecord(situation: Situation, updates: RecordUpdates): Cluste
   const manager = machines.find((machine) => machine.pool === MANAGERS);
   const isFounderLost =
     !hasSwarm && manager !== undefined && machines.every((machine) => machine.id !== record.founder);
-  const hashesInUse = new Set(machines.map((machine) => machine.hash));
+  const imageParameter = imageParameterAfter(record, desired.spec);
+  const resized = resizedAfter(record, machines, desired.pools);
+  const hashesInUse = new Set([...machines.map((machine) => machine.hash), ...Object.values(resized)]);
   const {
     givenUp: previouslyAbandoned = [],
     security: _,
+    imageParameter: __,
+    resized: ___,
     sizes: previousSizes,
     restarts: previousRestarts = [],
     renewals: previousRenewals = [],
@@ -253,6 +259,8 @@ export function nextRecord(situation: Situation, updates: RecordUpdates): Cluste
     ...(Object.keys(versionChanges).length > 0 && { versionChanges }),
     ...(renewals.length > 0 && { renewals }),
     images: { ...shared.images, ...record.images },
+    ...(imageParameter && { imageParameter }),
+    ...(Object.keys(resized).length > 0 && { resized }),
     hashInputs: {
       ...Object.fromEntries(Object.entries(record.hashInputs).filter(([hash]) => hashesInUse.has(hash))),
       ...hashInputsOf(desired),

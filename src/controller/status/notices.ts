@@ -5,6 +5,7 @@ import type { Desired } from '../../model/desired.ts';
 import { commandStep, losingData, remediedBy } from '../../model/diagnosis.ts';
 import { isDiskLow, isInotifyLow } from '../../model/hosts/host-limits.ts';
 import { MANAGERS } from '../../model/ids.ts';
+import { imagesInUse } from '../../model/image-parameter.ts';
 import { formatUtcTime } from '../../model/iso-time.ts';
 import { unknownHash } from '../../model/machine-hash.ts';
 import type { Observed } from '../../model/observed.ts';
@@ -16,6 +17,7 @@ import type { Notice } from '../../model/status/status.ts';
 import { forwardedPortsOf } from '../../model/swarm/published-ports.ts';
 import { raftOf } from '../../model/swarm/quorum.ts';
 import { diskRetentionReason, unusedDisks } from '../plan/drains/local-data.ts';
+import { apiLimitNotices } from './agent-notices.ts';
 import { balancerNotices } from './balancer-notices.ts';
 import { comparisonNotices } from './comparison-notices.ts';
 import { engineBugNotices, engineVersionNotices } from './engine-notices.ts';
@@ -50,6 +52,7 @@ export function noticesOf(observed: Observed, desired: Desired | null, record: C
     ...recurringCrashNotices(observed),
     ...unknownHashNotices(observed, desired, record),
     ...outdatedAgentNotices(observed),
+    ...apiLimitNotices(observed, record),
     ...leftoverDiskNotices(observed, desired),
     ...excludedHostNotices(observed),
     ...standbyNotices(observed),
@@ -133,7 +136,7 @@ function autolockNotices(observed: Observed): Notice[] {
 
 function newerImageNotices({ infrastructure }: Observed, record: ClusterRecord | null): Notice[] {
   const ids = infrastructure.ok ? infrastructure.value.shared.images : {};
-  return Object.entries(record?.images ?? {}).flatMap(([name, recordedId]): Notice[] => {
+  return Object.entries(record ? imagesInUse(record) : {}).flatMap(([name, recordedId]): Notice[] => {
     const latestId = ids[name];
     if (!record || latestId === undefined || latestId === recordedId) return [];
     const { what, cure } = traitsOf(record.spec).newerImage(name, { recordedId, latestId }, record.spec);

@@ -38,11 +38,11 @@ export async function observeForCommand(
   if (!record.ok && !document) return { cluster, now: clock.now(), record, infrastructure: record, swarm: record };
   const stored = record.ok ? record.value : null;
   const specRef = document ?? (stored && { spec: stored.spec, path: stored.source.path });
-  const { images = {}, swarmId: swarm = null } = stored ?? {};
+  const { images = {}, resized, swarmId: swarm = null } = stored ?? {};
   return (
     specRef &&
     observe(
-      { cluster, ...specRef, ...options, images, swarm, lost: stored ? lostManagersIn(stored) : [] },
+      { cluster, ...specRef, ...options, images, resized, swarm, lost: stored ? lostManagersIn(stored) : [] },
       record,
       provider,
       clock,

@@ -39,6 +39,7 @@ import {
   unmanagedStacksOf,
   untaggedMachinesOf,
 } from './stacks/cluster-stacks.ts';
+import { controllerAgentOf } from './stacks/controller-agent.ts';
 import { correctStack } from './stacks/correct.ts';
 import { createStackDetails } from './stacks/details.ts';
 import { previewStacks } from './stacks/preview.ts';
@@ -227,6 +228,7 @@ export function createAwsInfrastructure(options: AwsInfrastructureOptions): AwsI
       const leftovers = shared.value.leftovers + leftoverItems.value + (balancerOf(ref, sweep) ? 1 : 0);
       const unmanaged = unmanagedStacksOf(ref, sweep, owner);
       const poolsDeletion = ref.swarm ? null : poolsDeletionOf(ref, stacks);
+      const controllerAgent = controllerAgentOf(ref.cluster, sweep);
       const zones = [
         ...new Set(stacks.flatMap(({ groups }) => groups.flatMap(({ group }) => group.zones ?? []))),
       ].sort();
@@ -238,6 +240,7 @@ export function createAwsInfrastructure(options: AwsInfrastructureOptions): AwsI
         unmanaged,
         ...(untaggedMachines.length > 0 && { untaggedMachines }),
         ...(poolsDeletion && { poolsDeletion }),
+        ...(controllerAgent && { controllerAgent }),
         ...(zones.length > 0 && { zones }),
         ...resources,
         ...(cloudFormationStacks.length > 0 && { cloudFormationStacks }),

@@ -268,6 +268,35 @@ describe('a running cluster', () => {
     expect(await cluster.call('ec2', 'DescribeInstances', { 'InstanceId.1': cluster.worker() })).toContain('m5.large');
   });
 
+  it("reports an instance's type, and compares a resized instance although it was launched with another hash", async () => {
+    const InstanceId = cluster.worker();
+    cluster.declare({ type: 'm5.large' });
+    await cluster.expectAsDeclared();
+    const resized = { [InstanceId]: (await stackOf('Pool-web'))?.parameters.MachineHash ?? '' };
+    cluster.state.ref = { ...cluster.state.ref, resized };
+    expect((await cluster.observe()).drift).toMatchObject([{ what: `instance ${InstanceId}` }]);
+    await cluster.call('ec2', 'StopInstances', { 'InstanceId.1': InstanceId });
+    await cluster.call('ec2', 'ModifyInstanceAttribute', { InstanceId, 'InstanceType.Value': 'm5.large' });
+    await cluster.call('ec2', 'StartInstances', { 'InstanceId.1': InstanceId });
+    const { drift, machines } = await cluster.observe();
+    expect([drift, machines[0]?.instance?.type]).toEqual([undefined, 'm5.large']);
+  });
+
+  it("offers the controller's release as the nodes' agent", async () => {
+    const TemplateBody = JSON.stringify({
+      Parameters: {
+        Release: { Type: 'String', Default: '0.12.0-ab' },
+        ReleaseSha256: { Type: 'String', Default: 'ff' },
+      },
+      Resources: { Ssh: { Type: 'AWS::EC2::SecurityGroup', Properties: { GroupDescription: 'SSH' } } },
+      Outputs: { ReleasesUrl: { Value: 'https://example.com/releases' } },
+    });
+    await aws.cloudformation.send(new CreateStackCommand({ StackName: cluster.stack('Controller'), TemplateBody }));
+    await expect.poll(async () => (await stackOf('Controller'))?.status).toBe('CREATE_COMPLETE');
+    const source = 'https://example.com/releases/0.12.0-ab.tgz';
+    expect((await cluster.observe()).controllerAgent).toEqual({ source, sha256: 'ff' });
+  });
+
   it('does not blame an instance for a parameter that someone edited in its stack', async () => {
     // A real update would add a launch template version, and only an agent could then report the instance's hash.
     describeAs('Pool-web', ({ Parameters = [] }) => {

@@ -27,6 +27,13 @@ describe('the image of a cluster', () => {
     expect([answer, names]).toEqual([ok({ id: 'ami-00000001', fault: null, current: {} }), []]);
   });
 
+  it('stays the declared one while an earlier parameter is read, whether or not that succeeds', async () => {
+    const [id, recorded] = ['ami-00000002', { [SSM]: 'ami-00000001' }];
+    const { answer } = await asked({ id }, ok('ami-00000003'), recorded);
+    expect(answer).toEqual(ok({ id, fault: null, current: { [SSM]: 'ami-00000003' } }));
+    expect((await asked({ id }, AWAY, recorded)).answer).toEqual(ok({ id, fault: null, current: {} }));
+  });
+
   it('is taken from the SSM parameter if none is recorded yet', async () => {
     const { answer } = await asked({ ssm: SSM }, ok('ami-00000001'));
     expect(answer).toEqual(ok({ id: 'ami-00000001', fault: null, current: { [SSM]: 'ami-00000001' } }));

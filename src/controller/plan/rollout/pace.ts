@@ -12,6 +12,7 @@ import { confirmedFaults, isOutage } from '../network-faults.ts';
 import { isJoining, isLeaving } from '../nodes.ts';
 import type { LiveSituation, Situation } from '../situation.ts';
 import { sparesIn } from './in-progress.ts';
+import { oldAgentHold } from './old-agent.ts';
 import type { PoolSnapshot } from './pool-snapshots.ts';
 
 /**
@@ -239,6 +240,8 @@ export function gateOf(situation: Situation, input: GateInput): RolloutGate {
   if (rollout === null) return waitFor('the rollout is starting');
   if (health.isUnknown) return waitFor('the swarm does not list all its nodes yet');
   if (health.transition !== null) return { open: false };
+  const agentHold = oldAgentHold(situation);
+  if (agentHold) return { open: false, hold: agentHold };
   if (network && 'reason' in network) return { open: false, hold: network };
   if (isRolloutForced(record)) return network ? { open: false, wait: network } : { open: true };
   if (health.regression !== null) return regressionGate(situation, input, rollout, health.regression);

@@ -12,7 +12,8 @@ export const instanceComparisons = (cluster: ComparedCluster): readonly Comparis
     // Someone may have edited the stack's parameters, which then describe neither the spec nor the instances.
     const declared = desired && desired.parameters.MachineHash === stack.parameters.MachineHash ? desired : stack;
     const ids = cluster.machines
-      .filter((machine) => machine.pool === pool && machine.hash === stack.parameters.MachineHash && !machine.leaving)
+      .filter((machine) => machine.pool === pool && !machine.leaving)
+      .filter(({ id, hash }) => (cluster.ref.resized?.[id] ?? hash) === stack.parameters.MachineHash)
       .map(({ id }) => id);
     return {
       what: 'the types and security groups of instances',
@@ -46,7 +47,9 @@ function compareInstance(
       ...subject,
       difference: `its type is ${type}, declared ${declaredType}, which its replacement would get`,
       nextSteps: [
-        { text: `to keep that type, set machine.instanceType: ${type} for pool ${pool}, which replaces its nodes` },
+        {
+          text: `to keep that type, set machine.instanceType: ${type} for pool ${pool}, which replaces only its nodes of other types`,
+        },
         commandStep(
           'or, while the cluster is paused, restart the instance with the declared type, which stops its tasks: ',
           resize.join(' && '),

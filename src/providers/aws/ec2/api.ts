@@ -5,7 +5,7 @@ import { TAG } from '../names.ts';
 
 /** The EC2 calls for a cluster's instances and disks. They reject like the SDK. */
 
-export interface Ec2Instance extends Pick<InstanceView, 'state' | 'failedCheck' | 'event'> {
+export interface Ec2Instance extends Pick<InstanceView, 'state' | 'type' | 'failedCheck' | 'event'> {
   readonly id: string;
   readonly isSpot: boolean;
   /** Null if EC2 lists no EBS root volume, as during the launch and after the termination. */
@@ -54,8 +54,10 @@ function instanceOf(item: XmlElement): Ec2Instance {
   const device = textAt(item, 'rootDeviceName');
   const mapping = elementsAt(item, 'blockDeviceMapping', 'item').find((each) => textAt(each, 'deviceName') === device);
   const volume = mapping && textAt(mapping, 'ebs', 'volumeId');
+  const type = textAt(item, 'instanceType');
   return {
     id: textAt(item, 'instanceId') ?? '',
+    ...(type && { type }),
     state: STATES.find((state) => state === textAt(item, 'instanceState', 'name')) ?? 'unknown',
     isSpot: textAt(item, 'instanceLifecycle') === 'spot',
     root:

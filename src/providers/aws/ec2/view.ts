@@ -17,7 +17,7 @@ export function withInstance(machine: Machine, reading: Reading, recent: RecentC
   const { unhealthy: isMarked, ...rest } = machine;
   if (!instance || instance.state === 'unknown')
     return machine.engine === null ? { ...machine, instance: { state: 'unknown' } } : machine;
-  const { failedCheck, event, root } = instance;
+  const { type, failedCheck, event, root } = instance;
   // The agent's report is more recent than the reading.
   const state = machine.engine
     ? 'running'
@@ -29,6 +29,7 @@ export function withInstance(machine: Machine, reading: Reading, recent: RecentC
   const hasStaleMark = isMarked && state === 'running' && !failedCheck && !recent.couldNotClearMark;
   const view: InstanceView = {
     state,
+    ...(type && { type }),
     ...(failedCheck && { failedCheck }),
     ...(event && { event }),
     ...(hasStaleMark && { hasStaleMark }),

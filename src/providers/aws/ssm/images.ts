@@ -11,8 +11,11 @@ import type { ClientIdentity } from '../role.ts';
 
 /** Resolves AMIs from the Systems Manager parameters in which AWS and other vendors publish them. */
 export interface AmiResolver {
-  /** Returns the AMI ID in the parameter, cached for an hour. Fails with `refused` if it holds none. */
-  named(parameter: string, signal: AbortSignal): Promise<Result<string, Problem>>;
+  /**
+   * Returns the AMI ID in the parameter, cached for an hour. Fails with `refused` if it holds none.
+   * @param isOptional a cached failure is returned too, so that it does not slow every reconciliation
+   */
+  named(parameter: string, signal: AbortSignal, isOptional?: boolean): Promise<Result<string, Problem>>;
   /** Returns the decrypted value of a SecureString parameter, uncached. */
   secret(parameter: string, signal: AbortSignal): Promise<Result<string, Problem>>;
   close(): void;
@@ -26,7 +29,7 @@ const IMAGE = /^ami-[0-9a-f]{8,17}$/;
 
 /** Uses the SDK's default region, credentials and endpoint, including `AWS_ENDPOINT_URL_SSM`. */
 export function createImages({ clock, ...identity }: ClientIdentity & { readonly clock: Clock }): AmiResolver {
-  const cache = new Map<string, { readonly id: string; readonly at: number }>();
+  const cache = new Map<string, { readonly result: Result<string, Problem>; readonly at: number }>();
   let client: Promise<SSMClient> | null = null;
 
   async function read(input: GetParameterCommandInput, signal: AbortSignal): Promise<Result<string, Problem>> {
@@ -44,15 +47,15 @@ export function createImages({ clock, ...identity }: ClientIdentity & { readonly
 
   return {
     secret: (parameter, signal) => read({ Name: parameter, WithDecryption: true }, signal),
-    async named(parameter, signal) {
+    async named(parameter, signal, isOptional = false) {
       const cached = cache.get(parameter);
-      if (cached && clock.monotonic() - cached.at < CACHE_TTL_MS) return ok(cached.id);
+      if (cached && (cached.result.ok || isOptional) && clock.monotonic() - cached.at < CACHE_TTL_MS)
+        return cached.result;
       const value = await read({ Name: parameter }, signal);
-      if (!value.ok) return value;
-      const id = value.value;
-      if (!IMAGE.test(id)) return refused(`the parameter ${parameter} does not name an image`);
-      cache.set(parameter, { id, at: clock.monotonic() });
-      return ok(id);
+      const result =
+        value.ok && !IMAGE.test(value.value) ? refused(`the parameter ${parameter} does not name an image`) : value;
+      cache.set(parameter, { result, at: clock.monotonic() });
+      return result;
     },
     close: () => void client?.then((ssm) => ssm.destroy()),
   };
@@ -81,7 +84,15 @@ export async function imageOf(
   signal: AbortSignal,
 ): Promise<Result<DesiredImage, Problem>> {
   const { id = null, ssm = null } = spec.spec.aws?.image ?? {};
-  if (ssm === null) return ok({ id: id ?? '', fault: null, current: {} });
+  if (ssm === null) {
+    // The parameters of earlier specs are read only to report a newer image.
+    const latest: Record<string, string> = {};
+    for (const parameter of Object.keys(recorded)) {
+      const result = await images.named(parameter, signal, true);
+      if (result.ok) latest[parameter] = result.value;
+    }
+    return ok({ id: id ?? '', fault: null, current: latest });
+  }
   const resolved = await images.named(ssm, signal);
   const current = resolved.ok ? { [ssm]: resolved.value } : {};
   const imageId = recorded[ssm] ?? current[ssm];
