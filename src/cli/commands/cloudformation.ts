@@ -81,9 +81,10 @@ function addUp(group: Command, { context, action }: CommandSetup): void {
     .addOption(outputOption('text', 'json'));
   withRegionOptions(command).action(
     action(async (template: string, pairs: readonly string[], flags: UpFlags) => {
-      const [{ runStackUp }, { readPairs, readParameterFile }, { showResult }] = await Promise.all([
+      const [{ runStackUp }, { readPairs }, { readParameterFile }, { showResult }] = await Promise.all([
         import('../cloudformation/up.ts'),
         import('../../local-aws/client/parameters.ts'),
+        import('../../spec-files/parameter-file.ts'),
         import('../cloudformation/result.ts'),
       ]);
       const {

@@ -1,69 +1,21 @@
-import { readFile } from 'node:fs/promises';
-import { resolve } from 'node:path';
 import { badInput } from '../../base/exit.ts';
-import { decodeText } from '../../base/text-file.ts';
 import { nearest } from '../../model/cluster-spec/suggest.ts';
 import { unsupportedTypesIn } from './launch-rules.ts';
 import type { ParameterInput, TemplateParameter } from './region.ts';
 
 type Values = ReadonlyMap<string, string>;
 
-/**
- * Parses `NAME=VALUE` pairs, as `aws cloudformation deploy` accepts them.
- *
- * @param errorPrefix their location, as a prefix for error messages
- */
-export function readPairs(pairs: readonly string[], errorPrefix = ''): Values {
+/** Parses `NAME=VALUE` pairs, as `aws cloudformation deploy` accepts them. */
+export function readPairs(pairs: readonly string[]): Values {
   const values = new Map<string, string>();
   for (const pair of pairs) {
     const [, name = '', value = ''] = /^([A-Za-z0-9]+)=(.*)$/s.exec(pair) ?? [];
     // The value may be a secret.
     if (name === '')
-      throw badInput(
-        `${errorPrefix}${pair.replace(/[=:\s].*/s, '=…')} is not NAME=VALUE (a name has only letters and digits)`,
-      );
+      throw badInput(`${pair.replace(/[=:\s].*/s, '=…')} is not NAME=VALUE (a name has only letters and digits)`);
     values.set(name, value);
   }
   return values;
-}
-
-/**
- * Reads the formats that the AWS CLI accepts: a list of `ParameterKey` and `ParameterValue` objects or of `NAME=VALUE`
- * strings, a mapping, or a mapping under `Parameters`. Also accepts plain `NAME=VALUE` lines.
- *
- * @param file may start with `file://`, as in the AWS CLI
- */
-export async function readParameterFile(file: string, cwd: string): Promise<Values> {
-  const bytes = await readFile(resolve(cwd, file.replace(/^file:\/\//, ''))).catch(
-    ({ code, message }: NodeJS.ErrnoException) => {
-      throw badInput(`${file}: ${code === 'ENOENT' ? 'file not found' : message}`);
-    },
-  );
-  const text = decodeText(bytes);
-  if (!/^\s*[[{]/.test(text)) {
-    const lines = text.split(/\r?\n/).filter((line) => !/^\s*(#|$)/.test(line));
-    return readPairs(lines, `${file}: `);
-  }
-  const parsed = readJson(text, file);
-  if (!Array.isArray(parsed))
-    return new Map(Object.entries(parsed.Parameters ?? parsed).map(([name, value]) => [name, String(value)]));
-  if (parsed.every((entry) => typeof entry === 'string')) return readPairs(parsed, `${file}: `);
-  // An entry without a value keeps the stack's current one (`UsePreviousValue`).
-  return new Map(
-    parsed.flatMap(({ ParameterKey, ParameterValue, UsePreviousValue }) =>
-      ParameterValue === undefined || String(UsePreviousValue) === 'true'
-        ? []
-        : [[String(ParameterKey), String(ParameterValue)]],
-    ),
-  );
-}
-
-function readJson(text: string, file: string) {
-  try {
-    return JSON.parse(text);
-  } catch (error) {
-    throw badInput(`${file} is not valid JSON: ${(error as Error).message}`);
-  }
 }
 
 /**

@@ -270,7 +270,7 @@ describe('parameter values', () => {
   it('are not echoed in errors, because they may be secret', async () => {
     const harness = await createRegionHarness({ 'shop.yaml': TEMPLATE, values: 'Pass-word=hunter2' });
     expect(await harness.run('cfn', 'up', 'shop.yaml', '--parameters', 'values')).toBe(2);
-    expect(harness.stderr.text()).toBe('values: Pass-word=… is not NAME=VALUE (a name has only letters and digits)\n');
+    expect(harness.stderr.text()).toBe('values:1:1: a parameter name has only letters and digits\n');
   });
 });
 
