@@ -21,14 +21,14 @@ export const cloudSchema = z.strictObject({
     .describe('Zones to spread machines across. Default: the plugin chooses'),
   machine: settings()
     .default({})
-    .meta({ examples: [{ type: 'cx32', image: 'debian-13' }] })
+    .meta({ examples: [{ type: 'cx33', image: 'debian-13' }] })
     .describe(
       'Machine settings for the plugin. A change replaces machines. `type` may be a list, tried in order when there is no capacity; only changing its first entry replaces machines',
     ),
   pools: z
     .record(z.string(), settings())
     .default({})
-    .meta({ examples: [{ managers: { type: 'cx22' } }] })
+    .meta({ examples: [{ managers: { type: 'cx23' } }] })
     .describe('Per-pool overrides of `machine`, field by field'),
   ssh: sshSchema
     .unwrap()
