@@ -6,6 +6,16 @@ import { describe, expect, it } from 'vitest';
  * out when the registry it asked does not have it.
  */
 describe('package-lock.json', () => {
+  it("bundles the AWS SDK's packages, whose later versions do not support Node.js 20", () => {
+    const read = (file: string) => JSON.parse(readFileSync(new URL(`../${file}`, import.meta.url), 'utf8'));
+    const { dependencies, bundleDependencies } = read('package.json');
+    expect(bundleDependencies).toEqual(
+      expect.arrayContaining(Object.keys(dependencies).filter((name) => name.startsWith('@aws-sdk/'))),
+    );
+    const packages = Object.entries<{ inBundle?: true; dev?: true }>(read('package-lock.json').packages);
+    expect(packages.filter(([path, { inBundle, dev }]) => /@(aws|smithy)/.test(path) && !inBundle && !dev)).toEqual([]);
+  });
+
   it('lists every optional dependency of every package, for every platform', () => {
     const lock = JSON.parse(readFileSync(new URL('../package-lock.json', import.meta.url), 'utf8')) as {
       packages: Record<string, { optionalDependencies?: Record<string, string> }>;
