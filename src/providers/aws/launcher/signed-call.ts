@@ -1,11 +1,13 @@
+import process from 'node:process';
 import type { Readable } from 'node:stream';
 import { text } from 'node:stream/consumers';
 import { type CloudFormationClient, DescribeStacksCommand } from '@aws-sdk/client-cloudformation';
+import { type SignedService, serviceEndpoint } from './service-endpoint.ts';
 
 /**
  * Calls the services from which skep needs only a few actions. Their SDK clients would double the size of a release, so
- * these calls borrow the credentials, signer and connections of the CloudFormation client. They reject with errors that
- * are named after AWS's error codes, as the SDK's are.
+ * these calls borrow the credentials, signer, retries and connections of the CloudFormation client. They reject with
+ * errors that are named after AWS's error codes, as the SDK's are.
  */
 export interface SignedCalls {
   /** The query protocol of EC2, STS and Elastic Load Balancing. */
@@ -21,62 +23,80 @@ const JSON_SERVICES = {
   servicequotas: { prefix: 'ServiceQuotasV20190624', version: '1.1' },
   freetier: { prefix: 'AWSFreeTierService', version: '1.0' },
 } as const;
-/** The Free Tier API has one endpoint for all commercial regions. */
-const FREE_TIER = { hostname: 'freetier.us-east-1.api.aws', region: 'us-east-1' };
-const AWS_HOST = /^cloudformation((-fips)?\.[\w-]+\.(amazonaws\.[a-z.]+|api\.aws))$/;
+
+interface Call<T> {
+  readonly service: SignedService;
+  readonly headers: Fields;
+  readonly body: string;
+  /** Throws AWS's error. */
+  parse(status: number, body: string): T;
+}
 
 /** @param now the time on AWS's clock, in ms since the epoch */
 export function createSignedCalls(client: CloudFormationClient, now: () => number): SignedCalls {
-  /** The request that the SDK would send to CloudFormation, which has the configured endpoint. Sends nothing. */
-  async function sampleRequest(): Promise<Request> {
+  /** @param sample the request that the SDK would send to CloudFormation, which has the configured endpoint */
+  async function sendOnce<T>(
+    { service, headers: fields, body, parse }: Call<T>,
+    sample: Request,
+    abortSignal: AbortSignal,
+  ) {
+    const configured = new URL(`${sample.protocol}//${sample.hostname}:${sample.port ?? ''}${sample.path}`);
+    const { url, region } = serviceEndpoint(service, configured, await client.config.region(), process.env);
+    const { protocol, hostname, host, port, pathname: path } = url;
+    const headers = { ...fields, host, 'content-length': String(Buffer.byteLength(body)) };
+    const request = { method: 'POST', protocol, hostname, ...(port && { port: Number(port) }), path, headers, body };
+    const signer = await client.config.signer();
+    const signed = await signer.sign(request, {
+      signingService: service,
+      signingRegion: region,
+      signingDate: new Date(now()),
+    });
+    const { response } = await client.config.requestHandler.handle(signed as never, { abortSignal });
+    return parse(response.statusCode, await text(response.body as Readable));
+  }
+
+  /** Sends the call in place of a command of the client, inside the SDK's retry loop. */
+  async function send<T>(call: Call<T>, abortSignal: AbortSignal): Promise<T> {
     const command = new DescribeStacksCommand({});
     command.middlewareStack.add(
       () =>
-        async ({ request }) => ({ output: { $metadata: {}, request }, response: null }),
-      { step: 'build' },
+        async ({ request }) => {
+          const outcome = sendOnce(call, request as Request, abortSignal);
+          // A VPC may have no route to the service. Repeating such a call would use up CloudFormation's retry quota.
+          await outcome.catch((error) => {
+            if (error.$metadata || error.code === 'ECONNRESET') throw error;
+          });
+          return { output: { $metadata: {}, outcome }, response: null };
+        },
+      { step: 'finalizeRequest', priority: 'low' },
     );
-    return ((await client.send(command)) as unknown as { readonly request: Request }).request;
-  }
-
-  async function send(service: string, fields: Fields, body: string, abortSignal: AbortSignal) {
-    const { protocol, hostname: configured, port, path } = await sampleRequest();
-    // A custom endpoint, such as an emulator, receives the calls to all services.
-    const suffix = AWS_HOST.exec(configured)?.[1];
-    const region = await client.config.region();
-    const regional = { hostname: suffix ? `${service}${suffix}` : configured, region };
-    const { hostname, region: signingRegion } = suffix && service === 'freetier' ? FREE_TIER : regional;
-    const host = port ? `${hostname}:${port}` : hostname;
-    const headers = { ...fields, host, 'content-length': String(Buffer.byteLength(body)) };
-    const request = { method: 'POST', protocol, hostname, ...(port && { port }), path, headers, body };
-    const signer = await client.config.signer();
-    const signed = await signer.sign(request, { signingService: service, signingRegion, signingDate: new Date(now()) });
-    const { response } = await client.config.requestHandler.handle(signed as never, { abortSignal });
-    return { status: response.statusCode, body: await text(response.body as Readable) };
+    return ((await client.send(command, { abortSignal })) as unknown as { readonly outcome: Promise<T> }).outcome;
   }
 
   return {
-    async query(service, Action, input, signal) {
-      const form = new URLSearchParams({ Action, Version: VERSIONS[service], ...input }).toString();
-      const { status, body } = await send(
-        service,
-        { 'content-type': 'application/x-www-form-urlencoded' },
-        form,
-        signal,
-      );
-      const root = parseXml(body);
-      if (status === 200 && root.name === `${Action}Response`) return root;
-      const [error] = [...elementsAt(root, 'Errors', 'Error'), ...elementsAt(root, 'Error')];
-      throw namedError(error && textAt(error, 'Code'), error && textAt(error, 'Message'), status);
+    query(service, Action, input, signal) {
+      function parse(status: number, body: string): XmlElement {
+        const root = parseXml(body);
+        if (status === 200 && root.name === `${Action}Response`) return root;
+        const [error] = [...elementsAt(root, 'Errors', 'Error'), ...elementsAt(root, 'Error')];
+        throw namedError(error && textAt(error, 'Code'), error && textAt(error, 'Message'), status);
+      }
+      const headers = { 'content-type': 'application/x-www-form-urlencoded' };
+      const body = new URLSearchParams({ Action, Version: VERSIONS[service], ...input }).toString();
+      return send({ service, headers, body, parse }, signal);
     },
-    async json(service, action, input, signal) {
+    json(service, action, input, signal) {
       const { prefix, version } = JSON_SERVICES[service];
       const headers = { 'content-type': `application/x-amz-json-${version}`, 'x-amz-target': `${prefix}.${action}` };
-      const { status, body } = await send(service, headers, JSON.stringify(input), signal);
-      const parsed = body.startsWith('{') ? JSON.parse(body) : null;
-      if (status === 200 && parsed) return parsed;
-      throw namedError(parsed?.__type?.split('#').at(-1), parsed?.message ?? parsed?.Message, status);
+      return send({ service, headers, body: JSON.stringify(input), parse: parseJsonResponse }, signal);
     },
   };
+}
+
+function parseJsonResponse(status: number, body: string): unknown {
+  const parsed = body.startsWith('{') ? JSON.parse(body) : null;
+  if (status === 200 && parsed) return parsed;
+  throw namedError(parsed?.__type?.split('#').at(-1), parsed?.message ?? parsed?.Message, status);
 }
 
 /** The items of all pages of an EC2 listing. */
@@ -108,7 +128,10 @@ export const filtersOf = (filters: Readonly<Record<string, readonly string[]>>):
   );
 
 const namedError = (code: string | undefined, message: string | undefined, status: number): Error =>
-  Object.assign(new Error(message ?? `unexpected response with status ${status}`), { name: code ?? 'UnknownError' });
+  Object.assign(new Error(message ?? `unexpected response with status ${status}`), {
+    name: code ?? 'UnknownError',
+    $metadata: { httpStatusCode: status },
+  });
 
 export interface XmlElement {
   readonly name: string;
