@@ -13,15 +13,19 @@ const PROXY_CONNECT_TIMEOUT_MS = 10_000;
  * which ignores proxy variables.
  */
 export class OutboundHttpsAgent extends Agent {
-  constructor() {
+  readonly #caBundle: string | undefined;
+
+  /** @param caBundle a file with further CA certificates */
+  constructor(caBundle?: string) {
     super({ keepAlive: true });
+    this.#caBundle = caBundle;
   }
 
   override createConnection(
     options: ClientRequestArgs,
     callback: (error: Error | null, socket: Duplex) => void = () => {},
   ): Duplex | null | undefined {
-    const tlsOptions = { ...options, secureContext: trustedTlsContext(process.env) };
+    const tlsOptions = { ...options, secureContext: trustedTlsContext(process.env, null, this.#caBundle) };
     const host = `${options.host}`;
     const url = new URL(`https://${host.includes(':') ? `[${host}]` : host}:${options.port ?? 443}`);
     const proxy = proxyFor(url, process.env);

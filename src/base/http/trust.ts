@@ -24,7 +24,7 @@ type Env = Readonly<Record<string, string | undefined>>;
 const trustedBundle = (env: Env): string | null =>
   env.SSL_CERT_FILE || (BUNDLES.find((path) => mtimeOf(path) !== null) ?? null);
 
-/** Cached contexts, by certificate directory. */
+/** Cached contexts, by certificate directory or further bundle. */
 const contextCache = new Map<string | null, { readonly stamps: string; readonly context: tls.SecureContext }>();
 
 /**
@@ -32,21 +32,26 @@ const contextCache = new Map<string | null, { readonly stamps: string; readonly 
  * file is unreadable.
  * @param directory a directory of additional certificates in Docker's layout, or null: `*.crt` is a CA, and `*.cert` with
  *   its `*.key` is a client certificate
+ * @param bundle a file with further CAs
  */
-export function trustedTlsContext(env: Env, directory: string | null = null): tls.SecureContext {
+export function trustedTlsContext(env: Env, directory: string | null = null, bundle?: string): tls.SecureContext {
   const names = directory !== null && existsSync(directory) ? readdirSync(directory).sort() : [];
   const [authorities, certificates] = ['.crt', '.cert'].map((extension) =>
     names.filter((name) => name.endsWith(extension)).map((name) => join(`${directory}`, name)),
   ) as [string[], string[]];
   const keys = certificates.map((path) => path.replace(/cert$/, 'key'));
-  const files = [...[trustedBundle(env), env.NODE_EXTRA_CA_CERTS].flatMap((path) => path || []), ...authorities];
+  const files = [
+    ...[trustedBundle(env), env.NODE_EXTRA_CA_CERTS, bundle].flatMap((path) => path || []),
+    ...authorities,
+  ];
   const stamps = JSON.stringify([...files, ...certificates, ...keys].map((path) => [path, mtimeOf(path)]));
-  const last = contextCache.get(directory);
+  const cacheKey = bundle || directory;
+  const last = contextCache.get(cacheKey);
   if (last?.stamps === stamps) return last.context;
   const defaultCas = getCACertificates?.('default') ?? tls.rootCertificates;
   const [ca, cert, key] = [files, certificates, keys].map((paths) => paths.map((path) => readFileSync(path, 'utf8')));
   const context = tls.createSecureContext({ ca: [...defaultCas, ...(ca ?? [])], cert, key });
-  contextCache.set(directory, { stamps, context });
+  contextCache.set(cacheKey, { stamps, context });
   return context;
 }
 

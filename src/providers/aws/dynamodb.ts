@@ -1,6 +1,6 @@
 import { DynamoDBClient } from '@aws-sdk/client-dynamodb';
 import { suppressNodeVersionWarning } from './node-support.ts';
-import { requestHandler } from './request-handler.ts';
+import { httpOptions } from './request-handler.ts';
 import type { ClientIdentity } from './role.ts';
 
 /** Attempts per request. Including the SDK's backoff, they fit within the table's call timeout. */
@@ -27,6 +27,6 @@ export function createDynamoDb({ attempts = ATTEMPTS, region, credentials }: Dyn
     maxAttempts: attempts,
     ...(region === undefined ? {} : { region }),
     ...(credentials === undefined ? {} : { credentials }),
-    requestHandler: requestHandler({ connectMs: CONNECT_TIMEOUT_MS, requestMs: REQUEST_TIMEOUT_MS }),
+    ...httpOptions({ connectMs: CONNECT_TIMEOUT_MS, requestMs: REQUEST_TIMEOUT_MS }),
   });
 }

@@ -1,4 +1,5 @@
 import type { fromTemporaryCredentials } from '@aws-sdk/credential-providers';
+import { credentialOptions } from './request-handler.ts';
 
 type Credentials = ReturnType<typeof fromTemporaryCredentials>;
 
@@ -24,8 +25,10 @@ export function credentialsOf({ arn: RoleArn, externalId }: IamRole): Credential
 
   /** Imported lazily, because most clusters are in skep's own account. */
   async function load(): Promise<Credentials> {
-    const { fromTemporaryCredentials: createProvider } = await import('@aws-sdk/credential-providers');
+    const { fromTemporaryCredentials: createProvider, fromNodeProviderChain } = await import(
+      '@aws-sdk/credential-providers'
+    );
     const params = { RoleArn, RoleSessionName: 'skep', ...(externalId === null ? {} : { ExternalId: externalId }) };
-    return createProvider({ params });
+    return createProvider({ params, masterCredentials: fromNodeProviderChain(credentialOptions()) });
   }
 }

@@ -9,7 +9,7 @@ import type { Result } from '../../base/result.ts';
 import type { Problem } from '../../model/problem.ts';
 import { suppressNodeVersionWarning } from './node-support.ts';
 import { callAws } from './problems.ts';
-import { requestHandler } from './request-handler.ts';
+import { httpOptions } from './request-handler.ts';
 import type { ClientIdentity } from './role.ts';
 
 /** The lifecycle hook that delays the termination of one instance. */
@@ -42,7 +42,7 @@ export function createAutoScaling({ region, credentials }: ClientIdentity = {}):
     ...(region === undefined ? {} : { region }),
     ...(credentials === undefined ? {} : { credentials }),
     maxAttempts: ATTEMPTS,
-    requestHandler: requestHandler({ connectMs: CONNECT_TIMEOUT_MS, requestMs: REQUEST_TIMEOUT_MS }),
+    ...httpOptions({ connectMs: CONNECT_TIMEOUT_MS, requestMs: REQUEST_TIMEOUT_MS }),
   });
 }
 

@@ -23,7 +23,7 @@ const VARIABLES: Readonly<Record<string, string>> = {
     'token for [Hetzner Cloud](../guides/clouds.md#hetzner-cloud), or `HCLOUD_TOKEN_FILE`, the path of a file that contains it',
   HTTPS_PROXY: 'proxy for notifications, registries and clouds, like `HTTP_PROXY`; `NO_PROXY` lists the exceptions',
   SSL_CERT_FILE:
-    'the CA certificates that skep trusts, by default those of the system. `NODE_EXTRA_CA_CERTS` adds more',
+    'the CA certificates that skep trusts, by default those of the system. `NODE_EXTRA_CA_CERTS` adds more, and so does `AWS_CA_BUNDLE` for requests to AWS',
   NO_COLOR: 'disables colors',
 };
 

@@ -1,6 +1,6 @@
 import { CloudFormationClient } from '@aws-sdk/client-cloudformation';
 import { suppressNodeVersionWarning } from '../node-support.ts';
-import { requestHandler } from '../request-handler.ts';
+import { httpOptions } from '../request-handler.ts';
 import type { ClientIdentity } from '../role.ts';
 
 /** CloudFormation usually responds within 1 s, or 3 s for a large page of stacks. */
@@ -15,6 +15,6 @@ export function createCloudFormation(identity: ClientIdentity = {}): CloudFormat
   return new CloudFormationClient({
     ...identity,
     maxAttempts: ATTEMPTS,
-    requestHandler: requestHandler({ connectMs: CONNECT_TIMEOUT_MS, requestMs: REQUEST_TIMEOUT_MS }),
+    ...httpOptions({ connectMs: CONNECT_TIMEOUT_MS, requestMs: REQUEST_TIMEOUT_MS }),
   });
 }

@@ -3,7 +3,7 @@ import { CliError } from '../../../base/exit.ts';
 import type { Failpoint } from '../../../base/failpoint.ts';
 import { RequestTimeoutError } from '../../../base/limit.ts';
 import type { Random } from '../../../base/random.ts';
-import { requestHandler } from '../request-handler.ts';
+import { httpOptions } from '../request-handler.ts';
 
 export interface SessionOptions {
   readonly clock: Clock;
@@ -19,11 +19,7 @@ type Call<T> = (options: { abortSignal: AbortSignal }) => Promise<T>;
 /** What the clients of one `AwsAccount` share. */
 export interface Session extends SessionOptions {
   /** The options for an SDK client. */
-  config(requestMs?: number): {
-    region: string;
-    maxAttempts: number;
-    requestHandler: ReturnType<typeof requestHandler>;
-  };
+  config(requestMs?: number): { region: string; maxAttempts: number } & ReturnType<typeof httpOptions>;
   /** @param action completes "Cannot …" */
   read<T>(action: string, call: Call<T>): Promise<T>;
   /** Like `read`, with failpoints, and not repeated after a timeout. */
@@ -66,7 +62,7 @@ export function createSession(region: string, options: SessionOptions): Session 
     config: (requestMs = REQUEST_TIMEOUT_MS) => ({
       region,
       maxAttempts: ATTEMPTS,
-      requestHandler: requestHandler({ connectMs: CONNECT_TIMEOUT_MS, requestMs }),
+      ...httpOptions({ connectMs: CONNECT_TIMEOUT_MS, requestMs }),
     }),
     read: (action, call) => attempt(action, call, READ_RETRIES),
     async write(action, call) {

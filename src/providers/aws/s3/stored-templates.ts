@@ -5,7 +5,7 @@ import { hasTemplateChanged } from '../cloudformation/changed-template.ts';
 import type { DesiredStack } from '../cloudformation/desired-stack.ts';
 import type { DescribedStack } from '../cloudformation/stacks.ts';
 import { callAws } from '../problems.ts';
-import { requestHandler } from '../request-handler.ts';
+import { httpOptions } from '../request-handler.ts';
 import type { ClientIdentity } from '../role.ts';
 
 /**
@@ -31,7 +31,7 @@ export function createStoredTemplates(identity: ClientIdentity = {}): StoredTemp
     const { S3Client } = await import('@aws-sdk/client-s3');
     return new S3Client({
       ...identity,
-      requestHandler: requestHandler({ requestMs: UPLOAD_TIMEOUT_MS }),
+      ...httpOptions({ requestMs: UPLOAD_TIMEOUT_MS }),
     });
   }
 

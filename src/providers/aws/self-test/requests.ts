@@ -1,4 +1,4 @@
-import { requestHandler } from '../request-handler.ts';
+import { httpOptions } from '../request-handler.ts';
 
 const S3_TIMEOUT_MS = 10_000;
 
@@ -27,7 +27,7 @@ export async function headObject({ region, bucket, key, isAnonymous }: ObjectReq
   const { HeadObjectCommand, S3Client } = await import('@aws-sdk/client-s3');
   const client = new S3Client({
     region,
-    requestHandler: requestHandler({ requestMs: S3_TIMEOUT_MS }),
+    ...httpOptions({ requestMs: S3_TIMEOUT_MS }),
     ...(isAnonymous && { signer: { sign: async (request) => request } }),
   });
   await client

@@ -6,7 +6,7 @@ import { describeProblem, type Problem, refused } from '../../../model/problem.t
 import type { ClusterRef } from '../../refs.ts';
 import { suppressNodeVersionWarning } from '../node-support.ts';
 import { callAws } from '../problems.ts';
-import { requestHandler } from '../request-handler.ts';
+import { httpOptions } from '../request-handler.ts';
 import type { ClientIdentity } from '../role.ts';
 
 /** Resolves AMIs from the Systems Manager parameters in which AWS and other vendors publish them. */
@@ -64,7 +64,7 @@ export function createImages({ clock, ...identity }: ClientIdentity & { readonly
 async function createClient(identity: ClientIdentity): Promise<SSMClient> {
   const { SSMClient } = await import('@aws-sdk/client-ssm');
   suppressNodeVersionWarning();
-  return new SSMClient({ ...identity, requestHandler: requestHandler({ requestMs: CALL_TIMEOUT_MS }) });
+  return new SSMClient({ ...identity, ...httpOptions({ requestMs: CALL_TIMEOUT_MS }) });
 }
 
 /** The image that a cluster's machines boot from. */
