@@ -8,7 +8,7 @@ import type { ClusterRecord } from './record.ts';
 import type { ImageCopy } from './shipped-images.ts';
 import type { ImagePull, LiveSettings } from './stack.ts';
 import type { KnownSecurity } from './swarm/swarm-security.ts';
-import type { Availability, LiveSwarmOptions, NewSwarmOptions } from './swarm/swarm-view.ts';
+import type { Availability, NewSwarmOptions, SwarmUpdate } from './swarm/swarm-view.ts';
 
 /** A machine to create, with every value that is fixed at creation. */
 export interface MachineRequest {
@@ -57,7 +57,7 @@ export type Step = { readonly why: string } & (
   | { readonly kind: 'init-swarm'; readonly machine: MachineId; readonly options: NewSwarmOptions }
   /** Continues the swarm with this manager alone, preserving `security`. */
   | { readonly kind: 'force-new-cluster'; readonly machine: MachineId; readonly security: KnownSecurity }
-  | { readonly kind: 'set-swarm'; readonly version: number; readonly options: LiveSwarmOptions }
+  | { readonly kind: 'set-swarm'; readonly version: number; readonly options: SwarmUpdate }
   | { readonly kind: 'join'; readonly machine: MachineId; readonly through: MachineId }
   | {
       readonly kind: 'set-node';

@@ -3,7 +3,7 @@ import type { Machine } from '../model/observed.ts';
 import type { Placement } from '../model/policy/pinned-node.ts';
 import type { AsyncResult } from '../model/problem.ts';
 import type { KnownSecurity } from '../model/swarm/swarm-security.ts';
-import type { Availability, LiveSwarmOptions, NewSwarmOptions, SwarmView } from '../model/swarm/swarm-view.ts';
+import type { Availability, NewSwarmOptions, SwarmUpdate, SwarmView } from '../model/swarm/swarm-view.ts';
 import type { SwarmRef } from './refs.ts';
 
 /**
@@ -26,7 +26,7 @@ export interface Swarm {
    */
   forceNew(ref: SwarmRef, machine: MachineId, security: KnownSecurity, signal: AbortSignal): AsyncResult;
   /** Sets these options and leaves the rest of the swarm unchanged. `version` is the swarm's observed version. */
-  setSwarm(ref: SwarmRef, via: MachineId, version: number, options: LiveSwarmOptions, signal: AbortSignal): AsyncResult;
+  setSwarm(ref: SwarmRef, via: MachineId, version: number, options: SwarmUpdate, signal: AbortSignal): AsyncResult;
   /**
    * Joins `machine` as a worker, with availability `pause` and the worker token, to all manager addresses that
    * `via` knows. The token never leaves the provider. Succeeds when the machine is already a member. Resolves when

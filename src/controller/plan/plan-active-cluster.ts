@@ -21,6 +21,7 @@ import { planJobs } from './jobs/jobs.ts';
 import { planTerminatingNodes } from './leaving-nodes.ts';
 import { planImagePruning } from './members/full-disks.ts';
 import { planMembers } from './members/members.ts';
+import { planRaftLog } from './members/raft-log.ts';
 import { networkOutagesOf } from './network/outages.ts';
 import { planNetworkRepair } from './network/repair.ts';
 import { faultRecheckMs } from './network-faults.ts';
@@ -93,6 +94,7 @@ export function planActiveCluster(fullSituation: Situation): Omit<Plan, 'differe
     ...ports.steps,
     ...workloads.steps,
     ...networkRepair.steps,
+    ...swarm.raftLog.steps,
     ...planDroppedTasks(fullSituation),
     ...planImagePruning(situation),
     ...planImageSupply(situation),
@@ -171,7 +173,7 @@ type NodesPlan = ReturnType<typeof planNodes>;
 /**
  * Adds to the nodes' plan the maintenance that waits until they have no work: rebalancing, network repair and leftover
  * disks. The cluster is `ready` if its nodes are complete and there is no step, hold or wait, apart from network
- * repair.
+ * repair and the bound on the Raft log.
  */
 function planSwarm(situation: Situation, { work, isComplete, rollout }: NodesPlan) {
   const isIdle = isComplete && situation.mayShrink && isEmpty(work);
@@ -188,6 +190,7 @@ function planSwarm(situation: Situation, { work, isComplete, rollout }: NodesPla
     ready: hasNoWork && isComplete,
     rebalancePlan,
     networkRepair,
+    raftLog: planRaftLog(situation, steps),
   };
 }
 type SwarmPlan = ReturnType<typeof planSwarm>;
@@ -218,7 +221,7 @@ function recordUpdatesOf(
   situation: Situation,
   fullSituation: Situation,
   { corrections, health, rollout, restarts, sizePlan }: NodesPlan,
-  { ready, steps, rebalancePlan, networkRepair }: SwarmPlan,
+  { ready, steps, rebalancePlan, networkRepair, raftLog }: SwarmPlan,
   { stacks, jobs, backups, restarts: servers }: WorkloadsPlan,
 ): RecordUpdates {
   const { record, infrastructure } = situation;
@@ -230,6 +233,7 @@ function recordUpdatesOf(
     corrected: [
       ...(corrections?.corrected ?? []),
       ...networkRepair.corrected,
+      ...raftLog.corrected,
       ...stacks.corrected,
       ...servers.corrected,
     ],

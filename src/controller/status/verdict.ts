@@ -138,8 +138,9 @@ function outageVerdict(outages: Plan['unreached'] = []): ClusterVerdict | null {
   return { ...reconcilingVerdict('Degraded', 'Unreached', message), reconciling: !isByHand, stalled: isByHand };
 }
 
-/** Failing to open the services' published ports does not affect readiness. */
-const isOptionalStep = ({ kind }: Step): boolean => kind === 'follow-ports';
+/** Failing to open the services' published ports, or to bound the Raft log, does not affect readiness. */
+const isOptionalStep = (step: Step): boolean =>
+  step.kind === 'follow-ports' || (step.kind === 'set-swarm' && step.options.raftLog !== undefined);
 
 function unreadableRecordVerdict(input: VerdictInput, previousPhase: Phase | null): ClusterVerdict {
   const [hold] = input.plan.holds;

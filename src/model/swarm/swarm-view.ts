@@ -15,6 +15,8 @@ export interface SwarmView {
   readonly rootRotationInProgress: boolean;
   readonly init: SwarmInitOptions;
   readonly options: LiveSwarmOptions;
+  /** Omitted by older versions of skep, and by the simulator. */
+  readonly raftLog?: RaftLogOptions;
   /** Omitted by older versions of skep. */
   readonly security?: SwarmSecurity;
   /**
@@ -39,6 +41,19 @@ export interface LiveSwarmOptions {
   readonly taskHistoryLimit: number;
   readonly dispatcherHeartbeatMs: number;
   readonly certExpiryMs: number;
+}
+
+/** How many entries of the Raft log the managers hold in memory. The spec does not declare them: see raft-log.ts. */
+export interface RaftLogOptions {
+  /** The number of entries after which a manager takes a snapshot, and compacts its log. */
+  readonly snapshotInterval: number;
+  /** The entries that remain after that. A manager that has missed more needs the whole state. */
+  readonly entriesForSlowFollowers: number;
+}
+
+export interface SwarmUpdate extends LiveSwarmOptions {
+  /** Omitted: unchanged. */
+  readonly raftLog?: RaftLogOptions;
 }
 
 /** Options for initializing a swarm. */

@@ -144,6 +144,7 @@ async function adoptWithProvider(
   const steps = [
     `label ${plural(survey.swarm.members.length, 'node')} with skep.pool, skep.zone and skep.lifecycle`,
     'store a cluster record in the swarm (the config skep-record), and a copy on each manager (an empty volume)',
+    "lower the Raft settings SnapshotInterval and LogEntriesForSlowFollowers as that record grows, to limit Docker's memory use",
     ...stackSteps(stacks),
     ...(text === existing?.file.text
       ? []

@@ -1,3 +1,4 @@
+import type { TimedCaller } from '../../base/caller.ts';
 import { badInput, CliError, EXIT } from '../../base/exit.ts';
 import type { Random } from '../../base/random.ts';
 import { ownerOf } from '../../controller/store/owner.ts';
@@ -6,6 +7,10 @@ import { expand } from '../../model/desired.ts';
 import type { ClusterName } from '../../model/ids.ts';
 import { isSwarmLeasePlace } from '../../model/installed/layout.ts';
 import type { Paths } from '../../model/paths.ts';
+import { describeRaftLog, isSameRaftLog, withDockerDefaults } from '../../model/swarm/raft-log.ts';
+import type { RaftLogOptions, SwarmView } from '../../model/swarm/swarm-view.ts';
+import type { Provider } from '../../providers/provider.ts';
+import type { ClusterRef } from '../../providers/refs.ts';
 import { readStatus } from '../../report/status-files.ts';
 import { readSpecDirectory, specsNamed } from '../../spec-files/spec-files.ts';
 import type { DialogDeps } from '../dialog.ts';
@@ -53,11 +58,13 @@ export async function releaseSwarm(
         `skep is draining ${draining.join(', ')}. Run this again when the drain has finished: ${SKEP.release(name)}`,
       );
 
+    const raftLog = raftLogToRestore(members);
     const steps = [
       ...(uninstallation?.steps ?? []),
       ...locatedSpecs.map(({ file }) => `remove the cluster spec from ${file.shown}`),
       'remove the cluster record (the config skep-record) and its copies from the swarm',
       'remove the node labels that start with skep. (labels from the spec are retained)',
+      ...(raftLog ? [`reset the swarm's Raft settings (${describeRaftLog(raftLog)})`] : []),
     ];
     await context.confirmSteps({ name, steps, confirmation });
     await uninstallation?.run();
@@ -78,6 +85,7 @@ export async function releaseSwarm(
       ({ swarm: view }) => (view.ok && view.value ? unlabellingSteps(view.value) : []),
       context,
     );
+    await restoreRaftLog(provider, adopted.ref, context);
     valueOrThrow(await provider.infrastructure.destroy(adopted.ref, context.signal));
     await changeRecord(provider, cluster, context, () => null);
     context.print(`Released ${name}: the swarm keeps running, and skep no longer manages it.`);
@@ -102,6 +110,23 @@ export async function releaseSwarm(
   } finally {
     await provider.close();
   }
+}
+
+/** Null if the swarm has none of skep's values. */
+function raftLogToRestore(swarm: SwarmView | null): RaftLogOptions | null {
+  if (!swarm?.raftLog) return null;
+  const restored = withDockerDefaults(swarm.raftLog);
+  return isSameRaftLog(restored, swarm.raftLog) ? null : restored;
+}
+
+/** Nobody would raise skep's values before a later promotion. */
+async function restoreRaftLog(provider: Provider, ref: ClusterRef, context: TimedCaller): Promise<void> {
+  const swarm = valueOrThrow((await observeOrThrow(provider, ref, null, context)).swarm);
+  const raftLog = raftLogToRestore(swarm);
+  if (!swarm || !raftLog) return;
+  valueOrThrow(
+    await provider.swarm.setSwarm(ref, swarm.through, swarm.version, { ...swarm.options, raftLog }, context.signal),
+  );
 }
 
 /** Where a server stores the progress of its last reboot. */

@@ -14,6 +14,7 @@ export interface ApiSwarm {
 /** Durations are in ns. The API has more fields, which an update sends back unchanged. */
 export interface ApiSwarmSpec {
   readonly Orchestration?: { readonly TaskHistoryRetentionLimit?: number };
+  readonly Raft?: { readonly SnapshotInterval?: number; readonly LogEntriesForSlowFollowers?: number };
   readonly Dispatcher?: { readonly HeartbeatPeriod?: number };
   readonly CAConfig?: { readonly NodeCertExpiry?: number; readonly ForceRotate?: number };
   readonly EncryptionConfig?: { readonly AutoLockManagers?: boolean };

@@ -1,4 +1,10 @@
-import { DEFAULT_SWARM_OPTIONS, type LiveSwarmOptions } from '../../model/swarm/swarm-view.ts';
+import { DEFAULT_RAFT_LOG } from '../../model/swarm/raft-log.ts';
+import {
+  DEFAULT_SWARM_OPTIONS,
+  type LiveSwarmOptions,
+  type RaftLogOptions,
+  type SwarmUpdate,
+} from '../../model/swarm/swarm-view.ts';
 import type { ApiSwarmSpec } from './api.ts';
 
 /** Docker reports durations in ns. Whole milliseconds times a million are exact in a double for up to 18 years. */
@@ -13,10 +19,22 @@ export function parseOptions(spec: ApiSwarmSpec | undefined): LiveSwarmOptions {
   };
 }
 
+export const parseRaftLog = ({ Raft }: ApiSwarmSpec): RaftLogOptions => ({
+  snapshotInterval: Raft?.SnapshotInterval ?? DEFAULT_RAFT_LOG.snapshotInterval,
+  entriesForSlowFollowers: Raft?.LogEntriesForSlowFollowers ?? DEFAULT_RAFT_LOG.entriesForSlowFollowers,
+});
+
 /** Returns the spec with these options applied and all other fields unchanged. */
-export function withOptions(spec: ApiSwarmSpec, options: LiveSwarmOptions): ApiSwarmSpec {
+export function withOptions(spec: ApiSwarmSpec, { raftLog, ...options }: SwarmUpdate): ApiSwarmSpec {
   return {
     ...spec,
+    ...(raftLog && {
+      Raft: {
+        ...spec.Raft,
+        SnapshotInterval: raftLog.snapshotInterval,
+        LogEntriesForSlowFollowers: raftLog.entriesForSlowFollowers,
+      },
+    }),
     Orchestration: { ...spec.Orchestration, TaskHistoryRetentionLimit: options.taskHistoryLimit },
     Dispatcher: { ...spec.Dispatcher, HeartbeatPeriod: options.dispatcherHeartbeatMs * NS_PER_MS },
     CAConfig: { ...spec.CAConfig, NodeCertExpiry: options.certExpiryMs * NS_PER_MS },

@@ -2,14 +2,14 @@ import { X509Certificate } from 'node:crypto';
 import type { NodeId, SwarmId } from '../../model/ids.ts';
 import type { Member, SwarmView } from '../../model/swarm/swarm-view.ts';
 import type { ApiNode, ApiSwarm } from './api.ts';
-import { parseOptions } from './live-options.ts';
+import { parseOptions, parseRaftLog } from './live-options.ts';
 import { parseResources } from './service-view.ts';
 
 /** Converts Docker's responses to the planner's model. Pure. */
 
 export function parseSwarm(
   swarm: ApiSwarm,
-): Pick<SwarmView, 'id' | 'version' | 'rootRotationInProgress' | 'init' | 'options' | 'security'> {
+): Pick<SwarmView, 'id' | 'version' | 'rootRotationInProgress' | 'init' | 'options' | 'raftLog' | 'security'> {
   return {
     id: swarm.ID as SwarmId,
     version: swarm.Version.Index,
@@ -20,6 +20,7 @@ export function parseSwarm(
       dataPathPort: swarm.DataPathPort,
     },
     options: parseOptions(swarm.Spec),
+    raftLog: parseRaftLog(swarm.Spec),
     security: {
       rootExpiresAt: latestExpiryOf(swarm.TLSInfo?.TrustRoot ?? ''),
       autolock: swarm.Spec.EncryptionConfig?.AutoLockManagers === true,

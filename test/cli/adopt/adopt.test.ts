@@ -8,7 +8,7 @@ import type { Survey, SurveyOptions } from '../../../src/model/hosts/survey.ts';
 import type { MachineId } from '../../../src/model/ids.ts';
 import type { InfrastructureView, Observed } from '../../../src/model/observed.ts';
 import type { ClusterRecord } from '../../../src/model/record.ts';
-import type { SwarmView } from '../../../src/model/swarm/swarm-view.ts';
+import type { RaftLogOptions, SwarmUpdate, SwarmView } from '../../../src/model/swarm/swarm-view.ts';
 import { chooseDemoEnvironment } from '../../../src/operations/demo/choose-environment.ts';
 import type { Provider } from '../../../src/providers/provider.ts';
 import type { ClusterRef } from '../../../src/providers/refs.ts';
@@ -48,6 +48,9 @@ async function aSwarmOfPeople(
     refused: [{ id: 'm1' as MachineId, why: 'to keep that swarm as it is, run skep adopt ops@m1', unkept: swarm.id }],
   });
   const change = (what: string): boolean => changes.push(what) === fault.at;
+  const setRaftLog = (raftLog: RaftLogOptions) => {
+    swarm = { ...swarm, raftLog };
+  };
   const provider = {
     describeExistingSwarm: async ({ ssh }: SurveyOptions) =>
       ok({
@@ -68,6 +71,11 @@ async function aSwarmOfPeople(
     },
     swarm: {
       observe: async (ref: ClusterRef) => ok(ref.swarm ? swarm : null),
+      setSwarm: async (_r: unknown, _v: unknown, _version: number, { raftLog }: Required<SwarmUpdate>) => {
+        change(`raft ${raftLog.snapshotInterval} ${raftLog.entriesForSlowFollowers}`);
+        setRaftLog(raftLog);
+        return ok(undefined);
+      },
       setNode: async (_r: unknown, _v: unknown, { id }: { id: string }, set: { labels: Record<string, string> }) => {
         if (change(`label ${id}`)) return fail({ kind: 'unreachable', what: id, detail: 'cut off' });
         swarm = { ...swarm, members: swarm.members.map((m) => (m.id === id ? { ...m, labels: set.labels } : m)) };
@@ -95,7 +103,7 @@ async function aSwarmOfPeople(
   const note = (more: Partial<ClusterRecord>) => {
     record = record && { ...record, ...more };
   };
-  return { harness, changes, file, silent, fault, note, labels: () => swarm.members.map((m) => m.labels) };
+  return { harness, changes, file, silent, fault, note, setRaftLog, labels: () => swarm.members.map((m) => m.labels) };
 }
 
 describe('skep adopt', () => {
@@ -214,6 +222,16 @@ describe('skep adopt', () => {
 });
 
 describe('skep release', () => {
+  it('resets the Raft settings that the adoption announced, before it removes the record', async () => {
+    const { harness, changes, setRaftLog } = await aSwarmOfPeople();
+    setRaftLog({ snapshotInterval: 1_000_000, entriesForSlowFollowers: 500 });
+    expect(await harness.run(...ADOPT, '--yes-i-know', 'demo')).toBe(0);
+    expect(harness.stdout.text() + harness.stderr.text()).toContain('SnapshotInterval');
+    setRaftLog({ snapshotInterval: 200, entriesForSlowFollowers: 20 });
+    expect(await harness.run('release', 'demo', '--yes-i-know', 'demo')).toBe(0);
+    expect(changes.slice(-2)).toEqual(['raft 10000 500', 'no record']);
+  });
+
   it("removes skep's metadata, and resumes after an interruption", async () => {
     const { harness, changes, file, fault, labels } = await aSwarmOfPeople();
     await harness.run(...ADOPT, '--yes-i-know', 'demo');

@@ -89,7 +89,7 @@ function currentBackupsRecord(situation: LiveSituation): BackupsRecord {
   const released = releasedEntries(stillBackedUp, situation);
   const services = backedUp.flatMap((service) => {
     const recordedEntry = recorded[service.name] ?? inheritedEntry(service, released, situation);
-    const entry = entryForSwarm(withinBudget(recordedEntry, Object.keys(recorded).length), swarm.id);
+    const entry = withinBudget(entryForSwarm(recordedEntry, swarm.id), Object.keys(recorded).length);
     const repositoryEntry = repository === undefined ? entry : entryForRepository(entry, repository, now);
     const moved = move?.phase === 'aside' && servicesInMove(move).includes(service.name) && { movedTo: move.to };
     const awaited = withAwaitedData(service, { ...repositoryEntry, ...moved }, situation);

@@ -4,7 +4,7 @@ import type { ServiceBackupRecord } from '../../../model/data/backups.ts';
  * The two lists of a service's entry that dominate the size of the record. Snapshot IDs are random, so they do not
  * compress. All services share these totals, which lets 300 of them fit in every store.
  */
-const SNAPSHOTS = { total: 1_800, min: 3 };
+const SNAPSHOTS = { total: 180, min: 3 };
 const TABLES = { total: 4_500, min: 5 };
 
 /**

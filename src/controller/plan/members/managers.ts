@@ -27,6 +27,7 @@ import {
   SLOW_RECHECK_MS,
 } from '../situation.ts';
 import { handoverWait } from './handover.ts';
+import { raftLogWait } from './raft-log.ts';
 
 /** Polling interval for a manager that is leaving Raft. A demotion takes 0.04–1.2 s (measured). */
 const RAFT_RECHECK_MS = 150;
@@ -257,6 +258,8 @@ export function planManagerChanges(
   const due = [...toReplace.map((c) => c.node), ...(situation.mayShrink ? misplaced : [])];
   const promotions = planPromotions(situation, staying, [...due, ...retiring]);
   if (promotions.length > 0) {
+    const logWait = raftLogWait(situation);
+    if (logWait) return { ...dead, waits: [...dead.waits, logWait] };
     const stateSizeHold = largeStateHold(swarm);
     return stateSizeHold ? { ...dead, holds: [...dead.holds, stateSizeHold] } : { ...dead, steps: promotions };
   }

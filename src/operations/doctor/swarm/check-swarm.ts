@@ -5,6 +5,7 @@ import { checkClientAccess } from './check-client-access.ts';
 import { checkExposure } from './check-exposure.ts';
 import { checkMembers } from './check-members.ts';
 import { checkSwarmNetwork } from './check-network.ts';
+import { checkRaftLog } from './check-raft-log.ts';
 import { checkServers } from './check-servers.ts';
 import { checkServices } from './check-services.ts';
 import type { SwarmFinding } from './finding.ts';
@@ -25,6 +26,7 @@ export function checkSwarm(
     // On machines that skep creates, the provider controls the firewall.
     ...(spec === null || spec.spec.hosts ? checkExposure(inspection) : []),
     ...checkMembers(inspection.swarm).map((finding) => (spec ? { ...finding, remediations: [] } : finding)),
+    ...checkRaftLog(inspection.swarm, spec),
     ...checkServices(inspection),
     ...checkClientAccess(inspection),
     ...checkBackups(inspection, spec),
