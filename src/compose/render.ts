@@ -1,5 +1,5 @@
 import { type Stats, statSync } from 'node:fs';
-import { readFile, stat } from 'node:fs/promises';
+import { readFile } from 'node:fs/promises';
 import { dirname, resolve, sep } from 'node:path';
 import { fail, ok } from '../base/result.ts';
 import { isNoClient, NO_CLIENT, type RunProgram } from '../base/run-program.ts';
@@ -14,6 +14,7 @@ import { digestOf } from './content-digest.ts';
 import { dataWarnings } from './data-warnings.ts';
 import { declaredSpecsOf } from './declared-spec.ts';
 import { readEnvFile } from './env-file.ts';
+import { stampFrom, stampOf, trackVersions } from './file-versions.ts';
 import { labelWarnings } from './label-warnings.ts';
 import { dockerWarningsIn, ecrWarnings, ignoredOptionWarnings } from './notices.ts';
 import { diskEntries, type ReadEntry } from './project/entries.ts';
@@ -53,6 +54,7 @@ interface CachedStack {
   /** Path → stamp, of each file that was read. */
   readonly stamps: ReadonlyMap<string, string>;
   readonly result: ReleaseRendering;
+  readonly isUnchanged: () => Promise<boolean>;
 }
 
 /**
@@ -67,6 +69,7 @@ export function createRenderer(
   checkFile?: (path: string) => Promise<string | null>,
 ): Renderer {
   const cache = new Map<string, CachedStack>();
+  const rootOf = (directory: string): string => (directory.startsWith(specs + sep) ? specs : directory);
 
   async function renderReleased(
     stack: StackDeclaration,
@@ -88,7 +91,7 @@ export function createRenderer(
     stamps: Map<string, string>,
     signal: AbortSignal,
   ): Promise<StackFilesResult<RenderedStack>> {
-    const root = directory.startsWith(specs + sep) ? specs : directory;
+    const root = rootOf(directory);
     if (stack.format === 'Compose') {
       // Loaded lazily, because building the schema slows the start of every command.
       const { renderProject } = await import('./render-project.ts');
@@ -180,7 +183,7 @@ export function createRenderer(
   }
 
   /** Not cached with the stack, because the answer can change while the files do not. */
-  async function checked({ stamps, result }: Omit<CachedStack, 'cacheKey'>): Promise<CachedStack['result']> {
+  async function checked({ stamps, result }: Pick<CachedStack, 'stamps' | 'result'>): Promise<CachedStack['result']> {
     if (!checkFile || !result.ok || result.release) return result;
     for (const path of stamps.keys()) {
       const reason = await checkFile(path);
@@ -194,36 +197,28 @@ export function createRenderer(
       const cacheKey = canonicalJson([stack, specPath]);
       const cached = cache.get(key);
       const isTransientFailure = cached?.result.ok === false && TRANSIENT_ERRORS.includes(cached.result.problem);
-      if (cached?.cacheKey === cacheKey && !isTransientFailure && (await isUnchanged(cached))) return checked(cached);
+      if (cached?.cacheKey === cacheKey && !isTransientFailure && (await cached.isUnchanged())) return checked(cached);
       const stamps = new Map<string, string>();
       const rendering = isReleased(stack)
         ? renderReleased(stack, dirname(specPath), stamps, signal, releaseFile)
         : renderUncached(stack, dirname(specPath), stamps, signal);
       const result = await rendering.catch((error) => fail(describeStackError(error)));
       if (signal.aborted) return fail('skep is shutting down');
-      cache.set(key, { cacheKey, stamps, result });
+      const root = isReleased(stack) && releaseFile ? dirname(releaseFile) : rootOf(dirname(specPath));
+      // The cause of a failure may be outside the files, such as a missing key, so sending them again retries it.
+      const isUnchanged = await trackVersions(stamps, result.ok ? root : null);
+      cache.set(key, { cacheKey, stamps, result, isUnchanged });
       return checked({ stamps, result });
     },
     async changed() {
       const changedKeys = await Promise.all(
-        [...cache].map(async ([key, cached]) => ((await isUnchanged(cached)) ? [] : [key])),
+        [...cache].map(async ([key, cached]) => ((await cached.isUnchanged()) ? [] : [key])),
       );
       return changedKeys.flat();
     },
     forget: (key) => void cache.delete(key),
   };
 }
-
-async function isUnchanged({ stamps }: CachedStack): Promise<boolean> {
-  const matches = await Promise.all([...stamps].map(async ([path, stamp]) => (await stampOf(path)) === stamp));
-  return matches.every(Boolean);
-}
-
-/** Returns an empty string if the file does not exist. */
-const stampOf = async (path: string): Promise<string> => stampFrom(await stat(path).catch(() => null));
-
-const stampFrom = (stats: Stats | null): string =>
-  stats === null ? '' : [stats.dev, stats.ino, stats.size, stats.mtimeMs, stats.ctimeMs].join(':');
 
 /** Also stamps directories and missing files, so that a new file is noticed. */
 function stampedEntries(root: string, stamps: Map<string, string>): ReadEntry {

@@ -1,4 +1,4 @@
-import { mkdtemp, rm, writeFile } from 'node:fs/promises';
+import { chmod, cp, mkdtemp, rename, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
@@ -65,6 +65,41 @@ describe('the files of a stack', () => {
     expect(runs).toHaveLength(4);
     expect(second.desired.hash).not.toBe(first.desired.hash);
     expect(second.file.secrets?.token?.name).toMatch(/^shop_token-[0-9a-f]{10}$/);
+  });
+
+  async function unpackAgain(): Promise<void> {
+    await cp(specs, `${specs}.new`, { recursive: true });
+    await removeFolder(specs);
+    await rename(`${specs}.new`, specs);
+  }
+
+  it('are not rendered again when a push replaces them with equal copies', async () => {
+    const renderer = open();
+    await rendered(renderer);
+    await unpackAgain();
+    expect(await renderer.changed()).toEqual([]);
+    await rendered(renderer);
+    expect(runs).toHaveLength(2);
+    await chmod(join(specs, 'token'), 0o700);
+    expect(await renderer.changed()).toEqual(['demo shop']);
+  });
+
+  it('are rendered again if one of them changed while docker read it', async () => {
+    const editing: RunProgram = async (...args) => {
+      await writeFile(join(specs, 'shop.yaml'), '# edited');
+      return run(...args);
+    };
+    const renderer = createRenderer(specs, agreeing(editing), async () => Buffer.of());
+    await rendered(renderer);
+    expect(await renderer.changed()).toEqual(['demo shop']);
+  });
+
+  it('are rendered again after a failure, even if a push changes none of them', async () => {
+    await writeFile(join(specs, 'shop.env'), 'A=ENC[AES256_GCM,data:x]\nsops_version=3.9.0');
+    const renderer = createRenderer(specs, agreeing(run), () => Promise.reject(new Error('no key')));
+    await expect(rendered(renderer)).rejects.toThrow('no key');
+    await unpackAgain();
+    expect(await renderer.changed()).toEqual(['demo shop']);
   });
 
   it('can read only the variables of their own env file, and none that configures the docker client', async () => {
