@@ -13,10 +13,10 @@ import type { ReplicatedEvent } from '../../model/installed/protocol.ts';
 import { createSqliteFile } from './sqlite-file.ts';
 
 /**
- * Retention limits per cluster, and for events without a cluster; the stricter one applies. They cover a month in a few
- * MB at most.
+ * Retention limits per cluster, and for events without a cluster; the stricter one applies. Debug events are counted
+ * separately, so that they cannot displace the audit log. The others cover a month of 30 projects with hourly backups.
  */
-const MAX_RETAINED_EVENTS = 10_000;
+const MAX_RETAINED_EVENTS = { debug: 10_000, others: 100_000 };
 const RETENTION_MS = 30 * 24 * 3_600_000;
 /**
  * Number of writes between prunes. The table may exceed its limit by this many rows per cluster. Pruning more often is
@@ -56,6 +56,9 @@ const INDEX_BY_TIME = 'CREATE INDEX IF NOT EXISTS events_by_time ON events (at)'
 const MERGE_EVENT = `
   INSERT INTO events SELECT NULL, @at, @code, @level, @cluster, @pass, @term, @text, @facts
   WHERE NOT EXISTS (SELECT 1 FROM events WHERE at = @at AND code = @code AND text = @text)`;
+const DELETE_SURPLUS_EVENTS = `
+  DELETE FROM events WHERE id IN (
+    SELECT id FROM events WHERE cluster IS @cluster AND (level = 'debug') = @isDebug ORDER BY id DESC LIMIT -1 OFFSET @limit)`;
 const INSERT_CHANGE = 'INSERT INTO changes VALUES (NULL, ?, ?, ?, ?, ?)';
 
 /**
@@ -97,9 +100,9 @@ export function createHistory(path: string, clock: Clock, errorSink: EventSink):
     const oldest = clock.now() - RETENTION_MS;
     db.prepare('DELETE FROM events WHERE at < ?').run(oldest);
     db.prepare('DELETE FROM changes WHERE started_at < ?').run(oldest);
-    db.prepare(
-      'DELETE FROM events WHERE cluster IS ? AND id <= (SELECT id FROM events WHERE cluster IS ? ORDER BY id DESC LIMIT 1 OFFSET ?)',
-    ).run(cluster, cluster, MAX_RETAINED_EVENTS);
+    const deleteSurplus = db.prepare(DELETE_SURPLUS_EVENTS);
+    deleteSurplus.run({ cluster, isDebug: 1, limit: MAX_RETAINED_EVENTS.debug });
+    deleteSurplus.run({ cluster, isDebug: 0, limit: MAX_RETAINED_EVENTS.others });
   }
 
   return {

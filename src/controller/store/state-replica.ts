@@ -19,7 +19,7 @@ export interface StateReplica {
 export const COPY_REPORT_FILE = '_copy.json';
 const HEARTBEAT_FILE = '_controller.json';
 const TOKEN_FILE = 'web-token';
-/** A new copy receives a full history of 10,000 events in ten polls. */
+/** A new copy receives a history of 10,000 events in ten polls. */
 const EVENTS_PER_BATCH = 1_000;
 
 const isReplicated = (name: string): boolean =>

@@ -99,12 +99,14 @@ describe('the history store', () => {
     history.emit('SKP407', { what: 'old' });
     history.emit('SKP301', { cluster: 'quiet' });
     await clock.step(20 * 24 * 3_600_000);
+    history.emit('SKP303', { cluster: 'busy' });
     for (let i = 0; i < 12_000; i += 1) history.emit('SKP301', { cluster: 'busy' });
     const db = new Database(path);
     onTestFinished(() => void db.close());
     const count = () => db.prepare('SELECT count(*) FROM events').pluck().get() as number;
-    expect(count()).toBeLessThanOrEqual(10_502);
-    expect(count()).toBeGreaterThanOrEqual(10_002);
+    expect(count()).toBeLessThanOrEqual(10_503);
+    expect(count()).toBeGreaterThanOrEqual(10_003);
+    expect(texts(path, { cluster: 'busy', level: 'info' }), 'debug events displace no others').toHaveLength(1);
     await clock.step(11 * 24 * 3_600_000);
     for (let i = 0; i < 500; i += 1) history.emit('SKP301', { cluster: 'busy' });
     expect(texts(path, { cluster: 'quiet' })).toEqual([]);
