@@ -1,8 +1,10 @@
 import { SKEP } from '../../../../model/commands.ts';
-import { lastGoodOf } from '../../../../model/data/backups.ts';
+import { type BackupsRecord, lastGoodOf } from '../../../../model/data/backups.ts';
 import { commandStep, diagnosed } from '../../../../model/diagnosis.ts';
 import { isAwaitingRestore } from '../../../../model/policy/pinned-node.ts';
 import type { JobBackup, StackRecord } from '../../../../model/stack-record.ts';
+import { describePhase } from '../../backups/outcome.ts';
+import { isMoveInProgress } from '../../moves/moves.ts';
 import { emptyRecord, REQUEUE_MS, retryRequestedAt, type StackPlan, type StackSituation } from '../stack-plan.ts';
 
 /** A job with `skep.backup-first` is submitted only after a backup of that service. The backup planner reads the request. */
@@ -46,7 +48,7 @@ export function withBackupFirst(stack: StackSituation, previous: StackRecord | u
     if (backup.endedAt === undefined)
       return {
         state: 'Deploying',
-        cause: `backing up ${service} before job ${name}`,
+        cause: describeWait(name, service, backup, situation.record.backups),
         recheckMs: isRequestCurrent ? RECHECK_MS : REQUEUE_MS,
         nextRecord,
       };
@@ -61,6 +63,15 @@ export function withBackupFirst(stack: StackSituation, previous: StackRecord | u
     };
   }
   return plan;
+}
+
+/** A cluster runs one operation or move at a time, so the job's backup may not have started. */
+function describeWait(job: string, service: string, { id }: JobBackup, backups: BackupsRecord | undefined): string {
+  const { operation, move } = backups ?? {};
+  const queued = `job ${job} needs a backup of ${service} first, which starts when skep has finished`;
+  if (operation && operation.request?.id !== id) return `${queued} ${describePhase(operation)}`;
+  if (!operation && move && isMoveInProgress(move)) return `${queued} moving ${move.service}`;
+  return `backing up ${service} before job ${job}`;
 }
 
 /**

@@ -65,6 +65,24 @@ describe('a job that needs a backup first', () => {
     return { ...cluster, repository, backups };
   }
 
+  it('names the backup that its own has to wait for', async () => {
+    const cluster = await aBackedUpCluster();
+    const operation = () => cluster.sim.worlds.read(cluster.sim.cluster)?.record?.backups?.operation;
+    for (let seconds = 0; seconds < 200 && !operation(); seconds += 1) await cluster.reconcileFor(1_000);
+    await cluster.deploy(shop('2'), 0);
+    const causes = new Set<string | undefined>();
+    for (let pass = 0; pass < 20; pass += 1) {
+      await cluster.reconcileFor(1_000);
+      causes.add(cluster.stack()?.because);
+    }
+    expect([...causes]).toEqual(
+      expect.arrayContaining([
+        expect.stringContaining('starts when skep has finished backing up shop_db on'),
+        'backing up shop_db before job shop_migrate',
+      ]),
+    );
+  });
+
   it('runs after that backup, whatever happens to the controller, and a later failure names it', async () => {
     const cluster = await aBackedUpCluster();
     expect([cluster.stack()?.state, cluster.backups()?.good], 'a new service has no data').toEqual([
