@@ -4,7 +4,7 @@ import { gunzipSync, gzipSync } from 'node:zlib';
 export interface RecordStore {
   readonly name: string;
   readonly limitBytes: number;
-  /** A record that does not fit as text is stored compressed. */
+  /** The record is stored compressed, because the store bills each request by its size. */
   readonly compresses: boolean;
 }
 
@@ -14,9 +14,9 @@ export const TABLE_ITEM: RecordStore = { name: 'DynamoDB item', limitBytes: 409_
 /** Swarm rejects a Raft transaction above 1.5 MiB. The config also has the list of the servers. */
 export const SWARM_CONFIG: RecordStore = { name: 'swarm config', limitBytes: 1_400_000, compresses: false };
 
-/** The record as the store has it. skep 0.7 reads only text, so whatever it could have written remains text. */
-export const encodeRecord = (text: string, { limitBytes, compresses }: RecordStore): string | Uint8Array =>
-  compresses && Buffer.byteLength(text) > limitBytes ? gzipSync(text) : text;
+/** The record as the store has it. Earlier versions stored text, which is still read. */
+export const encodeRecord = (text: string, { compresses }: RecordStore): string | Uint8Array =>
+  compresses ? gzipSync(text) : text;
 
 /** Bytes that are damaged decode to the empty text, which is an unreadable record. */
 export function decodeRecord(stored: string | Uint8Array): string {

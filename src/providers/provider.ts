@@ -6,7 +6,7 @@ import type { AsyncResult } from '../model/problem.ts';
 import type { Diagnostics } from './diagnostics.ts';
 import type { Infrastructure } from './infrastructure.ts';
 import type { Records } from './records.ts';
-import type { ClusterDocument } from './refs.ts';
+import type { ClusterDocument, PortRef } from './refs.ts';
 import type { ServiceData } from './service-data.ts';
 import type { Services } from './services.ts';
 import type { ShippedImages, Stacks } from './stacks.ts';
@@ -57,12 +57,7 @@ export interface Provider extends Diagnostics {
    * Opens a byte stream to this machine's engine, regardless of its swarm state. With `port`, connects from the machine
    * to that address instead. For `skep exec`, `skep logs` and `skep forward`.
    */
-  reach(
-    cluster: ClusterName,
-    machine: MachineId,
-    port: { readonly address: string; readonly port: number } | null,
-    signal: AbortSignal,
-  ): AsyncResult<Duplex>;
+  reach(cluster: ClusterName, machine: MachineId, port: PortRef | null, signal: AbortSignal): AsyncResult<Duplex>;
   /** If undefined, the docker client deploys stacks through `dial`. */
   readonly stacks?: Stacks;
   /** If undefined, images are copied through `reach`. */

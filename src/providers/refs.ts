@@ -40,3 +40,11 @@ export interface ClusterRef extends SwarmRef {
 
 /** A spec and its file. See `ClusterRef`. */
 export type ClusterDocument = Pick<ClusterRef, 'spec' | 'path'>;
+
+/** A TCP port, as seen from a machine. */
+export interface PortRef {
+  readonly address: string;
+  readonly port: number;
+  /** The caller connects every few seconds, and always expects a response. The provider may reuse its setup, but no connection. */
+  readonly isPolled?: true;
+}

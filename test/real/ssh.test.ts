@@ -1,10 +1,12 @@
-import { mkdtempSync, symlinkSync } from 'node:fs';
+import { spawn } from 'node:child_process';
+import { mkdtempSync, rmSync, symlinkSync } from 'node:fs';
 import { type AddressInfo, createServer } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { buffer } from 'node:stream/consumers';
 import { describe, expect, it, onTestFinished } from 'vitest';
 import { systemClock } from '../../src/base/clock.ts';
+import { probeThrough } from '../../src/controller/sites/probe.ts';
 import { createEngine } from '../../src/docker/engine.ts';
 import type { NotReached } from '../../src/docker/not-reached.ts';
 import type { HostsBlock } from '../../src/model/cluster-spec/hosts-schema.ts';
@@ -84,6 +86,34 @@ it('a port is forwarded through the server, with all data in both directions', a
   expect((await buffer(stream)).length).toBe(3_000_000);
   const closed = await tunnels.connectTo(way, { address: '127.0.0.78', port: 1 }, signal);
   await expect(buffer(closed)).rejects.toThrow('nothing responds at 127.0.0.78:1, or');
+});
+
+it('a polled port needs one ssh process for all its connections, which still show that it has closed', async () => {
+  const host = await aHost({ address: '127.0.0.79' });
+  let connections = 0;
+  const there = createServer((socket) => socket.end(String(++connections)));
+  await new Promise<void>((resolve) => there.listen(0, '127.0.0.78', resolve));
+  onTestFinished(() => void there.close());
+  const started: (readonly string[])[] = [];
+  const tunnels = createTunnels(systemClock, (program, args, options) => {
+    started.push(args);
+    return spawn(program, args, options);
+  });
+  onTestFinished(() => tunnels.close());
+  const target = { ssh: '127.0.0.79', hostKey: null, options: host.client(), name: 'w1' };
+  const port = { address: '127.0.0.78', port: (there.address() as AddressInfo).port, isPolled: true } as const;
+  const connect = () => tunnels.connectTo(target, port, signal);
+  const poll = async () => String(await buffer(await connect()));
+  await tunnels.addressOf(target, signal);
+  started.length = 0;
+  expect(new Set(await Promise.all(Array.from({ length: 40 }, poll))).size).toBe(40);
+  expect(started).toHaveLength(1);
+  // As a cleaner of /tmp would.
+  rmSync(started[0]?.find((arg) => arg.endsWith(`:${port.port}`))?.split(':')[0] ?? '');
+  expect([await poll(), await poll()]).toEqual(['41', '42']);
+  there.close();
+  await expect(probeThrough(await connect(), 'shop.example.com', signal)).rejects.toThrow('nothing responds at');
+  expect(started).toHaveLength(3);
 });
 
 describe('a bastion', () => {

@@ -36,21 +36,21 @@ for (const store of STORES) {
 }
 
 describe.each(STORES)('a record at the size limit on %s', (store) => {
-  it('is stored as text, which skep 0.7 reads, and is compressed beyond that', async () => {
+  it('is stored compressed, and is also read as the text that earlier versions stored', async () => {
     const { table, close } = await makeTable(store);
     onTestFinished(close);
     const records = createTableRecords(table, 'me');
     const padded = (revision: number, length: number) =>
       aRecord({ revision, hashInputs: { padding: { text: 'x'.repeat(length) } } });
     const room = TABLE_ITEM.limitBytes - JSON.stringify(padded(1, 0)).length;
-    for (const [record, type] of [
-      [padded(1, room), 'string'],
-      [padded(2, room + 1), 'object'],
-    ] as const) {
+    for (const record of [padded(1, room), padded(2, room + 1)]) {
       const { cluster, revision } = record;
       expect(await records.swap(cluster, revision - 1 || null, record, signal)).toEqual(ok(undefined));
-      expect(typeof (await table.read([recordKey(cluster)], signal))[0]?.body).toBe(type);
+      expect(typeof (await table.read([recordKey(cluster)], signal))[0]?.body).toBe('object');
       expect(await records.read(cluster, signal)).toEqual(ok(record));
     }
+    const old = padded(3, room);
+    await table.write(recordKey(old.cluster), { columns: { owner: 'me' }, body: JSON.stringify(old) }, null, signal);
+    expect(await records.read(old.cluster, signal)).toEqual(ok(old));
   });
 });

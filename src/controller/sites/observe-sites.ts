@@ -104,7 +104,12 @@ function proxyProbe(cluster: ClusterName, host: string, machines: readonly Machi
     let failure: unknown = new Error('skep sees no node on which the proxy runs');
     for (const _ of machines) {
       const machine = machines[turn++ % machines.length] as MachineId;
-      const socket = await provider.reach(cluster, machine, { address: '127.0.0.1', port: 443 }, signal);
+      const socket = await provider.reach(
+        cluster,
+        machine,
+        { address: '127.0.0.1', port: 443, isPolled: true },
+        signal,
+      );
       try {
         if (socket.ok) return await probeThrough(socket.value, host, signal);
         failure = new Error(describeProblem(socket.problem));

@@ -1,14 +1,16 @@
 import type { Duplex } from 'node:stream';
+import type { Clock } from '../../base/clock.ts';
 import { fail, ok, type Result } from '../../base/result.ts';
 import { tryEngineCall } from '../../docker/problems.ts';
-import type { ClusterName } from '../../model/ids.ts';
+import type { ClusterName, MachineId } from '../../model/ids.ts';
 import { detailOf, type Problem } from '../../model/problem.ts';
 import type { Member, SwarmView } from '../../model/swarm/swarm-view.ts';
 import type { Provider } from '../provider.ts';
 import type { Records } from '../records.ts';
-import type { SwarmRef } from '../refs.ts';
+import type { PortRef, SwarmRef } from '../refs.ts';
 import type { SshTarget } from '../remote/ssh/ssh-args.ts';
 import type { Tunnels } from '../remote/ssh/tunnels.ts';
+import { unlessAborted } from '../remote/ssh/unless-aborted.ts';
 import { type SshAccess, type SshLogin, tunnelAdvice } from './ssh-access.ts';
 
 export interface DialOptions {
@@ -47,21 +49,44 @@ export async function dialManager(
   });
 }
 
+/** Reading the addresses and the login takes three requests to the table, and each route is checked every 10 seconds. */
+const REUSE_TARGETS_MS = 60_000;
+
+type SshTargets = Awaited<ReturnType<typeof loadSshTargets>>;
+
 /**
  * Connects over SSH to the engine of a node in the swarm's last report or, if `port` is given, forwards a connection
- * through that node.
+ * through that node. Polled ports share one reading of that report, until it is a minute old or a login fails.
  */
-export async function dialNode(
-  options: DialOptions,
-  ...[cluster, machine, port, signal]: Parameters<Provider['reach']>
+export function createNodeDialer(options: DialOptions, clock: Clock): Provider['reach'] {
+  const recent = new Map<ClusterName, { readonly at: number; readonly targets: Promise<SshTargets | null> }>();
+  return async (cluster, machine, port, signal) => {
+    const dial = (targets: SshTargets) => dialNode(options, targets, machine, port, signal);
+    const shared = port?.isPolled && recent.get(cluster);
+    if (shared && clock.monotonic() - shared.at < REUSE_TARGETS_MS) {
+      const targets = await unlessAborted(shared.targets, signal);
+      const opened = targets && (await dial(targets));
+      if (opened?.ok) return opened;
+    }
+    const targets = loadSshTargets(options, cluster, signal);
+    // Null if this caller gives up, which must not fail the others.
+    if (port?.isPolled) recent.set(cluster, { at: clock.monotonic(), targets: targets.catch(() => null) });
+    return dial(await targets);
+  };
+}
+
+async function dialNode(
+  { tunnels }: DialOptions,
+  targets: SshTargets,
+  machine: MachineId,
+  port: PortRef | null,
+  signal: AbortSignal,
 ): Promise<Result<Duplex, Problem>> {
-  const targets = await loadSshTargets(options, cluster, signal);
   if (!targets.ok) return targets;
   const { members, sshTargetOf, advice } = targets.value;
   const node = instancesIn(members).find(({ id }) => id === machine);
   if (!node)
     return fail({ kind: 'unreachable', what: machine, detail: 'the node was not in the last observed swarm state' });
-  const { tunnels } = options;
   const opened = await tryEngineCall(machine, signal, () =>
     port === null
       ? tunnels.connect(sshTargetOf(node), signal, { verifyEnd: true })

@@ -9,7 +9,7 @@ import { type AccountOptions, createAccount } from './account.ts';
 import { createAccounts } from './accounts.ts';
 import { controllerInstanceOf } from './controller-instance.ts';
 import { createDataOverSsh } from './data-over-ssh.ts';
-import { dialManager, dialNode } from './dial-manager.ts';
+import { createNodeDialer, dialManager } from './dial-manager.ts';
 import { TAG } from './names.ts';
 import { withNetworkProbes } from './network-probes.ts';
 import { createSshAccess } from './ssh-access.ts';
@@ -34,7 +34,7 @@ export function createAwsProvider(options: AccountOptions & { readonly failpoint
   const isOnInstance = Boolean(options.variable(INSTANCE_VARIABLE));
   const access = createSshAccess({ specs: options.specs, isOnInstance, account: defaultAccount });
   const dialOptions = { records, lastView, tunnels, access };
-  const reach: Provider['reach'] = (...args) => dialNode(dialOptions, ...args);
+  const reach = createNodeDialer(dialOptions, options.clock);
   const overSsh = createDataOverSsh(reach, options.clock, options.failpoint ?? (() => {}));
   const probed = withNetworkProbes(
     { ...accounts.routed(({ infrastructure }) => infrastructure), hints: accounts.hints },

@@ -1,8 +1,17 @@
+import { PassThrough } from 'node:stream';
 import { describe, expect, it } from 'vitest';
-import { managersIn, sshTargetForInstance } from '../../../src/providers/aws/dial-manager.ts';
+import { systemClock } from '../../../src/base/clock.ts';
+import { ok } from '../../../src/base/result.ts';
+import type { MachineId } from '../../../src/model/ids.ts';
+import {
+  createNodeDialer,
+  type DialOptions,
+  managersIn,
+  sshTargetForInstance,
+} from '../../../src/providers/aws/dial-manager.ts';
 import { greetingArgs } from '../../../src/providers/remote/ssh/ssh-args.ts';
 import { anAwsSpec } from '../../support/aws/an-aws-spec.ts';
-import { aMember, asManager } from '../../support/planner/builders.ts';
+import { aMember, aRecord, aSwarm, asManager } from '../../support/planner/builders.ts';
 
 const target = { id: 'i-0123456789abcdef0', address: '172.20.0.5' };
 const argsFor = (ssh: object) => {
@@ -70,4 +79,29 @@ describe('the managers to connect to', () => {
   ])('exclude a manager that reports the name %s and the address %s', (name, address) => {
     expect(managersIn([manager(name, address, true)])).toEqual([]);
   });
+});
+
+it('the checks of 40 routes read the table once a minute, and again for a node that is new', async () => {
+  const record = aRecord({ spec: anAwsSpec({ access: { ssh: {} } }) });
+  const state = { now: 0, reads: 0, instance: target.id };
+  const options = {
+    records: { read: async () => ok(record) },
+    async lastView() {
+      state.reads += 1;
+      return ok(aSwarm({ members: [aMember('n1', { hostname: state.instance, address: target.address })] }));
+    },
+    access: { loginOf: async () => ok(record.spec.spec.aws?.access.ssh) },
+    tunnels: { connectTo: async () => new PassThrough() },
+  } as unknown as DialOptions;
+  const reach = createNodeDialer(options, { ...systemClock, monotonic: () => state.now });
+  const port = { address: '127.0.0.1', port: 443, isPolled: true } as const;
+  const check = async () =>
+    expect((await reach(record.cluster, state.instance as MachineId, port, new AbortController().signal)).ok).toBe(
+      true,
+    );
+  for (; state.now < 90_000; state.now += 10_000) await Promise.all(Array.from({ length: 40 }, check));
+  expect(state.reads).toBe(2);
+  state.instance = 'i-0aaaaaaaaaaaaaaaa';
+  await check();
+  expect(state.reads).toBe(3);
 });

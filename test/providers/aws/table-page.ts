@@ -21,7 +21,7 @@ const PLACES: Readonly<Record<string, string>> = {
 
 /** What is no such kind: its body has another form. */
 const OTHERS: Readonly<Record<string, string>> = {
-  'record NAME': 'JSON, [as every provider keeps it](../../../src/model/record.ts)',
+  'record NAME': 'JSON, [as every provider keeps it](../../../src/model/record.ts), compressed with gzip',
   'lease NAME': 'nothing',
   'view/C part/NAME/N': 'a part of the view: JSON, compressed with gzip, cut every 390,000 bytes',
   'state/OWNER/status FILE': 'a [status file](../../../docs/reference/status.md), compressed with gzip',

@@ -7,9 +7,11 @@ import { RequestTimeoutError, withTimeout } from '../../../base/limit.ts';
 import { lastLine, tailOf } from '../../../base/tail.ts';
 import { NotReached } from '../../../docker/not-reached.ts';
 import { ON_SERVER } from '../../../model/commands.ts';
+import type { PortRef } from '../../refs.ts';
 import type { Spawn } from './engine-by-ssh.ts';
 import { createEngineStreams } from './engine-streams.ts';
 import type { OpenLogin } from './login-cache.ts';
+import { createPortStreams } from './port-by-ssh.ts';
 import {
   type Greeting,
   greetingArgs,
@@ -29,6 +31,8 @@ const GREETING_TIMEOUT_MS = 3_000;
 export interface Tunnel extends OpenLogin {
   /** Opens a stream to the host's engine. Rejects with a user-facing message. */
   connect(): Promise<Duplex>;
+  /** Opens a TCP connection from the host. If the host cannot connect, the stream fails. */
+  connectTo(destination: PortRef): Promise<Duplex>;
   /** The ControlPath through which other ssh processes share this connection. */
   readonly control: string;
   /** The host's own address on this connection. */
@@ -139,6 +143,7 @@ export async function openTunnel(
         signal,
         run,
       }),
+      connectTo: createPortStreams({ socket, control }, { clock, signal, run }),
       control,
       address: greeting.address,
       greet,

@@ -2,11 +2,11 @@ import { setMaxListeners } from 'node:events';
 import type { Duplex, Readable } from 'node:stream';
 import type { Clock } from '../../../base/clock.ts';
 import { createGate } from '../../../base/gate.ts';
+import type { PortRef } from '../../refs.ts';
 import type { Spawn } from './engine-by-ssh.ts';
 import { createLogins, isSshFailure, type Masters } from './log-in.ts';
 import { createLoginCache } from './login-cache.ts';
 import { NoEngine, type Tunnel } from './open-tunnel.ts';
-import { portBySsh } from './port-by-ssh.ts';
 import { readScript, runScript, type ScriptOptions } from './run-script.ts';
 import { scanHostKey } from './scan-host-key.ts';
 import type { SshTarget } from './ssh-args.ts';
@@ -29,11 +29,7 @@ export interface Tunnels {
    */
   connect(target: SshTarget, signal: AbortSignal, options?: { readonly verifyEnd: true }): Promise<Duplex>;
   /** Opens a TCP connection from the host to an address. Rejects if the login fails. Later errors fail the stream. */
-  connectTo(
-    target: SshTarget,
-    destination: { readonly address: string; readonly port: number },
-    signal: AbortSignal,
-  ): Promise<Duplex>;
+  connectTo(target: SshTarget, destination: PortRef, signal: AbortSignal): Promise<Duplex>;
   /**
    * Connects to a host that no spec names yet, once per target. Returns the target with the host's key if known_hosts
    * lacks it, so that an operator can verify it. A failure is reported by the next call for that target.
@@ -152,7 +148,7 @@ export function createTunnels(clock: Clock, spawn?: Spawn, masters?: Masters): T
         : stream;
     },
     connectTo: async (target, destination, signal) =>
-      portBySsh((await unlessAborted(tunnelOf(target), signal)).control, destination, spawn),
+      (await unlessAborted(tunnelOf(target), signal)).connectTo(destination),
     controlPath: async (target, signal) => (await unlessAborted(tunnelOf(target), signal)).control,
     addressOf: async (target, signal) => (await unlessAborted(tunnelOf(target), signal)).address,
     async engineProblem(target, signal) {
