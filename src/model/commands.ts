@@ -156,6 +156,7 @@ export const SKEP = {
   /** @param size a number of nodes, or a range such as `2..10` */
   scale: (cluster: string, pool: string, size: number | string, duration?: string) =>
     line(`skep scale ${cluster} ${pool}=${size}`, option('--for', duration)),
+  fullStatus: (cluster: string) => `skep status ${cluster} --all`,
   status: (cluster?: string) => line('skep status', cluster),
   trust: (cluster: string, server: string) => `skep trust ${cluster} ${server}`,
   uninstall: (cluster: string) => `skep uninstall ${cluster}`,

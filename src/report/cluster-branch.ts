@@ -1,4 +1,3 @@
-import { formatByteSize } from '../model/bytes.ts';
 import { stepsOrText } from '../model/diagnosis.ts';
 import { holdPage } from '../model/hold.ts';
 import { formatUtcTime } from '../model/iso-time.ts';
@@ -18,18 +17,16 @@ import { describeLostQuorum } from './lost-quorum.ts';
 import { poolBranches } from './pool-branches.ts';
 import { rolloutOf } from './rollout.ts';
 import { isBookkeepingStep } from './shown-forecast.ts';
-import { siteBranches } from './sites.ts';
-import { stackBranch } from './stack-branch.ts';
-import { shownStacksOf } from './stacks.ts';
 import { stepBranches } from './step-branches.ts';
 import { ago, span } from './time.ts';
-import { describeDrift, nameList, plural, progressBar, styleOfBackup, styleOfJob, styleOfMove } from './words.ts';
+import { describeDrift, nameList, plural, progressBar, styleOfMove } from './words.ts';
+import { workloadBranches } from './workload-branches.ts';
 
 /** The marker that every command shows for a simulated cluster. */
 export const SIMULATED = '(simulated)';
 
 /** The full tree of one cluster, problems first. `now` is in ms since the epoch. All text must already be escaped. */
-export function clusterBranch(file: StatusFile, now: number): Branch {
+export function clusterBranch(file: StatusFile, now: number, isFull = false): Branch {
   const { status } = file;
   const { sign, tone } = headlineOf(status);
   if (status.phase === 'Deleted') return branch(sign, ...headOf(file), tone);
@@ -44,10 +41,7 @@ export function clusterBranch(file: StatusFile, now: number): Branch {
     ...staleBranch(status),
     ...controllerBranches(status),
     ...poolBranches(status),
-    ...shownStacksOf(status).map((stack) => stackBranch(stack, file.metadata.name)),
-    ...siteBranches(status),
-    ...jobBranches(status, (timestamp) => ago(timestamp, now)),
-    ...backupBranches(status, (timestamp) => ago(timestamp, now)),
+    ...workloadBranches(file, (timestamp) => ago(timestamp, now), isFull),
     ...moveBranches(status),
     ...cloudFormationBranches(status),
     ...remarkBranches(withoutDismissedAdvice(status)),
@@ -193,46 +187,6 @@ export function nodesReady({ pools }: ClusterStatus): string {
 /** For a view that shows each stack's hold in full elsewhere. */
 export const withoutStackHolds = (reason: string, { stacks = [] }: ClusterStatus): string =>
   stacks.reduce((text, { state, because }) => (state === 'Held' ? text.replace(`: ${because}`, '') : text), reason);
-
-/** @param formatTime formats a past time */
-const jobBranches = ({ jobs = [] }: ClusterStatus, formatTime: (timestamp: number) => string): Branch[] =>
-  jobs.map(({ service, schedule, state, because, last, nextAt }) => {
-    const { sign, tone } = styleOfJob(state);
-    const parts = [
-      last ? `last run finished ${formatTime(Date.parse(last.endedAt))}` : '',
-      because,
-      nextAt === null ? '' : `next ${formatUtcTime(Date.parse(nextAt))}`,
-    ];
-    return branch(
-      sign,
-      `job ${service}  ${state}`,
-      [schedule, ...parts].filter((part) => part !== '').join('; '),
-      tone,
-    );
-  });
-
-const SINGULAR = { rows: 'row', files: 'file' } as const;
-
-/** Backup problems and services without backups are shown as notices instead. */
-const backupBranches = ({ backups = [] }: ClusterStatus, formatTime: (timestamp: number) => string): Branch[] =>
-  backups.flatMap(
-    ({ service, state, because, cause = because, nextSteps, lastGoodAt, bytes, restore, restoreTestFailed }) => {
-      if (state === 'None') return [];
-      const { sign, tone } = styleOfBackup(state === 'Good' && restoreTestFailed !== undefined ? 'Unproved' : state);
-      const last = lastGoodAt === null ? [] : [`${formatTime(Date.parse(lastGoodAt))}, ${formatByteSize(bytes ?? 0)}`];
-      const reason = state === 'Old' || state === 'Shrank' || state === 'Unproved' ? '' : cause;
-      const counted =
-        restore && `${restore.count.toLocaleString('en')} ${restore.count === 1 ? SINGULAR[restore.of] : restore.of}`;
-      const restoreTest = restore ? [`restore test passed ${formatTime(Date.parse(restore.at))}, ${counted}`] : [];
-      return branch(
-        sign,
-        `backup ${service}`,
-        [...last, ...restoreTest, reason].filter((part) => part !== '').join('; '),
-        tone,
-        stepBranches('to resolve:', nextSteps),
-      );
-    },
-  );
 
 /** The move of a service and its data to another node. */
 export const moveBranches = ({ move }: ClusterStatus): Branch[] => {

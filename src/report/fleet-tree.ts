@@ -39,7 +39,7 @@ export function fleetTree(raw: Fleet, options: TreeOptions): readonly Branch[] {
   );
   const collapsed = clusters.filter((file) => !expanded.includes(file));
   const isPendingDeletion = (file: StatusFile): boolean => pendingDeletionMessage(file) !== null;
-  const toBranches = (files: readonly StatusFile[]) => files.map((file) => clusterBranch(file, now));
+  const toBranches = (files: readonly StatusFile[]) => files.map((file) => clusterBranch(file, now, all));
   const controllerBranches = isControllerUnknown ? unknownControllerBranches : controllerProblemBranches;
   return [
     ...(isInProcess ? [] : controllerBranches(fleet, now)),

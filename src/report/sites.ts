@@ -31,7 +31,7 @@ export function shownSitesOf(status: ClusterStatus): readonly ShownSite[] {
 
 const hasHost = ({ url }: Pick<HttpCheck, 'url'>, host = ''): boolean => url.includes(`://${host}/`);
 
-export const siteBranches = (status: ClusterStatus): Branch[] =>
-  shownSitesOf(status).map(({ url, state, because, responseMs, sign, tone }) =>
+export const siteBranches = (sites: readonly ShownSite[]): Branch[] =>
+  sites.map(({ url, state, because, responseMs, sign, tone }) =>
     branch(sign, `site ${url}  ${state}`, responseMs === undefined ? because : `${because} (${responseMs} ms)`, tone),
   );

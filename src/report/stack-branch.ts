@@ -16,7 +16,7 @@ export function stackBranch(stack: ShownStack, cluster: string): Branch {
 }
 
 /** A warning about the stack's files starts with its position in them. */
-const ABOUT_FILES = /^\S+:\d+(:\d+)?: /;
+export const ABOUT_FILES = /^\S+:\d+(:\d+)?: /;
 /** A project may have dozens, which `skep deploy` has already printed. */
 const MAX_FILE_WARNINGS = 3;
 

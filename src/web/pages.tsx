@@ -4,6 +4,7 @@ import type { Context, Hono } from 'hono';
 import { durationMs } from '../model/cluster-spec/duration.ts';
 import type { StatusFile } from '../model/status/status.ts';
 import { printable, printableDeep } from '../report/printable.ts';
+import { shownStacksOf } from '../report/stacks.ts';
 import { isAlive, readController, readStatus } from '../report/status-files.ts';
 import { authorizeForm } from './access.ts';
 import { ActionPage } from './action-page.tsx';
@@ -17,6 +18,7 @@ import {
 } from './actions.ts';
 import { CLUSTER_NAME } from './api-schema.ts';
 import { ClusterPage, type ClusterProps } from './cluster/cluster-page.tsx';
+import { StackPage } from './cluster/stack-page.tsx';
 import { STATES } from './counts.tsx';
 import type { WebDependencies, WebEnv } from './dependencies.ts';
 import { FleetPage, FleetProblems } from './fleet-page.tsx';
@@ -97,6 +99,25 @@ export function addPages(app: Hono<WebEnv>, dependencies: WebDependencies, cache
       () => clusterPage(c, name, { filter, isRequestPending, showsAllServices }),
     );
     return page.text === '' ? notFound(c, name) : sendPage(c, page, 'text/html');
+  });
+
+  app.get('/clusters/:name/stacks/:stack', async (c) => {
+    const { mayAct, byToken } = c.get('asker');
+    const { name, stack: stackName } = c.req.param();
+    const page = await cache(
+      JSON.stringify(['stack', name, stackName, mayAct, byToken]),
+      () => stamp(`${name}.json`),
+      async () => {
+        const file = await statusOf(name);
+        const stack = file && shownStacksOf(file.status).find((candidate) => candidate.name === stackName);
+        if (!stack) return '';
+        const viewer = { mayAct, byToken, now: clock.now() };
+        const alive = isAlive(await readController(dir), viewer.now);
+        return htmlOf(<StackPage {...{ file, stack, viewer, alive }} />, fleet);
+      },
+    );
+    if (page.text !== '') return sendPage(c, page, 'text/html');
+    return notFound(c, name, printable(`There is no stack named ${stackName} in ${name}.`));
   });
 
   app.get('/clusters/:name/do/:kind', async (c) => {
@@ -209,16 +230,13 @@ export function addPages(app: Hono<WebEnv>, dependencies: WebDependencies, cache
     return htmlOf(<ActionPage {...{ file, kind, change, commits, mayAct, refusal, reason, ...form }} />, fleet);
   };
 
-  const notFound = (c: RequestContext, name: string) =>
+  const notFound = (
+    c: RequestContext,
+    name: string,
+    why = `There is no cluster named ${name}, or the action is unknown.`,
+  ) =>
     c.html(
-      htmlOf(
-        <NoSuchPage
-          path={c.req.path}
-          why={`There is no cluster named ${name}, or the action is unknown.`}
-          {...(CLUSTER_NAME.test(name) && { cluster: name })}
-        />,
-        fleet,
-      ),
+      htmlOf(<NoSuchPage path={c.req.path} why={why} {...(CLUSTER_NAME.test(name) && { cluster: name })} />, fleet),
       404,
     );
 }

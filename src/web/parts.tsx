@@ -116,6 +116,10 @@ export const Frame = ({
   );
 };
 
+export const NoControllerBanner = () => (
+  <p class="banner warn">No controller is running: skep changes nothing, and this is the last known state.</p>
+);
+
 const Sign = ({ sign, tone }: { readonly sign: string; readonly tone: Tone }) => (
   <span class={`sign ${tone}`} aria-hidden="true">
     {sign}

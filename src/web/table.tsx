@@ -92,6 +92,9 @@ export const Panel = ({ id, title, summary, children }: PanelProps) => (
 export const servicePath = (cluster: string, service: string): string =>
   `clusters/${cluster}/services/${encodeURIComponent(service)}`;
 
+export const stackPath = (cluster: string, stack: string): string =>
+  `clusters/${cluster}/stacks/${encodeURIComponent(stack)}`;
+
 export const ServiceLink = ({ cluster, name }: { readonly cluster: string; readonly name: string }) => (
   <a href={servicePath(cluster, name)}>{name}</a>
 );

@@ -99,6 +99,7 @@ const PRINTED: { readonly [Name in keyof typeof SKEP]: readonly string[] } = {
   scale: [SKEP.scale('shop', 'web', '2..10'), SKEP.scale('shop', 'web', 4, '2h')],
   setImage: [SKEP.setImage('shop', 'shop_web', 'nginx:alpine')],
   serveStacks: [SKEP.serveStacks()],
+  fullStatus: [SKEP.fullStatus('demo')],
   status: [SKEP.status(), SKEP.status('shop')],
   trust: [SKEP.trust('shop', 'm1')],
   update: [SKEP.update('shop', 'spec.paused', false)],

@@ -2,7 +2,7 @@ import { expect, it } from 'vitest';
 import { isoTime } from '../../src/model/iso-time.ts';
 import { indexFileSchema } from '../../src/model/status/fleet-status.ts';
 import { indexRowOf } from '../../src/model/status/index-row.ts';
-import { siteBranches } from '../../src/report/sites.ts';
+import { shownSitesOf, siteBranches } from '../../src/report/sites.ts';
 import { createMetrics } from '../../src/web/metrics.ts';
 import { aStatus } from '../cli/support/status-builder.ts';
 import { createFakeClock } from '../support/fake-clock.ts';
@@ -39,7 +39,7 @@ it('the web UI and the status show each check with its response time', async () 
   await harness.show(file);
   const page = textOf(await harness.text('/clusters/prod'));
   expect(page).toMatch(/Failing https:\/\/b\.test\/ shop 5003 ms.*Passing https:\/\/a\.test\/ shop 42 ms/);
-  expect(JSON.stringify(siteBranches(file.status))).toMatch(/a\.test.*42 ms.*b\.test.*5003 ms/);
+  expect(JSON.stringify(siteBranches(shownSitesOf(file.status)))).toMatch(/a\.test.*42 ms.*b\.test.*5003 ms/);
 });
 
 it('the metrics have each check, by way of a valid index', async () => {

@@ -4,7 +4,7 @@ import { outputOption } from '../flags.ts';
 
 export const addDeployments: AddCommand = ({ register, context, action }) => {
   const command = register('deployments', { runs: 'onLeader' })
-    .description("List a cluster's last 20 deployments with their commits and results, latest first.")
+    .description("List a cluster's recent deployments with their commits and results, latest first.")
     .argument('<name>', 'the cluster')
     .argument('[stack]', 'only this stack')
     .addOption(outputOption('table', 'json'));

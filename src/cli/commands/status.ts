@@ -27,7 +27,7 @@ export const addStatus: AddCommand = ({ register, context, action }) => {
     .description('Show cluster status, problems first. Reads the status files; needs no controller.')
     .argument('[name]', 'one cluster (default: all)')
     .addOption(outputOption('tree', 'wide', 'json', 'yaml'))
-    .option('-a, --all', 'show every cluster in full, including healthy ones')
+    .option('-a, --all', 'show every cluster and stack in full, including healthy ones')
     .option('-w, --watch', 'watch the status and the progress of each node until Ctrl-C');
   withPaths(command, 'status').action(
     action(async (name: string | undefined, flags: Flags) => {

@@ -23,7 +23,10 @@ export function deploymentsOf(stacks: readonly Stack[], input: Input): Pick<Clus
     return withResult({ ...deployment, ...(typeof author === 'object' && author) }, stack, observed.now);
   });
   const deployments = started.reduce((all, step) => withStarted(all, step, input), settled);
-  return deployments.length > 0 ? { deployments: deployments.slice(0, MAX_DEPLOYMENTS) } : {};
+  // A busy stack must not displace the release that another one runs.
+  const latest = new Set(stacks.map(({ name }) => deployments.find(({ stack }) => stack === name)));
+  const retained = deployments.filter((deployment, index) => index < MAX_DEPLOYMENTS || latest.has(deployment));
+  return retained.length > 0 ? { deployments: retained } : {};
 }
 
 /** Copies what the record says about the deployment, for as long as it is the stack's latest. */

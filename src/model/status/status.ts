@@ -291,7 +291,10 @@ const clusterStatus = z.strictObject({
     .record(z.string(), z.string())
     .optional()
     .describe('Built image → the commit by which text names it; if absent: none is known'),
-  deployments: z.array(deploymentSchema).optional().describe('The last 20 deployments, latest first; if absent: none'),
+  deployments: z
+    .array(deploymentSchema)
+    .optional()
+    .describe('The last 20 deployments and the last one of each stack, latest first; if absent: none'),
   taskHistory: taskHistorySchema.optional().describe('Tasks over the last day; if absent: there were no services'),
   backupHistory: z
     .array(backupRunSchema)

@@ -13,7 +13,7 @@ import type { LoggedEvent } from '../dependencies.ts';
 import { EndpointList } from '../endpoints.tsx';
 import { ActionLink, capitalizeSentence, HoldCard } from '../hold-card.tsx';
 import { Steps } from '../next-steps.tsx';
-import { Badge, Branches, Frame, type Viewer } from '../parts.tsx';
+import { Badge, Branches, Frame, NoControllerBanner, type Viewer } from '../parts.tsx';
 import { PendingDeletion, PendingDeletionBadge } from '../pending-deletion.tsx';
 import { type ShownHold, shownHoldsOf } from '../shown-holds.ts';
 import { Panel } from '../table.tsx';
@@ -105,9 +105,7 @@ export const ClusterPage = (props: ClusterProps) => {
         )}
       </div>
       <Labels of={metadata.labels ?? {}} />
-      {!alive && (
-        <p class="banner warn">No controller is running: skep changes nothing, and this is the last known state.</p>
-      )}
+      {!alive && <NoControllerBanner />}
       {isRequestPending && (
         <p class="banner busy" role="status">
           Request sent.
@@ -142,10 +140,10 @@ export const ClusterPage = (props: ClusterProps) => {
           <Advice groups={adviceOf(status)} />
           <div class="columns" id="columns">
             <div>
+              <Stacks file={file} now={now} />
               <TaskCharts samples={status.taskHistory?.samples ?? []} now={now} observedUntil={observedUntil} />
               {services}
               <Sites cluster={name} status={status} />
-              <Stacks file={file} now={now} />
               <Nodes file={file} filter="" />
               <CloudFormationStacks file={file} now={now} />
               <Volumes file={file} now={now} />

@@ -14,6 +14,7 @@ import { headlineOf, SEVERITY_STYLE } from '../../report/headline.ts';
 import { describeLostQuorum } from '../../report/lost-quorum.ts';
 import { isFailing, type StackStatus } from '../../report/releases.ts';
 import type { ServiceRow } from '../../report/services.ts';
+import { isPartOfStack, narrowToStack } from '../../report/stack-parts.ts';
 import { bySeverity } from '../../report/words.ts';
 import { type StateProps, toWords } from '../table.tsx';
 
@@ -57,8 +58,13 @@ export function failedReleasesOf(status: ClusterStatus, problems = problemsOf(st
 /**
  * Worst first, and a cause before its effects. Holds, failed releases and the phase are excluded, because they have
  * their own places on the page.
+ * @param onlyStack lists only the problems of this stack, and their causes
  */
-export function problemItemsOf(status: ClusterStatus, rows: readonly ServiceRow[]): readonly ProblemItem[] {
+export function problemItemsOf(
+  status: ClusterStatus,
+  rows: readonly ServiceRow[],
+  onlyStack?: string,
+): readonly ProblemItem[] {
   const problems = problemsOf(status);
   const failed = failedReleasesOf(status, problems);
   const isShownElsewhere = ({ reason, source, subject }: ClusterProblem): boolean =>
@@ -74,7 +80,8 @@ export function problemItemsOf(status: ClusterStatus, rows: readonly ServiceRow[
       ? nextSteps
       : safestFirst(...nextSteps, ...(stack.nextSteps ?? []));
   }
-  const items = [...new Set(problems.flatMap((problem) => [rootOf(problem, problems), problem]))]
+  const selected = problems.filter(({ subject }) => !onlyStack || isPartOfStack(subject, status, onlyStack));
+  const items = [...new Set(selected.flatMap((problem) => [rootOf(problem, problems), problem]))]
     .filter((problem) => !isShownElsewhere(problem))
     .filter(({ severity }) => severity === 'error' || severity === 'warning')
     .filter(({ source, isSummary }) => source !== 'hold' && source !== 'cluster' && !isSummary)
@@ -91,7 +98,9 @@ export function problemItemsOf(status: ClusterStatus, rows: readonly ServiceRow[
         ...blame,
       };
     });
-  return [...items, ...reconcileErrors(status)].sort((a, b) => bySeverity(a.state.tone, b.state.tone));
+  return [...items, ...(onlyStack ? [] : reconcileErrors(status))].sort((a, b) =>
+    bySeverity(a.state.tone, b.state.tone),
+  );
 }
 
 type Heading = Pick<ProblemItem, 'subject' | 'service' | 'isSite' | 'change'> & { readonly label: string };
@@ -155,9 +164,11 @@ function reconcileErrors(status: ClusterStatus): readonly ProblemItem[] {
 }
 
 /** One group per reason. Dismissed recommendations are left out. */
-export function adviceOf(status: ClusterStatus): readonly AdviceGroup[] {
-  const { strangers, stacks = [] } = status;
-  const advice = problemsOf(status).filter(({ severity, isMuted }) => severity === 'advice' && !isMuted);
+export function adviceOf(status: ClusterStatus, onlyStack?: string): readonly AdviceGroup[] {
+  const { strangers, stacks = [] } = onlyStack ? { ...narrowToStack(status, onlyStack), strangers: [] } : status;
+  const advice = problemsOf(status)
+    .filter(({ severity, isMuted }) => severity === 'advice' && !isMuted)
+    .filter(({ subject }) => !onlyStack || isPartOfStack(subject, status, onlyStack));
   const groups = [
     ...[...groupedBy(advice, ({ reason }) => reason)].map(([reason, group]) => ({
       title: catalogRowOf(reason).title,

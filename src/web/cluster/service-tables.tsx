@@ -5,11 +5,11 @@ import { isUnhealthy } from '../../model/service/health.ts';
 import type { ClusterStatus, StatusFile } from '../../model/status/status.ts';
 import { canRollBack } from '../../report/releases.ts';
 import { isSameImage, type ServiceRow, serviceCellsOf } from '../../report/services.ts';
-import { shownStacksOf } from '../../report/stacks.ts';
+import { type ShownStack, shownStacksOf } from '../../report/stacks.ts';
 import { bySeverity } from '../../report/words.ts';
 import { capitalizeSentence } from '../hold-card.tsx';
 import { matchFilter } from '../search.ts';
-import { Panel, ServiceLink, State, Table } from '../table.tsx';
+import { Panel, ServiceLink, State, type StateProps, stackPath, Table } from '../table.tsx';
 import { Relative, Time, Timed } from '../time.tsx';
 import { RollbackLink } from './deployments.tsx';
 
@@ -121,11 +121,14 @@ function matchesFilter({ name, stack, health, image }: ServiceRow, { nodes }: Cl
   return hits !== null;
 }
 
+export const stackStateOf = ({ sign, tone, state }: ShownStack): StateProps => ({
+  sign,
+  tone,
+  label: sign === '?' ? 'Unknown' : state,
+});
+
 export const Stacks = ({ file: { metadata, status }, now }: { readonly file: StatusFile; readonly now: number }) => {
-  const stacks = shownStacksOf(status).map(({ sign, tone, ...stack }) => ({
-    ...stack,
-    shown: { sign, tone, label: sign === '?' ? 'Unknown' : stack.state },
-  }));
+  const stacks = shownStacksOf(status).map((stack) => ({ ...stack, shown: stackStateOf(stack) }));
   if (stacks.length === 0) return null;
   return (
     <Panel id="stacks" title="Stacks" summary={stacks.length}>
@@ -138,9 +141,7 @@ export const Stacks = ({ file: { metadata, status }, now }: { readonly file: Sta
           {
             title: 'Stack',
             kind: 'name',
-            cell: ({ name }) => (
-              <a href={`clusters/${metadata.name}?q=${encodeURIComponent(`service:${name}_`)}`}>{name}</a>
-            ),
+            cell: ({ name }) => <a href={stackPath(metadata.name, name)}>{name}</a>,
           },
           { title: 'Tasks', kind: 'number', cell: ({ running, declared }) => `${running}/${declared}` },
           { title: 'Services', kind: 'wide number', cell: ({ services }) => services?.length },

@@ -3,7 +3,7 @@ import type { ClusterStatus } from '../../model/status/status.ts';
 import { shownSitesOf } from '../../report/sites.ts';
 import { bySeverity } from '../../report/words.ts';
 import { capitalizeSentence } from '../hold-card.tsx';
-import { Panel, State, servicePath, Table } from '../table.tsx';
+import { Panel, State, servicePath, stackPath, Table } from '../table.tsx';
 import { Timed } from '../time.tsx';
 
 /** Anything but an HTTP URL stays text. */
@@ -40,7 +40,7 @@ export const Sites = ({ cluster, status }: { readonly cluster: string; readonly 
               return route && <a href={servicePath(cluster, route.service)}>{route.service}</a>;
             },
           },
-          { title: 'Stack', kind: 'wide', cell: ({ stack }) => stack },
+          { title: 'Stack', kind: 'wide', cell: ({ stack }) => <a href={stackPath(cluster, stack)}>{stack}</a> },
           {
             title: 'Response',
             kind: 'number',

@@ -7,7 +7,7 @@ import { plural } from '../../report/words.ts';
 import { BackupCharts } from '../backup-charts.tsx';
 import { Command } from '../next-steps.tsx';
 import { Badge, Frame, type Viewer } from '../parts.tsx';
-import { servicePath } from '../table.tsx';
+import { servicePath, stackPath } from '../table.tsx';
 import { Diagnosis } from './diagnosis.tsx';
 import { Facts } from './facts.tsx';
 import type { UsageByTask } from './live-services.ts';
@@ -57,7 +57,7 @@ export const ServicePage = ({ file, details, isLoading, usage, output, restart, 
       <div class="flow" id="service">
         <nav class="path">
           <a href={`clusters/${cluster}`}>{cluster}</a>
-          {stack && <a href={`clusters/${cluster}?q=${encodeURIComponent(`service:${stack.name}_`)}`}>{stack.name}</a>}
+          {stack && <a href={stackPath(cluster, stack.name)}>{stack.name}</a>}
         </nav>
         <div class="title">
           <h1>{name}</h1>

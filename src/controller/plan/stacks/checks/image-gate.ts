@@ -156,6 +156,7 @@ export function imageNoticesOf({ name }: ObservedStack, situation: Situation): r
       ? `cannot copy the built images to ${machine}, where their tasks cannot start: ${problem}`
       : [];
   });
-  const unsaved = `backups do not include the built images of ${built.map(({ service }) => service).join(', ')}: losing every node loses them, and only ${SKEP.deploy(situation.desired.cluster)} with the source code brings them back; --push stores them in a registry`;
+  // The text is the same for all stacks, so that the status prints it once.
+  const unsaved = `backups do not include built images: losing every node loses them, and only ${SKEP.deploy(situation.desired.cluster)} with the source code brings them back; --push stores them in a registry`;
   return [...failures, ...(situation.desired.spec.spec.backups ? [unsaved] : [])];
 }
