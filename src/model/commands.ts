@@ -417,6 +417,12 @@ export const ON_CONTROLLER_HOST = {
   commitRevert: (newer: string) => `git reset --soft ${newer.slice(0, 10)} && git commit -m back`,
 } as const;
 
+/**
+ * A deletion names its stack by ARN, and the region in that ARN, because the operator's default region or account may have
+ * a cluster with the same name.
+ */
+const regionOption = (arn: string): string => `--region ${arn.split(':')[3]}`;
+
 /** AWS CLI commands. */
 export const AWS_CLI = {
   /** @param skipped a resource to skip because it cannot be rolled back */
@@ -426,16 +432,20 @@ export const AWS_CLI = {
       skipped && `--resources-to-skip ${skipped}`,
     ),
   rollBackStack: (stack: string) => `aws cloudformation rollback-stack --stack-name ${stack}`,
-  /** @param kept a resource to retain because it cannot be deleted */
-  deleteStack: (stack: string, retained?: string) =>
-    line(`aws cloudformation delete-stack --stack-name ${stack}`, retained && `--retain-resources ${retained}`),
+  /** @param retained a resource to retain because it cannot be deleted */
+  deleteStack: (arn: string, retained?: string) =>
+    line(
+      `aws cloudformation delete-stack --stack-name ${arn}`,
+      retained && `--retain-resources ${retained}`,
+      regionOption(arn),
+    ),
   /** Also terminates the group's instances. */
-  deleteGroup: (group: string) =>
-    `aws autoscaling delete-auto-scaling-group --force-delete --auto-scaling-group-name ${group}`,
+  deleteGroup: (group: string, stackArn: string) =>
+    `aws autoscaling delete-auto-scaling-group --force-delete --auto-scaling-group-name ${group} ${regionOption(stackArn)}`,
   resumeProcesses: (group: string, processes: readonly string[]) =>
     `aws autoscaling resume-processes --auto-scaling-group-name ${group} --scaling-processes ${processes.join(' ')}`,
-  unprotectStack: (stack: string) =>
-    `aws cloudformation update-termination-protection --no-enable-termination-protection --stack-name ${stack}`,
+  unprotectStack: (arn: string) =>
+    `aws cloudformation update-termination-protection --no-enable-termination-protection --stack-name ${arn} ${regionOption(arn)}`,
   updateAccountStack: () =>
     'aws cloudformation deploy --stack-name skep-account --template-file manifests/cloudformation/account.yaml --capabilities CAPABILITY_NAMED_IAM',
   /** Any other call, with the value of each option. An object is written as JSON. */

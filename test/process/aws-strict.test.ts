@@ -99,8 +99,8 @@ it('a cluster with a load balancer is created, survives failed updates and a del
   aws.responses.clear();
   await aws.account.deleteStack(pool);
   const { shared } = await reconcile(...declared, (view) => view.shared.stuck !== undefined);
-  await runAdvice(shared.stuck?.release ?? '', AWS_CLI.deleteGroup(POOL), () => aws.account.deleteGroup(POOL));
-  await runAdvice(shared.stuck?.release ?? '', AWS_CLI.deleteStack(POOL), () => aws.account.deleteStack(pool));
+  await runAdvice(shared.stuck?.release ?? '', AWS_CLI.deleteGroup(POOL, pool.id), () => aws.account.deleteGroup(POOL));
+  await runAdvice(shared.stuck?.release ?? '', AWS_CLI.deleteStack(pool.id), () => aws.account.deleteStack(pool));
   await reconcile(...declared, forwards('80/tcp', '82/tcp'));
   const { AutoScalingGroups } = await autoscaling.send(
     new DescribeAutoScalingGroupsCommand({ AutoScalingGroupNames: [POOL] }),

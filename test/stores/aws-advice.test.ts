@@ -156,9 +156,12 @@ it('the advised command deletes a pool whose machines block the deletion of its 
   );
   await here(`aws cloudformation delete-stack --stack-name ${stack}`);
   await expect.poll(statusOf).toBe('DELETE_FAILED');
-  const release = stackRemediation('DELETE_FAILED', stack);
-  await runAdvice(release, AWS_CLI.deleteGroup(stack), here);
+  const id = await here(
+    `aws cloudformation describe-stacks --stack-name ${stack} --query 'Stacks[0].StackId' --output text`,
+  );
+  const release = stackRemediation({ status: 'DELETE_FAILED', name: stack, id });
+  await runAdvice(release, AWS_CLI.deleteGroup(stack, id), here);
   await here(`aws ec2 delete-subnet --subnet-id ${subnet}`);
-  await runAdvice(release, AWS_CLI.deleteStack(stack), here);
+  await runAdvice(release, AWS_CLI.deleteStack(id), here);
   await expect.poll(() => statusOf().catch(String)).toContain('does not exist');
 });

@@ -64,6 +64,7 @@ const CHANGE_BEYOND_MOTO = /has its tags/;
 /** These remedies change only tags, or delete and create a stack that lacks a resource, which moto cannot do either. */
 const REMEDY_BEYOND_MOTO =
   /^(Balancer\/(Balancer|Targets\w+) is deleted|Pool\/Group is deleted|Balancer has its template)/;
+const OTHER_REGION = 'AWS_REGION=eu-west-3 AWS_DEFAULT_REGION=eu-west-3; ';
 const isLong = process.env.SKEP_TEST_LONG !== undefined;
 /** Each remedy costs a second, and these rules have the same one as `Base/Joining`. */
 const ALIKE = /^\w+\/(Gossip|Overlay|FromBalancer)/;
@@ -114,7 +115,7 @@ describe.each([
       if (!isRemedied) return;
       const command = (shared.stuck ?? drift[0])?.nextSteps?.find((step) => step.command)?.command;
       // A reported command names the cluster's region.
-      const elsewhere = response === 'reported' ? 'AWS_REGION=eu-west-3 AWS_DEFAULT_REGION=eu-west-3; ' : '';
+      const elsewhere = response === 'reported' ? OTHER_REGION : '';
       if (command) await type(elsewhere + command);
       await cluster.expectAsDeclared();
       if (response !== 'held') expect(cluster.worker()).toBe(worker);
@@ -136,11 +137,11 @@ it('the advice for a base stack whose deletion failed deletes the stacks that us
   await cluster.call('cloudformation', 'DeleteStack', { StackName: cluster.stack('Base') });
   const { nextSteps = [] } = (await cluster.reconcile()).shared.stuck ?? {};
   const steps = nextSteps.filter(({ command }) => command);
-  expect(steps.map(({ command, losesData }) => [command?.split('skep-one-').at(-1), losesData]).slice(-2)).toEqual([
+  expect(steps.map(({ command, losesData }) => [command?.match(/skep-one-(\w+)/)?.[1], losesData]).slice(-2)).toEqual([
     ['Balancer', true],
     ['Base', true],
   ]);
-  for (const { command = '' } of steps) await type(command);
+  for (const { command = '' } of steps) await type(OTHER_REGION + command);
   await cluster.expectAsDeclared();
 });
 
@@ -160,8 +161,9 @@ it("no manager can be created until the advice for the managers' group has been 
   );
   expect(await advice()).toBe('');
   await changeGroup('DeleteAutoScalingGroup', {}, 'managers')(cluster);
-  await runAdvice(await advice(), AWS_CLI.unprotectStack(group), type);
-  await runAdvice(await advice(), AWS_CLI.deleteStack(group), type);
+  const [arn = ''] = /arn:\S+/.exec(await advice()) ?? [];
+  await runAdvice(await advice(), AWS_CLI.unprotectStack(arn), type);
+  await runAdvice(await advice(), AWS_CLI.deleteStack(arn), type);
   expect(await advice()).toBe('');
 });
 

@@ -235,7 +235,7 @@ describe('a stack', () => {
     expect(describeFailed(failed, await blockingFailure(client, failed, signal))).toMatch(
       /^the stack is CREATE_FAILED: Signal \(/,
     );
-    await runAdvice(stackRemediation(failed.status, name), AWS_CLI.deleteStack(name), type);
+    await runAdvice(stackRemediation(failed), AWS_CLI.deleteStack(failed.id), type);
     expect(await settled()).toBeNull();
     expect((await make(1)).status).toBe('CREATE_COMPLETE');
   });
@@ -248,7 +248,7 @@ describe('a stack', () => {
     expect(describeFailed(failed, await blockingFailure(client, failed, signal))).toMatch(
       /^the stack is UPDATE_FAILED: Signal \(/,
     );
-    await runAdvice(stackRemediation(failed.status, name), AWS_CLI.rollBackStack(name), type);
+    await runAdvice(stackRemediation(failed), AWS_CLI.rollBackStack(name), type);
     const back = (await settled()) as DescribedStack;
     expect(back).toMatchObject({ status: 'UPDATE_ROLLBACK_COMPLETE', parameters: made.parameters });
     // What is tried again is known as what failed.
@@ -283,7 +283,7 @@ describe('a stack', () => {
     expect([failed.status, actionForStatus(failed.status)]).toEqual(['UPDATE_ROLLBACK_FAILED', 'person']);
     const failure = await blockingFailure(client, failed, signal);
     expect(describeFailed(failed, failure)).toMatch(/^the stack is UPDATE_ROLLBACK_FAILED: Table \(/);
-    const release = stackRemediation(failed.status, name, failure?.resource);
+    const release = stackRemediation(failed, failure?.resource);
     await runAdvice(release, AWS_CLI.continueRollback(name, 'Table'), type);
     const back = { status: 'UPDATE_ROLLBACK_COMPLETE', parameters: made.parameters };
     await vi.waitFor(async () => expect(await there()).toMatchObject(back), { timeout: 30_000 });
@@ -329,7 +329,7 @@ describe('a stack', () => {
     expect([failed.status, actionForStatus(failed.status)]).toEqual(['DELETE_FAILED', 'person']);
     expect((await lastFailure(client, failed.id, signal))?.cause).toContain('Vpc');
     const { stuck } = await viewDeletingStacks(client, [{ stack: failed, desired: null }], signal);
-    await runAdvice(stuck?.release ?? '', AWS_CLI.deleteStack(name, 'Vpc'), type);
+    await runAdvice(stuck?.release ?? '', AWS_CLI.deleteStack(failed.id, 'Vpc'), type);
     expect(await settled()).toBeNull();
     expect(await ec2({ Action: 'DeleteSubnet', SubnetId })).toContain('true');
   });

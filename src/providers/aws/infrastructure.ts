@@ -215,7 +215,7 @@ export function createAwsInfrastructure(options: AwsInfrastructureOptions): AwsI
       const shared = await callAws('the stacks', signal, () => {
         const { cluster, retriedAt } = ref;
         const options = { cluster, client: cloudformation, now: clock.now(), retriedAt, images, refusals };
-        if (!ref.isGoing) return viewStacks(plans, { ...options, balancer: balancerOf(ref, sweep)?.name }, signal);
+        if (!ref.isGoing) return viewStacks(plans, { ...options, balancer: balancerOf(ref, sweep) }, signal);
         const created = plans.flatMap(({ stack, desired }) => (stack ? [{ stack, desired }] : []));
         const inReview = stacksInReview(ref, sweep, owner).map((stack) => ({ stack, desired: null }));
         return viewDeletingStacks(cloudformation, [...created, ...inReview], signal);

@@ -65,6 +65,10 @@ const replacing = (LogicalResourceId: string, Replacement: string) => ({
   ResourceChange: { LogicalResourceId, ResourceType: 'AWS::EC2::VPC', Replacement },
 });
 
+const arnOf = (name: string) => `arn:aws:cloudformation:eu-west-3:123456789012:stack/${name}/1`;
+const adviceFor = (status: StackStatus, name: string) =>
+  describeSteps(stackRemediation({ status, name, id: arnOf(name) }));
+
 describe('a stack update that CloudFormation rejects', () => {
   const StatusReason = 'The following hook(s)/validation failed: [AWS::EarlyValidation::ResourceExistenceCheck]';
   const failed = { Status: 'FAILED', StatusReason, ChangeSetId: 'arn:1' };
@@ -224,16 +228,17 @@ describe('actionForStatus', () => {
       'CREATE_FAILED',
     ]);
     expect(actionForStatus('CREATE_FAILED', true)).toBe('person');
-    expect(describeSteps(stackRemediation('CREATE_FAILED', 'skep-one-Base'))).toContain(
-      'delete-stack --stack-name skep-one-Base',
+    expect(adviceFor('CREATE_FAILED', 'skep-one-Base')).toContain(
+      `delete-stack --stack-name ${arnOf('skep-one-Base')} --region eu-west-3`,
     );
   });
 
   it('has a remediation for each status that needs an operator, and leaves an unknown status to the operator', () => {
     for (const status of Object.values(StackStatus))
-      if (actionForStatus(status) === 'person')
-        expect(describeSteps(stackRemediation(status, 'skep-one-Base'))).toContain('skep-one-Base');
+      if (actionForStatus(status) === 'person') expect(adviceFor(status, 'skep-one-Base')).toContain('skep-one-Base');
     expect(actionForStatus('NEW_STATE' as StackStatus)).toBe('person');
-    expect(describeSteps(stackRemediation('DELETE_FAILED', 'skep-one-Pool-web'))).toContain('--force-delete');
+    expect(adviceFor('DELETE_FAILED', 'skep-one-Pool-web')).toContain(
+      '--force-delete --auto-scaling-group-name skep-one-Pool-web --region eu-west-3',
+    );
   });
 });

@@ -78,7 +78,7 @@ describe('a stack that failed to create', () => {
       differences: [`${POOL}: the stack could not be created (CREATE_FAILED)`],
       stuck: {
         why: `${POOL}: the stack is CREATE_FAILED: ${CAUSE}`,
-        release: expect.stringContaining(`delete-stack --stack-name ${POOL}`),
+        release: expect.stringContaining(`delete-stack --stack-name arn:${POOL}`),
       },
       growable: [],
     });

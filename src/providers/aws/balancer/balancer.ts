@@ -125,7 +125,7 @@ export function createBalancer({ owner, cloudformation, autoscaling, clock }: Ba
       const action = stack ? actionForStatus(stack.status) : 'make';
       if (awaitedStackOf(ref, sweep)) return ok(undefined);
       if (stack && action === 'person')
-        return refused(`the stack is ${stack.status}: ${describeSteps(stackRemediation(stack.status, name))}`);
+        return refused(`the stack is ${stack.status}: ${describeSteps(stackRemediation(stack))}`);
       const failed = stack ? await callAws(name, signal, () => failureOf(desired, stack, signal)) : ok(null);
       if (!failed.ok) return failed;
       if (failed.value) {
@@ -151,7 +151,8 @@ export function createBalancer({ owner, cloudformation, autoscaling, clock }: Ba
         if (!changed.ok) return changed;
         if (changed.value !== 'held') return ok(undefined);
       }
-      return refused(`this would change the load balancer's address. To allow it, run: ${AWS_CLI.deleteStack(name)}`);
+      const remedy = stack ? `. To allow it, run: ${AWS_CLI.deleteStack(stack.id)}` : '';
+      return refused(`this would change the load balancer's address${remedy}`);
     },
   };
 }

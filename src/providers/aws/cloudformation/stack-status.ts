@@ -68,11 +68,16 @@ export const describeWait = ({ name, status }: DescribedStack): string =>
 /** Whether creating the stack failed. Its resources are unused, so skep deletes them with the stack. */
 export const isCreateFailed = (status: StackStatus): boolean => STACK_ACTIONS[status] === 'recreate';
 
+export type NamedStack = Pick<DescribedStack, 'id' | 'name'>;
+
 /**
  * Returns the remediation for a stack that needs manual intervention.
  * @param resource logical ID of the blocking resource
  */
-export function stackRemediation(status: StackStatus, stack: string, resource?: string | null): readonly NextStep[] {
+export function stackRemediation(
+  { status, name: stack, id }: NamedStack & Pick<DescribedStack, 'status'>,
+  resource?: string | null,
+): readonly NextStep[] {
   switch (status) {
     case 'UPDATE_ROLLBACK_FAILED':
       return resource
@@ -85,11 +90,11 @@ export function stackRemediation(status: StackStatus, stack: string, resource?: 
       return [commandStep('', AWS_CLI.rollBackStack(stack))];
     case 'CREATE_FAILED':
       return [
-        commandStep('', AWS_CLI.deleteStack(stack), ', then skep recreates the stack'),
+        commandStep('', AWS_CLI.deleteStack(id), ', then skep recreates the stack'),
         { text: 'or set onStackFailure: Rollback' },
       ];
     case 'DELETE_FAILED':
-      return finishDeletion(stack);
+      return finishDeletion({ name: stack, id });
     default:
       return [{ text: `see the stack ${stack} in the CloudFormation console` }];
   }
@@ -99,9 +104,9 @@ export function stackRemediation(status: StackStatus, stack: string, resource?: 
  * The steps that finish a failed deletion. CloudFormation would time out on instances with scale-in protection.
  * @param users the stacks that use its resources, and must go first
  */
-export function finishDeletion(failed: string, users: readonly string[] = []): readonly NextStep[] {
-  const steps = [...users, failed].flatMap((stack) => {
-    const remove = AWS_CLI.deleteStack(stack);
+export function finishDeletion(failed: NamedStack, users: readonly NamedStack[] = []): readonly NextStep[] {
+  const steps = [...users, failed].flatMap(({ name: stack, id }) => {
+    const remove = AWS_CLI.deleteStack(id);
     if (stack.endsWith('-Balancer')) return [[remove, ", which changes the load balancer's address"]];
     if (!isPoolStack(stack))
       return [
@@ -109,8 +114,8 @@ export function finishDeletion(failed: string, users: readonly string[] = []): r
       ];
     const swarm = stack.endsWith('-Pool-managers') ? ", and with them the swarm's state" : '';
     return [
-      [AWS_CLI.deleteGroup(stack), `, which terminates its machines and deletes their local volumes${swarm}`],
-      [stack === failed ? remove : `${AWS_CLI.unprotectStack(stack)} && ${remove}`],
+      [AWS_CLI.deleteGroup(stack, id), `, which terminates its machines and deletes their local volumes${swarm}`],
+      [id === failed.id ? remove : `${AWS_CLI.unprotectStack(id)} && ${remove}`],
     ];
   });
   return steps.map(([command = '', effect], i) => losingData(commandStep(i === 0 ? '' : 'then ', command, effect)));

@@ -47,7 +47,7 @@ async function compareBalancer(
   const described = await describeElb(calls, 'LoadBalancers', { 'LoadBalancerArns.member.1': arn }, signal);
   const listeners = described && (await describeElb(calls, 'Listeners', { LoadBalancerArn: arn }, signal));
   const ports = await readPorts(arn, targetsIn(stack.outputs ?? {}), clients, signal);
-  const recreate = commandStep('to get a new load balancer, with another address: ', AWS_CLI.deleteStack(stack.name));
+  const recreate = commandStep('to get a new load balancer, with another address: ', AWS_CLI.deleteStack(stack.id));
   if (!described || !listeners) return [outageOf('it does not exist', ports, [recreate], true)];
   const resources = JSON.parse(desired?.template ?? '{}').Resources;
   const ofPorts = ports.flatMap((each) => {

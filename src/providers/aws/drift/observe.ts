@@ -68,7 +68,7 @@ const lostTagsOf = (stack: DescribedStack, tags: DescribedStack['tags']): Findin
 
 /** The operator's default region may be another one, which may have a cluster with the same name. */
 function inRegion(step: NextStep, region: string | undefined): NextStep {
-  if (!step.command || !region) return step;
+  if (!step.command || !region || step.command.endsWith(` --region ${region}`)) return step;
   const command = step.command.replace(/(?= && aws )|$/g, ` --region ${region}`);
   return { ...step, command, text: step.text.replace(step.command, () => command) };
 }

@@ -8,7 +8,7 @@ import { launchTemplateDifference } from '../autoscaling/restore.ts';
 import { changeName, type DesiredStack } from '../cloudformation/desired-stack.ts';
 import { blockingFailure, describeFailed, lastFailure, oldAccountRemediation } from '../cloudformation/failure.ts';
 import { retagCommand } from '../cloudformation/retag.ts';
-import { finishDeletion, stackRemediation } from '../cloudformation/stack-status.ts';
+import { finishDeletion, type NamedStack, stackRemediation } from '../cloudformation/stack-status.ts';
 import { isPoolStack } from '../names.ts';
 import { redactSecrets, redactStackMessage, secretsOf } from '../own-template/redact.ts';
 import type { PoolGroup } from './pool-groups.ts';
@@ -36,7 +36,7 @@ export interface ViewOptions {
   /** What each image reference currently resolves to. */
   readonly images: SharedInfrastructure['images'];
   /** The load balancer's stack, if it exists. */
-  readonly balancer?: string | undefined;
+  readonly balancer?: NamedStack | null;
   /** Keyed by change name. */
   readonly refusals: ReadonlyMap<string, Refusal>;
 }
@@ -92,14 +92,14 @@ async function failedStatusOf(
   const message = describeFailed(stack, failure);
   const redacted = redactStackMessage(message, desired, stack);
   const reason = redacted === message ? message : `the stack is ${stack.status}. ${redacted}`;
-  const users = plans.flatMap((other) => (other.stack && other !== plan ? other.name : [])).concat(balancer ?? []);
+  const users = plans.flatMap<NamedStack>((other) => (other !== plan && other.stack) || []).concat(balancer ?? []);
   if (stack.status !== 'DELETE_FAILED' || isPoolStack(name) || users.length === 0)
-    return blockerOf(plan, reason, ...stackRemediation(stack.status, name, failure?.resource));
+    return blockerOf(plan, reason, ...stackRemediation(stack, failure?.resource));
   return blockerOf(
     plan,
     reason,
     'back up your data, because this stack can only be deleted, and only once the stacks that use its network are gone',
-    ...finishDeletion(name, users),
+    ...finishDeletion(stack, users),
   );
 }
 
@@ -163,10 +163,10 @@ function missingBoundaryRemediation(cause: string, { parameters: { NodeBoundary:
 
 /** CloudFormation does not create a deleted resource again, and a listing is no grounds for skep to delete the stack. */
 function missingGroupOf(plan: CloudFormationPlan): Blocker | null {
-  const { name, desired, action, groups } = plan;
-  if (!isPoolStack(name) || !desired || action !== 'change' || groups.some(({ group }) => !group.isDeleting))
+  const { name, stack, desired, action, groups } = plan;
+  if (!isPoolStack(name) || !stack || !desired || action !== 'change' || groups.some(({ group }) => !group.isDeleting))
     return null;
-  const command = `${AWS_CLI.unprotectStack(name)} && ${AWS_CLI.deleteStack(name)}`;
+  const command = `${AWS_CLI.unprotectStack(stack.id)} && ${AWS_CLI.deleteStack(stack.id)}`;
   const [state, when] = groups.length > 0 ? ['is being deleted', 'once the group is gone, '] : ['does not exist', ''];
   const step = commandStep(`${when}delete the stack, and skep creates both again: `, command);
   return { ...blockerOf(plan, `its Auto Scaling group ${state}`, step), group: name };

@@ -63,8 +63,9 @@ export function poolsDeletionOf({ cluster }: ClusterRef, stacks: readonly Cluste
   if (stacks.every(({ stack }) => poolOf(cluster, stack.name) !== MANAGERS)) return null;
   const commands = stacks
     .filter(({ stack }) => isPoolStack(stack.name) && stack.status !== 'DELETE_IN_PROGRESS')
-    .map(({ stack: { name }, groups }) =>
-      [...groups.map(() => AWS_CLI.deleteGroup(name)), AWS_CLI.unprotectStack(name), AWS_CLI.deleteStack(name)].join(
+    // A group has only a name, so the command that fails in another account comes first.
+    .map(({ stack: { id, name }, groups }) =>
+      [AWS_CLI.unprotectStack(id), ...groups.map(() => AWS_CLI.deleteGroup(name, id)), AWS_CLI.deleteStack(id)].join(
         ' && ',
       ),
     );

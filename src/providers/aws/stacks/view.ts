@@ -99,15 +99,15 @@ export async function viewDeletingStacks(
     const failure = await lastFailure(client, id, signal);
     if (failure === null && status === 'DELETE_IN_PROGRESS') continue;
     const reason = `${name} could not be deleted: ${failure ? redactStackMessage(failure.cause, desired, stack) : 'CloudFormation gave no reason'}`;
-    return { ...view, stuck: { why: reason, ...clearedBy(...deletionRemediation(name, failure)) } };
+    return { ...view, stuck: { why: reason, ...clearedBy(...deletionRemediation(id, failure)) } };
   }
   return view;
 }
 
-function deletionRemediation(stack: string, failure: Failure | null): readonly Advice[] {
+function deletionRemediation(arn: string, failure: Failure | null): readonly Advice[] {
   const hint = 'fix the cause, and skep retries automatically';
   return [
     hint,
-    failure?.resource && commandStep('or retain that resource: ', AWS_CLI.deleteStack(stack, failure.resource)),
+    failure?.resource && commandStep('or retain that resource: ', AWS_CLI.deleteStack(arn, failure.resource)),
   ];
 }
