@@ -14,7 +14,7 @@ import type { NetworkView } from './network/watch.ts';
 import type { Prices } from './prices.ts';
 import type { Problem } from './problem.ts';
 import type { ClusterRecord } from './record.ts';
-import type { ComparisonGap, ResourceDrift } from './resource-drift.ts';
+import type { ComparisonGap, ResourceAddition, ResourceDrift } from './resource-drift.ts';
 import type { ObservedImages } from './shipped-images.ts';
 import type { HttpCheck } from './sites/http-check.ts';
 import type { RouteStatus } from './sites/route.ts';
@@ -164,6 +164,8 @@ export interface InfrastructureView {
   readonly poolsDeletion?: readonly NextStep[];
   /** Omitted if there is none. */
   readonly drift?: readonly ResourceDrift[];
+  /** Omitted if there are none. */
+  readonly additions?: readonly ResourceAddition[];
   /** The release of a controller on its own instance, which the nodes can use as their agent. */
   readonly controllerAgent?: AgentArchive;
   /** Omitted if every read succeeded. */

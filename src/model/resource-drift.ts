@@ -1,7 +1,7 @@
 import type { NextStep } from './diagnosis.ts';
 
 /** The problem reasons of drift that sends a notification. */
-export const DRIFT_ALERTS = ['OpenToWorld', 'NoHealthyTarget'] as const;
+export const DRIFT_ALERTS = ['OpenToWorld', 'NoHealthyTarget', 'RuleMissing'] as const;
 export type DriftAlert = (typeof DRIFT_ALERTS)[number];
 
 /** A change to a provider's resource that skep reports, and leaves to an operator. It blocks nothing. */
@@ -13,6 +13,11 @@ export interface ResourceDrift {
   readonly difference: string;
   readonly nextSteps: readonly NextStep[];
   readonly reason?: DriftAlert;
+}
+
+/** What an organization's policy may add beside skep's own resources. It is a notice, because no spec edit accepts it cheaply. */
+export interface ResourceAddition extends ResourceDrift {
+  readonly addition: { readonly kind: 'HookAdded' | 'SecurityGroupAdded'; readonly name: string };
 }
 
 /** Resources that skep could not read, and that may therefore differ from the spec. */

@@ -1,4 +1,5 @@
 import { describe, expect, it } from 'vitest';
+import { parse } from 'yaml';
 import { fail, ok } from '../../src/base/result.ts';
 import { proposeNewSwarm, proposeSurvivor } from '../../src/controller/plan/recovery/propose.ts';
 import { commandStep, losingData } from '../../src/model/diagnosis.ts';
@@ -53,6 +54,25 @@ const rule = (port: number): ResourceDrift => ({
   what: 'security group sg-1',
   difference: `it allows ${port}/tcp`,
   nextSteps: [commandStep('to remove it: ', 'revoke')],
+});
+
+it('added hooks and security groups leave a cluster Healthy, and each group notifies until it is muted as advised', async () => {
+  const { sim, extra, conditions, alerts } = await readyCluster();
+  const groups = ['sg-2', 'sg-2', 'sg-3'].map((name) => ({ kind: 'SecurityGroupAdded', name }) as const);
+  extra.view = {
+    additions: [...groups, { kind: 'HookAdded', name: 'audit' } as const].map((addition) => ({
+      ...rule(22),
+      addition,
+    })),
+  };
+  await sim.keep();
+  expect([conditions().Healthy, alerts().length]).toEqual(['True', 2]);
+  const notices = sim.status().status.notices?.filter(({ subject }) => subject?.kind === 'Resource');
+  expect(notices).toHaveLength(3);
+  const mute = [parse(/{.*}/.exec(notices?.[0]?.cure ?? '')?.[0] ?? '')];
+  sim.declare({ managers: 1, workers: { web: 1 }, spec: { alerts: { mute } } });
+  await sim.keep();
+  expect(alerts()).toEqual([expect.stringContaining('sg-3')]);
 });
 
 describe('reported drift', () => {

@@ -103,19 +103,25 @@ describe.each([
       const worker = cluster.worker();
       await change(cluster);
       if (response === 'held') await expect.poll(async () => (await cluster.observe()).shared.stuck).toBeDefined();
-      const { shared, ports, drift = [] } = await (response === 'corrected' ? cluster.observe() : cluster.reconcile());
+      const {
+        shared,
+        ports,
+        drift = [],
+        additions = [],
+      } = await (response === 'corrected' ? cluster.observe() : cluster.reconcile());
       const said = {
         corrected: `${shared.differences}${ports?.difference}`,
         held: shared.stuck?.why,
         reported: drift[0]?.difference,
+        noticed: additions[0]?.difference,
       };
       expect(said[response]).toMatch(says);
       expect(drift.map((entry) => entry.reason)).toEqual(response === 'reported' ? [reason] : []);
       if (response === 'reported') expect([shared.state, shared.stuck]).toEqual(['ready', undefined]);
       if (!isRemedied) return;
-      const command = (shared.stuck ?? drift[0])?.nextSteps?.find((step) => step.command)?.command;
+      const command = (shared.stuck ?? drift[0] ?? additions[0])?.nextSteps?.find((step) => step.command)?.command;
       // A reported command names the cluster's region.
-      const elsewhere = response === 'reported' ? OTHER_REGION : '';
+      const elsewhere = response === 'held' ? '' : OTHER_REGION;
       if (command) await type(elsewhere + command);
       await cluster.expectAsDeclared();
       if (response !== 'held') expect(cluster.worker()).toBe(worker);

@@ -16,3 +16,26 @@ export function comparisonNotices({ infrastructure, cluster }: Observed, desired
   const remedy = gaps.some(({ error }) => error === null) ? addPermissions : 'skep compares them as soon as it can';
   return [{ kind: 'NotCompared', what: `not compared: ${gaps.map(describeGap).join(', ')}`, ...remediedBy(remedy) }];
 }
+
+/** A policy adds the same group to every instance, so a notice names only the first few. */
+const MAX_LISTED = 3;
+
+/** One notice for each security group and lifecycle hook that was added outside skep, so that each can be muted. */
+export function additionNotices({ infrastructure }: Observed): readonly Notice[] {
+  const all = (infrastructure.ok && infrastructure.value.additions) || [];
+  const distinct = new Map(all.map((each) => [each.addition.name, each]));
+  return [...distinct.values()].map(({ addition: { kind, name }, difference }) => {
+    const affected = all.filter(({ addition }) => addition.name === name);
+    const listed = affected.slice(0, MAX_LISTED);
+    const others = affected.length > MAX_LISTED ? ' and others' : '';
+    return {
+      kind,
+      subject: { kind: 'Resource', name },
+      what: `${listed.map(({ what }) => what).join(', ')}${others}: ${difference}`,
+      ...remediedBy(
+        `to accept it, add {reason: ${kind}, subject: ${name}} to spec.alerts.mute, once every pipeline and clone has skep 0.12 or later`,
+        ...listed.flatMap(({ nextSteps }) => nextSteps),
+      ),
+    };
+  });
+}

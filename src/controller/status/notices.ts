@@ -19,7 +19,7 @@ import { raftOf } from '../../model/swarm/quorum.ts';
 import { diskRetentionReason, unusedDisks } from '../plan/drains/local-data.ts';
 import { apiLimitNotices } from './agent-notices.ts';
 import { balancerNotices } from './balancer-notices.ts';
-import { comparisonNotices } from './comparison-notices.ts';
+import { additionNotices, comparisonNotices } from './comparison-notices.ts';
 import { engineBugNotices, engineVersionNotices } from './engine-notices.ts';
 import { instanceNotices } from './instance-notices.ts';
 import { networkNotices } from './network-notices.ts';
@@ -59,6 +59,7 @@ export function noticesOf(observed: Observed, desired: Desired | null, record: C
     ...instanceNotices(observed, desired),
     ...balancerNotices(observed, desired),
     ...comparisonNotices(observed, desired),
+    ...additionNotices(observed),
     ...zoneNotices(observed, desired, record),
     ...closedPortNotices(observed, desired),
     ...dataNotices(observed, desired, record),

@@ -14,7 +14,9 @@ const muteSchema = z.strictObject({
     .min(1)
     .max(253)
     .optional()
-    .describe('The name of a service, stack or node, or the field of a SpecWarning; if omitted: every subject'),
+    .describe(
+      'The name of a service, stack, node or AWS resource, or the field of a SpecWarning; if omitted: every subject',
+    ),
 });
 
 export const alertsSchema = z.strictObject({

@@ -1,4 +1,4 @@
-export const SUBJECT_KINDS = ['Node', 'Stack', 'Service', 'Controller', 'Field', 'Site'] as const;
+export const SUBJECT_KINDS = ['Node', 'Stack', 'Service', 'Controller', 'Field', 'Site', 'Resource'] as const;
 
 /** What a problem is about. Each subject is notified separately. */
 export interface Subject {

@@ -32,7 +32,7 @@ function healthyStacks(): readonly (readonly [Pick<DesiredStack, 'name' | 'param
   return [
     [{ name: 'skep-account', parameters: { TableName: 'skep' }, tags: {} }, { StackRole: 'role' }],
     [base, BASE],
-    [balancer, { Address: 'lb.example', Targets80TCP: TARGETS, Follows80: '80/tcp' }],
+    [balancer, { Address: 'lb.example', Targets80TCP: TARGETS, Follows80: '80/tcp', ListenerRules: 'true' }],
     ...desiredPools(ref, BASE, options).map(
       (pool) => [pool, { LaunchTemplateVersion: '1', MachineHash: pool.parameters.MachineHash }] as const,
     ),

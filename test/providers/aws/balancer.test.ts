@@ -21,8 +21,8 @@ const listeners = ({ Resources }: Template) =>
 
 describe('the load balancer template', () => {
   it('is stable, so that upgrading skep changes no existing load balancer', () => {
-    const hashes = [made(['80/tcp', '53/udp']), made(['80/tcp'], { dns: null })].map((one) =>
-      sha256(JSON.stringify(one)),
+    const hashes = [aBalancer(['80/tcp', '53/udp'], {}, false), aBalancer(['80/tcp'], { dns: null }, false)].map(
+      (text) => sha256(text),
     );
     expect(hashes.map((hash) => hash.slice(0, 16))).toEqual(['89ed5da45533cf45', '3beb52232b7f1da3']);
   });
@@ -36,11 +36,31 @@ describe('the load balancer template', () => {
     ]);
   });
 
+  it("admits only its listeners' ports, unless that takes more rules than a security group may have", () => {
+    const rules = (ports: readonly string[], from: readonly string[]) =>
+      made(ports, { from }).Resources.Outside?.Properties.SecurityGroupIngress;
+    expect(rules(['53/tcp', '53/udp', `443/tcp@${ARN}`], ['0.0.0.0/0'])).toMatchObject([
+      { IpProtocol: 'tcp', FromPort: 53, ToPort: 53 },
+      { IpProtocol: 'udp', FromPort: 53, ToPort: 53 },
+      { IpProtocol: 'tcp', FromPort: 443, ToPort: 443 },
+    ]);
+    const ports = Array.from({ length: 31 }, (_, i) => `${8_000 + i}/tcp`);
+    const from = ['192.0.2.0/24', '198.51.100.0/24'];
+    expect(rules(ports.slice(1), from)).toHaveLength(60);
+    expect(rules(ports, from)).toMatchObject(Array(4).fill({ FromPort: 0, ToPort: 65_535 }));
+  });
+
   it('gives precedence to the ports in the spec', () => {
     const own = [{ port: 443, to: 8443, certificate: ARN, proxyProtocol: true }];
     const template = made(['443/tcp', '80/tcp'], { listeners: own });
     expect(listeners(template)).toEqual(['80 TCP → Targets80TCP', '443 TLS → Targets443TCPTo8443']);
-    expect(Object.keys(template.Outputs)).toEqual(['Address', 'Targets80TCP', 'Follows80', 'Targets443TCPTo8443']);
+    expect(Object.keys(template.Outputs)).toEqual([
+      'Address',
+      'ListenerRules',
+      'Targets80TCP',
+      'Follows80',
+      'Targets443TCPTo8443',
+    ]);
     expect(JSON.stringify(template.Resources.Targets443TCPTo8443)).toContain(
       '"proxy_protocol_v2.enabled","Value":"true"',
     );
@@ -72,8 +92,8 @@ describe('the load balancer template', () => {
     expect(Math.max(...names.map(({ length }) => length))).toBeLessThanOrEqual(32);
   });
 
-  it('fits into one request with 50 ports that each have a certificate', () => {
-    const ports = Array.from({ length: 50 }, (_, i) => `${20_000 + i}/tcp@${ARN}${'0'.repeat(32)}`);
+  it.each([40, 50])('fits into one request with %i ports that each have a certificate', (length) => {
+    const ports = Array.from({ length }, (_, i) => `${20_000 + i}/tcp@${ARN}${'0'.repeat(32)}`);
     // CloudFormation's quota for a template that is sent.
     expect(Buffer.byteLength(aBalancer(ports))).toBeLessThan(51_200);
   });

@@ -297,6 +297,26 @@ describe('a running cluster', () => {
     expect((await cluster.observe()).controllerAgent).toEqual({ source, sha256: 'ff' });
   });
 
+  it('keeps the port range of an older load balancer, and does not advise revoking a rule that replaces it', async () => {
+    await cluster.editTemplate('Balancer', '"ListenerRules":{"Value":"true"},', '');
+    cluster.state.ports = ['80/tcp'];
+    await cluster.expectAsDeclared();
+    await changeRule('Revoke', 'Balancer/Outside', 'tcp 0-65535 0.0.0.0/0')(cluster);
+    await changeRule('Authorize', 'Balancer/Outside', 'tcp 80 0.0.0.0/0')(cluster);
+    expect((await cluster.observe()).drift).toMatchObject([
+      { reason: 'RuleMissing', difference: expect.stringContaining('0-65535/tcp') },
+    ]);
+  });
+
+  it("keeps an added security group in the command that restores an instance's own", async () => {
+    const name = await cluster.id('Base', 'Managers');
+    await cluster.call('ec2', 'ModifyInstanceAttribute', { InstanceId: cluster.worker(), 'GroupId.1': name });
+    expect(await cluster.observe()).toMatchObject({
+      drift: [{ nextSteps: [{ command: expect.stringContaining(name) }] }],
+      additions: [{ addition: { kind: 'SecurityGroupAdded', name } }],
+    });
+  });
+
   it('does not blame an instance for a parameter that someone edited in its stack', async () => {
     // A real update would add a launch template version, and only an agent could then report the instance's hash.
     describeAs('Pool-web', ({ Parameters = [] }) => {

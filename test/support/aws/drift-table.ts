@@ -5,7 +5,7 @@ type Change = (cluster: DriftingCluster) => Promise<unknown>;
 type Fields = Readonly<Record<string, string>>;
 
 /** The change, skep's response, what skep says about it, and how it is notified besides a hold. */
-type Case = readonly [title: string, Change, 'corrected' | 'held' | 'reported', says: RegExp, DriftAlert?];
+type Case = readonly [title: string, Change, 'corrected' | 'held' | 'reported' | 'noticed', says: RegExp, DriftAlert?];
 
 /** @param text the protocol, the ports and the source, which may be a security group such as `Base/Nodes` */
 export const changeRule =
@@ -26,6 +26,7 @@ const revoked = (group: string, rule: string, says: RegExp): Case => [
   changeRule('Revoke', group, rule),
   'reported',
   says,
+  'RuleMissing',
 ];
 
 export const changeGroup =
@@ -123,7 +124,7 @@ export const DRIFT_TABLE: Readonly<Record<string, string | readonly Case[]>> = {
   'Base/GossipUdp': [revoked('Base/Nodes', 'udp 7946 Base/Nodes', /7946\/udp/)],
   'Base/Overlay': [revoked('Base/Nodes', 'udp 4789 Base/Nodes', /4789\/udp/)],
   'Base/Encrypted': [revoked('Base/Nodes', '50 - Base/Nodes', /protocol 50/)],
-  'Balancer/Outside': [revoked('Balancer/Outside', 'tcp 0-65535 0.0.0.0/0', /0-65535\/tcp from 0/)],
+  'Balancer/Outside': [revoked('Balancer/Outside', 'tcp 443 0.0.0.0/0', /443\/tcp from 0/)],
   'Balancer/FromBalancerTcp': [revoked('Base/Nodes', 'tcp 0-65535 Balancer/Outside', /0-65535\/tcp from sg-/)],
   'Balancer/FromBalancerUdp': [revoked('Base/Nodes', 'udp 0-65535 Balancer/Outside', /0-65535\/udp from sg-/)],
 
@@ -203,7 +204,7 @@ export const DRIFT_TABLE: Readonly<Record<string, string | readonly Case[]>> = {
     [
       'gets another hook',
       changeGroup('PutLifecycleHook', { ...HOOK, LifecycleHookName: 'mine' }),
-      'reported',
+      'noticed',
       /mine is not declared/,
     ],
     [
@@ -224,14 +225,26 @@ export const DRIFT_TABLE: Readonly<Record<string, string | readonly Case[]>> = {
       /protection is off for i-/,
     ],
     [
-      'has an instance in other security groups',
+      'has an instance that lacks a security group',
       async (c) =>
         c.call('ec2', 'ModifyInstanceAttribute', {
           InstanceId: c.worker(),
-          'GroupId.1': await c.id('Base', 'Managers'),
+          'GroupId.1': await c.id('Base', 'Nodes'),
         }),
       'reported',
       /its security groups are sg-/,
+    ],
+    [
+      'has an instance with a further security group',
+      async (c) =>
+        c.call('ec2', 'ModifyInstanceAttribute', {
+          InstanceId: c.worker(),
+          'GroupId.1': await c.id('Base', 'Nodes'),
+          'GroupId.2': await c.id('Base', 'Outside'),
+          'GroupId.3': await c.id('Base', 'Managers'),
+        }),
+      'noticed',
+      /the security group sg-\w+ is not declared/,
     ],
     [
       'has a resized instance',

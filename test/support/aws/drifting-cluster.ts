@@ -101,8 +101,8 @@ export function driftingCluster(aws: Aws, name: string) {
       state.ref = refWith(overrides);
     },
     async expectAsDeclared(): Promise<void> {
-      const { shared, drift, notCompared } = await reconcile();
-      expect({ state: shared.state, stuck: shared.stuck, drift, notCompared }).toEqual({ state: 'ready' });
+      const { shared, drift, additions, notCompared } = await reconcile();
+      expect({ state: shared.state, stuck: shared.stuck, drift, additions, notCompared }).toEqual({ state: 'ready' });
     },
     worker: (): string => state.views.at(-1)?.machines[0]?.id ?? '',
     async id(part: string, logicalId: string): Promise<string> {

@@ -56,6 +56,8 @@ export function launchTemplateDifference(
   if (launchTemplate !== name)
     return `${name}: the launch template is ${launchTemplate}, but its stack specifies ${name}`;
   const expected = expectedSettingsOf(stack, settings).launchTemplateVersion;
+  if (expected && !settings.launchTemplateVersion)
+    return `${name}: it names no launch template version, as with a mixed instances policy, but its stack specifies ${expected}`;
   return settings.launchTemplateVersion === expected
     ? null
     : `${name}: the launch template version is ${settings.launchTemplateVersion}, but its stack specifies ${expected}`;

@@ -58,6 +58,30 @@ export const FIRST_RECORD = 'Name';
 export const recordName = ({ name, zoneId }: NonNullable<Balancer['dns']>): string =>
   `${FIRST_RECORD}${sha256(`${zoneId} ${name}`).slice(0, 10)}`;
 
+/** The output that marks a load balancer whose security group has rules for each listener. Older ones admit all ports. */
+export const LISTENER_RULES = 'ListenerRules';
+/** AWS's default quota for the inbound rules of a security group. */
+const MAX_RULES = 60;
+/** With more listeners, their rules could make the template too large for one request. */
+const MAX_LISTENERS_WITH_RULES = 40;
+const IP_PROTOCOLS = { TCP: ['tcp'], TLS: ['tcp'], UDP: ['udp'], TCP_UDP: ['tcp', 'udp'] } as const;
+
+/** The inbound rules of the load balancer's security group. It accepts connections only on its listeners' ports in any case. */
+export function ingressRulesOf(
+  from: readonly string[],
+  listeners: readonly DeclaredListener[],
+  hasListenerRules: boolean,
+) {
+  const ofListeners = listeners.flatMap(({ port, protocol }) =>
+    IP_PROTOCOLS[protocol].map((IpProtocol) => ({ IpProtocol, FromPort: port, ToPort: port })),
+  );
+  const fits = ofListeners.length * from.length <= MAX_RULES && listeners.length <= MAX_LISTENERS_WITH_RULES;
+  const ports = hasListenerRules && fits ? ofListeners : IP_PROTOCOLS.TCP_UDP.map(allPorts);
+  return from.flatMap((CidrIp) => ports.map((each) => ({ ...each, CidrIp, Description: 'balancer.from' })));
+}
+
+const allPorts = (IpProtocol: 'tcp' | 'udp') => ({ IpProtocol, FromPort: 0, ToPort: 65_535 });
+
 export const TLS_POLICY = 'ELBSecurityPolicy-TLS13-1-2-2021-06';
 
 const ref = (name: string) => ({ Ref: name });
@@ -69,14 +93,14 @@ export function balancerTemplate(
   listeners: readonly DeclaredListener[],
   { subnets, nodes }: BaseStackOutputs,
   record: string,
-  hasRoutes = false,
+  { hasRoutes = false, hasListenerRules = false } = {},
 ): string {
-  const open = (IpProtocol: 'tcp' | 'udp', source: object) => ({ IpProtocol, FromPort: 0, ToPort: 65_535, ...source });
   const fromBalancer = (protocol: 'tcp' | 'udp') => ({
     Type: 'AWS::EC2::SecurityGroupIngress',
     Properties: {
       GroupId: nodes,
-      ...open(protocol, { SourceSecurityGroupId: get('Outside', 'GroupId') }),
+      ...allPorts(protocol),
+      SourceSecurityGroupId: get('Outside', 'GroupId'),
       Description: 'the balancer of published ports',
     },
   });
@@ -85,16 +109,12 @@ export function balancerTemplate(
     Description: `The load balancer of the cluster ${cluster} of skep.`,
     Parameters: { VpcId: { Type: 'String' } },
     Resources: {
-      // Only the load balancer uses this security group, and it accepts connections only on its listener ports.
       Outside: {
         Type: 'AWS::EC2::SecurityGroup',
         Properties: {
           VpcId: ref('VpcId'),
           GroupDescription: `What reaches the balancer of the cluster ${cluster} of skep`,
-          SecurityGroupIngress: from.flatMap((CidrIp) => [
-            { ...open('tcp', { CidrIp }), Description: 'balancer.from' },
-            { ...open('udp', { CidrIp }), Description: 'balancer.from' },
-          ]),
+          SecurityGroupIngress: ingressRulesOf(from, listeners, hasListenerRules),
         },
       },
       FromBalancerTcp: fromBalancer('tcp'),
@@ -129,6 +149,7 @@ export function balancerTemplate(
     },
     Outputs: {
       Address: { Value: dns?.name ?? get('Balancer', 'DNSName') },
+      ...(hasListenerRules && { [LISTENER_RULES]: { Value: 'true' } }),
       ...(dns && record !== FIRST_RECORD && { Record: { Value: record } }),
       ...Object.fromEntries(
         listeners.flatMap((config) => [

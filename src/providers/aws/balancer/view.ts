@@ -9,7 +9,15 @@ import { actionForStatus, currentOutputsOf, describeWait, isCreateFailed } from 
 import type { DescribedStack, Outputs } from '../cloudformation/stacks.ts';
 import { balancerStack, baseStack, poolOf, poolStack, TAG, tagsOf, targetsPrefix } from '../names.ts';
 import type { Sweep } from '../sweeps.ts';
-import { balancerTemplate, type DeclaredListener, FIRST_RECORD, listenersOf, recordName } from './template.ts';
+import {
+  balancerTemplate,
+  type DeclaredListener,
+  FIRST_RECORD,
+  ingressRulesOf,
+  LISTENER_RULES,
+  listenersOf,
+  recordName,
+} from './template.ts';
 
 /** Pure functions for the observed and desired state of a cluster's load balancer. */
 
@@ -74,6 +82,7 @@ export function awaitedStackOf(ref: ClusterRef, sweep: Sweep): DescribedStack | 
 
 export interface DesiredBalancer extends DesiredStack {
   readonly listeners: readonly DeclaredListener[];
+  readonly ingress: ReturnType<typeof ingressRulesOf>;
   /**
    * The same stack with a new logical ID for the DNS record, for use if the first record would be replaced. Null if
    * there is no such record.
@@ -99,8 +108,16 @@ export function desiredBalancer(
   const [nodes = ''] = WorkerSecurityGroups.split(',');
   const subnets = declared.subnetIds.length > 0 ? declared.subnetIds : Subnets.split(',');
   const hasRoutes = ref.spec.spec.stacks?.some(({ routes }) => routes?.length) ?? false;
+  const stack = balancerOf(ref, sweep);
+  // An existing load balancer keeps its rules, because a new one could collide with a rule that was added manually.
+  const isNew = !stack || /^(CREATE_(IN_PROGRESS|FAILED)|ROLLBACK_)/.test(stack.status);
+  const hasListenerRules = isNew || stack.outputs?.[LISTENER_RULES] !== undefined;
+  const ports = { listeners, ingress: ingressRulesOf(declared.from, listeners, hasListenerRules) };
   const withRecord = (record: string): DesiredStack => {
-    const template = balancerTemplate(ref.cluster, declared, listeners, { subnets, nodes }, record, hasRoutes);
+    const template = balancerTemplate(ref.cluster, declared, listeners, { subnets, nodes }, record, {
+      hasRoutes,
+      hasListenerRules,
+    });
     return {
       name: balancerStack(ref.cluster),
       template,
@@ -111,8 +128,8 @@ export function desiredBalancer(
     };
   };
   const moved = declared.dns && withRecord(recordName(declared.dns));
-  const isMoved = balancerOf(ref, sweep)?.outputs?.Record !== undefined;
-  return moved && isMoved ? { ...moved, listeners, moved: null } : { ...withRecord(FIRST_RECORD), listeners, moved };
+  const isMoved = stack?.outputs?.Record !== undefined;
+  return moved && isMoved ? { ...moved, ...ports, moved: null } : { ...withRecord(FIRST_RECORD), ...ports, moved };
 }
 
 /** The Auto Scaling groups of the cluster's pools, and whether the load balancer should forward to each. */

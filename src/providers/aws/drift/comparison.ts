@@ -1,7 +1,7 @@
 import type { AutoScalingClient } from '@aws-sdk/client-auto-scaling';
 import type { CloudFormationClient } from '@aws-sdk/client-cloudformation';
 import type { Machine, PortsView } from '../../../model/observed.ts';
-import type { ResourceDrift } from '../../../model/resource-drift.ts';
+import type { ResourceAddition, ResourceDrift } from '../../../model/resource-drift.ts';
 import type { ClusterRef } from '../../refs.ts';
 import type { DesiredBalancer } from '../balancer/view.ts';
 import { currentOutputsOf } from '../cloudformation/stack-status.ts';
@@ -29,7 +29,7 @@ export interface DriftClients {
   physicalId(stack: DescribedStack, logicalId: string, signal: AbortSignal): Promise<string>;
 }
 
-export interface Finding extends ResourceDrift {
+export interface Finding extends ResourceDrift, Partial<Pick<ResourceAddition, 'addition'>> {
   /** For a load balancer: the ports that cannot work, the ARNs of deleted target groups, and whether it is gone itself. */
   readonly outage?: {
     readonly ports: readonly number[];

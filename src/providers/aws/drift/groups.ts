@@ -73,9 +73,13 @@ function compareHooks(group: string, hooks: readonly LifecycleHook[]): readonly 
   const own = hooks.find(({ LifecycleHookName }) => LifecycleHookName === TERMINATION_HOOK);
   const added = hooks
     .filter((hook) => hook !== own)
-    .map(({ LifecycleHookName: name = '' }) => {
+    .map(({ LifecycleHookName: name = '' }): Finding => {
       const command = changeGroup('delete-lifecycle-hook', group, { 'lifecycle-hook-name': name });
-      return findingOf(group, `the lifecycle hook ${name} is not declared`, 'to delete it', command);
+      const difference = `the lifecycle hook ${name} is not declared, and can delay launches or terminations`;
+      return {
+        ...findingOf(group, difference, `or delete it from ${group}`, command),
+        addition: { kind: 'HookAdded', name },
+      };
     });
   const changed = (Object.keys(HOOK) as (keyof typeof HOOK)[]).filter((key) => own?.[key] !== HOOK[key]);
   if (changed.length === 0) return added;

@@ -58,13 +58,23 @@ function compareInstance(
     });
   }
   // A terminated instance has no security group.
-  const groups = sortedList(elementsAt(item, 'groupSet', 'item', 'groupId').map(({ text }) => text));
+  const groups = elementsAt(item, 'groupSet', 'item', 'groupId').map(({ text }) => text);
   const declaredGroups = parameters.SecurityGroups?.split(',');
-  if (groups && declaredGroups && groups !== sortedList(declaredGroups))
+  if (groups.length === 0 || !declaredGroups) return findings;
+  const added = groups.filter((group) => !declaredGroups.includes(group)).sort();
+  const all = [...declaredGroups, ...added];
+  if (declaredGroups.some((group) => !groups.includes(group)))
     findings.push({
       ...subject,
-      difference: `its security groups are ${groups}, declared ${sortedList(declaredGroups)}`,
-      nextSteps: [commandStep('to restore them: ', modify({ groups: declaredGroups }))],
+      difference: `its security groups are ${sortedList(groups)}, declared ${sortedList(declaredGroups)}`,
+      nextSteps: [commandStep('to restore the missing ones: ', modify({ groups: all }))],
+    });
+  for (const group of added)
+    findings.push({
+      ...subject,
+      difference: `the security group ${group} is not declared, and skep does not check which ports it opens`,
+      nextSteps: [commandStep(`or detach it from ${id}: `, modify({ groups: all.filter((each) => each !== group) }))],
+      addition: { kind: 'SecurityGroupAdded', name: group },
     });
   return findings;
 }

@@ -22,7 +22,7 @@ export async function observeResources(
   cluster: Omit<ComparedCluster, 'balancer' | 'withoutTarget'>,
   { owner, portsWithoutTarget, drift }: ResourceOptions,
   signal: AbortSignal,
-): Promise<Pick<InfrastructureView, 'ports' | 'drift' | 'notCompared'>> {
+): Promise<Pick<InfrastructureView, 'ports' | 'drift' | 'additions' | 'notCompared'>> {
   const { ref, sweep, machines } = cluster;
   const ports = viewPorts(ref, sweep, owner, hasTargetNode(ref, sweep, machines));
   // New target groups have no targets until skep has attached the pools.
@@ -39,16 +39,18 @@ export async function observeResources(
   // The advice for a port without a target blames its service.
   const withoutTarget = unhealthy.filter((port) => !findings.some(({ outage }) => outage?.ports.includes(port)));
   const isDeleted = findings.some(({ outage }) => outage?.isDeleted);
+  const reported = findings.map(({ outage: _, ...finding }) => ({
+    ...finding,
+    nextSteps: finding.nextSteps.map((step) => inRegion(step, ref.spec.spec.aws?.region)),
+  }));
+  const drifted = reported.filter(({ addition }) => !addition);
+  const additions = reported.flatMap(({ addition, ...finding }) => (addition ? { ...finding, addition } : []));
   return {
     ...(ports && {
       ports: { ...ports, ...(withoutTarget.length > 0 && { withoutTarget }), ...(isDeleted && { isDeleted }) },
     }),
-    ...(findings.length > 0 && {
-      drift: findings.map(({ outage: _, ...finding }) => ({
-        ...finding,
-        nextSteps: finding.nextSteps.map((step) => inRegion(step, ref.spec.spec.aws?.region)),
-      })),
-    }),
+    ...(drifted.length > 0 && { drift: drifted }),
+    ...(additions.length > 0 && { additions }),
     ...(gaps.length > 0 && { notCompared: gaps }),
   };
 }

@@ -81,7 +81,8 @@ export function createDriftReader(sdk: Omit<DriftClients, 'physicalId'>, clock: 
       const gap = { what, error: result.ok ? null : describeProblem(result.problem) };
       return { version, expiresAt: clock.monotonic() + MAX_AGE_MS.routine, findings: previous, gap };
     }
-    const maxAgeMs = findings.length > 0 ? MAX_AGE_MS.drifted : isFixed ? Number.POSITIVE_INFINITY : MAX_AGE_MS.routine;
+    const hasDrift = findings.some(({ addition }) => !addition);
+    const maxAgeMs = hasDrift ? MAX_AGE_MS.drifted : isFixed ? Number.POSITIVE_INFINITY : MAX_AGE_MS.routine;
     return { version, expiresAt: clock.monotonic() + maxAgeMs, findings };
   }
 

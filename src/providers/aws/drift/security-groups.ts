@@ -61,10 +61,15 @@ export function ruleComparisons({ ref, sweep, plans, balancer }: ComparedCluster
     isStable: isStable(stack) && desired !== null,
     async compare(clients, signal) {
       const id = await clients.physicalId(stack, 'Outside', signal);
-      const rules = ref.spec.spec.aws?.balancer?.from.flatMap(onAllPorts) ?? [];
+      const rules = (desired?.ingress ?? []).map(
+        (rule): Rule => ({ protocol: rule.IpProtocol, ports: [rule.FromPort, rule.ToPort], source: rule.CidrIp }),
+      );
       return compareGroups(
         [{ stack: stack.name, logicalId: 'Outside', id, rules }],
-        ({ source }) => `${source} to spec.aws.balancer.from, which admits it to every port of the load balancer`,
+        ({ source }) =>
+          rules.some((rule) => rule.source === source)
+            ? null
+            : `${source} to spec.aws.balancer.from, which admits it to every port of the load balancer`,
         clients,
         signal,
       );
@@ -137,28 +142,40 @@ async function compareGroups(
   return groups.flatMap(({ stack, logicalId, id, rules, ignores, effect }) => {
     const subject = { stack, what: `security group ${id} (${logicalId})` };
     const actual = (observed.get(id) ?? []).filter((rule) => !ignores?.(rule));
-    const added = without(actual, rules).map((rule): Finding => {
+    const absent = without(rules, actual);
+    // Someone has narrowed a declared rule. Until that is restored, removing the narrower one would close its port.
+    const undeclared = without(actual, rules).filter((rule) => !absent.some((declared) => covers(declared, rule)));
+    const added = undeclared.map((rule): Finding => {
       const addition = isDeclarable(rule) && additionFor(rule);
       return {
         ...subject,
         difference: `it allows ${describeRule(rule)}, which is not declared`,
         nextSteps: [
-          commandStep('to remove the rule: ', ruleCommand('revoke', id, rule)),
+          commandStep(
+            absent.length > 0 ? 'restore the missing rules first, and then remove this one: ' : 'to remove the rule: ',
+            ruleCommand('revoke', id, rule),
+          ),
           // CloudFormation fails to add a rule that exists.
           ...(addition ? [{ text: `to keep that access, remove the rule first, and then add ${addition}` }] : []),
         ],
         ...(rule.source.endsWith('/0') && { reason: 'OpenToWorld' }),
       };
     });
-    const missing = without(rules, actual).map(
+    const missing = absent.map(
       (rule): Finding => ({
         ...subject,
         difference: `the rule for ${describeRule(rule)} is missing${effect ? `, so ${effect}` : ''}`,
         nextSteps: [commandStep('to restore it: ', ruleCommand('authorize', id, rule))],
+        reason: 'RuleMissing',
       }),
     );
-    return [...added, ...missing];
+    return [...missing, ...added];
   });
+}
+
+function covers(wide: Rule, { protocol, ports, source }: Rule): boolean {
+  if (wide.protocol !== protocol || wide.source !== source || !wide.ports || !ports) return false;
+  return wide.ports[0] <= ports[0] && ports[1] <= wide.ports[1];
 }
 
 const isDeclarable = ({ protocol, source }: Rule): boolean => /^(tcp|udp)$/.test(protocol) && source.includes('.');
