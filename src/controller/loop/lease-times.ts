@@ -11,7 +11,7 @@ export interface LeaseTimes {
    * finish.
    */
   readonly renewDeadlineMs: number;
-  /** A standby's poll interval. Each wait is extended by a random fraction of up to `lookJitter`. */
+  /** A standby's poll interval. Each wait is extended by a random fraction of up to `pollJitter`. */
   readonly pollMs: number;
   readonly pollJitter: number;
   /** Timeout for one call to the store. */

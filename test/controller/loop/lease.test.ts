@@ -90,6 +90,24 @@ describe('runLeader', () => {
     expect(store.stored).toMatchObject({ released: true });
   });
 
+  it('counts a slow renewal from its request, because a standby may have seen it then', async () => {
+    const clock = createFakeClock();
+    const store = createMemoryLease();
+    const { renewMs, renewDeadlineMs } = LEASE_TIMES;
+    const swap: LeaseStore['swap'] = async (...args) => {
+      if (clock.monotonic() > renewMs) throw new Error('unreachable');
+      const isSwapped = await store.swap(...args);
+      if (clock.monotonic() === renewMs) await clock.sleep(1_000);
+      return isSwapped;
+    };
+    const me = candidate(clock, { ...store, swap });
+    await clock.step(renewMs + renewDeadlineMs - 1);
+    expect(me.mayStart()).toBe(true);
+    await clock.step(1);
+    expect(me.mayStart()).toBe(false);
+    await me.finish();
+  });
+
   it('takes over 12 to 17 s after a crash, at any point in the renewal period', async () => {
     await fc.assert(
       fc.asyncProperty(fc.integer(), fc.integer({ min: 0, max: 9_000 }), async (seed, livesForMs) => {

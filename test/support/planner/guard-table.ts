@@ -1,5 +1,5 @@
 /**
- * Safety rule → guard → the test that fails without the guard. Each guard was taken out once to see that. When a rule has many guards,
+ * Safety rule → guard → the test that fails without the guard. Every rule needs a row whose file `npm test` runs. When a rule has many guards,
  * the tables in test/controller/plan/guards have all of them; this table has the most important ones.
  * Holds have a table of their own, complete over their reasons: test/controller/holds.test.ts.
  */
@@ -154,6 +154,7 @@ export const GUARDS: readonly Guard[] = [
     `${PLAN}guards/guards.test.ts`,
     'S13: a node with local data is held',
   ),
+  guard('S16', "a node's engine reports its volumes", 'safety/nodes.test.ts', 'is retained after its task has moved'),
   guard(
     'S16',
     "a node's own engine is asked what lies there",
@@ -216,11 +217,18 @@ export const GUARDS: readonly Guard[] = [
     'controller/gather-inputs.test.ts',
     'an observation does not treat a deployment as done if it finished after the services were listed',
   ),
+  guard('S35', 'a wave waits for its jobs', 'safety/releases.test.ts', 'that fails blocks its dependents'),
   guard(
     'S35',
     'a failed job blocks its dependents',
     `${PLAN}stacks/deployment/order.test.ts`,
     'leaves the application on its old version after a failed migration, which only a retry runs again',
+  ),
+  guard(
+    'S36',
+    'a submitted job is not submitted again',
+    'safety/releases.test.ts',
+    'is not submitted again by a new controller',
   ),
   guard(
     'S36',
@@ -318,6 +326,7 @@ export const GUARDS: readonly Guard[] = [
     `${PLAN}guards/guards-rollout.test.ts`,
     'a rollout is recorded before any of its steps run',
   ),
+  guard('L5', 'a test runs each suggested command', 'model/typed-commands.test.ts', '$command is run by $files'),
   guard(
     'L5',
     'what skep prints is a command that it has',
@@ -336,12 +345,14 @@ export const GUARDS: readonly Guard[] = [
     `${PLAN}stacks/checks/data-left.test.ts`,
     'stays pinned while its node is down',
   ),
+  guard('S28', 'only a good backup expires others', 'safety/backups.test.ts', 'replaces and expires no good one'),
   guard(
     'S28',
     'the last good backup stays',
     `${PLAN}backups/retention.test.ts`,
     'removes nothing while backups are much smaller, until an operator accepts the size',
   ),
+  guard('S33', 'recent and foreign snapshots stay', 'safety/backups.test.ts', 'retains snapshots of the last 48 hours'),
   guard('S33', 'snapshots of other swarms stay', `${PLAN}backups/retention.test.ts`, 'never removes a snapshot %s'),
   guard(
     'S33',
@@ -361,6 +372,7 @@ export const GUARDS: readonly Guard[] = [
     `${PLAN}backups/missing-data.test.ts`,
     'joins at once, and is admitted only once the service is held',
   ),
+  guard('S29', 'the last copy follows the last write', 'safety/nodes.test.ts', 'hands over every write'),
   guard(
     'S29',
     'a service starts on its new node with the last copy',
@@ -387,6 +399,12 @@ export const GUARDS: readonly Guard[] = [
   ),
   guard(
     'S31',
+    'a network fault does not make a node unhealthy',
+    'safety/nodes.test.ts',
+    'is neither drained nor removed',
+  ),
+  guard(
+    'S31',
     'a server whose network is closed keeps its node',
     'simulation/networks.test.ts',
     'accepts no tasks until the port is open, and is reported after a minute',
@@ -403,6 +421,7 @@ export const GUARDS: readonly Guard[] = [
     'providers/aws/group-launches.test.ts',
     'without the one in Standby and within the limit',
   ),
+  guard('S38', 'an update is no problem', 'safety/nodes.test.ts', 'starts no alert'),
   guard('S38', 'a healthy rollout is no problem', 'notify/quiet.test.ts', 'for a successful rollout'),
   guard(
     'L7',
@@ -410,24 +429,40 @@ export const GUARDS: readonly Guard[] = [
     'notify/outages.test.ts',
     'is notified and resolved while another stack stays broken',
   ),
+  guard('L6', 'a network fault is in the status', 'safety/nodes.test.ts', 'overlay port is closed is reported'),
   guard(
     'L6',
     'a service that is not reached is in the status',
     'simulation/networks.test.ts',
     'is Degraded within 90 seconds, with a message that names the service, node and time',
   ),
+  guard('D3', 'a released volume stays in the record', 'safety/data-gate.test.ts', 'holds a new service days after'),
   guard(
     'D3',
     'a released volume is asked about after days',
     `${PLAN}data/edits.test.ts`,
     'is asked about once, also days after',
   ),
+  guard('D1', 'a second writer is held', 'safety/data-gate.test.ts', 'offers no confirmation for %s'),
+  guard('D4', 'another format is held', 'safety/data-gate.test.ts', 'holds an edit that %s'),
   guard('D5', 'a path that is backed up is no scratch', 'model/mount-kinds.test.ts', 'is %s for %s at %s'),
+  guard(
+    'I2',
+    'a restart needs the absence of every risk',
+    'safety/releases.test.ts',
+    'is withdrawn only if the older one has no risk',
+  ),
   guard(
     'I2',
     'missing replicas make a withdrawal a restart',
     `${PLAN}stacks/rollback/safe-releases.test.ts`,
     'is not withdrawn if that would start',
+  ),
+  guard(
+    'R6',
+    'the image gate, and the images of older releases',
+    'safety/releases.test.ts',
+    'is deployed only once its node has it',
   ),
   guard(
     'R6',

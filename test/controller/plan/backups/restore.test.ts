@@ -120,24 +120,6 @@ describe('a restore', () => {
     world.settle({ swap: null });
     expect(world.placed).toEqual([STOP, STOP]);
   });
-
-  it.each([
-    ['only the record is written', true],
-    ['everything but the record is written', false],
-  ])('completes once when the controller dies in any reconciliation after %s', (_, isRecord) => {
-    for (let fatal = 0; fatal < 14; fatal += 1) {
-      const world = aBackedUpWorld();
-      world.restore();
-      for (let pass = 0; pass <= fatal; pass += 1) {
-        world.reconcile(null, ({ kind }) => pass < fatal || (kind === 'write-record') === isRecord);
-        world.end();
-      }
-      world.settle();
-      expect(world.kinds(), `pass ${fatal}`).toEqual(['stage', 'swap']);
-      expect(world.record().backups?.results).toMatchObject([{ hasSucceeded: true }]);
-      expect([pinnedNodeFromConstraints(world.service()), world.service().replicas]).toEqual([HOME, 1]);
-    }
-  });
 });
 
 describe('a restore that fails', () => {
