@@ -25,12 +25,23 @@ export interface Registration {
   /** For a command that runs another program: how many arguments precede that program's, including the cluster. */
   readonly ownArguments?: number;
   /**
-   * Lets the user omit the only cluster before other arguments. Returns false for arguments that can only be the long
-   * form, so that a mistyped cluster is reported as a cluster.
+   * Lets the user omit the only cluster. Returns false for arguments that can only be the long form, so that a mistyped
+   * cluster is reported as a cluster, and for a command line that deletes or replaces data or machines.
    * @param dashesAt how many of the arguments precede `--`
+   * @param options the names of the long options, without their dashes
    */
-  readonly mayOmitCluster?: (args: readonly string[], dashesAt: number | null) => boolean;
+  readonly mayOmitCluster?: (args: readonly string[], dashesAt: number | null, options: readonly string[]) => boolean;
+  /** The command accepts a service's Compose name, and its action gets the swarm's name. */
+  readonly service?: {
+    /** The long option that names the service, without its dashes. By default, the argument after the cluster does. */
+    readonly option?: string;
+    /** What happens if several stacks of the project have the service. Only a command that changes nothing may choose. */
+    readonly ifAmbiguous: 'refuse' | 'useProjectName';
+  };
 }
+
+/** The description of the argument `[name]` of a command with `mayOmitCluster`. */
+export const OPTIONAL_CLUSTER = 'the cluster (default: the only one that the specs declare)';
 
 /** A function if an option changes where the command runs. */
 type Declared = Registration | ((flags: OptionValues) => Registration);

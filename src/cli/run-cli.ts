@@ -54,9 +54,9 @@ import { addVolumes } from './commands/volumes.ts';
 import { addWait } from './commands/wait.ts';
 import { addWeb } from './commands/web.ts';
 import type { CliContext } from './context.ts';
-import { withDefaultCluster } from './default-cluster.ts';
 import { withFirstStep } from './first-step.ts';
 import { allCommandsHelp, commonHelp } from './help.ts';
+import { withDefaultCluster } from './names/default-cluster.ts';
 import { createProgram, exitCodeHelp, exitCodeOf } from './program.ts';
 import { registerIn } from './registration.ts';
 import { guardAccount } from './remote/account-guard.ts';
@@ -126,11 +126,12 @@ const COMMANDS: readonly AddCommand[] = [
 export async function runCli(argv: readonly string[], unguarded: CliContext): Promise<number> {
   const { context, select } = guardAccount(unguarded);
   let exitCode: number = EXIT.success;
+  let fullArgv = argv;
   const program = buildProgram(context, (run) => async (...args) => {
     // Commander passes the command itself after its arguments and options.
     const command = args.at(-1) as Command;
     select(command);
-    exitCode = await routeCommand(command, argv, context, () => run(...args)).catch(async (error: unknown) => {
+    exitCode = await routeCommand(command, fullArgv, context, run).catch(async (error: unknown) => {
       throw await withFirstStep(error, command, context);
     });
   });
@@ -155,9 +156,8 @@ export async function runCli(argv: readonly string[], unguarded: CliContext): Pr
       print(context, await complete(argv.slice(1), program, context));
       return EXIT.success;
     }
-    await program.parseAsync(separateCommand(await withDefaultCluster(argv, program, context), program), {
-      from: 'user',
-    });
+    fullArgv = await withDefaultCluster(argv, program, context);
+    await program.parseAsync(separateCommand(fullArgv, program), { from: 'user' });
     return exitCode;
   } catch (error) {
     return exitCodeOf(error, context);

@@ -8,6 +8,8 @@ export interface ScannedArguments {
   readonly dashesAt: number | null;
   /** The values of long options, by name without the dashes. */
   readonly values: Readonly<Record<string, string>>;
+  /** The index of the word that ends each long option, which is its value if it has one. */
+  readonly optionEnds: Readonly<Record<string, number>>;
 }
 
 /**
@@ -19,6 +21,7 @@ export function scanArguments(argv: readonly string[], command: Command): Scanne
   const { ownArguments = Number.POSITIVE_INFINITY } = registrationOf(command);
   const positions: number[] = [];
   const values: Record<string, string> = {};
+  const optionEnds: Record<string, number> = {};
   let dashesAt: number | null = null;
   for (let index = 1; index < argv.length && positions.length <= ownArguments; index++) {
     const arg = argv[index] ?? '';
@@ -28,9 +31,10 @@ export function scanArguments(argv: readonly string[], command: Command): Scanne
       const [, name, attached] = /^--([^=]+)(?:=(.*))?$/s.exec(arg) ?? [];
       const value = isFollowedByValue(arg, command) ? argv[++index] : attached;
       if (name !== undefined && value !== undefined) values[name] = value;
+      if (name !== undefined) optionEnds[name] = index;
     }
   }
-  return { positions, dashesAt, values };
+  return { positions, dashesAt, values, optionEnds };
 }
 
 /** True for `--user` and `-itu`, false for `--user=root` and `-uroot`. */

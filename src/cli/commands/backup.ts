@@ -6,6 +6,7 @@ import { type WaitFlags, withWaitOptions } from '../backup/wait-flags.ts';
 import { type AddCommand, print } from '../command.ts';
 import { confirmSteps } from '../confirm-steps.ts';
 import { type PathFlags, pathsOf, withPaths } from '../files/paths.ts';
+import { OPTIONAL_CLUSTER } from '../registration.ts';
 
 interface Flags extends PathFlags, WaitFlags {
   readonly keyFile?: string;
@@ -19,14 +20,14 @@ export const addBackup: AddCommand = ({ register, context, action }) => {
   const command = register('backup', (flags) =>
     // The first backup adds its repository to the spec.
     flags.to === undefined
-      ? { runs: 'onLeader' }
+      ? { runs: 'onLeader', mayOmitCluster: (args) => args.length <= 1, service: { ifAmbiguous: 'refuse' } }
       : { runs: 'onStatusCopy', editsFiles: true, needsCurrentStatus: 'toWait' },
   )
     .description(
       "Write an encrypted backup of a swarm. skep stops the engine of a manager that is not the leader, reads its swarm state and restarts it. The backup contains the swarm's keys and secrets. With a service: back up the service's data to the repository now, and wait for the result. With --to: set up the repository, and back up every service.",
     )
-    .argument('<name>', 'the cluster')
-    .argument('[service]', 'a service whose data is backed up, such as shop_db')
+    .argument('[name]', OPTIONAL_CLUSTER)
+    .argument('[service]', 'a service whose data is backed up, such as db or shop_db')
     .option(
       '--to <repository>',
       "add this restic repository to the spec, generate its password, and take the first backup. Reads the repository's credentials from the environment",

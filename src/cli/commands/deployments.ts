@@ -1,11 +1,12 @@
 import type { AddCommand } from '../command.ts';
 import { type PathFlags, pathsOf, withPaths } from '../files/paths.ts';
 import { outputOption } from '../flags.ts';
+import { OPTIONAL_CLUSTER } from '../registration.ts';
 
 export const addDeployments: AddCommand = ({ register, context, action }) => {
-  const command = register('deployments', { runs: 'onLeader' })
+  const command = register('deployments', { runs: 'onLeader', mayOmitCluster: (args) => args.length <= 1 })
     .description("List a cluster's recent deployments with their commits and results, latest first.")
-    .argument('<name>', 'the cluster')
+    .argument('[name]', OPTIONAL_CLUSTER)
     .argument('[stack]', 'only this stack')
     .addOption(outputOption('table', 'json'));
   withPaths(command, 'specs', 'status', 'state').action(

@@ -2,6 +2,7 @@ import { badInput } from '../../base/exit.ts';
 import { SKEP } from '../../model/commands.ts';
 import { type AddCommand, printStderr } from '../command.ts';
 import { type PathFlags, pathsOf, withPaths } from '../files/paths.ts';
+import { OPTIONAL_CLUSTER } from '../registration.ts';
 import { collectRepeated, dockerFlags } from '../tasks/docker-flags.ts';
 
 interface Flags extends PathFlags {
@@ -16,12 +17,13 @@ export const addExec: AddCommand = ({ register, context, action }) => {
     runs: 'onStatusCopy',
     ownArguments: 2,
     mayOmitCluster: (_, dashesAt) => dashesAt !== 2,
+    service: { ifAmbiguous: 'refuse' },
   })
     .description(
       "Run a command in a task on any node, like docker exec, e.g. skep exec db -- psql. Exits with the command's exit code, or non-zero if the connection is lost.",
     )
-    .argument('[name]', 'the cluster (default: the only one that the specs declare)')
-    .argument('<task>', 'a service, or one of its tasks: shop_web.2, or web.2 if only one stack has it')
+    .argument('[name]', OPTIONAL_CLUSTER)
+    .argument('<task>', 'a service, or one of its tasks: web.2 or shop_web.2')
     .argument('[command...]', "the command and its arguments; skep's own options go before it")
     .option('--node <name>', 'only a task on this node')
     .option('-i, --interactive', 'attach stdin; the default without -t and -d')
@@ -34,12 +36,11 @@ export const addExec: AddCommand = ({ register, context, action }) => {
     .option('-u, --user <name>', 'user, as name|uid[:group|gid]')
     .option('-w, --workdir <dir>', 'working directory in the container');
   withPaths(command, 'specs', 'status', 'state').action(
-    action(async (name: string, given: string, args: readonly string[], flags: Flags) => {
-      if (args.length === 0) throw badInput(`No command was given. To open a shell: ${SKEP.exec(name, given, 'sh')}`);
-      const [{ openNodes }, { logInEarly }, { fullTaskName }] = await Promise.all([
+    action(async (name: string, task: string, args: readonly string[], flags: Flags) => {
+      if (args.length === 0) throw badInput(`No command was given. To open a shell: ${SKEP.exec(name, task, 'sh')}`);
+      const [{ openNodes }, { logInEarly }] = await Promise.all([
         import('../swarm/open-cluster.ts'),
         import('../../operations/containers/log-in-early.ts'),
-        import('../../operations/services/task-name.ts'),
       ]);
       const { isStdinTTY, stdout } = context;
       const hasNoModeFlags = !flags.interactive && !flags.tty && !flags.detach;
@@ -48,7 +49,6 @@ export const addExec: AddCommand = ({ register, context, action }) => {
       const execFlags = [...defaultFlags, ...dockerFlags(command, skepFlags)];
       const connection = await openNodes(name, pathsOf(flags, context), context);
       try {
-        const task = fullTaskName(given, connection.file);
         const selector = { task, node: flags.node };
         await logInEarly(selector, connection, context.signal);
         const [{ findTask }, { runDockerOnNode }] = await Promise.all([

@@ -7,15 +7,20 @@ import { readSpecDirectory, specsNamed } from '../../spec-files/spec-files.ts';
 import { type AddCommand, print } from '../command.ts';
 import type { CliContext } from '../context.ts';
 import { type PathFlags, pathsOf, withPaths } from '../files/paths.ts';
+import { OPTIONAL_CLUSTER } from '../registration.ts';
 import { explainText } from '../render/explain.ts';
 
 export const addExplain: AddCommand = ({ register, context, action }) => {
-  const command = register('explain', { runs: 'onLeader' })
+  const command = register('explain', {
+    runs: 'onLeader',
+    mayOmitCluster: (args) => args.length <= 1,
+    service: { ifAmbiguous: 'useProjectName' },
+  })
     .description(
       "Explain a cluster's state, its cause, the next steps and what you can do. For a service: why it fails, with the last log lines of the failed task.",
     )
-    .argument('<name>', 'the cluster')
-    .argument('[service]', 'the service to diagnose, e.g. shop_web');
+    .argument('[name]', OPTIONAL_CLUSTER)
+    .argument('[service]', 'the service to diagnose, e.g. web or shop_web');
   withPaths(command, 'specs', 'status', 'state').action(
     action(async (name: string, service: string | undefined, flags: PathFlags) => {
       if (service !== undefined) return diagnoseService(name, service, pathsOf(flags, context), context);

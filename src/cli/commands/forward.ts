@@ -3,33 +3,32 @@ import { SKEP } from '../../model/commands.ts';
 import type { ClusterName } from '../../model/ids.ts';
 import { type AddCommand, print, printStderr } from '../command.ts';
 import { type PathFlags, pathsOf, withPaths } from '../files/paths.ts';
+import { OPTIONAL_CLUSTER } from '../registration.ts';
 
 export const addForward: AddCommand = ({ register, context, action }) => {
   const command = register('forward', {
     runs: 'onStatusCopy',
     mayOmitCluster: ([, second = '', third]) => third === undefined || /^\d/.test(second),
+    service: { ifAmbiguous: 'refuse' },
   })
     .description(
       'Forward ports on 127.0.0.1 to a task on any node until Ctrl-C, like ssh -L, e.g. skep forward db 5432',
     )
-    .argument('[name]', 'the cluster (default: the only one that the specs declare)')
-    .argument('<task>', 'a service, or one of its tasks: shop_db.1, or db.1 if only one stack has it')
+    .argument('[name]', OPTIONAL_CLUSTER)
+    .argument('<task>', 'a service, or one of its tasks: db.1 or shop_db.1')
     .argument('<ports...>', 'task port, or LOCAL:REMOTE to listen on a different local port')
     .option('--node <name>', 'only a task on this node');
   withPaths(command, 'specs', 'status', 'state').action(
-    action(async (name: string, given: string, ports: readonly string[], flags: PathFlags & { node?: string }) => {
-      const [{ openNodes }, { forwardPort, PortUnavailableError, parsePair }, { createTaskDial }, { fullTaskName }] =
-        await Promise.all([
-          import('../swarm/open-cluster.ts'),
-          import('../../operations/containers/forward-ports.ts'),
-          import('../../operations/containers/dial-task.ts'),
-          import('../../operations/services/task-name.ts'),
-        ]);
+    action(async (name: string, task: string, ports: readonly string[], flags: PathFlags & { node?: string }) => {
+      const [{ openNodes }, { forwardPort, PortUnavailableError, parsePair }, { createTaskDial }] = await Promise.all([
+        import('../swarm/open-cluster.ts'),
+        import('../../operations/containers/forward-ports.ts'),
+        import('../../operations/containers/dial-task.ts'),
+      ]);
       const pairs = ports.map(parsePair);
       const connection = await openNodes(name, pathsOf(flags, context), context);
       const closers: (() => void)[] = [];
       try {
-        const task = fullTaskName(given, connection.file);
         const dial = createTaskDial(name as ClusterName, { task, node: flags.node }, connection, context);
         closers.push(dial.close);
         const { container, machine } = await dial.find();

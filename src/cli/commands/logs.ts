@@ -1,46 +1,52 @@
 import { badInput } from '../../base/exit.ts';
 import type { AddCommand } from '../command.ts';
 import { type PathFlags, pathsOf, withPaths } from '../files/paths.ts';
+import { OPTIONAL_CLUSTER } from '../registration.ts';
 import { dockerFlags } from '../tasks/docker-flags.ts';
 
 interface Flags extends PathFlags {
   readonly node?: string;
   readonly previous?: true;
   readonly follow?: true;
+  readonly since?: string;
+  readonly until?: string;
   readonly tail?: string;
   readonly timestamps?: true;
 }
 
 export const addLogs: AddCommand = ({ register, context, action }) => {
-  const command = register('logs', { runs: 'onStatusCopy', mayOmitCluster: (args) => args.length === 1 })
+  const command = register('logs', {
+    runs: 'onStatusCopy',
+    mayOmitCluster: (args) => args.length === 1,
+    service: { ifAmbiguous: 'useProjectName' },
+  })
     .description(
-      'Show the logs of all replicas of a service, or of one task, like docker logs, e.g. skep logs web --follow. If several tasks match, each line starts with its task and node.',
+      'Show the logs of all replicas of a service, or of one task, like docker logs, e.g. skep logs web --follow. With --since or --until, the logs include the earlier containers that the servers still have. If several replicas match, each line starts with its task and node.',
     )
-    .argument('[name]', 'the cluster (default: the only one that the specs declare)')
-    .argument('<task>', 'a service, or one of its tasks: shop_web.2, or web.2 if only one stack has it')
+    .argument('[name]', OPTIONAL_CLUSTER)
+    .argument('<task>', 'a service, or one of its tasks: web.2 or shop_web.2')
     .option('--node <name>', 'only tasks on this node')
     .option('-p, --previous', 'show the last task of each replica that exited, even if a new one is running')
     .option('--details', 'show extra details that the logging driver keeps')
     .option('-f, --follow', 'keep printing new output until the tasks exit')
     .option('--since <time>', 'only lines after this timestamp or relative time, e.g. 2026-12-21T13:23:37Z or 42m')
-    .option('-n, --tail <lines>', 'only the last lines of each task')
+    .option('-n, --tail <lines>', 'only the last lines of each replica')
     .option('-t, --timestamps', 'show timestamps')
     .option('--until <time>', 'only lines before this timestamp or relative time');
   withPaths(command, 'specs', 'status', 'state').action(
-    action(async (name: string, given: string, flags: Flags) => {
-      const [{ openProvider }, { showLogs }, { fullTaskName }] = await Promise.all([
+    action(async (name: string, task: string, flags: Flags) => {
+      const [{ openProvider }, { showLogs }] = await Promise.all([
         import('../swarm/open-cluster.ts'),
         import('../tasks/show-logs.ts'),
-        import('../../operations/services/task-name.ts'),
       ]);
-      const { node, previous = false, follow = false } = flags;
+      const { node, since, until, tail, previous = false, follow = false } = flags;
       const options = dockerFlags(command, ['--node', '--previous', '--specs', '--status', '--state']);
       const connection = await openProvider(name, pathsOf(flags, context), context, { allowSimulated: true });
       try {
-        const task = fullTaskName(given, connection.file);
         const { services } = connection.provider;
-        if (!services) return await showLogs({ task, node, previous, follow, options }, connection, context);
-        const isPlain = node === undefined && !previous && !options.some((option) => /^--(since|until)/.test(option));
+        if (!services)
+          return await showLogs({ task, node, previous, follow, since, until, tail, options }, connection, context);
+        const isPlain = node === undefined && !previous && (since ?? until) === undefined;
         if (!isPlain) throw badInput(`${name} is simulated: its logs support only --tail, --follow and --timestamps.`);
         const { showSimulatedLogs } = await import('../services/simulated-logs.ts');
         return await showSimulatedLogs({ services, file: connection.file, clock: context.clock }, task, flags, context);

@@ -16,12 +16,12 @@ interface Flags extends PathFlags {
 const DEFAULT_MAX_DOWNTIME_MS = 5 * 60_000;
 
 export const addMove: AddCommand = ({ register, context, action }) => {
-  const command = register('move', { runs: 'onLeader' })
+  const command = register('move', { runs: 'onLeader', service: { ifAmbiguous: 'refuse' } })
     .description(
       'Move a service and its volumes to another node, and wait until it runs there. The data is copied through the repository in spec.backups; the service is stopped only for the final incremental copy.',
     )
     .argument('<name>', 'the cluster')
-    .argument('<service>', 'the service, such as shop_db')
+    .argument('<service>', 'the service, such as db or shop_db')
     .argument('<node>', 'the destination node. To cancel a move in progress, specify the source node')
     .addOption(
       new Option(

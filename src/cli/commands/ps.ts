@@ -9,6 +9,7 @@ import { type AddCommand, print, printStderr } from '../command.ts';
 import type { CliContext } from '../context.ts';
 import { type PathFlags, pathsOf, withPaths } from '../files/paths.ts';
 import { outputOption } from '../flags.ts';
+import { OPTIONAL_CLUSTER } from '../registration.ts';
 
 interface Flags extends PathFlags {
   readonly output: 'table' | 'json';
@@ -16,9 +17,13 @@ interface Flags extends PathFlags {
 }
 
 export const addPs: AddCommand = ({ register, context, action }) => {
-  const command = register('ps', { runs: 'onLeader' })
+  const command = register('ps', {
+    runs: 'onLeader',
+    mayOmitCluster: (args) => args.length <= 1,
+    service: { ifAmbiguous: 'useProjectName' },
+  })
     .description("List a cluster's services with their health, or one service's tasks with exit codes, CPU and memory.")
-    .argument('<name>', 'the cluster')
+    .argument('[name]', OPTIONAL_CLUSTER)
     .argument('[service]', 'the service whose tasks to list')
     .option('--no-usage', 'do not measure CPU and memory, which takes about two seconds')
     .addOption(outputOption('table', 'json'));

@@ -1,14 +1,19 @@
 import type { AddCommand } from '../command.ts';
 import { type PathFlags, pathsOf, withPaths } from '../files/paths.ts';
 import { timeoutFlag } from '../flags.ts';
+import { OPTIONAL_CLUSTER } from '../registration.ts';
 
 export const addRestart: AddCommand = ({ register, context, action }) => {
-  const command = register('restart', { runs: 'onLeader' })
+  const command = register('restart', {
+    runs: 'onLeader',
+    mayOmitCluster: (args) => args.length <= 1,
+    service: { ifAmbiguous: 'refuse' },
+  })
     .description(
       "Restart a service's tasks under its update policy, and wait until the new tasks run. A service with local data stays on its node and stops first. Jobs are refused.",
     )
-    .argument('<name>', 'the cluster')
-    .argument('<service>', 'the service, e.g. shop_web')
+    .argument('[name]', OPTIONAL_CLUSTER)
+    .argument('<service>', 'the service, e.g. web or shop_web')
     .addOption(timeoutFlag('stop waiting after this long; Docker continues the restart'));
   withPaths(command, 'specs', 'status', 'state').action(
     action(async (cluster: string, service: string, flags: PathFlags & { readonly timeout: number }) => {

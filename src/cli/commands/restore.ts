@@ -8,12 +8,12 @@ import type { RestoreFlags } from '../restore/flags.ts';
 const BACKUP_OPTIONS = ['at', 'fromCluster', 'fromService', 'dropDatabases', 'ignoreErrors', 'lostNode', 'exclude'];
 
 export const addRestore: AddCommand = ({ register, context, action }) => {
-  const command = register('restore', { runs: 'onLeader' })
+  const command = register('restore', { runs: 'onLeader', service: { ifAmbiguous: 'refuse' } })
     .description(
       "Restore a service's databases or files from a backup, and wait for the result. The service restarts, and the replaced data is kept. Without a service: restore all services that are waiting for a restore.",
     )
     .argument('<name>', 'the cluster')
-    .argument('[service]', 'the service, such as shop_db')
+    .argument('[service]', 'the service, such as db or shop_db')
     .option(
       '--at <time>',
       'use the last backup at or before this time, e.g. 2026-12-20T18:00Z (default: the last good backup)',

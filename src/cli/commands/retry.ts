@@ -10,9 +10,14 @@ export const addRetry: AddCommand = ({ register, context, action }) => {
     new Option('--job <service>', `${JOB_RETRY}, or runs a completed one-shot job again after a confirmation`),
     ...Object.entries(CLUSTER_RETRIES).map(([subject, effect]) => new Option(`--${subject}`, effect)),
   ];
-  const command = register('retry', { runs: 'onLeader' })
+  const command = register('retry', {
+    runs: 'onLeader',
+    // The other subjects can replace machines.
+    mayOmitCluster: (args, _, given) => args.length === 0 && ['stack', 'job'].some((name) => given.includes(name)),
+    service: { option: 'job', ifAmbiguous: 'refuse' },
+  })
     .description('Retry what has failed. Each option selects one subject; without one, all of them apply.')
-    .argument('<name>', 'the cluster');
+    .argument('[name]', 'the cluster; with --stack or --job, by default the only one that the specs declare');
   for (const option of options)
     command.addOption(option.conflicts(options.flatMap((other) => (other === option ? [] : other.attributeName()))));
   command

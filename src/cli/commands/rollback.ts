@@ -12,11 +12,15 @@ interface Flags extends PathFlags {
 }
 
 export const addRollback: AddCommand = ({ register, context, action }) => {
-  const command = register('rollback', { runs: 'onLeader' })
+  const command = register('rollback', {
+    runs: 'onLeader',
+    // A rollback without a risk asks nothing, so the command alone must not start one.
+    mayOmitCluster: (args) => args.length === 1,
+  })
     .description(
       'Return a stack to its last healthy deployment, and wait until its services run. Shows the changes first, and in a terminal asks if they have a risk. The stack stays there until its files change. Jobs do not run again.',
     )
-    .argument('<name>', 'the cluster')
+    .argument('[name]', 'the cluster; with a stack, by default the only one that the specs declare')
     .argument('[stack]', 'the stack; by default, the only one, or the only one that is failing')
     .option('--to <deployment>', 'one of the last five healthy deployments, by its commit or its ID')
     .option(

@@ -2,6 +2,7 @@ import { EXIT } from '../../base/exit.ts';
 import { printable } from '../../report/printable.ts';
 import { type AddCommand, print } from '../command.ts';
 import { type PathFlags, pathsOf, withPaths } from '../files/paths.ts';
+import { OPTIONAL_CLUSTER } from '../registration.ts';
 
 interface Flags extends PathFlags {
   readonly shared?: true;
@@ -9,12 +10,17 @@ interface Flags extends PathFlags {
 }
 
 export const addSetImage: AddCommand = ({ register, context, action }) => {
-  const command = register('set-image', { runs: 'here', editsFiles: true })
+  const command = register('set-image', {
+    runs: 'here',
+    editsFiles: true,
+    mayOmitCluster: (args) => args.length === 2,
+    service: { ifAmbiguous: 'refuse' },
+  })
     .description(
       "Set a service's image in its compose file, or in the env file if the image uses a variable. Preserves comments and layout, and does not commit.",
     )
-    .argument('<name>', 'the cluster')
-    .argument('<service>', 'the service, e.g. shop_web')
+    .argument('[name]', OPTIONAL_CLUSTER)
+    .argument('<service>', 'the service, e.g. web or shop_web')
     .argument('<image>', 'the whole image reference, e.g. registry.example.com/shop/web:1.4.2')
     .option('--shared', 'edit the file even if other clusters or stacks use it too')
     .option(

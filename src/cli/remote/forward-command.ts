@@ -3,16 +3,19 @@ import { writeFile } from 'node:fs/promises';
 import { resolve } from 'node:path';
 import type { Command, Option } from 'commander';
 import { badInput, CliError, EXIT } from '../../base/exit.ts';
+import { parseJson } from '../../base/parse-json.ts';
 import { shellQuote } from '../../base/shell-quote.ts';
 import { onServer, WRAPPER } from '../../install/managers/server-scripts.ts';
 import { SKEP } from '../../model/commands.ts';
 import { INSTALLED_HOME } from '../../model/installed/layout.ts';
 import { isNewerMinor } from '../../model/installed/writer-version.ts';
 import { isoTime } from '../../model/iso-time.ts';
+import type { StatusFile } from '../../model/status/status.ts';
 import { olderControllerHint } from '../../report/older-controller.ts';
 import { printable } from '../../report/printable.ts';
 import { print, printStderr } from '../command.ts';
 import type { CliContext } from '../context.ts';
+import { resolveService } from '../names/resolve-service.ts';
 import { operatorOf } from '../operator.ts';
 import { waitForCopy } from './find-leader.ts';
 import type { InstalledCluster } from './installed-clusters.ts';
@@ -95,7 +98,7 @@ export async function forwardCommand(
   const name = `skep-command.${context.random.id(12)}`;
   const memory = `/run/${name}`;
   const disk = `${INSTALLED_HOME}/${name}`;
-  const { args, inputs, ...remote } = remoteCommandOf(command, argv, { memory, disk });
+  const { inputs, ...remote } = remoteCommandOf(command, argv, { memory, disk });
   const output = remote.output ?? defaultOutput(command, cluster, disk, context);
   for (const { local } of inputs) if (!existsSync(resolve(cwd, local))) throw badInput(`${local}: no such file`);
   if (output && existsSync(resolve(cwd, output.local))) throw badInput(`${output.local} already exists`);
@@ -103,7 +106,14 @@ export async function forwardCommand(
   const servers = await context.servers(document);
   try {
     const managers = { cluster, servers, signal, machines: document.spec.spec.hosts?.machines ?? [] };
-    const { machine, report } = await waitForCopy(managers, context, command.opts<{ survivor?: string }>().survivor);
+    const { machine, report, files } = await waitForCopy(
+      managers,
+      context,
+      command.opts<{ survivor?: string }>().survivor,
+    );
+    const statusOf = async () =>
+      parseJson({ parse: (value) => (value as StatusFile).status }, files[`${cluster}.json`] ?? '') ?? undefined;
+    const { args } = remoteCommandOf(command, await resolveService(command, argv, statusOf, context), { memory, disk });
     const run = (script: string, more = {}, until = signal): Promise<string> =>
       onServer(machine, until, servers.run(machine, { script, limitMs: TRANSFER_TIMEOUT_MS, ...more }, until));
     const hasFiles = inputs.length > 0 || output !== null;

@@ -3,9 +3,11 @@ import { badInput, EXIT } from '../../base/exit.ts';
 import { runsOnInstance } from '../../model/aws-controller.ts';
 import { SKEP, UNNAMED_CLUSTER } from '../../model/commands.ts';
 import type { Paths } from '../../model/paths.ts';
+import { readStatus } from '../../report/status-files.ts';
 import { printStderr } from '../command.ts';
 import type { CliContext } from '../context.ts';
 import { type PathFlags, pathsOf } from '../files/paths.ts';
+import { resolveService } from '../names/resolve-service.ts';
 import { registrationOf } from '../registration.ts';
 import { type InstalledCluster, installedClusters } from './installed-clusters.ts';
 import { assertNotMisrouted, checkStatusIsCurrent } from './misrouted-request.ts';
@@ -21,14 +23,19 @@ interface Flags extends PathFlags {
 
 /**
  * Runs a command where its registration says, if its cluster has an installed controller.
- * @param run runs the command on this computer, with the options that `command` has at that time
+ * @param action runs the command on this computer, and takes the arguments that commander gives to an action
  */
-export async function routeCommand(
+export async function routeCommand<A extends readonly unknown[]>(
   command: Command,
   argv: readonly string[],
   context: CliContext,
-  run: () => Promise<number>,
+  action: (...args: A) => Promise<number>,
 ): Promise<number> {
+  async function run(): Promise<number> {
+    await resolveService(command, argv, async (name, { status }) => (await readStatus(status, name))?.status, context);
+    const args: readonly unknown[] = [...command.processedArgs, command.opts(), command];
+    return action(...(args as A));
+  }
   const flags = command.opts<Flags>();
   const { runs, editsFiles, needsPush, needsCurrentStatus, lifecycle } = registrationOf(command);
   if (context.env.SKEP_INSTALLED) {

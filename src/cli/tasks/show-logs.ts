@@ -1,43 +1,82 @@
 import { CliError, EXIT } from '../../base/exit.ts';
 import { describeProblem } from '../../model/problem.ts';
-import { findLogs, type LogsSelector } from '../../operations/containers/find-logs.ts';
+import { findLogs, type LogsSelector, type ReplicaLogs } from '../../operations/containers/find-logs.ts';
 import type { OpenCluster } from '../../operations/containers/open-cluster.ts';
 import type { TaskContainer } from '../../operations/containers/task-containers.ts';
 import { printable } from '../../report/printable.ts';
 import { printStderr } from '../command.ts';
 import type { CliContext } from '../context.ts';
 import { runDockerOnNode } from './docker-on-node.ts';
+import { createLogTail } from './log-tail.ts';
+import { describeMissingLogs } from './missing-logs.ts';
 
-export interface LogsRequest extends LogsSelector {
+export interface LogsRequest extends Omit<LogsSelector, 'withHistory'> {
   readonly follow: boolean;
-  /** The options of `docker logs`. */
+  readonly since?: string | undefined;
+  readonly until?: string | undefined;
+  readonly tail?: string | undefined;
+  /** The options of `docker logs`, including the four above. */
   readonly options: readonly string[];
 }
 
-/** Prints the logs of all matching tasks. The exit code is 0 only if none is missing or truncated. */
+/**
+ * Prints the logs of all matching replicas. With a time range, each replica's containers form one stream. The exit code
+ * is 0 only if no current task is missing, and no log is truncated.
+ */
 export async function showLogs(request: LogsRequest, connection: OpenCluster, context: CliContext): Promise<number> {
-  const { tasks, unreachable } = await findLogs(request, connection, context);
-  for (const problem of unreachable)
+  const { follow, since, until, tail = '', options } = request;
+  const withHistory = !request.previous && (since ?? until) !== undefined;
+  const { replicas, unreachable, unsearched } = await findLogs({ ...request, withHistory }, connection, context);
+  for (const problem of [...unreachable, ...unsearched])
     printStderr(context, printable(`The logs of ${request.task} may be incomplete: ${describeProblem(problem)}`));
-  const width = Math.max(...tasks.map((task) => labelOf(task).length));
+  const isSearchComplete = withHistory && request.node === undefined && unreachable.length + unsearched.length === 0;
+  const missing = isSearchComplete && describeMissingLogs(request.task, replicas, since, context.clock.now());
+  if (missing) printStderr(context, printable(missing));
+  const width = Math.max(
+    ...replicas.flatMap(({ task, earlier }) => [task, ...earlier]).map((task) => labelOf(task).length),
+  );
+  const prefixOf = (task: TaskContainer) => (replicas.length > 1 ? `${labelOf(task).padEnd(width)} | ` : undefined);
+  const optionsWithout = (...names: readonly string[]) =>
+    options.filter((option) => !names.includes(option.split('=')[0] ?? ''));
 
-  async function showTask(task: TaskContainer): Promise<number> {
-    const { machine, container } = task;
-    const args = ['logs', ...request.options, container];
-    if (tasks.length === 1) return runDockerOnNode(connection, machine, args, context);
+  /** @param collector receives the lines, without a prefix, instead of the terminal */
+  async function read(task: TaskContainer, flags: readonly string[], collector?: CliContext): Promise<number> {
     if (context.stdout.closed.aborted) return EXIT.success;
-    const prefix = `${labelOf(task).padEnd(width)} | `;
-    const code = await runDockerOnNode(connection, machine, args, context, prefix).catch((error: unknown) => {
-      if (!(error instanceof CliError) || context.signal.aborted) throw error;
-      // The other tasks are still shown.
+    const prefix = prefixOf(task);
+    const args = ['logs', ...flags, task.container];
+    const client = runDockerOnNode(connection, task.machine, args, collector ?? context, collector ? '' : prefix);
+    const code = await client.catch((error: unknown) => {
+      if (!(error instanceof CliError) || context.signal.aborted || prefix === undefined) throw error;
+      // The other replicas are still shown.
       printStderr(context, printable(`${prefix}${error.message}`));
       return error.exitCode;
     });
     return context.stdout.closed.aborted ? EXIT.success : code;
   }
 
-  const codes = request.follow ? await awaitAll(tasks.map(showTask)) : await runSequentially(tasks, showTask);
-  return codes.find((code) => code !== EXIT.success) ?? (unreachable.length > 0 ? EXIT.failure : EXIT.success);
+  async function showReplica({ task, earlier }: ReplicaLogs): Promise<readonly number[]> {
+    // Docker applies --tail to one container, and before --until.
+    if (!withHistory || !/^\d+$/.test(tail) || (earlier.length === 0 && until === undefined))
+      return runSequentially([...earlier, task], (each) =>
+        read(each, each === task ? options : optionsWithout('--follow')),
+      );
+    const lines = createLogTail(Number(tail), context);
+    const flags = [
+      '--timestamps',
+      ...optionsWithout('--follow', '--timestamps', ...(until === undefined ? [] : ['--tail'])),
+    ];
+    const codes = await runSequentially([...earlier, task], (each) => read(each, flags, lines.collectorFor(each)));
+    // The client that follows the last container prints its share of the lines.
+    for (const { container, stream, time, text } of lines.last())
+      if (!follow || container !== task)
+        context[stream].write(
+          `${prefixOf(container) ?? ''}${options.includes('--timestamps') ? `${time} ` : ''}${text}\n`,
+        );
+    return follow ? [...codes, await read(task, options)] : codes;
+  }
+
+  const codes = follow ? await awaitAll(replicas.map(showReplica)) : await runSequentially(replicas, showReplica);
+  return codes.flat().find((code) => code !== EXIT.success) ?? (unreachable.length > 0 ? EXIT.failure : EXIT.success);
 }
 
 /** The form that `docker service logs` uses: `shop_web.2.` and 12 characters of the task ID, then the node. */
@@ -45,13 +84,13 @@ const labelOf = ({ container, machine }: TaskContainer): string =>
   `${container.replace(/(\.[^.]{12})[^.]*$/, '$1')}@${machine}`;
 
 /** Like `Promise.all`, but waits until every client has stopped before it rejects. */
-async function awaitAll(running: readonly Promise<number>[]): Promise<readonly number[]> {
+async function awaitAll<R>(running: readonly Promise<R>[]): Promise<readonly R[]> {
   await Promise.allSettled(running);
   return Promise.all(running);
 }
 
-async function runSequentially<T>(items: readonly T[], run: (item: T) => Promise<number>): Promise<readonly number[]> {
-  const codes: number[] = [];
-  for (const item of items) codes.push(await run(item));
-  return codes;
+async function runSequentially<T, R>(items: readonly T[], run: (item: T) => Promise<R>): Promise<readonly R[]> {
+  const results: R[] = [];
+  for (const item of items) results.push(await run(item));
+  return results;
 }

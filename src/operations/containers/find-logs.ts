@@ -14,13 +14,23 @@ import {
 export interface LogsSelector extends TaskSelector {
   /** Only tasks that have exited. */
   readonly previous: boolean;
+  /** Also find the containers that each replica had before. */
+  readonly withHistory: boolean;
+}
+
+export interface ReplicaLogs {
+  readonly task: TaskContainer;
+  /** The replica's other containers, oldest first. Empty without `withHistory`. */
+  readonly earlier: readonly TaskContainer[];
 }
 
 export interface FoundLogs {
   /** One for each replica, in the order of their slots. Never empty. */
-  readonly tasks: readonly TaskContainer[];
+  readonly replicas: readonly ReplicaLogs[];
   /** Nodes that could not be queried and may have a matching task. */
   readonly unreachable: readonly Problem[];
+  /** With `withHistory`, the other nodes that could not be queried. They may have earlier containers. */
+  readonly unsearched: readonly Problem[];
 }
 
 /** Finds the running task of each replica, or else its last task that exited. */
@@ -51,7 +61,7 @@ export async function findLogs(
     bestOfEachSlot(selector.previous ? containers.filter(({ state }) => state === 'exited') : containers, down);
   const isComplete = (): boolean => current().filter(({ state }) => state === 'running').length >= expected;
   await search(nodes.filter((node) => !down.includes(node)));
-  if (!isComplete()) await search(down);
+  if (selector.withHistory || !isComplete()) await search(down);
 
   const tasks = current();
   if (tasks.length === 0) {
@@ -60,14 +70,25 @@ export async function findLogs(
   }
   const mayHaveTask = ({ services }: NodeStatus): boolean =>
     tasks.length < expected || ((isService || !isComplete()) && (services?.[service] ?? 0) > 0);
-  return { tasks, unreachable: failed.filter(({ node }) => mayHaveTask(node)).map(({ problem }) => problem) };
+  // A node lists its newest container first, which decides between those of one second.
+  const history = selector.withHistory ? containers.toReversed().toSorted((a, b) => a.created - b.created) : [];
+  return {
+    replicas: tasks.map((task) => ({
+      task,
+      earlier: history.filter((other) => other !== task && slotOf(other) === slotOf(task)),
+    })),
+    unreachable: failed.flatMap(({ node, problem }) => (mayHaveTask(node) ? problem : [])),
+    unsearched: failed.flatMap(({ node, problem }) => (selector.withHistory && !mayHaveTask(node) ? problem : [])),
+  };
 }
+
+const slotOf = ({ container }: TaskContainer): string | undefined => container.split('.')[1];
 
 /** A running task comes before one that exited. A task on a node that is down may have been replaced, so other nodes come first. */
 function bestOfEachSlot(containers: readonly TaskContainer[], down: readonly NodeStatus[]): readonly TaskContainer[] {
   const rank = ({ state, machine }: TaskContainer): number =>
     state !== 'running' ? 0 : down.some(({ name }) => name === machine) ? 1 : 2;
   const ascending = containers.toReversed().toSorted((a, b) => rank(a) - rank(b) || a.created - b.created);
-  const best = new Map(ascending.map((task) => [task.container.split('.')[1], task]));
+  const best = new Map(ascending.map((task) => [slotOf(task), task]));
   return [...best.values()].sort((a, b) => a.container.localeCompare(b.container, 'en', { numeric: true }));
 }

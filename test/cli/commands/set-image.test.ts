@@ -149,7 +149,7 @@ describe('skep set-image', () => {
   const sops =
     'TAG=ENC[AES256_GCM,data:AA==,iv:AA==,tag:AA==,type:str]\nsops_mac=ENC[AES256_GCM,data:AA==,iv:AA==,tag:AA==,type:str]\nsops_version=3.9.0\n';
   it.each([
-    ['did you mean shop_web?', plain, 'web', 'web:2'],
+    ['did you mean shop_web?', plain, 'shop_wbe', 'web:2'],
     ['is not an image reference', plain, 'shop_web', 'web:'],
     ['is not an image reference', plain, 'shop_web', 'web:2\nprivileged: true'],
     ['is not an image reference', plain, 'shop_web', 'web:$(id)'],

@@ -1,4 +1,5 @@
 import { describe, expect, it } from 'vitest';
+import { NOW } from '../support/cli-context.ts';
 import { aCluster } from './a-cluster.ts';
 
 /** Prints two lines, the last without a newline, and a warning. `$task` is the last argument. */
@@ -35,12 +36,12 @@ describe('skep logs', () => {
   it("shows a replica's running task, or else its last one, with docker's options", async () => {
     const w3 = [{ name: 'shop_web.2.c' }, exited('shop_web.2.d', 9)];
     const harness = await aCluster({ w1: [exited('shop_web.1.a', 1)], w2: [exited('shop_web.1.b', 2)], w3 }, ['w1']);
-    await harness.run('logs', 'demo', 'shop_web.1', '--follow', '-n', '5', '--since', '42m');
+    await harness.run('logs', 'demo', 'shop_web.1', '--follow', '-n', '5');
     await harness.run('logs', 'demo', 'shop_web.2');
     await harness.run('logs', 'demo', 'shop_web.2', '--previous');
     await harness.run('logs', 'demo', 'shop_web', '--node', 'w1');
     expect(await harness.calls()).toBe(
-      'logs --follow --since=42m --tail=5 shop_web.1.b\nlogs shop_web.2.c\nlogs shop_web.2.d\nlogs shop_web.1.a\n',
+      'logs --follow --tail=5 shop_web.1.b\nlogs shop_web.2.c\nlogs shop_web.2.d\nlogs shop_web.1.a\n',
     );
   });
 
@@ -79,5 +80,89 @@ describe('skep logs', () => {
     const harness = await aCluster({ w1: [{ name: 'shop_web.1.a' }], w2: null }, ['w1']);
     await harness.clientRuns('exit 0');
     expect([await harness.run('logs', 'demo', 'shop_web'), harness.stderr.text()]).toEqual([0, '']);
+  });
+});
+
+describe('skep logs with a time range', () => {
+  const HOUR = 3_600;
+  /** The container with the ID 2 has the lines 21 and 23 on stdout, and 22 on stderr. */
+  const NUMBERS = `for task; do :; done; n=\${task##*.}
+for i in 1 2 3; do case "$*" in *--timestamps*) time="2027-01-01T00:00:$n$i.000000000Z " ;; esac; echo "$time$n$i" >&$((2 - i % 2)); done; exit 0`;
+  const ago = (hours: number) => NOW / 1_000 - hours * HOUR;
+
+  async function logs(line: string, w3: Parameters<typeof aCluster>[0][string] = [], script = NUMBERS) {
+    const w1 = [{ name: 'shop_web.1.3', created: ago(1) }, exited('shop_web.1.1', ago(3))];
+    const harness = await aCluster({ w1, w2: [exited('shop_web.1.2', ago(2))], w3 }, ['w1'], ['w2']);
+    await harness.clientRuns(script);
+    const code = await harness.run('logs', 'demo', 'shop_web', ...line.split(' '));
+    return {
+      code,
+      calls: (await harness.calls()).trim().split('\n'),
+      stdout: harness.stdout.text(),
+      stderr: harness.stderr.text(),
+    };
+  }
+
+  it('reads the containers of all nodes in order, and follows only the last', async () => {
+    const { calls } = await logs('--since 2h --follow', [], 'exit 0');
+    expect(calls).toEqual([
+      'logs --since=2h shop_web.1.1',
+      'logs --since=2h shop_web.1.2',
+      'logs --follow --since=2h shop_web.1.3',
+    ]);
+  });
+
+  it('reads only the last container that exited with --previous', async () => {
+    expect((await logs('--since 9h --previous', [], 'exit 0')).calls).toEqual(['logs --since=9h shop_web.1.2']);
+  });
+
+  it('counts --tail for the whole replica, which gets no prefix', async () => {
+    expect(await logs('--since 2h --tail 4')).toMatchObject({ code: 0, stdout: '23\n31\n33\n', stderr: '32\n' });
+    expect(await logs('--since 2h --tail 0')).toMatchObject({ code: 0, stdout: '', stderr: '' });
+  });
+
+  it('applies --tail after --until', async () => {
+    const { calls, stdout } = await logs('--until 1m --tail 1 --timestamps');
+    expect([calls[0], stdout]).toEqual([
+      'logs --timestamps --until=1m shop_web.1.1',
+      '2027-01-01T00:00:33.000000000Z 33\n',
+    ]);
+  });
+
+  it('prefixes several replicas, and prints no line twice before it follows', async () => {
+    const { stdout } = await logs('--since 2h --tail 4 --follow', [{ name: 'shop_web.2.4' }]);
+    expect(stdout.split('\n').filter((line) => line.startsWith('shop_web.1'))).toEqual([
+      'shop_web.1.2@w2 | 23',
+      'shop_web.1.3@w1 | 31',
+      'shop_web.1.3@w1 | 33',
+    ]);
+  });
+
+  it.each([
+    ['--since 2h59m', false],
+    ['--since 3h1m', true],
+    ['--until 1h', true],
+    ['--since 2020-01-01', true],
+    [`--since ${new Date(NOW).toISOString()}`, false],
+    [`--since ${ago(2)}`, false],
+  ])('with %s says that older lines are gone: %s', async (line, isReported) => {
+    const { code, stderr } = await logs(line, [], 'exit 0');
+    expect([code, stderr.includes(new Date(ago(3) * 1_000).toISOString())]).toEqual([0, isReported]);
+  });
+
+  it('does not call lines deleted while a node that may have them is unreachable', async () => {
+    expect(await logs('--since 9h', null, 'exit 0')).toMatchObject({
+      code: 0,
+      stderr: expect.stringMatching(/^.*may be incomplete: w3.*\n$/),
+    });
+  });
+
+  it('fails with the error of a container that Docker has just removed', async () => {
+    const script = `case "$*" in *.1.1) echo 'No such container' >&2; exit 1 ;; esac; ${NUMBERS}`;
+    expect(await logs('--since 2h --tail 1', [], script)).toMatchObject({
+      code: 1,
+      stdout: '33\n',
+      stderr: 'No such container\n',
+    });
   });
 });

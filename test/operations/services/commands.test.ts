@@ -95,9 +95,9 @@ describe('skep ps with a service', () => {
     );
     const { items } = JSON.parse((await cluster.skep('ps', 'demo', 'shop_web', '--no-usage', '-o', 'json')).stdout);
     expect(items).toMatchObject([{ name: 'shop_web.1', usage: null }, { name: 'shop_web.2' }]);
-    expect(await cluster.skep('ps', 'demo', 'web')).toMatchObject({
+    expect(await cluster.skep('ps', 'demo', 'shop_wbe')).toMatchObject({
       code: 2,
-      stderr: 'demo has no service web: did you mean shop_web?\n',
+      stderr: 'demo has no service shop_wbe: did you mean shop_web?\n',
     });
     expect((await cluster.skep('logs', 'demo', 'shop_web', '--tail', '4')).stdout).toMatch(
       /^(shop_web\.\d@demo-\S+ \| .*\n){4}$/,

@@ -1,11 +1,11 @@
 import { existsSync } from 'node:fs';
 import { join } from 'node:path';
 import type { Command } from 'commander';
-import { CliError } from '../base/exit.ts';
-import type { CliContext } from './context.ts';
-import { pathsOf } from './files/paths.ts';
-import { registrationOf } from './registration.ts';
-import { scanArguments } from './scan-arguments.ts';
+import { badInput, CliError } from '../../base/exit.ts';
+import type { CliContext } from '../context.ts';
+import { pathsOf } from '../files/paths.ts';
+import { registrationOf } from '../registration.ts';
+import { scanArguments } from '../scan-arguments.ts';
 
 /**
  * Inserts the only declared cluster into a command line that omits it, such as `skep logs web`. A first argument that
@@ -20,24 +20,31 @@ export async function withDefaultCluster(
   const command = program.commands.find((candidate) => candidate.name() === argv[0]);
   const mayOmitCluster = command && registrationOf(command).mayOmitCluster;
   if (!mayOmitCluster) return argv;
-  const { positions, dashesAt, values } = scanArguments(argv, command);
+  const { positions, dashesAt, values, optionEnds } = scanArguments(argv, command);
   const args = argv.filter((_, index) => positions.includes(index));
-  const [start, second] = positions;
+  const [start = 1, second] = positions;
   const asksForHelp = argv.slice(0, second).some((arg) => arg === '--help' || arg === '-h');
-  if (start === undefined || asksForHelp || !mayOmitCluster(args, dashesAt)) return argv;
+  const [first] = args;
+  // commander reports a missing required argument.
+  if (asksForHelp || (first === undefined && command.registeredArguments.some(({ required }) => required))) return argv;
+  if (!mayOmitCluster(args, dashesAt, Object.keys(optionEnds))) {
+    if (first !== undefined) return argv;
+    throw badInput(`Name the cluster or a stack. Usage: skep ${command.name()} ${command.usage()}`);
+  }
 
-  const [first = ''] = args;
   const { specs, status, table } = pathsOf(values, context);
   // A shared table can have clusters of which this computer has no file.
-  if (table !== undefined || existsSync(join(status, `${first}.json`))) return argv;
+  if (first !== undefined && (table !== undefined || existsSync(join(status, `${first}.json`)))) return argv;
   const [{ readSpecDirectory, specsNamed }, { onlyCluster }] = await Promise.all([
-    import('../spec-files/spec-files.ts'),
-    import('../operations/deploy/only-cluster.ts'),
+    import('../../spec-files/spec-files.ts'),
+    import('../../operations/deploy/only-cluster.ts'),
   ]);
+  if (first === undefined) return argv.toSpliced(start, 0, await onlyCluster(specs));
   if (specsNamed(await readSpecDirectory(specs), first).length > 0) return argv;
   const cluster = await onlyCluster(specs).catch((error: unknown) => {
     if (error instanceof CliError) error.message = `${first} is not a known cluster. ${error.message}`;
     throw error;
   });
+  command.setOptionValue('isClusterOmitted', true);
   return argv.toSpliced(start, 0, cluster);
 }

@@ -1,0 +1,73 @@
+import { dirname } from 'node:path';
+import { describeError } from '../../base/events.ts';
+import { diskEntries, isWithin } from '../../compose/project/entries.ts';
+import type { StackDeclaration } from '../../model/cluster-spec/stacks-schema.ts';
+import type { Paths } from '../../model/paths.ts';
+import { isReleased } from '../../model/stack-source.ts';
+import { projectNameOf } from '../../operations/deploy/choose-name.ts';
+import { copyDirectoriesOf, listedFilesOf } from '../../operations/deploy/locate-project.ts';
+import { readManifest } from '../../operations/deploy/project-copy.ts';
+import { isSameProject, originOf } from '../../operations/deploy/project-origin.ts';
+import { printable } from '../../report/printable.ts';
+import { realPathOf } from '../../spec-files/ask-git.ts';
+import { findFiles } from '../../spec-files/default-files.ts';
+import { findClusterSpec } from '../../spec-files/find-spec.ts';
+import { remoteOf } from '../../spec-files/git-remote.ts';
+import { printStderr } from '../command.ts';
+import type { CliContext } from '../context.ts';
+import { withReleaseStore } from '../install/open-release-store.ts';
+
+interface Project {
+  /** The name that Compose gives the project. Empty if the directory has no default Compose file. */
+  readonly name: string;
+  readonly stacks: readonly string[];
+}
+
+/** Narrows stacks to those of the working directory's project. All of them remain if it has none, or that is unknown. */
+export async function projectAmong(
+  stacks: readonly string[],
+  cluster: string,
+  paths: Paths,
+  context: CliContext,
+): Promise<Project> {
+  if (context.env.SKEP_INSTALLED) return { name: '', stacks };
+  const source = realPathOf(context.cwd);
+  const read = diskEntries(source);
+  const files = findFiles(source, {}, read);
+  const name = files.compose.length > 0 ? projectNameOf(files, read) : '';
+  const own = await stacksFrom(source, stacks, cluster, paths, context).catch((error: unknown) => {
+    context.signal.throwIfAborted();
+    printStderr(context, printable(`Cannot determine the stacks of this project: ${describeError(error)}`));
+    return [];
+  });
+  return { name, stacks: own.length > 0 ? own : stacks };
+}
+
+/** The stacks whose files are in `source`, or were copied or released from that project. */
+async function stacksFrom(
+  source: string,
+  stacks: readonly string[],
+  cluster: string,
+  paths: Paths,
+  context: CliContext,
+): Promise<readonly string[]> {
+  const located = await findClusterSpec(cluster, paths);
+  const origin = originOf(source, paths.specs, await remoteOf(source, context));
+  const entries = stacks.map((stack) => located.document.spec?.spec.stacks?.find(({ name }) => name === stack));
+  // A colleague may have released a stack whose entry this clone lacks.
+  const controller = entries.some((entry) => !entry || isReleased(entry))
+    ? await withReleaseStore(located, paths, context, (store) => store.read())
+    : null;
+
+  async function isOwn(stack: string, entry: StackDeclaration | undefined): Promise<boolean | undefined> {
+    const released = controller?.releaseOf(stack)?.origin;
+    if (released?.directory) return isSameProject(origin, released);
+    if (!entry) return false;
+    const [file = ''] = listedFilesOf(located, entry).compose;
+    if (realPathOf(dirname(file)) === source) return true;
+    const copy = copyDirectoriesOf(stack, located).find((directory) => isWithin(directory, file));
+    return copy !== undefined && isSameProject(origin, (await readManifest(copy)).origin);
+  }
+  const verdicts = await Promise.all(stacks.map((stack, index) => isOwn(stack, entries[index])));
+  return stacks.filter((_, index) => verdicts[index]);
+}
