@@ -1,3 +1,5 @@
+import { canLoseData } from './destructive-commands.ts';
+
 /**
  * Causes and advice stay data until they are shown. The sentences in a status, such as `because`, `release` and `cure`,
  * are written from that data, and nothing parses them.
@@ -24,8 +26,14 @@ export interface Diagnosis {
 /** A step, or only the text of one that has no command. Absent steps are skipped. */
 export type Advice = NextStep | string | false | null | undefined;
 
-/** A step whose text is the three arguments, joined without spaces. */
-export const commandStep = (before: string, command: string, after = ''): NextStep => ({
+/** A step whose text is the three arguments, joined without spaces. It loses data if its command can. */
+export function commandStep(before: string, command: string, after = ''): NextStep {
+  const step = losslessStep(before, command, after);
+  return canLoseData(command) ? losingData(step) : step;
+}
+
+/** Like `commandStep`, for a destructive command that has nothing to destroy here. The caller says why in a comment. */
+export const losslessStep = (before: string, command: string, after = ''): NextStep => ({
   text: `${before}${command}${after}`,
   command,
 });

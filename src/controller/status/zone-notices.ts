@@ -1,6 +1,6 @@
 import { AWS_CLI } from '../../model/commands.ts';
 import type { Desired } from '../../model/desired.ts';
-import { type Advice, commandStep, remediedBy } from '../../model/diagnosis.ts';
+import { type Advice, losslessStep, remediedBy } from '../../model/diagnosis.ts';
 import { MANAGERS } from '../../model/ids.ts';
 import type { Machine, Observed } from '../../model/observed.ts';
 import type { ClusterRecord } from '../../model/record.ts';
@@ -42,5 +42,6 @@ function remediationFor({ namedBy, pools: [{ zones }] }: Desired, crowded: reado
   const spare = crowded.find(({ localData }) => localData?.every(({ kind }) => kind === 'free'));
   if (!spare) return `${allow}move the local data off one of these managers, and replace it`;
   const goal = `${allow}replace ${spare.id}, which has no local data, and its replacement goes to zone ${zone}: `;
-  return namedBy === 'provider' ? commandStep(goal, AWS_CLI.replaceInstance(spare.id)) : `${goal}remove its machine`;
+  // The instance has no local data, and skep drains it first.
+  return namedBy === 'provider' ? losslessStep(goal, AWS_CLI.replaceInstance(spare.id)) : `${goal}remove its machine`;
 }

@@ -6,6 +6,7 @@ import {
   type Diagnosis,
   diagnosed,
   losingData,
+  losslessStep,
   type NextStep,
   sentenceOf,
   withNextSteps,
@@ -66,7 +67,8 @@ export function ownershipOf({
     if (claim && !isClaimed)
       return withNextSteps(
         managedByOther(claim),
-        commandStep('if that controller is permanently gone, run ', ON_SERVER.removeVolume('skep-host'), ` on ${id}`),
+        // The volume is an empty marker.
+        losslessStep('if that controller is permanently gone, run ', ON_SERVER.removeVolume('skep-host'), ` on ${id}`),
       );
     // The engine is locked, or its certificate expired. If the swarm is unreachable too, only the spec is available.
     const isListed = members === null ? sshMachine.line.pool !== null : members.some((m) => m.hostname === id);

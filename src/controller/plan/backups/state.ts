@@ -17,6 +17,7 @@ import {
   type Diagnosis,
   diagnosed,
   losingData,
+  losslessStep,
   type StoredDiagnosis,
   storedDiagnosis,
 } from '../../../model/diagnosis.ts';
@@ -207,7 +208,8 @@ function diagnoseWait(
   { record: { cluster }, copies }: LiveSituation,
 ): Diagnosis {
   const service = view.name;
-  const restore = (before = 'run ') => commandStep(before, SKEP.restore(cluster, service));
+  // A service that awaits a restore has no usable data to replace.
+  const restore = (before = 'run ') => losslessStep(before, SKEP.restore(cluster, service));
   if (entry.halfSwappedOn !== undefined)
     return diagnosed(
       `a restore was interrupted on ${entry.halfSwappedOn}, and the data there may be a mix of old and new`,
@@ -233,7 +235,8 @@ function diagnoseWait(
     case 'ambiguous':
       return diagnosed(
         `${cause}, and the stack may be renamed: ${availability.formerNames.join(' and ')} have backups with the same volume names`,
-        commandStep('to restore one of them, run ', SKEP.restoreFrom(cluster, service, 'SERVICE')),
+        // The service has no data yet.
+        losslessStep('to restore one of them, run ', SKEP.restoreFrom(cluster, service, 'SERVICE')),
         startEmpty(),
       );
     case 'error':

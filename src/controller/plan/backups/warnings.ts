@@ -1,7 +1,14 @@
 import { describeDuration } from '../../../model/cluster-spec/duration.ts';
 import { SKEP } from '../../../model/commands.ts';
 import type { BackupWarning, ServiceBackupRecord } from '../../../model/data/backups.ts';
-import { commandStep, type Diagnosis, diagnosed, losingData, storedDiagnosis } from '../../../model/diagnosis.ts';
+import {
+  commandStep,
+  type Diagnosis,
+  diagnosed,
+  losingData,
+  losslessStep,
+  storedDiagnosis,
+} from '../../../model/diagnosis.ts';
 import { formatUtcTime } from '../../../model/iso-time.ts';
 import { LABEL } from '../../../model/swarm/labels.ts';
 import type { ServiceView } from '../../../model/swarm/swarm-view.ts';
@@ -61,7 +68,8 @@ export function warningsOf(
       diagnosed(
         `${name} loses its data whenever its task is replaced, because ${entry.volatileDirectory} is on no named volume or bind mount`,
         commandStep('run ', SKEP.backUp(cluster, name)),
-        commandStep('then mount a new named volume at exactly that path, and run ', SKEP.restore(cluster, name)),
+        // The restore replaces only the new, empty volume.
+        losslessStep('then mount a new named volume at exactly that path, and run ', SKEP.restore(cluster, name)),
       ),
     IntervalAdjusted: describeInterval(service, entry),
   };

@@ -260,7 +260,10 @@ function managerHold(machine: string, { spec }: Desired): Hold {
     why: 'the node reports that it is a manager, and the swarm does not list it as a worker',
     ...clearedBy(
       'the node learns of its demotion',
-      commandStep('or ', REMEDIATION_COMMANDS.leave(machine, spec.spec.provider)),
+      commandStep(
+        "or, if other managers have the swarm's state, delete this node's copy of it: ",
+        REMEDIATION_COMMANDS.leave(machine, spec.spec.provider),
+      ),
     ),
   };
 }

@@ -1,6 +1,6 @@
 import type { StackStatus } from '@aws-sdk/client-cloudformation';
 import { AWS_CLI } from '../../../model/commands.ts';
-import { commandStep, losingData, type NextStep } from '../../../model/diagnosis.ts';
+import { commandStep, losingData, losslessStep, type NextStep } from '../../../model/diagnosis.ts';
 import { isPoolStack } from '../names.ts';
 import type { DescribedStack, Outputs } from './stacks.ts';
 
@@ -90,7 +90,8 @@ export function stackRemediation(
       return [commandStep('', AWS_CLI.rollBackStack(stack))];
     case 'CREATE_FAILED':
       return [
-        commandStep('', AWS_CLI.deleteStack(id), ', then skep recreates the stack'),
+        // The stack was never completed, and a rollback would have deleted the same resources.
+        losslessStep('', AWS_CLI.deleteStack(id), ', then skep recreates the stack'),
         { text: 'or set onStackFailure: Rollback' },
       ];
     case 'DELETE_FAILED':

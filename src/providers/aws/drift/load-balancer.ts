@@ -1,5 +1,5 @@
 import { AWS_CLI } from '../../../model/commands.ts';
-import { commandStep, type NextStep } from '../../../model/diagnosis.ts';
+import { commandStep, losslessStep, type NextStep } from '../../../model/diagnosis.ts';
 import { describeElb } from '../balancer/api.ts';
 import { type DeclaredListener, TLS_POLICY } from '../balancer/template.ts';
 import { portOf, targetsIn } from '../balancer/view.ts';
@@ -47,7 +47,8 @@ async function compareBalancer(
   const described = await describeElb(calls, 'LoadBalancers', { 'LoadBalancerArns.member.1': arn }, signal);
   const listeners = described && (await describeElb(calls, 'Listeners', { LoadBalancerArn: arn }, signal));
   const ports = await readPorts(arn, targetsIn(stack.outputs ?? {}), clients, signal);
-  const recreate = commandStep('to get a new load balancer, with another address: ', AWS_CLI.deleteStack(stack.id));
+  // A load balancer stores no data.
+  const recreate = losslessStep('to get a new load balancer, with another address: ', AWS_CLI.deleteStack(stack.id));
   if (!described || !listeners) return [outageOf('it does not exist', ports, [recreate], true)];
   const resources = JSON.parse(desired?.template ?? '{}').Resources;
   const ofPorts = ports.flatMap((each) => {

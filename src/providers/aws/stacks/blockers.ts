@@ -1,6 +1,6 @@
 import type { CloudFormationClient } from '@aws-sdk/client-cloudformation';
 import { AWS_CLI, SKEP } from '../../../model/commands.ts';
-import { type Advice, clearedBy, commandStep } from '../../../model/diagnosis.ts';
+import { type Advice, clearedBy, commandStep, losslessStep } from '../../../model/diagnosis.ts';
 import { MANAGERS } from '../../../model/ids.ts';
 import type { Blocker, SharedInfrastructure } from '../../../model/observed.ts';
 import { isPaused, manuallySuspended, PAUSED, resumeLaunchesCommand } from '../autoscaling/processes.ts';
@@ -168,7 +168,8 @@ function missingGroupOf(plan: CloudFormationPlan): Blocker | null {
     return null;
   const command = `${AWS_CLI.unprotectStack(stack.id)} && ${AWS_CLI.deleteStack(stack.id)}`;
   const [state, when] = groups.length > 0 ? ['is being deleted', 'once the group is gone, '] : ['does not exist', ''];
-  const step = commandStep(`${when}delete the stack, and skep creates both again: `, command);
+  // Without its group, the stack has no instances.
+  const step = losslessStep(`${when}delete the stack, and skep creates both again: `, command);
   return { ...blockerOf(plan, `its Auto Scaling group ${state}`, step), group: name };
 }
 

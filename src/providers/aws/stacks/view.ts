@@ -1,6 +1,6 @@
 import type { CloudFormationClient } from '@aws-sdk/client-cloudformation';
 import { AWS_CLI } from '../../../model/commands.ts';
-import { type Advice, clearedBy, commandStep } from '../../../model/diagnosis.ts';
+import { type Advice, clearedBy, losslessStep } from '../../../model/diagnosis.ts';
 import type { SharedInfrastructure } from '../../../model/observed.ts';
 import { launchTemplateDifference } from '../autoscaling/restore.ts';
 import type { DesiredStack } from '../cloudformation/desired-stack.ts';
@@ -108,6 +108,7 @@ function deletionRemediation(arn: string, failure: Failure | null): readonly Adv
   const hint = 'fix the cause, and skep retries automatically';
   return [
     hint,
-    failure?.resource && commandStep('or retain that resource: ', AWS_CLI.deleteStack(arn, failure.resource)),
+    // skep is already deleting the stack, and this deletes less.
+    failure?.resource && losslessStep('or retain that resource: ', AWS_CLI.deleteStack(arn, failure.resource)),
   ];
 }

@@ -1,0 +1,48 @@
+import { expect, it } from 'vitest';
+import { AWS_CLI, ON_SERVER, REMEDIATION_COMMANDS, SKEP } from '../../src/model/commands.ts';
+import { clearedBy, commandStep, losslessStep } from '../../src/model/diagnosis.ts';
+
+it.each([
+  SKEP.restore('prod', 'shop_db'),
+  SKEP.restoreFrom('prod', 'shop_db', 'old_db'),
+  SKEP.restoreLostNode('prod', 'w1'),
+  SKEP.startEmpty('prod', 'shop_db'),
+  SKEP.undoRestore('prod', 'shop_db'),
+  SKEP.removeReplaced('prod', '0a1b'),
+  SKEP.purgeSecrets('prod', 'shop'),
+  SKEP.confirmAsIs('prod', '0a1b'),
+  SKEP.recover('prod', { from: 'BACKUP' }),
+  SKEP.recover('prod', { startOver: true }),
+  SKEP.retry('prod', 'deleted-machines'),
+  SKEP.crash('prod'),
+  SKEP.rm('prod'),
+  SKEP.removeStack('shop'),
+  REMEDIATION_COMMANDS.discardNodeData('prod', 'w1'),
+  REMEDIATION_COMMANDS.discardServiceData('prod', 'shop_db'),
+  REMEDIATION_COMMANDS.removeDisk('disk'),
+  REMEDIATION_COMMANDS.leave('m1', 'hosts'),
+  REMEDIATION_COMMANDS.leave('m1', 'local'),
+  ON_SERVER.forceLeaveSwarm(),
+  ON_SERVER.setSwarmAside(),
+  ON_SERVER.removeVolume('shop_data'),
+  ON_SERVER.crashLocalNode('prod', 'web'),
+  `${AWS_CLI.unprotectStack('pool')} && ${AWS_CLI.deleteStack('pool')}`,
+  AWS_CLI.deleteGroup('pool'),
+  AWS_CLI.replaceInstance('i-1'),
+])('%s is marked and comes last, unless its step states an exception', (command) => {
+  const { nextSteps } = clearedBy(commandStep('', command), losslessStep('', command));
+  expect(nextSteps.map(({ losesData }) => losesData)).toEqual([undefined, true]);
+});
+
+it.each([
+  SKEP.restore('prod'),
+  SKEP.recover('prod', { unlockKeyFile: 'FILE' }),
+  SKEP.listReplaced('prod', '0a1b'),
+  SKEP.saveSecrets('prod'),
+  SKEP.confirmUpgrade('prod', '0a1b'),
+  SKEP.logs('rm', 'restore'),
+  REMEDIATION_COMMANDS.removeMember('rm', 'w1'),
+  ON_SERVER.listFiles('volume', 'old', 'busybox'),
+])('%s is not marked', (command) => {
+  expect(commandStep('', command)).not.toHaveProperty('losesData');
+});
