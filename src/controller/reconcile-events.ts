@@ -128,7 +128,7 @@ function describeSource(stack: NonNullable<StatusFile['status']['stacks']>[numbe
   const failed = status.deployments?.find((deployment) => deployment.stack === name && deployment.hash === hash);
   const source = hasFailed ? failed : release?.commit === commit ? release : undefined;
   if (!source?.commit) return hasFailed && rollback ? '' : commitOf(commit);
-  const by = source.releasedBy ? `, released by ${source.releasedBy}` : source.author ? `, by ${source.author}` : '';
+  const by = source.releasedBy ? `, released by ${source.releasedBy}` : '';
   return ` (commit ${describeSourceCommit({ ...source, commit: source.commit })}${by})`;
 }
 

@@ -9,6 +9,7 @@ import {
   stackToRetry,
   stackToRollBack,
   startsDeletion,
+  UPGRADE_LABEL,
   WEB_ACTIONS,
 } from './actions.ts';
 import { badgeOfStatus } from './badge.ts';
@@ -48,7 +49,9 @@ export const ActionPage = (props: ActionPageProps) => {
   const subject = kind === 'retry' && retrySubjectOf(file.status, change);
   const [confirmation] = kind === 'confirm-change' ? releasedBy(kind, file.status, change).map(confirmationOf) : [];
   const argument = stack ? ` ${stack.name}` : change ? ` --change ${change}` : '';
-  const title = `${action.label}: ${stack ? `${stack.name} in ` : ''}${name}`;
+  const isUpgrade = kind === 'confirm-change' && releasedBy(kind, file.status, change).some((hold) => hold.isUpgrade);
+  const label = isUpgrade ? UPGRADE_LABEL : action.label;
+  const title = `${label}: ${stack ? `${stack.name} in ` : ''}${name}`;
   const command = subject
     ? SKEP.retry(name, subject)
     : (confirmation?.command ?? `skep ${action.command.replace(/^\w+/, (word) => `${word} ${name}`)}${argument}`);
@@ -110,7 +113,7 @@ export const ActionPage = (props: ActionPageProps) => {
               )}
               <div>
                 <button type="submit" class={action.isFinal || startsDeletion(kind, file) ? 'final' : 'main'}>
-                  {action.label}
+                  {label}
                 </button>
                 <a class="button" href={`clusters/${name}`}>
                   Back

@@ -32,6 +32,13 @@ interface WebAction {
   readonly isFinal?: true;
 }
 
+/** Replaces the label of `confirm-change` for a major version of a database. */
+export const UPGRADE_LABEL = 'Upgrade the database';
+const UPGRADE_EFFECTS = [
+  'skep backs the database up, and then upgrades it. The database is down during the upgrade.',
+  'For PostgreSQL, the old data stays on the node, so you can undo the upgrade, which loses later writes. MySQL and MariaDB convert their files in place, so only the backup has the old data.',
+];
+
 export const WEB_ACTIONS: { readonly [K in ActionKind]: WebAction } = {
   confirm: {
     label: 'Delete the cluster',
@@ -49,9 +56,7 @@ export const WEB_ACTIONS: { readonly [K in ActionKind]: WebAction } = {
     label: 'Confirm the change',
     command: 'confirm',
     effects: ({ status }, change) => [
-      ...releasedBy('confirm-change', status, change).flatMap(({ isUpgrade }) =>
-        isUpgrade ? 'skep backs the database up, and then upgrades it. The database is down during the upgrade.' : [],
-      ),
+      ...releasedBy('confirm-change', status, change).flatMap(({ isUpgrade }) => (isUpgrade ? UPGRADE_EFFECTS : [])),
       'skep applies this change once. A different change needs its own confirmation.',
     ],
   },

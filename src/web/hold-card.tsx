@@ -1,6 +1,6 @@
 import { stepsOrText } from '../model/diagnosis.ts';
 import { span } from '../report/time.ts';
-import { type ActionKind, WEB_ACTIONS } from './actions.ts';
+import { type ActionKind, UPGRADE_LABEL, WEB_ACTIONS } from './actions.ts';
 import { HoldHelp } from './hold-help.tsx';
 import { Steps } from './next-steps.tsx';
 import type { Viewer } from './parts.tsx';
@@ -23,7 +23,7 @@ export const HoldCard = ({ name, hold, viewer, isShort = false }: HoldProps) => 
       name={name}
       kind={hold.ask}
       {...(hold.change !== undefined && { change: hold.change })}
-      {...(hold.isUpgrade && { label: 'Upgrade the database' })}
+      {...(hold.isUpgrade && { label: UPGRADE_LABEL })}
       {...((hold.beginsDeletion || isDestructive) && { isRare: true })}
     />
   );
@@ -48,7 +48,7 @@ export const HoldCard = ({ name, hold, viewer, isShort = false }: HoldProps) => 
         ))}
         <Steps
           of={stepsOrText(hold.nextSteps, hold.release)}
-          label={hold.reason === 'Paused' ? 'To resume:' : 'Remediation:'}
+          {...(hold.reason === 'Paused' && { label: 'To resume:' })}
           destructiveAction={isDestructive && action}
         />
         {!isShort && hold.reason !== 'Paused' && hold.reason !== 'StackHeld' && (

@@ -21,7 +21,7 @@ it.each([
   {
     name: 'data-hold',
     create: aDataHold,
-    first: /^Remediation:\s+move the data: skep move demo shop_db NODE/,
+    first: /^Next step:\s+move the data: skep move demo shop_db NODE/,
     buttons: [],
     collapsed: 'skep.data=discard',
   },
@@ -41,7 +41,7 @@ it.each([
   {
     name: 'held-upgrade',
     create: aHeldUpgrade,
-    first: /^Remediation:\s+to retain the data as it is, return the image to PostgreSQL 16/,
+    first: /^Next step:\s+to retain the data as it is, return the image to PostgreSQL 16/,
     buttons: ['Upgrade the database'],
     collapsed: '--as-is',
   },
@@ -56,7 +56,7 @@ it.each([
   {
     name: 'failed-aws-update',
     create: aFailedAwsUpdate,
-    first: /^Remediation:\s+if the spec is the cause, correct it/,
+    first: /^Next step:\s+if the spec is the cause, correct it/,
     buttons: ['Retry'],
   },
 ])('the page of a $name offers the safe action first', async ({ name, create, first, buttons, collapsed }) => {

@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import { isoTime } from '../../src/model/iso-time.ts';
 import type { ClusterStatus } from '../../src/model/status/status.ts';
-import { withShortImages } from '../../src/web/cluster/deployments.tsx';
+import { shownResultOf, withShortImages } from '../../src/web/cluster/deployments.tsx';
 import { taskIntervalsOf } from '../../src/web/cluster/task-intervals.ts';
 import { NOW } from '../cli/support/cli-context.ts';
 import { aStatus } from '../cli/support/status-builder.ts';
@@ -91,7 +91,7 @@ describe("a cluster's page", () => {
     const [top = '', advice = ''] = (await pageOf({ notices })).split('<details class="advice" id="advice">');
     expect(textOf(top)).toContain('1 problem ✗ Error Data node lost w1 Next step: act');
     expect(top).not.toContain('db1');
-    expect(textOf(advice)).toMatch(/1 recommendation .*Volumes without backups \(2\) db1 Fix: act db2/);
+    expect(textOf(advice)).toMatch(/1 recommendation .*Volumes without backups \(2\) db1 Next step: act db2/);
   });
 
   it.each(['PortFiltered', 'PortNotListening'] as const)(
@@ -205,4 +205,10 @@ describe('the task charts', () => {
     expect(label).toBe('24 h');
     expect(intervals.every(({ desired, restarts }) => desired === 4 && restarts === 0)).toBe(true);
   });
+});
+
+it('a replaced release whose service failed is not called rolled back, because other services may have stayed', () => {
+  const release = { stack: 'shop', hash: 'h', startedAt: '', summary: '', result: 'RolledBack' } as const;
+  expect(shownResultOf({ ...release, services: [{ name: 'shop_web', failure: 'Crashed' }] }).label).toBe('Failed');
+  expect(shownResultOf(release).label).toBe('Rolled back');
 });

@@ -134,3 +134,8 @@ it("nothing reaches AWS without an act token, for another cluster's stack, or fr
   expect(responses.map(({ status }) => status)).toEqual([403, 403, 404, 404, 404]);
   expect(actions).toEqual([]);
 });
+
+it('a stack that matches its spec shows its region and its resources before its parameters', async () => {
+  const html = await (await openUi()).text('/clusters/one/cloudformation/skep-one-Pool-managers', { as: 'ada' });
+  expect(html).toMatch(/stackId=arn%3Aaws.*AWS console \(\w+-\w+-\d\).*id="resources".*id="parameters"/s);
+});

@@ -340,3 +340,46 @@ describe('the pages', () => {
     await until('CREATE_COMPLETE');
   });
 });
+
+describe('the values of a submitted form', () => {
+  const linkIn = (html: string, label: string) =>
+    new RegExp(`href="([^"]+)">${label}`).exec(html)?.[1]?.replaceAll('&amp;', '&') ?? 'no-link';
+
+  it('return from its review, except for secrets, until the review is discarded', async () => {
+    const { request, review, post } = await openPages();
+    const secrets = { 'parameter-Password': SECRET, 'parameter-Note': `https://ada:${SECRET}@example.com/` };
+    const reviewed = await review({ 'stack-name': 'mine', 'parameter-Size': '3', keep: 'on', ...secrets });
+    const { html } = await request(linkIn(reviewed.html, 'Back'));
+    expect(html).toMatch(/value="mine".*name="parameter-Size"[^>]*value="3".*name="keep" checked/s);
+    expect(html.match(/Enter this value again/g)).toHaveLength(2);
+    await post(`${reviewed.path}/discard`);
+    expect((await request(linkIn(reviewed.html, 'Back'))).text).toContain('no longer available');
+  });
+
+  it('return from the review of an update, which names the cause of each replacement', async () => {
+    const { request, launch, post } = await openPages();
+    const { html, text } = await post((await launch()).form, { 'parameter-Key': 'sku' });
+    expect(text).toMatch(/1 replacement .*Orders .* replacement caused by KeySchema/);
+    expect((await request(linkIn(html, 'Back'))).html).toMatch(/Update shop from.*value="sku" selected/s);
+  });
+
+  it('return from a failed launch, with an unused name', async () => {
+    const { request, launch } = await openPages({ fail: 'Create' });
+    const { path } = await launch({ keep: 'on', 'parameter-Size': '3' }, 'shop.yaml', 'CREATE_FAILED');
+    const { html } = await request(linkIn((await request(path)).html, 'Open the form'));
+    expect(html).toMatch(/value="shop-2".*name="parameter-Size"[^>]*value="3"/s);
+  });
+});
+
+it("the pages show a template's parameter groups, its stubs and its exports", async () => {
+  const { request, review, launch } = await openPages({
+    'topic.yaml': `${TOPIC}Parameters: {A: {Type: String, Default: a}, B: {Type: String, Default: b}, C: {Type: String, Default: c}}
+Metadata: {AWS::CloudFormation::Interface: {ParameterGroups: [{Label: {default: Network}, Parameters: [C, B, C, Unknown]}]}}
+Outputs: {Arn: {Value: !Ref Topic, Export: {Name: alerts}}}`,
+  });
+  expect((await request('/templates/topic.yaml')).text).toContain('Network C B Other parameters A');
+  expect((await review({}, 'topic.yaml')).text).toContain('Topic (AWS::SNS::Topic) is created stub');
+  const { text } = await request((await launch({}, 'topic.yaml')).path);
+  expect(text).toContain('exported as alerts');
+  expect(text).not.toContain('Not launched');
+});

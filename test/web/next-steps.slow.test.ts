@@ -123,6 +123,8 @@ describe('a held stack', () => {
     expect(copiedIn(uncollapsed(page))).toEqual([`skep confirm demo --upgrade ${cluster.stack()?.change}`]);
     expect(textOf(page)).toContain('Last deployment Held');
     expect(textOf(page)).not.toContain('Failed');
+    const confirmation = await web.text(`/clusters/demo/do/confirm-change?change=${cluster.stack()?.change}`, ADA);
+    expect(textOf(confirmation)).toMatch(/Upgrade the database: demo.*you can undo the upgrade/);
     await press(web, cluster.sim, 'Upgrade the database');
     await cluster.reconcile(60);
     expect(cluster.status().volumes).toMatchObject([{ contents: 'PostgreSQL 17' }]);

@@ -135,7 +135,7 @@ describe('the fleet page', () => {
     const page = await harness.text('/', { as: 'ada' });
     expect(page).toContain('1 cluster paused');
     expect(page).toContain('href="clusters/shop/do/resume"');
-    expect(page).not.toContain('Remediation');
+    expect(page).not.toContain('Next step:');
     const own = await harness.text('/clusters/shop');
     expect(own).toContain('To resume:');
     expect(own).not.toContain('Held:');

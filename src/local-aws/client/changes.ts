@@ -1,4 +1,5 @@
 import { NESTED_STACK_TYPE } from '../template/bundle.ts';
+import { FUNCTION } from '../template/resource-type.ts';
 import { typeOf } from '../template/types.ts';
 import { resourcesOf } from './find-stack.ts';
 import type { ApiStackResource, RegionClient, ResourceChange } from './region.ts';
@@ -58,4 +59,12 @@ export async function possibleLossesOf(
   return warnings;
 }
 
-const isReplaced = ({ Replacement }: ResourceChange): boolean => Replacement === 'True';
+export const isReplaced = ({ Replacement }: ResourceChange): boolean => Replacement === 'True';
+
+/** The changed properties that cannot be updated in place. */
+export const replacementCausesOf = ({ Details = [] }: ResourceChange): readonly string[] =>
+  Details.flatMap(({ Target }) => (Target.RequiresRecreation === 'Always' ? (Target.Name ?? []) : []));
+
+/** Whether the resource gets only a name and attributes. A function may run, if it backs a custom resource. */
+export const isStub = ({ ResourceType }: ResourceChange): boolean =>
+  ResourceType !== FUNCTION && typeOf(ResourceType)?.emulation === 'named';

@@ -86,6 +86,7 @@ export interface ApiStack {
   readonly Outputs?: readonly {
     readonly OutputKey: string;
     readonly OutputValue: string;
+    readonly ExportName?: string;
     readonly Description?: string;
   }[];
 }
@@ -151,5 +152,7 @@ export interface ResourceChange {
   /** `True` if the resource is replaced, or `Conditional` if only the update will show that. */
   readonly Replacement?: string;
   readonly PolicyAction?: string;
-  readonly Details?: readonly { readonly Target: { readonly Attribute: string; readonly Name?: string } }[];
+  readonly Details?: readonly {
+    readonly Target: { readonly Attribute: string; readonly Name?: string; readonly RequiresRecreation?: string };
+  }[];
 }

@@ -62,11 +62,14 @@ export async function readStackDetails(stack: ApiStack, region: RegionClient): P
     status: StackStatus,
     changedAt: changedAtOf(stack),
     parameters: [...shownParametersOf(stack)].map(([name, value]) => ({ name, observed: isHidden ? null : value })),
-    outputs: Outputs.map(({ OutputKey: name, OutputValue: value, Description: description }) => ({
-      name,
-      value,
-      description,
-    })),
+    outputs: Outputs.map(
+      ({ OutputKey: name, OutputValue: value, Description: description, ExportName: exportName }) => ({
+        name,
+        value,
+        description,
+        exportName,
+      }),
+    ),
     resources: StackResources.map(resourceStateOf).map(redactorOf(stack)),
   };
 }

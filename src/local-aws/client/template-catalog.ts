@@ -4,7 +4,7 @@ import { pathToFileURL } from 'node:url';
 import { describeError } from '../../base/events.ts';
 import { decodeText } from '../../base/text-file.ts';
 import { MAX_STORED_BYTES } from '../../model/cloudformation/template.ts';
-import { unresolvedIn } from '../template/summary.ts';
+import { type ParameterGroup, parameterGroupsIn, unresolvedIn } from '../template/summary.ts';
 import { spellingHintFor } from '../template/types.ts';
 import { needsOtherImage, unsupportedTypesIn } from './launch-rules.ts';
 import { locateRefusal } from './nested-template-errors.ts';
@@ -19,6 +19,7 @@ export interface ListedTemplate {
   readonly description: string;
   /** Null if the file cannot be parsed. */
   readonly parameters: readonly TemplateParameter[] | null;
+  readonly groups: readonly ParameterGroup[];
   /** With their positions. A template that has parameters may still work, if a condition excludes the faulty resources. */
   readonly errors: readonly string[];
   /** Whether its user data does not work on the default instance image. */
@@ -88,6 +89,7 @@ const invalid = (file: string, path: string, errors: readonly string[]): ListedT
   errors,
   description: '',
   parameters: null,
+  groups: [],
   needsImage: false,
 });
 
@@ -104,7 +106,15 @@ async function inspect(file: string, path: string, { call }: RegionClient): Prom
         locateMention(name, `parameter or resource ${name} is not defined`, file, text),
       ),
     ];
-    return { file, path, description, parameters, errors, needsImage: needsOtherImage(text, []) };
+    return {
+      file,
+      path,
+      description,
+      parameters,
+      groups: parameterGroupsIn(text),
+      errors,
+      needsImage: needsOtherImage(text, []),
+    };
   } catch (error) {
     return invalid(file, path, await locateRefusal(error, { path, shown: file, text }));
   }

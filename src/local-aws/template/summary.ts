@@ -1,3 +1,4 @@
+import { z } from 'zod';
 import { type ParsedTemplate, parseTemplateStructure } from './template-schema.ts';
 
 interface ParameterSummary {
@@ -68,6 +69,28 @@ export function unresolvedIn(text: string): readonly string[] {
   ]);
   const isDefined = (name: string): boolean => name.startsWith('AWS::') || name in Parameters || name in Resources;
   return [...new Set(referenced)].filter((name) => !isDefined(name));
+}
+
+const interfaceSchema = z.object({
+  'AWS::CloudFormation::Interface': z.object({
+    ParameterGroups: z.array(
+      z.object({ Label: z.object({ default: z.string() }).optional(), Parameters: z.array(z.string()) }),
+    ),
+  }),
+});
+
+export interface ParameterGroup {
+  readonly label: string;
+  readonly names: readonly string[];
+}
+
+/** How the template arranges its parameters in a form. Empty if that metadata is missing or malformed. */
+export function parameterGroupsIn(text: string): readonly ParameterGroup[] {
+  const metadata = interfaceSchema.safeParse(parseTemplateStructure(text, () => {})?.Metadata).data;
+  return (metadata?.['AWS::CloudFormation::Interface'].ParameterGroups ?? []).map(({ Label, Parameters }) => ({
+    label: Label?.default ?? 'Parameters',
+    names: Parameters,
+  }));
 }
 
 type Resource = ParsedTemplate['Resources'][string];

@@ -9,6 +9,8 @@ export interface StackSummary extends Pick<StackDetails, 'status' | 'changedAt'>
 
 /** What the page of a CloudFormation stack shows. It contains no secret. */
 export interface StackDetails {
+  /** The ARN of a cluster's stack. Omitted for a local one, which AWS's console does not have. */
+  readonly arn?: string;
   readonly status: string;
   /** When the last operation started, in ms since the epoch. */
   readonly changedAt: number;
@@ -37,6 +39,7 @@ interface StackOutput {
   readonly name: string;
   readonly value: string;
   readonly description?: string | undefined;
+  readonly exportName?: string | undefined;
 }
 
 /** A resource, or the stack itself, at one time. */

@@ -30,6 +30,7 @@ export function ClusterStackPage(props: ClusterStackProps) {
   const { cluster, summary, drift, isHeld, reading, viewer } = props;
   const details = reading?.ok ? reading.value : null;
   const { status, changedAt } = details ?? summary;
+  const hasDifferences = details?.parameters.some(({ differs }) => differs);
   const here = `clusters/${cluster}/cloudformation/${summary.name}`;
   return (
     <Frame title={summary.name} depth={3} live={viewer.mayAct} here={here} byToken={viewer.byToken}>
@@ -44,6 +45,7 @@ export function ClusterStackPage(props: ClusterStackProps) {
               read from AWS <Relative at={details.readAt} now={viewer.now} />
             </span>
           )}
+          {details?.arn && <ConsoleLink arn={details.arn} />}
         </StackTitle>
         {details ? (
           <>
@@ -59,7 +61,7 @@ export function ClusterStackPage(props: ClusterStackProps) {
                 <a href={`clusters/${cluster}`}>The page of {cluster} has the next steps.</a>
               </p>
             )}
-            <ComparedParameters {...details} />
+            {hasDifferences && <ComparedParameters {...details} />}
             <Drift {...props} />
             <Outputs details={details} />
             <Resources details={details}>
@@ -69,6 +71,7 @@ export function ClusterStackPage(props: ClusterStackProps) {
                 </p>
               )}
             </Resources>
+            {!hasDifferences && <ComparedParameters {...details} />}
             <Events details={details} />
           </>
         ) : (
@@ -81,6 +84,18 @@ export function ClusterStackPage(props: ClusterStackProps) {
         )}
       </div>
     </Frame>
+  );
+}
+
+/** The other partitions have consoles of their own, so their stacks show only the region. */
+function ConsoleLink({ arn }: { readonly arn: string }) {
+  const [, partition, , region = ''] = arn.split(':');
+  if (partition !== 'aws') return <span class="quiet">{printable(region)}</span>;
+  const url = `https://console.aws.amazon.com/cloudformation/home?region=${encodeURIComponent(region)}#/stacks/stackinfo?stackId=${encodeURIComponent(arn)}`;
+  return (
+    <a href={url} rel="noreferrer">
+      AWS console ({printable(region)})
+    </a>
   );
 }
 

@@ -140,7 +140,11 @@ export const Outputs = ({ details: { outputs } }: DetailsProps) =>
         label="Outputs"
         rows={outputs}
         idOf={({ name }) => `output-${name}`}
-        noteOf={({ description }) => description && <Text of={description} />}
+        noteOf={({ description, exportName }) =>
+          (description || exportName) && (
+            <Text of={[description, exportName && `(exported as ${exportName})`].filter(Boolean).join(' ')} />
+          )
+        }
         columns={[
           { title: 'Name', kind: 'name', cell: ({ name }) => name },
           { title: 'Value', cell: ({ value }) => shownValue(value) },
@@ -200,7 +204,7 @@ export const Events = ({ details: { events } }: DetailsProps) => (
       noteOf={reasonOf}
       columns={[
         { title: 'Resource', kind: 'name', cell: ({ name }) => name },
-        { title: 'Status', cell: ({ status }) => <StackState status={status} /> },
+        { title: 'Status', cell: ({ status }) => <State {...cloudFormationSignOf(status)} label={status} /> },
         { title: 'Time', kind: 'wide', cell: ({ at }) => at && <Time at={at} /> },
       ]}
     />

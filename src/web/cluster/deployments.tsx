@@ -25,10 +25,13 @@ export function shownResultOf(deployment: ReportedDeployment, stacks: readonly S
   if (isHeld && (stack?.state === 'Deploying' || stack?.state === 'Waiting'))
     return { ...DEPLOYMENT_STYLE.Deploying, label: 'Deploying' };
   if (isHeld) return { sign: '!', tone: 'warn', label: 'Held' };
-  const isWithdrawn = result === 'RolledBack' && withdrawnServicesOf(stack ?? {}).length > 0;
+  // The history does not record whether all services returned, but a failure is true in either case.
+  const mayBeWithdrawn = stack
+    ? withdrawnServicesOf(stack).length > 0
+    : deployment.services?.some(({ failure }) => failure);
   return {
     ...(DEPLOYMENT_STYLE[result] ?? { sign: '?', tone: 'warn' }),
-    label: isWithdrawn ? 'Failed' : toWords(result),
+    label: result === 'RolledBack' && mayBeWithdrawn ? 'Failed' : toWords(result),
   };
 }
 

@@ -89,7 +89,7 @@ export const Advice = ({ groups }: { readonly groups: readonly AdviceGroup[] }) 
             {items.map(({ text, nextSteps = [] }) => (
               <li>
                 <Timed text={capitalizeSentence(text)} />
-                <Steps of={nextSteps} label="Fix:" />
+                <Steps of={nextSteps} />
               </li>
             ))}
           </ul>

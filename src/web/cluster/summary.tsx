@@ -80,7 +80,7 @@ function nodesTile({ pools, nodes, managers, staleSince }: ClusterStatus): Tile 
 
 function describeQuorum({ members, margin, quorum, reachable }: NonNullable<ClusterStatus['managers']>): string {
   if (margin < 0) return `quorum lost: ${reachable} reachable, ${quorum} required`;
-  return `${plural(members, 'manager')}, ${margin === 0 ? 'none' : margin} can fail`;
+  return `${plural(members, 'manager')}, tolerates ${margin === 0 ? 'no failure' : plural(margin, 'failure')}`;
 }
 
 function deploymentTile({ deployments: [last] = [], stacks }: ClusterStatus, now: number): Tile | null {

@@ -31,7 +31,7 @@ interface LaunchFormProps extends LaunchState {
 }
 
 export function LaunchForm(props: LaunchFormProps) {
-  const { template, stack, keepOnFailure, fields, errors, formKey } = props;
+  const { template, stack, keepOnFailure, errors, formKey } = props;
   const refused = [...(errors.name ? ['Stack name'] : []), ...(errors.parameters?.keys() ?? [])];
   const summary = refused.length > 0 ? [`Nothing was done. Correct these fields: ${refused.join(', ')}.`] : [];
   return (
@@ -43,8 +43,13 @@ export function LaunchForm(props: LaunchFormProps) {
       {template.parameters !== null && (
         <Form action={templatePath(template.file, stack)} formKey={formKey}>
           {stack === null && <NameField {...props} />}
-          {fields.map((field) => (
-            <Field field={field} error={errors.parameters?.get(field.name)} />
+          {sectionsOf(props).map(({ label, fields }) => (
+            <>
+              {label && <h2>{printable(label)}</h2>}
+              {fields.map((field) => (
+                <Field field={field} error={errors.parameters?.get(field.name)} />
+              ))}
+            </>
           ))}
           <label class="check">
             <input type="checkbox" name="keep" checked={keepOnFailure} />
@@ -62,6 +67,17 @@ export function LaunchForm(props: LaunchFormProps) {
       )}
     </>
   );
+}
+
+/** Each field appears once, in the first of the template's groups that names it. */
+function sectionsOf({ template: { groups }, fields }: LaunchState) {
+  const remaining = new Set(fields);
+  const sections = groups.map(({ label, names }) => ({
+    label,
+    fields: names.flatMap((name) => fields.filter((field) => field.name === name && remaining.delete(field))),
+  }));
+  const others = { label: remaining.size < fields.length ? 'Other parameters' : '', fields: [...remaining] };
+  return [...sections, others].filter((section) => section.fields.length > 0);
 }
 
 const NameField = ({ name, errors: { name: error, existing } }: LaunchFormProps) => (

@@ -7,8 +7,8 @@ import type { ListedTemplate } from '../../local-aws/client/template-catalog.ts'
 import { printable } from '../../report/printable.ts';
 import type { WebEnv } from '../dependencies.ts';
 import type { LocalStacksDependencies } from './dependencies.ts';
+import { lastChangeOf, withEarlierValues } from './earlier-form.ts';
 import { type FormErrors, LaunchForm, type LaunchState } from './launch-form.tsx';
-import { decodeLaunchOptions } from './launch-options.ts';
 import { formOf, type RequestContext, redirect, refuse, respond } from './layout.tsx';
 import { fieldsOf, refill, submittedParameters } from './parameter-fields.ts';
 import { submitLaunch } from './submit-launch.ts';
@@ -26,7 +26,11 @@ export function addLaunchPages(app: Hono<WebEnv>, dependencies: LocalStacksDepen
     const fields = fieldsOf(template.parameters ?? [], stack);
     if (c.req.method !== 'POST') {
       const name = stack?.StackName ?? (await unusedNameFor(template.file, region));
-      return showForm(c, { template, stack, name, fields, keepOnFailure: false });
+      const blank = { template, stack, name, fields, keepOnFailure: false };
+      const filled = c.req.query('from') === undefined ? blank : await withEarlierValues(blank, c.req.query(), region);
+      return filled
+        ? showForm(c, filled)
+        : showForm(c, blank, { general: ['The earlier values are no longer available.'] });
     }
     const form = await formOf(c);
     const name = stack?.StackName ?? form.get('stack-name')?.trim() ?? '';
@@ -53,7 +57,7 @@ export function addLaunchPages(app: Hono<WebEnv>, dependencies: LocalStacksDepen
     '/stacks/:stack/update',
     withChangeableStack(region, async (c, stack) => {
       const { templates, warnings } = await listTemplates();
-      const lastFile = await lastFileOf(stack, region);
+      const { file: lastFile } = await lastChangeOf(stack, region);
       const sorted = templates.toSorted(
         (a, b) =>
           Number(b.file === lastFile) - Number(a.file === lastFile) || resemblance(b, stack) - resemblance(a, stack),
@@ -97,14 +101,6 @@ async function unusedNameFor(file: string, region: RegionClient): Promise<string
     const name = number === 1 ? base : `${base}-${number}`;
     if (!launched.some(({ StackName }) => StackName === name)) return name;
   }
-}
-
-/** Empty unless these pages created the change set that was executed last, which is the only executed one that a stack retains. */
-async function lastFileOf({ StackId }: ApiStack, { call }: RegionClient): Promise<string> {
-  const { Summaries } = await call('ListChangeSets', { StackName: StackId });
-  return decodeLaunchOptions(
-    Summaries.find(({ ExecutionStatus }) => ExecutionStatus.startsWith('EXECUTE_'))?.Description,
-  ).file;
 }
 
 /** CloudFormation does not report the file that a stack came from. */

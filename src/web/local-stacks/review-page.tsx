@@ -1,12 +1,14 @@
 import type { Hono } from 'hono';
-import { changeLine, losesData } from '../../local-aws/client/changes.ts';
-import type { ApiStack } from '../../local-aws/client/region.ts';
+import { changeLine, isReplaced, isStub, losesData, replacementCausesOf } from '../../local-aws/client/changes.ts';
+import type { ApiStack, ResourceChange } from '../../local-aws/client/region.ts';
 import { isImageTag } from '../../local-aws/template/image-tags.ts';
 import { printable } from '../../report/printable.ts';
+import { plural } from '../../report/words.ts';
 import { Parameters } from '../cloudformation/stack-parts.tsx';
 import type { WebEnv } from '../dependencies.ts';
 import { Panel } from '../table.tsx';
 import type { LocalStacksDependencies } from './dependencies.ts';
+import { refilledFormPath } from './earlier-form.ts';
 import {
   Alert,
   Form,
@@ -97,21 +99,46 @@ export function addReviewPage(app: Hono<WebEnv>, { region, listTemplates }: Loca
   );
 }
 
-const Changes = ({ file, changes, possibleLosses }: Review) => (
-  <Panel id="changes" title="Changes" summary={file && `from ${printable(file)}`}>
-    <ul class="rows">
-      {possibleLosses.map((warning) => (
-        <li class="bad">{printable(warning)}</li>
-      ))}
-      {changes
-        .toSorted((a, b) => Number(losesData(b)) - Number(losesData(a)))
-        .map((change) => (
-          <li class={losesData(change) ? 'bad' : undefined}>{printable(changeLine(change).trim())}</li>
+const mayBeReplaced = (change: ResourceChange): boolean => isReplaced(change) || change.Replacement === 'Conditional';
+const riskOf = (change: ResourceChange): number => (losesData(change) ? 2 : Number(mayBeReplaced(change)));
+
+function Changes({ file, changes, possibleLosses }: Review) {
+  const replacements = changes.filter(isReplaced).length;
+  const summary = [file && `from ${printable(file)}`, replacements > 0 && plural(replacements, 'replacement')];
+  return (
+    <Panel id="changes" title="Changes" summary={summary.filter(Boolean).join(', ')}>
+      <ul class="rows">
+        {possibleLosses.map((warning) => (
+          <li class="bad">{printable(warning)}</li>
         ))}
-      {changes.length === 0 && <li>No resource changes.</li>}
-    </ul>
-  </Panel>
-);
+        {changes
+          .toSorted((a, b) => riskOf(b) - riskOf(a))
+          .map((change) => (
+            <Change {...change} />
+          ))}
+        {changes.length === 0 && <li>No resource changes.</li>}
+      </ul>
+      {changes.some(isStub) && (
+        <p class="more quiet">A stub has the name and the attributes that AWS would give it, but does nothing here.</p>
+      )}
+    </Panel>
+  );
+}
+
+function Change(change: ResourceChange) {
+  const causes = replacementCausesOf(change).join(', ');
+  return (
+    <li class={losesData(change) ? 'bad' : undefined}>
+      {printable(changeLine(change).trim())} {isStub(change) && <span class="phase dim">stub</span>}{' '}
+      {mayBeReplaced(change) && (
+        <>
+          <span class="phase warn">{isReplaced(change) ? 'replacement' : 'possible replacement'}</span>{' '}
+          {causes && <span class="quiet">caused by {printable(causes)}</span>}
+        </>
+      )}
+    </li>
+  );
+}
 
 interface DecisionProps {
   readonly stack: ApiStack;
@@ -119,7 +146,7 @@ interface DecisionProps {
   readonly formKey: string;
 }
 
-function Decision({ stack, review: { name, isLaunch, mayLoseData, keepOnFailure }, formKey }: DecisionProps) {
+function Decision({ stack, review: { name, file, isLaunch, mayLoseData, keepOnFailure }, formKey }: DecisionProps) {
   const path = reviewPath(stack.StackId, name);
   return (
     <Form action={path} formKey={formKey}>
@@ -133,6 +160,11 @@ function Decision({ stack, review: { name, isLaunch, mayLoseData, keepOnFailure 
         <button type="submit" class={mayLoseData ? 'final' : 'main'}>
           {isLaunch ? 'Create stack' : 'Update stack'}
         </button>
+        {file && (
+          <a class="button" href={refilledFormPath(file, stack, name, isLaunch)}>
+            Back
+          </a>
+        )}
         <button type="submit" formaction={`${path}/discard`} formnovalidate>
           Discard
         </button>

@@ -8,6 +8,7 @@ import type { ResourceState } from '../../model/cloudformation/stack-details.ts'
 import { Events, Outputs, Parameters, Resources, StackFailure, StackTitle } from '../cloudformation/stack-parts.tsx';
 import type { WebEnv } from '../dependencies.ts';
 import type { LocalStacksDependencies } from './dependencies.ts';
+import { lastChangeOf, refilledFormPath } from './earlier-form.ts';
 import { Alert, Form, redirect, respond, reviewPath, stackPath } from './layout.tsx';
 import { readOnlyReasonOf } from './read-only.ts';
 import { isDeleted, withChangeableStack, withStack } from './with-stack.ts';
@@ -37,6 +38,10 @@ export function addStackPage(app: Hono<WebEnv>, { region, clock }: LocalStacksDe
       ]);
       const readOnlyReason = readOnlyReasonOf(stack);
       const isChangeable = readOnlyReason === null && !isDeleted(stack);
+      const failedLaunch =
+        isChangeable && /^(CREATE_FAILED|ROLLBACK_(COMPLETE|FAILED))$/.test(details.status)
+          ? await lastChangeOf(stack, region)
+          : null;
       const linkOf = ({ type, physicalId }: ResourceState): string | null =>
         type === NESTED_STACK_TYPE && physicalId !== StackId ? stackPath(physicalId) : null;
       const allPath = c.req.query('resources') === 'all' ? undefined : `${stackPath(StackId)}?resources=all`;
@@ -50,6 +55,13 @@ export function addStackPage(app: Hono<WebEnv>, { region, clock }: LocalStacksDe
           {c.req.query('review') === 'outdated' && <Alert lines={[OUTDATED_REVIEW]} />}
           <StackFailure details={details} linkOf={linkOf}>
             {isChangeable && <p>{REMEDIES[details.status]}</p>}
+            {failedLaunch?.file && (
+              <p>
+                <a href={refilledFormPath(failedLaunch.file, stack, failedLaunch.name, true)}>
+                  Open the form with these values…
+                </a>
+              </p>
+            )}
           </StackFailure>
           {readOnlyReason && <p class="banner quiet">{readOnlyReason}</p>}
           <Parameters of={details.parameters} columns={[['observed', 'Value']]} />

@@ -79,6 +79,7 @@ export function createStackDetails({ cloudformation, owner, clock }: StackDetail
       const redact = stackRedactorOf(stack, desired, events);
       return ok({
         ...stackHistoryOf(stack, events, redact.state),
+        arn: stack.id,
         status: stack.status,
         changedAt: stack.changedAt ?? 0,
         parameters: comparedParametersOf(stack, desired),
