@@ -126,6 +126,8 @@ export interface Machine {
   readonly instance?: InstanceView;
   /** The disk's contents, as last reported by the engine. Null if never reported. Omitted by older agents. */
   readonly localData?: readonly LocalDataItem[] | null;
+  /** Replaces `localData` in the decision to remove the machine. Only the planner sets it, in `withoutRestoredData`. */
+  readonly dataForRemoval?: readonly LocalDataItem[];
 }
 
 /** The state that a machine's own engine reports, queried through the provider. */

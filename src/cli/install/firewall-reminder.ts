@@ -11,8 +11,9 @@ interface RouteChange {
 }
 
 /**
- * Empty unless the change removes a server, whose address the provider may give to another customer. The command cuts off
- * every node that it does not list, also one that the spec lacks, so it is printed only if the manager lists the nodes.
+ * Empty unless the change adds a server, which earlier rules would block, or removes one, whose address the provider may give
+ * to another customer. The command cuts off every node that it does not list, also one that the spec lacks, so it is printed
+ * only if the manager lists the nodes.
  * Call this before the change is published: the change may demote that manager within seconds.
  */
 export async function firewallReminder(
@@ -25,18 +26,30 @@ export async function firewallReminder(
   const isGone = (route: Pick<SshRoute, 'address'>): boolean =>
     remaining.every(({ address }) => address !== route.address);
   const removed = before.filter((route) => route.removedAt === undefined && isGone(route));
-  if (removed.length === 0) return [];
-  const advice = printable(
-    `Your firewall may still admit ${removed.map(({ name }) => name).join(', ')} to the swarm's ports. After ${SKEP.waitUntilReady(cluster)} has succeeded, update it`,
+  const added = remaining.filter(({ address }) =>
+    before.every((route) => route.removedAt !== undefined || route.address !== address),
   );
+  if (removed.length + added.length === 0) return [];
   const observed = await inspectServer(opened, { name: manager, ssh: manager, hostKey: null }).catch((error) => {
     if (error instanceof CliError) return null;
     throw error;
   });
-  if (!observed?.members.length) return [`${advice}.`];
+  const members = observed?.members ?? [];
+  function withCommand(advice: string, where: string, nodes: typeof members): readonly string[] {
+    if (members.length === 0) return [`${advice}.`];
+    const addresses = new Set([...remaining, ...machines, ...nodes].flatMap(({ address }) => address ?? []));
+    const command = ON_SERVER.limitSwarmPorts([...addresses], observed?.dataPathPort ?? spec.spec.swarm.dataPathPort);
+    return [`${advice}, or run as root on ${where}:`, `  ${command}`];
+  }
   const leaving = after.filter(({ removedAt }) => removedAt !== undefined).map(({ name }) => name);
-  const staying = observed.members.filter(({ name }) => !leaving.includes(name));
-  const addresses = new Set([...remaining, ...machines, ...staying].flatMap(({ address }) => address ?? []));
-  const command = ON_SERVER.limitSwarmPorts([...addresses], observed.dataPathPort ?? spec.spec.swarm.dataPathPort);
-  return [`${advice}, or run as root on each remaining server:`, printable(`  ${command}`)];
+  const staying = members.filter(({ name }) => !leaving.includes(name));
+  const admit = `A firewall that limits the swarm's ports keeps ${namesOf(added)} from joining. Update yours now`;
+  const exclude = `Your firewall may still admit ${namesOf(removed)} to the swarm's ports. After ${SKEP.waitUntilReady(cluster)} has succeeded, update it`;
+  return [
+    // A server that is leaving needs the ports until it is drained.
+    ...(added.length > 0 ? withCommand(admit, 'each server', members) : []),
+    ...(removed.length > 0 ? withCommand(exclude, 'each remaining server', staying) : []),
+  ].map(printable);
 }
+
+const namesOf = (routes: readonly SshRoute[]): string => routes.map(({ name }) => name).join(', ');

@@ -139,8 +139,10 @@ export function planOptions(situation: Situation, swarm: SwarmView): DriftCorrec
  * them. An update that would leave a running service without an eligible node or without its data is held instead.
  */
 export function planNodeCorrections(situation: Situation, staying: readonly Node[]): DriftCorrectionPlan {
-  const parts = staying.map(({ machine, member, pool }) =>
-    pool && member && isSettled(pool, member) ? planNodeCorrection(pool, machine, member, situation) : NO_CORRECTIONS,
+  const parts = staying.map(({ machine, member, pool, isReassigned }) =>
+    pool && member && !isReassigned && isSettled(pool, member)
+      ? planNodeCorrection(pool, machine, member, situation)
+      : NO_CORRECTIONS,
   );
   const { held, holds } = findStrandingSteps(
     situation.record.cluster,

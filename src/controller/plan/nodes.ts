@@ -6,6 +6,7 @@ import type { InfrastructureView, Machine } from '../../model/observed.ts';
 import { traitsOf, usesExistingMachines } from '../../model/provider-traits.ts';
 import { isFenced, LABEL } from '../../model/swarm/labels.ts';
 import type { Member, SwarmView } from '../../model/swarm/swarm-view.ts';
+import { isReassignedWorker } from './reassigned-worker.ts';
 
 /** Node labels record what skep has done to a node, and let operators tell skep which nodes to leave alone. */
 
@@ -72,6 +73,8 @@ export interface Node {
   /** Null if the machine's pool is not in the spec. */
   readonly pool: DesiredPool | null;
   readonly stage: Stage;
+  /** A worker that awaits its promotion in place: see `isReassignedWorker`. */
+  readonly isReassigned?: true;
 }
 
 interface JoinedNode extends Omit<Node, 'stage' | 'member'> {
@@ -106,7 +109,11 @@ const MEMBER_STAGES = [
     'it is a manager that the other managers cannot reach',
     ({ member }) => member.role === 'manager' && member.manager?.reachability !== 'reachable',
   ],
-  ['demoted', 'it was a manager and has left Raft', ({ member, pool }) => pool?.role === 'manager' && !member.manager],
+  [
+    'demoted',
+    'it is in the manager pool, but not in Raft',
+    ({ member, pool }) => pool?.role === 'manager' && !member.manager,
+  ],
   ['leaving', 'skep is draining it before removal', ({ member }) => hasRemovalIntent(member)],
   [
     'apart',
@@ -185,11 +192,14 @@ export function nodesOf(
   const byName = new Map(pools.map((pool) => [pool.name, pool]));
   return [...machines]
     .sort((a, b) => (a.id < b.id ? -1 : 1))
-    .map((machine) => {
+    .map((machine): Node => {
       const reportedNodeId = machine.engine?.nodeId;
       const member = reportedNodeId ? (byId.get(reportedNodeId) ?? null) : matchByHostname(machine, members, claimed);
       const pool = byName.get(machine.pool) ?? null;
-      return { machine, member, pool, stage: stageOf(machine, member, pool) };
+      const node = { machine, member, pool, stage: stageOf(machine, member, pool) };
+      return member && pool && swarm && isReassignedWorker(member, pool, swarm)
+        ? { ...node, isReassigned: true }
+        : node;
     });
 }
 

@@ -1,5 +1,6 @@
 import type { Wait } from '../../model/plan.ts';
 import type { Member } from '../../model/swarm/swarm-view.ts';
+import { blockedJoinHint } from './healing/symptoms.ts';
 import {
   describeUnreachableEngine,
   holdLabelOf,
@@ -18,10 +19,7 @@ const BOOT_RECHECK_MS = 400;
  * role, and workers without a machine that will leave the node list. Anything that needs an operator is a hold instead.
  */
 export function progressOf(situation: Situation): readonly Wait[] {
-  const waits = situation.nodes.flatMap((node) => [
-    ...machineWaits(node, situation.now),
-    ...memberWaits(node, situation),
-  ]);
+  const waits = situation.nodes.flatMap((node) => [...machineWaits(node, situation), ...memberWaits(node, situation)]);
   const orphanedMembers = situation.orphanedMembers.filter(
     (member) =>
       member.manager === null &&
@@ -41,9 +39,10 @@ export function progressOf(situation: Situation): readonly Wait[] {
 }
 
 /** The wait for a machine that is booting, unobserved, unreachable or joining the swarm. Empty otherwise. */
-function machineWaits({ machine }: Node, now: number): readonly Wait[] {
+function machineWaits(node: Node, situation: Situation): readonly Wait[] {
+  const { machine } = node;
   const { id, state, engine, detail } = machine;
-  const recheckMs = recheckAfter(now - machine.createdAt);
+  const recheckMs = recheckAfter(situation.now - machine.createdAt);
   if (state === 'booting')
     return [
       { what: detail ? `${id}: ${detail}` : `${id} is booting`, recheckMs: Math.max(BOOT_RECHECK_MS, recheckMs) },
@@ -52,11 +51,13 @@ function machineWaits({ machine }: Node, now: number): readonly Wait[] {
     return [{ what: `${id} could not be observed${detail ? `: ${detail}` : ''}`, recheckMs: SLOW_RECHECK_MS }];
   if (state === 'running' && engine === null)
     return [{ what: describeUnreachableEngine(machine), recheckMs: SLOW_RECHECK_MS }];
+  const hint = blockedJoinHint(node, situation);
+  if (hint) return [{ what: `${id} has not joined yet: ${hint}`, recheckMs }];
   return engine?.swarm === 'pending' ? [{ what: `${id} is joining`, recheckMs }] : [];
 }
 
 /** The wait for a member that has no heartbeat yet, or whose promotion or demotion is incomplete. Empty otherwise. */
-function memberWaits({ machine, member, pool }: Node, { record, now }: Situation): readonly Wait[] {
+function memberWaits({ machine, member, pool, isReassigned }: Node, { record, now }: Situation): readonly Wait[] {
   if (!pool || !member || machine.state !== 'running' || machine.engine === null) return [];
   const { id } = machine;
   const { rollout } = record;
@@ -68,7 +69,7 @@ function memberWaits({ machine, member, pool }: Node, { record, now }: Situation
   if (member.role === 'manager' && member.manager?.reachability !== 'reachable')
     return [{ what: `${id} is becoming a reachable manager`, recheckMs }];
   if (member.role === 'worker' && member.manager !== null) return [{ what: `${id} is being demoted`, recheckMs }];
-  if (pool.role === 'manager' && member.role === 'worker' && isJoining(member))
+  if (pool.role === 'manager' && member.role === 'worker' && (isReassigned ?? isJoining(member)))
     return [{ what: `${id} is awaiting promotion`, recheckMs: SLOW_RECHECK_MS }];
   return [];
 }

@@ -13,6 +13,7 @@ import type { ClusterRecord, ManagingController } from '../../model/record.ts';
 import type { ObservedStack } from '../../model/stack.ts';
 import type { Step } from '../../model/step.ts';
 import type { Member, SwarmView } from '../../model/swarm/swarm-view.ts';
+import { withoutRestoredData } from './drains/restored-data.ts';
 import { withoutEmptiedVolumes } from './moves/emptied.ts';
 import { holdLabelOf, membersWithoutMachine, type Node, nodesOf } from './nodes.ts';
 
@@ -106,7 +107,8 @@ export function situationOf(
 ): Situation {
   const listedSwarm = swarmResult.ok ? swarmResult.value : null;
   const copies = recordedCopies(record, listedSwarm?.services);
-  const infrastructure = withoutEmptiedVolumes(observedInfrastructure, listedSwarm, copies);
+  const afterMoves = withoutEmptiedVolumes(observedInfrastructure, listedSwarm, copies);
+  const infrastructure = withoutRestoredData(afterMoves, listedSwarm, copies);
   const nodes = nodesOf(infrastructure, listedSwarm, desired.pools);
   const orphanedMembers = listedSwarm ? membersWithoutMachine(nodes, listedSwarm) : [];
   return {

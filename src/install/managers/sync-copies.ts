@@ -80,7 +80,14 @@ export interface CopySyncResult {
 
 export async function syncCopies(access: ServerAccess, options: SyncOptions): Promise<CopySyncResult> {
   const { routes, config, release } = options;
-  const survey = await surveyServers(access, routes);
+  // A new server at a removed one's address would respond under both names, and lose its keys as the removed one.
+  const isTakenOver = ({ address, port, removedAt }: SshRoute): boolean =>
+    removedAt !== undefined &&
+    routes.some((other) => other.removedAt === undefined && other.address === address && other.port === port);
+  const survey = await surveyServers(
+    access,
+    routes.filter((route) => !isTakenOver(route)),
+  );
   const plan = planCopies(options, survey);
   const routeOf = (name: string): SshRoute => routes.find((route) => route.name === name) as SshRoute;
   const [installed, removed, retired, failures] = [[], [], [], []] as [string[], string[], string[], string[]];

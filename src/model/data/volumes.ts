@@ -64,6 +64,8 @@ const copySchema = z.object({
   isGivenUp: flag,
   /** An operator replaced it or gave it up while its EC2 instance was silent, and the instance has not responded since. */
   isLeftBehind: flag,
+  /** It is on a user-provided server, and was superseded by a restore, and not by a start on an empty volume. */
+  wasRestored: flag,
   /** The source that its users got in its place when it was given up. */
   replacedBy: optional(z.array(z.string())),
   /** It has no writer, and an operator has confirmed a deployment that starts another service on a new volume. */

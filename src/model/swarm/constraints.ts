@@ -1,3 +1,5 @@
+import { MANAGERS } from '../ids.ts';
+import { LABEL } from './labels.ts';
 import type { Member } from './swarm-view.ts';
 
 /** The node attributes that constraints can refer to. */
@@ -15,6 +17,18 @@ export function meetsConstraints(constraints: readonly string[], node: Constrain
   return parseConstraints(constraints).every(({ key, value, isEqual }) => {
     const actual = nodeAttribute(key, node);
     return actual !== null && (actual.toLowerCase() === value) === isEqual;
+  });
+}
+
+/** Whether a constraint on the role or on skep's pool label keeps a service off every manager. */
+export function excludesManagers(constraints: readonly string[]): boolean {
+  const ofManager = new Map([
+    ['node.role', 'manager'],
+    [NODE_LABEL + LABEL.pool, MANAGERS],
+  ]);
+  return parseConstraints(constraints).some(({ key, value, isEqual }) => {
+    const actual = ofManager.get(key.toLowerCase());
+    return actual !== undefined && (actual === value) !== isEqual;
   });
 }
 

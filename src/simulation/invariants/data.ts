@@ -2,6 +2,7 @@ import { AWAITING_RESTORE, isAwaitingRestore, pinnedNodeFromLabels } from '../..
 import { STACK_LABEL } from '../../model/stack.ts';
 import { LABEL } from '../../model/swarm/labels.ts';
 import { isDiscarded } from '../../model/swarm/local-data-item.ts';
+import type { ServiceView } from '../../model/swarm/swarm-view.ts';
 import { satisfiesConstraints } from '../../providers/simulated/scheduler.ts';
 import type { WorldService } from '../../providers/simulated/workload.ts';
 import type { WorldLocalResource, WorldMachine, WorldMember, WorldSwarm } from '../../providers/simulated/world.ts';
@@ -33,7 +34,9 @@ export const S13: Invariant = (trace) =>
     );
     const hasProtectedData = (snapshot.swarm?.tasks ?? []).some(
       (task) =>
-        task.nodeId === member.id && task.state === 'running' && protectedServices.some((s) => s.id === task.serviceId),
+        task.nodeId === member.id &&
+        task.state === 'running' &&
+        protectedServices.some((s) => s.id === task.serviceId && !isRestoredElsewhere(s, id, snapshot)),
     );
     return hasProtectedData ? `S13 ${id} is destroyed with local data on it` : null;
   });
@@ -82,7 +85,19 @@ const hasCompleteCopy = (
 function isProtected({ kind, name }: WorldLocalResource, id: string, snapshot: ClusterSnapshot): boolean {
   if (isDiscarded(memberOf(snapshot, id)?.labels) || poolOf(snapshot, id)?.localData === 'Discard') return false;
   const users = kind === 'volume' ? (snapshot.swarm?.services ?? []).filter((s) => s.localData.includes(name)) : [];
-  return users.length === 0 || users.some((s) => !isDiscarded(s.labels) && !s.mode.startsWith('global'));
+  return (
+    users.length === 0 ||
+    users.some((s) => !isDiscarded(s.labels) && !s.mode.startsWith('global') && !isRestoredElsewhere(s, id, snapshot))
+  );
+}
+
+/** On existing hosts, whose disks skep never erases, a restore onto another node releases the data that it has replaced. */
+function isRestoredElsewhere({ name, labels }: ServiceView, id: string, { record }: ClusterSnapshot): boolean {
+  if (!record?.spec.spec.hosts) return false;
+  const { operation, services = {} } = record.backups ?? {};
+  if (operation?.kind === 'restore' && operation.service === name && operation.data === 'new')
+    return operation.node !== id;
+  return services[name]?.restored !== undefined && ![id, null, AWAITING_RESTORE].includes(pinnedNodeFromLabels(labels));
 }
 
 /**

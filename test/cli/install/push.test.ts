@@ -127,6 +127,29 @@ describe('skep push', () => {
     expect(stdout.text().split(FIREWALL)).toHaveLength(2);
   });
 
+  it('gives the firewall rules that admit a new server at once, and still admit the one that it replaces', async () => {
+    const harness = await shopHarness();
+    reportNodes(harness);
+    const { servers } = harness.managers;
+    const { run } = servers;
+    servers.run = async (machine, request, signal) =>
+      request.script.endsWith(scriptText('authorize')) ? '' : run(machine, request, signal);
+    await put(
+      harness.dir,
+      'clusters/prod.yaml',
+      specOf('prod', RUNS_ON).replace('name: m3', 'name: m4, address: 10.0.0.4'),
+    );
+    await harness.run('push');
+    const rulesFor = (...hosts: number[]) =>
+      ON_SERVER.limitSwarmPorts(
+        hosts.map((host) => `10.0.0.${host}`),
+        4789,
+      );
+    const [now, later] = harness.output().split('may still admit m3');
+    expect(now).toContain(rulesFor(1, 2, 3, 4, 9));
+    expect(later).toContain(rulesFor(1, 2, 4, 9));
+  });
+
   it("prints no firewall rules if it cannot list the swarm's nodes", async () => {
     const { run, dir, stdout } = await shopHarness();
     await put(dir, 'clusters/prod.yaml', withoutServers(specOf('prod', RUNS_ON)));

@@ -31,4 +31,24 @@ describe('a synchronization of the copies', () => {
     };
     expect(await syncCopies(access, options as unknown as SyncOptions)).toMatchObject({ failures: [], isComplete });
   });
+
+  it("does not take a new server for the removed one whose address it has, but revokes that one's key", async () => {
+    const scripts: string[] = [];
+    async function run(name: string, { script }: { readonly script: string }): Promise<string> {
+      scripts.push(`${name} ${script}`);
+      return `user=root\nconnection=10.0.0.1 1 10.0.0.2 22\nrole=manager\n${COPY}`;
+    }
+    const access = { cluster: 'prod', servers: { run } as unknown as Servers, signal: new AbortController().signal };
+    const routes = NAMES.map((name, i) => ({ name, ssh: name, address: `10.0.0.${i + 1}`, port: 22, user: 'root' }));
+    const options = {
+      config: { cluster: 'prod', machine: 'm1' },
+      routes: [...routes, { ...routes[1], name: 'old', removedAt: 1 }],
+      lost: [],
+      inUse: NAMES,
+      declaredManagers: NAMES,
+    };
+    await syncCopies(access, options as unknown as SyncOptions);
+    expect(scripts.filter((script) => script.startsWith('old '))).toEqual([]);
+    expect(scripts.filter((script) => /^REMOVE='?old'?$/m.test(script))).toHaveLength(2);
+  });
 });

@@ -5,6 +5,7 @@ import { servicesStoppedBy } from '../../../model/data/operation.ts';
 import { pendingRequests } from '../../../model/data/requests.ts';
 import { localSourcesOf } from '../../../model/data/sources.ts';
 import { nodesRunning } from '../../../model/data/volume-locations.ts';
+import { copiesUsedBy } from '../../../model/data/volumes.ts';
 import { clearedBy, commandStep, losingData } from '../../../model/diagnosis.ts';
 import type { Hold } from '../../../model/hold.ts';
 import { AWAITING_RESTORE, isAwaitingRestore, pinnedNodeFromConstraints } from '../../../model/policy/pinned-node.ts';
@@ -16,6 +17,7 @@ import type { ServiceView } from '../../../model/swarm/swarm-view.ts';
 import { confirmation } from '../confirmation.ts';
 import { hasProtectedData } from '../drains/local-data.ts';
 import { acceptsTasks, isJob } from '../drains/placement.ts';
+import { isLostServer } from '../drains/restored-data.ts';
 import { isStoppedByMove } from '../moves/move.ts';
 import { isAdmitted, type Node } from '../nodes.ts';
 import { isLive, type LiveSituation, type Situation } from '../situation.ts';
@@ -65,7 +67,7 @@ export function planMissingData(situation: Situation): MissingDataPlan {
  * An empty plan means that there is nothing to do. `advanceData` records the `disk` of the result.
  */
 export function planDisk(service: ServiceView, situation: LiveSituation): ServicePlan {
-  const disk = dataDiskOf(service, situation.copies);
+  const disk = dataDiskOf(service, situation.copies) ?? diskOnLostServer(service, situation);
   if (!disk || newDataNodeOf(service, situation) !== null) return {};
   if (!disk.missing && !isProtected(service, disk, situation)) return {};
   const isWaiting = isAwaitingRestore(service);
@@ -120,13 +122,25 @@ export function planDisk(service: ServiceView, situation: LiveSituation): Servic
   };
 }
 
+const isOnLostServer = (node: string | undefined, { nodes, swarm }: LiveSituation): boolean =>
+  nodes.some(({ machine }) => machine.id === node && isLostServer(machine, swarm));
+
+/** The disk of a service that is neither pinned nor backed up. It matters once a new server replaces the one that has it. */
+function diskOnLostServer(service: ServiceView, situation: LiveSituation): DataDisk | undefined {
+  const copies = copiesUsedBy(service, situation.copies).filter(({ disk }) => isOnLostServer(disk?.node, situation));
+  return dataDiskOf(
+    service,
+    copies.map((copy) => ({ ...copy, isPinned: true })),
+  );
+}
+
 const isBackedUp = (service: ServiceView, { desired }: LiveSituation): boolean =>
   desired.spec.spec.backups !== undefined && backupMethodOf(service) !== null;
 
 /**
- * Whether skep keeps the service from starting without this disk. That applies to a pinned service and to a backed-up
- * one with at most one replica, unless it is a job or a global service, has no local data, or its data is declared
- * disposable.
+ * Whether skep keeps the service from starting without this disk. That applies to a pinned service, to one whose
+ * server is being replaced, and to a backed-up one with at most one replica, unless it is a job or a global service, has no
+ * local data, or its data is declared disposable.
  */
 function isProtected(service: ServiceView, disk: DataDisk, situation: LiveSituation): boolean {
   const { desired, swarm } = situation;
@@ -134,7 +148,8 @@ function isProtected(service: ServiceView, disk: DataDisk, situation: LiveSituat
   if (desired.spec.spec.backups?.restoreBeforeStart === false) return false;
   if (swarm.members.some(({ id, labels }) => id === disk.nodeId && isDiscarded(labels))) return false;
   const isPinned = isAwaitingRestore(service) || pinOf(service) !== null;
-  return isPinned || (isBackedUp(service, situation) && (service.replicas ?? 0) <= 1);
+  if (isPinned || isOnLostServer(disk.node, situation)) return true;
+  return isBackedUp(service, situation) && (service.replicas ?? 0) <= 1;
 }
 
 /**

@@ -1,6 +1,7 @@
 import { isServerOn } from '../../../model/data/data-users.ts';
 import { copiesOfSources, isCurrent, type VolumeCopy } from '../../../model/data/volumes.ts';
 import { isAwaitingRestore } from '../../../model/policy/pinned-node.ts';
+import { usesExistingMachines } from '../../../model/provider-traits.ts';
 import { STACK_LABEL } from '../../../model/stack.ts';
 import type { StackRecord } from '../../../model/stack-record.ts';
 import type { LiveSituation } from '../situation.ts';
@@ -23,7 +24,20 @@ import { futureUsers, nodeNamed, willBeMounted } from './users.ts';
 export const advanceData = (
   situation: LiveSituation,
   stacks: Readonly<Record<string, StackRecord>>,
-): readonly VolumeCopy[] => confirmedCopies(situation, stacks).map((copy) => withLeftBehind(copy, situation));
+): readonly VolumeCopy[] =>
+  confirmedCopies(situation, stacks).map((copy) => withRestored(withLeftBehind(copy, situation), situation));
+
+/** Sets `wasRestored` when a restore supersedes a copy on a user-provided server, and retains it while it is superseded. */
+function withRestored(marked: VolumeCopy, { desired, record, copies }: LiveSituation): VolumeCopy {
+  if (marked.mark !== 'superseded' && !marked.wasRestored) return marked;
+  const { wasRestored: _, ...copy } = marked;
+  if (copy.mark !== 'superseded' || !usesExistingMachines(desired.spec.spec.provider)) return copy;
+  const recorded = copiesOfSources(copies, [copy.source]).find(({ disk }) => disk?.node === copy.disk?.node);
+  const { operation } = record.backups ?? {};
+  const isRestored =
+    operation?.kind === 'restore' && operation.data === 'new' && operation.sources.includes(copy.source);
+  return recorded?.wasRestored || isRestored ? { ...copy, wasRestored: true } : copy;
+}
 
 /**
  * Sets `isLeftBehind` on a copy that an operator gave up or replaced while its EC2 instance was unreachable, so that

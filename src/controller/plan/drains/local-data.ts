@@ -42,7 +42,7 @@ export function localDataHold(
   if (isDiscarded(member?.labels) || machine.instance?.state === 'terminated') return null;
   const protectedData = protectedDataOn(machine, member, swarm?.services ?? [], swarm);
   const hasServed = (member !== null && !isJoining(member)) || machine.createdAt < recoveredAt || machine.isFound;
-  const isDataUnknown = machine.localData === null && hasServed;
+  const isDataUnknown = machine.localData === null && !machine.dataForRemoval && hasServed;
   if (protectedData.length === 0 && !isDataUnknown) return null;
   // The label on a service that now runs elsewhere would also take the protection from its live data.
   const services = [...new Set(protectedData.flatMap(({ service }) => service ?? []))].filter(
@@ -167,11 +167,12 @@ interface ServiceData extends LocalDataItem {
  * tasks, because a task may have started after the engine was queried.
  */
 function protectedDataOn(
-  { localData: items }: Machine,
+  machine: Machine,
   member: Member | null,
   services: readonly ServiceView[],
   swarm: Pick<SwarmView, 'tasks'> | null,
 ): readonly ServiceData[] {
+  const items = machine.dataForRemoval ?? machine.localData;
   const protectedData = protectedDataOf(items ?? [], services);
   if (member === null || swarm === null) return protectedData;
   const free = (items ?? []).filter(({ kind }) => kind === 'free');

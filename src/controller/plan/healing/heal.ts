@@ -65,7 +65,8 @@ function replacementHold(
   const removeFromSpec = usesExistingMachines(desired.spec.spec.provider)
     ? `remove ${machine.id} from spec.hosts.machines`
     : null;
-  if (!pool.health.replace) {
+  // Removing the entry is the operator's request for a replacement.
+  if (!pool.health.replace && machine.leaving?.cause !== 'undeclared') {
     const recovery = removeFromSpec ? recoveryRemedy(node, swarm) : 'the node recovers';
     const release = `${recovery}, or ${removeFromSpec ?? 'remove its machine manually'}, or set health.replace: true`;
     return held('ReplacementHeld', `${symptom.what}, and health.replace is false`, release);

@@ -3,6 +3,7 @@ import type { HealthMarker } from '../../../model/health-marker.ts';
 import { formatUtcTime } from '../../../model/iso-time.ts';
 import type { EngineView, Machine } from '../../../model/observed.ts';
 import type { Wait } from '../../../model/plan.ts';
+import { usesExistingMachines } from '../../../model/provider-traits.ts';
 import type { Restart } from '../../../model/restart-record.ts';
 import type { SwarmView } from '../../../model/swarm/swarm-view.ts';
 import { isBeingUpgraded, isJoining, type Node } from '../nodes.ts';
@@ -38,7 +39,7 @@ export function symptomOf(node: Node, situation: Situation): Symptom | null {
     const hasJoined = member?.state === 'ready' || member?.state === 'unknown';
     return hasJoined || pool === null || !isOverdue(machine, pool, situation)
       ? null
-      : { kind: 'startup', what: startupText(machine, member?.state, situation.swarm) };
+      : { kind: 'startup', what: startupText(node, situation) };
   }
   if (member.state === 'down' || member.state === 'disconnected') {
     return { kind: 'unhealthy', what: `the swarm reports the node as ${member.state}` };
@@ -83,11 +84,23 @@ export function isOverdue(machine: Machine, pool: DesiredPool, { record, now }: 
 }
 
 /** Describes how far a machine got that did not join in time. */
-function startupText({ engine, detail }: Machine, member: string | undefined, swarm: SwarmView | null): string {
-  if (member !== undefined) return `the node joined but the swarm reports it as ${member}`;
+function startupText(node: Node, situation: Situation): string {
+  const { engine, detail } = node.machine;
+  if (node.member) return `the node joined but the swarm reports it as ${node.member.state}`;
   if (engine === null) return `its engine never responded${detail ? ` (${detail})` : ''}`;
-  const hint = mayRefuseManagers(engine, swarm) ? `; ${REFUSES_MANAGERS}` : '';
-  return `the node never joined (${engine.error ?? engine.swarm}${hint})`;
+  const hints = [blockedJoinHint(node, situation), mayRefuseManagers(engine, situation.swarm) && REFUSES_MANAGERS];
+  return `the node never joined (${[engine.error ?? engine.swarm, ...hints.filter(Boolean)].join('; ')})`;
+}
+
+/** A join takes under a second. If its packets are dropped, the engine gives up after this time, and reports no cause. */
+const BLOCKED_JOIN_MS = 20_000;
+
+/** What to check if a user-provided server has been trying to join for too long. Null for any other node. */
+export function blockedJoinHint({ machine, member }: Node, { desired, swarm, now }: Situation): string | null {
+  const { engine, address, createdAt, id } = machine;
+  if (member || !swarm || !engine || engine.nodeId !== null || engine.swarm === 'locked') return null;
+  if (!usesExistingMachines(desired.spec.spec.provider) || now - createdAt < BLOCKED_JOIN_MS) return null;
+  return `check that the managers' firewalls admit ${address ?? id} to TCP port 2377`;
 }
 
 const REFUSES_MANAGERS =

@@ -196,7 +196,7 @@ function withoutStopAtTwo({ record, desired, swarm }: LiveSituation, retiring: r
 }
 
 /**
- * The steps that promote newly joined nodes of the manager pool, to fill vacancies or to replace a retiring manager.
+ * The steps that promote new or reassigned nodes of the manager pool, to fill vacancies or to replace a retiring manager.
  * All are promoted at once until the cluster is first Ready, and afterwards one at a time, as safety.md 2 allows.
  * @param retiring managers that leave Raft once they have been replaced
  */
@@ -208,18 +208,21 @@ export function planPromotions(
   const declared = desired.pools[0].count;
   const raft = raftOf(swarm.members);
   const vacancies = declared - raft.n - raft.promoting.length;
-  const candidates = nodes.flatMap(({ machine, member }) =>
+  const eligible = nodes.flatMap(({ machine, member, isReassigned }) =>
     machine.pool === MANAGERS &&
     machine.engine !== null &&
     member?.role === 'worker' &&
     member.manager === null &&
-    // Managers are promoted before admission. An admitted worker in this pool was demoted, and is never promoted again.
-    isJoining(member) &&
+    // Managers are promoted before admission. A worker that was admitted to this pool is never promoted again.
+    (isReassigned ?? isJoining(member)) &&
     holdLabelOf(member) === null &&
     member.state === 'ready'
       ? [member]
       : [],
   );
+  // Two managers lose their quorum if either fails, so a working worker waits until the third server has joined.
+  const wouldStopAtTwo = declared > 1 && raft.n + eligible.length === 2;
+  const candidates = [...eligible.filter(isJoining), ...eligible.filter((m) => !isJoining(m) && !wouldStopAtTwo)];
   const isReplacing = raft.n === declared && retiring.length > 0;
   const isBeingCreated = record.firstReadyAt === null && vacancies > 0;
   const maxPromotions = isBeingCreated

@@ -6,8 +6,8 @@ import type { PoolSnapshot } from './pool-snapshots.ts';
  * Whether a node of the manager pool is a former manager, demoted by skep or manually: it is admitted, but is a worker
  * outside Raft. The caller must check the pool.
  */
-export const isDemoted = ({ member }: Node): boolean =>
-  member !== null && !isJoining(member) && member.role === 'worker' && member.manager === null;
+export const isDemoted = ({ member, isReassigned }: Node): boolean =>
+  !isReassigned && member !== null && !isJoining(member) && member.role === 'worker' && member.manager === null;
 
 type PoolNodes = Pick<PoolSnapshot, 'pool' | 'poolNodes' | 'outdated'>;
 

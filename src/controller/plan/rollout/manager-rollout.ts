@@ -72,9 +72,9 @@ const isLeader = ({ member }: Node): boolean => member?.manager?.leader === true
  * Whether a node of the manager pool is still waiting to join or be promoted. False if its engine is unreachable, and
  * for the founder of a swarm that is not recorded yet.
  */
-function wasNeverManager({ machine, member }: Node, record: ClusterRecord): boolean {
+function wasNeverManager({ machine, member, isReassigned }: Node, record: ClusterRecord): boolean {
   if (machine.engine === null || machine.engine.isManager) return false;
   if (record.swarmId === null && machine.id === record.founder) return false;
   if (member === null) return machine.engine.swarm === 'inactive';
-  return isJoining(member) && member.role === 'worker' && member.manager === null;
+  return (isReassigned ?? isJoining(member)) && member.role === 'worker' && member.manager === null;
 }
