@@ -15,6 +15,17 @@ ip -o -4 addr show scope global 2>/dev/null | while read -r _ device _ network _
 done
 ip -o -4 route show 2>/dev/null | awk '$1 != "default" { print "route=" $1 }'
 
+# The rules that limit the swarm's ports.
+if rules=$(timeout 15 iptables -w -S 2>/dev/null); then
+  echo rulesRead=yes
+  echo "$rules" | sed -n '/SWARM/s/^/rule=/p'
+  if [ -e /proc/net/if_inet6 ]; then
+    timeout 15 ip6tables -w -S 2>/dev/null | sed -n '/SWARM/s/^/rule=ipv6 /p'
+  else
+    echo rule=no-ipv6
+  fi
+fi
+
 # The marker remains until an installation by skep has started a container.
 [ ! -e /run/skep-engine/new ] || echo installing=yes
 config=$(tr -d ' \t\n' 2>/dev/null </etc/docker/daemon.json) || true
@@ -40,7 +51,12 @@ echo "engine=$engine"
 nodes=$(timeout 15 docker node ls -q 2>/dev/null) || exit 0
 # shellcheck disable=SC2086 # one argument for each node
 timeout 15 docker node inspect $nodes --format \
-  'member={{.ID}} {{.Description.Hostname}} {{.Spec.Role}} {{.Description.Engine.EngineVersion}} {{if .ManagerStatus}}{{.ManagerStatus.Addr}}{{else}}{{.Status.Addr}}{{end}} {{.Description.Platform.Architecture}}'
+  'member={{.ID}} {{.Description.Hostname}} {{.Spec.Role}} {{.Description.Engine.EngineVersion}} {{if .ManagerStatus}}{{.ManagerStatus.Addr}}{{else}}{{.Status.Addr}}{{end}} {{.Description.Platform.Architecture}} {{.Status.State}} {{if .ManagerStatus}}{{.ManagerStatus.Reachability}}{{end}} {{json .Spec.Labels}}'
+# shellcheck disable=SC2086 # one argument for each service
+if services=$(timeout 15 docker service ls -q) && { [ -z "$services" ] ||
+  timeout 15 docker service inspect $services --format 'service={{.Spec.Name}} {{json .Spec.TaskTemplate.Placement}}'; }; then
+  echo servicesRead=yes
+fi
 echo "dataPathPort=$(timeout 15 docker info --format '{{.Swarm.Cluster.DataPathPort}}')"
 record=$(timeout 15 docker config ls -qf name=skep-record)
 [ -z "$record" ] ||

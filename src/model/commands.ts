@@ -102,6 +102,8 @@ export const SKEP = {
   forward: (cluster: string, task: string, ports: string) => `skep forward ${cluster} ${task} ${ports}`,
   /** @param server an SSH destination */
   init: (server: string) => `skep init ${server}`,
+  replaceServer: (server: string, lost: string, cluster?: string) =>
+    line(`skep init ${server} --replace ${lost}`, option('--name', cluster)),
   install: (cluster: string, git?: { readonly url: string; readonly branch: string }) =>
     line('skep install', cluster, option('--git', git?.url), option('--branch', git?.branch)),
   logs: (cluster: string, task: string, node?: string) =>

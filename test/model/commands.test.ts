@@ -57,6 +57,7 @@ const PRINTED: { readonly [Name in keyof typeof SKEP]: readonly string[] } = {
   firstBackup: [SKEP.firstBackup('shop', 'REPOSITORY')],
   forward: [SKEP.forward('shop', 'shop_db', '15432:5432')],
   init: [SKEP.init('root@SERVER')],
+  replaceServer: [SKEP.replaceServer('root@NEW', 's1'), SKEP.replaceServer('root@NEW', 's1', 'shop')],
   install: [SKEP.install('shop')],
   push: [SKEP.push('shop'), SKEP.push('shop', { force: true }), SKEP.push('shop', { notifyFile: 'FILE' })],
   uninstall: [SKEP.uninstall('shop')],

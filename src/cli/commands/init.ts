@@ -8,6 +8,7 @@ import { parseServer, type SshFlags, sshSettingsOf, withSshOptions } from '../ss
 
 interface Flags extends PathFlags, SshFlags {
   readonly name?: string;
+  readonly replace?: string;
   readonly dockerVersion?: string;
   readonly archive?: readonly string[];
   readonly publicNetwork?: true;
@@ -19,14 +20,18 @@ export const addInit: AddCommand = ({ register, context, action }) => {
   const command = register('init', { runs: 'here', editsFiles: true, needsNoSpec: true })
     .showHelpAfterError(`For example: ${SKEP.init('root@203.0.113.11')}`)
     .description(
-      'Turn your own servers into a managed cluster. After you confirm its plan, skep installs Docker where it is missing, creates or adopts the swarm, writes the cluster spec and installs the controller. Running containers keep running. Run it again to finish an interrupted setup, or to add servers.',
+      'Turn your own servers into a managed cluster. After you confirm its plan, skep installs Docker where it is missing, creates or adopts the swarm, writes the cluster spec and installs the controller. Running containers keep running. Run it again to finish an interrupted setup, to add servers, or to replace a lost one.',
     )
     .addArgument(
       new Argument('<servers...>', 'SSH destinations, with root or passwordless sudo').argParser(
         (text, before: readonly string[] = []) => [...before, parseServer(text)],
       ),
     )
-    .option('--name <name>', 'the cluster (default: the one that the specs declare, or prod)');
+    .option('--name <name>', 'the cluster (default: the one that the specs declare, or prod)')
+    .option(
+      '--replace <name>',
+      'a permanently lost server, whose place the new one takes. No data is restored or discarded',
+    );
   withSshOptions(command)
     .option('--docker-version <version>', 'the version to install if no server has Docker', parseVersion)
     .option(
@@ -43,6 +48,7 @@ export const addInit: AddCommand = ({ register, context, action }) => {
       const request = {
         destinations,
         name: flags.name,
+        replace: flags.replace,
         ssh: sshSettingsOf(flags, context.cwd),
         dockerVersion: flags.dockerVersion,
         archives: (flags.archive ?? []).map((file) => resolve(context.cwd, file)),

@@ -4,7 +4,7 @@ import { badInput, CliError, EXIT } from '../../base/exit.ts';
 import { SKEP } from '../../model/commands.ts';
 import { fingerprint, VERIFY_HOST_KEY_HINT } from '../../model/hosts/host-key.ts';
 import { isPublic } from '../../model/hosts/public-address.ts';
-import { MANAGERS } from '../../model/ids.ts';
+import { MANAGERS, type MachineId } from '../../model/ids.ts';
 import { FILE_SET_PATHS } from '../../model/installed/layout.ts';
 import type { Paths } from '../../model/paths.ts';
 import { routesOf } from '../../model/sites/route.ts';
@@ -16,6 +16,7 @@ import { getsLogRotation, type PlacedServer } from '../../operations/init/facts.
 import { type InitRequest, inspect } from '../../operations/init/inspect.ts';
 import { planInit } from '../../operations/init/plan.ts';
 import * as steps from '../../operations/init/steps.ts';
+import { confirmLost } from '../../operations/recover/confirm-lost.ts';
 import type { LoginSharing } from '../../providers/servers.ts';
 import { printable } from '../../report/printable.ts';
 import { plural } from '../../report/words.ts';
@@ -32,7 +33,9 @@ import { install, waitForControllers, withResumeHint } from '../install/install.
 import { type OpenServers, withServers } from '../install/open-servers.ts';
 import { withStatusMirror } from '../remote/status-mirror.ts';
 import { waitFor } from '../wait/wait-for.ts';
-import { confirmFirewall, firewallAdvice, firewallAdviceInPlan } from './firewall.ts';
+import { cleartextWarning, confirmFirewall, describeFirewalls, firewallAdviceInPlan } from './firewall.ts';
+import { describeSkippedPromotion, offerPromotion } from './promotion.ts';
+import { describeReplacement, finishReplacement, powerOffWarning } from './replacement.ts';
 
 export interface InitOptions {
   readonly isPublicNetworkAccepted: boolean;
@@ -52,6 +55,8 @@ const namesOf = (servers: readonly PlacedServer[]): string => servers.map(({ nam
 export async function init(request: InitRequest, options: InitOptions, paths: Paths, context: CliContext) {
   const missing = request.archives.find((archive) => !existsSync(archive));
   if (missing) throw badInput(`${missing}: no such file`);
+  if (request.replace !== undefined && request.destinations.length > 1)
+    throw badInput('--replace takes one new server. Replace or add the others in runs of their own.');
   const logins = await context.shareLogins?.();
   return setUp(request, options, logins, paths, context).finally(() => logins?.close());
 }
@@ -66,17 +71,13 @@ async function setUp(
   const dialog = dialogOf(paths, context);
   printStderr(context, `Inspecting ${request.destinations.join(', ')}`);
   const facts = await inspect(request, paths, dialog);
-  const run = { facts, plan: planInit(facts), paths, context: dialog };
-  const { name } = facts;
-  await assertMayPush(run);
+  const proposed = { facts, plan: planInit(facts), paths, context: dialog };
+  const { name, replacement } = facts;
+  await assertMayPush(proposed);
+  const run =
+    options.yesIKnow === undefined ? { ...proposed, plan: await offerPromotion(proposed.plan, context) } : proposed;
   const todo = [...(await ignoreSteps(run)), ...stepsOf(run, request, logins, context)];
-  if (todo.length > 0) {
-    print(context, [...describeServers(run), ...firewallAdviceInPlan(run)].map(printable));
-    // The operator did not name the other nodes of an existing swarm.
-    if (run.plan.isAdopting && facts.manager.members.length > 1) await steps.adoptSwarm(run, true);
-    await confirmSteps({ name, steps: todo.map(({ text }) => text), confirmation: options.yesIKnow }, context);
-    await confirmFirewall(run, options.isPublicNetworkAccepted, context);
-  }
+  if (todo.length > 0) await confirmPlan(run, todo, options, context);
   for (const [i, { text, perform }] of todo.entries()) {
     printStderr(context, printable(`Step ${i + 1} of ${todo.length}: ${text}`));
     await perform().catch((error: unknown) => {
@@ -86,23 +87,54 @@ async function setUp(
     });
   }
   const git = gitSourceIn(facts.files ?? {});
-  if (git && run.plan.added.length > 0)
+  if (git && (run.plan.added.length > 0 || (replacement?.pending && run.plan.isPushing)))
     throw new CliError(
-      `The controller adds the servers once the spec is on the branch ${git.branch}. Commit and push it, and run the same command again.`,
+      `The controller ${replacement ? `replaces ${replacement.name}` : 'adds the servers'} once the spec is on the branch ${git.branch}. Commit and push it, and run the same command again.`,
     );
   const isOnlyCluster = allLocatedSpecs(await readSpecDirectory(paths.specs)).length === 1;
   return withServers(name, paths, context, async (opened) => {
+    if (replacement && run.plan.successor) {
+      const summary = await finishReplacement(opened, replacement, run.plan.successor, options.timeoutMs, context);
+      print(context, [...summary, ...(await describeFirewalls(run, opened))].map(printable));
+      return EXIT.success;
+    }
     const code = await waitUntilReady(opened, run, options, context);
-    if (code === EXIT.success) print(context, summaryOf(run, opened, isOnlyCluster).map(printable));
+    if (code === EXIT.success) print(context, (await summaryOf(run, opened, isOnlyCluster)).map(printable));
     else printStderr(context, `For details: ${SKEP.explain(name)}\nThe controller keeps working. ${RERUN}`);
     return code;
   });
 }
 
+async function confirmPlan(run: steps.InitRun, todo: readonly Step[], options: InitOptions, context: CliContext) {
+  const { name, manager, replacement } = run.facts;
+  const sections = [
+    describeServers,
+    describeSkippedPromotion,
+    describeReplacement,
+    cleartextWarning,
+    firewallAdviceInPlan,
+  ];
+  print(context, sections.flatMap((describe) => describe(run)).map(printable));
+  // The operator did not name the other nodes of an existing swarm.
+  if (run.plan.isAdopting && manager.members.length > 1) await steps.adoptSwarm(run, true);
+  const reason = replacement?.pending?.doubt;
+  if (reason) await confirmLost([{ machine: replacement.name as MachineId, reason }], options.yesIKnow, run.context);
+  const request = {
+    name,
+    steps: todo.map(({ text }) => text),
+    note: powerOffWarning(run),
+    confirmation: options.yesIKnow,
+  };
+  await confirmSteps(request, context);
+  await confirmFirewall(run, options.isPublicNetworkAccepted, context);
+}
+
 function describeServers({ facts, plan }: steps.InitRun): readonly string[] {
   const declared = facts.located?.document.spec?.spec.hosts?.machines ?? [];
   const newKeys = plan.servers.flatMap(({ name, hostKey }) =>
-    hostKey && declared.every((entry) => entry.hostKey !== hostKey) ? `  ${name}  ${fingerprint(hostKey)}` : [],
+    hostKey && hostKey !== facts.replacement?.pending?.newKey && declared.every((entry) => entry.hostKey !== hostKey)
+      ? `  ${name}  ${fingerprint(hostKey)}`
+      : [],
   );
   const bug = describeEngineBug(plan.engine.version);
   // An existing cluster leaves no choice.
@@ -166,14 +198,15 @@ function stepsOf(
   context: CliContext,
 ): readonly Step[] {
   const { facts, plan, paths } = run;
-  const { name } = facts;
-  const { servers, addressPool, added, busy, engine, mtu } = plan;
+  const { name, replacement } = facts;
+  const { servers, addressPool, added, busy, engine, mtu, successor, promotion, isPromoting } = plan;
   const [manager] = servers;
   const managers = facts.manager.members.filter(({ role }) => role === 'manager').map((member) => member.name);
   const withoutGroup = servers.filter(({ needsDockerGroup }) => needsDockerGroup);
   const bare = servers.filter(({ needsEngine }) => needsEngine);
   const file = relative(context.cwd, facts.located?.file.path ?? `${paths.specs}/${name}.yaml`);
   const roles = added.map(({ server, pool }) => `${server.name} as a ${pool === MANAGERS ? 'manager' : 'worker'}`);
+  const moved = isPromoting ? `, and move ${promotion?.worker.name} to the managers` : '';
   // The plan covers the steps of these commands, and their results are in the summary.
   const quiet = { ...context, stdout: { ...context.stdout, write() {} } };
   const installation = {
@@ -210,10 +243,19 @@ function stepsOf(
       text: `install the controller on ${managers.join(', ') || manager.name} as the systemd unit skep-controller, and authorize its SSH key on every node`,
       perform: () => withServers(name, paths, context, (opened) => install(opened, installation, paths, quiet)),
     },
-    added.length > 0 && { text: `add to ${file}: ${roles.join(', ')}`, perform: () => steps.declareServers(run) },
+    added.length > 0 && {
+      text: `add to ${file}: ${roles.join(', ')}${moved}`,
+      perform: () => steps.declareServers(run),
+    },
+    plan.isExchanging &&
+      replacement &&
+      successor && {
+        text: `give the entry of ${replacement.name} in ${file} to ${successor.name} (${successor.route.ssh})`,
+        perform: () => steps.exchangeEntry(run, replacement.name, successor),
+      },
     busy.length > 0 && { text: `join ${namesOf(busy)} to the swarm`, perform: () => steps.joinServers(run, busy) },
     plan.isPushing && {
-      text: `push all files of ${name} to the controller, which adds the new nodes`,
+      text: `push all files of ${name} to the controller, which ${replacement ? `removes the lost ${replacement.name} from the swarm, and adds the new server` : 'adds the new nodes'}`,
       async perform() {
         const code = await pushCluster(name, { settings: NO_SETTINGS, force: false }, paths, quiet);
         if (code !== EXIT.success) throw new CliError('The controller cannot log in to every server.');
@@ -250,16 +292,14 @@ async function waitUntilReady(
   return code;
 }
 
-function summaryOf(
-  run: steps.InitRun,
-  { cluster, spec: { spec } }: OpenServers,
-  isOnlyCluster: boolean,
-): readonly string[] {
+async function summaryOf(run: steps.InitRun, opened: OpenServers, isOnlyCluster: boolean): Promise<readonly string[]> {
+  const { cluster } = opened;
+  const { spec } = opened.spec;
   const { count } = spec.managers;
   const isSingle = run.plan.addresses.length === 1;
   const oneManager = isSingle
     ? 'With one server, a reboot is an outage, and losing it loses all data that has no backup. The controller cannot alert you while that server is down.'
-    : 'With one manager, nothing is deployed or healed while it is down. Two more servers in one run become managers.';
+    : 'With one manager, nothing is deployed or healed while it is down. For three managers, see docs/guides/more-servers.md.';
   const hasReceivers = FILE_SET_PATHS.notify in (run.facts.files ?? {});
   return [
     `✓ ${cluster} is ready: ${plural(run.plan.addresses.length, 'server')}, ${plural(count, 'manager')}. The controller runs there, so you can switch this computer off.`,
@@ -268,7 +308,12 @@ function summaryOf(
       ? `Backups go to ${spec.backups.to}.`
       : `There are no backups. After the first deployment: ${SKEP.firstBackup(cluster, 'REPOSITORY')}`,
     hasReceivers ? 'Notifications are set up.' : 'There are no notifications: see docs/guides/monitoring.md.',
-    ...firewallAdvice(run),
+    ...(run.plan.added.length > 0 && run.facts.files
+      ? [
+          `Add the new servers to your DNS records. Colleagues and pipelines need their SSH keys there, and the new spec: commit ${opened.located.file.shown}.`,
+        ]
+      : []),
+    ...(await describeFirewalls(run, opened)),
     `Next, in the project's directory: ${SKEP.deploy(isOnlyCluster ? undefined : cluster)}`,
   ];
 }

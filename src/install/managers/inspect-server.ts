@@ -1,4 +1,6 @@
+import { z } from 'zod';
 import { CliError } from '../../base/exit.ts';
+import { parseJson } from '../../base/parse-json.ts';
 import { parseAddress } from '../../model/cluster-spec/network.ts';
 import { isPublic } from '../../model/hosts/public-address.ts';
 import { runOnServer, type ServerAccess } from './server-scripts.ts';
@@ -45,6 +47,10 @@ export interface CandidateServer extends ServerFacts {
   } | null;
   /** Empty unless the server is a manager of a swarm that has a quorum. */
   readonly members: readonly InspectedMember[];
+  /** Null unless the server is such a manager, and has listed them. */
+  readonly services: readonly { readonly name: string; readonly constraints: readonly string[] }[] | null;
+  /** The iptables rules of skep's firewall command. Those for IPv6 start with `ipv6`. Null if iptables did not run. */
+  readonly firewallRules: readonly string[] | null;
   readonly dataPathPort: number | null;
   readonly record: { readonly owner: string; readonly cluster: string } | null;
 }
@@ -57,7 +63,14 @@ interface InspectedMember {
   readonly address: string;
   /** As `uname -m` prints it. */
   readonly processor: string;
+  /** Docker's state of the node, such as `ready` or `down`. */
+  readonly state: string;
+  readonly isReachableManager: boolean;
+  readonly labels: Readonly<Record<string, string>>;
 }
+
+const labelsSchema = z.record(z.string(), z.string());
+const placementSchema = z.object({ Constraints: z.array(z.string()) });
 
 /** `28.5.2` for `28.5.2+dfsg4`. */
 const numbersOf = (version: string): string => /^\d+\.\d+(\.\d+)?/.exec(version)?.[0] ?? version;
@@ -111,15 +124,37 @@ export async function inspectServer(
             containers: Number(containers),
             isLiveRestoring: liveRestore === 'true',
           },
-    members: values('member').flatMap((line) => {
-      const [id = '', name = '', role = '', version = '', address = '', processor = ''] = line.split(' ');
-      // A node that is still joining has not described itself yet.
-      if (!name) return [];
-      return { id, name, role, version: numbersOf(version), address: address.replace(/:\d+$/, ''), processor };
-    }),
+    members: values('member').flatMap(parseMember),
+    services: value('servicesRead') === 'yes' ? values('service').map(parseService) : null,
+    firewallRules: value('rulesRead') === 'yes' ? values('rule') : null,
     dataPathPort: Number(value('dataPathPort')) || null,
     record: owner ? { owner, cluster } : null,
   };
+}
+
+/** Empty for a node that is still joining, and has not described itself yet. */
+function parseMember(line: string): readonly InspectedMember[] {
+  const [id = '', name = '', role = '', version = '', address = '', processor = '', ...rest] = line.split(' ');
+  const [state = '', reachability, ...labels] = rest;
+  if (!name) return [];
+  return [
+    {
+      id,
+      name,
+      role,
+      version: numbersOf(version),
+      address: address.replace(/:\d+$/, ''),
+      processor,
+      state,
+      isReachableManager: reachability === 'reachable',
+      labels: parseJson(labelsSchema, labels.join(' ')) ?? {},
+    },
+  ];
+}
+
+function parseService(line: string) {
+  const [name = '', ...placement] = line.split(' ');
+  return { name, constraints: parseJson(placementSchema, placement.join(' '))?.Constraints ?? [] };
 }
 
 /**

@@ -1,7 +1,10 @@
 import { CliError } from '../../base/exit.ts';
 import type { CandidateServer } from '../../install/managers/inspect-server.ts';
+import type { HostEntry } from '../../model/cluster-spec/hosts-schema.ts';
 import type { SshSettings } from '../../model/cluster-spec/ssh-schema.ts';
+import { preferredHostKey } from '../../model/hosts/host-key.ts';
 import type { FileSet, Files } from '../../model/installed/file-set.ts';
+import type { ClusterStatus } from '../../model/status/status.ts';
 import { LOG_FLAGS } from '../../model/swarm/log-rotation.ts';
 import type { EngineOffers } from '../../providers/provider.ts';
 import { printable } from '../../report/printable.ts';
@@ -30,12 +33,57 @@ export interface InitFacts {
   readonly files: Files | null;
   /** The same, with their layers. */
   readonly fileSet: FileSet | null;
+  /** Null if no controller is running. */
+  readonly controllerVersion: string | null;
+  /** The only worker of a cluster that gets its third server. Null otherwise, or if it does not respond. */
+  readonly worker: CandidateServer | null;
+  /** Null without `--replace`. */
+  readonly replacement: Replacement | null;
 }
+
+export interface Replacement {
+  /** The name of the lost server. */
+  readonly name: string;
+  /** The SSH destination of the new server. */
+  readonly destination: string;
+  /** The other managers that do not respond. Each needs a run of its own. */
+  readonly unreachable: readonly string[];
+  /** Null if no controller leads. */
+  readonly status: ClusterStatus | null;
+  /** Null once the controller's spec has the new server in place of the lost one. */
+  readonly pending: {
+    readonly entry: HostEntry;
+    /** The labels of the lost node. */
+    readonly labels: Readonly<Record<string, string>>;
+    /** The key that the operator has accepted, if the new server has the lost one's address. */
+    readonly newKey: string | null;
+    /** What responds at that address, if it is neither of the two servers. */
+    readonly doubt: string | null;
+  } | null;
+}
+
+/** The entries of the spec, without the one that this run replaces. */
+export const stayingEntries = ({
+  located,
+  replacement,
+}: Pick<InitFacts, 'located' | 'replacement'>): readonly HostEntry[] =>
+  (located?.document.spec?.spec.hosts?.machines ?? []).filter(
+    ({ name }) => !replacement?.pending || name !== replacement.name,
+  );
 
 /** A server with its address in the swarm. */
 export interface PlacedServer extends CandidateServer {
   readonly address: string;
 }
+
+/** The fields of the server's entry in the spec. */
+export const entryOf = ({ name, route, address, hostKey }: PlacedServer) => ({
+  name,
+  ssh: route.ssh,
+  address,
+  // A runner lacks this computer's known_hosts. The server has reported its keys over a connection which that verified.
+  hostKey: hostKey ?? preferredHostKey(route.hostKeys),
+});
 
 /** skep writes daemon.json only where it installs Docker and finds none. */
 export const getsDaemonConfig = ({ needsEngine, engine, hasDaemonConfig }: CandidateServer): boolean =>

@@ -1,19 +1,16 @@
-import { join } from 'node:path';
 import { badInput, CliError } from '../../base/exit.ts';
 import { ownerOf } from '../../controller/store/owner.ts';
 import { probeReachability } from '../../install/managers/access.ts';
-import { findCopies, type Managers } from '../../install/managers/find-copies.ts';
 import { type CandidateServer, inspectServer } from '../../install/managers/inspect-server.ts';
-import { readFileSet } from '../../install/managers/manager-files.ts';
 import { whyNoRelease } from '../../install/managers/release-source.ts';
 import { failuresOf, type ServerAccess } from '../../install/managers/server-scripts.ts';
 import { targetFor } from '../../install/managers/survey.ts';
 import type { HostEntry } from '../../model/cluster-spec/hosts-schema.ts';
-import { clusterNameSchema, clusterSpecSchema } from '../../model/cluster-spec/schema.ts';
+import { clusterNameSchema } from '../../model/cluster-spec/schema.ts';
 import type { SshSettings } from '../../model/cluster-spec/ssh-schema.ts';
 import { SKEP } from '../../model/commands.ts';
 import { type ClusterName, MANAGERS, type MachineId } from '../../model/ids.ts';
-import { type FileSet, filesOf } from '../../model/installed/file-set.ts';
+import { filesOf } from '../../model/installed/file-set.ts';
 import { runsOnManagers } from '../../model/installed/layout.ts';
 import type { Paths } from '../../model/paths.ts';
 import { detailOf } from '../../model/problem.ts';
@@ -21,22 +18,22 @@ import { usesExistingMachines } from '../../model/provider-traits.ts';
 import { DEFAULT_DOCKER_SERIES } from '../../model/swarm/engine-releases.ts';
 import type { EngineOffers } from '../../providers/provider.ts';
 import type { ClusterDocument } from '../../providers/refs.ts';
-import type { Servers } from '../../providers/servers.ts';
 import { findClusterSpec } from '../../spec-files/find-spec.ts';
 import { allLocatedSpecs, type LocatedSpec, readSpecDirectory } from '../../spec-files/spec-files.ts';
-import type { DialogDeps } from '../dialog.ts';
 import { clusterVersionOf } from './choose-engine.ts';
-import { type InitFacts, refusal } from './facts.ts';
-
-export interface InitDeps extends DialogDeps {
-  servers(document: ClusterDocument): Promise<Servers>;
-}
+import { documentFor, type InitDeps } from './connect.ts';
+import { type InitFacts, type Replacement, refusal, stayingEntries } from './facts.ts';
+import { inspectLostServer } from './inspect-lost-server.ts';
+import { readController } from './installed-controller.ts';
+import { onlyWorkerOf } from './promotion.ts';
 
 export interface InitRequest {
   readonly destinations: readonly string[];
   readonly name: string | undefined;
   /** With absolute paths. A cluster that has a spec uses the settings in that spec. */
   readonly ssh: SshSettings;
+  /** The name of the lost server whose place the only destination takes. */
+  readonly replace: string | undefined;
   readonly dockerVersion: string | undefined;
   /** Absolute. */
   readonly archives: readonly string[];
@@ -73,28 +70,6 @@ async function findCluster(
   return { name, located };
 }
 
-/** A document through which skep reaches servers that no spec lists yet. It is never stored. */
-export function documentFor(
-  { name, located, ssh }: Pick<InitFacts, 'name' | 'located' | 'ssh'>,
-  machines: readonly Pick<HostEntry, 'name' | 'ssh' | 'hostKey' | 'address'>[],
-  paths: Paths,
-): ClusterDocument {
-  const { spec, ...header } = clusterSpecSchema.parse({
-    apiVersion: 'skep/v1alpha1',
-    kind: 'ClusterSpec',
-    metadata: { name },
-    spec: { provider: 'hosts', managers: { count: 1 } },
-  });
-  const hosts = {
-    ssh: located?.document.spec?.spec.hosts?.ssh ?? ssh,
-    machines: machines.map((machine) => ({ ...machine, pool: null, zone: 'default' })),
-  };
-  return {
-    spec: { ...header, spec: { ...spec, hosts } },
-    path: located?.file.path ?? join(paths.specs, `${name}.yaml`),
-  };
-}
-
 /** Inspects the named servers, and the managers that the cluster already has. Changes nothing. */
 export async function inspect(request: InitRequest, paths: Paths, context: InitDeps): Promise<InitFacts> {
   const { signal } = context;
@@ -102,28 +77,25 @@ export async function inspect(request: InitRequest, paths: Paths, context: InitD
   const spec = cluster.located?.document.spec ?? null;
   if (spec && Object.values(request.ssh).some((value) => value !== null))
     context.printStderr(`The spec of ${cluster.name} has its own SSH settings, so -i, -F and -J are not used.`);
-  const declared = spec?.spec.hosts?.machines ?? [];
   const owner = await ownerOf(null, paths, context);
+  const [destination = ''] = request.destinations;
+  const replacement =
+    request.replace === undefined
+      ? null
+      : await inspectLostServer({ cluster: { ...cluster, owner }, name: request.replace, destination, paths, context });
+  const declared = stayingEntries({ ...cluster, replacement });
   const unknown = [...new Set(request.destinations)].filter((ssh) => declared.every((entry) => entry.ssh !== ssh));
-  const provider = await context.provider('hosts', owner, paths);
-  const contacts = await provider
-    .contactServers?.(documentFor(cluster, [], paths), unknown, signal)
-    .finally(() => provider.close());
-  const errors = (contacts ?? []).flatMap(({ machine, error }) => {
-    if (error === null) return [];
-    // ssh starts some messages with the destination.
-    return error.startsWith(`${machine}: `) ? error : `${machine}: ${error}`;
-  });
-  if (errors.length > 0) throw refusal(errors);
-
+  const newKey = replacement?.pending?.newKey;
+  const contacts = newKey
+    ? unknown.map((machine) => ({ machine, key: newKey }))
+    : await contactServers(unknown, { document: documentFor(cluster, [], paths), owner, paths }, context);
   // Until a server has reported its host name, its destination stands for it.
-  const added = (contacts ?? []).map(({ machine, key }) => ({
-    name: machine,
-    ssh: machine,
-    hostKey: key,
-    address: null,
-  }));
-  const known = declared.filter(({ pool, ssh }) => pool === MANAGERS || request.destinations.includes(ssh));
+  const added = contacts.map(({ machine, key }) => ({ name: machine, ssh: machine, hostKey: key, address: null }));
+  const known = declared.filter(
+    ({ name, pool, ssh }) =>
+      (pool === MANAGERS && !replacement?.unreachable.includes(name)) || request.destinations.includes(ssh),
+  );
+  const worker = spec && added.length === 1 && !replacement ? onlyWorkerOf(spec) : undefined;
   const machines = [...known, ...added];
   const document = documentFor(cluster, machines, paths);
   const servers = await context.servers(document);
@@ -131,9 +103,11 @@ export async function inspect(request: InitRequest, paths: Paths, context: InitD
     const access = { cluster: cluster.name, servers, signal };
     const found = new Map<string, CandidateServer>();
     const failures = await failuresOf(machines, async (machine) => {
-      found.set(machine.ssh, await inspectServer(access, machine));
+      found.set(machine.ssh, withoutLostNode(await inspectServer(access, machine), replacement));
     });
-    if (failures.length > 0) throw refusal(failures);
+    const working = known.filter(({ ssh }) => found.has(ssh));
+    const failed = known.filter(({ ssh }) => !found.has(ssh));
+    if (failures.length > 0) throw refusal([...failures, ...replacementHints(request, failed, working)]);
     const all = machines.flatMap(({ ssh }) => found.get(ssh) ?? []);
     const isSame = (a: CandidateServer, b: CandidateServer): boolean =>
       a.name === b.name && a.route.address === b.route.address;
@@ -147,7 +121,9 @@ export async function inspect(request: InitRequest, paths: Paths, context: InitD
     const bare = machines.filter(({ ssh }) =>
       inspected.some((each) => each.route.ssh === ssh && each.needsEngine && each.hasApt),
     );
-    const fileSet = spec && runsOnManagers(spec) ? await installedFiles({ ...access, machines: known }, context) : null;
+    const controller =
+      spec && runsOnManagers(spec) ? await readController({ ...access, machines: known }, context) : null;
+    const fileSet = controller?.fileSet ?? null;
     return {
       ...cluster,
       owner,
@@ -159,10 +135,65 @@ export async function inspect(request: InitRequest, paths: Paths, context: InitD
       sources: await probeAddresses(access, via, others),
       files: fileSet && filesOf(fileSet),
       fileSet,
+      controllerVersion: controller?.version ?? null,
+      worker: worker ? await inspectWorker(access, worker) : null,
+      replacement,
     };
   } finally {
     await servers.close();
   }
+}
+
+interface ProviderAccess {
+  readonly document: ClusterDocument;
+  readonly owner: string;
+  readonly paths: Paths;
+}
+
+/** Logs in for the first time, and returns the host keys that known_hosts lacks. */
+async function contactServers(
+  destinations: readonly string[],
+  { document, owner, paths }: ProviderAccess,
+  context: InitDeps,
+) {
+  const provider = await context.provider('hosts', owner, paths);
+  const contacts =
+    (await provider.contactServers?.(document, destinations, context.signal).finally(() => provider.close())) ?? [];
+  const errors = contacts.flatMap(({ machine, error }) => {
+    if (error === null) return [];
+    // ssh starts some messages with the destination.
+    return error.startsWith(`${machine}: `) ? error : `${machine}: ${error}`;
+  });
+  if (errors.length > 0) throw refusal(errors);
+  return contacts;
+}
+
+/** The command that would replace each of these servers with the one that the operator named. */
+function replacementHints(
+  request: InitRequest,
+  failed: readonly HostEntry[],
+  working: readonly HostEntry[],
+): readonly string[] {
+  if (request.replace !== undefined || working.length === 0) return [];
+  const server = request.destinations.find((ssh) => working.every((entry) => entry.ssh !== ssh)) ?? 'root@NEW';
+  return failed.map(
+    ({ name }) => `If ${name} is permanently lost, replace it: ${SKEP.replaceServer(server, name, request.name)}`,
+  );
+}
+
+/** The lost node must not reserve its name, its address or its Docker version. */
+const withoutLostNode = (manager: CandidateServer, replacement: Replacement | null): CandidateServer => ({
+  ...manager,
+  members: manager.members.filter(({ name, state }) => name !== replacement?.name || state !== 'down'),
+});
+
+/** A worker that is down does not keep the operator from adding a server. */
+function inspectWorker(access: ServerAccess, entry: HostEntry): Promise<CandidateServer | null> {
+  access.servers.add(entry);
+  return inspectServer(access, entry).catch((error: unknown) => {
+    if (error instanceof CliError) return null;
+    throw error;
+  });
 }
 
 /** The controller is installed on all managers of an existing swarm, including those that the operator did not name. */
@@ -178,7 +209,7 @@ function findReleaseProblems(manager: CandidateServer, archives: readonly string
 async function findOffers(
   bare: readonly Pick<HostEntry, 'name' | 'ssh'>[],
   want: string,
-  { document, owner, paths }: { readonly document: ClusterDocument; readonly owner: string; readonly paths: Paths },
+  { document, owner, paths }: ProviderAccess,
   context: InitDeps,
 ): Promise<InitFacts['offers']> {
   const offers = new Map<string, EngineOffers>();
@@ -195,17 +226,6 @@ async function findOffers(
   }).finally(() => provider.close());
   if (failures.length > 0) throw refusal(failures);
   return offers;
-}
-
-/** Null unless an installation has come as far as sending them. There is no leader during an election or a restart. */
-async function installedFiles(managers: Managers, context: InitDeps): Promise<FileSet | null> {
-  const { copies, failures, leader } = await findCopies(managers, context);
-  if (!leader && failures.length > 0) throw refusal(failures);
-  for (const { machine } of copies) {
-    const fileSet = await readFileSet(managers, machine);
-    if (fileSet?.pushed) return fileSet;
-  }
-  return null;
 }
 
 /** Tests from the manager at which of their addresses the other servers respond. */

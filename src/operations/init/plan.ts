@@ -1,13 +1,17 @@
 import type { CandidateServer } from '../../install/managers/inspect-server.ts';
 import { missingPrerequisites, snapServers } from '../../install/managers/prerequisites.ts';
 import { routesIn } from '../../install/managers/routes.ts';
+import type { HostEntry } from '../../model/cluster-spec/hosts-schema.ts';
 import { overlap, parseNetwork } from '../../model/cluster-spec/network.ts';
 import { DISABLE_LIVE_RESTORE, ON_SERVER, SKEP } from '../../model/commands.ts';
 import { MANAGERS } from '../../model/ids.ts';
 import { runsOnManagers } from '../../model/installed/layout.ts';
+import type { SshRoute } from '../../model/installed/routes.ts';
+import { isSameJson } from '../../model/same-json.ts';
 import { chooseEngine, type EngineChoice } from './choose-engine.ts';
 import { chooseMtu, type MtuPlan } from './choose-mtu.ts';
-import { assertNone, type InitFacts, type PlacedServer, refusal } from './facts.ts';
+import { assertNone, entryOf, type InitFacts, type PlacedServer, refusal, stayingEntries } from './facts.ts';
+import { findPromotion, type Promotion } from './promotion.ts';
 
 /** Decides what `skep init` does. Pure, and based only on what exists now, so that a second run finishes the first. */
 
@@ -22,6 +26,14 @@ export interface InitPlan {
   readonly isInstalling: boolean;
   /** The servers that get an entry in the spec after the adoption. */
   readonly added: readonly { readonly server: PlacedServer; readonly pool: string }[];
+  /** The server that takes the place of a lost one. Null without `--replace`. */
+  readonly successor: PlacedServer | null;
+  /** The lost server's entry has yet to be given to `successor`. */
+  readonly isExchanging: boolean;
+  /** Null unless the run adds the third server to one manager and one worker. */
+  readonly promotion: Promotion | null;
+  /** The operator has accepted `promotion`. */
+  readonly isPromoting: boolean;
   /** The controller adds only unused servers, so these are joined from here. */
   readonly busy: readonly PlacedServer[];
   readonly isPushing: boolean;
@@ -35,14 +47,15 @@ const ADDRESS_POOLS = ['10.200.0.0/16', '10.201.0.0/16', '172.29.0.0/16', '192.1
 
 /** Throws with all reasons if the servers cannot form the cluster. */
 export function planInit(facts: InitFacts): InitPlan {
-  const { name, located, manager, others, files } = facts;
+  const { name, located, manager, others, files, replacement } = facts;
+  const declared = stayingEntries(facts);
   const all = [manager, ...others];
   const spec = located?.document.spec?.spec;
   // A server may have joined just after the manager listed its nodes.
   const isMember = ({ engine }: CandidateServer): boolean =>
     manager.members.some(({ id }) => id === engine?.nodeId || engine?.managerIds.includes(id));
   const isDeclared = (server: CandidateServer): boolean =>
-    spec ? (spec.hosts?.machines.some(({ ssh }) => ssh === server.route.ssh) ?? false) : isMember(server);
+    spec ? declared.some(({ ssh }) => ssh === server.route.ssh) : isMember(server);
   // The controller repeats a join that has failed.
   const isJoining = (server: CandidateServer): boolean =>
     server !== manager && isDeclared(server) && ['pending', 'error'].includes(server.engine?.swarm ?? '');
@@ -60,10 +73,12 @@ export function planInit(facts: InitFacts): InitPlan {
   const servers = placeServers(facts);
   const newcomers = servers.slice(1).filter((server) => !isDeclared(server));
 
-  // Changing the pool of an existing node would drain it, so only new servers become managers.
+  const successor = servers.find(({ route }) => route.ssh === replacement?.destination) ?? null;
+  if (replacement && !successor) throw refusal([`${replacement.destination} is already a server of ${name}`]);
   const managerCount =
     spec?.managers.count ?? Math.max(1, manager.members.filter(({ role }) => role === 'manager').length);
-  const promoted = managerCount === 1 && newcomers.length >= 2 ? newcomers.slice(0, 2) : [];
+  const addsManagers = replacement?.pending?.entry.pool === MANAGERS || (managerCount === 1 && newcomers.length >= 2);
+  const promoted = addsManagers ? newcomers.slice(0, 2) : [];
   const needs = { cluster: name, usesSops: false, usesGit: false };
   assertNone([
     ...[...(files ? [] : [manager]), ...promoted].flatMap((server) =>
@@ -75,7 +90,19 @@ export function planInit(facts: InitFacts): InitPlan {
       .map((server) => `${server.name} is a manager, but is not in the spec: add it to spec.hosts.machines`),
   ]);
   const routes = routesIn(files ?? {}).filter(({ removedAt }) => removedAt === undefined);
-  const isUnsent = (server: CandidateServer): boolean => routes.every((route) => route.name !== server.name);
+  const isUnsent = (server: CandidateServer): boolean =>
+    routes.every(
+      (route) => route.name !== server.name || (server.name === replacement?.name && !isRouteTo(server, route)),
+    );
+  const isExchanging =
+    successor !== null &&
+    newcomers.includes(successor) &&
+    !spec?.hosts?.machines.some((entry) => isEntryOf(successor, entry));
+  const added = replacement ? [] : newcomers;
+  // A lost server remains a node until its data is restored.
+  const members = manager.members.filter(
+    (member) => !spec || member.state !== 'down' || declared.some((entry) => entry.name === member.name),
+  );
   return {
     engine,
     mtu: chooseMtu(servers, engine.version),
@@ -83,12 +110,30 @@ export function planInit(facts: InitFacts): InitPlan {
     addressPool: manager.members.length > 0 ? null : chooseAddressPool(all),
     isAdopting: !spec || manager.record === null,
     isInstalling: files === null,
-    added: newcomers.map((server) => ({ server, pool: promoted.includes(server) ? MANAGERS : WORKERS })),
+    successor,
+    isExchanging,
+    promotion: findPromotion(facts, newcomers),
+    isPromoting: false,
+    added: added.map((server) => ({ server, pool: promoted.includes(server) ? MANAGERS : WORKERS })),
     busy: servers.slice(1).filter(isBusy),
-    isPushing: newcomers.length > 0 || (files !== null && all.some(isUnsent)),
-    addresses: [...new Set([...manager.members, ...servers].map(({ address }) => address))],
+    isPushing: added.length > 0 || isExchanging || (files !== null && all.some(isUnsent)),
+    addresses: [...new Set([...members, ...servers].map(({ address }) => address))],
   };
 }
+
+/** The plan in which the third server and the existing worker become managers. */
+export const withPromotion = (plan: InitPlan): InitPlan => ({
+  ...plan,
+  isPromoting: true,
+  added: plan.added.map(({ server }) => ({ server, pool: MANAGERS })),
+});
+
+const isEntryOf = (server: PlacedServer, { name, ssh, address, hostKey }: HostEntry): boolean =>
+  isSameJson(entryOf(server), { name, ssh, address, hostKey });
+
+/** A server with a lost one's name has another destination, or other keys. */
+const isRouteTo = ({ route }: CandidateServer, { ssh, hostKeys }: SshRoute): boolean =>
+  ssh === route.ssh && hostKeys.some((key) => route.hostKeys.includes(key));
 
 /** The containers of a removed Docker may start with the new one. */
 const isBusy = ({ engine, oldData }: CandidateServer): boolean =>
@@ -134,22 +179,28 @@ function ownershipProblems({ name, located, owner, manager }: InitFacts): readon
 }
 
 function duplicateNames(
-  { located, manager }: InitFacts,
+  facts: InitFacts,
   newcomers: readonly CandidateServer[],
   isMember: (server: CandidateServer) => boolean,
 ): readonly string[] {
-  const declared = located?.document.spec?.spec.hosts?.machines ?? [];
+  const { manager, files } = facts;
+  const declared = stayingEntries(facts);
   return newcomers.flatMap((server, i) => {
     const taken = [...declared, ...newcomers.slice(0, i), ...(isMember(server) ? [] : [manager, ...manager.members])];
+    const isDown =
+      files !== null && manager.members.some(({ name, state }) => name === server.name && state === 'down');
+    const ifLost = isDown
+      ? ` If it replaces that server, run ${SKEP.replaceServer(server.route.ssh, server.name, facts.name)}.`
+      : '';
     return taken.some(({ name }) => name === server.name)
-      ? `${server.route.ssh} has the host name ${server.name}, which the cluster already uses. If it is another server, run there: ${ON_SERVER.rename(`${server.name}-${i + 2}`)}`
+      ? `${server.route.ssh} has the host name ${server.name}, which the cluster already uses.${ifLost} If it is another server, run there: ${ON_SERVER.rename(`${server.name}-${i + 2}`)}`
       : [];
   });
 }
 
 /** The first controller comes from this computer, and copies its own release to new managers. */
 function processorProblems(
-  { manager, files, releaseProblems }: InitFacts,
+  { manager, files, releaseProblems, replacement }: InitFacts,
   promoted: readonly PlacedServer[],
 ): readonly string[] {
   return [
@@ -158,14 +209,15 @@ function processorProblems(
       .filter(({ target }) => target !== null && target !== manager.target)
       .map(
         ({ name, processor }) =>
-          `${name} would become a manager, but the controller's release is for the processor of ${manager.name} (${manager.processor}), not for ${processor}: add ${name} in a run of its own, as a worker`,
+          `${name} would become a manager, but the controller's release is for the processor of ${manager.name} (${manager.processor}), not for ${processor}: ${replacement ? 'choose a server with that processor' : `add ${name} in a run of its own, as a worker`}`,
       ),
   ];
 }
 
 /** Chooses the best of the manager's addresses from which it reaches every other server. */
-function placeServers({ located, manager, others, sources }: InitFacts): InitPlan['servers'] {
-  const declared = located?.document.spec?.spec.hosts?.machines ?? [];
+function placeServers(facts: InitFacts): InitPlan['servers'] {
+  const { manager, others, sources } = facts;
+  const declared = stayingEntries(facts);
   const fixedAddressOf = ({ engine, route }: CandidateServer): string | undefined =>
     manager.members.find(({ id }) => id === engine?.nodeId)?.address ??
     declared.find(({ ssh }) => ssh === route.ssh)?.address ??

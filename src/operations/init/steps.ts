@@ -1,4 +1,5 @@
 import { join } from 'node:path';
+import { CliError } from '../../base/exit.ts';
 import { onEach, runOnServer, type ScriptName } from '../../install/managers/server-scripts.ts';
 import { surveyServers } from '../../install/managers/survey.ts';
 import type { ClusterSpec } from '../../model/cluster-spec/schema.ts';
@@ -9,14 +10,15 @@ import type { Paths } from '../../model/paths.ts';
 import { LOG_ROTATION } from '../../model/swarm/log-rotation.ts';
 import type { Provider } from '../../providers/provider.ts';
 import type { ClusterRef } from '../../providers/refs.ts';
-import { appendTo, changeText, type SpecEdit } from '../../spec-files/change-spec.ts';
+import { appendTo, changeSpec, changeText, type SpecEdit } from '../../spec-files/change-spec.ts';
 import { findClusterSpec } from '../../spec-files/find-spec.ts';
 import { checkSpec, saveSpec } from '../../spec-files/save-spec.ts';
 import { adopt } from '../adopt/adopt.ts';
 import { valueOrThrow } from '../adopt/swarm-labels.ts';
-import { getsLogRotation, type InitFacts, type PlacedServer } from './facts.ts';
-import { documentFor, type InitDeps } from './inspect.ts';
+import { documentFor, type InitDeps } from './connect.ts';
+import { entryOf, getsLogRotation, type InitFacts, type PlacedServer } from './facts.ts';
 import { type InitPlan, WORKERS } from './plan.ts';
+import type { Promotion } from './promotion.ts';
 
 /** The steps of `skep init` that come before the controller, or that it cannot perform. Each can be repeated. */
 
@@ -131,13 +133,14 @@ export async function editsOfAdoptedSpec(run: InitRun, generated: ClusterSpec): 
   ];
 }
 
-const entryOf = ({ name, route, address, hostKey }: PlacedServer) => ({
-  name,
-  ssh: route.ssh,
-  address,
-  // A runner lacks this computer's known_hosts. The server has reported its keys over a connection which that verified.
-  hostKey: hostKey ?? preferredHostKey(route.hostKeys),
-});
+function promotionEdits({ hosts, workers }: ClusterSpec['spec'], { worker, pool }: Promotion): readonly SpecEdit[] {
+  const entry = hosts?.machines.findIndex(({ name }) => name === worker.name);
+  return [
+    { path: 'spec.managers.count', value: 3 },
+    { path: `spec.workers[${workers.findIndex(({ name }) => name === pool)}].count`, value: 0 },
+    { path: `spec.hosts.machines[${entry}].pool`, value: MANAGERS },
+  ];
+}
 
 /** Adds the new servers to the spec, and raises the counts of their pools. */
 export async function declareServers({ facts: { name }, plan, paths }: InitRun): Promise<void> {
@@ -151,9 +154,22 @@ export async function declareServers({ facts: { name }, plan, paths }: InitRun):
     // An autoscaled pool takes a server when it needs one.
     typeof count === 'number' && { path: `spec.workers[${index}].count`, value: count + countOf(WORKERS) },
   ].flatMap((change) => change || []);
-  let after = changeText(text, name, changes).text;
+  const { promotion, isPromoting } = plan;
+  let after = changeText(text, name, promotion && isPromoting ? promotionEdits(spec, promotion) : changes).text;
   if (index < 0 && countOf(WORKERS) > 0)
     after = appendTo(after, name, 'spec.workers', [{ name: WORKERS, count: countOf(WORKERS) }]);
   const entries = plan.added.map(({ server, pool }) => ({ ...entryOf(server), pool }));
   await saveSpec({ path, shown, before: text, after: appendTo(after, name, 'spec.hosts.machines', entries), name });
+}
+
+/** Gives the lost server's entry to the new one, with its pool and zone. */
+export async function exchangeEntry({ facts, paths }: InitRun, lost: string, successor: PlacedServer): Promise<void> {
+  const located = await findClusterSpec(facts.name, paths);
+  const index = located.document.spec?.spec.hosts?.machines.findIndex(({ name }) => name === lost) ?? -1;
+  if (index < 0) throw new CliError(`${located.file.shown} has changed, and no longer has a valid entry for ${lost}.`);
+  const changes = Object.entries(entryOf(successor)).map(([field, value]) => ({
+    path: `spec.hosts.machines[${index}].${field}`,
+    value,
+  }));
+  await changeSpec(located, changes);
 }

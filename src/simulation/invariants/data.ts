@@ -97,7 +97,7 @@ function isRestoredElsewhere({ name, labels }: ServiceView, id: string, { record
   const { operation, services = {} } = record.backups ?? {};
   if (operation?.kind === 'restore' && operation.service === name && operation.data === 'new')
     return operation.node !== id;
-  return services[name]?.restored !== undefined && ![id, null, AWAITING_RESTORE].includes(pinnedNodeFromLabels(labels));
+  return services[name]?.aside !== undefined && ![id, null, AWAITING_RESTORE].includes(pinnedNodeFromLabels(labels));
 }
 
 /**

@@ -130,7 +130,7 @@ describe('skep push', () => {
   it('gives the firewall rules that admit a new server at once, and still admit the one that it replaces', async () => {
     const harness = await shopHarness();
     reportNodes(harness);
-    const { servers } = harness.managers;
+    const { servers } = harness;
     const { run } = servers;
     servers.run = async (machine, request, signal) =>
       request.script.endsWith(scriptText('authorize')) ? '' : run(machine, request, signal);

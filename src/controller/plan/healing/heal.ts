@@ -4,6 +4,7 @@ import { type Advice, clearedBy, commandStep, prefixed } from '../../../model/di
 import type { HealthMarker } from '../../../model/health-marker.ts';
 import type { Hold } from '../../../model/hold.ts';
 import { MANAGERS } from '../../../model/ids.ts';
+import { runsOnManagers } from '../../../model/installed/layout.ts';
 import { formatUtcTime } from '../../../model/iso-time.ts';
 import type { Wait } from '../../../model/plan.ts';
 import { usesExistingMachines } from '../../../model/provider-traits.ts';
@@ -68,7 +69,13 @@ function replacementHold(
   // Removing the entry is the operator's request for a replacement.
   if (!pool.health.replace && machine.leaving?.cause !== 'undeclared') {
     const recovery = removeFromSpec ? recoveryRemedy(node, swarm) : 'the node recovers';
-    const release = `${recovery}, or ${removeFromSpec ?? 'remove its machine manually'}, or set health.replace: true`;
+    const release =
+      runsOnManagers(desired.spec) && machine.engine === null
+        ? commandStep(
+            `${recovery}, or, if it is permanently lost, run `,
+            SKEP.replaceServer('root@NEW', machine.id, record.cluster),
+          )
+        : `${recovery}, or ${removeFromSpec ?? 'remove its machine manually'}, or set health.replace: true`;
     return held('ReplacementHeld', `${symptom.what}, and health.replace is false`, release);
   }
   if (neverJoined(unhealthy)) {

@@ -118,7 +118,7 @@ function parseMeshPorts(
 }
 
 /** What the rules of `ON_SERVER.limitSwarmPorts` close on both IPv4 and IPv6. */
-function parseSwarmPortLimit(host: Lines): DataPlane['swarmPortLimit'] {
+export function parseSwarmPortLimit(host: Lines): DataPlane['swarmPortLimit'] {
   const families = host.includes('no-ipv6') ? [host] : [host, captures(host, /^ipv6 (.*)$/)];
   const chains = families.map((rules) => captures(rules, /^-A SWARM (.*)$/));
   const exceptions = chains.flatMap((chain) => chain.slice(0, -1));

@@ -85,18 +85,13 @@ it('a manager whose host entry was replaced stays in Raft until its replacement 
   expect(steps.slice(-2)).toEqual(['take m3 out of service', 'remove swarm node m3']);
 });
 
-it('when two hosts swap roles, a previously demoted worker rejoins before its promotion, and then the manager is demoted', () => {
+it('when two hosts swap roles, the worker is promoted in place, and then the manager is demoted', () => {
   const moved: Readonly<Record<string, string>> = { m3: 'web', w2: 'managers' };
   const spec = aHostsSpec();
   const machines = spec.spec.hosts?.machines.map((line) => ({ ...line, pool: moved[line.name] ?? line.pool }));
   const hosts = { ...spec.spec.hosts, machines } as ClusterSpec['spec']['hosts'];
   expect(forecastTo({ ...spec, spec: { ...spec.spec, hosts } }, [], moved)).toEqual([
-    ['set m3 to Active, with its labels', 'drain w2'],
-    ['take w2 out of service'],
-    ['remove swarm node w2'],
-    ['add w2 to pool managers'],
-    ['join w2 to the swarm as a worker'],
-    ['promote w2'],
+    ['promote w2', 'set m3 to Active, with its labels'],
     ['demote m3', 'set w2 to Active, with its labels'],
   ]);
 });
