@@ -7,7 +7,7 @@ metadata:
   labels: {env: prod}
 spec:
   provider: aws
-  engine: {version: 29.8.1} # installed at boot, because the image has no Docker
+  engine: {version: 29.10.2} # installed at boot, because the image has no Docker
   managers:
     count: 3
     machine: {instanceType: t3.medium, disk: {sizeGiB: 20, type: gp3}}

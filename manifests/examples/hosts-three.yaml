@@ -9,7 +9,7 @@ spec:
   managers:
     count: 3
   engine:
-    version: "29.8.1"
+    version: "29.10.2"
   maintenance: # Docker is upgraded in this window only
     timeZone: Europe/Berlin
     windows: [{start: "0 3 * * 2", duration: 3h}]

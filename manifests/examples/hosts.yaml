@@ -8,7 +8,7 @@ metadata:
 spec:
   provider: hosts
   engine:
-    version: "29.8.1" # skep installs Docker and upgrades it in place, one server at a time. If omitted, skep never changes Docker
+    version: "29.10.2" # skep installs Docker and upgrades it in place, one server at a time. If omitted, skep never changes Docker
   managers:
     count: 3
   workers:

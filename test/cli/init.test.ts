@@ -169,7 +169,8 @@ describe('skep init', () => {
 
   it.each([
     [['29.8.2', '29.8.1', '29.7.2'], '29.8.2', false],
-    [['29.10.2', '29.8.1'], '29.10.2', true],
+    [['29.11.0', '29.10.2', '29.10.1', '29.9.3', '29.8.1'], '29.10.2', true],
+    [['30.0.0', '29.11.0', '29.9.3'], '29.11.0', true],
   ])('chooses among %j Docker %s, and says whether it is untested', async (versions, chosen, isUntested) => {
     const site = await aSite({ s1: at(1, { offers: { versions } }) }, ['no']);
     await site.init('s1');

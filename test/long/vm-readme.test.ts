@@ -5,7 +5,7 @@ import { afterAll, beforeAll, describe, expect, it, vi } from 'vitest';
 import { type Document, parseDocument, stringify } from 'yaml';
 import { shellQuote } from '../../src/base/shell-quote.ts';
 import { ON_SERVER } from '../../src/model/commands.ts';
-import { isDefaultVersion } from '../../src/model/swarm/engine-releases.ts';
+import { isTestedVersion } from '../../src/model/swarm/engine-releases.ts';
 import { importServer } from '../support/databases/servers.ts';
 import { readDocker29Remedies } from '../support/docs/docker-29-remedies.ts';
 import { buildOnce } from '../support/engine/build-once.ts';
@@ -155,7 +155,7 @@ describe("the README's commands on a bare server", { timeout: 40 * MINUTE }, () 
     const init = () => site.type(`skep init root@${addressOf('vm1')} --yes-i-know prod --public-network --timeout 20m`);
     // An emulated guest can exceed a step's time limit. skep then says to run the same command again.
     const summary = await (isEmulated ? init().catch(init) : init());
-    expect(await dockerVersionOn('vm1')).toSatisfy(isDefaultVersion);
+    expect(await dockerVersionOn('vm1')).toSatisfy(isTestedVersion);
     const address = await onServer("docker info --format '{{.Swarm.NodeAddr}}'");
     await runAdvice(summary, ON_SERVER.limitSwarmPorts([address], 4789), onServer);
   });

@@ -1,7 +1,7 @@
 import { afterAll, beforeAll, describe, expect, it, onTestFinished, type TestContext } from 'vitest';
 import { ON_SERVER } from '../../src/model/commands.ts';
 import type { ClusterStatus } from '../../src/model/status/status.ts';
-import { DEFAULT_DOCKER_VERSION } from '../../src/model/swarm/engine-releases.ts';
+import { TESTED_DOCKER_VERSION } from '../../src/model/swarm/engine-releases.ts';
 import { runAdvice } from '../support/run-advice.ts';
 import type { LoadResult } from '../support/vm-lab/load.ts';
 import { type ManagedLab, manageLab } from '../support/vm-lab/managed-lab.ts';
@@ -16,7 +16,7 @@ import { dockerVersionOn, GUESTS, LAB_DOCKER, on, openLab, responds } from '../s
  */
 
 const STEP_TIMEOUT_MS = 600_000;
-const [FROM, TO] = LAB_DOCKER ? [LAB_DOCKER, DEFAULT_DOCKER_VERSION] : ['26', '28.5.2'];
+const [FROM, TO] = LAB_DOCKER ? [LAB_DOCKER, TESTED_DOCKER_VERSION] : ['26', '28.5.2'];
 
 let closeLab: () => Promise<void>;
 

@@ -1,11 +1,11 @@
 import { readFileSync } from 'node:fs';
 import { expect, it } from 'vitest';
 import { describeEngineChanges } from '../../src/model/swarm/engine-changes.ts';
-import { isDefaultVersion } from '../../src/model/swarm/engine-releases.ts';
+import { isTestedVersion } from '../../src/model/swarm/engine-releases.ts';
 
-it('new clusters get the Docker that the tests build', () => {
+it('the tested version is the Docker that the tests build', () => {
   const script = readFileSync(new URL('../env/docker-29.sh', import.meta.url), 'utf8');
-  expect(isDefaultVersion(/^version=(.*)$/m.exec(script)?.[1] ?? '')).toBe(true);
+  expect(isTestedVersion(/^version=(.*)$/m.exec(script)?.[1] ?? '')).toBe(true);
 });
 
 it.each([

@@ -42,8 +42,9 @@ describe('skep create --provider aws', () => {
         2. create the stack skep-prod-Controller: a VPC in eu-west-3a, eu-west-3b, eu-west-3c, a private bucket and an SSH key
         3. write the spec to prod.yaml
         4. launch the controller, skep 0.7.0, on 1 × t3.small
-        5. launch the nodes, 5 × t3.medium, with Debian 13 and Docker 29.8
+        5. launch the nodes, 5 × t3.medium, with Debian 13 and Docker 29.10
       About $198 a month at the us-east-1 list prices of December 2026, without traffic. Sustained load on a burstable type adds up to $0.05 per vCPU-hour. Needs an EC2 quota of 14 vCPUs, including one instance that is being replaced.
+      Docker 29.10 is untested: skep was tested with Docker 29.8.
       Deployments, logs and shells need AWS CLI 2.12 or later, but this computer has no aws in its PATH.
       You did not answer yes. Nothing was done. In a script, pass --yes-i-know prod.
       "
@@ -81,7 +82,7 @@ describe('skep create --provider aws', () => {
             machine:
               instanceType: m7g.large
         engine:
-          version: "29.8"
+          version: "29.10"
           config:
             log-opts:
               max-size: 20m

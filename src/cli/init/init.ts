@@ -9,7 +9,7 @@ import { FILE_SET_PATHS } from '../../model/installed/layout.ts';
 import type { Paths } from '../../model/paths.ts';
 import { routesOf } from '../../model/sites/route.ts';
 import { describeEngineBug } from '../../model/swarm/engine-bugs.ts';
-import { DEFAULT_DOCKER_VERSION, isDefaultVersion } from '../../model/swarm/engine-releases.ts';
+import { untestedVersionNotes } from '../../model/swarm/engine-releases.ts';
 import { LOG_LIMIT } from '../../model/swarm/log-rotation.ts';
 import { assertMayPush, keepsOtherSpec } from '../../operations/init/controller-files.ts';
 import { getsLogRotation, type PlacedServer } from '../../operations/init/facts.ts';
@@ -138,7 +138,7 @@ function describeServers({ facts, plan }: steps.InitRun): readonly string[] {
   );
   const bug = describeEngineBug(plan.engine.version);
   // An existing cluster leaves no choice.
-  const isUntested = plan.servers.every(({ needsEngine }) => needsEngine) && !isDefaultVersion(plan.engine.version);
+  const choosesVersion = plan.servers.every(({ needsEngine }) => needsEngine);
   const { bytes, unconfigured } = plan.mtu;
   const withRotation = plan.servers.filter(getsLogRotation);
   const spec = facts.located?.document.spec;
@@ -157,9 +157,7 @@ function describeServers({ facts, plan }: steps.InitRun): readonly string[] {
         : [],
     ),
     ...(bug ? [`Warning: ${bug}.`] : []),
-    ...(isUntested
-      ? [`Docker ${plan.engine.version} is untested: this setup was tested with Docker ${DEFAULT_DOCKER_VERSION}.`]
-      : []),
+    ...(choosesVersion ? untestedVersionNotes(plan.engine.version) : []),
     ...(unconfigured.length > 0
       ? [
           `Warning: the network between the servers has an MTU of ${bytes}, so overlay networks will drop large packets. First set that MTU in Docker's configuration on ${namesOf(unconfigured)}, which Docker reads only when it starts: see docs/guides/networks.md#fix-an-mtu-mismatch.`,

@@ -6,6 +6,7 @@ import type { ClusterSpec } from '../../model/cluster-spec/schema.ts';
 import { SKEP } from '../../model/commands.ts';
 import { filesOf } from '../../model/installed/file-set.ts';
 import { isNewerMinor, minorOf } from '../../model/installed/writer-version.ts';
+import { untestedVersionNotes } from '../../model/swarm/engine-releases.ts';
 import type { AwsBucket, AwsStack, AwsTable } from '../../providers/aws-account.ts';
 import { hostKeyStep } from '../../spec-files/delivery/git/source.ts';
 import { type FilesRequest, type PlannedFiles, planFiles } from '../../spec-files/delivery/plan-files.ts';
@@ -155,7 +156,8 @@ export async function planLaunch(request: LaunchRequest, launcher: Launcher): Pr
     installed !== null && !lacksGroup && version && own && upgradeStep(own, version),
   ].filter((step) => typeof step === 'string');
   const cost = describeEstimate([controller, ...nodesOf(spec)], spec.spec.aws?.balancer);
-  const estimate = isNew ? [cost, ...notes, ...(await awsCliNotes(spec, launcher))].join('\n') : null;
+  const untested = spec.spec.engine.version ? untestedVersionNotes(spec.spec.engine.version) : [];
+  const estimate = isNew ? [cost, ...untested, ...notes, ...(await awsCliNotes(spec, launcher))].join('\n') : null;
   const tags = { ...spec.metadata.labels, ...spec.spec.aws?.tags };
   return {
     request,

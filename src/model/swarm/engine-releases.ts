@@ -4,10 +4,13 @@ import { compareVersions, engineBugOf } from './engine-bugs.ts';
 
 /** `skep init` installs a release of this series. Moby maintains no older one (project/BRANCHES-AND-TAGS.md). */
 export const DEFAULT_DOCKER_SERIES = '29';
-/** skep's tests run this version: see test/env/docker-29.sh. New AWS clusters get it. */
-export const DEFAULT_DOCKER_VERSION = '29.8';
-/** Fixed unreachable overlay peers, and nodes that drop out of load balancing (moby/moby#53663, #53688, #53723). */
-const OVERLAY_FIXES = '29.9.0';
+/**
+ * New servers and new AWS clusters get its newest patch. It fixes unreachable overlay peers, nodes that drop out of load
+ * balancing, and overlays that do not recover after a manager was replaced (moby/moby#53663, #53688, #53723, #53715).
+ */
+export const DEFAULT_DOCKER_VERSION = '29.10';
+/** skep's tests run this version: see test/env/docker-29.sh. */
+export const TESTED_DOCKER_VERSION = '29.8';
 
 /** `28` for `28.5.2+dfsg4`. */
 export const seriesOf = (version: string): string => /^\d+/.exec(version)?.[0] ?? '';
@@ -18,20 +21,22 @@ export const unmaintainedSeries = (versions: readonly string[]): readonly string
     .filter((series) => series !== '' && Number(series) < Number(DEFAULT_DOCKER_SERIES))
     .sort((a, b) => Number(a) - Number(b));
 
-/** Whether this is a patch release of the version that the tests run. */
-export const isDefaultVersion = (version: string): boolean => `${version}.`.startsWith(`${DEFAULT_DOCKER_VERSION}.`);
+const isPatchOf = (minor: string, version: string): boolean => `${version}.`.startsWith(`${minor}.`);
 
-/**
- * The newest offered patch of the default version, or else the newest release of its series. Skips known Swarm bugs, and
- * releases without `OVERLAY_FIXES` if one has them.
- */
+export const isTestedVersion = (version: string): boolean => isPatchOf(TESTED_DOCKER_VERSION, version);
+
+/** The line for the plan of a new cluster. None if the tests run this version. */
+export const untestedVersionNotes = (version: string): readonly string[] =>
+  isTestedVersion(version)
+    ? []
+    : [`Docker ${version} is untested: skep was tested with Docker ${TESTED_DOCKER_VERSION}.`];
+
+/** The newest offered patch of the default version, or else the newest release of its series. Skips known Swarm bugs. */
 export function defaultReleaseAmong(offered: readonly string[]): string | undefined {
   const usable = offered
     .filter((version) => seriesOf(version) === DEFAULT_DOCKER_SERIES && engineBugOf(version) === null)
     .sort(compareVersions);
-  const fixed = usable.filter((version) => compareVersions(version, OVERLAY_FIXES) >= 0);
-  const candidates = fixed.length > 0 ? fixed : usable;
-  return candidates.findLast(isDefaultVersion) ?? candidates.at(-1);
+  return usable.findLast((version) => isPatchOf(DEFAULT_DOCKER_VERSION, version)) ?? usable.at(-1);
 }
 
 /** The newest Docker in test/support/vm-lab/recorded, which has its rules and tables on a real kernel. */
