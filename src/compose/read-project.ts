@@ -1,15 +1,20 @@
 import { resolve } from 'node:path';
 import type { StackDeclaration } from '../model/cluster-spec/stacks-schema.ts';
+import type { StartProbes } from '../model/start-probes.ts';
 import { withBuiltImages } from './built-images.ts';
 import type { ReadEntry } from './project/entries.ts';
 import { loadProject, type Project, type ProjectDeclaration } from './project/load-project.ts';
 import { createReader, type Reader, type ReaderOptions } from './project/reader.ts';
+import { readStartProbes } from './start-probes.ts';
 import { type TranslatedProject, translate } from './translate/translate.ts';
 
-type Declaration = ProjectDeclaration & Pick<StackDeclaration, 'imageVolumes'>;
+type Declaration = ProjectDeclaration &
+  Pick<StackDeclaration, 'imageVolumes'> & { readonly startProbes?: StartProbes | undefined };
 
 export interface ReadProject extends TranslatedProject, Pick<Reader, 'files' | 'errors' | 'warnings' | 'encrypted'> {
   readonly project: Project;
+  /** Those of the release or the copy. `file` does not have them yet. */
+  readonly startProbes: StartProbes;
 }
 
 /** Translates a loaded project. The declaration must have the name, the files and the profiles that it was loaded with. Pure. */
@@ -28,11 +33,12 @@ function load(declaration: ProjectDeclaration, options: ReaderOptions): LoadedPr
     const reader = createReader(options, loader);
     const project = withBuiltImages(loaded, entry, reader);
     const translated = translate(project, entry, reader);
+    const startProbes = entry.startProbes ?? readStartProbes(project, reader);
     const { files, errors, warnings } = reader;
     // Without an optional env file, or a file of a mounted directory, the project would load as a different stack.
     for (const path of (entry.privateFiles ?? []).map((name) => resolve(options.directory, name)))
       if (!files.has(path)) reader.file(path, 'secret', 'privateFiles');
-    return { project, ...translated, files, errors, warnings, encrypted: loader.encrypted };
+    return { project, ...translated, startProbes, files, errors, warnings, encrypted: loader.encrypted };
   };
   return { project: loaded, translate: translateLoaded, encrypted: loader.encrypted };
 }

@@ -4,12 +4,14 @@ import type { RunProgram } from '../base/run-program.ts';
 import { redactVariableValues } from '../docker/redact-values.ts';
 import { orderOf, type StackDeclaration } from '../model/cluster-spec/stacks-schema.ts';
 import { FORMAT_FIELD, type StackFilesResult } from '../model/stack.ts';
+import type { StartProbes } from '../model/start-probes.ts';
 import { digestOf } from './content-digest.ts';
 import { dataWarnings } from './data-warnings.ts';
 import { declaredSpecsOf } from './declared-spec.ts';
 import { labelWarnings } from './label-warnings.ts';
 import { ecrWarnings } from './notices.ts';
 import type { ReadEntry } from './project/entries.ts';
+import type { Project } from './project/load-project.ts';
 import { plainValueOf } from './project/source.ts';
 import { loadDecryptedProject, type TranslateProject } from './read-project.ts';
 import { dependencyErrors } from './refusals/dependency-rules.ts';
@@ -17,7 +19,8 @@ import { validateStack } from './refusals/refusals.ts';
 import type { RenderedStack } from './rendered-stack.ts';
 import { withoutRoutedPorts } from './routed-ports.ts';
 import { type DecryptFile, isSopsEncrypted } from './sops.ts';
-import { desiredFrom, filesIn, withDigests } from './stack-file.ts';
+import { desiredFrom, filesIn, type StackFile, withDigests } from './stack-file.ts';
+import { withStartProbes } from './start-probes.ts';
 import { withStartups } from './startup.ts';
 import { withUpdateOrders } from './translate/update-order.ts';
 import type { WrittenService } from './written-fields.ts';
@@ -30,6 +33,8 @@ export interface ProjectAccess {
   readonly decrypt: DecryptFile;
   /** Of the project, if the caller has loaded it already. */
   readonly translate?: TranslateProject;
+  /** Replaces the start probes of the release or the copy. `file` is complete except for them. */
+  readonly chooseProbes?: (file: StackFile, project: Project, stored: StartProbes) => Promise<StartProbes>;
 }
 
 /** The errors go into the status, whose size is limited. */
@@ -38,7 +43,7 @@ const MAX_LISTED_ERRORS = 50;
 /** Renders a stack with `format: Compose`. Its hash depends on neither the docker client nor the location of its files. */
 export async function renderProject(
   stack: StackDeclaration,
-  { directory, read, run, decrypt, translate }: ProjectAccess,
+  { directory, read, run, decrypt, translate, chooseProbes }: ProjectAccess,
   signal: AbortSignal,
 ): Promise<StackFilesResult<RenderedStack>> {
   const source = translate
@@ -65,7 +70,9 @@ export async function renderProject(
     if (!isSopsEncrypted(bytes)) sizes.set(path, bytes.length);
   }
   const routed = withoutRoutedPorts(loaded.file, stack);
-  const file = withDigests(stack.name, stack.edition === 2 ? withUpdateOrders(routed, stack) : routed, digests);
+  const unprobed = withDigests(stack.name, stack.edition === 2 ? withUpdateOrders(routed, stack) : routed, digests);
+  const startProbes = (await chooseProbes?.(unprobed, project, loaded.startProbes)) ?? loaded.startProbes;
+  const file = withStartProbes(unprobed, project, startProbes);
   const serviceSpecs: unknown[] = [];
   const errors = [
     ...(await validateStack(stack.name, file, sizes, run, signal, (spec) => serviceSpecs.push(spec), true)),
@@ -86,7 +93,7 @@ export async function renderProject(
       [{ [FORMAT_FIELD]: 'Compose' }, ...origins.map(({ node }) => (plainValueOf(node) ?? {}) as WrittenService)],
     ]),
   );
-  const desired = withStartups(desiredFrom(stack.name, file, written), project, stack);
+  const desired = withStartups(desiredFrom(stack.name, file, written), project, stack, startProbes);
   const notices = [
     ...loaded.warnings,
     ...(stack.registryAuth ? [] : ecrWarnings(file)),
@@ -100,6 +107,7 @@ export async function renderProject(
     notices,
     values,
     sourceFiles: [...files.keys()],
+    ...(Object.keys(startProbes).length > 0 && { startProbes }),
     desired,
     specs: declaredSpecsOf(serviceSpecs),
   });

@@ -1,4 +1,5 @@
 import type { DeclaredSpec, DeclaredStack } from '../model/stack.ts';
+import type { StartProbes } from '../model/start-probes.ts';
 import type { RawServices, StackFile } from './stack-file.ts';
 
 /** One stack's files, merged and interpolated. */
@@ -19,4 +20,6 @@ export interface RenderedStack {
   readonly released?: ReadonlyMap<string, Buffer>;
   /** With `format: Compose`: the absolute paths of all files that the stack needs. */
   readonly sourceFiles?: readonly string[];
+  /** Omitted if no service has any. */
+  readonly startProbes?: StartProbes;
 }

@@ -1,6 +1,7 @@
 import type { StackDeclaration } from '../model/cluster-spec/stacks-schema.ts';
 import { composeKeyOf } from '../model/compose-key.ts';
 import { type DeclaredStack, MIN_PATIENCE_MS } from '../model/stack.ts';
+import type { StartProbes } from '../model/start-probes.ts';
 import type { Project } from './project/load-project.ts';
 
 /** How long an update may take to pass its health check, by the values as written. No part of any hash. Pure. */
@@ -15,13 +16,15 @@ export function withStartups(
   desired: DeclaredStack,
   { services }: Project,
   { name: stack, routes = [] }: StackDeclaration,
+  probes: StartProbes,
 ): DeclaredStack {
   const described = desired.services.map((service) => {
     const key = composeKeyOf(service.name, stack);
     const { healthcheck: check, ports = [] } = services.get(key)?.value ?? {};
     // The timing of an image's own check is unknown here.
     if (!check?.test || service.isOneShot || service.job) return service;
-    const statedMs = (check.start_period ?? 0) + (check.retries || RETRIES) * (check.interval || INTERVAL_MS);
+    const periodMs = check.start_period ?? probes[key]?.periodMs ?? 0;
+    const statedMs = periodMs + (check.retries || RETRIES) * (check.interval || INTERVAL_MS);
     const called = [...check.test.join(' ').matchAll(/http(s?):\/\/[\w.-]+(?::(\d+))?/g)].map(([, tls, port]) =>
       Number(port ?? (tls ? 443 : 80)),
     );

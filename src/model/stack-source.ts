@@ -2,6 +2,7 @@ import { resolve } from 'node:path';
 import { z } from 'zod';
 import { imageCheckSchema, type StackDeclaration } from './cluster-spec/stacks-schema.ts';
 import { isShippedImage } from './shipped-images.ts';
+import { type StartProbes, startProbesSchema } from './start-probes.ts';
 
 /**
  * The current release of a stack with `released: true`: everything that the controller renders the stack from. It
@@ -56,6 +57,8 @@ const releasedFieldsSchema = z.object({
   imageVolumes: z.record(z.string(), z.array(z.string())).optional(),
   imageChecks: z.record(z.string(), z.object(imageCheckSchema.shape)).optional(),
   privateFiles: z.array(z.string()).optional(),
+  /** No field of a spec, because skep 0.11 would reject it there. */
+  startProbes: startProbesSchema.optional(),
 });
 type ReleasedFields = z.infer<typeof releasedFieldsSchema>;
 
@@ -119,7 +122,8 @@ export const earlierSecretsOf = (
     .filter(({ path, content }, i, all) => all.findIndex((one) => one.path === path) === i && content !== files[path]);
 
 /** The fields of an entry that a release stores. */
-export const releasedFieldsOf = (entry: StackDeclaration): ReleasedFields => releasedFieldsSchema.parse(entry);
+export const releasedFieldsOf = (entry: StackDeclaration, startProbes: StartProbes = {}): ReleasedFields =>
+  releasedFieldsSchema.parse({ ...entry, ...(Object.keys(startProbes).length > 0 && { startProbes }) });
 
 /**
  * Applies the images that `skep set-image` has written to the entry's `built` since the release. Any other value there

@@ -46,7 +46,7 @@ export function describePlan(
       plan.builds.targets.flatMap(({ pushTo }) => pushTo ?? []),
     ),
     ...section(`Files in ${show(plan.release ? project.source : project.home)}:`, describeFiles(plan, preview)),
-    ...section('Health checks:', plan.inspection?.healthChecks ?? []),
+    ...section('Health checks:', [...(plan.inspection?.healthChecks ?? []), ...plan.probeNotes]),
     ...section('Releases:', describeGaps(plan, preview, isTerminal)),
     ...section('On a swarm:', project.existing ? [] : swarmNotes(plan)),
     ...editionAdvice(plan),

@@ -1,8 +1,9 @@
 import type { RunProgram } from '../../base/run-program.ts';
 import { clientArgs } from '../../docker/client-env.ts';
 import { openEmptySwarm } from '../../docker/empty-swarm.ts';
-import { detachFlag } from '../detach-flag.ts';
+import { detachFlagOf, readClientMajor } from '../client-version.ts';
 import { fileToDeploy, type StackFile, withFiles } from '../stack-file.ts';
+import { fileForClient } from '../start-probes.ts';
 import type { StackFileError } from './refusal.ts';
 
 /** 1,000 services take a second. */
@@ -28,9 +29,10 @@ export async function dryRunErrors(
   const errors: StackFileError[] = [];
   const swarm = await openEmptySwarm(signal, onService);
   try {
-    const baseArgs = [...clientArgs(swarm.path, '/nonexistent'), 'stack', 'deploy', ...(await detachFlag(run, signal))];
+    const clientMajor = await readClientMajor(run, signal);
+    const baseArgs = [...clientArgs(swarm.path, '/nonexistent'), 'stack', 'deploy', ...detachFlagOf(clientMajor)];
     const args = [...baseArgs, '--resolve-image=never', '-c', '-', stack];
-    let services = file.services;
+    let { services } = fileForClient(file, clientMajor);
     while (errors.length < MAX_DRY_RUNS && Object.keys(services).length > 0) {
       const names = Object.keys(services).map((key) => `${stack}_${key}`);
       const input = fileToDeploy(stack, { ...withEmptyFiles, services }, {}, names);

@@ -14,7 +14,8 @@ export type FileReferences = Readonly<Record<Kind, object[]>>;
 const MAX_FILES_PER_DIRECTORY = 100;
 const MAX_CONTENT_BYTES = 5 * 1024 * 1024;
 const MAX_DIRECTORY_DEPTH = 16;
-const SKIPPED_NAME = /^(\.git.*|\.skep-copied(\.private)?\.json|\.skep-staging|\.DS_Store|__pycache__)$/;
+const SKIPPED_NAME =
+  /^(\.git.*|\.skep-copied(\.private)?\.json|\.skep-probes\.json|\.skep-staging|\.DS_Store|__pycache__)$/;
 /** Keeps a directory that has no other file. */
 const MARKER = '.gitkeep';
 /** Docker refuses an empty config, but not a template that expands to nothing. */

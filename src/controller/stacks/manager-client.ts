@@ -3,7 +3,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { systemClock } from '../../base/clock.ts';
 import type { RunProgram } from '../../base/run-program.ts';
-import { detachFlag } from '../../compose/detach-flag.ts';
+import { readClientMajor } from '../../compose/client-version.ts';
 import { describeDockerError } from '../../compose/docker-errors.ts';
 import { clientArgs } from '../../docker/client-env.ts';
 import { createEngine, type Engine } from '../../docker/engine.ts';
@@ -37,7 +37,8 @@ export interface ManagerClient {
   ): Promise<{ readonly problem: string | null; readonly stderr: string }>;
   /** Gives the CLI the registry credentials for these images. */
   logIn(images: readonly string[]): Promise<void>;
-  detachFlag(): Promise<readonly string[]>;
+  /** The major version of the Docker CLI. */
+  clientMajor(): Promise<number>;
   close(): Promise<void>;
 }
 
@@ -60,8 +61,8 @@ export async function openManagerClient(
     connections.close();
     throw error;
   });
-  const flag = willDeploy ? detachFlag(run, signal) : null;
-  flag?.catch(() => {}); // reported when the step asks for the flag
+  const major = willDeploy ? readClientMajor(run, signal) : null;
+  major?.catch(() => {}); // reported when the step asks for the version
   const engine = managerEngineOf(cluster, provider, ENGINE_TIMEOUT_MS);
   return {
     engine,
@@ -76,7 +77,7 @@ export async function openManagerClient(
       const auths = await findLogins(images, signal);
       await writeFile(join(tempDir, 'config.json'), JSON.stringify({ auths }), { mode: 0o600 });
     },
-    detachFlag: () => flag ?? detachFlag(run, signal),
+    clientMajor: () => major ?? readClientMajor(run, signal),
     async close() {
       engine.close();
       connections.close();

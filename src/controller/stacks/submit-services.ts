@@ -1,11 +1,13 @@
 import { readFile, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import type { Result } from '../../base/result.ts';
+import { detachFlagOf } from '../../compose/client-version.ts';
 import { missingDigestWarnings, type RunningService, runningDigests } from '../../compose/images.ts';
 import { dockerWarningsIn } from '../../compose/notices.ts';
 import type { RenderedStack } from '../../compose/render.ts';
 import { type DecryptFile, isSopsEncrypted } from '../../compose/sops.ts';
 import { fileToDeploy, type StackFile, withFiles } from '../../compose/stack-file.ts';
+import { fileForClient } from '../../compose/start-probes.ts';
 import type { Engine } from '../../docker/engine.ts';
 import type { DesiredService, WorkResult } from '../../model/stack.ts';
 import type { StackStep } from '../../model/step.ts';
@@ -74,10 +76,11 @@ export async function submitServices(
   const auth = hasAuth ? ['--with-registry-auth'] : [];
   // With `changed`, the client keeps the running image whenever the file names the same image as last time.
   const resolveImage = names.some((name) => images[name]) ? 'always' : 'changed';
+  const clientMajor = await client.clientMajor();
   const args = [
     'stack',
     'deploy',
-    ...(await client.detachFlag()),
+    ...detachFlagOf(clientMajor),
     `--resolve-image=${resolveImage}`,
     ...auth,
     '-c',
@@ -86,7 +89,7 @@ export async function submitServices(
   ];
   await pinBeforeUpdate(engine, step, signal);
   const previous = await listStackResources<RunningService>(engine, 'services', stack, signal);
-  const text = fileToDeploy(stack, file, kept, names, images, rendered.desired);
+  const text = fileToDeploy(stack, fileForClient(file, clientMajor), kept, names, images, rendered.desired);
   const { problem, stderr } = await docker(args, text, rendered.values);
   if (problem !== null) {
     const undeployedSuffix = await describeUndeployed(

@@ -17,12 +17,12 @@ export const volumePathsOf = ({ Config }: ImageWithVolumes): readonly string[] =
  * A service keeps its image when the tag moves, so that of its container counts. Rejects with Docker's error.
  * @param beforePull called if the node lacks the image. Returns the options of the pull
  */
-export async function readImageVolumes(
+export async function readServiceImage<Image extends ImageWithVolumes>(
   engine: Engine,
   { service, image }: { readonly service: string; readonly image: string },
   beforePull: () => Promise<Pick<EngineCall, 'registryAuth'>>,
   signal: AbortSignal,
-): Promise<readonly string[]> {
+): Promise<Image> {
   const query = { filters: { label: [`com.docker.swarm.service.name=${service}`] } };
   const containers = await engine.call<readonly { readonly Image: string; readonly ImageID: string }[]>(
     { method: 'GET', path: '/containers/json', query },
@@ -30,11 +30,8 @@ export async function readImageVolumes(
   );
   const running = containers.find(({ Image }) => [image, withDefaultTag(image)].includes(withoutDigest(Image)));
   const inspect = () =>
-    engine.call<ImageWithVolumes>(
-      { method: 'GET', path: `/images/${segment(running?.ImageID ?? image)}/json` },
-      signal,
-    );
+    engine.call<Image>({ method: 'GET', path: `/images/${segment(running?.ImageID ?? image)}/json` }, signal);
   const present = await inspect().catch(ignoreStatus(404));
   if (!present) await pullImage(engine, image, signal, await beforePull());
-  return volumePathsOf(present ?? (await inspect()));
+  return present ?? inspect();
 }

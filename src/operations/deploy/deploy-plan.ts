@@ -13,6 +13,7 @@ import type { ExposedPort } from './exposure.ts';
 import type { LocatedProject, ProjectRequest } from './locate-project.ts';
 import type { Operator } from './operator.ts';
 import type { PreviousStack } from './previous-stack.ts';
+import type { CheckTiming } from './probes/check-timing.ts';
 import type { CopiedFile, CopyPlan } from './project-copy.ts';
 import type { ReleaseDraft } from './release/release-draft.ts';
 
@@ -84,6 +85,8 @@ export interface DeployDraft {
   readonly defaultEnvWarning?: string | undefined;
   /** What `inspectProject` has found, as lines for the plan. */
   readonly inspection?: { readonly warnings: readonly string[]; readonly healthChecks: readonly string[] };
+  /** The health checks of the images that `inspectProject` has read. */
+  readonly imageTimings?: ReadonlyMap<string, CheckTiming>;
   decrypt(path: string): Promise<Buffer>;
 }
 
@@ -107,6 +110,8 @@ export interface DeployPlan extends DeployDraft {
   /** The stack's whole entry in `spec`, with the fields that only its release has. */
   readonly stack: StackDeclaration;
   readonly rendered: RenderedStack;
+  /** For each service whose new tasks will wait for their first health check: the delay, and the edit. */
+  readonly probeNotes: readonly string[];
   readonly services: readonly string[];
   /** The rendering of `running`. Null if there is none, or it cannot be rendered here. */
   readonly previous: RenderedStack | null;

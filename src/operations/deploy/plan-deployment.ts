@@ -2,9 +2,11 @@ import { dirname } from 'node:path';
 import type { Caller } from '../../base/caller.ts';
 import { badInput } from '../../base/exit.ts';
 import { runProgram } from '../../base/run-program.ts';
-import { renderProject } from '../../compose/render-project.ts';
+import { type ProjectAccess, renderProject } from '../../compose/render-project.ts';
 import type { RenderedStack } from '../../compose/rendered-stack.ts';
+import { startProbesPathOf } from '../../compose/start-probes.ts';
 import type { StackDeclaration } from '../../model/cluster-spec/stacks-schema.ts';
+import { isSameJson } from '../../model/same-json.ts';
 import { checkSpec } from '../../spec-files/save-spec.ts';
 import { checkoutWarnings } from './build/incomplete-checkout.ts';
 import { checkPlan } from './check-plan.ts';
@@ -14,6 +16,8 @@ import { checkLineEndings } from './line-endings.ts';
 import { isFromSource, pathsFrom, relativePath, sourcePathOf } from './locate-project.ts';
 import { withOpenPorts } from './open-ports.ts';
 import { planGit } from './private-files.ts';
+import { chooseProbes } from './probes/choose-probes.ts';
+import { readProbeSupport } from './probes/probe-support.ts';
 import { planCopy } from './project-copy.ts';
 import { projectWarnings } from './project-warnings.ts';
 import { leftoverAdvice, releaseAdvice } from './release/advice.ts';
@@ -27,10 +31,9 @@ export async function planDeployment(draft: DeployDraft, caller: Caller): Promis
   const { home, existing } = project;
   const specDirectory = dirname(located.file.path);
   const { stack } = parse(draft, draft.entry, specTextWith(draft, draft.entry));
-  const rendered = await render(draft, stack, caller);
+  const { rendered, probeNotes } = await render(draft, stack, caller);
   const git = draft.releaseFiles ?? (await planGit(draft, draft.translate(inHome(draft, stack)).files, caller));
-  const copied = git.files.filter(({ path }) => isFromSource(project, path));
-  const copy = release || project.source === home ? null : await planCopy(copied, project.manifest, project.origin);
+  const copy = release || project.source === home ? null : await copyOf(draft, git, rendered);
   const privateFiles = git.unversioned
     .flatMap((path) => (path === project.env && !release ? [] : relativePath(specDirectory, path)))
     .sort();
@@ -42,6 +45,7 @@ export async function planDeployment(draft: DeployDraft, caller: Caller): Promis
     ...parse(draft, entry, withOpenPorts(specTextWith(draft, entry), draft, ports)),
     entry,
     rendered,
+    probeNotes,
     services,
     ports,
     git,
@@ -78,7 +82,20 @@ export function withBuilt(plan: DeployPlan, built: Readonly<Record<string, strin
 
 /** Renders the stack again if a push has given its images their digests. */
 export async function withRendering(plan: DeployPlan, confirmed: DeployPlan, caller: Caller): Promise<DeployPlan> {
-  return plan.stack === confirmed.stack ? plan : { ...plan, rendered: await render(plan, plan.stack, caller) };
+  if (plan.stack === confirmed.stack) return plan;
+  const { rendered } = await render(plan, plan.stack, caller);
+  // Only its digest shows that an image is the one that runs.
+  const keepsCopy = !plan.copy || isSameJson(rendered.startProbes, plan.rendered.startProbes);
+  return { ...plan, rendered, copy: keepsCopy ? plan.copy : await copyOf(plan, plan.git, rendered) };
+}
+
+function copyOf({ project, loaded }: DeployDraft, git: GitPlan, { startProbes }: RenderedStack) {
+  const path = startProbesPathOf(loaded);
+  const copied = git.files.filter((file) => file.path !== path && isFromSource(project, file.path));
+  // An interrupted run may have left a file that the manifest does not list.
+  if (startProbes || git.files.some((file) => file.path === path))
+    copied.push({ path, bytes: Buffer.from(`${JSON.stringify(startProbes ?? {}, null, 2)}\n`), isPrivate: false });
+  return planCopy(copied, project.manifest, project.origin);
 }
 
 const inHome = ({ project }: DeployDraft, stack: StackDeclaration): StackDeclaration => ({
@@ -87,11 +104,21 @@ const inHome = ({ project }: DeployDraft, stack: StackDeclaration): StackDeclara
   privateFiles: [],
 });
 
-async function render(draft: DeployDraft, stack: StackDeclaration, { signal }: Caller): Promise<RenderedStack> {
+async function render(draft: DeployDraft, stack: StackDeclaration, { signal }: Caller) {
   const { project, located, controller, data, decrypt, translate, release } = draft;
-  const access = { directory: project.home, read: project.read, run: runProgram, decrypt, translate };
+  const probeNotes: string[] = [];
+  const access: ProjectAccess = {
+    ...{ directory: project.home, read: project.read, run: runProgram, decrypt, translate },
+    async chooseProbes(file, loaded, stored) {
+      if (Object.values(file.services).every(({ healthcheck }) => !healthcheck || healthcheck.disable)) return {};
+      const [previous, support] = await Promise.all([draft.running?.render(), readProbeSupport(draft, stored, signal)]);
+      const { probes, notes } = chooseProbes({ draft, file, project: loaded, previous: previous?.file, support });
+      probeNotes.push(...notes);
+      return probes;
+    },
+  };
   const result = await renderProject(inHome(draft, stack), access, signal);
-  if (result.ok && data.errors.length === 0) return result.value;
+  if (result.ok && data.errors.length === 0) return { rendered: result.value, probeNotes };
   const problem =
     result.isEnvMissing && project.env
       ? `${sourcePathOf(project, project.env)} does not exist: create it, or name another file with --env`

@@ -1,5 +1,4 @@
 import type { RenderedStack } from '../../compose/rendered-stack.ts';
-import { desiredFrom } from '../../compose/stack-file.ts';
 import { ONLY_VALUES_CHANGED } from '../../controller/plan/stacks/diff/changed-fields.ts';
 import { composeKeyOf } from '../../model/compose-key.ts';
 import { userOf } from '../../model/data/data-users.ts';
@@ -9,6 +8,7 @@ import { STACK_LABEL } from '../../model/stack.ts';
 import { LABEL } from '../../model/swarm/labels.ts';
 import type { ServiceView } from '../../model/swarm/swarm-view.ts';
 import type { DeployPlan } from './deploy-plan.ts';
+import { taskHashOf } from './task-hash.ts';
 
 /**
  * The planner's differences for one stack. The planner never compares the values of variables, so the names of those
@@ -44,7 +44,8 @@ export function serviceChangesOf(
     if (sign === '+') return { service, action: 'create', reason: detail ?? '' };
     const isPreviousLive = previous?.desired.services.some(({ hash }) => hash === running?.labels[LABEL.deployed]);
     const keepsTasks =
-      desired.job || (previous && isPreviousLive && taskHashOf(previous, service) === taskHashOf(rendered, service));
+      desired.job ||
+      (previous && isPreviousLive && taskHashOf(previous.file, service) === taskHashOf(rendered.file, service));
     const action = desired.isOneShot ? 'run' : keepsTasks ? 'update' : 'restart';
     return {
       service,
@@ -58,14 +59,6 @@ export function serviceChangesOf(
 function describeRetainedData(service: ServiceView): string {
   const { writes } = userOf(service);
   return writes.length > 0 ? `its data stays in ${writes.join(', ')}` : '';
-}
-
-/** Leaves out the settings that Docker changes without replacing a task. */
-function taskHashOf({ file }: RenderedStack, key: string): string {
-  const { deploy: { placement, resources, restart_policy: policy, endpoint_mode: mode } = {}, ...service } =
-    file.services[key] ?? {};
-  const task = { ...service, depends_on: undefined, policies: [placement, resources, policy, mode ?? 'vip'] };
-  return desiredFrom('', { ...file, services: { [key]: task } }).hash;
 }
 
 const changedKeys = (a: object = {}, b: object = {}): readonly string[] =>

@@ -4,6 +4,7 @@ import { CliError } from '../../base/exit.ts';
 import { parseJson } from '../../base/parse-json.ts';
 import type { ReadEntry } from '../../compose/project/entries.ts';
 import { readProject } from '../../compose/read-project.ts';
+import { startProbesPathOf } from '../../compose/start-probes.ts';
 import type { StackDeclaration } from '../../model/cluster-spec/stacks-schema.ts';
 import { type FileSet, type Files, filesOf } from '../../model/installed/file-set.ts';
 import { FILE_SET_PATHS } from '../../model/installed/layout.ts';
@@ -105,11 +106,13 @@ export function releaseFromCopy(
   if (entry.format !== 'Compose') return null;
   const directory = dirname(located.file.path);
   const files: Record<string, string> = {};
-  for (const [path, { bytes }] of readProject(entry, directory, read).files) {
+  const { project, startProbes, files: used } = readProject(entry, directory, read);
+  for (const [path, { bytes }] of used) {
+    if (path === startProbesPathOf(project)) continue;
     if (!bytes) return null;
     files[relative(directory, path).split(sep).join('/')] = encodeFile(bytes);
   }
-  const known = { format: 1, entry: releasedFieldsOf(entry), files } as const;
+  const known = { format: 1, entry: releasedFieldsOf(entry, startProbes), files } as const;
   return { ...known, origin: {}, commit: null, imageCommits: {}, releasedBy: sender.by, releasedAt: sender.at };
 }
 

@@ -8,6 +8,7 @@ import { firstFileOf } from '../../../docker/tar.ts';
 import type { ImageWithVolumes } from '../../containers/image-volumes.ts';
 import type { BuiltImage } from '../build/build-images.ts';
 import { inspectImage } from '../build/buildx.ts';
+import type { CheckTiming } from '../probes/check-timing.ts';
 
 /** Reads the images of this run in the engine that built them. It starts no container, so any architecture works. */
 
@@ -24,6 +25,7 @@ export interface InspectedImage extends ImageWithVolumes {
           readonly Interval?: number;
           readonly Timeout?: number;
           readonly StartPeriod?: number;
+          readonly StartInterval?: number;
           readonly Retries?: number;
         } | null;
       })
@@ -46,6 +48,19 @@ export async function inspectBuiltImages(images: readonly BuiltImage[], caller: 
     }),
   );
   return new Map(entries.flat());
+}
+
+export function checkTimingsOf(images: InspectedImages): ReadonlyMap<string, CheckTiming> {
+  const msOf = (nanoseconds = 0) => nanoseconds / 1e6 || undefined;
+  return new Map(
+    [...images].map(([key, { Config }]) => {
+      const { Test: test, Interval, StartPeriod, StartInterval } = Config?.Healthcheck ?? {};
+      return [
+        key,
+        { test, interval: msOf(Interval), start_period: msOf(StartPeriod), start_interval: msOf(StartInterval) },
+      ];
+    }),
+  );
 }
 
 /** Those of `paths` that are a file in the image, or a directory with one at any depth. Rejects with Docker's error. */

@@ -4,7 +4,7 @@ import type { BuiltImage } from '../build/build-images.ts';
 import type { DeployContext } from '../deploy-context.ts';
 import type { DeployDraft } from '../deploy-plan.ts';
 import { askPlainFiles } from './ask-plain-files.ts';
-import { inspectBuiltImages } from './built-image.ts';
+import { checkTimingsOf, inspectBuiltImages } from './built-image.ts';
 import { checkExternalNetworks } from './check-networks.ts';
 import { checkSourceBinds } from './check-source.ts';
 import { coveredFilesWarnings } from './covered-files.ts';
@@ -27,7 +27,10 @@ export async function inspectProject(
   const isReal = !isSimulated(built.current.spec.provider);
   const configs = await inspectBuiltImages(isReal ? images : [], context);
   const sourceWarnings = await checkSourceBinds(built, configs, context);
-  const withVolumes = isReal ? await recordImageVolumes(built, configs, context, early) : built;
+  const all = new Map(configs);
+  const withVolumes = isReal
+    ? await recordImageVolumes(built, configs, context, early, (key, image) => all.set(key, image))
+    : built;
   // An older controller rejects a whole spec that has `plainFiles` or `imageChecks`.
   const olderController = await controllerOlderThan('0.10', built.request.cluster, built.paths.status);
   const answered = olderController === null ? await askPlainFiles(withVolumes, context) : withVolumes;
@@ -38,5 +41,5 @@ export async function inspectProject(
     ...(await checkExternalNetworks(draft, context)),
     ...traefikPlacementWarnings(draft),
   ];
-  return { ...draft, inspection: { warnings, healthChecks: notes } };
+  return { ...draft, inspection: { warnings, healthChecks: notes }, imageTimings: checkTimingsOf(all) };
 }

@@ -17,12 +17,12 @@ import { isScheduled } from '../../../model/jobs/schedule.ts';
 import { isSimulated } from '../../../model/provider-traits.ts';
 import { LABEL } from '../../../model/swarm/labels.ts';
 import { isDiscarded } from '../../../model/swarm/local-data-item.ts';
-import { readImageVolumes, volumePathsOf } from '../../containers/image-volumes.ts';
+import { readServiceImage, volumePathsOf } from '../../containers/image-volumes.ts';
 import { likelyNodes } from '../../containers/likely-nodes.ts';
 import { engineOf } from '../../containers/task-containers.ts';
 import type { DeployContext } from '../deploy-context.ts';
 import type { DeployDraft } from '../deploy-plan.ts';
-import type { InspectedImages } from './built-image.ts';
+import type { InspectedImage, InspectedImages } from './built-image.ts';
 import { droppedBindsOf } from './check-source.ts';
 import { proposedEntryOf, translateDraft, withFields } from './proposed-stack.ts';
 
@@ -37,12 +37,12 @@ const keepsState = ({ deploy = {} }: ComposeService): boolean =>
   !isDiscarded(deploy.labels) &&
   deploy.labels?.[LABEL.database] !== 'client';
 
-/** `SERVICE IMAGE` → the paths of that image's volumes. */
-export type EarlyVolumes = ReadonlyMap<string, Promise<readonly string[]>>;
+/** `SERVICE IMAGE` → that image's configuration, with its volumes. */
+export type EarlyVolumes = ReadonlyMap<string, Promise<InspectedImage>>;
 
 /** Starts to read the images that this run does not build. The end of the command cancels that. */
 export function readVolumesEarly(draft: DeployDraft, context: DeployContext): EarlyVolumes {
-  const reads = new Map<string, Promise<readonly string[]>>();
+  const reads = new Map<string, Promise<InspectedImage>>();
   if (isSimulated(draft.current.spec.provider) || (proposedEntryOf(draft).edition ?? 1) < 2) return reads;
   const ended = new AbortController();
   context.defer(async () => ended.abort());
@@ -72,23 +72,28 @@ async function readOnNode(key: string, image: string, draft: DeployDraft, contex
       : {};
   }
   const engine = engineOf(provider, status.metadata.name as ClusterName, node.name as MachineId, context.clock);
-  return readImageVolumes(engine, { service, image }, beforePull, context.signal).finally(engine.close);
+  return readServiceImage<InspectedImage>(engine, { service, image }, beforePull, context.signal).finally(engine.close);
 }
 
-/** Returns the draft with `imageVolumes` in its entry. A service whose image cannot be read keeps its list. */
+/**
+ * Returns the draft with `imageVolumes` in its entry. A service whose image cannot be read keeps its list.
+ * @param onRead gets each image, so that no other step needs to read it again
+ */
 export async function recordImageVolumes(
   draft: DeployDraft,
   built: InspectedImages,
   context: DeployContext,
   early: EarlyVolumes = new Map(),
+  onRead?: (key: string, image: InspectedImage) => void,
 ): Promise<DeployDraft> {
   const { imageVolumes: before, ...entry } = proposedEntryOf(draft);
   if ((entry.edition ?? 1) < 2) return draft;
   const { file, project: deployed } = translateDraft(draft, { imageVolumes: {} });
 
   async function readVolumes(key: string, image: string): Promise<readonly string[]> {
-    const unsent = built.get(key);
-    return unsent ? volumePathsOf(unsent) : (early.get(`${key} ${image}`) ?? readOnNode(key, image, draft, context));
+    const read = built.get(key) ?? (await (early.get(`${key} ${image}`) ?? readOnNode(key, image, draft, context)));
+    onRead?.(key, read);
+    return volumePathsOf(read);
   }
 
   const services = Object.entries(file.services).filter(([, service]) => keepsState(service));

@@ -42,11 +42,16 @@ export function imageCommitsOf({ stack, builds }: DeployPlan, { current, commit 
   return Object.fromEntries(commits);
 }
 
-function contentOf({ located, stack, git }: DeployPlan, { commit, secrets }: ReleaseDraft) {
+function contentOf({ located, stack, git, rendered }: DeployPlan, { commit, secrets }: ReleaseDraft) {
   const directory = dirname(located.file.path);
   const files = git.files.map(({ path, bytes }) => [relativePath(directory, path), encodeFile(bytes)] as const);
   const paths = secrets.map((path) => relativePath(directory, path)).sort();
-  return { entry: releasedFieldsOf(stack), files: Object.fromEntries(files), commit, secrets: paths };
+  return {
+    entry: releasedFieldsOf(stack, rendered.startProbes),
+    files: Object.fromEntries(files),
+    commit,
+    secrets: paths,
+  };
 }
 
 /** Whether the current release has the same files, images and commit. */
